@@ -124,8 +124,8 @@ func bucketArgs(etcd *etcdServer, s3 *s3Server) []string {
 func (h *Hawser) LoseDisk() {
 	h.t.Helper()
 	h.Kill()
-	if err := os.RemoveAll(h.data()); err != nil {
-		h.t.Fatal(err)
+	for _, b := range h.brokers() {
+		fatal(h.t, os.RemoveAll(b.data()))
 	}
 	h.Start()
 }
@@ -152,24 +152,4 @@ func (h *Hawser) onSmallDisk(mebibytes int) {
 	if out, err := exec.Command(h.wrap[0], append(h.wrap[1:], "true")...).CombinedOutput(); err != nil {
 		h.t.Skipf("this machine does not let us mount a small disk: %v %s", err, out)
 	}
-}
-
-// onDisk keeps a broker's data on the disk even if HAWSER_E2E_STORE names another place.
-var onDisk = []string{"--store", ""}
-
-// onlyOnDisk are tests that keep the default store even then, with the reason.
-var onlyOnDisk = map[string]string{
-	"TestCompactionWithKills":                                  "reads the segments in the data directory",
-	"TestMirrorDeletedAndMadeAgain":                            "lists the data directory",
-	"TestSpine_EveryShapeByteForByte":                          "has Apache Kafka's tool read the segments in the data directory",
-	"TestADamagedMirrorPartitionComesBackAndHoldsUpNoFailover": "damages a segment in the data directory",
-}
-
-// inBucket has every broker of the tests keep its data in a bucket, if HAWSER_E2E_STORE says so.
-func inBucket(t *testing.T, args []string) []string {
-	test, _, _ := strings.Cut(t.Name(), "/")
-	if os.Getenv("HAWSER_E2E_STORE") != "bucket" || slices.Contains(args, "--store") || onlyOnDisk[test] != "" {
-		return args
-	}
-	return append(slices.Clip(args), bucketArgs(startEtcd(t), startS3(t))...)
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
 )
@@ -55,7 +58,7 @@ func run(m *testing.M) int {
 	return code
 }
 
-// Hawser is one broker process.
+// Hawser is one broker process. With HAWSER_E2E_STORE=cluster, it is the first of three, which start and stop together.
 type Hawser struct {
 	t       *testing.T
 	dir     string
@@ -67,10 +70,13 @@ type Hawser struct {
 	HTTP    string // base URL
 	Cluster string
 	Pid     int
+	others  []*Hawser // the other brokers of its cluster
+	log     string    // the file that all of them log to
+	node    string    // its ID, if there are several
 }
 
 // readyLine is what serve prints on stderr once it serves.
-var readyLine = regexp.MustCompile(`hawser ready kafka=(\S+) http=(\S+) cluster=(\S+)`)
+var readyLine = regexp.MustCompile(`hawser ready kafka=(\S+) http=(\S+) cluster=(\S+)(?: node=(\d+))?`)
 
 // StartHawser starts a broker on an empty directory and ports of its own.
 func StartHawser(t *testing.T, args ...string) *Hawser {
@@ -89,19 +95,15 @@ func startHawserIn(t *testing.T, env []string, args ...string) *Hawser {
 // newHawser is a broker that has not been started.
 func newHawser(t *testing.T, env []string, args ...string) *Hawser {
 	t.Helper()
-	ports, err := freePorts(2)
-	if err != nil {
-		t.Fatal(err)
+	lines := brokerArgs(t, args)
+	h := newBroker(t, env, lines[0])
+	for i, line := range lines[1:] {
+		other := newBroker(t, env, line)
+		h.node, other.node, other.log = "1", fmt.Sprint(i+2), h.log
+		h.others = append(h.others, other)
 	}
-	args = inBucket(t, args)
-	h := &Hawser{t: t, dir: t.TempDir(), env: append(slices.Clip(env), s3Login...)}
-	h.args = append([]string{"serve", "--data", h.data(),
-		"--kafka", fmt.Sprintf("127.0.0.1:%d", ports[0]), "--http", fmt.Sprintf("127.0.0.1:%d", ports[1]),
-		"--set", "group.initial.rebalance.delay.ms=0"}, args...)
 	t.Cleanup(func() {
-		if h.process != nil {
-			_ = h.process.end(syscall.SIGTERM, 20*time.Second)
-		}
+		_ = h.end(syscall.SIGTERM)
 		if t.Failed() {
 			h.printLog()
 		}
@@ -109,10 +111,28 @@ func newHawser(t *testing.T, env []string, args ...string) *Hawser {
 	return h
 }
 
+// newBroker chooses the directory and the ports of one process.
+func newBroker(t *testing.T, env, args []string) *Hawser {
+	t.Helper()
+	ports, err := freePorts(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &Hawser{t: t, dir: t.TempDir(), env: append(slices.Clip(env), s3Login...)}
+	h.args = append([]string{"serve", "--data", h.data(),
+		"--kafka", fmt.Sprintf("127.0.0.1:%d", ports[0]), "--http", fmt.Sprintf("127.0.0.1:%d", ports[1]),
+		"--set", "group.initial.rebalance.delay.ms=0"}, args...)
+	h.log = filepath.Join(h.dir, "log")
+	return h
+}
+
+// brokers lists this broker and the others of its cluster.
+func (h *Hawser) brokers() []*Hawser { return append([]*Hawser{h}, h.others...) }
+
 // data is its data directory.
 func (h *Hawser) data() string { return filepath.Join(h.dir, "data") }
 
-func (h *Hawser) logPath() string { return filepath.Join(h.dir, "log") }
+func (h *Hawser) logPath() string { return h.log }
 
 func (h *Hawser) printLog() {
 	text, _ := os.ReadFile(h.logPath())
@@ -126,6 +146,17 @@ func (h *Hawser) printLog() {
 func (h *Hawser) Start() {
 	h.t.Helper()
 	before, _ := os.ReadFile(h.logPath())
+	for _, b := range h.brokers() {
+		b.launch()
+	}
+	for _, b := range h.brokers() {
+		b.waitReady(len(before))
+	}
+	h.waitForOthers()
+}
+
+func (h *Hawser) launch() {
+	h.t.Helper()
 	line := slices.Concat(h.wrap, []string{binary}, h.args)
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Env = append(os.Environ(), h.env...)
@@ -134,34 +165,58 @@ func (h *Hawser) Start() {
 		h.t.Fatal(err)
 	}
 	h.process, h.Pid = p, p.cmd.Process.Pid
+}
+
+// waitReady waits for the ready line, after a position in the log.
+func (h *Hawser) waitReady(from int) {
+	h.t.Helper()
 	eventually.Within(h.t, 60*time.Second, "hawser is ready", func() (bool, string) {
 		text, _ := os.ReadFile(h.logPath())
-		if found := readyLine.FindSubmatch(text[len(before):]); found != nil {
-			h.Kafka, h.HTTP, h.Cluster = string(found[1]), "http://"+string(found[2]), string(found[3])
-			return true, ""
+		for _, found := range readyLine.FindAllSubmatch(text[from:], -1) {
+			if h.node == "" || h.node == string(found[4]) {
+				h.Kafka, h.HTTP, h.Cluster = string(found[1]), "http://"+string(found[2]), string(found[3])
+				return true, ""
+			}
 		}
-		if p.ended() {
-			h.t.Fatalf("hawser ended: %v\n%s", p.err, text[len(before):])
+		if h.process.ended() {
+			h.t.Fatalf("hawser ended: %v\n%s", h.process.err, text[from:])
 		}
-		return false, string(text[len(before):])
+		return false, string(text[from:])
 	})
+}
+
+// end sends a signal to all brokers at the same time, and waits until they have ended.
+func (h *Hawser) end(signal syscall.Signal) error {
+	var g errgroup.Group
+	for _, b := range h.brokers() {
+		if b.process != nil {
+			g.Go(func() error { return b.process.end(signal, 20*time.Second) })
+		}
+	}
+	return g.Wait()
+}
+
+// Signal sends a signal to all brokers.
+func (h *Hawser) Signal(signal syscall.Signal) (err error) {
+	for _, b := range h.brokers() {
+		err = errors.Join(err, syscall.Kill(b.Pid, signal))
+	}
+	return err
 }
 
 // Kill ends it with SIGKILL; Stop asks it to end and wants exit code 0.
 func (h *Hawser) Kill() {
 	h.t.Helper()
-	if err := h.process.end(syscall.SIGKILL, 20*time.Second); err != nil {
-		h.t.Fatal(err)
-	}
+	fatal(h.t, h.end(syscall.SIGKILL))
 }
 
 func (h *Hawser) Stop() {
 	h.t.Helper()
-	if err := h.process.end(syscall.SIGTERM, 20*time.Second); err != nil {
-		h.t.Fatal(err)
-	}
-	if h.process.err != nil {
-		h.t.Fatalf("hawser ended with %v after SIGTERM", h.process.err)
+	fatal(h.t, h.end(syscall.SIGTERM))
+	for _, b := range h.brokers() {
+		if b.process.err != nil {
+			h.t.Fatalf("hawser ended with %v after SIGTERM", b.process.err)
+		}
 	}
 }
 

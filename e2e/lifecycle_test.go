@@ -438,7 +438,7 @@ func TestStoppedProcess(t *testing.T) {
 	load := Client(t, w.k.Bootstrap(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	produce(t, load, texts(topic, "r", 0, 30)...)
 	w.level(topic, 3)
-	if err := syscall.Kill(w.h.Pid, syscall.SIGSTOP); err != nil {
+	if err := w.h.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 5 {
@@ -448,7 +448,7 @@ func TestStoppedProcess(t *testing.T) {
 	for _, p := range w.proxies {
 		p.Cut()
 	}
-	if err := syscall.Kill(w.h.Pid, syscall.SIGCONT); err != nil {
+	if err := w.h.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	w.level(topic, 3)

@@ -29,7 +29,7 @@ func TestMigrate_IntoABucketAndBack(t *testing.T) {
 			homes := map[string][]string{}
 			t.Run("back", func(t *testing.T) {
 				openRelease(t, func(part string) (*Hawser, string) {
-					h, secured := newSecured(t)
+					h, secured := newSecured(t, onDisk...)
 					from := t.TempDir()
 					unpack(t, archive, part, from)
 					etcd, s3 := startEtcd(t), startS3(t)

@@ -232,7 +232,7 @@ func TestNewerFormatsAreRefused(t *testing.T) {
 // openSecured is startSecured on a part of an archive.
 func openSecured(t *testing.T, archive, part string) (h *Hawser, secured string) {
 	t.Helper()
-	h, secured = newSecured(t)
+	h, secured = newSecured(t, onDisk...)
 	unpack(t, archive, part, h.data())
 	h.Start()
 	return h, secured

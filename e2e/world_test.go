@@ -222,7 +222,17 @@ func producerID(t *testing.T, client *kgo.Client) int64 {
 }
 
 // Metric reads one sample of /metrics; labels is a part of its text, such as `topic="t"`.
-func (h *Hawser) Metric(name string, labels ...string) (float64, bool) {
+// It adds the samples of all brokers.
+func (h *Hawser) Metric(name string, labels ...string) (sum float64, found bool) {
+	h.t.Helper()
+	for _, b := range h.brokers() {
+		value, ok := b.ownMetric(name, labels)
+		sum, found = sum+value, found || ok
+	}
+	return sum, found
+}
+
+func (h *Hawser) ownMetric(name string, labels []string) (float64, bool) {
 	h.t.Helper()
 	rs, err := http.Get(h.HTTP + "/metrics")
 	if err != nil {
