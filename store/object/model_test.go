@@ -44,6 +44,9 @@ type model struct {
 	killIn int            // requests until the acting broker is killed
 	seen   map[string]int // what has happened, over all seeds
 	log    []string
+	// backup is an earlier state of etcd. settled counts the changes that each broker has settled since.
+	backup  *storetest.Cloud
+	settled [modelBrokers]int
 }
 
 // entry is a partition's entry in the metadata: who has its files.
@@ -88,7 +91,13 @@ func (m *model) fail(format string, args ...any) {
 }
 
 // fault decides about a request of the acting broker.
-func (m *model) fault(op, _ string) storetest.Fault {
+func (m *model) fault(op, key string) (fault storetest.Fault) {
+	defer func() {
+		m.count("late commit", op == "append" && fault == storetest.Late)
+		m.count("repeated commit", op == "append" && fault == storetest.AnswerLost)
+		m.count("merged", op == "put" && strings.HasPrefix(key, "run/"))
+		m.count("deleted", op == "delete")
+	}()
 	if (op == "references" || op == "list") && m.acting != nil && !m.acting.busy && m.rng.IntN(2) == 0 {
 		m.meanwhile(1 + m.rng.IntN(6))
 	}
@@ -242,6 +251,7 @@ func (m *model) write(n *node, p int) {
 			m.fail("broker %d got partition %d settled, which broker %d has taken over", n.id, p, m.entries[p].node)
 		case err == nil:
 			m.states[p] = []string{after}
+			m.settled[n.id]++
 		}
 	}
 }
@@ -485,6 +495,28 @@ func (m *model) checkAll() {
 	}
 }
 
+// checkRestore restores etcd from the backup, in a copy of the cluster. A broker that has settled two changes since then must not start.
+// One is not enough: only the name of a later object shows that a flush was committed.
+func (m *model) checkRestore() {
+	m.Helper()
+	for _, n := range m.brokers {
+		if m.backup == nil || m.settled[n.id] < 2 {
+			continue
+		}
+		cloud := m.cloud.Copy()
+		cloud.Restore(m.backup)
+		st, err := object.OpenSteps(m.Context(), m.config(n.stream(), 1<<40), cloud, cloud, m.name)
+		if err == nil {
+			st.Kill()
+			m.fail("broker %d starts with a backup of etcd that lacks %d settled changes", n.id, m.settled[n.id])
+		}
+		m.count("refused a restored etcd", errors.Is(err, layout.ErrOldMetadata))
+	}
+	if m.backup == nil || m.now%4 == 0 {
+		m.backup, m.settled = m.cloud.Copy(), [modelBrokers]int{}
+	}
+}
+
 func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 7)), cloud: storetest.NewCloud(), seen: seen}
@@ -504,6 +536,7 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 			m.step(true)
 			if i%20 == 0 {
 				m.checkAll()
+				m.checkRestore()
 			}
 		}
 		m.checkAll()
@@ -559,7 +592,8 @@ func TestSeveralJournals(t *testing.T) {
 	if seen["runs"] < seeds {
 		return // few were asked for
 	}
-	for _, what := range []string{"adopted", "adopted too late", "lost the race for an entry", "retired", "fenced late"} {
+	for _, what := range []string{"adopted", "adopted too late", "lost the race for an entry", "retired", "fenced late", "refused a restored etcd",
+		"late commit", "repeated commit", "merged", "deleted"} {
 		if seen[what] == 0 {
 			t.Errorf("in %d runs never: %s", seeds, what)
 		}

@@ -18,7 +18,7 @@ func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*
 	if err != nil {
 		return nil, err
 	}
-	if err := layout.CheckHistory(map[string]Committed{stream: at}, keys); err != nil {
+	if err := layout.CheckHistory(map[string]Committed{stream: at}, keys); err != nil && !plant.On("restored-etcd-unnoticed") {
 		return nil, err
 	}
 	return s.readTree(ctx, at)
