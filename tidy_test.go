@@ -30,7 +30,7 @@ var layers = [][]string{
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
-	{"commitlog", "migrate"},
+	{"commitlog", "migrate", "store/object/metalog"},
 	{"partition", "auth", "cluster/moves"},
 	{"coordinator", "cluster/peers"},
 	{"group"},

@@ -70,7 +70,8 @@ type Broker struct {
 	lock         *os.File // holds the data directory
 	meta         *meta.Meta
 	store        store.Store
-	bucket       *object.S3 // nil where the disk keeps all data
+	bucket       *object.S3      // nil where the disk keeps all data
+	bucketMeta   *bucketMetadata // nil unless the bucket also has the metadata
 	owner        *partition.Owner
 	topics       *topics
 	view         cluster.View    // nil with embedded storage
@@ -187,6 +188,7 @@ func (b *Broker) onClose(f func() error) { b.closers = append(b.closers, f) }
 // Close stops the doors, then what is behind them, syncs and closes. Repeatable.
 func (b *Broker) Close(ctx context.Context) error {
 	b.ready.Store(false)
+	b.limitStop()
 	var errs []error
 	for len(b.closers) > 0 {
 		last := b.closers[len(b.closers)-1]
@@ -283,7 +285,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
-	m, err := meta.Open(ctx, meta.Config{
+	m, err := meta.Open(ctx, b.bucketMeta.configure(meta.Config{
 		Dir:           filepath.Join(b.cfg.Dir, "meta"),
 		NodeID:        b.cfg.NodeID,
 		ClusterID:     b.cfg.ClusterID,
@@ -302,7 +304,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		Process:       meta.ThisProcess(b.cfg.NodeID, b.cfg.Dir, b.lock, kafka.NewTopicID().String()),
 		Logger:        b.log,
 		Events:        b.events,
-	})
+	}))
 	if err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
@@ -334,7 +336,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 	b.onClose(b.owner.Close)
 	b.topics = newTopics(b)
 	open := b.topics.openAll
-	if b.bucket != nil {
+	if b.life() != 0 {
 		open = b.openMoves
 	}
 	if err := open(ctx); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
+	"github.com/hawserio/hawser/store/object/metalog"
 )
 
 // keyTimeout limits the requests for the copy of the key file.
@@ -17,15 +18,17 @@ const keyTimeout = 30 * time.Second
 
 // connectBucket checks the bucket before anything is written to it or to the metadata.
 func (b *Broker) connectBucket(ctx context.Context) error {
-	if len(b.values.List("hawser.metadata.endpoints")) == 0 {
-		return errors.New("hawser.store.url (--store) needs an external etcd, because the embedded one is on this disk. Set hawser.metadata.endpoints")
-	}
 	at, err := object.ParseLocation(b.values.Text("hawser.store.url"))
 	if err != nil {
 		return err
 	}
-	b.bucket, err = object.Connect(ctx, at)
-	return err
+	if b.bucket, err = object.Connect(ctx, at); err != nil {
+		return err
+	}
+	if b.bucketMeta, err = readBucketMetadata(ctx, b.bucket, b.values, b.log); err != nil || b.bucketMeta == nil {
+		return err
+	}
+	return b.bucketMeta.checkDirectory(b.cfg.Dir)
 }
 
 // bucketIsFree returns an error if a new cluster would use a bucket with the records of another one. Then the etcd address is wrong,
@@ -36,7 +39,7 @@ func (b *Broker) bucketIsFree() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
 	defer cancel()
-	key, err := b.bucket.First(ctx)
+	key, err := b.bucket.FirstOutside(ctx, metalog.Dir)
 	if err != nil || key == "" {
 		return err
 	}
@@ -63,27 +66,47 @@ func (b *Broker) openBucket(ctx context.Context) error {
 	if err := b.keepSideFiles(ctx, bucket); err != nil {
 		return err
 	}
-	st, err := object.Open(ctx, object.Config{
+	cfg := object.Config{
 		Stream:   fmt.Sprint(b.cfg.NodeID),
-		Life:     layout.Life(b.meta.Registration().Epoch()),
+		Life:     layout.Life(b.meta.Life()),
 		Interval: b.values.Millis("hawser.store.flush.interval.ms"),
 		Bytes:    b.values.Int("hawser.store.flush.bytes"),
 		CacheDir: filepath.Join(b.cfg.Dir, "cache"),
 		CacheMax: b.values.Int("hawser.store.cache.bytes"),
 		Logger:   b.log,
-	}, bucket, b.meta.Ledger())
+	}
+	var replaced <-chan struct{}
+	if b.bucketMeta != nil {
+		cfg.Stream, cfg.LedgerTroubles, replaced = fmt.Sprint(onlyJournal), b.bucketMeta.Troubles, b.meta.Failed()
+		cfg.CacheRoom = func() int64 {
+			_, usable := volumeSpace(b.cfg.Dir)()
+			return usable - metadataRoom
+		}
+	}
+	st, err := object.Open(ctx, cfg, bucket, b.meta.Ledger())
 	if err != nil {
 		return err
 	}
 	b.store = st
 	b.onClose(st.Close)
 	go func() {
-		<-st.Failed()
+		select {
+		case <-st.Failed():
+		case <-replaced:
+			st.Fence(b.meta.Err())
+		}
 		if err := st.Err(); !errors.Is(err, object.ErrClosed) {
 			b.failed <- fmt.Errorf("stop this broker: %w", err)
 		}
 	}()
 	return nil
+}
+
+// limitStop keeps a bucket that does not respond from blocking the shutdown.
+func (b *Broker) limitStop() {
+	if st, ok := b.store.(*object.Store); ok {
+		st.Stopping()
+	}
 }
 
 // storeTroubles lists the requests to the bucket that currently fail.

@@ -18,9 +18,9 @@ import (
 // leaveTime bounds how long a broker that stops waits until others have its partitions. Container runtimes kill it after 10 s.
 const leaveTime = 7 * time.Second
 
-// life is this run of the broker, which partitions' entries name; 0 with embedded storage.
+// life is this run of the broker, which partitions' entries name; 0 if the cluster can have only one broker.
 func (b *Broker) life() int64 {
-	if b.bucket == nil {
+	if b.bucket == nil || b.bucketMeta != nil {
 		return 0
 	}
 	return b.meta.Registration().Epoch()

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/store/object"
+	"github.com/hawserio/hawser/store/object/metalog"
 )
 
 // MigrateConfig has the arguments of `hawser migrate`.
@@ -24,7 +25,7 @@ type MigrateConfig struct {
 	Logger   *slog.Logger
 }
 
-// Migrate moves the data of a stopped broker between its data directory, and a bucket with an external etcd.
+// Migrate moves the data of a stopped broker between its data directory and a bucket.
 func Migrate(ctx context.Context, cfg MigrateConfig, stderr io.Writer) (migrate.Summary, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelInfo}))
@@ -38,6 +39,12 @@ func Migrate(ctx context.Context, cfg MigrateConfig, stderr io.Writer) (migrate.
 	if err != nil {
 		return migrate.Summary{}, err
 	}
+	if only, is := cloud.Etcd.Backing.(*bucketMetadata); is {
+		if cfg.ToDisk && only.Owner().Life == 0 {
+			return migrate.Summary{}, fmt.Errorf("%s is empty. Correct --store", cloud.Name)
+		}
+		cfg.NodeID, cloud.Unchanged = onlyJournal, only.unchanged
+	}
 	move := migrate.ToBucket
 	if cfg.ToDisk {
 		move = migrate.ToDisk
@@ -48,15 +55,18 @@ func Migrate(ctx context.Context, cfg MigrateConfig, stderr io.Writer) (migrate.
 // connectCloud checks the bucket, and prepares the connection to etcd.
 func connectCloud(ctx context.Context, dir string, values config.Values, log *slog.Logger) (migrate.Cloud, error) {
 	url := values.Text("hawser.store.url")
-	if url == "" || len(values.List("hawser.metadata.endpoints")) == 0 {
-		return migrate.Cloud{}, errors.New("name the bucket with --store s3://BUCKET/PREFIX?endpoint=…, and the external etcd with " +
-			"--set hawser.metadata.endpoints=HOST:PORT")
+	if url == "" {
+		return migrate.Cloud{}, errors.New("name the bucket with --store s3://BUCKET/PREFIX?endpoint=…")
 	}
 	at, err := object.ParseLocation(url)
 	if err != nil {
 		return migrate.Cloud{}, err
 	}
 	bucket, err := object.Connect(ctx, at)
+	if err != nil {
+		return migrate.Cloud{}, err
+	}
+	only, err := readBucketMetadata(ctx, bucket, values, log)
 	if err != nil {
 		return migrate.Cloud{}, err
 	}
@@ -67,8 +77,8 @@ func connectCloud(ctx context.Context, dir string, values config.Values, log *sl
 	return migrate.Cloud{
 		Name:  strings.TrimSuffix(at.String(), "/"),
 		Below: func(cluster string) object.Bucket { return bucket.Below(cluster) },
-		First: bucket.First,
-		Etcd: meta.Config{
+		First: func(ctx context.Context) (string, error) { return bucket.FirstOutside(ctx, metalog.Dir) },
+		Etcd: only.configure(meta.Config{
 			Endpoints: values.List("hawser.metadata.endpoints"),
 			TLS:       secured,
 			User:      values.Text("hawser.metadata.username"),
@@ -76,6 +86,15 @@ func connectCloud(ctx context.Context, dir string, values config.Values, log *sl
 			KeyCopy:   keyCopy{bucket},
 			Process:   meta.ThisProcess(meta.NoBroker, dir, nil, kafka.NewTopicID().String()),
 			Logger:    log,
-		},
+		}),
 	}, nil
+}
+
+// unchanged returns an error if a broker has written to the bucket since the metadata was read.
+func (m *bucketMetadata) unchanged(ctx context.Context) error {
+	now, err := metalog.Open(ctx, metalog.Config{}, m.bucket)
+	if err == nil && now.End() != m.End() {
+		return fmt.Errorf("%s has changed the bucket during the copy. Stop it, and run the command again", now.Owner().Name)
+	}
+	return err
 }

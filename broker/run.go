@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object/layout"
+	"github.com/hawserio/hawser/store/object/metalog"
 )
 
 // Run starts a broker, prints a line to stderr when it is ready, and shuts it down when ctx ends.
@@ -53,6 +54,9 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		}
 		b.events.Emit(event.BrokerStopping{Reason: reason})
 		closed := b.Close(context.WithoutCancel(ctx))
+		if errors.Is(failed, metalog.ErrTakenOver) {
+			return failed // every partition repeats it in closed
+		}
 		if ctx.Err() != nil || !isReplaced(failed) {
 			return errors.Join(failed, closed)
 		}

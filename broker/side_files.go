@@ -96,6 +96,9 @@ func (s *sideCopies) run(ctx context.Context) {
 
 // copyAll copies the files that have changed. At the end, large ones are copied too.
 func (s *sideCopies) copyAll(ctx context.Context, atEnd bool) {
+	if s.b.meta.Err() != nil {
+		return // the copies may belong to a successor
+	}
 	for _, name := range sideFiles {
 		info, err := os.Stat(s.path(name))
 		before := s.copied[name]

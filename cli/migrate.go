@@ -30,12 +30,12 @@ type Migrated struct {
 
 func (a *app) migrate() *cobra.Command {
 	return a.group("migrate", "Move the data of a stopped broker into a bucket, or back",
-		a.migrateTo(false, "to-bucket", "Copy a data directory into an empty bucket and an empty etcd",
-			"Copy the data of a stopped broker from --data into an empty bucket and an empty etcd. Then compare the copy with the source.\n"+
+		a.migrateTo(false, "to-bucket", "Copy a data directory into an empty bucket",
+			"Copy the data of a stopped broker from --data into an empty bucket, and into an empty etcd if you set one. Then compare the copy with the source.\n"+
 				"The data directory is not changed. If the command is interrupted, run it again. It continues where it stopped.",
 			"  hawser migrate to-bucket --data ./hawser-data --set hawser.metadata.endpoints=etcd1:2379 \\\n"+
 				"    --store 's3://bucket/prefix?endpoint=https://s3.example.com'"),
-		a.migrateTo(true, "to-disk", "Copy the data in a bucket and etcd into an empty data directory",
+		a.migrateTo(true, "to-disk", "Copy the data in a bucket into an empty data directory",
 			"Copy the data of a stopped broker from its bucket and its etcd into --data, which must be empty. Then compare the copy with the source.\n"+
 				"The bucket and etcd are not changed. If the command is interrupted, run it again. It continues where it stopped.",
 			"  hawser migrate to-disk --data ./new-data --set hawser.metadata.endpoints=etcd1:2379 \\\n"+

@@ -257,8 +257,11 @@ func storeKeys() []Key {
 		Key{Name: "hawser.store.flush.interval.ms", Type: Long, Default: "250", Fixed: true,
 			Doc: "Minimum time in ms between two uploads of new records to the bucket. Producers wait for the upload, even with acks=1. A shorter " +
 				"time reduces their latency but needs more requests."}.with(between(1, 60000)),
+		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
+			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket without an external etcd. Keep a copy on another machine."},
+		{Name: "hawser.store.passphrase", Type: Password, Unset: true, Fixed: true, Doc: "Text to use instead of the content of hawser.store.key.file."},
 		{Name: "hawser.store.url", Type: String, Unset: true, Fixed: true,
-			Doc: "Keeps all records in an S3-compatible bucket: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT. It needs an external etcd " +
-				"(hawser.metadata.endpoints). The data directory is then only a cache. Unset: records are in the data directory."},
+			Doc: "Keeps all records in an S3-compatible bucket: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT. Without " +
+				"hawser.metadata.endpoints, the metadata is there too. The data directory is then only a cache. Unset: records are in the data directory."},
 	}
 }

@@ -24,9 +24,13 @@ import (
 // TestBucket_AMirrorSurvivesALostDisk mirrors a stock Kafka into a bucket, kills hawser, deletes its directory and starts it again.
 func TestBucket_AMirrorSurvivesALostDisk(t *testing.T) {
 	t.Parallel()
-	w := newPair(t, append(bucketArgs(startEtcd(t), startS3(t)), "--set", "super.users=User:ANONYMOUS",
+	mirrorAndLoseDisk(t, "lost-disk", bucketArgs(startEtcd(t), startS3(t)))
+}
+
+func mirrorAndLoseDisk(t *testing.T, topic string, args []string) {
+	w := newPair(t, append(args, "--set", "super.users=User:ANONYMOUS",
 		"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")...)
-	const topic, partitions = "lost-disk", 3
+	const partitions = 3
 	CreateTopic(t, w.source, topic, partitions, 1, nil)
 	for p := range int32(partitions) {
 		write(t, w.source, topic, p, 2000, "before")
@@ -83,8 +87,11 @@ func TestBucket_TheAuditLogSurvivesALostDisk(t *testing.T) {
 // producer and a mirror that is copied. No acknowledged record may be lost or doubled, and no transaction seen in part.
 func TestBucket_KillsWithALostDisk(t *testing.T) {
 	t.Parallel()
-	rounds := envInt("HAWSER_LOST_DISKS", 20)
-	from, to := StartHawser(t), StartHawser(t, bucketArgs(startEtcd(t), startS3(t))...)
+	loseDisks(t, envInt("HAWSER_LOST_DISKS", 20), bucketArgs(startEtcd(t), startS3(t)))
+}
+
+func loseDisks(t *testing.T, rounds int, args []string) {
+	from, to := StartHawser(t, onDisk...), StartHawser(t, args...)
 	to.CreateLink("east", from.Kafka, nil)
 	w := &pair{t: t, h: to, source: Client(t, from.Kafka), mirror: Client(t, to.Kafka)}
 	const topic = "lost-disks"

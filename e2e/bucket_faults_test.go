@@ -103,11 +103,19 @@ type outage struct {
 // can retry, hawser reports the cause, keeps its memory small and recovers by itself, and no acknowledged record is lost or doubled.
 func TestBucket_Outages(t *testing.T) {
 	t.Parallel()
+	outages(t, startEtcd(t), startS3(t).URL, "")
+}
+
+// outages runs that test with an S3 server and more parameters of its URL. Without an etcd, the metadata is in the bucket.
+func outages(t *testing.T, etcd *etcdServer, server, parameters string) {
 	lasts := time.Duration(envInt("HAWSER_OUTAGE_SECONDS", 5)) * time.Second
-	o := &outage{t: t, etcd: startEtcd(t)}
-	s3 := startS3(t)
-	o.front = newFront(t, s3)
-	o.h = StartHawser(t, append(bucketArgs(o.etcd, &s3Server{URL: o.front.URL}), "--set", "transaction.max.timeout.ms=3600000")...)
+	o := &outage{t: t, etcd: etcd, front: newFront(t, &s3Server{URL: server})}
+	s3 := &s3Server{URL: o.front.URL + parameters}
+	args := onlyBucketArgs(s3)
+	if etcd != nil {
+		args = bucketArgs(etcd, s3)
+	}
+	o.h = StartHawser(t, append(args, "--set", "transaction.max.timeout.ms=3600000")...)
 	o.plain = Client(t, o.h.Kafka)
 	CreateTopic(t, o.plain, "beside", 1, 1, nil)
 	CreateTopic(t, o.plain, "pairs", 2, 1, nil)
@@ -123,9 +131,11 @@ func TestBucket_Outages(t *testing.T) {
 		}
 		o.breaks(name, name != "slow", cause, long, func() { o.front.set(storeFaults[name]) }, func() { o.front.set(nil) })
 	}
-	o.breaks("etcd paused", true, "", lasts, func() { fatal(t, o.etcd.process.cmd.Process.Signal(syscall.SIGSTOP)) },
-		func() { fatal(t, o.etcd.process.cmd.Process.Signal(syscall.SIGCONT)) })
-	o.breaks("etcd restarted", true, "", min(lasts, 10*time.Second), func() { fatal(t, o.etcd.process.end(syscall.SIGKILL, 10*time.Second)) }, o.etcd.Start)
+	if etcd != nil {
+		o.breaks("etcd paused", true, "", lasts, func() { fatal(t, o.etcd.process.cmd.Process.Signal(syscall.SIGSTOP)) },
+			func() { fatal(t, o.etcd.process.cmd.Process.Signal(syscall.SIGCONT)) })
+		o.breaks("etcd restarted", true, "", min(lasts, 10*time.Second), func() { fatal(t, o.etcd.process.end(syscall.SIGKILL, 10*time.Second)) }, o.etcd.Start)
+	}
 	sent := side.stop()
 	side.check(t, o.plain, sent)
 	committed, unsure := pairs.stop()
@@ -216,6 +226,26 @@ func (o *outage) send(topic string, acks int16, timeout int32, size int) error {
 		return err
 	}
 	return kerr.ErrorForCode(answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+}
+
+// TestBucket_StopsWithoutTheBucket stops hawser while records wait for a bucket that cannot be reached.
+func TestBucket_StopsWithoutTheBucket(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("HAWSER_LONG") == "" {
+		t.Skip("it waits for 20 s. Set HAWSER_LONG=1")
+	}
+	o := &outage{t: t, front: newFront(t, startS3(t))}
+	o.h = StartHawser(t, bucketArgs(startEtcd(t), &s3Server{URL: o.front.URL})...)
+	o.plain = Client(t, o.h.Kafka)
+	CreateTopic(t, o.plain, "probe", 1, 1, nil)
+	o.front.set(storeFaults["unreachable"])
+	if err := o.probe(); !kerr.IsRetriable(err) {
+		t.Errorf("a producer gets %v", err)
+	}
+	fatal(t, o.h.process.end(syscall.SIGTERM, 45*time.Second))
+	if log, _ := os.ReadFile(o.h.logPath()); o.h.process.err == nil || !strings.Contains(string(log), "the last records are lost") {
+		t.Errorf("hawser exits with %v, and must say that records are lost", o.h.process.err)
+	}
 }
 
 // TestBucket_EtcdFromAnOldBackup puts etcd back to an earlier state. Hawser stops, and refuses to start, instead of losing acknowledged records.

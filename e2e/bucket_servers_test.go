@@ -30,7 +30,11 @@ import (
 // onBucket writes records, loses the disk, and wants them to be there.
 func onBucket(t *testing.T, store string, env ...string) {
 	t.Helper()
-	h := startHawserIn(t, env, "--set", "hawser.metadata.endpoints="+startEtcd(t).Address, "--set", "hawser.store.flush.interval.ms=20", "--store", store)
+	keepsRecords(t, startHawserIn(t, env, "--set", "hawser.metadata.endpoints="+startEtcd(t).Address, "--set", "hawser.store.flush.interval.ms=20", "--store", store))
+}
+
+func keepsRecords(t *testing.T, h *Hawser) {
+	t.Helper()
 	client := Client(t, h.Kafka)
 	CreateTopic(t, client, "kept", 2, 1, nil)
 	for p := range int32(2) {
@@ -130,12 +134,14 @@ func TestBucket_MinIO(t *testing.T) {
 	fatal(t, os.MkdirAll(filepath.Join(dir, "data", "hawser"), 0o755))
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	cmd := exec.Command(program, "server", "--quiet", "--address", address, "--console-address", fmt.Sprintf("127.0.0.1:%d", ports[1]), filepath.Join(dir, "data"))
-	cmd.Env = append(os.Environ(), "MINIO_ROOT_USER=hawser", "MINIO_ROOT_PASSWORD=hawser-secret")
+	cmd.Env = append(os.Environ(), "MINIO_UPDATE=off", "MINIO_ROOT_USER=hawser", "MINIO_ROOT_PASSWORD=hawser-secret")
 	p, err := startProcess(cmd, filepath.Join(dir, "log"))
 	fatal(t, err)
 	t.Cleanup(func() { _ = p.cmd.Process.Kill() })
 	waitForHTTP(t, "http://"+address+"/minio/health/ready", p)
 	onBucket(t, "s3://hawser/x?endpoint=http://"+address)
+	keepsRecords(t, StartHawser(t, onlyBucketAt("s3://hawser/y?endpoint=http://"+address)...))
+	outages(t, nil, "http://"+address, "")
 }
 
 func TestBucket_Garage(t *testing.T) {
@@ -182,7 +188,13 @@ root_domain = ".s3.garage.test"
 	say("bucket", "allow", "--read", "--write", "hawser", "--key", "hawser")
 	credentials := filepath.Join(dir, "credentials")
 	fatal(t, os.WriteFile(credentials, fmt.Appendf(nil, "[garage]\naws_access_key_id=%s\naws_secret_access_key=%s\n", found[0][1], found[1][1]), 0o600))
-	onBucket(t, "s3://hawser/x?region=garage&profile=garage&credentials-file="+credentials+"&endpoint=http://"+address)
+	login := "&region=garage&profile=garage&credentials-file=" + credentials
+	onBucket(t, "s3://hawser/x?endpoint=http://"+address+login)
+	out, code := runBroker(t, newHawser(t, nil, onlyBucketAt("s3://hawser/only?endpoint=http://"+address+login)...).args)
+	if code == 0 || !strings.Contains(out, "does not support conditional writes") {
+		t.Errorf("without an external etcd: exit %d\n%s", code, out)
+	}
+	outages(t, startEtcd(t), "http://"+address, login)
 }
 
 // nightlyTool is a program that only the nightly run installs.

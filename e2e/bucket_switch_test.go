@@ -26,12 +26,18 @@ var onlyOnDisk = map[string]string{
 	"TestMirrorDeletedAndMadeAgain":                            "lists the data directory",
 	"TestSpine_EveryShapeByteForByte":                          "has Apache Kafka's tool read the segments in the data directory",
 	"TestADamagedMirrorPartitionComesBackAndHoldsUpNoFailover": "damages a segment in the data directory",
+	"TestUpgradeFromAnEarlierRelease":                          "starts with a data directory",
+	"TestNewerFormatsAreRefused":                               "changes a file in the data directory",
+	"TestVerify_MirrorOfAStockKafka":                           "damages a segment in the data directory",
 	"TestMigrate_IntoABucketAndBack":                           "starts with a data directory",
 }
 
 // onlyOneBroker are tests that get one broker with a bucket instead of a cluster, with the reason. So does a broker that advertises
 // the address of a proxy, because the other brokers have none.
-var onlyOneBroker = map[string]string{}
+var onlyOneBroker = map[string]string{
+	"TestTwoSided_LentConnectionsBreak":                      "has a proxy before one broker",
+	"TestDistance_ReversalBlocksProducersForThreeRoundTrips": "has a slow connection to one broker",
+}
 
 // brokerArgs returns the arguments of each process of a hawser, with the storage that HAWSER_E2E_STORE names.
 func brokerArgs(t *testing.T, args []string) [][]string {
@@ -41,8 +47,10 @@ func brokerArgs(t *testing.T, args []string) [][]string {
 	switch {
 	case mode == "" || slices.Contains(args, "--store") || onlyOnDisk[test] != "":
 		return [][]string{args}
+	case mode == "only-bucket":
+		return [][]string{slices.Concat(args, onlyBucketArgs(startS3(t)))}
 	case mode != "bucket" && mode != "cluster":
-		t.Fatalf("HAWSER_E2E_STORE is %q. Use bucket or cluster", mode)
+		t.Fatalf("HAWSER_E2E_STORE is %q. Use only-bucket, bucket or cluster", mode)
 	}
 	args = slices.Concat(args, bucketArgs(startEtcd(t), startS3(t)))
 	lines := [][]string{args}

@@ -148,6 +148,9 @@ type waiter struct {
 
 // publish makes img the current image and notifies those who wait for it.
 func (m *Meta) publish(img *Image) {
+	if m.backed != nil && m.backed.await(context.Background(), img.Revision) != nil {
+		return // the store has stopped
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if img.Revision <= m.image.Load().Revision {

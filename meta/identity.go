@@ -63,18 +63,23 @@ func (m *Meta) readCluster(ctx context.Context) (*clusterRecord, int64, error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("read cluster identity: %w", err)
 	}
-	r := new(clusterRecord)
 	if len(resp.Kvs) == 0 {
-		return r, 0, nil
+		return new(clusterRecord), 0, nil
 	}
-	body, err := unwrap(resp.Kvs[0].Value, clusterVersion)
+	r, err := decodeCluster(resp.Kvs[0].Value)
+	return r, resp.Kvs[0].ModRevision, err
+}
+
+func decodeCluster(value []byte) (*clusterRecord, error) {
+	r := new(clusterRecord)
+	body, err := unwrap(value, clusterVersion)
 	if err == nil {
 		err = unmarshal(body, r)
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("read cluster identity: %w", err)
+		return nil, fmt.Errorf("read cluster identity: %w", err)
 	}
-	return r, resp.Kvs[0].ModRevision, nil
+	return r, nil
 }
 
 func (m *Meta) decideCluster(now *clusterRecord) (clusterRecord, error) {

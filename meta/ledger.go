@@ -32,7 +32,7 @@ const (
 // Ledger keeps in etcd which objects of a bucket are the journals. It implements object.Ledger.
 type Ledger struct{ m *Meta }
 
-// Ledger returns the storage for journals in the external etcd.
+// Ledger returns the storage for journals.
 func (m *Meta) Ledger() *Ledger { return &Ledger{m} }
 
 // ledgerRecord is the record at ledgerStream.
@@ -259,6 +259,12 @@ func (l *Ledger) References(ctx context.Context) (layout.References, error) {
 	resp, err := l.m.client.Get(ctx, ledgerPrefix, clientv3.WithPrefix())
 	if err != nil {
 		return refs, fmt.Errorf("read the journals' records: %w", l.m.storeError(err))
+	}
+	// The embedded etcd does not know the life of a successor, so its objects would look unused.
+	if l.m.backed != nil {
+		if err := l.m.cfg.Backing.Confirm(ctx); err != nil {
+			return refs, fmt.Errorf("read the journals' records: %w", err)
+		}
 	}
 	commits := map[string][]*mvccpb.KeyValue{}
 	for _, kv := range resp.Kvs {

@@ -50,6 +50,9 @@ type Config struct {
 	Prepare func(*Image, []Change) ([]Change, error)
 	// KeyCopy stores a copy of the key file outside the directory. It can be nil.
 	KeyCopy KeyCopy
+	// Backing has the records instead of Dir, which is emptied. It can be nil. Passphrase encrypts the copy of the key file in it.
+	Backing    Backing
+	Passphrase string
 	// Events gets an event when ordinary changes are rejected or accepted again. If it is nil, the Logger gets them.
 	Events event.Sink
 	// Endpoints are the addresses of an external etcd. If there are none, the embedded one is used.
@@ -80,6 +83,8 @@ type Meta struct {
 	log      *slog.Logger
 	client   *clientv3.Client
 	embedded *embedded // nil with an external etcd
+	backed   *backed   // nil without a Backing
+	transfer bool      // opened for a migration
 	sealer   *sealer
 	// registration is nil with the embedded etcd.
 	registration *Registration
@@ -154,6 +159,9 @@ func prepare(cfg Config) (*Meta, error) {
 
 // reach starts the embedded etcd, or connects to an external one and registers there.
 func (m *Meta) reach(ctx context.Context) error {
+	if m.cfg.Backing != nil {
+		return m.reachBacking(ctx)
+	}
 	var err error
 	if len(m.cfg.Endpoints) > 0 {
 		m.client, err = connect(ctx, m.cfg)
@@ -179,7 +187,7 @@ func (m *Meta) open(ctx context.Context) error {
 	if err := m.reach(ctx); err != nil {
 		return err
 	}
-	if m.embedded == nil {
+	if m.embedded == nil || m.backed != nil {
 		if err := m.refuseUnfinished(ctx); err != nil {
 			return err
 		}
@@ -268,6 +276,9 @@ func (m *Meta) close() error {
 	m.fail(ErrClosed)
 	if m.cancel != nil {
 		m.cancel()
+	}
+	if m.backed != nil {
+		m.backed.stop()
 	}
 	m.tasks.Wait()
 	if m.embedded != nil {

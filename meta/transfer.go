@@ -34,6 +34,7 @@ func OpenTransfer(ctx context.Context, cfg Config) (*Transfer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
+	m.transfer = true
 	if err := m.reach(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("open metadata: %w", err), m.Close())
 	}
@@ -67,8 +68,8 @@ func (t *Transfer) Close() error { return t.m.Close() }
 // Ledger is where the journal of a bucket is kept.
 func (t *Transfer) Ledger() *Ledger { return t.m.Ledger() }
 
-// Epoch is higher than that of every broker that used the external etcd before.
-func (t *Transfer) Epoch() int64 { return t.m.registration.Epoch() }
+// Epoch is higher than that of every broker that used the store before.
+func (t *Transfer) Epoch() int64 { return t.m.Life() }
 
 // Cluster is the id of the cluster that the store belongs to, "" if there is none.
 func (t *Transfer) Cluster(ctx context.Context) (string, error) {

@@ -18,7 +18,7 @@ import (
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
-// Cloud is a bucket and an external etcd.
+// Cloud is a bucket, and the metadata in an external etcd or in the same bucket.
 type Cloud struct {
 	Name string // of the bucket and the prefix, for people and to tell migrations apart
 	// Below is the part of the bucket that belongs to a cluster.
@@ -27,6 +27,16 @@ type Cloud struct {
 	First func(context.Context) (string, error)
 	// Etcd has the endpoints, the process that registers, and the copy of the key file. Its Dir is not used.
 	Etcd meta.Config
+	// Unchanged returns an error if a broker has written since the migration began. It is nil with an external etcd, which prevents that.
+	Unchanged func(context.Context) error
+}
+
+// metadata names the place of the metadata in messages.
+func (c Cloud) metadata() string {
+	if c.Etcd.Backing != nil {
+		return c.Name
+	}
+	return "etcd"
 }
 
 // Summary is what a migration has copied and compared.
@@ -130,11 +140,11 @@ func beginInCloud(ctx context.Context, cloud Cloud, cluster string, to *meta.Tra
 		return err
 	}
 	if other == cluster {
-		return fmt.Errorf("etcd already has the metadata of this cluster (%s): the migration has finished, or a broker uses it. Start the broker with "+
-			"--store %s", cluster, cloud.Name)
+		return fmt.Errorf("%s already has the metadata of this cluster (%s): the migration has finished, or a broker uses it. Start the broker with "+
+			"--store %s", cloud.metadata(), cluster, cloud.Name)
 	}
 	if other != "" {
-		return fmt.Errorf("etcd is not empty: it has the metadata of cluster %s. Use an empty etcd", other)
+		return fmt.Errorf("%s is not empty: it has the metadata of cluster %s. Use an empty one", cloud.metadata(), other)
 	}
 	key, err := cloud.First(ctx)
 	if err != nil {
@@ -151,7 +161,7 @@ func beginInCloud(ctx context.Context, cloud Cloud, cluster string, to *meta.Tra
 	case begun == nil:
 		return fmt.Errorf("%s is not empty: it has the object %s. Use an empty bucket or another prefix", cloud.Name, key)
 	case *begun != want:
-		return fmt.Errorf("%s is not empty, and etcd has an unfinished migration of cluster %s to %s. Continue that one, or use an empty prefix",
+		return fmt.Errorf("%s is not empty, and there is an unfinished migration of cluster %s to %s. Continue that one, or use an empty prefix",
 			cloud.Name, begun.Cluster, begun.Store)
 	}
 	return nil
@@ -182,6 +192,9 @@ func (m *mover) fill(ctx context.Context, bucket object.Bucket, to *meta.Transfe
 // ToDisk copies the data of a stopped broker from its bucket and its etcd into an empty data directory.
 func ToDisk(ctx context.Context, cfg Config) (Summary, error) {
 	sum, err := toDisk(ctx, cfg)
+	if err == nil && cfg.Cloud.Unchanged != nil {
+		err = cfg.Cloud.Unchanged(ctx)
+	}
 	if err == nil {
 		err = endOnDisk(cfg.Dir)
 	}
@@ -206,11 +219,11 @@ func toDisk(ctx context.Context, cfg Config) (sum Summary, err error) {
 		return sum, err
 	}
 	if begun != nil {
-		return sum, errors.New("etcd has an unfinished migration into the bucket. Complete it first")
+		return sum, errors.New("there is an unfinished migration into the bucket. Complete it first")
 	}
 	image, err := records.Image(ctx)
 	if err != nil {
-		return sum, fmt.Errorf("read the metadata in etcd: %w", err)
+		return sum, fmt.Errorf("read the metadata in %s: %w", cfg.Cloud.metadata(), err)
 	}
 	sum.Cluster, sum.Topics = image.Cluster.ID, len(image.Topics)
 	from, err := openJournal(ctx, cfg, records, sum.Cluster, filepath.Join(dir, "cache"))

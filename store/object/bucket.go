@@ -11,6 +11,12 @@ import (
 // ErrNoObject means that an object does not exist.
 var ErrNoObject = errors.New("no such object")
 
+// ErrObjectExists means that an object was not created, because its key is in use.
+var ErrObjectExists = errors.New("the object exists")
+
+// ErrNoConditions means that the server cannot create an object on condition that its key is free.
+var ErrNoConditions = errors.New("the S3 server does not support conditional writes (If-None-Match)")
+
 // Info describes an object.
 type Info struct {
 	Key      string

@@ -82,6 +82,9 @@ func openCache(cfg Config, bucket Bucket, life context.Context) (*cache, error) 
 	if c.old, c.bytes, err = findOldFiles(cfg.CacheDir); err != nil {
 		return nil, err
 	}
+	if cfg.CacheRoom != nil {
+		c.max = min(c.max, max(c.bytes+cfg.CacheRoom(), memoryBlocks*blockBytes))
+	}
 	c.evict(c.max)
 	return c, nil
 }

@@ -180,12 +180,33 @@ func (s *S3) Below(dir string) *S3 {
 
 // Put implements Bucket.
 func (s *S3) Put(ctx context.Context, key string, body []byte) error {
-	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)),
-		minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, ContentType: "application/octet-stream"})
+	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), putOptions())
 	if err != nil {
 		return fmt.Errorf("put object %s: %w", key, err)
 	}
 	return nil
+}
+
+// putOptions sends an object in one request. An upload in parts would lose its condition.
+func putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, ContentType: "application/octet-stream"}
+}
+
+// Create is Put, but returns ErrObjectExists if the key is in use. Some servers ignore this condition.
+func (s *S3) Create(ctx context.Context, key string, body []byte) error {
+	options := putOptions()
+	options.SetMatchETagExcept("*")
+	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), options)
+	if err == nil {
+		return nil
+	}
+	switch minio.ToErrorResponse(err).StatusCode {
+	case http.StatusPreconditionFailed:
+		err = ErrObjectExists
+	case http.StatusNotImplemented:
+		err = ErrNoConditions
+	}
+	return fmt.Errorf("create object %s: %w", key, err)
 }
 
 // Get implements Bucket.
@@ -226,7 +247,7 @@ func (s *S3) List(ctx context.Context, prefix string) ([]Info, error) {
 		}
 		list = append(list, Info{Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified})
 	}
-	return list, nil
+	return list, ctx.Err() // an interrupted listing must not look complete
 }
 
 // listTimeout limits a listing of the complete bucket.
@@ -243,16 +264,19 @@ func (s *S3) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// First returns the key of any object, or "" if there is none.
-func (s *S3) First(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	o, some := <-s.client.ListObjects(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: s.prefix, MaxKeys: 1, Recursive: true})
-	if !some {
-		return "", nil
+// FirstOutside returns the key of any object that is not in a directory, or "" if there is none.
+func (s *S3) FirstOutside(ctx context.Context, dir string) (string, error) {
+	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: s.prefix, MaxKeys: 200, Recursive: true}) {
+		if o.Err != nil {
+			return "", fmt.Errorf("list objects: %w", o.Err)
+		}
+		// Some consoles create an empty object for the prefix itself.
+		if key := strings.TrimPrefix(o.Key, s.prefix); key != "" && !strings.HasPrefix(key, dir) {
+			return key, nil
+		}
 	}
-	if o.Err != nil {
-		return "", fmt.Errorf("list objects: %w", o.Err)
-	}
-	return strings.TrimPrefix(o.Key, s.prefix), nil
+	return "", ctx.Err()
 }
+
+// String returns the bucket and its prefix.
+func (s *S3) String() string { return s.at.String() }

@@ -27,6 +27,10 @@ type Config struct {
 	Memory   int64         // writes wait if more bytes than this are not uploaded yet: 128 MiB
 	CacheDir string
 	CacheMax int64 // the maximum size of the cache in bytes: 10 GiB
+	// CacheRoom returns how many more bytes the cache may use on its disk, which can be negative. If it is nil, the cache may fill the disk.
+	CacheRoom func() int64
+	// LedgerTroubles lists requests of the ledger that currently fail. It can be nil.
+	LedgerTroubles func() []string
 	// DeleteDelay is how long an unused object is kept, so that current readers do not fail: 10 min.
 	DeleteDelay time.Duration
 	// ImageFlushes is the number of flushes after which an image is written, so that the next broker does not have to read them:
@@ -382,6 +386,36 @@ func (s *Store) Close() error {
 	}
 	return nil
 }
+
+// Stopping announces Close. Partitions are closed before the store, and would wait forever for a bucket that does not respond. From now on,
+// the store fails if changes wait and nothing is committed for CloseTimeout.
+func (s *Store) Stopping() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.filling.awaited = true
+	s.nudge()
+	done, since := s.done, time.Now()
+	s.work.Go(func() {
+		ticker := time.NewTicker(s.cfg.CloseTimeout / 20)
+		defer ticker.Stop()
+		for time.Since(since) < s.cfg.CloseTimeout {
+			select {
+			case <-ticker.C:
+			case <-s.life.Done():
+				return
+			}
+			s.mu.RLock()
+			if s.done != done || s.done == s.last {
+				done, since = s.done, time.Now()
+			}
+			s.mu.RUnlock()
+		}
+		s.fail(errOverdue)
+	})
+}
+
+// Fence stops the store at once, because its ledger has stopped.
+func (s *Store) Fence(why error) { s.fail(why) }
 
 // errOverdue ends a store that could not be closed in time.
 var errOverdue = errors.New("the bucket or etcd did not answer, so the last records are lost. No producer was told that they are safe")

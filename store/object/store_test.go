@@ -174,6 +174,18 @@ func TestCloseGivesUp(t *testing.T) {
 	}
 }
 
+// TestStoppingEndsWaits has a partition wait for a bucket that does not answer, which keeps the broker from reaching Close.
+func TestStoppingEndsWaits(t *testing.T) {
+	cloud := storetest.NewCloud()
+	st, err := object.Open(t.Context(), object.Config{Life: 1, CacheDir: t.TempDir(), CloseTimeout: 100 * time.Millisecond}, cloud, cloud)
+	check(t, err)
+	cloud.SetFault(func(string, string) storetest.Fault { return storetest.Refused })
+	st.Stopping()
+	if _, err := st.Dir(partition(1)); err == nil || st.Close() == nil {
+		t.Errorf("a change gets %v, and Close must fail too", err)
+	}
+}
+
 func openDespiteFaults(t *testing.T, cloud *storetest.Cloud) *object.Store {
 	for range 1000 {
 		st, err := object.Open(t.Context(), object.Config{Stream: "1", Life: layout.Life(lives.Add(1)), Interval: time.Millisecond, CacheDir: t.TempDir(),

@@ -106,6 +106,9 @@ func (s *Store) Troubles() []string {
 	for what, why := range s.upkeep.trouble {
 		list = append(list, what+": "+why)
 	}
+	if s.cfg.LedgerTroubles != nil {
+		list = append(list, s.cfg.LedgerTroubles()...)
+	}
 	slices.Sort(list)
 	return list
 }

@@ -133,6 +133,18 @@ func (c *Cloud) Put(ctx context.Context, key string, body []byte) error {
 	})
 }
 
+// Create implements metalog.Bucket.
+func (c *Cloud) Create(ctx context.Context, key string, body []byte) error {
+	body = slices.Clone(body)
+	return c.do(ctx, "create", key, func() error {
+		if c.objects[key] != nil {
+			return object.ErrObjectExists
+		}
+		c.objects[key] = body
+		return nil
+	})
+}
+
 // Get implements object.Bucket.
 func (c *Cloud) Get(ctx context.Context, key string, from, n int64) (part []byte, err error) {
 	err = c.do(ctx, "get", key, func() error {

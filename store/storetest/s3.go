@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -22,6 +23,8 @@ import (
 type S3 struct {
 	// URL is the broker config hawser.store.url for this bucket.
 	URL string
+	// IgnoreConditions makes it overwrite objects despite If-None-Match, as Garage does.
+	IgnoreConditions atomic.Bool
 
 	mu      sync.Mutex
 	objects map[string]s3Object
@@ -63,6 +66,8 @@ func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !is || key == "":
 		s.list(w, r)
+	case r.Method == http.MethodPut && exists && r.Header.Get("If-None-Match") == "*" && !s.IgnoreConditions.Load():
+		w.WriteHeader(http.StatusPreconditionFailed)
 	case r.Method == http.MethodPut:
 		s.objects[key] = s3Object{body, time.Now()}
 		w.Header().Set("ETag", `"x"`)

@@ -1,0 +1,93 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/internal/eventually"
+)
+
+// onlyBucketArgs are the arguments of a broker that keeps records and metadata in the bucket.
+func onlyBucketArgs(s3 *s3Server) []string {
+	return onlyBucketAt("s3://hawser/only?endpoint=" + s3.URL)
+}
+
+func onlyBucketAt(store string) []string {
+	return []string{"--set", "hawser.store.passphrase=the passphrase of the tests", "--set", "hawser.store.flush.interval.ms=20", "--store", store}
+}
+
+func TestOnlyBucket_AMirrorSurvivesALostDisk(t *testing.T) {
+	t.Parallel()
+	mirrorAndLoseDisk(t, "lost-only-disk", onlyBucketArgs(startS3(t)))
+}
+
+func TestOnlyBucket_KillsWithALostDisk(t *testing.T) {
+	t.Parallel()
+	loseDisks(t, envInt("HAWSER_LOST_DISKS", 4), onlyBucketArgs(startS3(t)))
+}
+
+// TestOnlyBucket_Takeover starts a second machine while the first one is busy, and then the first one while the second one is paused.
+func TestOnlyBucket_Takeover(t *testing.T) {
+	t.Parallel()
+	args := onlyBucketArgs(startS3(t))
+	first, second := StartHawser(t, args...), newHawser(t, nil, append(args, "--node-id", "2")...)
+	stops := func(h, successor *Hawser) {
+		t.Helper()
+		eventually.True(t, "the replaced broker exits", h.process.ended)
+		log, err := os.ReadFile(h.logPath())
+		fatal(t, err)
+		if h.process.err == nil || !strings.Contains(string(log), "has taken over the bucket") || !strings.Contains(string(log), successor.data()) {
+			t.Errorf("it exits with %v, and must name its successor", h.process.err)
+		}
+	}
+	CreateTopic(t, Client(t, first.Kafka), "events", 2, 1, nil)
+	events := startEvents(t, &Hawser{Kafka: first.Kafka + "," + second.args[4]}, 2)
+	events.more(20)
+
+	begun := time.Now()
+	second.Start()
+	t.Logf("the second broker is ready after %v", time.Since(begun).Round(time.Millisecond))
+	stops(first, second)
+	file := filepath.Join(first.data(), "bucket-owner.json")
+	if out, code := runBroker(t, first.args); code == 0 || !strings.Contains(out, "delete "+file) {
+		t.Errorf("a restart of the replaced broker: exit %d\n%s", code, out)
+	}
+	events.more(20)
+
+	fatal(t, second.Signal(syscall.SIGSTOP))
+	fatal(t, os.Remove(file))
+	first.Start()
+	fatal(t, second.Signal(syscall.SIGCONT))
+	stops(second, first)
+	events.more(20)
+	events.stop()
+	events.check(readCommitted(t, first.Kafka, "events", 2))
+}
+
+// TestOnlyBucket_Migrate moves the data directories of a release into buckets. The mirror cluster runs there, and its source is moved back.
+func TestOnlyBucket_Migrate(t *testing.T) {
+	t.Parallel()
+	archives, err := filepath.Glob(filepath.Join(releases, "*.tar.zst"))
+	fatal(t, err)
+	openRelease(t, func(part string) (*Hawser, string) {
+		from, args := t.TempDir(), onlyBucketArgs(startS3(t))
+		unpack(t, archives[0], part, from)
+		migrated(t, "to-bucket", from, args)
+		if out, code := migrate(t, "to-bucket", from, args); code == 0 || !strings.Contains(out, "the migration has finished") {
+			t.Errorf("a second migration: exit %d\n%s", code, out)
+		}
+		h, secured := newSecured(t, args...)
+		if part == "source" {
+			h, secured = newSecured(t, onDisk...)
+			migrated(t, "to-disk", h.data(), args)
+		}
+		h.Start()
+		return h, secured
+	})
+}
