@@ -37,7 +37,7 @@ func (b *Broker) announce(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, knownTime)
 	defer cancel()
-	asked, revision := map[int32]int64{}, b.meta.Image().Revision
+	asked, revision := map[int32]int64{}, b.meta.Image().Changed
 	for _, node := range others {
 		asked[node] = revision
 	}

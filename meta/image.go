@@ -9,7 +9,10 @@ import (
 
 // Image has all records at one revision. It never changes, so it can be read at any time without a lock.
 type Image struct {
-	Revision   int64
+	Revision int64
+	// Changed is the revision of the last known change of a record. The images of all brokers reach it. Revision can be higher after a start,
+	// because etcd has other keys too.
+	Changed    int64
 	Cluster    Cluster
 	Topics     map[kafka.TopicID]*Topic
 	TopicIDs   map[string]kafka.TopicID // by name
@@ -105,7 +108,7 @@ func (d *draft) apply(r record) error {
 		}
 		d.owned[k.kind] = true
 	}
-	d.img.Revision = max(d.img.Revision, r.revision)
+	d.img.Revision, d.img.Changed = max(d.img.Revision, r.revision), max(d.img.Changed, r.revision)
 	if r.value == nil {
 		delete(d.img.revs[k.kind], k.id)
 		return kind.remove(&d.img, k.id)
