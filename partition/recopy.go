@@ -298,6 +298,7 @@ func (o *Owner) DropCopy(ctx context.Context, topic, copied kafka.TopicID, parti
 }
 
 func (o *Owner) dropCopy(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID) error {
+	at := kafka.PartitionID{Topic: copied, Partition: id.Partition}
 	if p := o.Get(id); p != nil {
 		if err := p.lockTransition(ctx); err != nil {
 			return err
@@ -309,9 +310,10 @@ func (o *Owner) dropCopy(ctx context.Context, id kafka.PartitionID, copied kafka
 		if p.Entry().Home == copied {
 			return nil
 		}
+	} else if o.cfg.Life != 0 && o.Get(at) == nil {
+		return nil // the directory may be the log of a partition that is moving between brokers
 	}
 	defer o.changing(copied)()
-	at := kafka.PartitionID{Topic: copied, Partition: id.Partition}
 	o.mu.Lock()
 	c := o.partitions[at]
 	delete(o.partitions, at)

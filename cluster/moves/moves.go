@@ -104,6 +104,9 @@ func (m *Mover) Begin(ctx context.Context) error {
 	// Directories of partitions that others have taken over since. Those of unknown topics are left to the caller.
 	elsewhere := map[kafka.PartitionID]bool{}
 	for topic, states := range img.Partitions {
+		if !states.CopyOf.IsZero() {
+			continue // its directory may have replaced the log of a mirror partition that has moved here since
+		}
 		for n := range states.List {
 			if e, id := &states.List[n], (kafka.PartitionID{Topic: topic, Partition: int32(n)}); e.Leader != m.env.View.Self() && e.Life != 0 {
 				for _, dir := range e.Dirs(id) {
@@ -159,7 +162,7 @@ func (m *Mover) Left(ctx context.Context) error {
 		left := 0
 		for _, states := range m.env.Metadata.Image().Partitions {
 			for n := range states.List {
-				if states.List[n].Life == m.env.Life {
+				if states.List[n].Life == m.env.Life && states.CopyOf.IsZero() { // the next leader makes a new copy
 					left++
 				}
 			}
@@ -216,6 +219,8 @@ func (m *Mover) step(ctx context.Context, serving bool) (later bool, err error) 
 
 // open opens topics, and tells the coordinators.
 func (m *Mover) open(ctx context.Context, topics []kafka.TopicID) error {
+	img := m.env.Metadata.Image()
+	topics = slices.DeleteFunc(topics, func(id kafka.TopicID) bool { return img.Topics[id] == nil }) // links open their copies themselves
 	if len(topics) == 0 {
 		return nil
 	}
