@@ -38,6 +38,7 @@ var layers = [][]string{
 	{"link/fetcher"},
 	{"link/source", "link/journal"},
 	{"link/records", "link/settings"},
+	{"link/leaders"},
 	{"link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/task", "link/verify"},
 	{"link/remote", "link/fetching", "link/schedule"},
 	{"link"},

@@ -29,9 +29,16 @@ type allLinks struct {
 	entries                             linkCall[[]link.ConfigEntry]
 	sourceTopics                        linkCall[[]link.SourceTopic]
 	command                             linkCall[[]link.Outcome]
-	verify, verification                linkCall[verify.Verification]
+	verify                              linkCall[verify.Verification]
+	verification                        linkCall[signedVerification]
 	deleteLink, alterConfigs, mayDelete linkCall[struct{}]
 	answerCluster                       linkCall[[]byte]
+}
+
+// signedVerification carries a verification between brokers. Its own JSON is the text that is signed, so it lacks the signature.
+type signedVerification struct {
+	Result verify.Verification
+	Signed string
 }
 
 var (
@@ -78,8 +85,9 @@ func newAllLinks(b *Broker) *allLinks {
 		verify: linkCall[verify.Verification]{b, "links.verify", false, func(_ context.Context, a linkAsked) (verify.Verification, error) {
 			return ls.Verify(a.Link, a.Topic)
 		}},
-		verification: linkCall[verify.Verification]{b, "links.verification", false, func(_ context.Context, a linkAsked) (verify.Verification, error) {
-			return ls.Verification(a.Link, a.Topic)
+		verification: linkCall[signedVerification]{b, "links.verification", false, func(_ context.Context, a linkAsked) (signedVerification, error) {
+			v, err := ls.Verification(a.Link, a.Topic)
+			return signedVerification{v, v.Signed}, err
 		}},
 		deleteLink: linkCall[none]{b, "links.delete", true, func(ctx context.Context, a linkAsked) (none, error) {
 			return none{}, ls.Delete(ctx, a.Link, a.Force, a.ValidateOnly)
@@ -223,7 +231,9 @@ func (l *allLinks) Verify(name, topic string) (verify.Verification, error) {
 
 // Verification implements rest.Links.
 func (l *allLinks) Verification(name, topic string) (verify.Verification, error) {
-	return l.verification.askSoon(linkAsked{Link: name, Topic: topic})
+	v, err := l.verification.askSoon(linkAsked{Link: name, Topic: topic})
+	v.Result.Signed = v.Signed
+	return v.Result, err
 }
 
 // CheckDeletion says why a topic cannot be deleted; see link.Links.

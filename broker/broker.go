@@ -423,7 +423,6 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		Stopped:           b.recordStops,
 		Logger:            b.log,
 		Cluster:           b.linkCluster(),
-		Reports:           b.askReports(),
 	})
 	b.onClose(func() error { b.links.Close(); return nil })
 	if err := b.links.Start(ctx); err != nil {

@@ -29,7 +29,7 @@ const (
 	callAlterBroker   = "broker.alter-configs"
 	callAwaitMetadata = "metadata.await"
 	callEvents        = "events.list"
-	callLinkReport    = "links.report"
+	callLinkStep      = "links.step"
 )
 
 // openCalls lets other brokers ask this one about the partitions, groups and configs that it has.
@@ -45,7 +45,7 @@ func (b *Broker) openCalls(context.Context) error {
 	b.calls[callAlterBroker] = peers.On((&restConfigs{b}).alterOwn)
 	b.calls[callAwaitMetadata] = peers.On(b.awaitMetadata)
 	b.calls[callEvents] = peers.On(b.eventsHere)
-	b.calls[callLinkReport] = peers.On(b.linkReport)
+	b.calls[callLinkStep] = b.linkSteps()
 	b.allLinks.addTo(b.calls)
 	return nil
 }
@@ -56,13 +56,18 @@ func onBroker[In, Out any](ctx context.Context, b *Broker, node int32, method st
 	if node == b.cfg.NodeID {
 		return here(ctx, in)
 	}
-	if _, limited := ctx.Deadline(); !limited {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, callTime)
-		defer cancel()
-	}
+	ctx, cancel := withDefaultTimeout(ctx, callTime)
+	defer cancel()
 	err = b.peers.Call(ctx, node, method, in, &out)
 	return out, err
+}
+
+// withDefaultTimeout limits a context that has no deadline.
+func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if _, limited := ctx.Deadline(); limited {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, timeout)
 }
 
 // onLeader has the leader of a partition answer. While the partition moves, it waits for the new leader.

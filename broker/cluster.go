@@ -28,9 +28,6 @@ func (b *Broker) life() int64 {
 
 // openMoves makes this broker one of several that share a bucket, and takes back the partitions that it had.
 func (b *Broker) openMoves(ctx context.Context) error {
-	if img := b.meta.Image(); len(img.Links) > 0 && b.isShared(img) {
-		return errLinks
-	}
 	b.view = &cluster.Several{ID: b.cfg.NodeID, Source: b.meta}
 	b.mover = moves.New(moves.Env{
 		View:       b.view,
@@ -129,9 +126,6 @@ func (b *Broker) servedPartition(id kafka.PartitionID) *partition.Partition {
 	return b.owner.Get(id)
 }
 
-var errLinks error = kafka.Errorf(kafka.InvalidRequest, "A cluster of several brokers cannot have cluster links yet. Use one broker, with the "+
-	"broker ID (node.id) that has the partitions, or delete the links.")
-
 // prepare completes changes of the metadata before they are written: new partitions get leaders.
 func (b *Broker) prepare(img *meta.Image, changes []meta.Change) ([]meta.Change, error) {
 	if b.mover == nil {
@@ -139,9 +133,6 @@ func (b *Broker) prepare(img *meta.Image, changes []meta.Change) ([]meta.Change,
 	}
 	changes = slices.Clone(changes)
 	for i, c := range changes {
-		if l := c.Link(); l != nil && img.Links[l.ID] == nil && b.isShared(img) {
-			return nil, errLinks
-		}
 		if states := c.Partitions(); states != nil {
 			changes[i] = meta.PutPartitions(b.place(img, states))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -34,4 +35,12 @@ func (b *Broker) PeersOfItself() *peers.Peers {
 		}
 	}
 	return b.newPeers(&cluster.Alone{Broker: self, Image: b.meta.Image})
+}
+
+// Metadata is the broker's metadata.
+func (b *Broker) Metadata() *meta.Meta { return b.meta }
+
+// Move begins to move partitions to other brokers.
+func (b *Broker) Move(ctx context.Context, to map[kafka.PartitionID]int32) error {
+	return b.mover.Move(ctx, to)
 }

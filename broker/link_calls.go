@@ -16,6 +16,7 @@ const linkTime = time.Minute
 
 // linkAsked is a call about a link. Each method uses the fields that it needs.
 type linkAsked struct {
+	ID           kafka.TopicID      `json:",omitzero"` // of the link, if only its coordinator may answer
 	Link         string             `json:",omitempty"`
 	Links        []string           `json:",omitempty"` // by name
 	Topic        string             `json:",omitempty"`
@@ -46,6 +47,10 @@ type linkAnswer[T any] struct {
 func (c linkCall[T]) addTo(methods peers.Methods) { methods[c.name] = peers.On(c.answer) }
 
 func (c linkCall[T]) answer(ctx context.Context, asked linkAsked) (answer linkAnswer[T], err error) {
+	if !asked.ID.IsZero() && (c.b.coordinatorOf(asked.ID.String()) != c.b.cfg.NodeID || !c.b.meta.Registration().Alive()) {
+		// Its metadata may be old, and the other cluster decides about a reversal by the answer.
+		return answer, kafka.Errorf(kafka.NotCoordinator, "The link is moving to another broker. Try again.")
+	}
 	if asked.Link != "" {
 		link.Reporter{Links: c.b.links}.AwaitStart(ctx, asked.Link)
 	}
@@ -72,11 +77,9 @@ func (c linkCall[T]) askFor(ctx context.Context, id kafka.TopicID, asked linkAsk
 	if c.b.view == nil {
 		return c.here(ctx, asked)
 	}
-	if _, limited := ctx.Deadline(); !limited {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, linkTime)
-		defer cancel()
-	}
+	ctx, cancel := withDefaultTimeout(ctx, linkTime)
+	defer cancel()
+	asked.ID = id
 	at := kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(id.String(), c.b.topics.offsetsPartitions())}
 	answer, err := onLeader(ctx, c.b, at, c.name, asked, c.answer)
 	if answer.Failed != nil {
@@ -119,30 +122,4 @@ func askAll[T any](ctx context.Context, c linkCall[[]T], asked linkAsked) (list 
 		list = append(list, answer.Value...)
 	}
 	return list, unknown
-}
-
-// linkReport says how far the mirror partitions are that this broker leads.
-func (b *Broker) linkReport(_ context.Context, asked link.ReportAsked) (link.Report, error) {
-	return link.Reporter{Links: b.links}.Report(asked), nil
-}
-
-// askReports returns what asks the other brokers for their reports; nil with embedded storage.
-func (b *Broker) askReports() func(context.Context, link.ReportAsked) ([]link.Report, error) {
-	if b.view == nil {
-		return nil
-	}
-	return func(ctx context.Context, about link.ReportAsked) (list []link.Report, err error) {
-		asked := map[int32]link.ReportAsked{}
-		for _, node := range b.others() {
-			asked[node] = about
-		}
-		answers, failed := onEach(ctx, b, asked, callLinkReport, b.linkReport)
-		for _, report := range answers {
-			list = append(list, report)
-		}
-		if len(failed) > 0 {
-			err = why(failed)
-		}
-		return list, err
-	}
 }

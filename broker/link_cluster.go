@@ -2,10 +2,14 @@ package broker
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"slices"
 
+	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/records"
 )
 
 // linkCluster is how links use the other brokers. It is nil with embedded storage.
@@ -13,21 +17,33 @@ func (b *Broker) linkCluster() link.Cluster {
 	if b.mover == nil {
 		return nil
 	}
-	return linkCluster{b}
+	return linkCluster{b, &topicLocks{}}
 }
 
-type linkCluster struct{ b *Broker }
+type linkCluster struct {
+	b     *Broker
+	locks *topicLocks
+}
 
 // Self implements link.Cluster.
 func (c linkCluster) Self() int32 { return c.b.cfg.NodeID }
 
-// Coordinator implements link.Cluster. A link is coordinated where a consumer group with its ID would be.
-func (c linkCluster) Coordinator(id kafka.TopicID) (partition, node int32) {
-	partition = kafka.PartitionFor(id.String(), c.b.topics.offsetsPartitions())
+// Others implements link.Cluster.
+func (c linkCluster) Others() []int32 { return c.b.others() }
+
+// Leader implements link.Cluster.
+func (c linkCluster) Leader(id kafka.PartitionID) (node int32, ok bool) {
+	node, _, ok = c.b.view.Leader(id)
+	return node, ok
+}
+
+// Coordinator implements link.Cluster.
+func (c linkCluster) Coordinator(group string) (partition, node int32) {
+	partition = kafka.PartitionFor(group, c.b.topics.offsetsPartitions())
 	if c.b.topics.ByName(kafka.ConsumerOffsetsTopic) == nil {
 		return partition, -1
 	}
-	return partition, c.b.coordinatorOf(id.String())
+	return partition, c.b.coordinatorOf(group)
 }
 
 // Prepare implements link.Cluster.
@@ -38,13 +54,91 @@ func (c linkCluster) Prepare(ctx context.Context) error {
 	return nil
 }
 
+// Served implements link.Cluster. An offline partition counts, because it must not block a failover.
+func (c linkCluster) Served(name string) []int32 {
+	served := c.b.groups.Served()
+	if name == kafka.TransactionStateTopic {
+		served = c.b.txns.Served()
+	}
+	for topic, n := c.b.topics.ByName(name), int32(0); topic != nil && n < topic.Partitions; n++ {
+		if p := (records.Owned{Owner: c.b.owner}).Mirror(kafka.PartitionID{Topic: topic.ID, Partition: n}); p != nil && p.Err() != nil {
+			served = append(served, n)
+		}
+	}
+	return served
+}
+
+// Lock implements link.Cluster.
+func (c linkCluster) Lock(topics []kafka.TopicID) (unlock func()) {
+	var unlocks []func()
+	for _, id := range slices.SortedFunc(slices.Values(topics), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) }) {
+		unlocks = append(unlocks, c.locks.lock(id))
+	}
+	return func() {
+		for _, unlock := range unlocks {
+			unlock()
+		}
+	}
+}
+
+// PlaceBeside implements link.Cluster.
+func (c linkCluster) PlaceBeside(ctx context.Context, topic, other kafka.TopicID) error {
+	to := map[kafka.PartitionID]int32{}
+	for found, n := c.b.topics.ByID(topic), int32(0); found != nil && n < found.Partitions; n++ {
+		if node, ok := c.Leader(kafka.PartitionID{Topic: other, Partition: n}); ok {
+			to[kafka.PartitionID{Topic: topic, Partition: n}] = node
+		}
+	}
+	return c.b.mover.Move(ctx, to)
+}
+
+// linkStep is a call of package leaders between brokers, or its result.
+type linkStep[T any] struct {
+	Name     string        `json:",omitempty"`
+	Link     kafka.TopicID `json:",omitzero"`
+	Revision int64         // of the sender's metadata
+	Value    T
+}
+
+// Call implements link.Cluster.
+func (c linkCluster) Call(ctx context.Context, node int32, name string, link kafka.TopicID, in, out any) error {
+	ctx, cancel := withDefaultTimeout(ctx, callTime)
+	defer cancel()
+	result := linkStep[any]{Value: out}
+	if err := c.b.peers.Call(ctx, node, callLinkStep, linkStep[any]{name, link, c.b.meta.Image().Changed, in}, &result); err != nil {
+		return err
+	}
+	_, err := c.b.awaitMetadata(ctx, result.Revision)
+	return err
+}
+
+// linkSteps answers linkCluster.Call.
+func (b *Broker) linkSteps() peers.Method {
+	steps := link.Reporter{Links: b.links}.Calls()
+	return peers.On(func(ctx context.Context, asked linkStep[json.RawMessage]) (result linkStep[any], err error) {
+		step := steps[asked.Name]
+		if step == nil {
+			return result, kafka.Errorf(kafka.BrokerNotAvailable, "The version of broker %d does not know %s. Upgrade it.", b.cfg.NodeID, asked.Name)
+		}
+		if _, err := b.awaitMetadata(ctx, asked.Revision); err != nil {
+			return result, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not have the newest metadata yet.", b.cfg.NodeID)
+		}
+		result.Value, err = step(ctx, asked.Link, asked.Value)
+		result.Revision = b.meta.Image().Changed
+		if !b.meta.Registration().Alive() {
+			err = kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d has lost its registration in etcd.", b.cfg.NodeID)
+		}
+		return result, err
+	})
+}
+
 // coordinateLinks gives this broker its share of the work that one broker does for each link.
 func (b *Broker) coordinateLinks(ctx context.Context) error {
 	if b.mover == nil {
 		return nil
 	}
 	if len(b.meta.Image().Links) > 0 { // they may come from a data directory without consumer groups
-		if err := (linkCluster{b}).Prepare(ctx); err != nil {
+		if err := (linkCluster{b: b}).Prepare(ctx); err != nil {
 			return err
 		}
 	}

@@ -407,6 +407,11 @@ func TestGroupOffsetsComeAlong(t *testing.T) {
 func (s *site) again(meanwhile ...func()) {
 	s.t.Helper()
 	s.kgo.Close()
+	if s.all != nil {
+		s.b = s.all.restart(meanwhile...)
+		s.connect()
+		return
+	}
 	address := s.b.KafkaAddress()
 	stop(s.t, s.b)
 	for _, do := range meanwhile {

@@ -23,6 +23,7 @@ type site struct {
 	name string
 	b    *broker.Broker
 	dir  string
+	all  *several // nil if b is the only broker
 	kgo  *kgo.Client
 	rest *rest.Client
 }
@@ -44,7 +45,12 @@ func newSite(t *testing.T, name string) *site {
 func newSiteWith(t *testing.T, name string, settings map[string]string) *site {
 	t.Helper()
 	s := &site{t: t, name: name, dir: t.TempDir()}
-	s.b = start(t, s.dir, settings)
+	if strings.HasPrefix(t.Name(), severalBrokersTests) {
+		s.all = startSeveral(t, 3, settings)
+		s.b = s.all.brokers[0]
+	} else {
+		s.b = start(t, s.dir, settings)
+	}
 	s.connect()
 	return s
 }
@@ -171,8 +177,7 @@ func (s *site) ends(topic string, partitions int32, want int64) {
 	s.t.Helper()
 	eventually.Within(s.t, 20*time.Second, fmt.Sprintf("%s: %s ends at %d", s.name, topic, want), func() (bool, string) {
 		list, err := kadm.NewClient(s.kgo).ListEndOffsets(within(s.t), topic)
-		s.must(err)
-		level, text := true, ""
+		level, text := err == nil, fmt.Sprint(err, "; ")
 		list.Each(func(o kadm.ListedOffset) {
 			level = level && o.Err == nil && o.Offset == want
 			text += fmt.Sprint(o.Partition, ": ", o.Offset, " ", o.Err, "; ")

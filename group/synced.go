@@ -57,12 +57,15 @@ func (c *Coordinator) syncedRecord(g *group, want Synced, live func(kafka.TopicP
 		return batch.Record{}, false
 	}
 	start, end, ok := c.env.Bounds(tp)
-	if !ok || end == kafka.NoOffset {
+	if !ok {
 		return batch.Record{}, false
+	}
+	if end != kafka.NoOffset { // otherwise another broker leads it, and the caller has limited the offset
+		want.Offset = min(max(want.Offset, start), end)
 	}
 	id, _ := c.env.TopicID(tp.Topic)
 	now := time.Now()
-	next := commit{offset: min(max(want.Offset, start), end), epoch: kafka.NoEpoch, metadata: want.Metadata,
+	next := commit{offset: want.Offset, epoch: kafka.NoEpoch, metadata: want.Metadata,
 		at: now.UnixMilli(), expires: -1, topic: id}
 	if had, ok := c.committed(g, tp); ok && had.offset == next.offset && had.metadata == next.metadata {
 		had.seen = next.at

@@ -11,6 +11,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/failover"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -151,7 +153,8 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 // check checks the command for each topic, and changes nothing. A dry run ends here.
 func (e *execution) check(ctx context.Context, img *meta.Image, names []string) {
 	e.prove(ctx, img, names)
-	open := e.openTransactions(img, names)
+	states := e.failoverStates(ctx, img)
+	open := e.openTransactions(img, names, states)
 	e.askPeer(ctx, img, names, open)
 	e.askRestoring(ctx, img, names)
 	e.planRestores(ctx, img, names)
@@ -168,13 +171,11 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		}
 		if img.Mirrors[m.Topic.ID] != nil {
 			out.Lags = e.ls.mirrorInfo(img, e.link, m, h).Lags
-			e.showUnheard(m, out, unheard[m.Topic.ID])
+			e.showUnheard(m, out, unheard[m.Topic.ID], h)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
 		out.Missing = missing[m.Topic.ID]
-		if r := e.ls.runner(e.link.ID); r != nil && (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) {
-			out.Offline = r.stops.Offline(m)
-		}
+		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)
 		if err := e.allowed(m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
@@ -297,14 +298,26 @@ func (e *execution) logStored() {
 		"first", strings.Join(names[:min(len(names), 3)], ","))
 }
 
+// failoverStates reads the partitions of the link's mirror topics if the command is a failover. A broker that does not answer must not prevent the
+// failover: the lags in the outcome say which partitions are unknown.
+func (e *execution) failoverStates(ctx context.Context, img *meta.Image) leaders.Parts[leaders.State] {
+	if e.event != mirror.FailoverAsked && e.event != mirror.FailoverForced {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, hearMax)
+	defer cancel()
+	states, _ := leaders.StatesWithTransactions(ctx, e.ls.broker, leaders.Of(records.Mirrors(img, e.link.ID)...))
+	return states
+}
+
 // openShown is how many open transactions a command lists for one topic at most.
 const openShown = 100
 
 // openTransactions lists the transactions that a failover aborts, by topic. It marks those that are also open in another mirror topic of the link, which
 // continues.
-func (e *execution) openTransactions(img *meta.Image, names []string) map[kafka.TopicID][]OpenTransaction {
+func (e *execution) openTransactions(img *meta.Image, names []string, states leaders.Parts[leaders.State]) map[kafka.TopicID][]OpenTransaction {
 	stopped := make(map[kafka.TopicID][]OpenTransaction)
-	if e.event != mirror.FailoverAsked && e.event != mirror.FailoverForced {
+	if states == nil {
 		return stopped
 	}
 	continues := map[kafka.ProducerID]bool{}
@@ -314,13 +327,8 @@ func (e *execution) openTransactions(img *meta.Image, names []string) map[kafka.
 		}
 		_, asked := slices.BinarySearch(names, m.Topic.Name)
 		for p := range m.Topic.Partitions {
-			part := e.ls.env.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
-			if part == nil {
-				continue
-			}
-			for _, producer := range part.Producers() {
+			for _, producer := range states[m.Topic.ID][p].Transactions {
 				switch {
-				case producer.TxnStart == kafka.NoOffset:
 				case !asked:
 					continues[producer.ID] = true
 				case len(stopped[m.Topic.ID]) < openShown:

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -64,7 +65,7 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 	if err := r.creation.store(ctx, made); err != nil {
 		return MirrorInfo{}, err
 	}
-	if err := r.creation.open(ctx, made.topic.ID, made.starts); err != nil {
+	if err := leaders.Begin(ctx, ls.broker, made.topic.ID, made.starts); err != nil {
 		// The link finishes in the background what is stored, also after a restart.
 		ls.env.Logger.Warn("new mirror topic is not open yet", "link", link, "topic", name, "error", err)
 	}
@@ -81,8 +82,10 @@ func (c *creation) CreateMirror(ctx context.Context, source string) error {
 	return err
 }
 
-// HasCaughtUp implements schedule.Topics.
-func (c *creation) HasCaughtUp(m records.Mirror) bool { return c.partitions.CaughtUpOnce(m) }
+// CaughtUpOnce implements schedule.Topics.
+func (c *creation) CaughtUpOnce(ctx context.Context, mirrors []records.Mirror) []records.Mirror {
+	return c.partitions.CaughtUpOnce(ctx, mirrors)
+}
 
 // ValidateMirror returns the topic that CreateMirror would create.
 func (ls *Links) ValidateMirror(ctx context.Context, link string, spec MirrorSpec) (*meta.Topic, error) {
@@ -343,27 +346,6 @@ func (c *creation) store(ctx context.Context, made *newMirror) error {
 	return nil
 }
 
-// open opens the partitions of a mirror topic, and gives their start offsets to those that have no role yet.
-func (c *creation) open(ctx context.Context, id kafka.TopicID, starts []kafka.Offset) error {
-	if err := c.ls.env.OpenTopic(ctx, id); err != nil {
-		return fmt.Errorf("open the partitions: %w", err)
-	}
-	var g errgroup.Group
-	for p, start := range starts {
-		part := c.ls.env.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: int32(p)})
-		if part == nil || start < 0 {
-			continue
-		}
-		g.Go(func() error {
-			if err := part.BecomeMirror(ctx, start); err != nil {
-				return fmt.Errorf("make partition %d a mirror: %w", p, err)
-			}
-			return nil
-		})
-	}
-	return g.Wait()
-}
-
 // Widen adds partitions that the source topic has gained. They begin at the source's first offset, whatever the start spec says, because nothing in
 // them was skipped on purpose.
 func (c *creation) Widen(ctx context.Context, id kafka.TopicID, partitions int32) error {
@@ -458,7 +440,7 @@ func (c *creation) setUp(ctx context.Context, id kafka.TopicID) error {
 			return fmt.Errorf("read the start offset of partition %d: %w", p, err)
 		}
 	}
-	if err := c.open(ctx, id, starts); err != nil {
+	if err := leaders.Begin(ctx, c.ls.broker, id, starts); err != nil {
 		return err
 	}
 	c.Wake()

@@ -80,7 +80,7 @@ func (ls *Links) Mirror(link, topic string) (MirrorInfo, error) {
 const storedMax = time.Second
 
 // awaitStored waits for mirrors whose partitions accept records already while STOPPED is being stored. STOPPED is shown once it is stored,
-// so that the next command works, and no record is accepted while something else is shown (case C53).
+// so that the next command works, and no record is accepted while something else is shown.
 func awaitStored(metadata Metadata, list []MirrorInfo) {
 	ctx, cancel := context.WithTimeout(context.Background(), storedMax)
 	defer cancel()
@@ -152,11 +152,11 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m records.Mirror, 
 	info.StateMs = v.sinceMs(info.Status, m.Rec.StateMs)
 	info.storing = v.writing
 	info.Lags = lags(m, v, ls.env.Now())
-	r.showRecopy(m, v, &info)
+	v.showRecopy(m, &info)
 	switch {
 	case info.Err != string(mirror.NoError) || !m.State.Live():
 	case v.judged.Problem.Code == string(mirror.StorageError):
-		info.Err, info.ErrText = v.judged.Problem.Code, v.judged.Problem.Text+r.repairText(m)
+		info.Err, info.ErrText = v.judged.Problem.Code, v.judged.Problem.Text+v.repairText(m)
 	case !m.State.Fetches():
 	case info.Status == mirror.StatusLinkFailed && v.health.Problem.Code != "", info.Status == mirror.StatusSourceUnavailable && v.health.Problem.Code != "":
 		info.Err, info.ErrText = v.health.Problem.Code, v.health.Problem.Text
@@ -200,19 +200,19 @@ func (ls *Links) Entries(topic string) []ConfigEntry {
 }
 
 // repairText says that damaged partitions are copied again, or why not yet.
-func (r *runner) repairText(m records.Mirror) string {
+func (v view) repairText(m records.Mirror) string {
 	if m.Rec.Recopy != nil {
 		return ". It is being copied from the source again. You do not need to do anything"
 	}
-	if why := r.notes.explained(m.Topic.ID); why != "" {
+	if why := v.uncopied; why != "" {
 		return ". " + why
 	}
 	return ""
 }
 
 // showRecopy says how far a mirror topic is copied again, or why it is not.
-func (r *runner) showRecopy(m records.Mirror, v view, info *MirrorInfo) {
-	why := r.notes.explained(m.Topic.ID)
+func (v view) showRecopy(m records.Mirror, info *MirrorInfo) {
+	why := v.uncopied
 	if m.Rec.Recopy == nil {
 		if why != "" && info.Err == string(mirror.DeletionsMissed) {
 			info.ErrText += "; " + why

@@ -26,7 +26,7 @@ func (e *execution) stops() bool {
 
 // askEnds has a dry run of a command that ends mirroring ask the source what the mirrors lack, also while they or the link are paused.
 // It returns why that is unknown, by topic.
-func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]error {
+func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*plan.Problem {
 	r := e.ls.runner(e.link.ID)
 	if !e.cmd.ValidateOnly || !e.stops() || r == nil {
 		return nil
@@ -37,15 +37,13 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 			list = append(list, m)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, dryAskMax)
-	defer cancel()
-	return r.partitions.AskEnds(ctx, list, e.ls.env.Now())
+	return r.partitions.RefreshEnds(ctx, list, dryAskMax)
 }
 
 // showUnheard says in a dry run that the source did not say what the mirror lacks, and what else a promotion would wait for.
-func (e *execution) showUnheard(m records.Mirror, out *Outcome, unheard error) {
+func (e *execution) showUnheard(m records.Mirror, out *Outcome, unheard *plan.Problem, h *heard) {
 	if unheard != nil {
-		out.Unheard = &Coded{records.CodeOf(unheard), unheard.Error()}
+		out.Unheard = &Coded{unheard.Code, unheard.Text}
 		for p := range out.Lags {
 			if out.Lags[p].LastContact.Before(e.begun) {
 				out.Lags[p].Records = LagUnknown
@@ -57,7 +55,7 @@ func (e *execution) showUnheard(m records.Mirror, out *Outcome, unheard error) {
 		return
 	}
 	problem, is := r.remote.Blocked()
-	judged := r.partitions.Judge(m)
+	judged := r.view(e.ls.env.Metadata.Image(), m, h).judged
 	switch {
 	case is:
 		out.Waits = coded([]plan.Problem{problem})

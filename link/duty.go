@@ -103,7 +103,7 @@ func (ls *Links) coordinator(link kafka.TopicID) (node int32, here bool) {
 	if ls.env.Cluster == nil {
 		return -1, true
 	}
-	_, node = ls.env.Cluster.Coordinator(link)
+	_, node = ls.env.Cluster.Coordinator(link.String())
 	return node, node == ls.env.Cluster.Self()
 }
 
@@ -138,7 +138,7 @@ func (ls Coordinator) Release(partition int32) {
 // of lists the running links that belong to a partition of __consumer_offsets. It needs mu.
 func (ls Coordinator) of(partition int32) (list []*runner) {
 	for id, r := range ls.running {
-		if n, _ := ls.env.Cluster.Coordinator(id); n == partition {
+		if n, _ := ls.env.Cluster.Coordinator(id.String()); n == partition {
 			list = append(list, r)
 		}
 	}
@@ -150,6 +150,6 @@ func (ls Coordinator) coordinates(link kafka.TopicID) bool {
 	if ls.env.Cluster == nil {
 		return true
 	}
-	partition, _ := ls.env.Cluster.Coordinator(link)
+	partition, _ := ls.env.Cluster.Coordinator(link.String())
 	return ls.led[partition]
 }

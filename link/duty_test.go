@@ -8,20 +8,19 @@ import (
 )
 
 // places says where links are coordinated.
-type places struct{ nodes map[kafka.TopicID]int32 }
+type places struct {
+	Cluster // what the test never calls
+	node    int32
+}
 
 func (p *places) Self() int32 { return 1 }
 
-func (p *places) Coordinator(link kafka.TopicID) (partition, node int32) {
-	return int32(link[0]), p.nodes[link]
-}
-
-func (p *places) Prepare(context.Context) error { return nil }
+func (p *places) Coordinator(string) (partition, node int32) { return 3, p.node }
 
 // TestDutyMoves takes and releases the partition to which a link belongs. Its work must have ended when Release returns.
 func TestDutyMoves(t *testing.T) {
 	id := kafka.TopicID{3}
-	at := &places{nodes: map[kafka.TopicID]int32{id: 1}}
+	at := &places{node: 1}
 	ls := &Links{env: Env{Cluster: at}, led: map[int32]bool{}, running: map[kafka.TopicID]*runner{}}
 	r := &runner{ls: ls, id: id}
 	ls.running[id] = r
@@ -41,7 +40,7 @@ func TestDutyMoves(t *testing.T) {
 	if _, here := ls.coordinator(id); !here {
 		t.Error("this broker does not coordinate the link")
 	}
-	at.nodes[id] = 2
+	at.node = 2
 	if node, here := ls.coordinator(id); here || node != 2 {
 		t.Errorf("broker %d coordinates the link (here: %v)", node, here)
 	}

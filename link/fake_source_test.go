@@ -356,7 +356,7 @@ func (p *fakePool) heal(topic string, n int32) {
 	p.events(fetcher.Event{Mirror: tp, Kind: fetcher.Healed})
 }
 
-func (p *fakePool) CaughtUp(_ context.Context, topic string) (bool, string, error) {
+func (p *fakePool) CaughtUp(_ context.Context, topic string, _ []int32, _ int32) (bool, string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.asked++

@@ -392,16 +392,19 @@ func (p *fakePart) grow(to kafka.Offset) {
 }
 
 func (p *fakePart) BecomeMirror(ctx context.Context, start kafka.Offset) error {
-	err := p.parts.rig.meta.UpdatePartitions(ctx, []kafka.TopicID{p.id.Topic}, func(now *meta.Partitions) (*meta.Partitions, error) {
+	err := p.parts.rig.meta.UpdatePartitions(context.WithoutCancel(ctx), []kafka.TopicID{p.id.Topic}, func(now *meta.Partitions) (*meta.Partitions, error) {
 		now.List[p.id.Partition].Role = meta.RoleMirror
 		now.List[p.id.Partition].Generation++
 		return now, nil
 	})
+	if err != nil {
+		return err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.at.Role, p.at.Generation = meta.RoleMirror, p.at.Generation+1
 	p.at.LogStart, p.at.LogEnd, p.at.HighWatermark, p.at.LastStable = start, start, start, start
-	return err
+	return nil
 }
 
 func (p *fakePart) Producers() []partition.Producer {

@@ -46,27 +46,14 @@ type Env struct {
 	// Cluster is the brokers that share the partitions. If it is nil, this one has all of them.
 	Cluster Cluster
 
-	// Reports asks the other brokers what they say of the mirror partitions of links. Its error names those that did not answer. If it is nil, this
-	// broker has all partitions.
-	Reports func(ctx context.Context, about ReportAsked) ([]Report, error)
-
 	// Dial and NewPool are for tests. If they are nil, links use the real ones.
 	Dial    func(source.Config) (Source, error)
 	NewPool fetching.NewPool
 }
 
-// Cluster is what links use of the brokers of this cluster.
-type Cluster interface {
-	Self() int32 // this broker's ID
-	// Coordinator returns the partition of __consumer_offsets that a link belongs to, and the broker that leads it: -1 while it is moving. That
-	// broker does what is done once for the link.
-	Coordinator(link kafka.TopicID) (partition, node int32)
-	// Prepare makes it possible to coordinate links, before there is one.
-	Prepare(ctx context.Context) error
-}
-
 // What links use of the broker, and of their own parts.
 type (
+	Cluster         = records.Cluster
 	Metadata        = records.Metadata
 	Partitions      = records.Partitions
 	Transactions    = records.Transactions

@@ -52,8 +52,8 @@ func (l procedureLink) Storing() (done func()) {
 
 // CheckRecords implements failover.PromoteLink.
 func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) {
-	p.Facts.Judged = l.Judge(p.Mirror)
-	p.Facts.DataLevel, p.Facts.DataText = l.Compare(ctx, p.Mirror.Topic.Name)
+	found := l.Compare(ctx, p.Mirror)
+	p.Facts.Judged, p.Facts.DataLevel, p.Facts.DataText = found.Judged, found.CaughtUp, found.Text
 }
 
 // MarkMissed implements failover.StopLink.

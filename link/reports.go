@@ -3,12 +3,15 @@ package link
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
@@ -24,10 +27,11 @@ type Report struct {
 type PartReport struct {
 	Topic     kafka.TopicID
 	Partition int32
-	Status    fetcher.Status // without its Err
-	Fault     string         // the text of Status.Err
-	Open      bool           // it accepts writes
-	Recopy    *recopy.Progress
+	Status    fetcher.Status   // without its Err
+	Fault     string           // the text of Status.Err
+	Open      bool             // it accepts writes
+	Recopy    *recopy.Progress `json:",omitempty"`
+	Uncopied  string           `json:",omitempty"` // why its topic is not copied again
 }
 
 // ReportAsked selects mirror topics: those of links, or a single one.
@@ -36,8 +40,11 @@ type ReportAsked struct {
 	Topic kafka.TopicID `json:",omitzero"`
 }
 
-// Report describes the mirror partitions that this broker leads.
-func (ls Reporter) Report(asked ReportAsked) Report {
+var reportCall = leaders.Call[Reporter, ReportAsked, Report]{Name: "mirrors.report",
+	Here: func(_ context.Context, ls Reporter, asked ReportAsked) (Report, error) { return ls.report(asked), nil }}
+
+// report describes the mirror partitions that this broker leads.
+func (ls Reporter) report(asked ReportAsked) Report {
 	img := ls.env.Metadata.Image()
 	report := Report{At: ls.env.Now()}
 	for _, id := range asked.Links {
@@ -45,6 +52,7 @@ func (ls Reporter) Report(asked ReportAsked) Report {
 		if r == nil {
 			continue
 		}
+		health := r.remote.Health()
 		for _, m := range records.Mirrors(img, id) {
 			if !asked.Topic.IsZero() && asked.Topic != m.Topic.ID {
 				continue
@@ -57,6 +65,12 @@ func (ls Reporter) Report(asked ReportAsked) Report {
 				if said.Status.Err != nil {
 					said.Fault, said.Status.Err = said.Status.Err.Error(), nil
 				}
+				if said.Fault == "" && m.State.Fetches() && (health.State == mirror.LinkUnavailable || health.State == mirror.LinkFailed) {
+					// The coordinator may reach the source although this broker does not.
+					said.Status.Fault, said.Status.Since = plan.SourceUnreachable, health.Since
+					said.Fault = fmt.Sprintf("broker %d: %s", ls.env.Cluster.Self(), health.Problem.Text)
+				}
+				said.Uncopied = r.notes.explained(m.Topic.ID)
 				report.Parts = append(report.Parts, said)
 			}
 		}
@@ -72,13 +86,13 @@ type heard struct {
 
 // hear asks the other brokers about mirror partitions. It returns nil if there are no other brokers.
 func hear(ls *Links, about ReportAsked) *heard {
-	if ls.env.Reports == nil || len(about.Links) == 0 {
+	if ls.env.Cluster == nil || len(about.Links) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hearMax)
 	defer cancel()
 	asked := ls.env.Now()
-	reports, failed := ls.env.Reports(ctx, about)
+	reports, failed := reportCall.Others(ctx, Reporter{ls}, about)
 	h := &heard{parts: map[kafka.PartitionID]PartReport{}, missing: "It is moving to another broker."}
 	if failed != nil {
 		h.missing = failed.Error()
@@ -102,7 +116,7 @@ func hear(ls *Links, about ReportAsked) *heard {
 
 // hearOf is hear for links by name, nil for all.
 func hearOf(ls *Links, img *meta.Image, names []string) *heard {
-	if ls.env.Reports == nil {
+	if ls.env.Cluster == nil {
 		return nil
 	}
 	var links []kafka.TopicID
@@ -128,13 +142,13 @@ func (h *heard) partView(id kafka.PartitionID) partView {
 		one.missing = h.missing
 		return one
 	}
-	one.status, one.open, one.recopy = said.Status, said.Open, said.Recopy
+	one.status, one.open, one.recopy, one.uncopied = said.Status, said.Open, said.Recopy, said.Uncopied
 	return one
 }
 
 // isElsewhere reports whether another broker leads a partition.
 func (ls Reporter) isElsewhere(id kafka.PartitionID) bool {
-	return ls.env.Reports != nil && ls.env.Partitions.Mirror(id) == nil
+	return ls.env.Cluster != nil && ls.env.Partitions.Mirror(id) == nil
 }
 
 // Own describes links and mirror topics for the metrics of this broker. It has the lags of only those partitions that the broker leads. Coordinated

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/failover"
+	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/recopy"
@@ -16,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/schedule"
+	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -29,6 +31,7 @@ type runner struct {
 	// For each partition that this broker leads:
 	remote     *remote.Cluster      // the connection to the other cluster
 	partitions *fetching.Partitions // fetches mirror partitions, and knows how far they are
+	verifier   *verify.Leader
 
 	// Once for the link, on the broker that coordinates it:
 	tasks      *schedule.Tasks
@@ -58,14 +61,19 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	}
 	r.remote = remote.New(ls.local, rec, r)
 	r.partitions = fetching.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.Journal)
+	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: func() (fetcher.Source, error) { return r.remote.Source() }}
 	r.creation = newCreation(r)
 	r.tasks = schedule.New(ls.broker, r.remote, r.creation, func() schedule.Roles { return r.roles }, rec.ID, rec.Name)
-	procedures := procedureLink{Cluster: r.remote, Partitions: r.partitions, Tasks: r.tasks, notes: &r.notes, runner: r}
+	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
 	return r
+}
+
+func (r *runner) procedures() procedureLink {
+	return procedureLink{Cluster: r.remote, Partitions: r.partitions, Tasks: r.tasks, notes: &r.notes, runner: r}
 }
 
 // fetchLink is a link as the fetching of its partitions uses it.
@@ -85,21 +93,20 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 	if coordinates {
 		r.coordinate()
 	}
-	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run} {
+	copyAgain := func(ctx context.Context) {
+		recopy.NewRunner(r.ls.broker, r.procedures(), r.id, r.name).Run(ctx, r.copies)
+	}
+	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, copyAgain} {
 		r.wait.Go(func() { run(ctx) })
 	}
 }
 
 // coordinate begins what is done once for the link. duty.leave ends it.
 func (r *runner) coordinate() {
-	procedures := procedureLink{Cluster: r.remote, Partitions: r.partitions, Tasks: r.tasks, notes: &r.notes, runner: r}
-	copying := recopy.NewRunner(r.ls.broker, procedures, r.id, r.name)
-	list := []func(context.Context){
-		r.tasks.Run, r.promoteLoop, r.roles.Run, func(ctx context.Context) { copying.Run(ctx, r.copies) },
-	}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
-			r.deletions = recopy.NewDeletions(r.ls.broker, procedures, r.name) // another broker may have coordinated the link meanwhile
+			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
 			r.duty.looks.run(ctx, r.lookAfterLink)
 		})
 	}
@@ -114,6 +121,7 @@ func (r *runner) close() {
 	r.cancel()
 	r.duty.end()
 	r.wait.Wait()
+	r.verifier.Close()
 	r.partitions.Close()
 	r.remote.Close()
 }
@@ -174,7 +182,7 @@ func (r *runner) lookAfterLink(ctx context.Context) {
 // stopMirrors makes STOPPING mirror topics writable, and partitions that were offline when their topic was stopped.
 func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []records.Mirror) {
 	r.finishStops(ctx, mirrors)
-	if back := r.stops.Back(img, mirrors); len(back) > 0 {
+	if back := r.stops.Back(ctx, img, mirrors); len(back) > 0 {
 		resume := r.roles.Pause()
 		r.stops.OpenLate(ctx, back)
 		resume()
@@ -183,7 +191,7 @@ func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []rec
 
 // lookAfterMirrors finds what else there is to do for the link, and starts it.
 func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []records.Mirror) {
-	r.tasks.SyncFirst(mirrors)
+	r.tasks.SyncFirst(ctx, mirrors)
 	if r.deletions.Watch(ctx, mirrors) {
 		poke(r.copies)
 	}

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/fetcher"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -339,7 +341,11 @@ func TestOffsetsOnAPartitionOutOfServiceStay(t *testing.T) {
 		t.Errorf("a sync moved the offset from 80 to %d", at)
 	}
 	m := records.Mirror{Topic: r.meta.Image().Topics[r.meta.Image().TopicIDs["t"]]}
-	ends, _ := r.links.runner(r.meta.Image().LinkIDs["l"]).stops.Ends(r.meta.Image(), m)
+	states, err := leaders.States(t.Context(), r.links.broker, leaders.Of(m))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ends, _ := failover.Ends(r.meta.Image(), m, states[m.Topic.ID])
 	if ends[0] != math.MaxInt64 || ends[1] != 90 {
 		t.Errorf("a stop clamps to %v", ends)
 	}

@@ -1,7 +1,6 @@
 package link
 
 import (
-	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/verify"
 )
@@ -29,7 +28,7 @@ func (ls *Links) Verify(link, topic string) (verify.Verification, error) {
 		return verify.Verification{}, badRequest("%v", err)
 	}
 	begun, _ := ls.verifying.Last(m.Topic.ID)
-	ls.wait.Go(func() { ls.verifying.Run(ls.ctx, v, m, func() (fetcher.Source, error) { return r.remote.Source() }) })
+	ls.wait.Go(func() { ls.verifying.Run(ls.ctx, v, r.verifier) })
 	return begun, nil
 }
 

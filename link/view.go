@@ -17,10 +17,11 @@ import (
 
 // view is all that is known of one mirror topic at one moment.
 type view struct {
-	health  remote.Health
-	judged  plan.Judged
-	writing bool // every partition of a mirror topic that is stopping accepts writes already, and that is about to be stored
-	parts   []partView
+	health   remote.Health
+	judged   plan.Judged
+	writing  bool // every partition of a mirror topic that is stopping accepts writes already, and that is about to be stored
+	parts    []partView
+	uncopied string // why it is not copied again
 }
 
 type partView struct {
@@ -32,6 +33,7 @@ type partView struct {
 
 	elsewhere bool   // another broker leads it
 	missing   string // why nothing is known of it
+	uncopied  string // why its leader does not copy it again
 }
 
 // partViews looks at the partitions of a mirror topic. h is what other brokers say of theirs.
@@ -59,7 +61,7 @@ func (r *runner) partViews(img *meta.Image, m records.Mirror, h *heard) []partVi
 
 // view looks at a mirror topic.
 func (r *runner) view(img *meta.Image, m records.Mirror, h *heard) view {
-	v := view{health: r.remote.Health(), writing: m.State == mirror.Stopping}
+	v := view{health: r.remote.Health(), writing: m.State == mirror.Stopping, uncopied: r.notes.explained(m.Topic.ID)}
 	if v.health.Since.IsZero() && (v.health.State == mirror.LinkUnavailable || v.health.State == mirror.LinkFailed) {
 		v.health.Since = r.partitions.LastCaughtUp() // from before the start: some seconds older than the failure at most
 	}
@@ -71,7 +73,7 @@ func (r *runner) view(img *meta.Image, m records.Mirror, h *heard) view {
 			one.fault = plan.JudgeFault(f, now, limits)
 			faults = append(faults, f)
 		}
-		v.writing = v.writing && one.open
+		v.writing, v.uncopied = v.writing && one.open, cmp.Or(v.uncopied, one.uncopied)
 		one.part = mirror.Observe(mirror.PartFacts{
 			Topic: m.State, Halted: m.Rec.Paused || v.health.State == mirror.LinkPaused,
 			Open:  one.open,

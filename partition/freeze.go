@@ -11,7 +11,7 @@ import (
 
 // Freeze makes all partitions of a topic read-only for a reversal or restore, and returns their end offsets by partition number
 // (rule R3). The ends are stored once, after the last append has been synced. Another call for the same reversal returns the stored
-// ends. The caller must end open transactions before (rule R5).
+// ends. The caller must end open transactions before (rule R5). Partitions of other brokers have NoOffset.
 func (o *Owner) Freeze(ctx context.Context, topic kafka.TopicID, reversal string) ([]kafka.Offset, error) {
 	list := o.all(map[kafka.TopicID]bool{topic: true})
 	transitions := make([]*transition, 0, len(list))
@@ -21,7 +21,7 @@ func (o *Owner) Freeze(ctx context.Context, topic kafka.TopicID, reversal string
 	if err := o.carryOut(ctx, transitions); err != nil {
 		return nil, err
 	}
-	ends := make([]kafka.Offset, len(list))
+	ends := slices.Repeat([]kafka.Offset{kafka.NoOffset}, o.size(topic))
 	for _, p := range list {
 		frozen := p.Entry().Frozen
 		if frozen == nil || int(p.id.Partition) >= len(ends) {

@@ -151,7 +151,8 @@ type Appended struct {
 
 // Epochs returns the epoch cache, rising: the epochs of batches in the log.
 func (p *Partition) Epochs() []kafka.EpochStart {
-	if p.Err() != nil {
+	// The log of a partition that has moved is intact, and its next leader gets a journal entry with its last epoch.
+	if err := p.Err(); p.log == nil || err != nil && kafka.CodeOf(err) != kafka.NotLeaderForPartition {
 		return nil
 	}
 	return p.log.Epochs()

@@ -41,12 +41,13 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 	}
 	transitions := make([]*transition, 0, len(list))
 	for _, p := range list {
-		marks := min(recentMax, max(4, marksBytes/markBytes/partitions[p.id.Topic]))
+		marks := min(recentMax, max(4, marksBytes/markBytes/max(o.size(p.id.Topic), 1)))
 		transitions = append(transitions, p.stopTransition(link, marks))
 	}
 	var missing []error
 	for _, t := range topics {
 		switch all := o.size(t); {
+		case o.cfg.Life != 0: // other brokers stop the rest, and the caller checks that none is left
 		case partitions[t] == 0:
 			missing = append(missing, kafka.Errorf(kafka.UnknownTopicID, "The topic with id %s has no mirror partitions on this broker.", t))
 		case partitions[t] < all:

@@ -87,7 +87,15 @@ func (l copyLink) Explain(_ kafka.TopicID, why string) {
 	}
 }
 
-func (l copyLink) Level(records.Mirror) (time.Time, bool) { return l.s.levelAt() }
+func (l copyLink) CaughtUpAt(_ context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time {
+	times := map[kafka.TopicID]time.Time{}
+	for _, m := range mirrors {
+		if at, is := l.s.levelAt(); is {
+			times[m.Topic.ID] = at
+		}
+	}
+	return times
+}
 
 func (l copyLink) Note(topic kafka.TopicID, problems []plan.Problem) {
 	stopLink(l).Note(topic, problems)

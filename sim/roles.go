@@ -27,6 +27,7 @@ func (s *shell) newRoles() {
 	shared := records.Broker{
 		Metadata: metadata{s}, Partitions: partitions{records.Owned{Owner: c.owner}, s}, Groups: coordinator{s}, Transactions: coordinator{s},
 		OpenTopic: s.openTopic, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: c.now, NewID: c.newQuarantineID,
+		InOrder: true,
 	}
 	broker := &rolechange.Broker{Broker: &shared, Runner: func(link kafka.TopicID) *rolechange.Runner { return s.roles[link] }}
 	stopping := shared
@@ -109,9 +110,13 @@ func (l *roleLink) Noted(kafka.TopicID) []plan.Problem { return nil }
 
 func (l *roleLink) Wake() {}
 
-func (l *roleLink) Fetched(partition kafka.TopicPartition) bool {
-	f := l.s.followers[partition.Partition]
-	return f != nil && f.heard
+func (l *roleLink) Unfetched(_ context.Context, m records.Mirror) int32 {
+	for p := range m.Topic.Partitions {
+		if f := l.s.followers[p]; f == nil || !f.heard {
+			return p
+		}
+	}
+	return -1
 }
 
 func (l *roleLink) SyncConfigs(context.Context, records.Mirror) []plan.Problem { return nil }

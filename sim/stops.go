@@ -32,7 +32,9 @@ func (l stopLink) MarkMissed(ctx context.Context, stopping []records.Mirror) err
 	return l.s.deletions.Mark(ctx, stopping)
 }
 
-func (l stopLink) LastStops([]records.Mirror) map[kafka.TopicID]*meta.LastStop { return nil }
+func (l stopLink) Halt(context.Context, []records.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
+	return nil, nil
+}
 
 func (l stopLink) Report([]records.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 

@@ -202,3 +202,6 @@ func holds(t transaction, topic string) bool {
 	}
 	return false
 }
+
+// Served lists the partitions of the state topic whose transactions this broker has.
+func (c *Coordinator) Served() []int32 { return c.table.Served() }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
@@ -17,57 +17,43 @@ type Offline struct {
 	Text      string // why
 }
 
-// onlineOpen reports whether all partitions of a topic that are not offline take records.
-func (s *Stops) onlineOpen(id kafka.TopicID, partitions int32) bool {
-	for p := range partitions {
-		part := s.Broker.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: p})
-		if part == nil || part.Err() == nil && part.Offsets().Role != meta.RoleOpen {
-			return false
-		}
-	}
-	return true
-}
-
 // offlineShown bounds how many offline partitions are named with their errors.
 const offlineShown = 3
 
-// offline names the partitions of each mirror that are offline, and what to do about them. A topic without any has no text.
-func (s *Stops) offline(mirrors []records.Mirror) map[kafka.TopicID]string {
-	texts := map[kafka.TopicID]string{}
-	for _, m := range mirrors {
-		if list := s.Offline(m); len(list) > 0 {
-			var why []string
-			for _, one := range list[:min(len(list), offlineShown)] {
-				why = append(why, fmt.Sprintf("partition %d: %s", one.Partition, one.Text))
-			}
-			texts[m.Topic.ID] = fmt.Sprintf("%d of %d partitions are offline and do not accept records. The others are writable. %s",
-				len(list), m.Topic.Partitions, strings.Join(why, "; "))
-		}
+// offlineText names the offline partitions of a mirror topic, and what to do about them. It is empty if there are none.
+func offlineText(m records.Mirror, states leaders.Parts[leaders.State]) string {
+	list := OfflineOf(m, states)
+	if len(list) == 0 {
+		return ""
 	}
-	return texts
+	var why []string
+	for _, one := range list[:min(len(list), offlineShown)] {
+		why = append(why, fmt.Sprintf("partition %d: %s", one.Partition, one.Text))
+	}
+	return fmt.Sprintf("%d of %d partitions are offline and do not accept records. The others are writable. %s",
+		len(list), m.Topic.Partitions, strings.Join(why, "; "))
 }
 
-// Offline lists the offline partitions of a mirror.
-func (s *Stops) Offline(m records.Mirror) []Offline {
-	var list []Offline
+// OfflineOf lists the offline partitions of a mirror topic.
+func OfflineOf(m records.Mirror, states leaders.Parts[leaders.State]) (list []Offline) {
 	for p := range m.Topic.Partitions {
-		if part := s.Broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p}); part != nil && part.Err() != nil {
-			list = append(list, Offline{p, part.Err().Error()})
+		if why := states[m.Topic.ID][p].Offline; why != "" {
+			list = append(list, Offline{p, why})
 		}
 	}
 	return list
 }
 
 // Back lists the topics that were stopped while partitions were offline that are back now.
-func (s *Stops) Back(img *meta.Image, mirrors []records.Mirror) (back []records.Mirror) {
+func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mirror) (back []records.Mirror) {
 	for _, m := range mirrors {
-		states := img.Partitions[m.Topic.ID]
-		if m.State != mirror.Stopped || m.Rec.Error != string(mirror.StorageError) || states == nil {
+		entries := img.Partitions[m.Topic.ID]
+		if m.State != mirror.Stopped || m.Rec.Error != string(mirror.StorageError) || entries == nil {
 			continue
 		}
-		for p, state := range states.List {
-			part := s.Broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: int32(p)})
-			if state.Role == meta.RoleMirror && part != nil && part.Err() == nil {
+		states, _ := leaders.States(ctx, s.Broker, leaders.Of(m)) // the link asks again for those that are missing
+		for p, entry := range entries.List {
+			if now, known := states[m.Topic.ID][int32(p)]; entry.Role == meta.RoleMirror && known && now.Offline == "" {
 				back = append(back, m)
 				break
 			}
@@ -79,8 +65,7 @@ func (s *Stops) Back(img *meta.Image, mirrors []records.Mirror) (back []records.
 // OpenLate makes the partitions of these topics writable.
 func (s *Stops) OpenLate(ctx context.Context, back []records.Mirror) {
 	ready, _ := s.clamp(ctx, back)
-	done := s.open(ctx, ready)
-	offline := s.offline(ready)
+	done, offline := s.open(ctx, ready)
 	err := s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.State != mirror.Stopped.String() || rec.Error != string(mirror.StorageError) {
 			return false

@@ -4,6 +4,7 @@ package failover
 
 import (
 	"context"
+	"log/slog"
 	"math"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -23,8 +25,9 @@ type StopLink interface {
 	Note(topic kafka.TopicID, problems []plan.Problem)
 	// MarkMissed marks topics that may lack deletions. Once they accept writes, nobody can find that out.
 	MarkMissed(ctx context.Context, stopping []records.Mirror) error
-	// LastStops is what each topic lacks now, as far as the sources have said. Report tells it once the topics are stopped.
-	LastStops(stopping []records.Mirror) map[kafka.TopicID]*meta.LastStop
+	// Halt returns when no broker fetches the topics, with what each of them lacks. The error says why topics are missing in the result.
+	// Report tells what they lacked once they are stopped.
+	Halt(ctx context.Context, stopping []records.Mirror) (map[kafka.TopicID]*meta.LastStop, error)
 	Report(stopped []records.Mirror, lacked map[kafka.TopicID]*meta.LastStop)
 }
 
@@ -39,7 +42,7 @@ type Stops struct {
 // clampsAtOnce is how many topics' group offsets are lowered at once: they share syncs.
 const clampsAtOnce = 64
 
-// Finish makes STOPPING topics writable, all of them together. Fetching has ended. Group offsets are lowered, the partitions store their stop
+// Finish makes STOPPING topics writable, all of them together. Fetching ends, group offsets are lowered, the partitions store their stop
 // points and open, and STOPPED is stored. After a restart the same call finishes what was begun: each part may run twice.
 //
 // The order is that of rule G1. STOPPING was stored before. So a sync of group offsets that began earlier finds under the coordinator's lock
@@ -47,20 +50,20 @@ const clampsAtOnce = 64
 // record is written below a group's offset that did not exist when the offset was lowered.
 func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 	begun := s.Broker.Now()
+	stops, err := s.Link.Halt(ctx, stopping)
+	stopping = s.only(stopping, "stop fetching", err, func(m records.Mirror) bool { return stops[m.Topic.ID] != nil })
 	ready, lasts := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
 	if err := s.Link.MarkMissed(ctx, ready); err != nil {
 		return // tried again
 	}
-	stops := s.Link.LastStops(ready)
-	done := s.open(ctx, ready)
-	offline := s.offline(ready)
+	done, offline := s.open(ctx, ready)
 	opened := s.Broker.Now()
 	if len(done) == 0 {
 		return
 	}
 	now := s.Broker.Now().UnixMilli()
-	err := s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
+	err = s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.State != mirror.Stopping.String() || !records.Step(rec, mirror.Stopping, mirror.Fenced, now) {
 			return false
 		}
@@ -94,20 +97,22 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 // clamp lowers group offsets above the ends of mirrors that are not open yet. Nothing is appended any more, so the end is what the stop point
 // will be. It returns the topics that may be opened, and the last offset that each partition has of its source.
 func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) ([]records.Mirror, map[kafka.TopicID][]kafka.Offset) {
+	states, err := leaders.States(ctx, s.Broker, leaders.Of(stopping...))
+	stopping = s.only(stopping, "read the end offsets", err, func(m records.Mirror) bool { return states.Complete(m.Topic) })
 	lasts := make(map[kafka.TopicID][]kafka.Offset, len(stopping))
 	ok := make([]bool, len(stopping))
 	img := s.Broker.Metadata.Image()
 	var g errgroup.Group
 	g.SetLimit(clampsAtOnce)
 	for i, m := range stopping {
-		ends, last := s.Ends(img, m)
+		ends, last := Ends(img, m, states[m.Topic.ID])
 		lasts[m.Topic.ID] = last
 		if ends == nil || plant.On("clamp-skipped") {
 			ok[i] = true
 			continue
 		}
 		g.Go(func() error {
-			lowered, err := s.Broker.Groups.Clamp(ctx, m.Topic.Name, ends)
+			lowered, err := leaders.Clamp(ctx, s.Broker, m, ends)
 			if err != nil {
 				s.failed([]kafka.TopicID{m.Topic.ID}, "clamp group offsets of topic "+m.Topic.Name, err)
 				return nil
@@ -132,7 +137,7 @@ func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) ([]records
 
 // Ends are the offsets that each partition's group offsets are lowered to. They are nil if all partitions are open already: then a crash came
 // after the offsets were lowered, and producers and consumers may have continued.
-func (s *Stops) Ends(img *meta.Image, m records.Mirror) (ends, lasts []kafka.Offset) {
+func Ends(img *meta.Image, m records.Mirror, parts map[int32]leaders.State) (ends, lasts []kafka.Offset) {
 	open := 0
 	ends = make([]kafka.Offset, m.Topic.Partitions)
 	lasts = make([]kafka.Offset, m.Topic.Partitions)
@@ -146,14 +151,13 @@ func (s *Stops) Ends(img *meta.Image, m records.Mirror) (ends, lasts []kafka.Off
 			open++
 			continue
 		}
-		part := s.Broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
-		if part == nil || part.Err() != nil { // one that is offline says that it is empty; the stop continues once it is back
+		at, known := parts[p]
+		if !known || at.Offline != "" { // one that is offline says that it is empty; the stop continues once it is back
 			continue
 		}
-		at := part.Offsets()
-		ends[p] = at.LogEnd
-		if at.LogEnd > at.LogStart {
-			lasts[p] = at.LogEnd - 1
+		ends[p] = at.End
+		if at.End > at.Start {
+			lasts[p] = at.End - 1
 		}
 	}
 	if open == int(m.Topic.Partitions) {
@@ -163,39 +167,49 @@ func (s *Stops) Ends(img *meta.Image, m records.Mirror) (ends, lasts []kafka.Off
 }
 
 // open stores the stop points of all topics at once and lets them accept writes. If that fails, each topic is tried alone. It returns the topics
-// that are open. An offline partition blocks neither its topic nor the others: OpenLate stops it once it is back.
-func (s *Stops) open(ctx context.Context, ready []records.Mirror) []kafka.TopicID {
-	ids := make([]kafka.TopicID, len(ready))
-	for i, m := range ready {
-		ids[i] = m.Topic.ID
+// that are open, and a text for those with offline partitions. An offline partition blocks neither its topic nor the others: OpenLate stops it
+// once it is back.
+func (s *Stops) open(ctx context.Context, ready []records.Mirror) (done []kafka.TopicID, offline map[kafka.TopicID]string) {
+	err := leaders.Stop(ctx, s.Broker, s.ID, ready...)
+	if err != nil && ctx.Err() != nil {
+		return nil, nil // the link ends. What was not stored is not open, and the next start finishes the stop
 	}
-	if len(ids) == 0 {
-		return nil
+	var states leaders.Parts[leaders.State]
+	if err != nil {
+		states, _ = leaders.States(ctx, s.Broker, leaders.Of(ready...)) // topics without a state count as not open
 	}
-	err := s.Broker.Partitions.StopMirrors(ctx, ids, s.ID.String())
-	if err == nil {
-		return ids
-	}
-	if ctx.Err() != nil {
-		return nil // the link ends. What was not stored is not open, and the next start finishes the stop
-	}
-	partitions := make(map[kafka.TopicID]int32, len(ready))
+	offline = map[kafka.TopicID]string{}
 	for _, m := range ready {
-		partitions[m.Topic.ID] = m.Topic.Partitions
+		states, err := states, err
+		if err != nil && !leaders.Moving(err) && !states.Every(m.Topic, openOrOffline) {
+			err = leaders.Stop(ctx, s.Broker, s.ID, m)
+			states, _ = leaders.States(ctx, s.Broker, leaders.Of(m))
+		}
+		if err != nil && !states.Every(m.Topic, openOrOffline) {
+			s.failed([]kafka.TopicID{m.Topic.ID}, "fence the partitions", err)
+			continue
+		}
+		done, offline[m.Topic.ID] = append(done, m.Topic.ID), offlineText(m, states)
 	}
-	return slices.DeleteFunc(ids, func(id kafka.TopicID) bool {
-		if s.onlineOpen(id, partitions[id]) {
-			return false
+	return done, offline
+}
+
+func openOrOffline(s leaders.State) bool { return s.Role == meta.RoleOpen || s.Offline != "" }
+
+// only returns the topics for which a step has succeeded, and notes its error for the others.
+func (s *Stops) only(mirrors []records.Mirror, step string, err error, succeeded func(records.Mirror) bool) (ready []records.Mirror) {
+	var waiting []kafka.TopicID
+	for _, m := range mirrors {
+		if err == nil || succeeded(m) {
+			ready = append(ready, m)
+		} else {
+			waiting = append(waiting, m.Topic.ID)
 		}
-		err := s.Broker.Partitions.StopMirrors(ctx, []kafka.TopicID{id}, s.ID.String())
-		if err != nil && s.onlineOpen(id, partitions[id]) {
-			return false
-		}
-		if err != nil {
-			s.failed([]kafka.TopicID{id}, "fence the partitions", err)
-		}
-		return err != nil
-	})
+	}
+	if len(waiting) > 0 {
+		s.failed(waiting, step, err)
+	}
+	return ready
 }
 
 // failed notes why topics are not stopped yet. The link tries again.
@@ -203,5 +217,9 @@ func (s *Stops) failed(ids []kafka.TopicID, what string, err error) {
 	for _, id := range ids {
 		s.Link.Note(id, []plan.Problem{{Code: string(mirror.InternalError), Text: what + ": " + err.Error()}})
 	}
-	s.Broker.Logger.Error("mirror is not stopped yet", "link", s.Name, "topics", len(ids), "step", what, "error", err)
+	level := slog.LevelError
+	if leaders.Moving(err) {
+		level = slog.LevelDebug // it continues when the partitions have leaders
+	}
+	s.Broker.Logger.Log(context.Background(), level, "mirror is not stopped yet", "link", s.Name, "topics", len(ids), "step", what, "error", err)
 }

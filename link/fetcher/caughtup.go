@@ -20,27 +20,24 @@ const (
 // CaughtUp checks for a promotion whether a mirror topic has all records of its source (rules X2, P5). It asks the source at the end of
 // the mirror. The source must have nothing more, and the synced end of the mirror must equal the source's high watermark and last stable
 // offset. The text says what is missing. An error means that the check failed, not that the mirror lags. Records that are written to the
-// source after the response are not covered.
-func (p *Pool) CaughtUp(ctx context.Context, mirrorTopic string) (bool, string, error) {
-	var parts []*part
+// source after the response are not covered. led has the partitions to check, and count is how many the mirror topic has on all brokers.
+func (p *Pool) CaughtUp(ctx context.Context, mirrorTopic string, led []int32, count int32) (bool, string, error) {
+	parts := make([]*part, len(led))
 	p.mu.Lock()
-	for mirror, q := range p.parts {
-		if mirror.Topic == mirrorTopic {
-			parts = append(parts, q)
-		}
+	for i, n := range led {
+		parts[i] = p.parts[kafka.TopicPartition{Topic: mirrorTopic, Partition: n}]
 	}
 	p.mu.Unlock()
-	if len(parts) == 0 {
-		return false, "no partition of " + mirrorTopic + " is being fetched", nil
+	if len(parts) == 0 || slices.Contains(parts, nil) {
+		return false, "not all partitions of " + mirrorTopic + " are being fetched", nil
 	}
-	slices.SortFunc(parts, func(a, b *part) int { return int(a.Source.Partition - b.Source.Partition) })
 	source := parts[0].Source.Topic
 	leaders, err := p.src.Leaders(ctx, source, true)
 	if err != nil {
 		return false, "", fmt.Errorf("find the leaders of source topic '%s': %w", source, err)
 	}
-	if len(leaders.List) != len(parts) {
-		return false, fmt.Sprintf("the source topic has %d partitions, the mirror %d", len(leaders.List), len(parts)), nil
+	if len(leaders.List) != int(count) {
+		return false, fmt.Sprintf("the source topic has %d partitions, the mirror %d", len(leaders.List), count), nil
 	}
 	byBroker := make(map[int32][]*part)
 	for _, q := range parts {

@@ -114,7 +114,7 @@ func TestNotCaughtUpBeforeTheLastBatchIsCompared(t *testing.T) {
 	b.pool.Assign(b.list)
 	for done := false; !done; {
 		var err error
-		if done, _, err = b.pool.CaughtUp(b.ctx, "t"); err != nil {
+		if done, _, err = b.pool.CaughtUp(b.ctx, "t", []int32{0}, 1); err != nil {
 			t.Fatal(err)
 		}
 		if done && len(target.Cuts()) == 0 {
@@ -141,7 +141,7 @@ func TestCaughtUpAsksTheSource(t *testing.T) {
 	ask := func(want bool, words string) {
 		t.Helper()
 		for {
-			ok, text, err := b.pool.CaughtUp(b.ctx, "t")
+			ok, text, err := b.pool.CaughtUp(b.ctx, "t", []int32{0, 1}, 2)
 			switch {
 			case err == nil && ok == want && strings.Contains(text, words):
 				return

@@ -119,6 +119,12 @@ func (e *ends) update(topic kafka.TopicID, tp kafka.TopicPartition, change func(
 	}
 }
 
+func (e *ends) remove(tp kafka.TopicPartition) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.list, tp)
+}
+
 func (e *ends) all() map[kafka.TopicPartition]known {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -191,7 +197,7 @@ func (f *Partitions) askLoop(ctx context.Context) {
 		}
 		asked, cancel := context.WithTimeout(ctx, askMax)
 		// If the source does not respond, the ends stay unknown. The link's own check says why.
-		f.AskEnds(asked, records.Mirrors(f.broker.Metadata.Image(), f.id), f.broker.Now().Add(-askEvery))
+		f.askEnds(asked, records.Mirrors(f.broker.Metadata.Image(), f.id), f.broker.Now().Add(-askEvery))
 		cancel()
 	}
 }
@@ -205,9 +211,9 @@ type question struct {
 	synced kafka.Offset
 }
 
-// AskEnds asks the source for the ends of the partitions that were not heard since a moment. It returns why ends are still unknown, an error for
+// askEnds asks the source for the ends of this broker's partitions that were not heard since a moment. It returns why ends are still unknown, an error for
 // each mirror topic.
-func (f *Partitions) AskEnds(ctx context.Context, mirrors []records.Mirror, since time.Time) map[kafka.TopicID]error {
+func (f *Partitions) askEnds(ctx context.Context, mirrors []records.Mirror, since time.Time) map[kafka.TopicID]error {
 	failures := make(map[kafka.TopicID]error)
 	src, err := f.link.Source()
 	if err != nil {
@@ -223,9 +229,10 @@ func (f *Partitions) AskEnds(ctx context.Context, mirrors []records.Mirror, sinc
 			continue
 		}
 		for p := range m.Topic.Partitions {
-			if !f.heard(m, p).After(since) {
+			part := f.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
+			if part != nil && !f.heard(m, p).After(since) {
 				list = append(list, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p})
-				of = append(of, question{m, f.synced(m, p)})
+				of = append(of, question{m, part.Offsets().HighWatermark})
 			}
 		}
 	}
@@ -255,14 +262,6 @@ func (f *Partitions) heard(m records.Mirror, p int32) time.Time {
 		}
 	}
 	return k.heard
-}
-
-// synced is the synced end of a mirror partition. It is 0 if the partition is not open.
-func (f *Partitions) synced(m records.Mirror, p int32) kafka.Offset {
-	if part := f.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p}); part != nil {
-		return part.Offsets().HighWatermark
-	}
-	return 0
 }
 
 // noteEnd notes an end that the source stated. An end below the mirror partition's own end, or of another topic of that name, belongs to another

@@ -82,6 +82,9 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 	topic, p, sink := e.Mirror.Topic, e.Mirror.Partition, f.broker.Events
 	switch e.Kind {
 	case fetcher.Failed:
+		if e.Fault == plan.TargetOffline && kafka.CodeOf(e.Err) == kafka.NotLeaderForPartition {
+			break // it has moved, and its new leader fetches it
+		}
 		text := ""
 		if e.Err != nil {
 			text = e.Err.Error()
@@ -119,8 +122,8 @@ func (f *Partitions) Limits() plan.Limits {
 	return plan.Limits{Retry: health.Retry, Unreachable: health.Unreachable()}
 }
 
-// Judge returns what the faults of a topic's partitions mean for the topic.
-func (f *Partitions) Judge(m records.Mirror) plan.Judged {
+// judge returns what the faults of this broker's partitions mean for the topic.
+func (f *Partitions) judge(m records.Mirror) plan.Judged {
 	pool := f.current()
 	var list []plan.PartitionFault
 	for _, tp := range f.findings.faultyOf(m.Topic) {
@@ -144,7 +147,7 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []records.Mirror) 
 		if !m.State.Fetches() {
 			continue
 		}
-		if j := f.Judge(m); j.Judgement == plan.Fail {
+		if j := f.judge(m); j.Judgement == plan.Fail {
 			failed[m.Topic.ID] = j.Problem
 		}
 	}

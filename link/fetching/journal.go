@@ -3,10 +3,12 @@ package fetching
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/journal"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
 )
@@ -38,14 +40,20 @@ func (f *Partitions) journalLoop(ctx context.Context) {
 	t := time.NewTicker(journalEvery)
 	defer t.Stop()
 	failed := false
+	var informed []int32 // brokers that have all entries in written
 	for ctx.Err() == nil {
 		idle := journalIdle
 		select {
 		case <-ctx.Done():
 			idle = 0
 		case <-t.C:
+		case <-f.followed.leaves:
 		}
-		list := f.changed(written, idle)
+		if others := f.broker.Others(); !slices.Equal(others, informed) {
+			informed = others
+			clear(written)
+		}
+		list := append(f.followed.takeLeft(), f.changed(written, idle)...)
 		if err := f.journal.Append(list); err != nil {
 			if !failed {
 				f.broker.Logger.Warn("cannot write the RPO of mirror topics to the journal. After a restart they may look older than they are",
@@ -55,6 +63,9 @@ func (f *Partitions) journalLoop(ctx context.Context) {
 			continue
 		}
 		failed = false
+		if f.shareJournal(ctx, list) != nil {
+			continue // they are sent again
+		}
 		for _, e := range list {
 			written[e.Partition] = e
 		}
@@ -71,7 +82,6 @@ func (f *Partitions) changed(written map[kafka.PartitionID]journal.Entry, idle t
 		return nil
 	}
 	img := f.broker.Metadata.Image()
-	now := f.broker.Now()
 	var list []journal.Entry
 	seen := make(map[kafka.PartitionID]bool, len(fetched))
 	add := func(e journal.Entry) {
@@ -88,21 +98,28 @@ func (f *Partitions) changed(written map[kafka.PartitionID]journal.Entry, idle t
 	for tp, a := range fetched {
 		id := kafka.PartitionID{Topic: img.TopicIDs[tp.Topic], Partition: tp.Partition}
 		seen[id] = true
-		s := pool.Status(tp)
-		if s.SourceEnd < 0 || id.Topic.IsZero() {
-			continue // not heard since the start: the journal has all that is known
+		if e, is := f.entryOf(pool, id, tp, a); is {
+			add(e)
 		}
-		synced := a.target.Offsets().HighWatermark
-		if k, is := f.ends.of(id.Topic, tp); is {
-			k.refine(&s, synced)
-		}
-		add(journal.Entry{
-			Partition: id, Epoch: epochBelow(a.target.Epochs(), synced), SourceEnd: s.SourceEnd, Applied: synced,
-			At: now.UnixMilli(), CaughtUp: millis(s.CaughtUp), Behind: millis(s.Behind),
-		})
 	}
 	maps.DeleteFunc(written, func(id kafka.PartitionID, _ journal.Entry) bool { return !seen[id] })
 	return list
+}
+
+// entryOf describes a partition that is fetched. If the source was not heard since the start, the journal has all that is known.
+func (f *Partitions) entryOf(pool Pool, id kafka.PartitionID, tp kafka.TopicPartition, a assignment) (e journal.Entry, heard bool) {
+	s := pool.Status(tp)
+	if s.SourceEnd < 0 || id.Topic.IsZero() {
+		return e, false
+	}
+	synced := a.target.Offsets().HighWatermark
+	if k, is := f.ends.of(id.Topic, tp); is {
+		k.refine(&s, synced)
+	}
+	return journal.Entry{
+		Partition: id, Epoch: epochBelow(a.target.Epochs(), synced), SourceEnd: s.SourceEnd, Applied: synced,
+		At: f.broker.Now().UnixMilli(), CaughtUp: millis(s.CaughtUp), Behind: millis(s.Behind),
+	}, true
 }
 
 // notFetched lists what is known of partitions that are not fetched now, such as those of paused mirror topics.
@@ -129,28 +146,40 @@ func (f *Partitions) notFetched(img *meta.Image, fetched map[kafka.TopicPartitio
 
 // Recall reads from the metadata and the journal what was known before a restart.
 func (f *Partitions) Recall() {
-	f.recallTruncations()
-	if f.journal == nil {
+	img := f.broker.Metadata.Image()
+	mirrors := records.Mirrors(img, f.id)
+	f.noteMoves(img, mirrors)
+	for _, m := range mirrors {
+		for p := int32(0); m.State.Live() && p < m.Topic.Partitions; p++ {
+			f.recallPartition(img, m, p)
+		}
+	}
+}
+
+func (f *Partitions) recallPartition(img *meta.Image, m records.Mirror, p int32) {
+	id, tp := kafka.PartitionID{Topic: m.Topic.ID, Partition: p}, kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}
+	part, entries := f.broker.Partitions.Mirror(id), img.Partitions[id.Topic]
+	if part == nil || entries == nil || int(p) >= len(entries.List) {
 		return
 	}
-	img := f.broker.Metadata.Image()
-	now := f.broker.Now()
-	for _, m := range records.Mirrors(img, f.id) {
-		if !m.State.Live() {
-			continue
-		}
-		for p := range m.Topic.Partitions {
-			id := kafka.PartitionID{Topic: m.Topic.ID, Partition: p}
-			part := f.broker.Partitions.Mirror(id)
-			if part == nil {
-				continue
-			}
-			if k, is := recall(f.journal.Last(id), part.Offsets().HighWatermark, part.Epochs(), now); is {
-				k.topic = id.Topic
-				f.ends.update(id.Topic, kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}, func(known) known { return k })
-			}
-		}
+	f.recallTruncations(id, tp, entries.List[p].Cuts)
+	if f.journal != nil {
+		f.recallEnds(leaders.Led{ID: id, MirrorPartition: part}, tp.Topic)
 	}
+}
+
+func (f *Partitions) recallEnds(l leaders.Led, topic string) {
+	recalled, is := recall(f.journal.Last(l.ID), l.Offsets().HighWatermark, l.Epochs(), f.broker.Now())
+	if !is {
+		return
+	}
+	recalled.topic = l.ID.Topic
+	f.ends.update(l.ID.Topic, kafka.TopicPartition{Topic: topic, Partition: l.ID.Partition}, func(k known) known {
+		if k.heard.IsZero() {
+			return recalled
+		}
+		return k
+	})
 }
 
 // recall finds the newest entry that belongs to a log that ends at synced and has these epochs. A log that was truncated has an older entry, or

@@ -36,7 +36,7 @@ type Pool interface {
 	Assign(list []fetcher.Assignment)
 	Reconfigure(cfg fetcher.Config)
 	Status(mirror kafka.TopicPartition) fetcher.Status
-	CaughtUp(ctx context.Context, mirrorTopic string) (bool, string, error)
+	CaughtUp(ctx context.Context, mirrorTopic string, led []int32, count int32) (bool, string, error)
 	Close()
 }
 
@@ -66,6 +66,7 @@ type Partitions struct {
 	truncations truncations
 	findings    findings
 	ends        ends
+	followed    followed
 
 	mu       sync.Mutex // guards the fields below
 	pool     Pool       // nil while there is no connection
@@ -87,6 +88,7 @@ func New(broker *records.Broker, link Link, id kafka.TopicID, name string, newPo
 		truncations: truncations{list: map[kafka.TopicPartition]kafka.Offset{}},
 		findings:    findings{faulty: map[kafka.TopicPartition]bool{}, lost: map[kafka.TopicPartition]int64{}},
 		ends:        ends{list: map[kafka.TopicPartition]known{}},
+		followed:    followed{leaves: make(chan struct{}, 1)},
 	}
 }
 
@@ -157,6 +159,8 @@ func (f *Partitions) share(cfg fetcher.Config) fetcher.Config {
 
 // Assign has exactly those partitions fetched that are to be fetched. When it returns, no response is in flight to any other.
 func (f *Partitions) Assign(img *meta.Image, mirrors []records.Mirror) {
+	defer f.followed.reach(img.Revision)
+	f.noteMoves(img, mirrors)
 	pool := f.current()
 	if pool == nil {
 		return
@@ -174,6 +178,7 @@ func (f *Partitions) Assign(img *meta.Image, mirrors []records.Mirror) {
 	if maps.Equal(want, before) {
 		return
 	}
+	f.passOn(img, pool, before)
 	f.remember(pool, before, want) // before the change, so that status always finds either the pool's word or this
 	f.mu.Lock()
 	f.assigned = want
@@ -235,60 +240,6 @@ func (f *Partitions) Status(m records.Mirror, p int32) fetcher.Status {
 
 func unknown() fetcher.Status {
 	return fetcher.Status{SourceEnd: -1, SourceStart: -1, LastFetched: -1, LagRecords: -1}
-}
-
-// Fetched reports whether the source has answered since fetching of the partition began.
-func (f *Partitions) Fetched(partition kafka.TopicPartition) bool {
-	pool := f.current()
-	return pool != nil && !pool.Status(partition).LastContact.IsZero()
-}
-
-// CaughtUpOnce reports whether each partition of a mirror topic has had all records of its source at some moment.
-func (f *Partitions) CaughtUpOnce(m records.Mirror) bool {
-	pool := f.current()
-	if pool == nil {
-		return false
-	}
-	for p := range m.Topic.Partitions {
-		if pool.Status(kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}).CaughtUp.IsZero() {
-			return false
-		}
-	}
-	return m.Topic.Partitions > 0
-}
-
-// Compare asks the source whether a mirror topic has all its records now. The text says what is missing.
-func (f *Partitions) Compare(ctx context.Context, topic string) (caughtUp bool, text string) {
-	pool := f.current()
-	if pool == nil {
-		return false, ""
-	}
-	caughtUp, text, err := pool.CaughtUp(ctx, topic)
-	if err != nil {
-		return false, err.Error()
-	}
-	return caughtUp, text
-}
-
-// Level reports whether all partitions of a topic have all records that the source had when it was last heard. The time is that of the
-// partition that was heard longest ago.
-func (f *Partitions) Level(m records.Mirror) (at time.Time, is bool) {
-	now, patience := f.broker.Now(), f.link.Settings().Health.Period+time.Minute
-	at = now
-	pool := f.current()
-	if pool == nil || !f.link.MayFetch() {
-		return at, false
-	}
-	for p := range m.Topic.Partitions {
-		s := pool.Status(kafka.TopicPartition{Topic: m.Topic.Name, Partition: p})
-		if s.LagRecords != 0 || s.Fault != "" || s.LastContact.IsZero() || now.Sub(s.LastContact) > patience {
-			return at, false
-		}
-		if s.LastContact.Before(at) {
-			at = s.LastContact
-		}
-	}
-	return at, true
 }
 
 // Times is how long fetches took. It is empty if the pool does not count that.

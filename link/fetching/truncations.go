@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/meta"
 )
 
 // truncations is where mirror partitions were truncated. Committed offsets above that point are not valid any more: the records that they
@@ -45,21 +47,11 @@ func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset)
 // twice makes consumers read some records again, and never makes them skip any.
 const truncationsRecalled = 10 * time.Minute
 
-// recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart.
-func (f *Partitions) recallTruncations() {
-	img := f.broker.Metadata.Image()
-	for _, m := range records.Mirrors(img, f.id) {
-		states := img.Partitions[m.Topic.ID]
-		if !m.State.Live() || states == nil {
-			continue
-		}
-		for p, state := range states.List {
-			ended := f.lastRun(kafka.PartitionID{Topic: m.Topic.ID, Partition: int32(p)})
-			for _, cut := range state.Cuts {
-				if ended.Sub(time.UnixMilli(cut.AtMs)) < truncationsRecalled {
-					f.truncations.add(kafka.TopicPartition{Topic: m.Topic.Name, Partition: int32(p)}, cut.Offset)
-				}
-			}
+// recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart or a move.
+func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicPartition, cuts []meta.Cut) {
+	for _, cut := range cuts {
+		if f.lastRun(id).Sub(time.UnixMilli(cut.AtMs)) < truncationsRecalled {
+			f.truncations.add(tp, cut.Offset)
 		}
 	}
 }
@@ -95,7 +87,8 @@ func (f *Partitions) LowerOffsets(ctx context.Context) {
 		byTopic[tp.Topic][tp.Partition] = to
 	}
 	for topic, ends := range byTopic {
-		lowered, err := f.broker.Groups.Clamp(ctx, topic, ends)
+		id := img.TopicIDs[topic]
+		lowered, err := leaders.Clamp(ctx, f.broker, records.Mirror{Rec: img.Mirrors[id], Topic: img.Topics[id]}, ends)
 		if err != nil {
 			f.broker.Logger.Warn("cannot lower committed offsets after a truncation yet", "link", f.name, "topic", topic, "error", err)
 			for p, to := range ends {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -16,9 +17,8 @@ import (
 
 // Levels says how mirror topics stand to their sources.
 type Levels interface {
-	// Level reports whether all partitions of a topic have all that the source had when it was last heard, and when that was for the one that
-	// heard of it longest ago.
-	Level(m records.Mirror) (at time.Time, is bool)
+	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
+	CaughtUpAt(ctx context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time
 	// Note shows what is in the way of a topic, instead of what was noted before.
 	Note(topic kafka.TopicID, problems []plan.Problem)
 }
@@ -42,22 +42,14 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 	now := d.broker.Now()
 	store := map[kafka.TopicID]levelFound{}
 	var ids []kafka.TopicID
+	mirrors = d.watched(mirrors)
+	caughtUp := d.link.CaughtUpAt(ctx, mirrors)
+	states, _ := leaders.States(ctx, d.broker, leaders.Of(mirrors...)) // topics without a state count as not caught up
 	for _, m := range mirrors {
-		if !plan.Compacts(m.Topic.Configs["cleanup.policy"]) {
-			continue
-		}
-		switch m.State {
-		case mirror.Stopped, mirror.PendingMirror, mirror.HandedOver, mirror.Reopening, mirror.PendingSetup:
-			delete(d.level, m.Topic.ID) // a mirror that it becomes has been level since what is stored then
-			continue
-		}
-		if !m.State.Fetches() || m.Rec.Paused {
-			continue
-		}
 		last := d.Last(m)
 		retention := keptAtLeast(m.Topic.Configs, last.Ends != nil)
-		at, is := d.link.Level(m)
-		if !is {
+		at, is := caughtUp[m.Topic.ID]
+		if !is || !states.Complete(m.Topic) {
 			if m.Rec.LevelMs == 0 {
 				store[m.Topic.ID] = levelFound{at: now}
 				ids = append(ids, m.Topic.ID)
@@ -65,7 +57,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 			continue
 		}
 		problem, missed := plan.MissedDeletions(last, at, retention)
-		d.level[m.Topic.ID] = plan.Level{At: at, Ends: d.logEnds(m)}
+		d.level[m.Topic.ID] = plan.Level{At: at, Ends: logEnds(m, states)}
 		// What is stored is ahead of the clock where that was set back since: it must not stay so.
 		since := at.Sub(time.UnixMilli(m.Rec.LevelMs))
 		if every := plan.LevelStoredEvery(retention); missed || since >= every || since <= -every {
@@ -96,6 +88,26 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 	return true
 }
 
+// watched returns the compacted mirror topics that are being fetched.
+func (d *Deletions) watched(mirrors []records.Mirror) (list []records.Mirror) {
+	for _, m := range mirrors {
+		if !compacted(m) {
+			continue
+		}
+		switch m.State {
+		case mirror.Stopped, mirror.PendingMirror, mirror.HandedOver, mirror.Reopening, mirror.PendingSetup:
+			delete(d.level, m.Topic.ID) // if it becomes a mirror topic again, its record says since when it has been caught up
+		default:
+			if m.State.Fetches() && !m.Rec.Paused {
+				list = append(list, m)
+			}
+		}
+	}
+	return list
+}
+
+func compacted(m records.Mirror) bool { return plan.Compacts(m.Topic.Configs["cleanup.policy"]) }
+
 // levelFound is what Watch stores of a mirror.
 type levelFound struct {
 	at      time.Time    // when it was level: not later than its source's answer, for what was deleted since then is not here
@@ -119,10 +131,17 @@ func (d *Deletions) Last(m records.Mirror) plan.Level {
 // Mark marks the topics, among those that are about to accept writes, that lack deletions which their sources may have removed (rule T3). It is
 // stored first: once they accept writes, nobody could tell.
 func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
+	stopping = slices.DeleteFunc(slices.Clone(stopping), func(m records.Mirror) bool {
+		return m.Rec.Error == string(mirror.DeletionsMissed) || !compacted(m)
+	})
+	states, err := leaders.States(ctx, d.broker, leaders.Of(stopping...))
+	if err != nil {
+		return err
+	}
 	store := map[kafka.TopicID]plan.Problem{}
 	var ids []kafka.TopicID
 	for _, m := range stopping {
-		if p, is := d.missedAtStop(m); is {
+		if p, is := d.missedAtStop(m, logEnds(m, states)); is {
 			store[m.Topic.ID] = p
 			ids = append(ids, m.Topic.ID)
 			d.broker.Logger.Warn("deletions may be missing", "link", d.name, "topic", m.Topic.Name, "code", p.Code, "error", p.Text)
@@ -131,7 +150,7 @@ func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	err := d.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
+	err = d.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.Error, rec.ErrorText = store[rec.Topic].Code, store[rec.Topic].Text
 		return true
 	})
@@ -144,12 +163,8 @@ func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
 	return err
 }
 
-// missedAtStop says whether a mirror that is being stopped must be marked so; one that is stays so.
-func (d *Deletions) missedAtStop(m records.Mirror) (p plan.Problem, missed bool) {
-	if m.Rec.Error == string(mirror.DeletionsMissed) || !plan.Compacts(m.Topic.Configs["cleanup.policy"]) {
-		return p, false
-	}
-	ends := d.logEnds(m)
+// missedAtStop reports whether a compacted mirror topic that is being stopped must be marked.
+func (d *Deletions) missedAtStop(m records.Mirror, ends []kafka.Offset) (p plan.Problem, missed bool) {
 	if !slices.ContainsFunc(ends, func(end kafka.Offset) bool { return end != kafka.NoOffset }) {
 		return p, false // a source that was frozen for a reversal, or a stop that was carried out before
 	}
@@ -159,16 +174,12 @@ func (d *Deletions) missedAtStop(m records.Mirror) (p plan.Problem, missed bool)
 }
 
 // logEnds are the log ends of a topic's partitions, -1 for one that is no mirror now.
-func (d *Deletions) logEnds(m records.Mirror) []kafka.Offset {
+func logEnds(m records.Mirror, states leaders.Parts[leaders.State]) []kafka.Offset {
 	ends := make([]kafka.Offset, m.Topic.Partitions)
 	for p := range m.Topic.Partitions {
 		ends[p] = kafka.NoOffset
-		part := d.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
-		if part == nil {
-			continue
-		}
-		if at := part.Offsets(); at.Role == meta.RoleMirror {
-			ends[p] = at.LogEnd
+		if at := states[m.Topic.ID][p]; at.Role == meta.RoleMirror {
+			ends[p] = at.End
 		}
 	}
 	return ends

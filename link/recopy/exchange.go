@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/compare"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -30,6 +31,10 @@ func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 	for _, one := range pairs {
 		if one.left {
 			continue
+		}
+		if one.moved {
+			c.drop(ctx, m, fmt.Sprintf("partition %d has moved to another broker, so copying begins again", one.id.Partition))
+			return true
 		}
 		if !one.taken {
 			left++
@@ -57,7 +62,7 @@ func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 			return true
 		}
 	}
-	if len(pairs) > 0 && left == 0 {
+	if len(pairs) > 0 && left == 0 && c.decides(m) {
 		c.finish(ctx, m)
 	}
 	return busy
@@ -138,6 +143,9 @@ func (c *Runner) swap(ctx context.Context, m records.Mirror, one pair) error {
 // finish takes the mark away once all partitions are new.
 func (c *Runner) finish(ctx context.Context, m records.Mirror) {
 	if m.Rec.Recopy.Damaged {
+		if states, _ := leaders.States(ctx, c.broker, leaders.Of(m)); !states.Every(m.Topic, func(s leaders.State) bool { return !s.Damaged }) {
+			return // another broker may still be copying
+		}
 		c.broker.Logger.Info("the damaged partitions of a mirror were copied from its source again", "link", c.name, "topic", m.Topic.Name)
 		c.drop(ctx, m, "") // the other partitions have copies that were never begun
 		return

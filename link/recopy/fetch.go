@@ -44,7 +44,7 @@ func (c *Runner) goOn(ctx context.Context, m records.Mirror, want map[kafka.Topi
 		if n == most {
 			break
 		}
-		if one.taken || one.left || one.mirror == nil || one.mirror.Err() != nil && !one.damaged {
+		if one.taken || one.left || one.moved || one.mirror == nil || one.mirror.Err() != nil && !one.damaged {
 			continue
 		}
 		n++

@@ -15,6 +15,7 @@ type pair struct {
 	taken      bool // the copy has the mirror's place
 	damaged    bool // the mirror's log is
 	left       bool // it is not to be copied, as only damaged ones are
+	moved      bool // the mirror partition has come to this broker without its copy
 	mirror     records.MirrorPartition
 	copy       records.MirrorPartition // nil while it is not open
 }
@@ -35,6 +36,7 @@ func pairs(b *records.Broker, img *meta.Image, m records.Mirror) []pair {
 		one.mirror = b.Partitions.Mirror(one.id)
 		one.damaged = one.mirror != nil && errors.Is(one.mirror.Err(), partition.ErrDamaged)
 		one.left = m.Rec.Recopy.Damaged && !one.damaged && !one.taken
+		one.moved = one.mirror != nil && !one.taken && !one.left && entries.List[p].Life != states.List[p].Life
 		if one.copy = b.Partitions.Mirror(one.copied); one.copy != nil && one.copy.Err() != nil {
 			one.copy = nil
 		}

@@ -98,8 +98,10 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		switch plan.Recopy(f) {
 		case plan.RecopyBegin:
-			c.begin(ctx, m, !f.Marked || !f.Allowed)
-			busy = true
+			if f.Damaged || c.decides(m) {
+				c.begin(ctx, m, !f.Marked || !f.Allowed)
+				busy = true
+			}
 		case plan.RecopyContinue:
 			going = append(going, m)
 		case plan.RecopyDrop:
@@ -120,6 +122,12 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 		busy = c.takePlaces(ctx, m) || busy
 	}
 	return busy
+}
+
+// decides reports whether this broker begins and ends the copying of a topic. In a cluster, the leader of its first partition does, and each
+// leader copies its own partitions.
+func (c *Runner) decides(m records.Mirror) bool {
+	return c.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID}) != nil
 }
 
 // damaged reports whether a partition of the topic has a damaged log.
@@ -169,6 +177,9 @@ func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
 		return
 	}
 	c.link.Explain(m.Topic.ID, "")
+	if c.broker.Cluster != nil {
+		c.resting[m.Topic.ID] = now.Add(copyAgain) // another broker may give the copy up at once
+	}
 	why := "deletions may be missing"
 	if damaged {
 		why = "partitions are damaged"

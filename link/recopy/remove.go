@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
@@ -59,7 +60,7 @@ func Sweep(ctx context.Context, b *records.Broker, link kafka.TopicID) {
 
 // dropCopy removes a copy: its logs first, as its entries say what they are.
 func dropCopy(ctx context.Context, b *records.Broker, id kafka.TopicID, entries *meta.Partitions) error {
-	if err := b.Partitions.DropCopy(ctx, entries.CopyOf, id, int32(len(entries.List))); err != nil {
+	if err := leaders.DropCopy(ctx, b, entries); err != nil {
 		return err
 	}
 	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

@@ -31,6 +31,11 @@ type Broker struct {
 	Logger         *slog.Logger
 	Now            func() time.Time
 	NewID          func() kafka.TopicID // for a topic that is made
+	// Cluster is the brokers that share the partitions. It is nil if this broker has all of them. Partitions, Groups and Transactions are
+	// only those of this broker: package leaders reaches all.
+	Cluster Cluster
+	// InOrder makes new partitions begin one after the other, so that the simulator can repeat a schedule.
+	InOrder bool
 }
 
 // UpdateMirrors changes mirror records; see Update.
@@ -114,9 +119,9 @@ type Groups interface {
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.
 type Owned struct{ *partition.Owner }
 
-// Mirror implements Partitions.
+// Mirror implements Partitions. A partition that was just closed for another broker is not offline: it is not here.
 func (o Owned) Mirror(id kafka.PartitionID) MirrorPartition {
-	if p := o.Get(id); p != nil {
+	if p := o.Get(id); p != nil && kafka.CodeOf(p.Err()) != kafka.NotLeaderForPartition {
 		return p
 	}
 	return nil

@@ -202,7 +202,7 @@ func (c *Cluster) OpenConnections(ctx context.Context) {
 		var near records.Source
 		if near, err = c.local.Connect(set); err == nil {
 			made = reverseconn.Open(ctx, reverseconn.Spec{Link: c.name, LinkID: c.id, Own: c.local.Metadata.Image().Cluster.ID,
-				RemoteID: rec.RemoteClusterID, Remote: src, Local: near, Settings: set, Logger: c.local.Logger})
+				RemoteID: rec.RemoteClusterID, Remote: src, Local: near, Brokers: len(c.local.Others()) + 1, Settings: set, Logger: c.local.Logger})
 		} else {
 			c.local.Logger.Warn("cannot open reverse connections", "link", c.name, "error", err)
 		}

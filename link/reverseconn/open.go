@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,12 +23,15 @@ import (
 )
 
 const (
-	offersReady  = 4 // connections offered at any time
+	offersReady  = 4 // connections that all brokers together offer to each broker of the other cluster
 	offerWaitMax = 20 * time.Second
+	// findEvery is how often the brokers of the other cluster are listed.
+	findEvery = 2 * time.Second
 )
 
 // Cluster is what an Opener uses of source.Cluster.
 type Cluster interface {
+	Probe(ctx context.Context) (source.Probe, error)
 	Hold(ctx context.Context, address string) (*source.Held, error)
 	Close()
 }
@@ -42,8 +47,8 @@ type Opener struct {
 
 	waiting atomic.Int32 // connections that are offered
 
-	mu    sync.Mutex
-	fault error // guarded by mu: of the last try
+	mu     sync.Mutex
+	faults map[string]error // guarded by mu: of the last try, by the address of the other cluster's broker
 }
 
 // Spec says for whom an Opener opens connections.
@@ -54,17 +59,16 @@ type Spec struct {
 	RemoteID string        // the other cluster's id
 	Remote   Cluster       // the other cluster
 	Local    Cluster       // this cluster. The Opener closes it.
+	Brokers  int           // how many brokers of this cluster open connections
 	Settings settings.Settings
 	Logger   *slog.Logger
 }
 
 // Open starts to open connections, until ctx ends or Close is called.
 func Open(ctx context.Context, spec Spec) *Opener {
-	o := &Opener{spec: spec, open: make(chan struct{}, usedMax)}
+	o := &Opener{spec: spec, open: make(chan struct{}, usedMax), faults: map[string]error{}}
 	ctx, o.cancel = context.WithCancel(ctx)
-	for range offersReady {
-		o.wait.Go(func() { o.loop(ctx) })
-	}
+	o.wait.Go(func() { o.followBrokers(ctx) })
 	return o
 }
 
@@ -78,16 +82,52 @@ func (o *Opener) Close() {
 	o.spec.Local.Close()
 }
 
-// loop offers one connection after the other.
-func (o *Opener) loop(ctx context.Context) {
+// followBrokers offers connections to every broker of the other cluster, because each of them fetches the partitions that it leads.
+func (o *Opener) followBrokers(ctx context.Context) {
+	offering := map[string]context.CancelFunc{}
+	for ctx.Err() == nil {
+		if probe, err := o.spec.Remote.Probe(ctx); err == nil { // the link's own check reports an error
+			o.offerTo(ctx, probe.Brokers, offering)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(findEvery):
+		}
+	}
+}
+
+func (o *Opener) offerTo(ctx context.Context, brokers []source.Broker, offering map[string]context.CancelFunc) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for address, stop := range offering {
+		if !slices.ContainsFunc(brokers, func(b source.Broker) bool { return b.Address == address }) {
+			stop()
+			delete(offering, address)
+			delete(o.faults, address)
+		}
+	}
+	for _, b := range brokers[:min(len(brokers), usedMax/offersReady)] {
+		if offering[b.Address] != nil {
+			continue
+		}
+		one, stop := context.WithCancel(ctx)
+		offering[b.Address], o.faults[b.Address] = stop, nil
+		for range (offersReady-1)/max(o.spec.Brokers, 1) + 1 {
+			o.wait.Go(func() { o.loop(one, b.Address) })
+		}
+	}
+}
+
+// loop offers one connection after the other to a broker.
+func (o *Opener) loop(ctx context.Context, address string) {
 	local := o.spec.Settings.Local
 	pause := local.Backoff
 	for ctx.Err() == nil {
-		err := o.offer(ctx)
+		err := o.offer(ctx, address)
 		if ctx.Err() != nil {
 			return
 		}
-		o.note(err)
+		o.note(address, err)
 		if err == nil {
 			pause = local.Backoff
 			continue
@@ -104,23 +144,34 @@ func (o *Opener) loop(ctx context.Context) {
 // For reports whether connections are opened over this connection to the other cluster.
 func (o *Opener) For(remote Cluster) bool { return o.spec.Remote == remote }
 
-func (o *Opener) note(err error) {
+func (o *Opener) note(address string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.fault = err
+	if kafka.CodeOf(err) == kafka.ThrottlingQuotaExceeded {
+		err = nil // other brokers offer enough connections
+	}
+	if _, listed := o.faults[address]; listed {
+		o.faults[address] = err
+	}
 }
 
-// Problem says why connections cannot be opened. It is empty if they can. Problem may be called on nil.
+// Problem says why connections cannot be opened. It is empty if any broker accepts them: the others report their own errors.
+// Problem may be called on nil.
 func (o *Opener) Problem() plan.Problem {
 	if o == nil {
 		return plan.Problem{}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.fault == nil {
-		return plan.Problem{}
+	var problem plan.Problem
+	for _, address := range slices.Sorted(maps.Keys(o.faults)) {
+		fault := o.faults[address]
+		if fault == nil {
+			return plan.Problem{}
+		}
+		problem = plan.Problem{Code: records.CodeOf(fault), Text: fault.Error()}
 	}
-	return plan.Problem{Code: records.CodeOf(o.fault), Text: o.fault.Error()}
+	return problem
 }
 
 func (o *Opener) call(ctx context.Context, remote *source.Held, m peer.ConnectRequest) (peer.ConnectAnswer, error) {
@@ -133,14 +184,14 @@ func (o *Opener) call(ctx context.Context, remote *source.Held, m peer.ConnectRe
 }
 
 // offer opens a connection, waits until it is needed, and connects it to a broker of this cluster.
-func (o *Opener) offer(ctx context.Context) error {
+func (o *Opener) offer(ctx context.Context, address string) error {
 	select {
 	case o.open <- struct{}{}:
 	case <-ctx.Done():
 		return nil
 	}
 	release := func() { <-o.open }
-	remote, answer, err := o.awaitRequest(ctx)
+	remote, answer, err := o.awaitRequest(ctx, address)
 	if err != nil {
 		release()
 		return err
@@ -170,8 +221,8 @@ func (o *Opener) offer(ctx context.Context) error {
 }
 
 // awaitRequest opens a connection and offers it until the other cluster needs one.
-func (o *Opener) awaitRequest(ctx context.Context) (*source.Held, peer.ConnectAnswer, error) {
-	remote, err := o.spec.Remote.Hold(ctx, "")
+func (o *Opener) awaitRequest(ctx context.Context, address string) (*source.Held, peer.ConnectAnswer, error) {
+	remote, err := o.spec.Remote.Hold(ctx, address)
 	if err != nil {
 		return nil, peer.ConnectAnswer{}, fmt.Errorf("connect to the other cluster: %w", err)
 	}
@@ -190,7 +241,7 @@ func (o *Opener) awaitRequest(ctx context.Context) (*source.Held, peer.ConnectAn
 			remote.Close()
 			return nil, answer, ctx.Err()
 		}
-		o.note(nil)
+		o.note(address, nil)
 	}
 }
 

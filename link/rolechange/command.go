@@ -1,12 +1,14 @@
 package rolechange
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -16,7 +18,7 @@ import (
 
 // CheckReversal asks the source what it would say to a reversal. It returns the transactions that the source would wait for, and then abort.
 func (r *Runner) CheckReversal(ctx context.Context, m records.Mirror) ([]peer.OpenTransaction, error) {
-	if err := r.broker.checkOnline(m.Topic); err != nil {
+	if err := r.broker.checkOnline(ctx, m.Topic); err != nil {
 		return nil, err
 	}
 	rq := peer.FreezeRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
@@ -80,15 +82,17 @@ func (r *Runner) PlanRestore(ctx context.Context, m records.Mirror) (*PlannedRes
 	if err != nil {
 		return nil, err
 	}
-	found := &PlannedRestore{Source: source, SourceID: held.Topic, Cuts: cuts, Open: r.broker.open(m.Topic.Name)}
-	for p, c := range cuts {
-		end := c.Tail
-		if part := r.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: int32(p)}); part != nil {
-			end = max(end, part.Offsets().LogEnd)
-		}
-		found.Ends = append(found.Ends, end)
+	states, noStates := leaders.AwaitStates(ctx, r.broker.Broker, leaders.Of(m))
+	open, noOpen := r.broker.open(ctx, m.Topic.Name)
+	committed, noCommitted := leaders.Committed(ctx, r.broker.Broker, m.Topic.Name)
+	if err := cmp.Or(noStates, noOpen, noCommitted); err != nil {
+		return nil, err
 	}
-	for name, list := range r.broker.Groups.Committed(m.Topic.Name) {
+	found := &PlannedRestore{Source: source, SourceID: held.Topic, Cuts: cuts, Open: open}
+	for p, c := range cuts {
+		found.Ends = append(found.Ends, max(c.Tail, states[m.Topic.ID][int32(p)].End))
+	}
+	for name, list := range committed {
 		for _, c := range list {
 			if p := c.TopicPartition.Partition; int(p) < len(cuts) && c.Offset > cuts[p].Groups {
 				found.Groups = append(found.Groups, GroupOffset{Group: name, Partition: p, From: c.Offset, To: cuts[p].Groups})

@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // What the two clusters tell each other of their logs, to find out what they have in common.
@@ -45,14 +47,15 @@ func (r *Runner) clusters() (own, remote string) {
 	return img.Cluster.ID, remote
 }
 
-// localLog is the history of a partition of this cluster, in the same words.
-func (r *Runner) localLog(topic kafka.TopicID, p int32, below kafka.Offset) (plan.LogFacts, error) {
-	log, err := r.broker.describeLog(kafka.PartitionID{Topic: topic, Partition: p}, below)
-	if err != nil {
-		return plan.LogFacts{}, err
-	}
+// localLogs returns the histories of this cluster's topic in the same form, one for each offset in below.
+func (r *Runner) localLogs(ctx context.Context, m records.Mirror, below []kafka.Offset) ([]plan.LogFacts, error) {
+	histories, err := leaders.Histories(ctx, r.broker.Broker, leaders.Range{Topic: m.Topic.ID, End: int32(len(below))}, below)
 	own, remote := r.clusters()
-	return facts(log, own, remote), nil
+	list := make([]plan.LogFacts, len(histories))
+	for p, h := range histories {
+		list[p] = facts(describeLog(h), own, remote)
+	}
+	return list, err
 }
 
 // facts is a history that one cluster tells another, in the words of link/plan.
@@ -77,7 +80,7 @@ func facts(l peer.Log, teller, asker string) plan.LogFacts {
 const historyBytes = 2 << 20
 
 // answerLineage describes the logs of a topic's partitions, as many as fit.
-func (r *Runner) answerLineage(_ context.Context, q Question) ([]byte, error) {
+func (r *Runner) answerLineage(ctx context.Context, q Question) ([]byte, error) {
 	rq, err := peer.DecodeLineageRequest(q.Body)
 	if err != nil {
 		return nil, records.Malformed(err)
@@ -88,27 +91,23 @@ func (r *Runner) answerLineage(_ context.Context, q Question) ([]byte, error) {
 	}
 	answer := peer.LineageAnswer{Partitions: topic.Partitions}
 	size := 0
-	for p := rq.First; p < topic.Partitions && size < historyBytes; p++ {
-		below := kafka.Offset(0)
-		if i := int(p - rq.First); i < len(rq.Below) {
-			below = rq.Below[i]
-		}
-		log, err := r.broker.describeLog(kafka.PartitionID{Topic: topic.ID, Partition: p}, below)
+	for first := rq.First; first < topic.Partitions && size < historyBytes; first += leaders.HistoriesAtOnce {
+		some := leaders.Range{Topic: topic.ID, First: first, End: min(first+leaders.HistoriesAtOnce, topic.Partitions)}
+		histories, err := leaders.Histories(ctx, r.broker.Broker, some, rq.Below[min(len(answer.Logs), len(rq.Below)):])
 		if err != nil {
 			return nil, err
 		}
-		answer.Logs = append(answer.Logs, log)
-		size += log.Size()
+		for i := 0; i < len(histories) && size < historyBytes; i++ {
+			log := describeLog(histories[i])
+			answer.Logs = append(answer.Logs, log)
+			size += log.Size()
+		}
 	}
 	return answer.Encode(), nil
 }
 
 // describeLog is the history of a partition of this cluster, as it is told.
-func (b *Broker) describeLog(id kafka.PartitionID, below kafka.Offset) (peer.Log, error) {
-	h, err := b.Partitions.History(id, below)
-	if err != nil {
-		return peer.Log{}, err
-	}
+func describeLog(h partition.History) peer.Log {
 	log := peer.Log{
 		Start: h.Start, End: h.End, CleanedTo: h.CleanedTo, Stop: kafka.NoOffset, Epochs: h.Epochs,
 		Born: len(h.Entry.Lineage) > 0 || h.Entry.Stop != nil || h.Entry.Role == meta.RoleMirror,
@@ -122,5 +121,5 @@ func (b *Broker) describeLog(id kafka.PartitionID, below kafka.Offset) (peer.Log
 	for _, m := range h.Marks {
 		log.Marks = append(log.Marks, peer.Mark{Base: m.Base, Next: m.Next, Epoch: m.Epoch, CRC: m.CRC})
 	}
-	return log, nil
+	return log
 }

@@ -7,15 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
 )
-
-// copiesAtOnce is how many partitions are copied to a quarantine topic at once: they share syncs.
-const copiesAtOnce = 4
 
 // quarantine copies the records that a restore will remove into a topic of their own, which stays until an operator deletes it. What is
 // copied is stored, so that nothing is copied twice, nor anything that came later (rule T7).
@@ -24,19 +20,7 @@ func (r *Runner) quarantine(ctx context.Context, img *meta.Image, m records.Mirr
 	if err != nil {
 		return err
 	}
-	var g errgroup.Group
-	g.SetLimit(copiesAtOnce)
-	for p, c := range m.Rec.RoleChange.Cuts {
-		if c.Kept {
-			continue
-		}
-		g.Go(func() error {
-			part := int32(p)
-			return r.broker.Partitions.CopyTail(ctx, kafka.PartitionID{Topic: m.Topic.ID, Partition: part},
-				kafka.PartitionID{Topic: id, Partition: part}, c.Tail, c.End)
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := leaders.CopyTails(ctx, r.broker.Broker, m.Topic, id, m.Rec.RoleChange.Cuts); err != nil {
 		return err
 	}
 	err = r.change(ctx, m, func(change *meta.RoleChange) {
@@ -78,17 +62,12 @@ func (r *Runner) quarantineTopic(ctx context.Context, img *meta.Image, m records
 			return id, fmt.Errorf("store the quarantine topic: %w", err)
 		}
 	}
-	if err := r.broker.OpenTopic(ctx, id); err != nil {
-		return id, fmt.Errorf("open the quarantine topic: %w", err)
-	}
+	starts := make([]kafka.Offset, len(m.Rec.RoleChange.Cuts))
 	for p, c := range m.Rec.RoleChange.Cuts {
-		part := r.broker.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: int32(p)})
-		if part == nil || part.Offsets().Role == meta.RoleMirror {
-			continue
-		}
-		if err := part.BecomeMirror(ctx, c.Tail); err != nil {
-			return id, fmt.Errorf("begin the quarantine of partition %d: %w", p, err)
-		}
+		starts[p] = c.Tail
+	}
+	if err := leaders.Begin(ctx, r.broker.Broker, id, starts); err != nil {
+		return id, fmt.Errorf("open the quarantine topic: %w", err)
 	}
 	return id, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -43,12 +44,12 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 		return restLong, &failure{records.PeerCodeOf(err), "compare the histories", err}
 	}
 	stored := make([]meta.RestoreCut, len(cuts))
-	var bytes int64
 	for p, c := range cuts {
 		stored[p] = meta.RestoreCut{To: c.To, Tail: c.Tail, Groups: c.Groups, End: ends[p], Kept: c.Tail >= ends[p]}
-		if !stored[p].Kept {
-			bytes += r.broker.Partitions.Tail(kafka.PartitionID{Topic: m.Topic.ID, Partition: int32(p)}, c.Tail)
-		}
+	}
+	bytes, err := leaders.TailBytes(ctx, r.broker.Broker, m.Topic, stored)
+	if err != nil {
+		return restLong, err
 	}
 	if err := r.broker.Partitions.Room(bytes); err != nil {
 		return restLong, &failure{string(mirror.PolicyViolation), "find space for the removed records", err}
@@ -65,17 +66,20 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 
 // freezeForRestore ends this cluster's own transactions on the topic (rule P6) and has the partitions store their ends.
 func (r *Runner) freezeForRestore(ctx context.Context, m records.Mirror) error {
-	if len(r.broker.open(m.Topic.Name)) > 0 {
+	open, err := r.broker.open(ctx, m.Topic.Name)
+	if err != nil {
+		return err
+	}
+	if len(open) > 0 {
 		if err := r.abortTransactions(ctx, m); err != nil {
 			return err
 		}
 	}
-	err := r.acting(m, func() error {
+	err = r.acting(m, func() error {
 		if err := r.takeOverFreeze(ctx, m); err != nil {
 			return err
 		}
-		_, err := r.broker.Partitions.Freeze(ctx, m.Topic.ID, m.Rec.RoleChange.ID)
-		return err
+		return leaders.Freeze(ctx, r.broker.Broker, m)
 	})
 	if err != nil {
 		return &failure{string(mirror.InternalError), "state the frozen ends", err}
@@ -88,7 +92,7 @@ func (r *Runner) takeOverFreeze(ctx context.Context, m records.Mirror) error {
 	if m.Rec.RoleChange.From == "" {
 		return nil
 	}
-	return r.broker.Partitions.Refreeze(ctx, m.Topic.ID, m.Rec.RoleChange.From, m.Rec.RoleChange.ID)
+	return leaders.Refreeze(ctx, r.broker.Broker, m)
 }
 
 // cancelRestore makes the topic what it was before, because the other cluster refuses. A topic that was frozen before the restore stays
@@ -112,8 +116,7 @@ func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held pee
 	}
 	n := int(m.Topic.Partitions)
 	common := make([]kafka.Offset, n)
-	var theirs []plan.LogFacts
-	mine := make([]plan.LogFacts, n)
+	var mine, theirs []plan.LogFacts
 	for _, withBatches := range []bool{false, true} {
 		var below []kafka.Offset
 		if withBatches {
@@ -122,10 +125,10 @@ func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held pee
 		if theirs, err = r.remoteLogs(ctx, m, n, below); err != nil {
 			return nil, level, err
 		}
+		if mine, err = r.localLogs(ctx, m, common); err != nil {
+			return nil, level, err
+		}
 		for p := range mine {
-			if mine[p], err = r.localLog(m.Topic.ID, int32(p), common[p]); err != nil {
-				return nil, level, err
-			}
 			if ends != nil {
 				mine[p].End = ends[p]
 			}
@@ -166,10 +169,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m records.Mirror)
 		r.link.Wake()
 		return 0, nil
 	}
-	for p := range m.Topic.Partitions {
-		if r.link.Fetched(kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}) {
-			continue
-		}
+	if p := r.link.Unfetched(ctx, m); p >= 0 {
 		if problem, is := r.link.Blocked(); is {
 			r.note(m, problem)
 			return restLong, nil
@@ -196,14 +196,14 @@ func (r *Runner) truncate(ctx context.Context, img *meta.Image, m records.Mirror
 	for p, c := range m.Rec.RoleChange.Cuts {
 		groups[p], tos[p] = c.Groups, c.To
 	}
-	lowered, err := r.broker.Groups.Clamp(ctx, m.Topic.Name, groups)
+	lowered, err := leaders.Clamp(ctx, r.broker.Broker, m, groups)
 	if err != nil {
 		return fmt.Errorf("clamp group offsets: %w", err)
 	}
 	if lowered > 0 {
 		r.broker.Logger.Info("group offsets lowered to where a restore truncates", "link", r.name, "topic", m.Topic.Name, "offsets", lowered)
 	}
-	return r.broker.Partitions.FrozenBecomeMirror(ctx, m.Topic.ID, m.Rec.RoleChange.ID, link.RemoteClusterID, tos)
+	return leaders.Follow(ctx, r.broker.Broker, m, link.RemoteClusterID, tos)
 }
 
 // askHold asks the other cluster to hold its topic for this restore. The answer for another topic does not count: if the topic was deleted

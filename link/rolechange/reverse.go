@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -32,7 +33,7 @@ func (r *Runner) synchronize(ctx context.Context, m records.Mirror) (time.Durati
 		r.searchGroups(ctx, m)
 		return r.askFreeze(ctx, m)
 	}
-	done, beyond, text := plan.Drained(m.Rec.RoleChange.Ends, r.syncedEnds(m))
+	done, beyond, text := r.drained(ctx, m)
 	switch {
 	case beyond:
 		return 0, r.giveUp(ctx, m, &failure{string(mirror.IllegalState), "the mirror topic differs from the frozen source topic", errors.New(text)})
@@ -64,30 +65,30 @@ func (r *Runner) differingTail(ctx context.Context, m records.Mirror) (int32, er
 	if err != nil {
 		return -1, err
 	}
+	mine, err := r.localLogs(ctx, m, ends)
+	if err != nil {
+		return -1, err
+	}
 	for p, end := range ends {
-		mine, err := r.localLog(m.Topic.ID, int32(p), end)
-		if err != nil {
-			return -1, err
-		}
-		if plan.OtherTail(mine, theirs[p], end) {
+		if plan.OtherTail(mine[p], theirs[p], end) {
 			return int32(p), nil
 		}
 	}
 	return -1, nil
 }
 
-// syncedEnds are the ends of a topic's partitions as far as they are synced to disk, up to the first partition that is not open here.
-func (r *Runner) syncedEnds(m records.Mirror) []kafka.Offset {
-	var ends []kafka.Offset
-	for p := range m.Topic.Partitions {
-		part := r.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
-		if part == nil {
-			break
-		}
-		at := part.Offsets()
-		ends = append(ends, min(at.HighWatermark, at.LogEnd))
+// drained compares the synced ends of a topic's partitions with those of its frozen source; see plan.Drained.
+func (r *Runner) drained(ctx context.Context, m records.Mirror) (done, beyond bool, text string) {
+	states, err := leaders.States(ctx, r.broker.Broker, leaders.Of(m))
+	if err != nil {
+		return false, false, err.Error()
 	}
-	return ends
+	synced := make([]kafka.Offset, m.Topic.Partitions)
+	for p := range m.Topic.Partitions {
+		at := states[m.Topic.ID][p]
+		synced[p] = min(at.Synced, at.End)
+	}
+	return plan.Drained(m.Rec.RoleChange.Ends, synced)
 }
 
 // askFreeze asks the source to freeze its topic, again and again until it knows the ends of all partitions. They are stored once.
@@ -119,7 +120,7 @@ func (r *Runner) askFreeze(ctx context.Context, m records.Mirror) (time.Duration
 
 // askHandOver copies the last metadata, then asks the source to hand the topic over. The source's consent decides the reversal.
 func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Duration, error) {
-	if r.lacksRecords(m) {
+	if r.lacksRecords(ctx, m) {
 		return restShort, nil
 	}
 	if r.aheadOf(m) == nil { // after a restart
@@ -136,7 +137,7 @@ func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Durati
 	case err != nil:
 		return restLong, &failure{records.PeerCodeOf(err), "complete the reversal on the source cluster", err}
 	}
-	if r.lacksRecords(m) {
+	if r.lacksRecords(ctx, m) {
 		return restShort, nil // the source topic still serves them, and is asked again then
 	}
 	// From here on the source refuses commits for the topic, so these are the last ones (rule R8). The reversal does not wait for them:
@@ -151,8 +152,8 @@ func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Durati
 
 // lacksRecords reports whether a mirror topic that had all records of the frozen source does not have them any more. A fetcher may have truncated it to
 // copy a part again, and it must not become writable before that is complete.
-func (r *Runner) lacksRecords(m records.Mirror) bool {
-	done, beyond, text := plan.Drained(m.Rec.RoleChange.Ends, r.syncedEnds(m))
+func (r *Runner) lacksRecords(ctx context.Context, m records.Mirror) bool {
+	done, beyond, text := r.drained(ctx, m)
 	if done || beyond {
 		return false
 	}

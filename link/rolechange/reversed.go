@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -41,7 +42,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is internal and cannot be reversed.", m.Topic.Name)
 	}
 	if m.State == mirror.Stopped {
-		if err := r.broker.checkOnline(m.Topic); err != nil {
+		if err := r.broker.checkOnline(ctx, m.Topic); err != nil {
 			return nil, err
 		}
 	}
@@ -53,7 +54,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 		if err := r.link.CheckPermissions(ctx, rq.MirrorName); err != nil {
 			return nil, err
 		}
-		return r.freezeAnswer(m, rq.RoleChange).Encode(), nil
+		return r.freezeAnswer(ctx, m, rq.RoleChange)
 	}
 	if m.State == mirror.Stopped {
 		if err := r.confirm(ctx, rq); err != nil {
@@ -67,7 +68,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 }
 
 // answerDescribeFreeze says how far a freeze is.
-func (r *Runner) answerDescribeFreeze(_ context.Context, q Question) ([]byte, error) {
+func (r *Runner) answerDescribeFreeze(ctx context.Context, q Question) ([]byte, error) {
 	rq, err := peer.DecodeFreezeRequest(q.Body)
 	if err != nil {
 		return nil, records.Malformed(err)
@@ -76,20 +77,17 @@ func (r *Runner) answerDescribeFreeze(_ context.Context, q Question) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	return r.freezeAnswer(m, rq.RoleChange).Encode(), nil
+	return r.freezeAnswer(ctx, m, rq.RoleChange)
 }
 
-// checkOnline says which partition of a topic is offline on this broker. Its end is not known, and after a reversal the topic would be
+// checkOnline says which partition of a topic is offline. Its end is not known, and after a reversal the topic would be
 // read-only on both clusters until somebody repairs it.
-func (b *Broker) checkOnline(topic *meta.Topic) error {
+func (b *Broker) checkOnline(ctx context.Context, topic *meta.Topic) error {
+	states, _ := leaders.States(ctx, b.Broker, leaders.Whole(topic)) // a reversal waits for partitions that move
 	for p := range topic.Partitions {
-		part := b.Partitions.Mirror(kafka.PartitionID{Topic: topic.ID, Partition: p})
-		if part == nil {
-			continue
-		}
-		if err := part.Err(); err != nil {
+		if why := states[topic.ID][p].Offline; why != "" {
 			return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' cannot be reversed now: partition %d is offline on cluster %s: %v",
-				topic.Name, p, b.Metadata.Image().Cluster.ID, err)
+				topic.Name, p, b.Metadata.Image().Cluster.ID, why)
 		}
 	}
 	return nil
@@ -171,25 +169,27 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
 }
 
 // freezeAnswer says how far the freeze is now.
-func (r *Runner) freezeAnswer(m records.Mirror, id string) peer.FreezeAnswer {
+func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) (body []byte, err error) {
 	answer := peer.FreezeAnswer{Partitions: m.Topic.Partitions}
 	answer.Ends = records.FrozenEnds(r.broker.Metadata.Image(), m.Topic, id)
 	if answer.Ready = answer.Ends != nil; answer.Ready {
-		return answer
+		return answer.Encode(), nil
 	}
-	answer.Open = r.broker.open(m.Topic.Name)
+	if answer.Open, err = r.broker.open(ctx, m.Topic.Name); err != nil {
+		return nil, err
+	}
 	answer.Text = "the end offsets of the partitions are being stored"
 	if n := len(answer.Open); n > 0 {
 		answer.Text = fmt.Sprintf("%d open transactions block it. The first belongs to '%s'", n, answer.Open[0].TransactionalID)
 	}
-	return answer
+	return answer.Encode(), nil
 }
 
 // awaitEnds waits a moment until the ends of all partitions are known.
 func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, freezeWait)
+	waiting, cancel := context.WithTimeout(ctx, freezeWait)
 	defer cancel()
-	r.broker.Metadata.Watch(ctx, func(_, img *meta.Image) {
+	r.broker.Metadata.Watch(waiting, func(_, img *meta.Image) {
 		if topic := img.Topics[id]; topic == nil || records.FrozenEnds(img, topic, change) != nil {
 			cancel()
 		}
@@ -198,7 +198,7 @@ func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string)
 	if topic == nil {
 		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic was deleted.")
 	}
-	return r.freezeAnswer(records.Mirror{Topic: topic}, change).Encode(), nil
+	return r.freezeAnswer(ctx, records.Mirror{Topic: topic}, change)
 }
 
 // freeze freezes a topic in the order of rule R5. The stored PENDING_MIRROR refuses new records and new transactions already. Open
@@ -208,7 +208,11 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) 
 	if records.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID) != nil {
 		return r.followReversal(ctx, img, m)
 	}
-	if len(r.broker.open(m.Topic.Name)) > 0 {
+	open, err := r.broker.open(ctx, m.Topic.Name)
+	if err != nil {
+		return restLong, err
+	}
+	if len(open) > 0 {
 		age := r.broker.Now().UnixMilli() - m.Rec.RoleChange.SinceMs
 		if age >= 0 && age < r.link.Grace().Milliseconds() {
 			return restShort, nil
@@ -217,11 +221,7 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) 
 			return restLong, err
 		}
 	}
-	err := r.acting(m, func() error {
-		_, err := r.broker.Partitions.Freeze(ctx, m.Topic.ID, m.Rec.RoleChange.ID)
-		return err
-	})
-	if err != nil {
+	if err := r.acting(m, func() error { return leaders.Freeze(ctx, r.broker.Broker, m) }); err != nil {
 		return restLong, &failure{string(mirror.InternalError), "state the frozen ends", err}
 	}
 	return 0, nil
@@ -313,7 +313,7 @@ func (r *Runner) reopen(ctx context.Context, m records.Mirror) error {
 		if err := r.takeOverFreeze(ctx, m); err != nil {
 			return err
 		}
-		return r.broker.Partitions.Unfreeze(ctx, m.Topic.ID, m.Rec.RoleChange.ID)
+		return leaders.Unfreeze(ctx, r.broker.Broker, m)
 	})
 	if err != nil {
 		return &failure{string(mirror.InternalError), "open the topic for producers again", err}
@@ -331,7 +331,7 @@ func (r *Runner) cleanUp(ctx context.Context, img *meta.Image, m records.Mirror)
 	if records.Frozen(img, m.Rec) {
 		err := r.acting(m, func() error {
 			if m.State == mirror.Stopped {
-				return r.broker.Partitions.Unfreeze(ctx, m.Topic.ID, m.Rec.RoleChange.ID)
+				return leaders.Unfreeze(ctx, r.broker.Broker, m)
 			}
 			return r.becomeMirror(ctx, img, m)
 		})
@@ -358,5 +358,5 @@ func (r *Runner) becomeMirror(ctx context.Context, img *meta.Image, m records.Mi
 			ends[p] = s.Frozen.End
 		}
 	}
-	return r.broker.Partitions.FrozenBecomeMirror(ctx, m.Topic.ID, m.Rec.RoleChange.ID, link.RemoteClusterID, ends)
+	return leaders.Follow(ctx, r.broker.Broker, m, link.RemoteClusterID, ends)
 }

@@ -39,8 +39,8 @@ type Link interface {
 	Noted(topic kafka.TopicID) []plan.Problem
 	// Wake makes the link read what is stored.
 	Wake()
-	// Fetched reports whether the source has answered since fetching of the partition began.
-	Fetched(partition kafka.TopicPartition) bool
+	// Unfetched returns a partition whose source has not answered since fetching began, or -1.
+	Unfetched(ctx context.Context, m records.Mirror) int32
 	// SyncConfigs and SyncOffsets copy the configs of the source topic, and the group offsets on it, once more. They list what is in the way.
 	SyncConfigs(ctx context.Context, m records.Mirror) []plan.Problem
 	SyncOffsets(ctx context.Context, m records.Mirror) []plan.Problem

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -171,7 +172,7 @@ func (r *Runner) giveUp(ctx context.Context, m records.Mirror, why error) error 
 func (r *Runner) abortTransactions(ctx context.Context, m records.Mirror) error {
 	bounded, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	aborted, err := r.broker.Transactions.AbortOn(bounded, m.Topic.Name)
+	aborted, err := leaders.Abort(bounded, r.broker.Broker, m)
 	if err != nil {
 		return &failure{string(mirror.InternalError), "abort open transactions", err}
 	}
@@ -181,13 +182,13 @@ func (r *Runner) abortTransactions(ctx context.Context, m records.Mirror) error 
 }
 
 // open lists the transactions of this cluster that contain a topic.
-func (b *Broker) open(topic string) []peer.OpenTransaction {
-	if b.Transactions == nil {
-		return nil
+func (b *Broker) open(ctx context.Context, topic string) (list []peer.OpenTransaction, _ error) {
+	found, err := leaders.Transactions(ctx, b.Broker, topic)
+	if err != nil {
+		return nil, fmt.Errorf("list open transactions: %w", err)
 	}
-	var list []peer.OpenTransaction
-	for _, t := range b.Transactions.Holding(topic) {
+	for _, t := range found {
 		list = append(list, peer.OpenTransaction{TransactionalID: t.TransactionalID, Producer: t.Producer})
 	}
-	return list
+	return list, nil
 }

@@ -1,6 +1,8 @@
 package schedule
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +24,7 @@ const firstSyncEvery = time.Second
 
 // SyncFirst starts a sync of committed offsets when a mirror topic has caught up for the first time. Before that, its offsets are limited to the
 // records that it has, if they were synced at all. So a failover soon after the creation finds them. One goroutine calls it.
-func (t *Tasks) SyncFirst(mirrors []records.Mirror) {
+func (t *Tasks) SyncFirst(ctx context.Context, mirrors []records.Mirror) {
 	first := &t.first
 	if !t.link.Settings().Offsets.Wanted() {
 		return // when it is turned on, a sync begins at once
@@ -30,10 +32,9 @@ func (t *Tasks) SyncFirst(mirrors []records.Mirror) {
 	if len(first.level) > 2*len(mirrors)+100 {
 		clear(first.level) // mostly of deleted topics
 	}
-	for _, m := range mirrors {
-		if m.State == mirror.Active && !first.level[m.Topic.ID] && t.topics.HasCaughtUp(m) {
-			first.level[m.Topic.ID], first.due = true, true
-		}
+	waiting := slices.DeleteFunc(slices.Clone(mirrors), func(m records.Mirror) bool { return m.State != mirror.Active || first.level[m.Topic.ID] })
+	for _, m := range t.topics.CaughtUpOnce(ctx, waiting) {
+		first.level[m.Topic.ID], first.due = true, true
 	}
 	if now := t.broker.Now(); first.due && now.Sub(first.begun) >= firstSyncEvery {
 		first.due, first.begun = false, now

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -81,62 +80,6 @@ func (l local) CreateMirror(ctx context.Context, source string) error {
 	return l.topics.CreateMirror(ctx, source)
 }
 
-func (l local) Bound(tp kafka.TopicPartition) (plan.Bound, bool) { return l.bound(tp, meta.RoleMirror) }
-
-// bound is what a partition holds now if it is open in a role.
-func (l local) bound(tp kafka.TopicPartition, role meta.Role) (plan.Bound, bool) {
-	id, is := l.broker.Metadata.Image().TopicIDs[tp.Topic]
-	if !is {
-		return plan.Bound{}, false
-	}
-	part := l.broker.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: tp.Partition})
-	if part == nil || part.Err() != nil { // an offline partition would say that it is empty
-		return plan.Bound{}, false
-	}
-	at := part.Offsets()
-	if at.Role != role {
-		return plan.Bound{}, false
-	}
-	return plan.Bound{Mirror: tp, Start: at.LogStart, End: at.HighWatermark, Generation: at.Generation}, true
-}
-
-func (l local) Committed(topic string) map[string][]plan.Commit {
-	out := map[string][]plan.Commit{}
-	for name, list := range l.broker.Groups.Committed(topic) {
-		for _, c := range list {
-			out[name] = append(out[name], plan.Commit{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata})
-		}
-	}
-	return out
-}
-
-func (l local) Commit(ctx context.Context, name string, copies []plan.Commit, bounds map[kafka.TopicPartition]plan.Bound) (int, error) {
-	return l.broker.Groups.CommitSynced(ctx, name, synced(copies), func(tp kafka.TopicPartition) bool { return l.live(tp, bounds[tp]) })
-}
-
-func (l local) Renew(name string, kept []plan.Commit) { l.broker.Groups.Renew(name, synced(kept)) }
-
-func synced(commits []plan.Commit) []group.Synced {
-	list := make([]group.Synced, len(commits))
-	for i, c := range commits {
-		list[i] = group.Synced{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata}
-	}
-	return list
-}
-
-// live is called under the coordinator's lock (rule G1). It reports whether the topic is still mirrored, and whether its partition has the
-// generation that the offsets were planned for. A stop stores STOPPING before it lowers offsets. So an offset that was planned before is not
-// written after that.
-func (l local) live(tp kafka.TopicPartition, b plan.Bound) bool {
-	img := l.broker.Metadata.Image()
-	id, is := img.TopicIDs[tp.Topic]
-	if !is {
-		return false
-	}
-	now, is := l.Bound(tp)
-	return is && plan.StillCopied(b, now, records.Follows(img, l.id, id))
-}
-
 func (l local) ACLs() (copied, others []plan.ACL) {
 	for _, a := range l.broker.Metadata.Image().ACLs {
 		one := planACL(a)
@@ -209,20 +152,4 @@ func (n names) Collides(name string) string {
 		return ""
 	}
 	return other
-}
-
-// writable is this cluster as the source of the other cluster's mirror topics. Offsets come back to topics that accept writes.
-type writable struct{ local }
-
-// Bound implements task.Here for a partition that is not a mirror.
-func (w writable) Bound(tp kafka.TopicPartition) (plan.Bound, bool) {
-	return w.bound(tp, meta.RoleOpen)
-}
-
-// Commit implements task.Here. It skips partitions that do not accept writes any more, or were created again.
-func (w writable) Commit(ctx context.Context, name string, copies []plan.Commit, bounds map[kafka.TopicPartition]plan.Bound) (int, error) {
-	return w.broker.Groups.CommitSynced(ctx, name, synced(copies), func(tp kafka.TopicPartition) bool {
-		now, is := w.Bound(tp)
-		return is && now.Generation == bounds[tp].Generation
-	})
 }

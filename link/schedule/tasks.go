@@ -36,8 +36,8 @@ type Link interface {
 type Topics interface {
 	CreateMirror(ctx context.Context, source string) error
 	Widen(ctx context.Context, topic kafka.TopicID, partitions int32) error
-	// HasCaughtUp reports whether a mirror topic has had all records of its source at some moment.
-	HasCaughtUp(m records.Mirror) bool
+	// CaughtUpOnce returns the mirror topics that have had all records of their sources at some moment.
+	CaughtUpOnce(ctx context.Context, mirrors []records.Mirror) []records.Mirror
 }
 
 // Roles is what the tasks ask about reversals and restores.

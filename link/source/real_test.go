@@ -49,7 +49,7 @@ func TestRealKafkaIsMirrored(t *testing.T) {
 	if !target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd >= records }) {
 		t.Fatalf("mirror ends at %d: %+v", target.Offsets().LogEnd, pool.Status(b.tp))
 	}
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic); !ok || err != nil {
+	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
 		t.Fatalf("%q, %v: %+v", text, err, pool.Status(b.tp))
 	}
 
@@ -178,7 +178,7 @@ func TestRealKafkaTrimsRecreatesAndIsCaughtUp(t *testing.T) {
 	if e := <-events; e.Kind != fetcher.Lost || e.From != 20 || e.To != 30 {
 		t.Errorf("event %+v", e)
 	}
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic); !ok || err != nil {
+	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
 		t.Errorf("caught up: %v %q %v", ok, text, err)
 	}
 	if _, err := b.admin.DeleteTopic(b.ctx, b.topic); err != nil {
@@ -229,7 +229,7 @@ func TestRealKafkaOpenTransactionIsNotCaughtUp(t *testing.T) {
 	}
 	target := a.Target.(*stubtest.Target)
 	target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd == 1 })
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic); ok || err != nil {
+	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); ok || err != nil {
 		t.Errorf("caught up: %v %q %v", ok, text, err)
 	}
 	if got := b.fetch(); got.LastStable != 0 || got.HighWatermark != 1 {
@@ -239,7 +239,7 @@ func TestRealKafkaOpenTransactionIsNotCaughtUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd == 2 })
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic); !ok || err != nil {
+	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
 		t.Errorf("caught up: %v %q %v", ok, text, err)
 	}
 }

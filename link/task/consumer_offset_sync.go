@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
@@ -82,7 +83,7 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: records.CodeOf(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
-	found, counts, err := o.syncFrom(ctx, src, o.newRound(mirrors), all)
+	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), all)
 	return append(problems, found...), counts, err
 }
 
@@ -96,7 +97,7 @@ func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []str
 	if err != nil {
 		return groups, OffsetCounts{}, err
 	}
-	round := o.newRound(mirrors)
+	round := o.newRound(ctx, mirrors)
 	_, counts, err = o.syncFrom(ctx, src, round, groups)
 	return round.behind, counts, err
 }
@@ -114,17 +115,23 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		if err != nil {
 			return problems, counts, fmt.Errorf("read the committed offsets of the source cluster: %w", err)
 		}
+		var writes []write
 		for _, g := range chunk {
 			answer, is := answers[g]
+			round.readHere(ctx, o.Here, answer.List)
 			switch {
 			case crosses(g):
 				problems = append(problems, o.crossing(round, g, answer))
-			case is:
-				problems = append(problems, o.group(ctx, round, g, answer, &counts)...)
+			case !is || errors.Is(answer.Err, kafka.GroupIDNotFound): // deleted meanwhile
+			case answer.Err != nil:
+				problems = append(problems, GroupProblem{Problem: problemOf(g, answer.Err)})
+			default:
+				writes = append(writes, write{group: g, plan: o.copies(round, g, answer)})
 			}
 		}
+		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
 	}
-	return problems, counts, nil
+	return problems, counts, round.unknown
 }
 
 // crossing rejects a group that the link on the other cluster syncs in the opposite direction, because each cluster would overwrite the offsets
@@ -142,42 +149,37 @@ func (o *Offsets) crossing(r *round, group string, answer source.GroupOffsets) G
 type round struct {
 	sources []string
 	mirror  map[string]string // by source topic
-	bounds  map[kafka.TopicPartition]plan.Bound
+	bounds  Bounds
+	unknown error                                           // why bounds are missing
 	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the topics in read
 	read    map[string]bool                                 // mirror topics whose committed offsets were read
 	behind  []string                                        // groups of the source with offsets above the end of a mirror
 }
 
-func (o *Offsets) newRound(mirrors []Mirror) *round {
+func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 	r := &round{
 		mirror: make(map[string]string, len(mirrors)),
-		bounds: map[kafka.TopicPartition]plan.Bound{},
 		here:   map[string]map[kafka.TopicPartition]plan.Commit{},
 		read:   map[string]bool{},
 	}
 	for _, m := range mirrors {
 		r.sources = append(r.sources, m.Source)
 		r.mirror[m.Source] = m.Topic
-		for p := range m.Partitions {
-			tp := kafka.TopicPartition{Topic: m.Topic, Partition: p}
-			if b, is := o.Here.Bound(tp); is {
-				r.bounds[tp] = b
-			}
-		}
 	}
+	r.bounds, r.unknown = o.Here.Bounds(ctx, mirrors)
 	return r
 }
 
 // readHere reads the offsets that are committed on these mirror topics, each once in a run. Most topics have no group, and each read looks
 // through all groups.
-func (r *round) readHere(h Here, commits []plan.Commit) {
+func (r *round) readHere(ctx context.Context, h Here, commits []plan.Commit) {
 	for _, c := range commits {
 		topic, is := r.mirror[c.TopicPartition.Topic]
 		if !is || r.read[topic] {
 			continue
 		}
 		r.read[topic] = true
-		for group, list := range h.Committed(topic) {
+		for group, list := range h.Committed(ctx, topic) {
 			if r.here[group] == nil {
 				r.here[group] = map[kafka.TopicPartition]plan.Commit{}
 			}
@@ -188,44 +190,49 @@ func (r *round) readHere(h Here, commits []plan.Commit) {
 	}
 }
 
-// group syncs the offsets of one group. If the group has members on this cluster, its offsets are not changed, and this is reported.
-func (o *Offsets) group(ctx context.Context, r *round, group string, answer source.GroupOffsets, counts *OffsetCounts) []GroupProblem {
-	if answer.Err != nil {
-		if errors.Is(answer.Err, kafka.GroupIDNotFound) {
-			return nil // deleted meanwhile
+// write is the sync of one group, with its result.
+type write struct {
+	group   string // its name on the source
+	plan    plan.OffsetPlan
+	written int
+	err     error
+}
+
+// writeAll writes the offsets of groups at the same time, so that they share a sync to disk or an upload.
+func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts *OffsetCounts) (problems []GroupProblem) {
+	prefix := o.Prefix()
+	var all sync.WaitGroup
+	for i := range writes {
+		if w := &writes[i]; len(w.plan.Copies)+len(w.plan.Kept) > 0 {
+			all.Go(func() { w.written, w.err = o.Here.Commit(ctx, plan.GroupName(prefix, w.group), w.plan, r.bounds) })
 		}
-		return []GroupProblem{{Problem: plan.Problem{Code: records.CodeOf(answer.Err), Text: fmt.Sprintf("group %s: %v", group, answer.Err)}}}
 	}
-	name := plan.GroupName(o.Prefix(), group)
-	p := o.copies(r, group, answer)
-	counts.Lowered += p.Lowered
-	counts.Raised += p.Raised
-	counts.Equal += p.Equal
-	if p.Lowered > 0 {
-		r.behind = append(r.behind, group)
+	all.Wait()
+	for _, w := range writes {
+		counts.Written += w.written
+		counts.Lowered += w.plan.Lowered
+		counts.Raised += w.plan.Raised
+		counts.Equal += w.plan.Equal
+		if w.plan.Lowered > 0 || r.unknown != nil {
+			r.behind = append(r.behind, w.group)
+		}
+		if w.err != nil {
+			problems = append(problems, GroupProblem{problemOf(plan.GroupName(prefix, w.group), w.err), topicsOf(w.plan.Copies)})
+		}
 	}
-	if len(p.Kept) > 0 {
-		o.Here.Renew(name, p.Kept)
-	}
-	if len(p.Copies) == 0 {
-		return nil
-	}
-	written, err := o.Here.Commit(ctx, name, p.Copies, r.bounds)
-	counts.Written += written
-	if err == nil {
-		return nil
-	}
-	problem := plan.Problem{Code: records.CodeOf(err), Text: fmt.Sprintf("group %s: %v", name, err)}
+	return problems
+}
+
+func problemOf(group string, err error) plan.Problem {
 	if errors.Is(err, kafka.NonEmptyGroup) {
-		problem = plan.Problem{Code: string(mirror.ConsumerGroupInUse),
-			Text: fmt.Sprintf("group %s has members on this cluster, so its offsets are not synced", name)}
+		return plan.Problem{Code: string(mirror.ConsumerGroupInUse),
+			Text: fmt.Sprintf("group %s has members on this cluster, so its offsets are not synced", group)}
 	}
-	return []GroupProblem{{Problem: problem, Topics: topicsOf(p.Copies)}}
+	return plan.Problem{Code: records.CodeOf(err), Text: fmt.Sprintf("group %s: %v", group, err)}
 }
 
 // copies returns the offsets of a group that must be synced.
 func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) plan.OffsetPlan {
-	r.readHere(o.Here, answer.List)
 	return plan.CopyOffsets(answer.List, func(tp kafka.TopicPartition) (plan.Bound, bool) {
 		mirror, is := r.mirror[tp.Topic]
 		if !is {

@@ -83,37 +83,37 @@ type Here interface {
 	CheckConfig(name, value string) error
 	SetConfigs(ctx context.Context, changes []ConfigChange) error
 	Widen(ctx context.Context, m Mirror, partitions int32) error
-	// Bound returns the current offsets of a mirror partition.
-	Bound(mirror kafka.TopicPartition) (plan.Bound, bool)
+	// Bounds returns the current offsets of the partitions of mirror topics. The error says why some are missing.
+	Bounds(ctx context.Context, mirrors []Mirror) (Bounds, error)
 	// Committed returns the committed offsets of all groups for a topic on this cluster.
-	Committed(topic string) map[string][]plan.Commit
-	// Commit writes offsets of a group, those whose mirror is still live at the generation of its bound. A
-	// group with members is kafka.NonEmptyGroup.
-	Commit(ctx context.Context, group string, copies []plan.Commit, bounds map[kafka.TopicPartition]plan.Bound) (written int, err error) // Commit writes offsets of a group, except for mirrors that were stopped or changed since their bound was read. For a group with members, it returns kafka.NonEmptyGroup.
-	// Renew starts the time again after which offsets of a group expire: the source still has them.
-	Renew(group string, kept []plan.Commit)
-	CreateMirror(ctx context.Context, source string) error // Renew restarts the time after which offsets of a group expire, because they still exist on the source.
-	// ACLs lists what this link has copied, and what others have made.
-	ACLs() (copied, others []plan.ACL)
+	Committed(ctx context.Context, topic string) map[string][]plan.Commit
+	// Commit writes the copied offsets of a group, except for mirrors that were stopped or changed since their bounds were read. It keeps the equal
+	// ones from expiring. For a group with members, it returns kafka.NonEmptyGroup. It is called for several groups at the same time.
+	Commit(ctx context.Context, group string, offsets plan.OffsetPlan, bounds Bounds) (written int, err error)
+	CreateMirror(ctx context.Context, source string) error
 	// ACLs returns the ACLs that this link has copied, and all others.
+	ACLs() (copied, others []plan.ACL)
 	ChangeACLs(ctx context.Context, changes []plan.ACLChange) error
 	Names() Names
 }
 
-// Names says which topic names are taken here.
+// Bounds has the offsets of mirror partitions.
+type Bounds map[kafka.TopicPartition]plan.Bound
+
+// Names reports which topic names are in use on this cluster.
 type Names interface {
-	Taken(mirror, source string) plan.Taken // Names reports which topic names are in use on this cluster.
+	Taken(mirror, source string) plan.Taken
 	Collides(mirror string) string
 }
 
-// Result is what one run found.
+// Result is the result of a run.
 type Result struct {
-	Problems []plan.Problem // Result is the result of a run.
-	Changed  int            // records written, for logs
+	Problems []plan.Problem
+	Changed  int // number of written records, for logs
 	Err      error
-} // number of written records, for logs
+}
 
-// problemsMax is how many problems of one run are kept at most.
+// problemsMax is the maximum number of problems that are kept from a run.
 const problemsMax = 50
 
 // problemsMax is the maximum number of problems that are kept from a run.

@@ -20,7 +20,7 @@ import (
 
 // fakeHere is this cluster in memory, and fakeSource the source. A test uses both from one goroutine.
 type fakeHere struct {
-	mu       sync.Mutex // guards created, because mirror topics are created in parallel
+	mu       sync.Mutex // mirror topics are created in parallel, and offsets are written so
 	mirrors  []Mirror
 	end      kafka.Offset
 	commits  map[string]map[kafka.TopicPartition]plan.Commit
@@ -58,10 +58,17 @@ func (h *fakeHere) Widen(_ context.Context, m Mirror, n int32) error {
 	h.widened[m.Topic] = n
 	return nil
 }
-func (h *fakeHere) Bound(tp kafka.TopicPartition) (plan.Bound, bool) {
-	return plan.Bound{Mirror: tp, End: h.end, Generation: 7}, true
+func (h *fakeHere) Bounds(_ context.Context, mirrors []Mirror) (Bounds, error) {
+	bounds := Bounds{}
+	for _, m := range mirrors {
+		for p := range m.Partitions {
+			tp := kafka.TopicPartition{Topic: m.Topic, Partition: p}
+			bounds[tp] = plan.Bound{Mirror: tp, End: h.end, Generation: 7}
+		}
+	}
+	return bounds, nil
 }
-func (h *fakeHere) Committed(topic string) map[string][]plan.Commit {
+func (h *fakeHere) Committed(_ context.Context, topic string) map[string][]plan.Commit {
 	out := map[string][]plan.Commit{}
 	for g, list := range h.commits {
 		for tp, c := range list {
@@ -72,8 +79,12 @@ func (h *fakeHere) Committed(topic string) map[string][]plan.Commit {
 	}
 	return out
 }
-func (h *fakeHere) Commit(_ context.Context, group string, copies []plan.Commit, bounds map[kafka.TopicPartition]plan.Bound) (int, error) {
-	if h.members[group] {
+func (h *fakeHere) Commit(_ context.Context, group string, p plan.OffsetPlan, bounds Bounds) (int, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.renew(group, p.Kept)
+	copies := p.Copies
+	if h.members[group] && len(copies) > 0 {
 		return 0, kafka.NonEmptyGroup
 	}
 	if h.commits == nil {
@@ -90,10 +101,11 @@ func (h *fakeHere) Commit(_ context.Context, group string, copies []plan.Commit,
 	}
 	return len(copies), nil
 }
-func (h *fakeHere) Renew(group string, kept []plan.Commit) {
+func (h *fakeHere) renew(group string, kept []plan.Commit) {
 	for _, c := range kept {
 		h.renewed = append(h.renewed, fmt.Sprintf("%s %s %d", group, c.TopicPartition, c.Offset))
 	}
+	slices.Sort(h.renewed)
 }
 func (h *fakeHere) CreateMirror(_ context.Context, source string) error {
 	h.mu.Lock()

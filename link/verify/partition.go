@@ -25,8 +25,8 @@ const (
 
 // verifying is one partition's comparison.
 type verifying struct {
-	vs        *Verifications
-	v         *Verification
+	broker    *records.Broker
+	tell      func(progress)
 	from      Source
 	m         records.Mirror
 	partition int32
@@ -41,7 +41,7 @@ type verifying struct {
 func (j *verifying) run(ctx context.Context) error {
 	defer j.hangUp()
 	j.source = kafka.TopicPartition{Topic: j.m.Rec.SourceTopic, Partition: j.partition}
-	j.part = j.vs.Broker.Partitions.Mirror(kafka.PartitionID{Topic: j.m.Topic.ID, Partition: j.partition})
+	j.part = j.broker.Partitions.Mirror(kafka.PartitionID{Topic: j.m.Topic.ID, Partition: j.partition})
 	if j.part == nil {
 		return errors.New("the partition is not open on this broker")
 	}
@@ -54,7 +54,7 @@ func (j *verifying) run(ctx context.Context) error {
 	}
 	j.comparison = compare.New(compare.Spec{From: from, To: to, MirrorCleaned: j.part.CleanedTo(),
 		Compacted: strings.Contains(j.m.Topic.Configs["cleanup.policy"], "compact")})
-	j.show(nil)
+	j.tell(progress{Part: j.result(nil)})
 	for extended := 0; ; {
 		side, at, done := j.comparison.Next()
 		switch {
@@ -71,7 +71,7 @@ func (j *verifying) run(ctx context.Context) error {
 		if err := j.feed(ctx, side, at); err != nil {
 			return err
 		}
-		j.show(nil)
+		j.tell(progress{Part: j.result(nil)})
 	}
 }
 
@@ -89,7 +89,7 @@ func (j *verifying) bounds(ctx context.Context) (from, to kafka.Offset, err erro
 	}
 	own := j.part.Offsets()
 	to = min(end, own.HighWatermark)
-	states := j.vs.Broker.Metadata.Image().Partitions[j.m.Topic.ID]
+	states := j.broker.Metadata.Image().Partitions[j.m.Topic.ID]
 	if states != nil && int(j.partition) < len(states.List) {
 		if e := states.List[j.partition]; e.Role == meta.RoleOpen && e.Stop != nil {
 			to = min(to, e.Stop.Offset)
@@ -228,9 +228,9 @@ func (j *verifying) patiently(ctx context.Context, do func(fetcher.Source) error
 	}
 }
 
-// show puts how far it is where others see it; with an error, or when all was compared, the verdict too.
-func (j *verifying) show(err error) {
-	out := Part{Partition: j.partition, Verdict: Incomplete, First: []compare.Difference{}}
+// result says how far the comparison is. After an error, or when everything was compared, it has the verdict.
+func (j *verifying) result(err error) Part {
+	out := newPart(j.partition)
 	if j.comparison != nil {
 		_, _, done := j.comparison.Next()
 		found := j.comparison.Result()
@@ -246,9 +246,7 @@ func (j *verifying) show(err error) {
 	if err != nil {
 		out.Error = err.Error()
 	}
-	j.vs.mu.Lock()
-	defer j.vs.mu.Unlock()
-	j.v.Partitions[j.partition] = out
+	return out
 }
 
 func verdictOf(found compare.Result, whole bool) Verdict {

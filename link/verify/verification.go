@@ -60,6 +60,10 @@ type Part struct {
 	Error       string               `json:"error"`             // why it is incomplete
 }
 
+func newPart(partition int32) Part {
+	return Part{Partition: partition, Verdict: Incomplete, First: []compare.Difference{}}
+}
+
 // worst is the verdict on the whole.
 func worst(parts []Part) Verdict {
 	order := []Verdict{Identical, Equivalent, Incomplete, Different}

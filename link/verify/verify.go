@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/compare"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
@@ -46,7 +45,7 @@ func (vs *Verifications) Begin(img *meta.Image, link *meta.Link, m records.Mirro
 		Started: vs.Broker.Now(), Partitions: make([]Part, m.Topic.Partitions),
 	}
 	for p := range v.Partitions {
-		v.Partitions[p] = Part{Partition: int32(p), Verdict: Incomplete, First: []compare.Difference{}}
+		v.Partitions[p] = newPart(int32(p))
 	}
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
@@ -92,14 +91,21 @@ func (vs *Verifications) Last(topic kafka.TopicID) (v Verification, is bool) {
 }
 
 // Run compares all partitions of a mirror topic, a few side by side.
-func (vs *Verifications) Run(ctx context.Context, v *Verification, m records.Mirror, from Source) {
+func (vs *Verifications) Run(ctx context.Context, v *Verification, leader *Leader) {
 	work, inner := errgroup.WithContext(ctx)
 	work.SetLimit(partsMax)
 	for p := range v.Partitions {
 		work.Go(func() error {
-			job := verifying{vs: vs, v: v, from: from, m: m, partition: int32(p)}
-			err := job.run(inner)
-			job.show(err)
+			show := func(part Part) {
+				vs.mu.Lock()
+				defer vs.mu.Unlock()
+				v.Partitions[p] = part
+			}
+			if err := leader.compare(inner, kafka.PartitionID{Topic: v.TopicID, Partition: int32(p)}, show); err != nil {
+				failed := newPart(int32(p))
+				failed.Error = err.Error()
+				show(failed)
+			}
 			return nil
 		})
 	}

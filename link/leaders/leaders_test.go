@@ -1,0 +1,129 @@
+package leaders
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/meta"
+)
+
+// fakeCluster has two brokers that call each other in JSON. Broker 0 coordinates.
+type fakeCluster struct {
+	img     *meta.Image
+	brokers [2]*fakeBroker
+	mirror  records.Mirror
+}
+
+type fakeBroker struct {
+	records.Cluster // these have the methods that the tests never call
+	records.Partitions
+	records.Groups
+	records.Metadata
+	all    *fakeCluster
+	id     int32
+	led    map[int32]*fakePart // of the mirror topic, and of the offsets topic
+	during func()              // happens during a step
+	steps  int
+}
+
+type fakePart struct{ records.MirrorPartition }
+
+func newFakeCluster() *fakeCluster {
+	topic, offsets := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 2}, &meta.Topic{ID: kafka.NewTopicID(), Partitions: 2}
+	c := &fakeCluster{mirror: records.NewMirror(&meta.Mirror{State: "STOPPING", StateMs: 1}, topic)}
+	c.img = &meta.Image{Topics: map[kafka.TopicID]*meta.Topic{topic.ID: topic, offsets.ID: offsets},
+		TopicIDs: map[string]kafka.TopicID{kafka.ConsumerOffsetsTopic: offsets.ID}, Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: c.mirror.Rec}}
+	for id := range int32(2) {
+		c.brokers[id] = &fakeBroker{all: c, id: id, led: map[int32]*fakePart{id: {}}, during: func() {}}
+	}
+	return c
+}
+
+func (b *fakeBroker) site(kafka.TopicID) (*records.Broker, error) {
+	return &records.Broker{Cluster: b, Partitions: b, Groups: b, Metadata: b}, nil
+}
+
+func (b *fakeBroker) Self() int32                 { return b.id }
+func (b *fakeBroker) Others() []int32             { return []int32{1 - b.id} }
+func (b *fakeBroker) Image() *meta.Image          { return b.all.img }
+func (b *fakeBroker) Lock([]kafka.TopicID) func() { return func() {} }
+func (b *fakeBroker) Served(string) []int32       { return slices.Collect(maps.Keys(b.led)) }
+
+func (b *fakeBroker) Call(ctx context.Context, node int32, name string, link kafka.TopicID, in, out any) error {
+	table := Table{}
+	Serve(table, b.all.brokers[node].site, Methods()...)
+	request, _ := json.Marshal(in) // the other side reports an empty text
+	result, err := table[name](ctx, link, request)
+	response, _ := json.Marshal(result)
+	return errors.Join(err, json.Unmarshal(response, out))
+}
+
+func (b *fakeBroker) Mirror(id kafka.PartitionID) records.MirrorPartition {
+	if part := b.led[id.Partition]; part != nil {
+		return part
+	}
+	return nil
+}
+
+func (b *fakeBroker) StopMirrors(context.Context, []kafka.TopicID, string) error {
+	b.steps++
+	b.during()
+	return nil
+}
+
+func (b *fakeBroker) Clamp(ctx context.Context, _ string, _ []kafka.Offset) (int, error) {
+	return 1, b.StopMirrors(ctx, nil, "")
+}
+
+// eachStep runs a test with a step on partitions, and with one on groups.
+func eachStep(t *testing.T, test func(t *testing.T, c *fakeCluster, step func() error)) {
+	t.Helper()
+	for _, name := range []string{"stop", "clamp"} {
+		t.Run(name, func(t *testing.T) {
+			c := newFakeCluster()
+			b, _ := c.brokers[0].site(kafka.TopicID{})
+			test(t, c, func() error {
+				if name == "stop" {
+					return Stop(t.Context(), b, kafka.NewTopicID(), c.mirror)
+				}
+				_, err := Clamp(t.Context(), b, c.mirror, []kafka.Offset{1, 1})
+				return err
+			})
+		})
+	}
+}
+
+func TestAStepFailsIfAPartitionMovesDuringIt(t *testing.T) {
+	eachStep(t, func(t *testing.T, c *fakeCluster, step func() error) {
+		other := c.brokers[1]
+		other.during = func() { clear(other.led) }
+		if err := step(); !Moving(err) {
+			t.Errorf("while a partition leaves: %v", err)
+		}
+		other.during = func() { other.led[1] = &fakePart{} }
+		if err := step(); !Moving(err) {
+			t.Errorf("while a partition arrives: %v", err)
+		}
+		other.during = func() {}
+		if err := step(); err != nil || other.steps != 3 {
+			t.Errorf("after the move: %v, and the other broker has done %d of 3 steps", err, other.steps)
+		}
+	})
+}
+
+func TestALateCallChangesNothing(t *testing.T) {
+	eachStep(t, func(t *testing.T, c *fakeCluster, step func() error) {
+		for _, now := range []*meta.Mirror{nil, {State: "ACTIVE", StateMs: 1}, {State: "STOPPING", StateMs: 2}} {
+			c.img.Mirrors[c.mirror.Topic.ID] = now
+			if err := step(); err == nil || c.brokers[0].steps+c.brokers[1].steps > 0 {
+				t.Errorf("a call for an earlier state was carried out in %+v: %v", now, err)
+			}
+		}
+	})
+}

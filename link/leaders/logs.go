@@ -1,0 +1,176 @@
+package leaders
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
+)
+
+// State is the state of a partition on its leader.
+type State struct {
+	Start, Synced, End kafka.Offset // log start, high watermark and log end. They mean nothing if it is offline
+	Role               meta.Role
+	Generation         int64
+	Offline            string               `json:",omitempty"` // why it is
+	Damaged            bool                 `json:",omitempty"`
+	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
+}
+
+var statesQuery = Query[*records.Broker, bool, State]{"partitions.states",
+	func(_ context.Context, _ *records.Broker, led []Led, transactions bool) ([]State, error) {
+		return Each(led, func(l Led) State { return stateOf(l, transactions) }), nil
+	}}
+
+func stateOf(part records.MirrorPartition, transactions bool) State {
+	at := part.Offsets()
+	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
+	if err := part.Err(); err != nil {
+		s.Offline, s.Damaged = err.Error(), errors.Is(err, partition.ErrDamaged)
+	}
+	if transactions {
+		for _, producer := range part.Producers() {
+			if producer.TxnStart != kafka.NoOffset {
+				s.Transactions = append(s.Transactions, producer)
+			}
+		}
+	}
+	return s
+}
+
+// States returns the states of partitions. The error says why some are missing.
+func States(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+	return statesQuery.Ask(ctx, b, ranges, false)
+}
+
+// AwaitStates is States, but waits a short time for partitions that move.
+func AwaitStates(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+	return statesQuery.Await(ctx, b, ranges, false)
+}
+
+// StatesWithTransactions is States with the open transactions of each partition.
+func StatesWithTransactions(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+	return statesQuery.Ask(ctx, b, ranges, true)
+}
+
+var historyQuery = Query[*records.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
+	func(_ context.Context, b *records.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {
+		list = make([]partition.History, len(led))
+		for i, l := range led {
+			if list[i], err = b.Partitions.History(l.ID, below[l.ID.Partition]); err != nil {
+				return nil, err
+			}
+		}
+		return list, nil
+	}}
+
+// HistoriesAtOnce is how many histories fit in one response of a broker.
+const HistoriesAtOnce = 256
+
+// Histories describes some partitions, in order; see partition.Owner.History. below begins with the first of them, and may be shorter.
+func Histories(ctx context.Context, b *records.Broker, r Range, below []kafka.Offset) (list []partition.History, _ error) {
+	for first := r.First; first < r.End; first += HistoriesAtOnce {
+		some := Range{r.Topic, first, min(first+HistoriesAtOnce, r.End)}
+		limits := map[int32]kafka.Offset{}
+		for p := first; p < some.End && int(p-r.First) < len(below); p++ {
+			limits[p] = below[p-r.First]
+		}
+		found, err := historyQuery.Await(ctx, b, []Range{some}, limits)
+		if err != nil {
+			return nil, err
+		}
+		for p := first; p < some.End; p++ {
+			list = append(list, found[r.Topic][p])
+		}
+	}
+	return list, nil
+}
+
+// removed returns what a restore still has to save of a partition.
+func removed(cuts []meta.RestoreCut, p int32) (cut meta.RestoreCut, is bool) {
+	if int(p) >= len(cuts) {
+		return cut, false
+	}
+	return cuts[p], !cuts[p].Kept
+}
+
+var tailQuery = Query[*records.Broker, []meta.RestoreCut, int64]{"partitions.tails",
+	func(_ context.Context, b *records.Broker, led []Led, cuts []meta.RestoreCut) ([]int64, error) {
+		return Each(led, func(l Led) int64 {
+			if cut, is := removed(cuts, l.ID.Partition); is {
+				return b.Partitions.Tail(l.ID, cut.Tail)
+			}
+			return 0
+		}), nil
+	}}
+
+// TailBytes returns the approximate size of the records that a restore removes.
+func TailBytes(ctx context.Context, b *records.Broker, topic *meta.Topic, cuts []meta.RestoreCut) (sum int64, _ error) {
+	sizes, err := tailQuery.Await(ctx, b, Whole(topic), cuts)
+	for _, bytes := range sizes[topic.ID] {
+		sum += bytes
+	}
+	return sum, err
+}
+
+const (
+	// copiesAtOnce is how many partitions a broker copies to a quarantine topic at once: they share syncs.
+	copiesAtOnce = 4
+	// copyTime limits one attempt in a cluster. The next one continues where it has ended.
+	copyTime = 5 * time.Minute
+)
+
+type tails struct {
+	To   kafka.TopicID
+	Cuts []meta.RestoreCut
+}
+
+var copyTailQuery = Query[*records.Broker, tails, None]{"partitions.copy-tails",
+	func(ctx context.Context, b *records.Broker, led []Led, in tails) ([]None, error) {
+		var g errgroup.Group
+		g.SetLimit(copiesAtOnce)
+		for _, l := range led {
+			if cut, is := removed(in.Cuts, l.ID.Partition); is {
+				to := kafka.PartitionID{Topic: in.To, Partition: l.ID.Partition}
+				g.Go(func() error { return b.Partitions.CopyTail(ctx, l.ID, to, cut.Tail, cut.End) })
+			}
+		}
+		return make([]None, len(led)), g.Wait()
+	}}
+
+// CopyTails copies the records that a restore removes to a quarantine topic. Its partitions first move to the leaders of the topic, which
+// moves no records between brokers.
+func CopyTails(ctx context.Context, b *records.Broker, topic *meta.Topic, to kafka.TopicID, cuts []meta.RestoreCut) error {
+	if b.Cluster != nil {
+		if err := b.Cluster.PlaceBeside(ctx, to, topic.ID); err != nil {
+			return err
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, copyTime)
+		defer cancel()
+	}
+	_, err := copyTailQuery.Await(ctx, b, Whole(topic), tails{to, cuts})
+	return err
+}
+
+type copyOf struct {
+	Topic, Copy kafka.TopicID
+	Partitions  int32
+}
+
+var dropCopyCall = Call[*records.Broker, copyOf, None]{"partitions.drop-copy",
+	func(ctx context.Context, b *records.Broker, in copyOf) (None, error) {
+		return None{}, b.Partitions.DropCopy(ctx, in.Topic, in.Copy, in.Partitions)
+	}}
+
+// DropCopy removes the logs of a mirror topic's copy on all brokers; see partition.Owner.DropCopy.
+func DropCopy(ctx context.Context, b *records.Broker, entries *meta.Partitions) error {
+	_, err := dropCopyCall.All(ctx, b, copyOf{entries.CopyOf, entries.Topic, int32(len(entries.List))})
+	return err
+}
