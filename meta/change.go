@@ -93,6 +93,7 @@ type write struct {
 	ops      map[recordKey]op
 	size     int  // the total size of all values in bytes
 	ordinary bool // rejected when space is low
+	fenced   bool // made only while this life of the broker is registered
 }
 
 // txnBytes is the target size for the values of a transaction. By default, etcd rejects requests above 1.5 MiB.

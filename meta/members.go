@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/hawserio/hawser/internal/plant"
 )
 
 // Member is the registration of a broker in an external etcd.
@@ -75,6 +77,26 @@ func (m *Meta) MembersAt() ([]Member, int64) {
 	return nil, 0
 }
 
+// Stored reads the members from etcd, and then all records. Members and Image can be older.
+func (m *Meta) Stored(ctx context.Context) ([]Member, *Image, error) {
+	now, err := m.listMembers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	img, err := m.load(ctx)
+	return now.list, img, err
+}
+
+// fence returns the condition that this life is registered, for writes that need it. Otherwise, a late write could make an ended life
+// the leader of a partition whose files the next life has dropped.
+func (m *Meta) fence(w *write) []clientv3.Cmp {
+	if !w.fenced || m.registration == nil || m.cfg.Store == "" || plant.On("write-without-registration") {
+		return nil
+	}
+	lease := clientv3.LeaseID(m.registration.fencing.Load())
+	return []clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(registrationKey(m.cfg.Process.NodeID)), "=", lease)}
+}
+
 // Gone reports whether a broker is not registered, and a revision at which it was not. Lives that started before this revision can
 // be ended.
 func (m *Meta) Gone(node int32) (revision int64, gone bool) {
@@ -108,11 +130,24 @@ func (m *Meta) followMembers(ctx context.Context) {
 	}
 }
 
-// readMembers reads the members at one revision, which it returns.
+// readMembers updates the members, and returns their revision.
 func (m *Meta) readMembers(ctx context.Context) (int64, error) {
+	now, err := m.listMembers(ctx)
+	if err != nil {
+		return 0, err
+	}
+	m.members.Store(now)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.wakeWatchers()
+	return now.revision, nil
+}
+
+// listMembers reads the members at one revision.
+func (m *Meta) listMembers(ctx context.Context) (*members, error) {
 	found, err := m.client.Get(ctx, registrations, clientv3.WithPrefix())
 	if err != nil {
-		return 0, m.storeError(err)
+		return nil, m.storeError(err)
 	}
 	list := make([]Member, 0, len(found.Kvs))
 	for _, kv := range found.Kvs {
@@ -124,11 +159,7 @@ func (m *Meta) readMembers(ctx context.Context) (int64, error) {
 		list = append(list, member)
 	}
 	slices.SortFunc(list, func(a, b Member) int { return cmp.Compare(a.Life, b.Life) })
-	m.members.Store(&members{list, found.Header.Revision})
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.wakeWatchers()
-	return found.Header.Revision, nil
+	return &members{list, found.Header.Revision}, nil
 }
 
 // awaitFirstBroker reads the members. In a new cluster, it waits until the first registered broker has created the identity of the

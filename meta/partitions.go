@@ -22,7 +22,8 @@ const (
 //
 // decide is called by one goroutine at a time, with a copy that it may change
 // and return; nil leaves the topic as it is. A topic without states, as it was deleted, is
-// kafka.UnknownTopicID. After an error some topics may have been written and others not.
+// kafka.UnknownTopicID. After an error some topics may have been written and others not. A broker on a bucket
+// writes only while it is registered.
 func (m *Meta) UpdatePartitions(ctx context.Context, topics []kafka.TopicID, decide func(*Partitions) (*Partitions, error)) error {
 	todo := slices.Clone(topics)
 	slices.SortFunc(todo, func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
@@ -76,7 +77,7 @@ func (m *Meta) planPartitions(img *Image, topics []kafka.TopicID,
 			return nil, err
 		}
 		if n := len(all); n == 0 || len(all[n-1].topics) == topicsPerWrite || all[n-1].size+len(value) > txnBytes {
-			all = append(all, &partitionsWrite{write: write{ops: map[recordKey]op{}}})
+			all = append(all, &partitionsWrite{write: write{ops: map[recordKey]op{}, fenced: true}})
 		}
 		w := all[len(all)-1]
 		w.put(k, op{rev: img.rev(k), value: value})

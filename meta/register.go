@@ -41,6 +41,8 @@ type Registration struct {
 	done  chan struct{}
 	begun time.Time
 	until atomic.Int64 // when the lease ends at the earliest, as time since begun
+	// fencing is lease, for writers that must not wait for mu.
+	fencing atomic.Int64
 
 	mu    sync.Mutex // guards what follows
 	self  Member
@@ -194,6 +196,7 @@ func (r *Registration) encode() error {
 // renewed notes that the lease lasts at least its full time after begun. The time is taken before the request: a broker that is paused
 // while the answer is under way must not believe that the lease is new.
 func (r *Registration) renewed(begun time.Time) {
+	r.fencing.Store(int64(r.lease))
 	r.until.Store(int64(begun.Sub(r.begun) + registrationTTL))
 }
 

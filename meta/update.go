@@ -149,7 +149,7 @@ func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if err := m.Err(); err != nil {
 		return 0, err
 	}
-	var compares []clientv3.Cmp
+	compares := m.fence(w)
 	var writes, looks []clientv3.Op
 	for k, o := range w.ops {
 		path := k.path()

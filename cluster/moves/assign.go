@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/cluster/placement"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object/layout"
@@ -83,14 +84,30 @@ func (m *Mover) assign(ctx context.Context, img *meta.Image, members []meta.Memb
 		now = slices.DeleteFunc(now, func(p placement.Partition) bool { return !a.seen[p.Leader] })
 		later = len(now) < known
 	}
+	balanced := a.balanced
 	moves := placement.Evacuate(brokers, now)
+	if len(moves) == 0 && !plant.On("move-waits-for-dead-target") {
+		moves = stranded(img, live)
+	}
 	if len(moves) == 0 {
 		moves = a.balance(brokers, now)
 	}
-	if len(moves) == 0 {
-		return later, nil
+	if err = m.target(ctx, moves); err != nil {
+		a.balanced = balanced
 	}
-	return later, m.target(ctx, moves)
+	return later, err
+}
+
+// stranded ends the moves to brokers that are gone. A partition that was handed over to one would stay closed.
+func stranded(img *meta.Image, live map[int32]bool) (back []placement.Move) {
+	for topic, states := range img.Partitions {
+		for n := range states.List {
+			if e := &states.List[n]; e.Target != nil && !live[*e.Target] && live[e.Leader] {
+				back = append(back, placement.Move{ID: kafka.PartitionID{Topic: topic, Partition: int32(n)}, To: e.Leader})
+			}
+		}
+	}
+	return back
 }
 
 // balance gives brokers their share that have come since.
@@ -162,19 +179,38 @@ func (m *Mover) Cancel(ctx context.Context, id kafka.PartitionID) (stopped bool,
 // Remove forgets a broker that does not run any more, with what is left of it in the bucket.
 func (m *Mover) Remove(ctx context.Context, node int32) error {
 	members, revision := m.env.Metadata.MembersAt()
+	if err := removable(node, members, m.env.Metadata.Image()); err != nil {
+		return err
+	}
+	// The image can be old, and the broker may only be paused. Once its life has ended and it is not registered, it changes no entry.
+	if _, err := m.env.Journal.Sealed(ctx, stream(node), layout.Life(revision)); err != nil {
+		return err
+	}
+	members, img, err := m.env.Metadata.Stored(ctx)
+	if err != nil {
+		return err
+	}
+	if err := removable(node, members, img); err != nil && !plant.On("retire-by-old-image") {
+		return err
+	}
+	return m.env.Journal.Retire(ctx, stream(node), layout.Life(revision))
+}
+
+// removable returns why the journal of a broker is still needed, or nil.
+func removable(node int32, members []meta.Member, img *meta.Image) error {
 	for _, member := range members {
 		if member.NodeID == node {
 			return kafka.Errorf(kafka.InvalidRequest, "Broker %d is running. Stop it first.", node)
 		}
 	}
-	for _, states := range m.env.Metadata.Image().Partitions {
+	for _, states := range img.Partitions {
 		for n := range states.List {
 			if states.List[n].Leader == node {
 				return kafka.Errorf(kafka.InvalidRequest, "Other brokers are still taking over the partitions of broker %d. Try again in some seconds.", node)
 			}
 		}
 	}
-	return m.env.Journal.Retire(ctx, stream(node), layout.Life(revision))
+	return nil
 }
 
 // Moving returns where a partition is and where it moves to, if it moves.

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/cluster"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
@@ -29,6 +30,9 @@ import (
 type Metadata interface {
 	Image() *meta.Image
 	MembersAt() (list []meta.Member, revision int64)
+	// Stored reads the members, and then the image. Image and MembersAt can be older.
+	Stored(ctx context.Context) ([]meta.Member, *meta.Image, error)
+	// UpdatePartitions writes only while this life is registered.
 	UpdatePartitions(ctx context.Context, topics []kafka.TopicID, decide func(*meta.Partitions) (*meta.Partitions, error)) error
 	Notify(wake chan struct{}) (stop func())
 }
@@ -44,6 +48,7 @@ type Partitions interface {
 // Journal has the files of the partitions. object.Store implements it.
 type Journal interface {
 	Partitions() ([]kafka.PartitionID, error)
+	Hurry() (done func())
 	HandOver(ctx context.Context, ids []kafka.PartitionID) (object.Handover, error)
 	Adopt(ctx context.Context, from object.Handover, ids []kafka.PartitionID) error
 	Drop(ctx context.Context, ids []kafka.PartitionID) error
@@ -74,13 +79,19 @@ type Mover struct {
 	log       *slog.Logger
 	seen      *meta.Image
 	assigning assigner
-	// handed are partitions that this broker has handed over, with their directories.
-	handed map[kafka.PartitionID][]kafka.PartitionID
+	// spare are closed partitions with directories in this journal: handed over, adopted, or left by an earlier life. Their entries decide
+	// whether they are opened or dropped.
+	spare map[kafka.PartitionID][]kafka.PartitionID
+	// unsure repeats a write of entries that has failed and may still take effect; nil for none.
+	unsure action
 }
+
+// action is a part of a step.
+type action func(context.Context) error
 
 // New makes a Mover, which does nothing before Begin.
 func New(env Env) *Mover {
-	return &Mover{env: env, log: env.Logger, assigning: assigner{since: time.Now(), seen: map[int32]bool{}}, handed: map[kafka.PartitionID][]kafka.PartitionID{}}
+	return &Mover{env: env, log: env.Logger, assigning: assigner{since: time.Now(), seen: map[int32]bool{}}, spare: map[kafka.PartitionID][]kafka.PartitionID{}}
 }
 
 const (
@@ -92,33 +103,26 @@ const (
 	retryLast    = 5 * time.Second
 	// lookAgain is when the controller looks again for brokers that have not returned.
 	lookAgain = time.Second
+	// actionTime bounds the requests of one action.
+	actionTime = 2 * time.Minute
 )
 
 // Begin takes back what earlier lives of this broker had, and opens it.
 func (m *Mover) Begin(ctx context.Context) error {
-	img := m.env.Metadata.Image()
-	found, err := m.env.Journal.Partitions()
+	there, err := m.directories()
 	if err != nil {
-		return fmt.Errorf("list the partitions in the journal: %w", err)
+		return err
 	}
-	// Directories of partitions that others have taken over since. Those of unknown topics are left to the caller.
-	elsewhere := map[kafka.PartitionID]bool{}
-	for topic, states := range img.Partitions {
+	// Directories of unknown topics are left to the caller.
+	for topic, states := range m.env.Metadata.Image().Partitions {
 		if !states.CopyOf.IsZero() {
 			continue // its directory may have replaced the log of a mirror partition that has moved here since
 		}
 		for n := range states.List {
-			if e, id := &states.List[n], (kafka.PartitionID{Topic: topic, Partition: int32(n)}); e.Leader != m.env.View.Self() && e.Life != 0 {
-				for _, dir := range e.Dirs(id) {
-					elsewhere[dir] = true
-				}
+			id := kafka.PartitionID{Topic: topic, Partition: int32(n)}
+			if all := states.List[n].Dirs(id); slices.ContainsFunc(all, func(dir kafka.PartitionID) bool { return there[dir] }) {
+				m.spare[id] = all
 			}
-		}
-	}
-	stale := slices.DeleteFunc(found, func(dir kafka.PartitionID) bool { return !elsewhere[dir] })
-	if len(stale) > 0 {
-		if err := m.env.Journal.Drop(ctx, stale); err != nil {
-			return fmt.Errorf("forget partitions that other brokers have taken over: %w", err)
 		}
 	}
 	_, err = m.step(ctx, false)
@@ -180,6 +184,13 @@ func (m *Mover) Left(ctx context.Context) error {
 
 // step does all that the newest image asks for. It reports whether there is something to look at later.
 func (m *Mover) step(ctx context.Context, serving bool) (later bool, err error) {
+	if m.unsure != nil {
+		ctx, cancel := context.WithTimeout(ctx, actionTime)
+		defer cancel()
+		if err := m.surely(ctx, m.unsure); err != nil {
+			return false, err
+		}
+	}
 	img := m.env.Metadata.Image()
 	members, revision := m.env.Metadata.MembersAt()
 	live := map[int32]int64{}
@@ -190,31 +201,55 @@ func (m *Mover) step(ctx context.Context, serving bool) (later bool, err error) 
 	for _, id := range m.env.Partitions.Opened() {
 		opened[id] = true
 	}
-	var errs []error
-	errs = append(errs, m.giveUp(ctx, img, opened))
+	do := plan(&situation{self: m.env.View.Self(), life: m.env.Life, img: img, live: live,
+		open: func(id kafka.PartitionID) bool { return opened[id] }})
+	if len(do.returns)+len(do.takeovers)+len(do.adopts)+len(do.releases) > 0 {
+		defer m.env.Journal.Hurry()() // clients wait for several flushes in a row
+	}
+	errs := []error{m.giveUp(ctx, img, opened)}
 	if img != m.seen {
 		m.env.Changed(ctx, m.seen, img)
 		m.seen = img
 	}
-	do := plan(&situation{self: m.env.View.Self(), life: m.env.Life, img: img, live: live,
-		open: func(id kafka.PartitionID) bool { return opened[id] }})
-	errs = append(errs, m.claim(ctx, do.claims), m.takeBack(ctx, do.returns))
+	act := func(a action) {
+		if m.unsure == nil {
+			ctx, cancel := context.WithTimeout(ctx, actionTime)
+			defer cancel()
+			errs = append(errs, a(ctx))
+		}
+	}
+	act(func(ctx context.Context) error { return m.claim(ctx, do.claims) })
+	act(func(ctx context.Context) error { return m.takeBack(ctx, do.returns) })
 	if serving {
 		for _, node := range slices.Sorted(maps.Keys(do.takeovers)) {
-			errs = append(errs, m.takeOver(ctx, node, revision, do.takeovers[node]))
+			act(func(ctx context.Context) error { return m.takeOver(ctx, node, revision, do.takeovers[node]) })
 		}
-		for _, left := range slices.Sorted(maps.Keys(do.adopts)) {
-			errs = append(errs, m.adopt(ctx, left, do.adopts[left]))
+		for _, left := range do.handovers() {
+			act(func(ctx context.Context) error { return m.adopt(ctx, left, do.adopts[left]) })
 		}
 	}
-	errs = append(errs, m.open(ctx, do.opens))
+	act(func(ctx context.Context) error { return m.open(ctx, do.opens) })
 	if serving {
-		errs = append(errs, m.release(ctx, do.releases[:min(len(do.releases), releaseAtOnce)]))
-		var failed error
-		later, failed = m.assign(ctx, img, members)
-		errs = append(errs, failed)
+		act(func(ctx context.Context) error {
+			return m.release(ctx, do.releases[:min(len(do.releases), releaseAtOnce)])
+		})
+		act(func(ctx context.Context) (err error) {
+			later, err = m.assign(ctx, img, members)
+			return err
+		})
 	}
 	return later, errors.Join(errs...)
+}
+
+// surely writes entries that decide which journal counts. A failed write may have taken effect, or may do so later. Until a repetition
+// has succeeded, the image does not show whose the partitions are, so nothing is opened, adopted or dropped.
+func (m *Mover) surely(ctx context.Context, write action) error {
+	m.unsure = nil
+	err := write(ctx)
+	if err != nil && !plant.On("failed-write-forgotten") {
+		m.unsure = write
+	}
+	return err
 }
 
 // open opens topics, and tells the coordinators.
@@ -224,7 +259,7 @@ func (m *Mover) open(ctx context.Context, topics []kafka.TopicID) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	if err := m.reclaim(ctx, topics); err != nil {
+	if err := m.reclaim(ctx); err != nil {
 		return err
 	}
 	var g errgroup.Group
@@ -245,14 +280,18 @@ func (m *Mover) open(ctx context.Context, topics []kafka.TopicID) error {
 	return errors.Join(errs...)
 }
 
-// change changes entries of partitions, and returns those that were changed. decide may be called several times.
+// change changes entries of partitions, and returns those that its last attempt changed. decide may be called several times, also with
+// an entry that it has changed already, if the response was lost.
 func (m *Mover) change(ctx context.Context, ids []kafka.PartitionID, decide func(kafka.PartitionID, *meta.Partition) bool) ([]kafka.PartitionID, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
 	byTopic := map[kafka.TopicID][]kafka.PartitionID{}
+	img := m.env.Metadata.Image()
 	for _, id := range ids {
-		byTopic[id.Topic] = append(byTopic[id.Topic], id)
+		if img.Partitions[id.Topic] != nil { // a deleted topic would fail the others
+			byTopic[id.Topic] = append(byTopic[id.Topic], id)
+		}
 	}
 	changed := map[kafka.TopicID][]kafka.PartitionID{}
 	err := m.env.Metadata.UpdatePartitions(ctx, slices.Collect(maps.Keys(byTopic)), func(now *meta.Partitions) (*meta.Partitions, error) {
@@ -274,11 +313,19 @@ func (m *Mover) change(ctx context.Context, ids []kafka.PartitionID, decide func
 // stream names the journal of a broker.
 func stream(node int32) string { return strconv.Itoa(int(node)) }
 
+// entry returns the entry of a partition, nil if it was deleted.
+func entry(img *meta.Image, id kafka.PartitionID) *meta.Partition {
+	if states := img.Partitions[id.Topic]; states != nil && int(id.Partition) < len(states.List) {
+		return &states.List[id.Partition]
+	}
+	return nil
+}
+
 // dirs lists the directories of partitions as an image has them.
 func dirs(img *meta.Image, ids []kafka.PartitionID) (list []kafka.PartitionID) {
 	for _, id := range ids {
-		if states := img.Partitions[id.Topic]; states != nil && int(id.Partition) < len(states.List) {
-			list = append(list, states.List[id.Partition].Dirs(id)...)
+		if e := entry(img, id); e != nil {
+			list = append(list, e.Dirs(id)...)
 		}
 	}
 	return list

@@ -1,6 +1,10 @@
 package moves
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -30,6 +34,16 @@ type steps struct {
 	releases []kafka.PartitionID
 }
 
+// handovers lists the keys of adopts in the order of their partitions. The keys are random, and a simulation must be repeatable.
+func (do *steps) handovers() []string {
+	byID := func(a, b kafka.PartitionID) int {
+		return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+	}
+	return slices.SortedFunc(maps.Keys(do.adopts), func(a, b string) int {
+		return byID(slices.MinFunc(do.adopts[a], byID), slices.MinFunc(do.adopts[b], byID))
+	})
+}
+
 // plan compares the entries of all partitions with what this broker has.
 func plan(s *situation) steps {
 	do := steps{takeovers: map[int32][]kafka.PartitionID{}, adopts: map[string][]kafka.PartitionID{}}
@@ -40,9 +54,9 @@ func plan(s *situation) steps {
 			switch {
 			case e.Life == s.life:
 				closed = s.own(&do, e, id) || closed
-			case e.Leader == s.self, e.Life == 0: // 0: it was moved into the bucket, and no broker has started since
+			case e.Leader == s.self && e.Life < s.life, e.Life == 0: // 0: it was moved into the bucket, and no broker has started since
 				do.claims = append(do.claims, id)
-			case e.Target != nil && *e.Target == s.self:
+			case e.Leader != s.self && e.Target != nil && *e.Target == s.self:
 				s.other(&do, e, id)
 			}
 		}

@@ -70,7 +70,7 @@ func (s *Store) due(closed time.Time) time.Duration {
 	if s.pending >= s.cfg.Memory/2 {
 		now.Bytes = max(now.Bytes, s.cfg.Bytes) // writers may be waiting
 	}
-	return s.pace.Due(now)
+	return s.currentPace().Due(now)
 }
 
 // closeFlush starts a new flush and completes the previous one.

@@ -106,6 +106,7 @@ type Store struct {
 	upkeep            upkeep
 	uploads, uploaded atomic.Int64 // objects, and their bytes
 	usual             atomic.Int64 // the usual time to upload records, in nanoseconds
+	hurried           atomic.Int32 // callers of Hurry that are not done
 	// stopUpkeep waits until the upkeep has ended.
 	stopUpkeep func()
 

@@ -1,0 +1,67 @@
+package brokers
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+func run(t *testing.T, seed uint64) (result Result) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) { result = Run(seed, t.TempDir()) })
+	return result
+}
+
+// TestSchedules runs as many seeds as HAWSER_BROKER_RUNS says.
+func TestSchedules(t *testing.T) {
+	runs := uint64(150)
+	if n, err := strconv.ParseUint(os.Getenv("HAWSER_BROKER_RUNS"), 10, 64); err == nil {
+		runs = n
+	} else if os.Getenv("HAWSER_LONG") != "" {
+		runs = 2000
+	}
+	search(t, runs)
+}
+
+// TestPlanted must fail with each fault that scripts/faults plants.
+func TestPlanted(t *testing.T) {
+	if os.Getenv("HAWSER_PLANT") != "" {
+		search(t, 2000)
+	} else {
+		search(t, 2)
+	}
+}
+
+// search runs seeds until one fails.
+func search(t *testing.T, runs uint64) {
+	for seed := uint64(0); seed < runs && !t.Failed(); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if result := run(t, seed); result.Failure != "" {
+				t.Errorf("\n%s\nTo repeat this: HAWSER_BROKER_RUNS=%d go test ./sim/brokers -run 'TestSchedules/^%d$'",
+					strings.Join(result.Trace, "\n"), seed+1, seed)
+			}
+		})
+	}
+}
+
+// TestASeedRepeatsItsRun also wants all kinds of events in these runs.
+func TestASeedRepeatsItsRun(t *testing.T) {
+	missing := []string{"handed over", "seals journal", "crashes at entries", "is paused", "loses its lease", "registers again", "was replaced",
+		"shuts down", "deletes"}
+	for seed := range uint64(20) {
+		first, second := append(run(t, seed).Trace, "the end"), append(run(t, seed).Trace, "the end")
+		for i, line := range first {
+			if line != second[i] {
+				t.Fatalf("seed %d:\n%s\nThe second run has instead:\n%s", seed, strings.Join(first[max(0, i-10):i+1], "\n"), second[i])
+			}
+			missing = slices.DeleteFunc(missing, func(event string) bool { return strings.Contains(line, event) })
+		}
+	}
+	if len(missing) > 0 {
+		t.Errorf("no run has these events: %q", missing)
+	}
+}
