@@ -96,7 +96,7 @@ func (b *Broker) startAgain(ctx context.Context) (*Broker, error) {
 		if err == nil {
 			return next, nil
 		}
-		if errors.Is(err, layout.ErrOldMetadata) {
+		if errors.Is(err, layout.ErrOldMetadata) || errors.Is(err, meta.ErrTooOld) {
 			return nil, fmt.Errorf("start again: %w", err)
 		}
 		b.log.Error("the broker cannot start again yet", "error", err)

@@ -30,6 +30,14 @@ type cluster struct {
 
 func startCluster(t *testing.T, n int, args ...string) *cluster {
 	t.Helper()
+	c := newCluster(t, n, args...)
+	c.start()
+	return c
+}
+
+// newCluster is a cluster whose brokers have not been started.
+func newCluster(t *testing.T, n int, args ...string) *cluster {
+	t.Helper()
 	c := &cluster{t: t, all: &Hawser{t: t}}
 	args = append(args, bucketArgs(startEtcd(t), startS3(t))...)
 	for id := range n {
@@ -37,6 +45,11 @@ func startCluster(t *testing.T, n int, args ...string) *cluster {
 			"--set", "offsets.topic.num.partitions=9", "--set", "transaction.state.log.num.partitions=9"}, args...)...)
 		c.brokers = append(c.brokers, h)
 	}
+	return c
+}
+
+func (c *cluster) start() {
+	c.t.Helper()
 	var starting sync.WaitGroup
 	for _, h := range c.brokers {
 		starting.Go(h.Start)
@@ -48,7 +61,6 @@ func startCluster(t *testing.T, n int, args ...string) *cluster {
 	}
 	c.all.Kafka = strings.Join(addresses, ",")
 	c.meet()
-	return c
 }
 
 // meet waits until each broker knows all others.
@@ -88,7 +100,7 @@ func (c *cluster) leads(live ...int32) {
 }
 
 // TestCluster_SurvivesItsBrokers kills, pauses, stops and starts brokers under producers, transactions and a consumer group. Nothing
-// acknowledged may be lost or doubled, and no committed offset may fall.
+// acknowledged may be lost or doubled, and no committed offset or high watermark may fall.
 func TestCluster_SurvivesItsBrokers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -224,7 +236,7 @@ func (e *events) check(records []*kgo.Record) {
 	}
 }
 
-// readers is a consumer group that commits what it has read.
+// readers is a consumer group that commits what it has read. Its offsets and the high watermarks of its topic must never fall.
 type readers struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -244,26 +256,44 @@ func startReaders(t *testing.T, from *Hawser) *readers {
 	}
 	admin := kadm.NewClient(Client(t, from.Kafka))
 	g.done.Go(func() {
-		highest := map[int32]int64{}
-		for ctx.Err() == nil {
-			asked, end := context.WithTimeout(ctx, 5*time.Second)
-			offsets, err := admin.FetchOffsets(asked, "readers")
-			end()
-			if err == nil {
-				offsets.Each(func(o kadm.OffsetResponse) {
-					if o.Err == nil && o.At < highest[o.Partition] {
-						t.Errorf("the group's offset in partition %d fell from %d to %d", o.Partition, highest[o.Partition], o.At)
-					}
-					highest[o.Partition] = max(highest[o.Partition], o.At)
-				})
-			}
-			pause(ctx, 100*time.Millisecond)
-		}
-		if len(highest) == 0 {
-			t.Error("the group has committed nothing")
-		}
+		neverFalls(ctx, t, "committed offset", func(ctx context.Context, see func(int32, int64)) {
+			offsets, _ := admin.FetchOffsets(ctx, "readers")
+			offsets.Each(func(o kadm.OffsetResponse) {
+				if o.Err == nil {
+					see(o.Partition, o.At)
+				}
+			})
+		})
+	})
+	g.done.Go(func() {
+		neverFalls(ctx, t, "high watermark", func(ctx context.Context, see func(int32, int64)) {
+			ends, _ := admin.ListEndOffsets(ctx, "events")
+			ends.Each(func(o kadm.ListedOffset) {
+				if o.Err == nil {
+					see(o.Partition, o.Offset)
+				}
+			})
+		})
 	})
 	return g
+}
+
+// neverFalls asks for an offset of each partition until ctx ends.
+func neverFalls(ctx context.Context, t *testing.T, what string, ask func(ctx context.Context, see func(partition int32, offset int64))) {
+	highest := map[int32]int64{}
+	for ; ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
+		asked, end := context.WithTimeout(ctx, 5*time.Second)
+		ask(asked, func(partition int32, offset int64) {
+			if offset < highest[partition] {
+				t.Errorf("the %s of partition %d fell from %d to %d", what, partition, highest[partition], offset)
+			}
+			highest[partition] = max(highest[partition], offset)
+		})
+		end()
+	}
+	if len(highest) == 0 {
+		t.Errorf("no partition had a %s", what)
+	}
 }
 
 func (g *readers) stop() {

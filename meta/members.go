@@ -23,6 +23,8 @@ type Member struct {
 	Life    int64  `json:"life,omitempty"`
 	Rack    string `json:"rack,omitempty"`
 	Version string `json:"version,omitempty"`
+	// Level is the feature level of its version.
+	Level int `json:"level,omitempty"`
 	// Listeners are the addresses for clients. The list is empty until the broker is ready.
 	Listeners []Listener `json:"listeners,omitempty"`
 	// Leaving is true while the broker moves its partitions to others during a shutdown.

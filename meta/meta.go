@@ -193,6 +193,9 @@ func (m *Meta) open(ctx context.Context) error {
 		}
 	}
 	if m.registration != nil {
+		if err := m.checkLevel(ctx); err != nil {
+			return err
+		}
 		if err := m.awaitFirstBroker(ctx); err != nil {
 			return err
 		}

@@ -56,6 +56,7 @@ type Registration struct {
 func (m *Meta) register(ctx context.Context, self Member) (*Registration, error) {
 	ctx, cancel := context.WithTimeout(ctx, registrationWait)
 	defer cancel()
+	self.Level = Level
 	r := &Registration{m: m, self: self, lost: make(chan error, 1), done: make(chan struct{}), begun: time.Now()}
 	if err := r.wait(ctx); err != nil {
 		return nil, fmt.Errorf("register the broker: %w", err)
