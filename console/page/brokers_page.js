@@ -1,7 +1,9 @@
 // The pages about brokers.
-import { ask } from "./api.js";
+import { ask, send } from "./api.js";
 import { configsCard } from "./configs.js";
-import { back, listCard, pageLink, root } from "./list.js";
+import { sure } from "./dialog.js";
+import { button, card, message } from "./form.js";
+import { again, back, listed, number, pageLink, root, words } from "./list.js";
 
 /** @param {any} box @param {string} id */
 export async function brokersPage(box, id) {
@@ -9,7 +11,36 @@ export async function brokersPage(box, id) {
     box.replaceChildren(back("brokers", "All brokers"), await configsCard("Configs of broker " + id, root() + "/brokers/" + encodeURIComponent(id)));
     return;
   }
+  let brokers = await readBrokers();
+  const said = message(), several = brokers.length > 1 || brokers.some(drains);
+  const refresh = async () => {
+    const now = await readBrokers();
+    if (JSON.stringify(now) === JSON.stringify(brokers)) return;
+    brokers = now;
+    list.update(now);
+  };
+  const action = (/** @type {any} */ b) => button((drains(b) ? "Undrain" : "Drain") + " broker " + b.broker_id, async () => {
+    if (!drains(b) && !await sure("Drain broker " + b.broker_id + "?", ["Its partitions move to the other brokers. It gets none until you undrain it."], "Move partitions", true)) return;
+    try {
+      await send(drains(b) ? "DELETE" : "POST", root() + "/brokers/" + b.broker_id + "/drain", undefined);
+      said.say("Partitions move " + (drains(b) ? "back to" : "away from") + " broker " + b.broker_id + ".");
+      await refresh();
+    } catch (error) {
+      said.say(error.message, "bad");
+    }
+  });
+  const list = listed({ title: "Brokers", columns: ["Broker", "State", "Partitions", "Address", "Rack", "Version", ...several ? ["Action"] : []], items: brokers, name: (b) => String(b.broker_id),
+    row: (b) => [pageLink("brokers", String(b.broker_id)), words(b.state || "unknown"), number(b.partitions), b.host ? b.host + ":" + b.port : "unknown", b.rack || "none", b.version || "unknown",
+      ...several ? [action(b)] : []] });
+  box.replaceChildren(card("Brokers", list.node, said.node));
+  again(box, 2000, refresh);
+}
+
+/** @param {any} broker */
+const drains = (broker) => broker.state === "DRAINING" || broker.state === "DRAINED";
+
+async function readBrokers() {
+  /** @type {any[]} */
   const brokers = (await ask(root() + "/brokers")).data;
-  box.replaceChildren(listCard({ title: "Brokers", columns: ["Broker", "Address", "Rack"], items: brokers, name: (b) => String(b.broker_id),
-    row: (b) => [pageLink("brokers", String(b.broker_id)), b.host ? b.host + ":" + b.port : "unknown", b.rack || "none"] }));
+  return brokers.sort((a, b) => a.broker_id - b.broker_id);
 }

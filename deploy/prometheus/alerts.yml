@@ -59,6 +59,20 @@ groups:
         annotations:
           summary: '{{ $value }} partitions have no leader'
           description: Other brokers take over the partitions of a broker that is gone within 13 s. See the logs of the running brokers.
+      - alert: HawserBrokerMissing
+        expr: max(hawser_cluster_brokers) < max(max_over_time(hawser_cluster_brokers[1h]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Only {{ $value }} brokers are running, fewer than within the last hour'
+          description: The other brokers have its load. To see which broker is missing, run `hawser broker list`. If you removed it, this alert ends after 1 hour.
+      - alert: HawserMovesStuck
+        expr: max(hawser_cluster_partitions_moving) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} partitions have not finished their move to another broker'
+          description: A move takes about 1 s. See the logs of the brokers for "partitions are not where they should be yet".
   - name: hawser-broker
     rules:
       - alert: HawserPartitionOutOfService

@@ -157,6 +157,8 @@ var cases = map[string]row{
 	"HawserSlowDisk":                {buckets(50), buckets(0)},
 	"HawserCertificateExpires":      {one("hawser_certificate_end_seconds", always(1), "of", "listener SSL"), one("hawser_certificate_end_seconds", always(4e9), "of", "listener SSL")},
 	"HawserPartitionsWithoutLeader": {one("hawser_cluster_partitions_without_leader", always(3)), one("hawser_cluster_partitions_without_leader", brief(3))},
+	"HawserBrokerMissing":           {one("hawser_cluster_brokers", append([]float64{3}, always(2)...)), one("hawser_cluster_brokers", append([]float64{3, 2}, always(3)...))},
+	"HawserMovesStuck":              {one("hawser_cluster_partitions_moving", always(3)), one("hawser_cluster_partitions_moving", brief(3))},
 	"HawserStoreFailing":            {one("hawser_store_failing", always(1)), one("hawser_store_failing", brief(2))},
 	"HawserRestarting":              {one("process_start_time_seconds", []float64{1, 2, 3, 4}), one("process_start_time_seconds", []float64{1, 2})},
 }
