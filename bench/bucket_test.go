@@ -22,7 +22,10 @@ import (
 )
 
 // cloud is an etcd and an S3 server.
-type cloud struct{ etcd, s3 string }
+type cloud struct {
+	etcd, s3 string
+	servers  []*process
+}
 
 func startCloud(t *testing.T) cloud {
 	t.Helper()
@@ -37,13 +40,14 @@ func startCloud(t *testing.T) cloud {
 	if err := os.MkdirAll(filepath.Join(dir, "s3", "hawser"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	c := cloud{freeAddress(t), freeAddress(t)}
+	c := cloud{etcd: freeAddress(t), s3: freeAddress(t)}
 	peer := "http://" + freeAddress(t)
-	startProcess(t, filepath.Join(dir, "etcd.log"), os.Getenv("HAWSER_ETCD"), "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", "http://"+c.etcd,
+	etcd := startProcess(t, filepath.Join(dir, "etcd.log"), os.Getenv("HAWSER_ETCD"), "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", "http://"+c.etcd,
 		"--advertise-client-urls", "http://"+c.etcd, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
 		"--log-level", "error")
-	startProcess(t, filepath.Join(dir, "s3.log"), os.Getenv("HAWSER_S3"), "--port", c.s3, "--access", "hawser", "--secret", "hawser-secret", "--keep-alive",
+	s3 := startProcess(t, filepath.Join(dir, "s3.log"), os.Getenv("HAWSER_S3"), "--port", c.s3, "--access", "hawser", "--secret", "hawser-secret", "--keep-alive",
 		"--quiet", "posix", filepath.Join(dir, "s3"))
+	c.servers = []*process{etcd, s3}
 	for _, url := range []string{"http://" + c.etcd + "/health", "http://" + c.s3} {
 		eventuallyAsked(t, time.Minute, url+" answers", func(context.Context) (bool, string) {
 			rs, err := http.Get(url)
@@ -96,7 +100,7 @@ func TestBucket(t *testing.T) {
 		t.Run(fmt.Sprint(interval, " ms"), func(t *testing.T) {
 			h := startHawser(t, "", startCloud(t).settings(interval)...)
 			createTopic(t, h.client, "latency", 1, nil)
-			half, most := latencies(t, h, "latency")
+			half, most := latencies(t, h.kafka, "latency", 10*time.Millisecond)
 			say(fmt.Sprint("flush every ", interval, " ms: p50, ms"), half)
 			say(fmt.Sprint("flush every ", interval, " ms: p99, ms"), most)
 			createTopic(t, h.client, "bulk", 4, nil)
@@ -112,13 +116,14 @@ func TestBucket(t *testing.T) {
 
 func rate(mb int, took time.Duration) float64 { return float64(mb) * (1 << 20) / 1e6 / took.Seconds() }
 
-// latencies produces a record every 10 ms, and returns the median and the 99th percentile of the times until the responses, in ms.
-func latencies(t *testing.T, h *hawser, topic string) (half, most float64) {
+// latencies produces records at a fixed rate for 10 s, and returns the median and the 99th percentile of the times until the responses, in ms.
+func latencies(t *testing.T, address, topic string, every time.Duration) (half, most float64) {
 	t.Helper()
-	c := client(t, h.kafka, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
+	c := client(t, address, kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0))
 	var mu sync.Mutex
 	var all []float64
-	for range 1000 {
+	tick := time.Tick(every)
+	for range 10 * time.Second / every {
 		begun := time.Now()
 		c.Produce(t.Context(), &kgo.Record{Value: make([]byte, 1024)}, func(_ *kgo.Record, err error) {
 			mu.Lock()
@@ -128,7 +133,7 @@ func latencies(t *testing.T, h *hawser, topic string) (half, most float64) {
 			}
 			all = append(all, ms(time.Since(begun)))
 		})
-		pause(t.Context(), 10*time.Millisecond)
+		<-tick
 	}
 	if err := c.Flush(t.Context()); err != nil {
 		t.Fatal(err)
