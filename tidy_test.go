@@ -32,7 +32,7 @@ var layers = [][]string{
 	{"store/disk", "store/object", "manifest/live", "cluster"},
 	{"commitlog", "migrate", "store/object/metalog"},
 	{"partition", "auth", "cluster/moves"},
-	{"coordinator", "cluster/peers"},
+	{"coordinator", "cluster/peers", "cluster/nearby"},
 	{"group"},
 	{"txn"},
 	{"link/fetcher"},

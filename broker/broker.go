@@ -441,6 +441,8 @@ func (b *Broker) openKafka(context.Context) error {
 	if b.mover != nil {
 		find, moving = b.servedPartition, b.mover
 	}
+	near, stopNear := b.startNearby()
+	defer b.onClose(stopNear) // registered last, so it runs before the listeners shut down
 	b.kafka = handler.NewServer(handler.Deps{
 		ClusterID:    b.ClusterID(),
 		NodeID:       b.cfg.NodeID,
@@ -451,6 +453,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Cluster:      b.view,
 		Coordinators: b,
 		Moves:        moving,
+		Nearby:       near,
 		Groups:       b.groups,
 		Configs:      &configs{b},
 		ProducerID:   b.ids.Next,

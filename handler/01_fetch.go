@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/cluster/nearby"
+	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -18,7 +20,7 @@ import (
 //	these is so, at max wait at the latest.
 //	The first batch found is sent even if it is larger than all limits (KIP-74).
 //	v4 isolation, aborted transactions. v5 log start offset. v7 incremental sessions (KIP-227).
-//	v9 leader epochs (KIP-320). v10 zstd. v11 rack: every replica is the leader here.
+//	v9 leader epochs (KIP-320). v10 zstd. v11 rack: a broker in it serves the consumer (KIP-392).
 //	v12 flexible encoding, diverging epochs (KIP-595). v13 topic ids. v15 replica state.
 //	v16 the new leader's address. v17 directory ids, v18 a follower's high watermark: for followers only, ignored.
 //	Not done: followers. A request with a replica id is answered NOT_LEADER_OR_FOLLOWER.
@@ -36,6 +38,7 @@ func fetch(ctx context.Context, c *call, rq *kmsg.FetchRequest) (kmsg.Response, 
 	f.maxBytes = int(max(0, min(rq.MaxBytes, c.Settings.FetchMaxBytes, c.fetchMax())))
 	f.minBytes = min(int(rq.MinBytes), f.maxBytes)
 	defer f.unwatch()
+	f.locate(ctx)
 	f.readAll()
 	f.wait(ctx)
 	if f.overQuota() {
@@ -54,6 +57,7 @@ type fetching struct {
 	minBytes int
 	bytes    int               // found so far
 	waiter   *partition.Waiter // nil until it waits
+	near     nearFetch
 }
 
 // fetchPart is a requested partition with its result.
@@ -64,6 +68,10 @@ type fetchPart struct {
 	err    error
 	ans    partition.Answer
 	failed bool // err came from the read, not from finding the partition
+	// redirected says that the consumer is sent to replica, which is in its rack.
+	redirected bool
+	replica    int32
+	located    *nearby.Result // if another broker leads the partition and this one serves it; p is nil then
 }
 
 func (part *fetchPart) size() int { return int(part.ans.Slice.Length) }
@@ -74,7 +82,7 @@ func (part *fetchPart) sent() fetchSent {
 		return fetchSent{highWatermark: -1, logStart: -1, bytes: part.size(), telling: code(part.err) != 0}
 	}
 	o := part.ans.Offsets
-	return fetchSent{highWatermark: o.HighWatermark, logStart: o.LogStart, bytes: part.size(), telling: part.ans.Diverging}
+	return fetchSent{highWatermark: o.HighWatermark, logStart: o.LogStart, bytes: part.size(), telling: part.ans.Diverging || part.redirected}
 }
 
 // resolveAll finds the partitions that the caller may read. Partitions of one topic are usually next to each other.
@@ -95,6 +103,9 @@ func (f *fetching) resolveAll() {
 		}
 		if t != nil {
 			part.id = kafka.PartitionID{Topic: t.ID, Partition: part.want.number}
+			if f.Nearby != nil && f.rq.Rack != "" {
+				f.route(t, part)
+			}
 		}
 	}
 }
@@ -130,6 +141,8 @@ func (f *fetching) readAll() {
 	for i := range f.parts {
 		if part := &f.parts[i]; part.p != nil {
 			f.readOne(part)
+		} else if part.located != nil {
+			f.takeLocated(part)
 		}
 	}
 }
@@ -148,6 +161,10 @@ func (f *fetching) readOne(part *fetchPart) {
 		LastEpoch:    part.want.lastEpoch,
 		ToEnd:        true,
 	})
+	if part.redirected {
+		part.ans.Slice.Close()
+		part.ans.Slice, part.ans.Aborted = commitlog.Slice{}, nil
+	}
 	part.failed = part.err != nil
 	f.bytes += part.size()
 }
@@ -157,10 +174,10 @@ func (f *fetching) satisfied() bool {
 	waitable := false
 	for i := range f.parts {
 		part := &f.parts[i]
-		if part.failed || part.ans.Diverging {
+		if part.failed || part.ans.Diverging || part.redirected {
 			return true
 		}
-		waitable = waitable || part.p != nil
+		waitable = waitable || part.p != nil || part.located != nil
 	}
 	return !waitable || f.bytes >= f.minBytes
 }
@@ -171,7 +188,7 @@ func (f *fetching) wait(ctx context.Context) {
 		return
 	}
 	limit := time.Duration(f.rq.MaxWaitMillis) * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer f.conn.watchGone(cancel)()
 	defer f.waiting()()
@@ -189,9 +206,14 @@ func (f *fetching) wait(ctx context.Context) {
 		}
 		select {
 		case <-f.waiter.C:
+		case <-f.near.changed:
+			f.locate(ctx) // the end of the wait must not make this fail
+			for _, part := range f.near.parts {
+				f.takeLocated(part)
+			}
 		case <-f.stopping:
 			return
-		case <-ctx.Done():
+		case <-waiting.Done():
 			return
 		}
 	}
@@ -286,6 +308,9 @@ func (f *fetching) partitionAnswer(part *fetchPart) kmsg.FetchResponseTopicParti
 	}
 	o := part.ans.Offsets
 	out.HighWatermark, out.LastStableOffset, out.LogStartOffset = int64(o.HighWatermark), int64(o.LastStable), int64(o.LogStart)
+	if part.redirected {
+		out.PreferredReadReplica = part.replica
+	}
 	if part.ans.Diverging && f.version >= 12 {
 		out.DivergingEpoch.Epoch, out.DivergingEpoch.EndOffset = int32(part.ans.DivergingEpoch), int64(part.ans.DivergingEnd)
 	}

@@ -28,6 +28,7 @@ type Deps struct {
 	Cluster      cluster.View
 	Coordinators Coordinators
 	Moves        Moves
+	Nearby       *Nearby // nil: only leaders serve consumers
 	// Partition returns an open partition, nil if it is not on this broker: partition.Owner.Get.
 	Partition func(kafka.PartitionID) *partition.Partition
 	Groups    *group.Coordinator

@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/kafka"
@@ -116,7 +117,8 @@ type placed struct {
 // places finds where partitions are, for one request.
 type places struct {
 	*call
-	live  []int32              // the brokers that may be named as replicas
+	live  []int32 // the brokers that may be named as replicas
+	racks map[int32]string
 	lists map[[2]int32][]int32 // replicas, by leader and their number
 }
 
@@ -126,8 +128,9 @@ func (c *call) places() *places {
 		pl.live = []int32{c.NodeID}
 		return pl
 	}
+	pl.racks = map[int32]string{}
 	for _, b := range c.Cluster.Brokers() {
-		pl.live = append(pl.live, b.ID)
+		pl.live, pl.racks[b.ID] = append(pl.live, b.ID), b.Rack
 	}
 	return pl
 }
@@ -153,6 +156,7 @@ func (pl *places) of(t *meta.Topic, number int32) (placed, int16) {
 }
 
 // replicas is the leader and as many others as the topic was created with. All brokers can read all records, so any of them can take over.
+// Each rack gets a replica before any gets a second one, so that consumers find one in their rack.
 func (pl *places) replicas(leader int32, t *meta.Topic) []int32 {
 	key := [2]int32{leader, int32(t.ReplicationFactor)}
 	if list := pl.lists[key]; list != nil {
@@ -165,9 +169,12 @@ func (pl *places) replicas(leader int32, t *meta.Topic) []int32 {
 			begin = i
 		}
 	}
-	for i := 1; i < len(pl.live) && len(list) < int(t.ReplicationFactor); i++ {
-		if id := pl.live[(begin+i)%len(pl.live)]; id != leader {
-			list = append(list, id)
+	for _, newRack := range []bool{true, false} {
+		for i := 1; i < len(pl.live) && len(list) < int(t.ReplicationFactor); i++ {
+			id := pl.live[(begin+i)%len(pl.live)]
+			if !slices.ContainsFunc(list, func(other int32) bool { return other == id || newRack && pl.racks[other] == pl.racks[id] }) {
+				list = append(list, id)
+			}
 		}
 	}
 	pl.lists[key] = list
