@@ -13,13 +13,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestCluster_StartsAsDocumented runs the commands of docs/cluster.md, and those of the Compose file, with other addresses.
-func TestCluster_StartsAsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/cluster.md")
+// documentedCommands returns the arguments of the first commands below a heading.
+func documentedCommands(t *testing.T, path, heading string) [][]string {
+	t.Helper()
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Several brokers\n")
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	_, block, _ := strings.Cut(section, "```\n")
 	block, _, _ = strings.Cut(block, "```")
 	var documented [][]string
@@ -30,6 +31,11 @@ func TestCluster_StartsAsDocumented(t *testing.T) {
 	if len(documented) == 0 || len(documented) > 5 {
 		t.Fatalf("the page starts a cluster with %d commands, want 1 to 5", len(documented))
 	}
+	return documented
+}
+
+// TestCluster_StartsAsDocumented runs the commands of the README, of docs/cluster.md and of the Compose file, with other addresses.
+func TestCluster_StartsAsDocumented(t *testing.T) {
 	text, err := os.ReadFile("../deploy/compose/cluster.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +55,8 @@ func TestCluster_StartsAsDocumented(t *testing.T) {
 			composed = append(composed, service.Command)
 		}
 	}
-	t.Run("docs", func(t *testing.T) { startAll(t, documented) })
+	t.Run("docs", func(t *testing.T) { startAll(t, documentedCommands(t, "../docs/cluster.md", "Several brokers")) })
+	t.Run("README", func(t *testing.T) { startAll(t, documentedCommands(t, "../README.md", "Start three brokers")) })
 	t.Run("compose", func(t *testing.T) { startAll(t, composed) })
 }
 
