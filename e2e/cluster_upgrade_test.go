@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/hawserio/hawser/internal/eventually"
 )
@@ -47,6 +48,23 @@ func TestCluster_RollingUpgrade(t *testing.T) {
 	events.check(readCommitted(t, c.all.Kafka, "events", partitions))
 	checkPairs(t, readCommitted(t, c.all.Kafka, "pairs", 2), apps.pairs, nil)
 	t.Logf("%d records, longest wait %v; %d transactions; %d commits", sent, events.longest, len(apps.pairs), apps.commits.Load())
+}
+
+// TestCluster_LinksWaitForTheUpgrade has the registration of a broker without a feature level in etcd.
+func TestCluster_LinksWaitForTheUpgrade(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcd(t)
+	h, source := StartHawser(t, bucketArgs(etcd, startS3(t))...), StartHawser(t)
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{etcd.Address}})
+	fatal(t, err)
+	defer client.Close()
+	_, err = client.Put(testContext(t), "/hawser/reg/7", `{"node_id":7,"version":"old"}`)
+	fatal(t, err)
+	said, _ := h.CLI("link", "create", "east", "--source-bootstrap-server", source.Kafka)
+	wantText(t, said, `Broker 7 \(version old\) does not support cluster links on several brokers. Upgrade or stop it`)
+	_, err = client.Delete(testContext(t), "/hawser/reg/7")
+	fatal(t, err)
+	h.CreateLink("east", source.Kafka, nil)
 }
 
 // applications are a transactional producer and a consumer with the default retries of their client. They handle no error.
