@@ -1,0 +1,62 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TestCluster_FailsOverManyPartitions fails over HAWSER_FAILOVER_TOPICS mirror topics of 10 partitions on three brokers, after their source is gone.
+func TestCluster_FailsOverManyPartitions(t *testing.T) {
+	const partitions = 10
+	source, c := StartHawser(t, onDisk...), startCluster(t, 3)
+	h, topics := c.brokers[0], make([]string, envInt("HAWSER_FAILOVER_TOPICS", 20))
+	for i := range topics {
+		topics[i] = fmt.Sprint("t", i)
+	}
+	writeAll := func(bootstrap string, offset int64) {
+		var records []*kgo.Record
+		for _, topic := range topics {
+			for p := range int32(partitions) {
+				records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte("v")})
+			}
+		}
+		produce(t, byHand(t, bootstrap), records...)
+		if i := slices.IndexFunc(records, func(r *kgo.Record) bool { return r.Offset != offset }); i >= 0 {
+			t.Fatalf("a record of %s-%d has offset %d, want %d", records[i].Topic, records[i].Partition, records[i].Offset, offset)
+		}
+	}
+	for some := range slices.Chunk(topics, 50) {
+		made, err := kadm.NewClient(Client(t, source.Kafka)).CreateTopics(testContext(t), partitions, 1, nil, some...)
+		fatal(t, errors.Join(err, made.Error()))
+	}
+	writeAll(source.Kafka, 0)
+	h.CreateLink("l", source.Kafka, map[string]string{"auto.create.mirror.topics.enable": "true",
+		"auto.create.mirror.topics.filters": `{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`})
+	admin := kadm.NewClient(Client(t, c.all.Kafka))
+	eventually.Within(t, 10*time.Minute, "all records are mirrored", func() (bool, int) {
+		pause(t.Context(), time.Duration(len(topics))*time.Millisecond) // each request takes long
+		ends, _ := admin.ListEndOffsets(testContext(t), topics...)      // topics that do not exist yet count as empty
+		mirrored := 0
+		ends.Each(func(end kadm.ListedOffset) { mirrored += int(max(end.Offset, 0)) })
+		return mirrored == len(topics)*partitions, mirrored
+	})
+	source.Kill()
+	begun := time.Now()
+	h.Order("l", "failover", topics...)
+	t.Logf("the command took %v", time.Since(begun))
+	h.WaitStatus("l", slices.Max(topics), "STOPPED", 2*time.Minute) // it is stored last
+	t.Logf("%d partitions are writable after %v", len(topics)*partitions, time.Since(begun))
+	for _, topic := range topics {
+		h.WaitStatus("l", topic, "STOPPED", time.Minute)
+	}
+	writeAll(c.all.Kafka, 1)
+}
