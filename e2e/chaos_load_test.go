@@ -29,6 +29,7 @@ const (
 type chaosLoad struct {
 	t         *testing.T
 	bootstrap string
+	pace      time.Duration // the unit of the clients' pauses
 	history   *history.History
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -38,13 +39,13 @@ type chaosLoad struct {
 	commits   atomic.Int64
 }
 
-func startChaosLoad(t *testing.T, bootstrap string, seed uint64) *chaosLoad {
+func startChaosLoad(t *testing.T, bootstrap string, seed uint64, pace time.Duration) *chaosLoad {
 	t.Helper()
 	setup := Client(t, bootstrap)
 	CreateTopic(t, setup, "events", chaosPartitions, 1, nil)
 	CreateTopic(t, setup, "pairs", chaosPairs, 1, nil)
 	ctx, cancel := context.WithCancel(testContext(t))
-	l := &chaosLoad{t: t, bootstrap: bootstrap, history: history.New(), ctx: ctx, cancel: cancel}
+	l := &chaosLoad{t: t, bootstrap: bootstrap, pace: pace, history: history.New(), ctx: ctx, cancel: cancel}
 	t.Cleanup(cancel)
 	number := 0
 	run := func(do func(client int, rng *rand.Rand)) {
@@ -98,7 +99,7 @@ func (l *chaosLoad) produce(client int, rng *rand.Rand) {
 			return
 		}
 		l.sent[to.Partition].Add(1)
-		pause(l.ctx, time.Duration(rng.IntN(10))*time.Millisecond)
+		pause(l.ctx, time.Duration(rng.IntN(10))*l.pace)
 	}
 }
 
@@ -136,7 +137,7 @@ func (l *chaosLoad) askEnds(client int, rng *rand.Rand) {
 			end, _ := ends.Lookup(of.Topic, of.Partition)
 			return end.Offset, errors.Join(err, end.Err)
 		})
-		pause(l.ctx, 50*time.Millisecond)
+		pause(l.ctx, 50*l.pace)
 	}
 }
 
@@ -168,7 +169,7 @@ func (l *chaosLoad) commit(client int, rng *rand.Rand) {
 			return -1, nil
 		})
 		cancel()
-		pause(l.ctx, 50*time.Millisecond)
+		pause(l.ctx, 50*l.pace)
 	}
 }
 
@@ -179,7 +180,7 @@ func (l *chaosLoad) transact(client int, rng *rand.Rand) {
 			kgo.RecordDeliveryTimeout(chaosRequest))
 		for healthy := true; healthy && l.ctx.Err() == nil; n++ {
 			healthy = l.transaction(cl, fmt.Sprintf("txn:%d of client %d", n, client), rng.IntN(5) == 0)
-			pause(l.ctx, 20*time.Millisecond)
+			pause(l.ctx, 20*l.pace)
 		}
 		cl.Close()
 	}

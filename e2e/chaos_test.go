@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // chaos is a cluster with everything that it depends on, each of which can fail.
@@ -23,7 +25,7 @@ type chaos struct {
 	brokers []*Hawser
 	etcd    []*process
 	bucket  *Proxy
-	load    *chaosLoad
+	all     *Hawser // the first broker, with the Kafka addresses of all
 }
 
 // startEtcds starts an etcd of several members, and returns its client addresses.
@@ -72,7 +74,7 @@ func startChaos(t *testing.T, brokers int, seed uint64) *chaos {
 		h.Start()
 		bootstrap = append(bootstrap, h.Kafka)
 	}
-	c.load = startChaosLoad(t, strings.Join(bootstrap, ","), seed)
+	c.all = &Hawser{t: t, Kafka: strings.Join(bootstrap, ","), HTTP: c.brokers[0].HTTP, Cluster: c.brokers[0].Cluster}
 	return c
 }
 
@@ -87,6 +89,37 @@ func (c *chaos) freeze(pid int, d time.Duration) {
 	}
 }
 
+func (c *chaos) restartEtcd(member int, after time.Duration) {
+	old := c.etcd[member]
+	fatal(c.T, old.end(syscall.SIGKILL, time.Minute))
+	pause(c.Context(), after)
+	p, err := startProcess(exec.Command(old.cmd.Path, old.cmd.Args[1:]...), filepath.Join(c.TempDir(), "log"))
+	fatal(c.T, err)
+	c.Cleanup(func() { _ = p.cmd.Process.Kill() })
+	c.etcd[member] = p
+}
+
+// move gives every partition to a random broker, those of groups and transactions too.
+func (c *chaos) move() {
+	admin, rng := kadm.NewClient(Client(c.T, c.all.Kafka)), rand.New(rand.NewPCG(c.rng.Uint64(), 0))
+	defer admin.Close()
+	eventually.Within(c.T, time.Minute, "the moves are accepted", func() (bool, error) {
+		topics, err := admin.ListTopicsWithInternal(c.Context())
+		if err != nil {
+			return false, err
+		}
+		var moves kadm.AlterPartitionAssignmentsReq
+		for _, topic := range topics.Sorted() {
+			for _, p := range topic.Partitions.Sorted() {
+				moves.Assign(p.Topic, p.Partition, []int32{1 + rng.Int32N(int32(len(c.brokers)))})
+			}
+		}
+		moved, err := admin.AlterPartitionAssignments(c.Context(), moves)
+		err = errors.Join(err, moved.Error())
+		return err == nil, err
+	})
+}
+
 // seconds is a random time.
 func (c *chaos) seconds(least, most int) time.Duration {
 	return time.Duration(least)*time.Second + time.Duration(c.rng.Int64N(int64(most-least)*int64(time.Second)))
@@ -98,8 +131,9 @@ func (c *chaos) fail() (what string) {
 	h, member := c.brokers[broker], c.rng.IntN(len(c.etcd))
 	d := c.seconds(1, 8)
 	say := func(format string, args ...any) { what = fmt.Sprintf(format, args...); c.Log(what) }
-	switch c.rng.IntN(8) {
+	switch c.rng.IntN(11) {
 	case 0, 1:
+		d = c.seconds(1, 16) // sometimes longer than its lease
 		say("broker %d is killed, and started after %v", broker+1, d)
 		h.Kill()
 		pause(c.Context(), d)
@@ -128,6 +162,12 @@ func (c *chaos) fail() (what string) {
 		c.bucket.Refuse()
 		pause(c.Context(), d)
 		c.bucket.Allow()
+	case 8:
+		say("member %d of etcd is killed, and started after %v", member, d)
+		c.restartEtcd(member, d)
+	default:
+		say("partitions move")
+		c.move()
 	}
 	return what
 }
@@ -137,14 +177,18 @@ func (c *chaos) fail() (what string) {
 func TestChaos_NothingAcknowledgedIsLost(t *testing.T) {
 	t.Parallel()
 	seed := uint64(cmp.Or(envInt("HAWSER_CHAOS_SEED", 0), int(time.Now().UnixNano()%100_000)))
-	length := time.Duration(envInt("HAWSER_CHAOS_SECONDS", 90)) * time.Second
+	length := time.Duration(envInt("HAWSER_CHAOS_SECONDS", 120)) * time.Second
 	t.Logf("HAWSER_CHAOS_SEED=%d", seed)
+	source := SharedKafka(t) // before the load, which would slow its start
 	c := startChaos(t, envInt("HAWSER_CHAOS_BROKERS", chaosBrokers), seed)
+	pace := max(4*time.Millisecond, length/200_000) // the checks need the whole history in memory
+	load, links := startChaosLoad(t, c.all.Kafka, seed, pace), startChaosLinks(c, source, pace)
+	readers := startReaders(t, c.all)
 	for begun := time.Now(); time.Since(begun) < length && !t.Failed(); {
 		what := c.fail()
-		before := c.load.counts()
+		before := load.counts()
 		eventually.Within(t, time.Minute, "all partitions accept records after: "+what, func() (bool, string) {
-			now := c.load.counts()
+			now := load.counts()
 			for p := range now {
 				if now[p] < before[p]+5 {
 					return false, fmt.Sprint(now, " after ", before)
@@ -153,7 +197,9 @@ func TestChaos_NothingAcknowledgedIsLost(t *testing.T) {
 			return true, ""
 		})
 	}
-	c.load.check()
+	readers.stop()
+	load.check()
+	links.check()
 }
 
 // chaosBrokers is how many brokers the cluster has.

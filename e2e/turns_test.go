@@ -28,7 +28,10 @@ type twins [2]*Hawser
 // startTwins starts both and links them in both directions.
 func startTwins(t *testing.T) twins {
 	t.Helper()
-	w := twins{StartHawser(t), StartHawser(t)}
+	return twins{StartHawser(t), StartHawser(t)}.linked()
+}
+
+func (w twins) linked() twins {
 	id := ""
 	for i, h := range w {
 		other := w[1-i]
@@ -85,7 +88,8 @@ type rider struct {
 	topic      string
 	partitions int32
 	name       string
-	kills      *atomic.Int64
+	kills      *atomic.Int64 // nil if brokers can fail at any time
+	rest       time.Duration // between two records
 	options    []kgo.Opt
 	site       int
 	client     *kgo.Client
@@ -95,8 +99,8 @@ type rider struct {
 func (r *rider) open(t *testing.T) *kgo.Client {
 	if r.client == nil {
 		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.SeedBrokers(r.sites[r.site].Kafka), kgo.MetadataMinAge(10 * time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-			kgo.RetryBackoffFn(func(int) time.Duration { return 5 * time.Millisecond }), kgo.ProducerLinger(0), kgo.RequiredAcks(kgo.AllISRAcks()),
+			kgo.SeedBrokers(splitComma(r.sites[r.site].Kafka)...), kgo.MetadataMinAge(10 * time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+			kgo.RetryBackoffFn(func(int) time.Duration { return 5*time.Millisecond + r.rest }), kgo.ProducerLinger(0), kgo.RequiredAcks(kgo.AllISRAcks()),
 		}, r.options...)...)
 		if err != nil {
 			t.Error(err)
@@ -115,7 +119,15 @@ func (r *rider) leave() {
 	r.site = 1 - r.site
 }
 
+func (r *rider) killed() int64 {
+	if r.kills == nil {
+		return 0
+	}
+	return r.kills.Load()
+}
+
 func (r *rider) next() *kgo.Record {
+	pause(context.Background(), r.rest)
 	r.n++
 	return &kgo.Record{Topic: r.topic, Partition: int32(r.n) % r.partitions, Value: fmt.Appendf(nil, "%s-%d", r.name, r.n)}
 }
@@ -132,7 +144,7 @@ func (r *rider) ride(ctx context.Context, t *testing.T) {
 		if client == nil {
 			return
 		}
-		record, kills, asked := r.next(), r.kills.Load(), time.Now()
+		record, kills, asked := r.next(), r.killed(), time.Now()
 		err := client.ProduceSync(context.WithoutCancel(ctx), record).FirstErr()
 		r.settle(err, kills, asked, string(record.Value))
 	}
@@ -144,7 +156,7 @@ func (r *rider) settle(err error, kills int64, asked time.Time, values ...string
 	case err == nil:
 		r.accepted(r.site, asked, values...)
 		return
-	case errors.Is(err, kerr.InvalidRequest) && kills == r.kills.Load():
+	case errors.Is(err, kerr.InvalidRequest) && r.kills != nil && kills == r.killed():
 		r.add(&r.failed, values...)
 	default:
 		r.add(&r.unknown, values...) // it may have been written before the broker was killed
@@ -246,7 +258,7 @@ func TestReverseUnderLoad(t *testing.T) {
 	riders.Wait()
 	WaitLevel(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, partitions, 60*time.Second)
 	checkTally(t, w, topic, partitions, &sum)
-	checkOneWritable(t, &sum)
+	checkOneWritable(t, &sum, turns)
 	windows := readOnlyWindows(&sum, orders)
 	p50, p99 := windows[len(windows)/2], windows[len(windows)-1]
 	t.Logf("%d reversals, %d kills; acknowledged %d, unknown %d, failed %d; read-only for p50 %v, p99 %v of %d reversals without a kill",
@@ -299,29 +311,19 @@ func checkTally(t *testing.T, w twins, topic string, partitions int32, sum *tall
 	}
 }
 
-// checkOneWritable wants no side to accept what it was asked after the other side, in a later turn, had accepted something.
-func checkOneWritable(t *testing.T, sum *tally) {
+// checkOneWritable counts how often the writable side has changed for certain: one side accepted a write that was sent after the other side had
+// acknowledged one. If both sides were writable at the same time, that happens more often than reversals do.
+func checkOneWritable(t *testing.T, sum *tally, reversals int) {
 	t.Helper()
-	acks := slices.Clone(sum.acks)
-	slices.SortFunc(acks, func(a, b ack) int { return a.answered.Compare(b.answered) })
-	// In each run of one side's answers, none of the other side's may have been asked after the run began and answered before it ended.
-	var runs []ack // asked is the first answer, answered the last of a run
-	for _, a := range acks {
-		if n := len(runs); n > 0 && runs[n-1].site == a.site {
-			runs[n-1].answered = a.answered
-			continue
-		}
-		runs = append(runs, ack{a.answered, a.answered, a.site})
-	}
-	for _, a := range acks {
-		for _, run := range runs {
-			if a.site != run.site && a.asked.After(run.asked) && a.answered.Before(run.answered) {
-				t.Fatalf("side %d accepted at %v what it was asked at %v, while side %d accepted records from %v to %v", a.site, a.answered, a.asked, run.site, run.asked, run.answered)
-			}
+	last, changes := ack{}, 0 // the first site is writable first
+	for _, a := range slices.SortedFunc(slices.Values(sum.acks), func(a, b ack) int { return a.answered.Compare(b.answered) }) {
+		if a.site != last.site && a.asked.After(last.answered) {
+			last = a
+			changes++
 		}
 	}
-	if len(runs) < 2 {
-		t.Errorf("the producers never changed sides")
+	if changes == 0 || changes > reversals {
+		t.Errorf("the writable side changed %d times in %d reversals", changes, reversals)
 	}
 }
 

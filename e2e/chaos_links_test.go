@@ -1,0 +1,121 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/rest/api"
+	rest "github.com/hawserio/hawser/rest/client"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// chaosLinks has the failing cluster mirror a topic of Apache Kafka, and reverse another topic with a second cluster again and again.
+type chaosLinks struct {
+	t       *testing.T
+	sites   twins
+	brokers [2][]*rest.Client // by site
+	kafka   *kgo.Client
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	written   tally
+	reversals int
+}
+
+const (
+	chaosMirrored = "chaos-mirrored"
+	chaosReversed = "chaos-reversed"
+	// chaosReversal bounds a reversal, which several faults in a row can delay.
+	chaosReversal = 5 * time.Minute
+)
+
+func startChaosLinks(c *chaos, source *Kafka, pace time.Duration) *chaosLinks {
+	t := c.T
+	ctx, cancel := context.WithCancel(testContext(t))
+	l := &chaosLinks{t: t, sites: twins{c.all, StartHawser(t)}.linked(), kafka: byHand(t, source.Bootstrap()), cancel: cancel}
+	t.Cleanup(cancel)
+	for site, brokers := range [][]*Hawser{c.brokers, l.sites[1:]} {
+		for _, h := range brokers {
+			client, err := rest.New(h.HTTP, rest.Options{})
+			fatal(t, err)
+			l.brokers[site] = append(l.brokers[site], client)
+		}
+	}
+	CreateTopic(t, l.kafka, chaosMirrored, chaosPartitions, 1, nil)
+	c.all.CreateLink("kafka", source.Bootstrap(), nil)
+	c.all.CreateMirror("kafka", chaosMirrored)
+	l.running.Go(func() {
+		for n := int32(0); ctx.Err() == nil; n++ {
+			// Only what the source has stored counts, so an error does not matter.
+			l.kafka.ProduceSync(context.WithoutCancel(ctx), &kgo.Record{Topic: chaosMirrored, Partition: n % chaosPartitions, Value: fmt.Append(nil, n)})
+			pause(ctx, 30*pace)
+		}
+	})
+	CreateTopic(t, Client(t, c.all.Kafka), chaosReversed, chaosPartitions, 1, nil)
+	l.sites[1].CreateMirror("ab", chaosReversed)
+	producer := func(name string, options ...kgo.Opt) *rider {
+		return &rider{tally: &l.written, sites: l.sites, topic: chaosReversed, partitions: chaosPartitions, name: name, rest: 10 * pace, options: options}
+	}
+	l.running.Go(func() { producer("plain").ride(ctx, t) })
+	l.running.Go(func() {
+		producer("tx", kgo.TransactionalID("tx"), kgo.TransactionTimeout(10*time.Second)).rideInTransactions(ctx, t)
+	})
+	l.running.Go(func() {
+		for ; ctx.Err() == nil && l.reverse(1-l.reversals%2); l.reversals++ {
+			pause(ctx, rand.N(2*time.Second))
+		}
+	})
+	return l
+}
+
+// reverse makes a site's mirror topic writable. It asks a random broker each time, and repeats a command that fails, as an operator would.
+func (l *chaosLinks) reverse(site int) bool {
+	all, end := context.WithTimeout(l.t.Context(), chaosReversal)
+	defer end()
+	var seen [2]api.Mirror
+	for all.Err() == nil {
+		ctx, cancel := context.WithTimeout(all, 5*time.Second)
+		for i := range seen {
+			seen[i], _ = l.anyBroker(i).Mirror(ctx, "ab", chaosReversed) // without an answer, the status is empty
+		}
+		if seen[site].MirrorStatus == "ACTIVE" {
+			_, _ = l.anyBroker(site).Order(ctx, "ab", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{chaosReversed}}, rest.Do)
+		}
+		cancel()
+		if seen[site].MirrorStatus == "STOPPED" && seen[1-site].MirrorStatus == "ACTIVE" {
+			return true
+		}
+		pause(all, 200*time.Millisecond)
+	}
+	if l.t.Context().Err() == nil {
+		text, _ := json.Marshal(seen)
+		l.t.Errorf("reversal %d has not made site %d writable: %s", l.reversals, site, text)
+	}
+	return false
+}
+
+func (l *chaosLinks) anyBroker(site int) *rest.Client {
+	return l.brokers[site][rand.IntN(len(l.brokers[site]))]
+}
+
+// check ends the load, and compares both mirror topics with their sources byte for byte.
+func (l *chaosLinks) check() {
+	t := l.t
+	l.cancel()
+	l.running.Wait()
+	clients := [2]*kgo.Client{Client(t, l.sites[0].Kafka), Client(t, l.sites[1].Kafka)}
+	for topic, pair := range map[string][2]*kgo.Client{chaosMirrored: {l.kafka, clients[0]}, chaosReversed: clients} {
+		WaitLevel(t, pair[0], pair[1], topic, chaosPartitions, time.Minute)
+		SameAll(t, pair[0], pair[1], topic, chaosPartitions)
+	}
+	checkTally(t, l.sites, chaosReversed, chaosPartitions, &l.written)
+	checkOneWritable(t, &l.written, l.reversals)
+	t.Logf("%d reversals with %d acknowledged records", l.reversals, len(l.written.acked))
+}
