@@ -98,7 +98,7 @@ func (w *world) hangUp(to *cluster) {
 	}
 }
 
-// names of questions in messages: schedules look for some of them.
+// questions has the names of requests in messages: schedules look for some of them.
 var questions = map[peer.Key]string{
 	peer.Freeze: "freeze", peer.HandOver: "hand over", peer.DescribeReverse: howIs, peer.Hold: "hold", peer.Release: "release",
 	peer.Lineage: "lineage", peer.DescribeAncestors: "ancestors",

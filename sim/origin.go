@@ -39,7 +39,7 @@ type ends struct {
 	epoch              kafka.LeaderEpoch
 }
 
-// upstream is the cluster's topic as a link sees it. Errors are kafka.Error.
+// describe returns the cluster's topic as a link sees it. Errors are kafka.Error.
 func (c *cluster) describe() (id kafka.TopicID, partitions int32, err error) {
 	switch {
 	case c.plain != nil:

@@ -47,7 +47,7 @@ func (c *cluster) addPartition(id kafka.ProducerID, epoch int16, p int32) error 
 	return nil
 }
 
-// end is EndTxn: decided first, then the markers, then done.
+// endTxn is EndTxn: decided first, then the markers, then done.
 func (c *cluster) endTxn(id kafka.ProducerID, commit bool) error {
 	t := c.txns[id]
 	if t == nil || !t.ongoing || t.prepared && t.commit != commit {

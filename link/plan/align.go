@@ -184,13 +184,13 @@ func align(h Histories) Aligned {
 // Epochs has the epochs of a mirror for FindShared.
 type Epochs interface {
 	Epochs() []kafka.EpochStart
-	EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) // FindShared sets h.Shared, the end of the common history. It calls ask with the epochs of the mirror, from the last one down. ask returns the response of the source to OffsetForLeaderEpoch (KIP-101, KIP-279). A source may not have this API, and some services return 0 for each epoch. If an epoch ends below the log start of the source, the log of the source does not have it. Nothing below this log start is truncated, because the source could not send it again.
+	EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset)
 }
 
-// FindShared finds h.Shared, the end of the history that both sides share: ask is put one epoch of the mirror's
-// after another, from the last down, and answers as OffsetForLeaderEpoch of the source does (KIP-101, KIP-279). A source may
-// not have that API. An epoch that ends below the source's log start is one that its log does not have: nothing below that start is cut, as
-// the source cannot give it again. Some services answer zeros for every epoch.
+// FindShared sets h.Shared, the end of the common history. It calls ask with the epochs of the mirror, from the last one down. ask returns the
+// response of the source to OffsetForLeaderEpoch (KIP-101, KIP-279). A source may not have this API, and some services return 0 for each
+// epoch. If an epoch ends below the log start of the source, the log of the source does not have it. Nothing below this log start is
+// truncated, because the source could not send it again.
 func FindShared(h *Histories, mirror Epochs, ask func(kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error)) error {
 	wanted := h.MirrorEpoch
 	for range len(mirror.Epochs()) + 2 {

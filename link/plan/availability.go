@@ -32,7 +32,7 @@ type Contact struct {
 	Problem  Problem   // of the last failure; empty after a success
 }
 
-// error classes that do not recover automatically
+// misconfigured has the error classes that do not recover automatically.
 var misconfigured = map[string]bool{codeAuthentication: true, codeTLS: true, codeMisconfigured: true,
 	string(mirror.BrokerAuthentication): true}
 

@@ -93,6 +93,7 @@ type Here interface {
 	CreateMirror(ctx context.Context, source string) error
 	// ACLs returns the ACLs that this link has copied, and all others.
 	ACLs() (copied, others []plan.ACL)
+	// ChangeACLs creates and removes ACLs in this order. Created ACLs are marked as this link's.
 	ChangeACLs(ctx context.Context, changes []plan.ACLChange) error
 	Names() Names
 }
@@ -116,22 +117,20 @@ type Result struct {
 // problemsMax is the maximum number of problems that are kept from a run.
 const problemsMax = 50
 
-// problemsMax is the maximum number of problems that are kept from a run.
-// bound cuts a list of problems, and says that it was cut.
+// bound limits a list of problems, and adds one that says so.
 func bound(list []plan.Problem) []plan.Problem {
-	if len(list) <= problemsMax { // bound limits a list of problems, and adds one that says so.
+	if len(list) <= problemsMax {
 		return list
 	}
 	return append(list[:problemsMax:problemsMax], plan.Problem{Code: string(mirror.Suppressed), Text: "there are more errors than the list can show"})
 }
 
-// backoffMax bounds the wait after runs that could not ask the source at all.
+// backoffMax limits the wait after runs that could not reach the source.
 const backoffMax = 15 * time.Second
 
-// backoffMax limits the wait after runs that could not reach the source.
-// wait is how long to wait after a run: the period; after failures in a row it doubles from a second on, at least
-// the period and at most backoffMax, so that a task with a long period soon finds its source again.
-func wait(period time.Duration, failures int) time.Duration { // wait returns how long to wait after a run, normally the period. After failures in a row, it doubles from one second on, up to backoffMax, but is at least the period. So a task with a long period soon notices that its source is back.
+// wait returns how long to wait after a run, normally the period. After failures in a row, it doubles from one second on. It is then at least
+// the period, but never above backoffMax. So a task with a long period soon notices that its source is back.
+func wait(period time.Duration, failures int) time.Duration {
 	if failures == 0 {
 		return period
 	}
