@@ -278,7 +278,7 @@ func (a *app) toolOrder(ctx context.Context, c *client.Client, v verb, f *mirror
 				return err
 			}
 		}
-		done, err := c.Order(ctx, link, v.name, api.AlterMirrorsRequest{MirrorTopicNames: topics}, client.Do)
+		done, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: v.name}, api.AlterMirrorsRequest{MirrorTopicNames: topics}, client.Do)
 		if err != nil {
 			return err
 		}
@@ -304,7 +304,7 @@ func (a *app) toolRestore(ctx context.Context, c *client.Client, v verb, f *mirr
 	if len(f.topics) == 0 {
 		topics.MirrorTopicNamePattern = ".*"
 	}
-	done, err := c.Order(ctx, f.link, v.name, topics, client.Do)
+	done, err := c.AlterMirrors(ctx, f.link, client.MirrorCommand{Verb: v.name}, topics, client.Do)
 	if err != nil {
 		return err
 	}

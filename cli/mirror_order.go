@@ -101,7 +101,7 @@ func (a *app) order(v verb) *cobra.Command {
 			}
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
-		done, err := c.Order(cmd.Context(), link, v.name+variant(force, paused), topics, mode(dryRun))
+		done, err := c.AlterMirrors(cmd.Context(), link, client.MirrorCommand{Verb: v.name, Force: force, Paused: paused}, topics, mode(dryRun))
 		if err != nil {
 			return err
 		}
@@ -126,17 +126,6 @@ func (a *app) order(v verb) *cobra.Command {
 		return failedTopics(done)
 	}
 	return cmd
-}
-
-// variant returns the query for the special flags of a command. No command has both flags.
-func variant(force, paused bool) string {
-	switch {
-	case force:
-		return "?force=true"
-	case paused:
-		return "?paused=true"
-	}
-	return ""
 }
 
 func checkOrder(cmd *cobra.Command, topics []string, link, pattern string) error {

@@ -142,11 +142,8 @@ func createMirror(ctx context.Context, c *client.Client, m manifest.Mirror, mode
 
 // commandMirror sends a command to one mirror topic. One that is stopped already is what promote and failover want.
 func commandMirror(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
-	verb := verbs[step.Action]
-	if step.Action == manifest.RestoreIt && step.Mirror.Status == manifest.Paused {
-		verb += "?paused=true"
-	}
-	done, err := c.Order(ctx, step.Mirror.Link, verb, api.AlterMirrorsRequest{MirrorTopicNames: []string{step.Name}}, mode)
+	cmd := client.MirrorCommand{Verb: verbs[step.Action], Paused: step.Action == manifest.RestoreIt && step.Mirror.Status == manifest.Paused}
+	done, err := c.AlterMirrors(ctx, step.Mirror.Link, cmd, api.AlterMirrorsRequest{MirrorTopicNames: []string{step.Name}}, mode)
 	if err != nil {
 		if mode == client.ValidateOnly && client.NotFound(err) {
 			return nil // an earlier step creates it

@@ -145,15 +145,31 @@ func (c *Client) Mirror(ctx context.Context, link, topic string) (api.Mirror, er
 	return out, err
 }
 
-// Order runs a command on mirror topics of a link, such as "promote" or "reverse-and-start-mirror". Two commands can have a query:
-// "failover?force=true" and "truncate-and-restore?paused=true". If a topic fails, its error is in the result, and the returned error
-// is nil.
+// MirrorCommand is a command for mirror topics.
+type MirrorCommand struct {
+	Verb   string // as in the REST path, such as "promote" or "reverse-and-start-mirror"
+	Force  bool   // for "failover": also if the other cluster may accept writes, or restores from the topic
+	Paused bool   // for "truncate-and-restore": leave the restored mirror topic paused
+}
+
+// AlterMirrors runs a command on mirror topics of a link. If a topic fails, its error is in the result, and the returned error is nil.
+func (c *Client) AlterMirrors(ctx context.Context, link string, cmd MirrorCommand, topics api.AlterMirrorsRequest,
+	mode Mode) ([]api.AlteredMirror, error) {
+	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused})
+	return c.alterMirrors(ctx, link, cmd.Verb, query, topics)
+}
+
+// Order is AlterMirrors with the command as text, such as "promote" or "failover?force=true". Use AlterMirrors in new code.
 func (c *Client) Order(ctx context.Context, link, verb string, topics api.AlterMirrorsRequest, mode Mode) ([]api.AlteredMirror, error) {
 	query := mode.query()
 	verb, more, _ := strings.Cut(verb, "?")
 	if name, value, is := strings.Cut(more, "="); is {
 		query.Set(name, value)
 	}
+	return c.alterMirrors(ctx, link, verb, query, topics)
+}
+
+func (c *Client) alterMirrors(ctx context.Context, link, verb string, query url.Values, topics api.AlterMirrorsRequest) ([]api.AlteredMirror, error) {
 	if verb == "truncate-and-restore" {
 		query.Set("include_partition_level_truncation_data", "true")
 	}
