@@ -50,7 +50,7 @@ linters:
         - pattern: ^log\.(Print|Fatal|Panic).*$
           msg: log through package event or the slog.Logger that was handed in
         - pattern: ^fmt\.Print.*$
-          msg: a door writes to the writer that it was given
+          msg: write to the writer that the caller passed
   exclusions:
     rules:
       - path: _test\.go

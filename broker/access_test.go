@@ -37,7 +37,7 @@ func ask(t *testing.T, b *broker.Broker, path, user, password string) (int, stri
 	return rs.StatusCode, string(body)
 }
 
-// TestRESTAsksForALoginWhereListenersDo: who may not come in by Kafka's door does not come in by this one.
+// TestRESTAsksForALoginWhereListenersDo: who may not come in by the Kafka listener does not come in by this one.
 func TestRESTAsksForALoginWhereListenersDo(t *testing.T) {
 	standard := "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	for _, c := range []struct {

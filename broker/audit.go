@@ -34,9 +34,9 @@ func (b *Broker) openAudit(context.Context) error {
 	return nil
 }
 
-// recordOrder writes a command to the audit log. If this fails, the command still runs, because a full disk must not prevent a
+// recordCommand writes a command to the audit log. If this fails, the command still runs, because a full disk must not prevent a
 // failover.
-func (b *Broker) recordOrder(o event.Order) {
+func (b *Broker) recordCommand(o event.AuditEntry) {
 	if err := b.auditLog.Record(o); err != nil {
 		b.log.Error("cannot write a command to the audit log. The command is carried out", "order", o.Verb, "principal", o.Principal, "error", err)
 	}
@@ -45,9 +45,9 @@ func (b *Broker) recordOrder(o event.Order) {
 // recordStops writes to the audit log what mirror topics were missing when they stopped. This was unknown when their command was
 // logged.
 func (b *Broker) recordStops(stopped []event.MirrorStopped) {
-	var list []event.Order
+	var list []event.AuditEntry
 	for _, m := range stopped {
-		list = append(list, event.Order{At: time.Now(), Principal: "User:hawser", Door: "link", Verb: event.VerbStopped, Link: m.Link,
+		list = append(list, event.AuditEntry{At: time.Now(), Principal: "User:hawser", Interface: "link", Verb: event.VerbStopped, Link: m.Link,
 			Topics: []string{m.Topic}, Stopped: m.Partitions})
 	}
 	if err := b.auditLog.Record(list...); err != nil {

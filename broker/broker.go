@@ -1,5 +1,5 @@
 // Package broker puts a hawser together: metadata, store, partitions, groups,
-// links and the doors; start order and stop order. It is the only package that
+// links and the servers; start order and stop order. It is the only package that
 // knows all the others, and decides nothing that one of them could.
 package broker
 
@@ -96,15 +96,15 @@ type Broker struct {
 	first        string // name of the first listener
 	ids          *txn.IDs
 	kafka        *handler.Server
-	doors        atomic.Pointer[handler.Server] // kafka, once its listeners are bound: links start before
-	http         *httpDoor
+	bound        atomic.Pointer[handler.Server] // kafka, once its listeners are bound: links start before
+	http         *httpPort
 	ready        atomic.Bool
 	started      time.Time
 	trends       *trends     // nil if its file cannot be opened
 	timeline     *event.Ring // what happened lately, for console and metrics
 	events       event.Sink  // the log and the timeline
 	auditLog     *event.Audit
-	failed       chan error     // a door that stopped by itself says why
+	failed       chan error     // a server that stopped by itself says why
 	closers      []func() error // run last to first
 }
 
@@ -116,10 +116,10 @@ const (
 	drainTime = 5 * time.Second
 )
 
-// Failed hands out why a door stopped by itself; the broker should then be closed.
+// Failed hands out why a server stopped by itself; the broker should then be closed.
 func (b *Broker) Failed() <-chan error { return b.failed }
 
-// Start opens the data directory, recovers what a crash left and opens the doors.
+// Start opens the data directory, recovers what a crash left and opens the servers.
 // When it returns without error the broker serves.
 func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	if cfg.Logger == nil {
@@ -185,7 +185,7 @@ func (b *Broker) boundListeners() string {
 // onClose registers what Close undoes, last first.
 func (b *Broker) onClose(f func() error) { b.closers = append(b.closers, f) }
 
-// Close stops the doors, then what is behind them, syncs and closes. Repeatable.
+// Close stops the servers, then what is behind them, syncs and closes. Repeatable.
 func (b *Broker) Close(ctx context.Context) error {
 	b.ready.Store(false)
 	b.limitStop()
@@ -467,7 +467,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Authorizer:   b.authorizer(),
 		Security:     b.keeper,
 		Quotas:       auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
-		Audit:        b.recordOrder,
+		Audit:        b.recordCommand,
 		Logger:       b.log,
 		LogLevel:     b.cfg.LogLevel,
 	})
@@ -477,7 +477,7 @@ func (b *Broker) openKafka(context.Context) error {
 			return portTaken(err, "--kafka (or listeners)")
 		}
 	}
-	b.doors.Store(b.kafka)
+	b.bound.Store(b.kafka)
 	go func() { b.failed <- b.kafka.Serve() }()
 	b.onClose(func() error {
 		stop, cancel := context.WithTimeout(context.Background(), drainTime)

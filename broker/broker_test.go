@@ -241,7 +241,7 @@ func TestInternalTopicsCanBeMadeByHandAsTheBrokerMakesThem(t *testing.T) {
 	}
 }
 
-func TestHTTPDoorAnswers(t *testing.T) {
+func TestHTTPPortResponds(t *testing.T) {
 	b := start(t, t.TempDir(), nil)
 	get := func(path string) string {
 		rs, err := http.Get("http://" + b.HTTPAddress() + path)

@@ -257,7 +257,7 @@ func TestDamagedFilesOfPartitions(t *testing.T) {
 	}
 }
 
-// The files beside the partitions: those that hold nothing are made anew, the others are named with what to do, and nothing is changed.
+// The files beside the partitions: those that hold nothing are created again, the others are named with what to do, and nothing is changed.
 func TestDamagedFilesOfTheDataDirectory(t *testing.T) {
 	good := t.TempDir()
 	b := start(t, good, nil)

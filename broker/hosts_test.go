@@ -95,7 +95,7 @@ func TestAuditNamesUsersAndACLs(t *testing.T) {
 	const rule = "ALLOW User:eve from * to READ TOPIC orders (LITERAL)"
 	n := 0
 	for line := range strings.Lines(string(raw)) {
-		var o event.Order
+		var o event.AuditEntry
 		if err := json.Unmarshal([]byte(line), &o); err != nil {
 			t.Fatal(err)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/hawserio/hawser/rest"
 )
 
-// httpDoor is the HTTP port with the REST API, the console, metrics and health checks.
-type httpDoor struct {
+// httpPort is the HTTP port with the REST API, the console, metrics and health checks.
+type httpPort struct {
 	listener net.Listener
 	server   *http.Server
 }
@@ -46,11 +46,11 @@ func (b *Broker) bindHTTP(context.Context) error {
 	if err != nil {
 		return portTaken(fmt.Errorf("open the HTTP port: %w", err), "--http")
 	}
-	b.http = &httpDoor{listener: listener}
+	b.http = &httpPort{listener: listener}
 	scheme := "http://"
 	if b.httpGuard.secured {
 		scheme = "https://"
-		b.http = &httpDoor{listener: tls.NewListener(listener, b.httpGuard.config())}
+		b.http = &httpPort{listener: tls.NewListener(listener, b.httpGuard.config())}
 	}
 	b.onClose(func() error {
 		if err := listener.Close(); !errors.Is(err, net.ErrClosed) {
@@ -88,7 +88,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		return nil
 	}
 	listener := b.http.listener
-	door := rest.Handler(rest.Deps{
+	routes := rest.Handler(rest.Deps{
 		Cluster: &restCluster{b},
 		Links:   b.allLinks,
 		Topics:  &restTopics{b},
@@ -101,7 +101,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		Access:  b.restAccess(b.listening), KnownHost: b.knownHost(),
 		Metrics: b.metricsHandler(),
 		Console: console.Handler(), Profiles: b.values.Bool("hawser.http.profiles.enable"),
-		Audit: b.recordOrder, Timeline: restTimeline{b}, Trends: b.trends,
+		Audit: b.recordCommand, Timeline: restTimeline{b}, Trends: b.trends,
 		Ready: func() error {
 			if !b.Ready() {
 				return errStarting
@@ -112,7 +112,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		Logger:   b.log,
 	})
 	b.http.server = &http.Server{
-		Handler: door, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		Handler: routes, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 	}
 	go func() {
 		if err := b.http.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -13,7 +13,7 @@ import (
 
 // localListener returns a listener of this broker, for a link that connects to its own cluster.
 func (b *Broker) localListener(name, protocol string) (link.Listener, error) {
-	server := b.doors.Load()
+	server := b.bound.Load()
 	if server == nil {
 		return link.Listener{}, errors.New("the broker is still opening its listeners")
 	}

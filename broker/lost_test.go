@@ -210,7 +210,7 @@ func committedBy(t *testing.T, b *broker.Broker, group string, orders kafka.Topi
 }
 
 // A partition that cannot be read does not move what groups have committed on it, and groups whose offsets cannot be read
-// are not told that they have none: they would begin anew, or skip what they have not read.
+// are not told that they have none: they would begin again, or skip what they have not read.
 func TestCommittedOffsetsSurviveAPartitionOutOfService(t *testing.T) {
 	dir := t.TempDir()
 	ordersWith(t, dir)
@@ -258,7 +258,7 @@ func TestLostMetadataIsNoNewBeginning(t *testing.T) {
 		b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: "127.0.0.1:0", NodeID: 1})
 		if err == nil {
 			stop(t, b)
-			t.Fatal("a broker without its metadata began anew")
+			t.Fatal("a broker without its metadata began again")
 		}
 		for _, word := range []string{"metadata is empty", lost, "--new-identity"} {
 			if !strings.Contains(err.Error(), word) {
@@ -286,7 +286,7 @@ func TestLostMetadataIsNoNewBeginning(t *testing.T) {
 	}
 	stop(t, b)
 	if _, err := os.Stat(filepath.Join(dir, "data", "set-aside", filepath.Base(path))); err != nil {
-		t.Errorf("begun anew, the old partition is not set aside: %v", err)
+		t.Errorf("begun again, the old partition is not set aside: %v", err)
 	}
 }
 

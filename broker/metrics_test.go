@@ -29,7 +29,7 @@ import (
 	restclient "github.com/hawserio/hawser/rest/client"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md anew")
+var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md again")
 
 const metricsPage = "../docs/metrics.md"
 
@@ -346,8 +346,8 @@ func happened(t *testing.T, b *broker.Broker, name, words string) {
 	}
 }
 
-// TestOrdersAreOnRecord gives orders by both doors and reads them in the audit log, and what happened in the timeline.
-func TestOrdersAreOnRecord(t *testing.T) {
+// TestCommandsAreAudited sends commands by Kafka and REST and reads them in the audit log, and what happened in the timeline.
+func TestCommandsAreAudited(t *testing.T) {
 	dir := t.TempDir()
 	b := start(t, dir, nil)
 	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{})

@@ -60,20 +60,20 @@ var verbs = map[string]link.Command{
 	"truncate-and-restore": {Verb: link.TruncateAndRestore},
 }
 
-// Order implements handler.Mirrors.
-func (m *mirrors) Order(ctx context.Context, topic kafka.TopicID, order string) error {
-	return m.give(ctx, topic, order, false)
+// Command implements handler.Mirrors.
+func (m *mirrors) Command(ctx context.Context, topic kafka.TopicID, command string) error {
+	return m.give(ctx, topic, command, false)
 }
 
-// ValidateOrder implements handler.Mirrors.
-func (m *mirrors) ValidateOrder(ctx context.Context, topic kafka.TopicID, order string) error {
-	return m.give(ctx, topic, order, true)
+// ValidateCommand implements handler.Mirrors.
+func (m *mirrors) ValidateCommand(ctx context.Context, topic kafka.TopicID, command string) error {
+	return m.give(ctx, topic, command, true)
 }
 
-func (m *mirrors) give(ctx context.Context, topic kafka.TopicID, order string, validateOnly bool) error {
-	cmd, ok := verbs[order]
+func (m *mirrors) give(ctx context.Context, topic kafka.TopicID, command string, validateOnly bool) error {
+	cmd, ok := verbs[command]
 	if !ok {
-		return kafka.Errorf(kafka.InvalidConfig, "%s=%s is not valid. Use one of %s", handler.MirrorOrderConfig, order,
+		return kafka.Errorf(kafka.InvalidConfig, "%s=%s is not valid. Use one of %s", handler.MirrorCommandConfig, command,
 			strings.Join(slices.Sorted(maps.Keys(verbs)), ", "))
 	}
 	info, live, ok := m.of(topic)
@@ -81,7 +81,7 @@ func (m *mirrors) give(ctx context.Context, topic kafka.TopicID, order string, v
 		return m.giveRestore(ctx, topic, info.Link, validateOnly)
 	}
 	if !ok {
-		return kafka.Errorf(kafka.InvalidRequest, "The command %s needs a mirror topic, and this topic is not one.", order)
+		return kafka.Errorf(kafka.InvalidRequest, "The command %s needs a mirror topic, and this topic is not one.", command)
 	}
 	return m.giveOver(ctx, info.Link, cmd, info.Topic, validateOnly)
 }

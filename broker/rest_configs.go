@@ -72,23 +72,23 @@ func settled(entry rest.TopicConfig) rest.TopicConfig {
 }
 
 // AlterBrokerConfigs implements rest.Configs.
-func (c *restConfigs) AlterBrokerConfigs(ctx context.Context, order rest.BrokerConfigChange) error {
-	node := order.Broker
+func (c *restConfigs) AlterBrokerConfigs(ctx context.Context, request rest.BrokerConfigChange) error {
+	node := request.Broker
 	if node == rest.EveryBroker {
 		node = c.b.cfg.NodeID
 	}
-	_, err := onBroker(ctx, c.b, node, callAlterBroker, order, c.alterOwn)
+	_, err := onBroker(ctx, c.b, node, callAlterBroker, request, c.alterOwn)
 	return err
 }
 
 // alterOwn changes the configs of this broker, or the defaults of all. Some values can only be checked on the machine that uses them.
-func (c *restConfigs) alterOwn(ctx context.Context, order rest.BrokerConfigChange) (struct{}, error) {
+func (c *restConfigs) alterOwn(ctx context.Context, request rest.BrokerConfigChange) (struct{}, error) {
 	entity := ""
-	if order.Broker != rest.EveryBroker {
-		entity = strconv.Itoa(int(order.Broker))
+	if request.Broker != rest.EveryBroker {
+		entity = strconv.Itoa(int(request.Broker))
 	}
-	return struct{}{}, c.b.kafka.AlterBroker(ctx, entity, order.ValidateOnly, func(set map[string]string) (map[string]string, error) {
-		return changed(config.Broker, set, order.Changes)
+	return struct{}{}, c.b.kafka.AlterBroker(ctx, entity, request.ValidateOnly, func(set map[string]string) (map[string]string, error) {
+		return changed(config.Broker, set, request.Changes)
 	})
 }
 

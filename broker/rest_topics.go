@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/rest"
 )
 
-// restTopics lets REST see and change topics by the rules of the Kafka door. It
+// restTopics lets REST see and change topics by the rules of the Kafka listener. It
 // implements rest.Topics.
 type restTopics struct{ b *Broker }
 
@@ -179,20 +179,20 @@ func (t *restTopics) entries(set map[string]string) []rest.TopicConfig {
 }
 
 // AlterTopicConfigs implements rest.Topics.
-func (t *restTopics) AlterTopicConfigs(ctx context.Context, order rest.TopicConfigChange) error {
-	topic, err := t.find(order.Topic)
+func (t *restTopics) AlterTopicConfigs(ctx context.Context, request rest.TopicConfigChange) error {
+	topic, err := t.find(request.Topic)
 	if err != nil {
 		return err
 	}
 	var names []string
-	for _, c := range order.Changes {
+	for _, c := range request.Changes {
 		names = append(names, c.Name)
 	}
 	if err := (&mirrors{t.b}).CheckConfigs(topic.ID, names); err != nil {
 		return err
 	}
 	change := func(set map[string]string) (map[string]string, error) {
-		next, err := changed(config.Topic, set, order.Changes)
+		next, err := changed(config.Topic, set, request.Changes)
 		if err != nil {
 			return nil, err
 		}
@@ -201,7 +201,7 @@ func (t *restTopics) AlterTopicConfigs(ctx context.Context, order rest.TopicConf
 		}
 		return next, nil
 	}
-	if order.ValidateOnly {
+	if request.ValidateOnly {
 		_, err := change(topic.Configs)
 		return err
 	}

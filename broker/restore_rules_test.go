@@ -157,8 +157,8 @@ func TestDryRunsOfReverseAndRestoreChangeNothing(t *testing.T) {
 	}
 }
 
-// orderByAdmin gives an order as any AdminClient does.
-func (s *site) orderByAdmin(topic, verb string) error {
+// commandByAdmin gives a command as any AdminClient does.
+func (s *site) commandByAdmin(topic, verb string) error {
 	rs, err := kadm.NewClient(s.kgo).AlterTopicConfigs(within(s.t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "hawser.mirror.order", Value: &verb}}, topic)
 	if err == nil {
 		err = rs[0].Err
@@ -173,7 +173,7 @@ func TestAdminClientReversesAndRestores(t *testing.T) {
 	a.must(a.put("t", 1, 2, "x"))
 	b.mirror("t")
 	b.ends("t", 1, 2)
-	order := func(s *site, verb string) error { return s.orderByAdmin("t", verb) }
+	order := func(s *site, verb string) error { return s.commandByAdmin("t", verb) }
 	b.must(order(b, "failover"))
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 1, 1, "kept"))
@@ -280,7 +280,7 @@ func TestAHoldForALostClusterIsReleased(t *testing.T) {
 		t.Fatalf("the dry run says %+v", dry)
 	}
 	b.transition("t", "in use by the restore")
-	b.must(b.orderByAdmin("t", "force-failover"))
+	b.must(b.commandByAdmin("t", "force-failover"))
 	b.refused("failover?force=true", "t", "already stopped")
 	b.must(b.put("t", 1, 1, "on"))
 
@@ -428,7 +428,7 @@ func TestARestoreAbortsTheOldSourcesTransactions(t *testing.T) {
 		t.Error("the transaction was committed after its records were cut off")
 	}
 	same(t, a, b, "t", 1)
-	// The id is not stuck: it begins anew on another topic.
+	// The id is not stuck: it begins again on another topic.
 	a.create("other", 1)
 	again := client(t, a.b, kgo.TransactionalID("tx"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	a.must(again.BeginTransaction())
@@ -436,13 +436,13 @@ func TestARestoreAbortsTheOldSourcesTransactions(t *testing.T) {
 	a.must(again.EndTransaction(within(t), kgo.TryCommit))
 }
 
-// unlink deletes this site's half by force.
+// unlink deletes this site's side by force.
 func (s *site) unlink() {
 	s.t.Helper()
 	s.must(s.rest.DeleteLink(within(s.t), "ab", rest.DeleteOptions{Force: true}))
 }
 
-// TestRestoreOverALinkThatWasMadeAgain deletes both halves by force, one mirror STOPPED and one that was not, and restores over a new link: where the
+// TestRestoreOverALinkThatWasMadeAgain deletes both sides by force, one mirror STOPPED and one that was not, and restores over a new link: where the
 // histories part is known from the topics themselves.
 func TestRestoreOverALinkThatWasMadeAgain(t *testing.T) {
 	t.Parallel()

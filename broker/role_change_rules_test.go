@@ -22,14 +22,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// alter sets a config of the site's half of the link.
+// alter sets a config of the site's side of the link.
 func (s *site) alter(name, value string) {
 	s.t.Helper()
 	s.must(s.rest.AlterLinkConfigs(within(s.t), "ab", []api.AlterConfig{{Name: name, Value: &value}}, rest.Do))
 }
 
-// halfTurned is a reversal in the middle: A is frozen with records that B has not got, because B's link is paused.
-func halfTurned(t *testing.T, verb string) (a, b *site) {
+// unfinishedReversal is a reversal in the middle: A is frozen with records that B has not got, because B's link is paused.
+func unfinishedReversal(t *testing.T, verb string) (a, b *site) {
 	t.Helper()
 	a, b = twoSites(t)
 	a.create("t", 2)
@@ -69,7 +69,7 @@ func (s *site) transition(topic, text string) {
 	})
 }
 
-// refused wants an order to be refused with words.
+// refused wants a command to be refused with words.
 func (s *site) refused(verb, topic string, words ...string) {
 	s.t.Helper()
 	one := s.order(verb, rest.Do, topic)[0]
@@ -86,7 +86,7 @@ func (s *site) refused(verb, topic string, words ...string) {
 // TestFailoverOfTheMirrorIsNoCompletion checks rule R1.
 func TestFailoverOfTheMirrorIsNoCompletion(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	b.mustOrder("failover", "t")
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 2, 4, "only B"))
@@ -106,7 +106,7 @@ func TestFailoverOfTheMirrorIsNoCompletion(t *testing.T) {
 // Rule R1: the mirror was failed over in the middle. The source stays frozen until it is failed over, or restored: then it is never written to.
 func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	a.refused("truncate-and-restore", "t", "not STOPPED")
 	b.mustOrder("failover", "t")
 	b.status("t", "STOPPED")
@@ -135,7 +135,7 @@ func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 // TestFailoverOfTheSourceEndsTheReversal checks rule R2.
 func TestFailoverOfTheSourceEndsTheReversal(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	a.mustOrder("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 2, "goes on"))
@@ -198,7 +198,7 @@ func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 // TestPauseHoldsAReversalAndSaysSo checks rule R4.
 func TestPauseHoldsAReversalAndSaysSo(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-pause-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-pause-mirror")
 	b.mustOrder("pause", "t")
 	b.alter("cluster.link.paused", "false")
 	b.transition("t", "paused")
@@ -217,7 +217,7 @@ func TestPauseHoldsAReversalAndSaysSo(t *testing.T) {
 // TestAMirrorThatWasDeletedLeavesTheSourceToItsOperator checks rule R4.
 func TestAMirrorThatWasDeletedLeavesTheSourceToItsOperator(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	if _, err := kadm.NewClient(b.kgo).DeleteTopics(within(t), "t"); err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func TestAMirrorThatWasDeletedLeavesTheSourceToItsOperator(t *testing.T) {
 // TestTheFrozenSourceStaysAsItIs checks rule R7.
 func TestTheFrozenSourceStaysAsItIs(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	if have := a.values("t", 0); len(have) != 8 {
 		t.Errorf("of a frozen topic %v can be read, want 8 records", have)
 	}
@@ -268,7 +268,7 @@ func TestAMirrorOfAMirrorIsNotReversed(t *testing.T) {
 	a, b := twoSites(t)
 	a.create("t", 1)
 	b.mirror("t")
-	// A mirrors B's mirror under another name, and is asked to turn with it.
+	// A mirrors B's mirror under another name, and is asked to reverse with it.
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
 	if _, err := a.rest.CreateLink(within(t), rest.NewLink{Name: "chain", Body: api.CreateLinkRequest{RemoteClusterID: b.b.ClusterID(), Configs: []api.ConfigData{
 		set("bootstrap.servers", b.b.KafkaAddress()), set("link.mode", "BIDIRECTIONAL"), set("cluster.link.prefix", "x_"),
@@ -337,7 +337,7 @@ func TestOpenTransactionsAreWaitedForThenAborted(t *testing.T) {
 // A verb's dry run answers as the verb does, and changes nothing.
 func TestForcedDeletionEndsAHalfTurnedReversal(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	for _, s := range []*site{a, b} {
 		err := s.rest.DeleteLink(within(t), "ab", rest.DeleteOptions{})
 		if err == nil || !strings.Contains(err.Error(), "t") {
@@ -383,7 +383,7 @@ func TestReverseUnderAPrefix(t *testing.T) {
 // Any AdminClient reverses and restores, by an incremental change of hawser.mirror.order.
 // Rule T5: what cannot be compared is copied again from the other side's start, and all that was here is kept in quarantine.
 // Rule T1: a hold to a restore that is over, though that was never said, does not bind for ever.
-// Rule R8: what groups committed on the source before it was handed over is there after the turn.
+// Rule R8: what groups committed on the source before it was handed over is there after the reversal.
 func TestGroupOffsetsComeAlong(t *testing.T) {
 	t.Parallel()
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
@@ -428,7 +428,7 @@ func (s *site) again(meanwhile ...func()) {
 
 func TestAReversalGoesOnAfterARestartOfBothSides(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	a.again()
 	a.status("t", "PENDING_MIRROR")
 	a.refuses("t")
@@ -447,19 +447,19 @@ func TestAReversalGoesOnAfterARestartOfBothSides(t *testing.T) {
 // Rule R4: a freeze that arrives when its reversal is over, or never was, changes nothing.
 func TestALateFreezeIsNotObeyed(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	b.mustOrder("failover", "t")
 	b.status("t", "STOPPED")
 	a.mustOrder("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "writable"))
 	call, mirror := a.wire(b)
-	for _, turn := range []string{plan.RoleChangeID(mirror, 1), plan.RoleChangeID(mirror, 2), plan.RoleChangeID(kafka.NewTopicID(), 1), "nonsense"} {
+	for _, roleChange := range []string{plan.RoleChangeID(mirror, 1), plan.RoleChangeID(mirror, 2), plan.RoleChangeID(kafka.NewTopicID(), 1), "nonsense"} {
 		err := call(peer.Freeze, func(topic kafka.TopicID) []byte {
-			return peer.FreezeRequest{RoleChange: turn, Topic: topic, Mirror: mirror, MirrorName: "t"}.Encode()
+			return peer.FreezeRequest{RoleChange: roleChange, Topic: topic, Mirror: mirror, MirrorName: "t"}.Encode()
 		})
 		if kafka.CodeOf(err) != kafka.InvalidRequest {
-			t.Errorf("the freeze of %s is answered with %v", turn, err)
+			t.Errorf("the freeze of %s is answered with %v", roleChange, err)
 		}
 	}
 	a.must(a.put("t", 2, 1, "still writable"))
@@ -491,7 +491,7 @@ func (s *site) wire(from *site) (call func(key peer.Key, body func(topic kafka.T
 // handedOver is a reversal whose source has handed over, and whose mirror has not heard of it.
 func handedOver(t *testing.T) (a, b *site) {
 	t.Helper()
-	a, b = halfTurned(t, "reverse-and-start-mirror")
+	a, b = unfinishedReversal(t, "reverse-and-start-mirror")
 	call, mirror := a.wire(b)
 	hand := func(end kafka.Offset) error {
 		return call(peer.HandOver, func(topic kafka.TopicID) []byte {
@@ -533,7 +533,7 @@ func TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror(t *testing.T) {
 	a.must(a.put("t", 2, 1, "alone"))
 }
 
-// A second mirror of the source goes on through the turn, as a mirror of a mirror, and follows the new source's records.
+// A second mirror of the source goes on through the reversal, as a mirror of a mirror, and follows the new source's records.
 func TestASecondMirrorGoesOnThroughATurn(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
@@ -582,7 +582,7 @@ func linkBoth(name string, a, b *site) {
 // so, and the old source follows it.
 func TestACompletedReversalIsToldFromTheNextTurn(t *testing.T) {
 	t.Parallel()
-	a, b := halfTurned(t, "reverse-and-start-mirror")
+	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	c := newSite(t, "C")
 	linkBoth("bc", b, c)
 	nowhere, there := "127.0.0.1:1", b.b.KafkaAddress()
@@ -635,6 +635,6 @@ func TestRPOIsKnownAfterARestartWithADeadSource(t *testing.T) {
 	dead := time.Now().UnixMilli()
 	b.again()
 	if after := caughtUp(); after < before || after > dead {
-		t.Errorf("after the restart it was level at %d, want %d at least, and not after its source died at %d", after, before, dead)
+		t.Errorf("after the restart it was caught up at %d, want %d at least, and not after its source died at %d", after, before, dead)
 	}
 }

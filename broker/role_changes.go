@@ -5,8 +5,8 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 )
 
-// turnState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.
-func (b *Broker) turnState(id kafka.TopicID) (state mirror.State, is bool) {
+// roleChangeState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.
+func (b *Broker) roleChangeState(id kafka.TopicID) (state mirror.State, is bool) {
 	rec := b.meta.Image().Mirrors[id]
 	if rec == nil {
 		return mirror.Stopped, false
@@ -18,7 +18,7 @@ func (b *Broker) turnState(id kafka.TopicID) (state mirror.State, is bool) {
 // refuseAppend returns an error if producers may not write to a topic because a reversal or a restore has started, although its
 // partitions still accept records (rule R5).
 func (b *Broker) refuseAppend(id kafka.TopicID) error {
-	switch state, is := b.turnState(id); {
+	switch state, is := b.roleChangeState(id); {
 	case !is:
 		return nil
 	case state == mirror.PendingMirror || state == mirror.HandedOver || state == mirror.PendingSetup || state == mirror.PendingRestore:
@@ -42,7 +42,7 @@ func (t *topics) refuseTransaction(tp kafka.TopicPartition) error {
 // R8). Clients retry after this error code.
 func (t *topics) refuseCommit(tp kafka.TopicPartition) error {
 	id, _ := t.idOf(tp.Topic)
-	switch state, is := t.b.turnState(id); {
+	switch state, is := t.b.roleChangeState(id); {
 	case !is:
 		return nil
 	case state == mirror.PendingSetup || state == mirror.PendingRestore:

@@ -28,7 +28,7 @@ type site struct {
 	rest *rest.Client
 }
 
-// twoSites starts clusters A and B with their halves of the link.
+// twoSites starts clusters A and B with their sides of the link.
 func twoSites(t *testing.T, configs ...api.ConfigData) (a, b *site) {
 	t.Helper()
 	a, b = newSite(t, "A"), newSite(t, "B")
@@ -57,14 +57,14 @@ func newSiteWith(t *testing.T, name string, settings map[string]string) *site {
 
 func (s *site) connect() {
 	s.kgo = client(s.t, s.b, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
-	door, err := rest.New("http://"+s.b.HTTPAddress(), rest.Options{})
+	endpoint, err := rest.New("http://"+s.b.HTTPAddress(), rest.Options{})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.rest = door
+	s.rest = endpoint
 }
 
-// link makes this site's half; the second one names the first one's id.
+// link makes this site's side; the second one names the first one's id.
 func (s *site) link(to *site, id string, configs []api.ConfigData) string {
 	s.t.Helper()
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
@@ -142,7 +142,7 @@ func (s *site) status(topic, want string) api.Mirror {
 	return last
 }
 
-// follow makes a link to a cluster that has no half of it.
+// follow makes a link to a cluster that has no side of it.
 func (s *site) follow(source *site) {
 	s.t.Helper()
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }

@@ -144,7 +144,7 @@ func (w *secretWorld) plant() {
 	}
 }
 
-// ask asks every door for all that it may tell.
+// ask asks every API for all that it may tell.
 func (w *secretWorld) ask() {
 	w.t.Helper()
 	for _, path := range []string{
@@ -169,7 +169,7 @@ func (w *secretWorld) ask() {
 	}
 }
 
-func TestSecretsAreShownByNoDoorAndNoLog(t *testing.T) {
+func TestSecretsAreInNoResponseAndNoLog(t *testing.T) {
 	w := newSecretWorld(t)
 	w.plant()
 	w.ask()

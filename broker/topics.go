@@ -233,7 +233,7 @@ func (t *topics) bounds(tp kafka.TopicPartition) (start, end kafka.Offset, ok bo
 // mirrored reports whether the topic is an active mirror topic.
 func (t *topics) mirrored(name string) bool {
 	id, _ := t.idOf(name)
-	state, is := t.b.turnState(id)
+	state, is := t.b.roleChangeState(id)
 	return is && state.Live()
 }
 

@@ -84,7 +84,7 @@ func (t *topics) statePartition(ctx context.Context, n int32) (*partition.Partit
 	return t.internal(ctx, kafka.TransactionStateTopic, t.statePartitions(), n)
 }
 
-// transactions lets the Kafka door reach the coordinator; it implements
+// transactions lets the Kafka listener reach the coordinator; it implements
 // handler.Transactions. The coordinator asks nothing of who sent a request.
 type transactions struct{ txns *txn.Coordinator }
 

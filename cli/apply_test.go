@@ -44,7 +44,7 @@ func TestExportAndApplyChangeNothing(t *testing.T) {
 	url := c.Serve(t)
 	t.Setenv("HAWSER_TEST_JAAS", "very secret")
 	file := manifestFile(t, wholeManifest)
-	if r := hawser(t, url, "apply", "-f", file); r.code == 0 || !strings.Contains(r.err, "--yes") || len(c.Links.Ordered) > 0 {
+	if r := hawser(t, url, "apply", "-f", file); r.code == 0 || !strings.Contains(r.err, "--yes") || len(c.Links.Commands) > 0 {
 		t.Fatalf("without --yes: %+v", r)
 	}
 	got := ok(t, url, "apply", "-f", file, "--yes", "--wait")

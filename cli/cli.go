@@ -56,8 +56,8 @@ type app struct {
 	hooks    Hooks
 	out, err io.Writer
 
-	door   door
-	format string
+	endpoint endpoint
+	format   string
 
 	printed bool     // the data for programs was printed
 	said    []string // the notes that were printed beside the data
@@ -83,7 +83,7 @@ func (a *app) root() *cobra.Command {
 		"  hawser consume orders --from-beginning --exit-at-end"
 	root.Version = a.hooks.Version
 	flags := root.PersistentFlags()
-	a.door.bind(root)
+	a.endpoint.bind(root)
 	flags.StringVarP(&a.format, "output", "o", "human", "output format: human, json or yaml")
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag stands above
 	a.complete(root)

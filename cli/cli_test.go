@@ -96,7 +96,7 @@ func TestAListNamesTheErrorsOfMirrorsThatLookWell(t *testing.T) {
 func TestTables(t *testing.T) {
 	c, url := aCluster(t)
 	c.Links.PutMirror(link.MirrorInfo{Link: "my-link", Topic: "orders", SourceTopic: "orders", Partitions: 2, Status: "FAILED", StateMs: 1_700_000_000_000,
-		Err: "SOURCE_TOPIC_ID_CHANGED", ErrText: "The source topic was made anew.\x1b[31m\nFail over.",
+		Err: "SOURCE_TOPIC_ID_CHANGED", ErrText: "The source topic was created again.\x1b[31m\nFail over.",
 		Lags: []link.Lag{{Partition: 0, Records: 12, LastSourceFetch: 100, Lost: 3}, {Partition: 1, LastSourceFetch: -1, Err: "offset 5 is corrupt"}}})
 	for _, row := range []struct{ args, want string }{
 		{"mirror list", `
@@ -371,7 +371,7 @@ Mirror topic "orders" is PAUSED now.
 	if r.code != 1 || r.out != want || !strings.Contains(r.err, "1 of 2 topics failed: old") {
 		t.Errorf("exit %d\n%swant\n%s%s", r.code, r.out, want, r.err)
 	}
-	if last := c.Links.Ordered[len(c.Links.Ordered)-1]; last != "pause my-link old,orders" {
+	if last := c.Links.Commands[len(c.Links.Commands)-1]; last != "pause my-link old,orders" {
 		t.Errorf("ordered %q", last)
 	}
 }
@@ -478,13 +478,13 @@ func TestVerbsReachTheirRoutes(t *testing.T) {
 		{"reverse-and-pause", "reverse-and-pause-mirror"}, {"truncate-and-restore", "truncate-and-restore"},
 	} {
 		c, url := aCluster(t)
-		orders := len(c.Links.Ordered)
+		orders := len(c.Links.Commands)
 		ok(t, url, "mirror", row[0], "--pattern", "cl.*", "--link", "my-link", "--dry-run")
-		if len(c.Links.Ordered) != orders {
+		if len(c.Links.Commands) != orders {
 			t.Errorf("%s: a dry run was carried out", row[0])
 		}
 		ok(t, url, "mirror", row[0], "--pattern", "cl.*", "--link", "my-link")
-		if last := c.Links.Ordered[len(c.Links.Ordered)-1]; last != row[1]+" my-link clicks" {
+		if last := c.Links.Commands[len(c.Links.Commands)-1]; last != row[1]+" my-link clicks" {
 			t.Errorf("%s ordered %q", row[0], last)
 		}
 	}
@@ -526,7 +526,7 @@ func TestMirrorUpdateTopAndDryRun(t *testing.T) {
 	}
 }
 
-func TestAnOrdersOpenTransactionsAreShown(t *testing.T) {
+func TestACommandShowsOpenTransactions(t *testing.T) {
 	c, url := aCluster(t)
 	c.Links.Open = []link.OpenTransaction{{Partition: 1, Producer: 77, From: 12, Split: true}}
 	got := ok(t, url, "mirror", "failover", "orders", "--dry-run")
@@ -561,18 +561,18 @@ func TestAFailoverNamesThePartitionsThatItLeavesOffline(t *testing.T) {
 	}
 }
 
-func TestThePledgeThatAnOrderTakesBackIsShown(t *testing.T) {
+func TestAReleasedHoldIsShown(t *testing.T) {
 	c, url := aCluster(t)
-	c.Links.ReleasedHold = &link.ReleasedTopic{Restore: "id/1", Cluster: "lost", Topic: "orders", SinceMs: 5, Says: "SILENT", Text: "The pledge to cluster lost is taken back."}
-	if got := ok(t, url, "mirror", "failover", "orders", "--force", "--dry-run"); !strings.Contains(got, "orders: The pledge to cluster lost is taken back.") {
+	c.Links.ReleasedHold = &link.ReleasedTopic{Restore: "id/1", Cluster: "lost", Topic: "orders", SinceMs: 5, Says: "SILENT", Text: "The topic is released from the restore of cluster lost."}
+	if got := ok(t, url, "mirror", "failover", "orders", "--force", "--dry-run"); !strings.Contains(got, "orders: The topic is released from the restore of cluster lost.") {
 		t.Errorf("the consequence is not in\n%s", got)
 	}
-	door, err := client.New(url, client.Options{})
+	endpoint, err := client.New(url, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	done, err := door.Order(t.Context(), "my-link", "failover?force=true", api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, client.ValidateOnly)
-	want := api.WithdrawnPledge{RestoreID: "id/1", ClusterID: "lost", TopicName: "orders", SinceMs: 5, ClusterSays: "SILENT", Consequence: "The pledge to cluster lost is taken back."}
+	done, err := endpoint.Order(t.Context(), "my-link", "failover?force=true", api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, client.ValidateOnly)
+	want := api.WithdrawnPledge{RestoreID: "id/1", ClusterID: "lost", TopicName: "orders", SinceMs: 5, ClusterSays: "SILENT", Consequence: "The topic is released from the restore of cluster lost."}
 	if err != nil || len(done) != 1 || done[0].PledgeWithdrawn == nil || *done[0].PledgeWithdrawn != want {
 		t.Errorf("REST answers %+v, %v", done, err)
 	}

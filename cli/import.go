@@ -262,8 +262,8 @@ func (a *app) applyImport(cmd *cobra.Command, links []imported, noValidate bool)
 		byName[l.Name] = l
 	}
 	return a.each(namesOf(links), func(name string) error {
-		order := client.NewLink{Name: name, Body: api.CreateLinkRequest{Configs: configData(byName[name].Configs)}, SkipValidate: noValidate}
-		if _, err := c.CreateLink(cmd.Context(), order); err != nil {
+		request := client.NewLink{Name: name, Body: api.CreateLinkRequest{Configs: configData(byName[name].Configs)}, SkipValidate: noValidate}
+		if _, err := c.CreateLink(cmd.Context(), request); err != nil {
 			return err
 		}
 		return a.say("Created cluster link \"%s\".", name)

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write testdata/import/*.txt anew")
+var rewrite = flag.Bool("rewrite", false, "write testdata/import/*.txt again")
 
 // importCases are files and what they are read with; what is printed stands in a file beside each.
 var importCases = []struct{ file, flags, golden string }{

@@ -26,7 +26,7 @@ const (
 	brokerConfigs = kmsg.ConfigResourceType(4) // the resource BROKER of DescribeConfigs
 )
 
-func (d *door) readCommandConfig() error {
+func (d *endpoint) readCommandConfig() error {
 	if d.commandConfig == "" || d.kafka != nil {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (d *door) readCommandConfig() error {
 }
 
 // kafkaOptions returns how to connect to Kafka: the addresses, and the login and TLS settings of --command-config.
-func (d *door) kafkaOptions(bootstrap string) ([]kgo.Opt, error) {
+func (d *endpoint) kafkaOptions(bootstrap string) ([]kgo.Opt, error) {
 	seeds, err := seedsOf(bootstrap)
 	if err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func seedsOf(bootstrap string) ([]string, error) {
 const jaasExample = `org.apache.kafka.common.security.plain.PlainLoginModule required username="…" password="…";`
 
 // mechanism returns the SASL mechanism of --command-config.
-func (d *door) mechanism() (kgo.Opt, error) {
+func (d *endpoint) mechanism() (kgo.Opt, error) {
 	user, password := saslUser(d.kafka)
 	if _, err := config.ParseJAAS(d.kafka["sasl.jaas.config"]); user == "" && err != nil {
 		return nil, fmt.Errorf("read sasl.jaas.config: %w. Use the format of Java clients: "+jaasExample, err)
@@ -169,7 +169,7 @@ func listed(text string) []string {
 }
 
 // askKafka asks the bootstrap server for the REST address.
-func (d *door) askKafka(ctx context.Context) (string, error) {
+func (d *endpoint) askKafka(ctx context.Context) (string, error) {
 	opts, err := d.kafkaOptions(d.bootstrap)
 	if err != nil {
 		return "", err
@@ -212,7 +212,7 @@ func (d *door) askKafka(ctx context.Context) (string, error) {
 }
 
 // unanswered explains why a Kafka listener did not respond.
-func (d *door) unanswered(err error) error {
+func (d *endpoint) unanswered(err error) error {
 	text := err.Error()
 	if errors.Is(err, context.DeadlineExceeded) {
 		text = fmt.Sprintf("no response within %v", askTime)
@@ -232,17 +232,17 @@ func (d *door) unanswered(err error) error {
 
 // kafkaClient connects to Kafka with --bootstrap-server, otherwise with the brokers that the REST API returns.
 func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, error) {
-	if err := a.door.readCommandConfig(); err != nil {
+	if err := a.endpoint.readCommandConfig(); err != nil {
 		return nil, err
 	}
-	bootstrap := a.door.bootstrap
+	bootstrap := a.endpoint.bootstrap
 	if bootstrap == "" {
 		var err error
 		if bootstrap, err = a.brokersByREST(ctx); err != nil {
 			return nil, err
 		}
 	}
-	opts, err := a.door.kafkaOptions(bootstrap)
+	opts, err := a.endpoint.kafkaOptions(bootstrap)
 	if err != nil {
 		return nil, err
 	}
@@ -254,7 +254,7 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 	defer cancel()
 	if err := c.Ping(ask); err != nil {
 		c.Close()
-		return nil, (&door{bootstrap: bootstrap}).unanswered(err)
+		return nil, (&endpoint{bootstrap: bootstrap}).unanswered(err)
 	}
 	return c, nil
 }

@@ -77,9 +77,9 @@ func (a *app) toolCreateLink(ctx context.Context, c *client.Client, f *linksFlag
 			set[key] = filter.json
 		}
 	}
-	order := client.NewLink{Name: f.link, Body: api.CreateLinkRequest{RemoteClusterID: f.remote, Configs: configData(set)},
+	request := client.NewLink{Name: f.link, Body: api.CreateLinkRequest{RemoteClusterID: f.remote, Configs: configData(set)},
 		SkipValidate: f.noValidate, ValidateOnly: f.validateOnly}
-	if _, err := c.CreateLink(ctx, order); err != nil {
+	if _, err := c.CreateLink(ctx, request); err != nil {
 		return err
 	}
 	if f.validateOnly {
@@ -156,7 +156,7 @@ func (a *app) toolDescribeLinks(ctx context.Context, c *client.Client, f *linksF
 	return nil
 }
 
-// remoteState returns the state of the other half of a bidirectional link.
+// remoteState returns the state of the other side of a bidirectional link.
 func remoteState(l api.Link) string {
 	if l.RemoteLinkState == "" {
 		return ""

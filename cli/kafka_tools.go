@@ -77,7 +77,7 @@ func (a *app) kafkaMirrors() *cobra.Command {
 	}
 	for _, v := range toolVerbs {
 		actions = append(actions,
-			action{v.use, v.short, func(cmd *cobra.Command, c *client.Client) error { return a.toolOrder(cmd.Context(), c, v, f) }})
+			action{v.use, v.short, func(cmd *cobra.Command, c *client.Client) error { return a.toolCommand(cmd.Context(), c, v, f) }})
 	}
 	cmd := a.tool(mirrorsTool, "Manage mirror topics with the flags of the kafka-mirrors tool",
 		"  kafka-mirrors --create --mirror-topic orders --link my-link --bootstrap-server localhost:9092\n"+
@@ -247,7 +247,7 @@ var toolVerbs = []verb{
 	verbs[4], verbs[5], verbs[6],
 }
 
-func (a *app) toolOrder(ctx context.Context, c *client.Client, v verb, f *mirrorsFlags) error {
+func (a *app) toolCommand(ctx context.Context, c *client.Client, v verb, f *mirrorsFlags) error {
 	reverse := strings.HasPrefix(v.name, "reverse-")
 	switch {
 	case reverse && len(f.topics) > 0 && f.link != "":
@@ -329,8 +329,8 @@ func (a *app) toolOutcomes(v verb, done []api.AlteredMirror, withPartitions bool
 	return bad, nil
 }
 
-// orderWords are the names of the commands in the output of kafka-mirrors.
-var orderWords = map[string]string{
+// commandWords are the names of the commands in the output of kafka-mirrors.
+var commandWords = map[string]string{
 	"promote": "stopping topic %s's mirror", "failover": "stopping topic %s's mirror",
 	"pause": "pausing topic %s's mirror", "resume": "resuming topic %s's mirror",
 	"reverse-and-start-mirror": "reversing local mirror and starting remote mirror for topic %s",
@@ -339,7 +339,7 @@ var orderWords = map[string]string{
 }
 
 func (a *app) toolOutcome(v verb, topic api.AlteredMirror, partitions bool) error {
-	what := fmt.Sprintf(orderWords[v.name], topic.MirrorTopicName)
+	what := fmt.Sprintf(commandWords[v.name], topic.MirrorTopicName)
 	if refused(topic) {
 		return a.say("Error encountered while %s: %s", what, clean(text(topic.ErrorMessage)))
 	}

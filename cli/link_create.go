@@ -69,8 +69,8 @@ func (a *app) linkCreate() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		order := client.NewLink{Name: args[0], Body: body, SkipValidate: f.noValidate, ValidateOnly: f.dryRun}
-		made, err := c.CreateLink(cmd.Context(), order)
+		request := client.NewLink{Name: args[0], Body: body, SkipValidate: f.noValidate, ValidateOnly: f.dryRun}
+		made, err := c.CreateLink(cmd.Context(), request)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ func (a *app) mirror() *cobra.Command {
 		a.mirrorCreate(), a.mirrorList(), a.mirrorDescribe(), a.mirrorUpdate(), a.mirrorTop(), a.mirrorVerify(), a.checkReport(),
 		a.group("state-transition-error", "Show why a mirror topic has not reached the requested state", a.transitionErrors()))
 	for _, v := range verbs {
-		cmd.AddCommand(a.order(v))
+		cmd.AddCommand(a.mirrorCommand(v))
 	}
 	return cmd
 }

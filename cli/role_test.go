@@ -68,7 +68,7 @@ func TestRolesAreBundlesOfRules(t *testing.T) {
 	}
 }
 
-// What link-semantics section 12 asks of who gives orders, and of a link's principal at its source.
+// What link-semantics section 12 asks of who sends commands, and of a link's principal at its source.
 func TestRolesSufficeForLinksAndMirrors(t *testing.T) {
 	for role, c := range map[string]struct {
 		on   []string

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/store/disk"
 )
 
-var writeGolden = flag.Bool("golden", false, "write testdata/format-1 anew; only for a new format, beside the old ones")
+var writeGolden = flag.Bool("golden", false, "write testdata/format-1 again; only for a new format, beside the old ones")
 
 // golden returns the batches of the logs in testdata/format-1.
 func golden(t *testing.T) []batch.Batch {

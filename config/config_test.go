@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/config"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the generated documents anew")
+var rewrite = flag.Bool("rewrite", false, "write the generated documents again")
 
 func TestDocsAreFresh(t *testing.T) {
 	path := filepath.Join("..", "docs", "config.md")

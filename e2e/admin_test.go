@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// recordAdmin writes down anew what Apache Kafka answers.
+// recordAdmin writes down again what Apache Kafka answers.
 var recordAdmin = flag.Bool("record-admin", false, "ask Apache Kafka and write testdata/admin.txt")
 
 const (

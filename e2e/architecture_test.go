@@ -64,7 +64,7 @@ func TestAggregation_OneRegexReadsBothRegions(t *testing.T) {
 	}
 	for prefix, k := range regions {
 		source := Client(t, k.Bootstrap())
-		eventually.Within(t, 30*time.Second, prefix+"clicks is level", func() (bool, string) {
+		eventually.Within(t, 30*time.Second, prefix+"clicks is caught up", func() (bool, string) {
 			_, end, err := ends(testContext(t), mirror, prefix+"clicks", 0)
 			return err == nil && end == 10, fmt.Sprint(end, err)
 		})

@@ -26,7 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// recordAuthorisation writes down anew what Apache Kafka answers.
+// recordAuthorisation writes down again what Apache Kafka answers.
 var recordAuthorisation = flag.Bool("record-authorisation", false, "ask Apache Kafka and write testdata/authorisation.txt")
 
 const authorisationFile = "testdata/authorisation.txt"

@@ -152,7 +152,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 		t.Errorf("the topics' ids were %v and are %v after a restart", ids, now)
 	}
 	for mirror, of := range map[string]string{longer: longer, prefix + long: long} {
-		eventually.Within(t, 30*time.Second, "long names are level after a restart", func() (bool, string) {
+		eventually.Within(t, 30*time.Second, "long names are caught up after a restart", func() (bool, string) {
 			_, end, err := ends(testContext(t), here, mirror, 0)
 			return err == nil && end == 3, fmt.Sprint(len(of), end, err)
 		})

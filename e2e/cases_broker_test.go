@@ -83,7 +83,7 @@ func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 // TestChangeToDeleteWhileTheMirrorCompacts: the cleaner is busy when the source's policy changes; what the source
 // has afterwards the mirror has too, and compacting again works.
 func TestChangeToDeleteWhileTheMirrorCompacts(t *testing.T) {
-	keys := envInt("HAWSER_C37_KEYS", 20_000)
+	keys := envInt("HAWSER_COMPACTED_KEYS", 20_000)
 	w := newPairTo(t, SharedKafka(t), fastLink, "--set", "log.cleaner.backoff.ms=50", "--set", "log.cleaner.io.max.bytes.per.second=2000000")
 	const topic = "c37"
 	CreateTopic(t, w.source, topic, 1, 1, map[string]string{"cleanup.policy": "compact", "segment.bytes": "1048576"})

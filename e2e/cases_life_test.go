@@ -164,7 +164,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 			t.Fatal(err, rs.Error())
 		}
 	}
-	eventually.Within(t, 30*time.Second, "the topic is made anew", func() (bool, string) {
+	eventually.Within(t, 30*time.Second, "the topic is created again", func() (bool, string) {
 		rs, err := admin.CreateTopic(testContext(t), 1, 1, nil, recreated)
 		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
 	})

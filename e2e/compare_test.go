@@ -166,7 +166,7 @@ func ends(ctx context.Context, client *kgo.Client, topic string, partition int32
 func WaitLevel(t *testing.T, source, mirror *kgo.Client, topic string, partitions int32, within time.Duration) {
 	t.Helper()
 	for p := range partitions {
-		eventually.Within(t, within, fmt.Sprintf("%s-%d is level", topic, p), func() (bool, string) {
+		eventually.Within(t, within, fmt.Sprintf("%s-%d is caught up", topic, p), func() (bool, string) {
 			ctx, cancel := context.WithTimeout(testContext(t), 10*time.Second)
 			defer cancel()
 			s1, e1, err1 := ends(ctx, source, topic, p)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// atConsole runs the console's scripts, as the broker serves them, over a page of its own: a person gives an order to a topic there, and
+// atConsole runs the console's scripts, as the broker serves them, over a page of its own: a person gives a command to a topic there, and
 // says yes. It is what the page said before, what it asked, and what it said once it said awaited.
 func atConsole(t *testing.T, h *Hawser, order, topic, awaited string) (before, asked, after string) {
 	t.Helper()
@@ -33,8 +33,8 @@ func says(t *testing.T, when, said string, words ...string) {
 	}
 }
 
-// TestConsole_ShowsMirrorsAndGivesOrders: it shows links and mirrors, and fails a mirror over at a click.
-func TestConsole_ShowsMirrorsAndGivesOrders(t *testing.T) {
+// TestConsole_ShowsMirrorsAndRunsCommands: it shows links and mirrors, and fails a mirror over at a click.
+func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 	t.Parallel()
 	src, h := StartHawser(t), StartHawser(t)
 	source := byHand(t, src.Kafka)
@@ -51,7 +51,7 @@ func TestConsole_ShowsMirrorsAndGivesOrders(t *testing.T) {
 	before, asked, after := atConsole(t, h, "failover", "shown", "1 mirror topic ")
 	says(t, "before", before, "BEFORE cluster "+h.Cluster, "east", "from "+src.Cluster, "2 mirror topics", "shown", "other", "active", "p0: ", "p1: ", "lag 0, read up to offset 6", "TopicConfigsSync")
 	if strings.Contains(before, "Reverse") || strings.Contains(before, "Restore a topic") {
-		t.Errorf("over a link in one direction it offers to turn a mirror: %s", before)
+		t.Errorf("over a link in one direction it offers to reverse a mirror: %s", before)
 	}
 	says(t, "asking", asked, "Fail over shown?", "Mirroring stops now, and the topic accepts writes.")
 	says(t, "after", after, "1 mirror topic ", "stopped", "active")
@@ -67,8 +67,8 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 	t.Parallel()
 	a, b := StartHawser(t), StartHawser(t)
 	source := byHand(t, a.Kafka)
-	a.mustHalf("both", b.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": b.Kafka})
-	b.mustHalf("both", a.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": a.Kafka})
+	a.mustCreateLink("both", b.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": b.Kafka})
+	b.mustCreateLink("both", a.Cluster, map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": a.Kafka})
 	for _, topic := range []string{"turned", "lost"} {
 		CreateTopic(t, source, topic, 1, 1, nil)
 		b.CreateMirror("both", topic)

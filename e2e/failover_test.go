@@ -356,9 +356,9 @@ func isPrefix(t *testing.T, w *pair, topic string) {
 	}
 }
 
-// TestFailover_KilledRightAfterTheOrder kills hawser at once when it has taken the
+// TestFailover_KilledRightAfterTheCommand kills hawser at once when it has taken the
 // order, again and again: the stop goes on by itself, once, to the same end.
-func TestFailover_KilledRightAfterTheOrder(t *testing.T) {
+func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 	const topics = 20
 	w := newPair(t)
 	var names []string

@@ -78,9 +78,9 @@ func (f *pemFiles) client(name string) {
 	f.make(name, &x509.Certificate{Subject: pkix.Name{CommonName: name}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 }
 
-// TestDoors_HTTPSWithCertificates takes curl and the command line through HTTPS: without the authority, without a login, with a
+// TestHTTPSWithCertificates takes curl and the command line through HTTPS: without the authority, without a login, with a
 // password, and with certificates of who may and who may not.
-func TestDoors_HTTPSWithCertificates(t *testing.T) {
+func TestHTTPSWithCertificates(t *testing.T) {
 	t.Parallel()
 	f := newPEMFiles(t)
 	f.server("broker")

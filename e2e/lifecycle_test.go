@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestSourceTopicDeletedAndMadeAnew wants nothing of the new topic in the old one's mirror.
-func TestSourceTopicDeletedAndMadeAnew(t *testing.T) {
+// TestSourceTopicDeletedAndRecreated wants nothing of the new topic in the old one's mirror.
+func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), map[string]string{"cluster.link.retry.timeout.ms": "5000"})
 	topic, other := "c04", "c04-other"
 	CreateTopic(t, w.source, topic, 1, 3, nil)
@@ -36,7 +36,7 @@ func TestSourceTopicDeletedAndMadeAnew(t *testing.T) {
 	if rs, err := admin.DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
-	eventually.Within(t, 60*time.Second, "the topic is made anew", func() (bool, string) {
+	eventually.Within(t, 60*time.Second, "the topic is created again", func() (bool, string) {
 		rs, err := admin.CreateTopic(testContext(t), 1, 3, nil, topic)
 		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
 	})
@@ -90,7 +90,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 		return err == nil && len(d[topic].Partitions[0].ISR) == 2, fmt.Sprint(d[topic].Partitions[0].ISR, err)
 	})
 	// With acks=1 the follower may be stopped before it has fetched these, while it is still counted as in sync;
-	// then the source begins anew at 0 and has 80 records at the end.
+	// then the source begins again at 0 and has 80 records at the end.
 	everywhere := Client(t, w.k.Bootstrap(), kgo.RequiredAcks(kgo.AllISRAcks()))
 	produce(t, everywhere, texts(topic, "both", 0, 100)...)
 	w.level(topic, 1)

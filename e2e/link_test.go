@@ -200,7 +200,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	}
 }
 
-// TestRecreatedTopicFailsItsMirror deletes a stock source's topic and makes it anew.
+// TestRecreatedTopicFailsItsMirror deletes a stock source's topic and creates it again.
 func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
@@ -217,7 +217,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	if _, err := kadm.NewClient(source).DeleteTopics(ctx, "l-anew"); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Within(t, 30*time.Second, "the topic is made anew", func() (bool, string) {
+	eventually.Within(t, 30*time.Second, "the topic is created again", func() (bool, string) {
 		rs, err := kadm.NewClient(source).CreateTopics(ctx, 1, 1, nil, "l-anew")
 		if err == nil {
 			err = rs["l-anew"].Err

@@ -121,28 +121,28 @@ func like(t *testing.T, what string, kafkas, ours time.Duration) {
 func TestQuotasThrottleAsKafka(t *testing.T) {
 	k, h := SharedKafka(t), StartHawser(t)
 	const rate = 50_000
-	doors := []string{k.Bootstrap(), h.Kafka}
+	endpoints := []string{k.Bootstrap(), h.Kafka}
 	var produced, changed [2]time.Duration
 	var fetched [2][2]time.Duration
 	var got [2][2]int
-	for i, door := range doors {
-		client := Client(t, door)
+	for i, endpoint := range endpoints {
+		client := Client(t, endpoint)
 		CreateTopic(t, client, "throttled", 1, 1, nil)
-		limit(t, door, "producer_byte_rate", rate, "client-id", "heavy")
-		limit(t, door, "consumer_byte_rate", rate, "client-id", "reader")
-		settled(t, door, "heavy", "reader")
-		produced[i] = throttledProduce(t, door, "heavy", "throttled", 600_000)
-		if rest := throttledProduce(t, door, "other", "throttled", 600_000); rest != 0 {
-			t.Errorf("%s: another client rests %v", door, rest)
+		limit(t, endpoint, "producer_byte_rate", rate, "client-id", "heavy")
+		limit(t, endpoint, "consumer_byte_rate", rate, "client-id", "reader")
+		settled(t, endpoint, "heavy", "reader")
+		produced[i] = throttledProduce(t, endpoint, "heavy", "throttled", 600_000)
+		if rest := throttledProduce(t, endpoint, "other", "throttled", 600_000); rest != 0 {
+			t.Errorf("%s: another client rests %v", endpoint, rest)
 		}
 		CreateTopic(t, client, "throttled-read", 1, 1, nil)
 		for range 8 {
-			throttledProduce(t, door, "filler", "throttled-read", 92<<10)
+			throttledProduce(t, endpoint, "filler", "throttled-read", 92<<10)
 		}
-		fetched[i], got[i] = throttledFetches(t, door, "reader", "throttled-read", int32(3*len(oneBatch(t, 92<<10))))
-		limit(t, door, "producer_byte_rate", 1e9, "client-id", "heavy")
-		settled(t, door, "heavy")
-		changed[i] = throttledProduce(t, door, "heavy", "throttled", 100_000)
+		fetched[i], got[i] = throttledFetches(t, endpoint, "reader", "throttled-read", int32(3*len(oneBatch(t, 92<<10))))
+		limit(t, endpoint, "producer_byte_rate", 1e9, "client-id", "heavy")
+		settled(t, endpoint, "heavy")
+		changed[i] = throttledProduce(t, endpoint, "heavy", "throttled", 100_000)
 	}
 	like(t, "600 kB at 50 kB/s", produced[0], produced[1])
 	like(t, "the first fetch, within ten seconds' worth", fetched[0][0], fetched[1][0])
@@ -154,9 +154,9 @@ func TestQuotasThrottleAsKafka(t *testing.T) {
 }
 
 // settled waits until a broker's quotas show: Kafka applies them a moment later.
-func settled(t *testing.T, door string, ids ...string) {
+func settled(t *testing.T, endpoint string, ids ...string) {
 	t.Helper()
-	admin := kadm.NewClient(Client(t, door))
+	admin := kadm.NewClient(Client(t, endpoint))
 	for _, id := range ids {
 		eventually.Within(t, 20*time.Second, "the quota shows", func() (bool, string) {
 			list, err := admin.DescribeClientQuotas(testContext(t), true, []kadm.DescribeClientQuotaComponent{{Type: "client-id", MatchType: kmsg.QuotasMatchTypeExact, MatchName: &id}})
@@ -170,10 +170,10 @@ func settled(t *testing.T, door string, ids ...string) {
 func TestMutationQuotaRefusesAsKafka(t *testing.T) {
 	k, h := SharedKafka(t), StartHawser(t)
 	var rests [2]time.Duration
-	for i, door := range []string{k.Bootstrap(), h.Kafka} {
-		limit(t, door, "controller_mutation_rate", 1, "client-id", "maker")
-		settled(t, door, "maker")
-		client := Client(t, door, kgo.ClientID("maker"))
+	for i, endpoint := range []string{k.Bootstrap(), h.Kafka} {
+		limit(t, endpoint, "controller_mutation_rate", 1, "client-id", "maker")
+		settled(t, endpoint, "maker")
+		client := Client(t, endpoint, kgo.ClientID("maker"))
 		rq := kmsg.NewPtrCreateTopicsRequest()
 		rq.TimeoutMillis = 20000
 		for _, name := range []string{"mutated-a", "mutated-b"} {
@@ -194,11 +194,11 @@ func TestMutationQuotaRefusesAsKafka(t *testing.T) {
 			if kafka.ErrorCode(code) == kafka.ThrottlingQuotaExceeded {
 				refused++
 			} else if code != 0 {
-				t.Errorf("%s: %v", door, kafka.ErrorCode(code))
+				t.Errorf("%s: %v", endpoint, kafka.ErrorCode(code))
 			}
 		}
 		if refused != 1 {
-			t.Errorf("%s: codes are %v, want one topic made and one refused", door, codes)
+			t.Errorf("%s: codes are %v, want one topic made and one refused", endpoint, codes)
 		}
 		rests[i] = time.Duration(resp.ThrottleMillis) * time.Millisecond
 	}
@@ -237,13 +237,13 @@ func TestPerfToolIsThrottledAsKafka(t *testing.T) {
 	k, h := SharedKafka(t), StartHawser(t)
 	rates := [2]float64{}
 	var both sync.WaitGroup
-	for i, door := range []string{k.Bootstrap(), h.Kafka} {
-		CreateTopic(t, Client(t, door), "throttled-perf", 1, 1, nil)
-		limit(t, door, "producer_byte_rate", 300_000, "client-id", "perf")
-		settled(t, door, "perf")
+	for i, endpoint := range []string{k.Bootstrap(), h.Kafka} {
+		CreateTopic(t, Client(t, endpoint), "throttled-perf", 1, 1, nil)
+		limit(t, endpoint, "producer_byte_rate", 300_000, "client-id", "perf")
+		settled(t, endpoint, "perf")
 		both.Go(func() {
 			out, err := k.Run(context.Background(), "org.apache.kafka.tools.ProducerPerformance", "--topic", "throttled-perf", "--num-records", "5000", "--record-size", "1000", "--throughput", "-1",
-				"--producer-props", "bootstrap.servers="+door, "client.id=perf", "--print-metrics")
+				"--producer-props", "bootstrap.servers="+endpoint, "client.id=perf", "--print-metrics")
 			if err != nil {
 				t.Error(err)
 				return
@@ -255,7 +255,7 @@ func TestPerfToolIsThrottledAsKafka(t *testing.T) {
 			}
 			rates[i], _ = strconv.ParseFloat(sent[1], 64)
 			if throttle := regexp.MustCompile(`produce-throttle-time-max:\S*\s+: ([\d.]+)`).FindStringSubmatch(out); throttle == nil || strings.TrimRight(throttle[1], "0.") == "" {
-				t.Errorf("%s: the tool was never told to rest: %v", door, throttle)
+				t.Errorf("%s: the tool was never told to rest: %v", endpoint, throttle)
 			}
 		})
 	}

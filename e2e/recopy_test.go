@@ -50,7 +50,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	}
 	read("k9")
 	first := 0.0
-	eventually.Within(t, 60*time.Second, "the mirror was seen to be level", func() (bool, string) {
+	eventually.Within(t, 60*time.Second, "the mirror was seen to be caught up", func() (bool, string) {
 		now := caughtUp(t, w.h, topic)
 		if first == 0 {
 			first = now

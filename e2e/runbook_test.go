@@ -300,7 +300,7 @@ func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
 	}
 }
 
-// TestRunbook_Reverse turns source and mirror, and turns them back, with clients that go along.
+// TestRunbook_Reverse reverses source and mirror, and reverses them back, with clients that go along.
 func TestRunbook_Reverse(t *testing.T) {
 	a, b, s := StartHawser(t), StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// TestREST_Schemathesis has the REST door tried by a tool that makes requests of its OpenAPI document: names that exist
+// TestREST_Schemathesis has the REST API tried by a tool that makes requests of its OpenAPI document: names that exist
 // and names that do not, good bodies and broken ones. No answer may be a 5xx, or one that the document does not know.
 func TestREST_Schemathesis(t *testing.T) {
 	t.Parallel()

@@ -286,7 +286,7 @@ func TestThousandsOfIdlePartitions(t *testing.T) {
 	made := time.Since(began)
 	level := func(end int64) {
 		t.Helper()
-		eventually.Within(t, 60*time.Second, "all partitions are level", func() (bool, string) {
+		eventually.Within(t, 60*time.Second, "all partitions are caught up", func() (bool, string) {
 			behind := 0
 			ends, err := kadm.NewClient(s.mirror).ListEndOffsets(testContext(t))
 			ends.Each(func(o kadm.ListedOffset) {

@@ -130,7 +130,7 @@ func mirrorRate(t *testing.T, k *Kafka, source *kgo.Client, topic string, partit
 	WaitLevel(t, source, mirror, topic, partitions, 3*time.Minute)
 	took := time.Since(began)
 	if m := h.Mirror("east", topic); m.Lag != 0 {
-		t.Errorf("the mirror is level and shows lag %d", m.Lag)
+		t.Errorf("the mirror is caught up and shows lag %d", m.Lag)
 	}
 	return rate(size, took), (cpuSeconds(t, h.Pid) - before) / (float64(size) / 1e9)
 }

@@ -49,8 +49,8 @@ func selfSigned(t *testing.T) (file, certificate string) {
 	return file, certificate
 }
 
-// startTwoDoors starts a hawser with an open listener, whose users may do everything, and one with TLS and logins.
-func startTwoDoors(t *testing.T) (h *Hawser, secured, certificate string) {
+// startTwoListeners starts a hawser with an open listener, whose users may do everything, and one with TLS and logins.
+func startTwoListeners(t *testing.T) (h *Hawser, secured, certificate string) {
 	t.Helper()
 	ports, err := freePorts(2)
 	if err != nil {
@@ -94,8 +94,8 @@ func mayCluster(user string, operations ...kadm.ACLOperation) *kadm.ACLBuilder {
 // the local one may read one topic of the source.
 func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	t.Parallel()
-	a, _, certA := startTwoDoors(t)
-	b, doorB, certB := startTwoDoors(t)
+	a, _, certA := startTwoListeners(t)
+	b, endpointB, certB := startTwoListeners(t)
 	ca, cb := byHand(t, a.Kafka), byHand(t, b.Kafka)
 	adminA, adminB := kadm.NewClient(ca), kadm.NewClient(cb)
 	for _, one := range []*kadm.Client{adminA, adminB} {
@@ -106,7 +106,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	CreateTopic(t, ca, "secret", 1, 1, nil)
 	write(t, ca, "orders", 0, 100, "x")
 	acl(t, adminA, "add", may("local", "orders", kadm.OpRead, kadm.OpDescribeConfigs))
-	out := map[string]string{"link.mode": "SOURCE", "bootstrap.servers": doorB, "local.listener.name": "SECURED"}
+	out := map[string]string{"link.mode": "SOURCE", "bootstrap.servers": endpointB, "local.listener.name": "SECURED"}
 	maps.Copy(out, loginAt("", "link", "link-secret", certB))
 	maps.Copy(out, loginAt("local.", "local", "local-secret", certA))
 	with := func(name, value string) map[string]string {
@@ -115,16 +115,16 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 		return set
 	}
 	wrong := strings.Replace(out["local.sasl.jaas.config"], "local-secret", "wrong", 1)
-	id := b.mustHalf("l", a.Cluster, map[string]string{"connection.mode": "INBOUND"})
-	// Each thing that is missing is named when the source's half is made.
-	a.noHalf("l", "", out, 403, "DESCRIBE", "User:link")
+	id := b.mustCreateLink("l", a.Cluster, map[string]string{"connection.mode": "INBOUND"})
+	// Each thing that is missing is named when the source's side is made.
+	a.linkIsRejected("l", "", out, 403, "DESCRIBE", "User:link")
 	acl(t, adminB, "add", mayCluster("link", kadm.OpDescribe))
-	a.noHalf("l", "", with("local.sasl.jaas.config", wrong), 400, "local.", "its own cluster")
-	a.noHalf("l", "", with("local.security.protocol", "SSL"), 400, "no listener with local.listener.name=SECURED", "SASL_SSL")
-	a.noHalf("l", "", out, 403, "ALTER", "User:link")
+	a.linkIsRejected("l", "", with("local.sasl.jaas.config", wrong), 400, "local.", "its own cluster")
+	a.linkIsRejected("l", "", with("local.security.protocol", "SSL"), 400, "no listener with local.listener.name=SECURED", "SASL_SSL")
+	a.linkIsRejected("l", "", out, 403, "ALTER", "User:link")
 	acl(t, adminB, "add", mayCluster("link", kadm.OpAlter))
-	if got := a.mustHalf("l", "", out); got != id {
-		t.Errorf("the halves have the ids %s and %s", id, got)
+	if got := a.mustCreateLink("l", "", out); got != id {
+		t.Errorf("the sides have the ids %s and %s", id, got)
 	}
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
@@ -204,7 +204,7 @@ func TestTwoLinksWithEverythingMakeNoCircle(t *testing.T) {
 				if prefixes[i] != "" {
 					set["cluster.link.prefix"] = prefixes[i]
 				}
-				h.mustHalf("l", "", set)
+				h.mustCreateLink("l", "", set)
 			}
 			list := func(h *Hawser) []string {
 				details, err := kadm.NewClient(byHand(t, h.Kafka)).ListTopics(testContext(t))

@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// half orders this cluster's half of a link and returns status and answer.
-func (h *Hawser) half(name, remote string, configs map[string]string) (int, map[string]any) {
+// tryCreateLink creates the link on this cluster, and returns the status and the response.
+func (h *Hawser) tryCreateLink(name, remote string, configs map[string]string) (int, map[string]any) {
 	h.t.Helper()
 	all := maps.Clone(fastLink)
 	all["availability.check.ms"] = "1000"
@@ -35,23 +35,23 @@ func (h *Hawser) half(name, remote string, configs map[string]string) (int, map[
 	return h.Call("POST", h.path("/links?link_name=%s", name), body)
 }
 
-// mustHalf is half that must succeed; it returns the link's id.
-func (h *Hawser) mustHalf(name, remote string, configs map[string]string) string {
+// mustCreateLink creates the link on this cluster, and returns its id.
+func (h *Hawser) mustCreateLink(name, remote string, configs map[string]string) string {
 	h.t.Helper()
-	status, body := h.half(name, remote, configs)
+	status, body := h.tryCreateLink(name, remote, configs)
 	if status != 201 {
-		h.t.Fatalf("half of link %s: %d %v", name, status, body)
+		h.t.Fatalf("side of link %s: %d %v", name, status, body)
 	}
 	return body["cluster_link_id"].(string)
 }
 
-// noHalf wants the order refused with a status and words.
-func (h *Hawser) noHalf(name, remote string, configs map[string]string, status int, words ...string) {
+// linkIsRejected wants the order refused with a status and words.
+func (h *Hawser) linkIsRejected(name, remote string, configs map[string]string, status int, words ...string) {
 	h.t.Helper()
-	got, body := h.half(name, remote, configs)
+	got, body := h.tryCreateLink(name, remote, configs)
 	for _, word := range words {
 		if text := fmt.Sprint(body["message"]); got != status || !strings.Contains(text, word) {
-			h.t.Errorf("half of link %s with %v: %d %s; want %d and %q", name, configs, got, text, status, word)
+			h.t.Errorf("side of link %s with %v: %d %s; want %d and %q", name, configs, got, text, status, word)
 		}
 	}
 }
@@ -82,25 +82,25 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 	}
 	out := map[string]string{"link.mode": "SOURCE", "connection.mode": "OUTBOUND", "bootstrap.servers": b.Kafka}
 	in := map[string]string{"link.mode": "DESTINATION", "connection.mode": "INBOUND", "consumer.offset.sync.enable": "true", "consumer.offset.group.filters": everyGroup}
-	a.noHalf("l", "", out, 400, "the destination cluster does not have a link named l", "INBOUND")
-	b.noHalf("l", "", in, 400, "Give that id")
-	b.noHalf("l", a.Cluster, map[string]string{"link.mode": "SOURCE", "connection.mode": "INBOUND"}, 400, "OUTBOUND")
+	a.linkIsRejected("l", "", out, 400, "the destination cluster does not have a link named l", "INBOUND")
+	b.linkIsRejected("l", "", in, 400, "Give that id")
+	b.linkIsRejected("l", a.Cluster, map[string]string{"link.mode": "SOURCE", "connection.mode": "INBOUND"}, 400, "OUTBOUND")
 	if out, code := b.CLI("link", "create", "l", "--source-cluster", a.Cluster, "--config", "connection.mode=INBOUND", "--dry-run"); code != 0 {
 		t.Errorf("link create with --dry-run: %s", out)
 	}
-	id := b.mustHalf("l", a.Cluster, in)
+	id := b.mustCreateLink("l", a.Cluster, in)
 	b.linkIs("l", map[string]string{"link_error": "TIMEOUT_ERROR", "link_error_message": "~has offered no connection"})
-	a.noHalf("l", "", map[string]string{"link.mode": "SOURCE", "bootstrap.servers": b.Kafka, "auto.create.mirror.topics.enable": "true"}, 400, "mode SOURCE")
-	a.noHalf("l", "", map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": b.Kafka}, 400, "link.mode=DESTINATION")
-	if got := a.mustHalf("l", "", out); got != id {
-		t.Errorf("the halves have the ids %s and %s", id, got)
+	a.linkIsRejected("l", "", map[string]string{"link.mode": "SOURCE", "bootstrap.servers": b.Kafka, "auto.create.mirror.topics.enable": "true"}, 400, "mode SOURCE")
+	a.linkIsRejected("l", "", map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": b.Kafka}, 400, "link.mode=DESTINATION")
+	if got := a.mustCreateLink("l", "", out); got != id {
+		t.Errorf("the sides have the ids %s and %s", id, got)
 	}
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "destination_cluster_id": b.Cluster, "remote_link_state": "ACTIVE"})
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE", "source_cluster_id": a.Cluster, "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
 	WaitLevel(t, source, mirror, "orders", 4, 60*time.Second)
 	if status, body := a.Call("POST", a.path("/links/l/mirrors"), map[string]any{"source_topic_name": "orders"}); status != 400 || !strings.Contains(fmt.Sprint(body), "SOURCE") {
-		t.Errorf("a mirror on the SOURCE half: %d %v", status, body)
+		t.Errorf("a mirror on the SOURCE side: %d %v", status, body)
 	}
 	commitText(t, kadm.NewClient(source), "readers", "orders", 0, 700, "")
 	waitCommittedAt(t, kadm.NewClient(mirror), "readers", "orders", 0, 700)
@@ -124,12 +124,12 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
 }
 
-// TestTwoSided_NeedsAHawserOnBothSides wants an Apache Kafka refused as the other side of a link with two halves.
+// TestTwoSided_NeedsAHawserOnBothSides wants an Apache Kafka refused as the other side of a link with two sides.
 func TestTwoSided_NeedsAHawserOnBothSides(t *testing.T) {
 	k := SharedKafka(t)
 	h := StartHawser(t)
 	for _, mode := range []string{"SOURCE", "BIDIRECTIONAL"} {
-		h.noHalf("l", "", map[string]string{"link.mode": mode, "bootstrap.servers": k.Bootstrap()}, 400, "not a hawser cluster", "DESTINATION")
+		h.linkIsRejected("l", "", map[string]string{"link.mode": mode, "bootstrap.servers": k.Bootstrap()}, 400, "not a hawser cluster", "DESTINATION")
 	}
 }
 
@@ -154,12 +154,12 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 		maps.Copy(set, more)
 		return set
 	}
-	a.noHalf("l", "", both(b, map[string]string{"cluster.link.prefix": "x.", "consumer.group.prefix.enable": "true"}), 400, "invalid configuration")
-	id := a.mustHalf("l", "", both(b, map[string]string{"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": groupFilter("back", "REMOTE_MIRROR")}))
+	a.linkIsRejected("l", "", both(b, map[string]string{"cluster.link.prefix": "x.", "consumer.group.prefix.enable": "true"}), 400, "invalid configuration")
+	id := a.mustCreateLink("l", "", both(b, map[string]string{"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": groupFilter("back", "REMOTE_MIRROR")}))
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "REMOTE_LINK_NOT_FOUND_ERROR"})
-	if got := b.mustHalf("l", "", both(a, map[string]string{"cluster.link.prefix": "a.", "consumer.offset.sync.enable": "true",
+	if got := b.mustCreateLink("l", "", both(a, map[string]string{"cluster.link.prefix": "a.", "consumer.offset.sync.enable": "true",
 		"consumer.offset.group.filters": groupFilter("there", "LOCAL_MIRROR")})); got != id {
-		t.Errorf("the halves have the ids %s and %s", id, got)
+		t.Errorf("the sides have the ids %s and %s", id, got)
 	}
 	for _, side := range []*Hawser{a, b} {
 		side.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
@@ -167,7 +167,7 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 	a.CreateMirror("l", "west")
 	b.Must("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "east", "mirror_topic_name": "a.east"})
 	WaitLevel(t, cb, ca, "west", 2, 60*time.Second)
-	eventually.Within(t, 60*time.Second, "the prefixed mirror is level", func() (bool, string) {
+	eventually.Within(t, 60*time.Second, "the prefixed mirror is caught up", func() (bool, string) {
 		_, end := Ends(t, cb, "a.east", 1)
 		return end == 300, fmt.Sprint(end)
 	})
@@ -201,9 +201,9 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 	if status, body := b.Call("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "west", "mirror_topic_name": "a.west"}); status != 201 {
 		t.Errorf("a mirror of a mirror under another name: %d %v", status, body)
 	}
-	// Either half deleted leaves the other one in use; both go.
+	// Either side deleted leaves the other one in use; both go.
 	if status, body := a.Call("DELETE", a.path("/links/l?force=true"), nil); status != 204 {
-		t.Fatalf("delete a's half: %d %v", status, body)
+		t.Fatalf("delete a's side: %d %v", status, body)
 	}
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "REMOTE_LINK_NOT_FOUND_ERROR"})
 }
@@ -218,9 +218,9 @@ func TestTwoSided_BidirectionalInbound(t *testing.T) {
 	in := map[string]string{"link.mode": "BIDIRECTIONAL", "connection.mode": "INBOUND", "bootstrap.servers": "not-dialled:1"}
 	if status, body := b.Call("POST", b.path("/links?link_name=l"), map[string]any{"remote_cluster_id": a.Cluster, "cluster_link_id": "AAAAAAAAAAAAAAAAAAAAAg", "configs": []map[string]string{
 		{"name": "link.mode", "value": "BIDIRECTIONAL"}, {"name": "connection.mode", "value": "INBOUND"}}}); status != 400 || !strings.Contains(fmt.Sprint(body), "Unexpected cluster link id") {
-		t.Errorf("an id for the half that gives it: %d %v", status, body)
+		t.Errorf("an id for the side that gives it: %d %v", status, body)
 	}
-	b.mustHalf("l", a.Cluster, in)
+	b.mustCreateLink("l", a.Cluster, in)
 	out, code := a.CLI("link", "create", "l", "--remote-cluster", b.Cluster, "--remote-bootstrap-server", b.Kafka,
 		"--config", "availability.check.ms=1000,metadata.max.age.ms=1000,topic.config.sync.ms=1000,remote.link.connection.mode=INBOUND")
 	if code != 0 {
@@ -257,8 +257,8 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	in := map[string]string{"connection.mode": "INBOUND", "reverse.connection.setup.timeout.ms": "3000"}
 	out := map[string]string{"link.mode": "SOURCE", "bootstrap.servers": way.Addr(), "bootstrap.address.map": b.Kafka + "=" + way.Addr(), "request.timeout.ms": "2000"}
 	maps.Copy(in, short)
-	b.mustHalf("l", a.Cluster, in)
-	a.mustHalf("l", "", out)
+	b.mustCreateLink("l", a.Cluster, in)
+	a.mustCreateLink("l", "", out)
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
 	round := 0
@@ -271,7 +271,7 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	more()
 	WaitLevel(t, source, mirror, "orders", 3, 60*time.Second)
 	if n, _ := b.Metric("hawser_link_lent_connections", `link="l"`, `use="in_use"`); n < 2 {
-		t.Errorf("%v lent connections are in use", n)
+		t.Errorf("%v reverse connections are in use", n)
 	}
 	for range 5 {
 		way.Cut()

@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// Order is an entry of the audit log: a command and its result. It contains the names of changed configs, but not their values.
-type Order struct {
+// AuditEntry is an entry of the audit log: a command and its result. It contains the names of changed configs, but not their values.
+type AuditEntry struct {
 	At        time.Time `json:"at"`
 	Principal string    `json:"principal"`        // User:alice; User:ANONYMOUS without authentication
 	Client    string    `json:"client,omitempty"` // address
-	Door      string    `json:"door"`             // the interface: kafka, rest or console
+	Interface string    `json:"door"`             // the interface: kafka, rest or console
 	Verb      string    `json:"verb"`             // the action, for example promote, create-link or delete-topic
 	Link      string    `json:"link,omitempty"`
 	Topics    []string  `json:"topics,omitempty"`
@@ -47,7 +47,7 @@ type Audit struct {
 }
 
 // Record writes entries and syncs them together. If it returns an error, some of them may be missing in the log.
-func (a *Audit) Record(list ...Order) error {
+func (a *Audit) Record(list ...AuditEntry) error {
 	if a == nil || len(list) == 0 {
 		return nil
 	}

@@ -43,7 +43,7 @@ func (a *auditLog) open() {
 func (a *auditLog) record(n int) {
 	a.t.Helper()
 	for range n {
-		if err := a.log.Record(event.Order{Verb: fmt.Sprint(a.next), Err: strings.Repeat("x", 100)}); err != nil {
+		if err := a.log.Record(event.AuditEntry{Verb: fmt.Sprint(a.next), Err: strings.Repeat("x", 100)}); err != nil {
 			a.t.Fatal(err)
 		}
 		a.next++
@@ -62,7 +62,7 @@ func (a *auditLog) entries(suffix string) []string {
 	}
 	var verbs []string
 	for _, line := range strings.Split(strings.TrimSuffix(string(raw), "\n"), "\n") {
-		var o event.Order
+		var o event.AuditEntry
 		if err := json.Unmarshal([]byte(line), &o); err != nil {
 			a.t.Fatalf("%q: %v", line, err)
 		}

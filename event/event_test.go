@@ -106,13 +106,13 @@ func TestAuditAppends(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Record(event.Order{At: time.Unix(1, 0).UTC(), Principal: "User:a", Door: "rest", Verb: "promote", Link: "l", Topics: []string{"t\n"}}); err != nil {
+		if err := a.Record(event.AuditEntry{At: time.Unix(1, 0).UTC(), Principal: "User:a", Interface: "rest", Verb: "promote", Link: "l", Topics: []string{"t\n"}}); err != nil {
 			t.Fatal(err)
 		}
 		if err := a.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Record(event.Order{}); err == nil {
+		if err := a.Record(event.AuditEntry{}); err == nil {
 			t.Fatal("an order was lost without an error")
 		}
 	}
@@ -121,7 +121,7 @@ func TestAuditAppends(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSpace(string(data)), "\n")
-	var o event.Order
+	var o event.AuditEntry
 	if len(lines) != 2 || json.Unmarshal([]byte(lines[1]), &o) != nil || o.Verb != "promote" || o.Topics[0] != "t\n" {
 		t.Fatalf("file holds %q", data)
 	}
@@ -136,7 +136,7 @@ func TestAuditAppends(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(again.Record(event.Order{Verb: "failover"}), again.Close()); err != nil {
+	if err := errors.Join(again.Record(event.AuditEntry{Verb: "failover"}), again.Close()); err != nil {
 		t.Fatal(err)
 	}
 	data, _ = os.ReadFile(path)
@@ -145,7 +145,7 @@ func TestAuditAppends(t *testing.T) {
 		t.Errorf("after a torn line the file holds %q", data)
 	}
 	var none *event.Audit
-	if none.Record(event.Order{}) != nil || none.Close() != nil {
+	if none.Record(event.AuditEntry{}) != nil || none.Close() != nil {
 		t.Error("no audit is not harmless")
 	}
 }

@@ -104,15 +104,15 @@ func (f *ringFile) write() {
 	f.ring.mu.Lock()
 	most := f.ring.all.most
 	fresh := merge(f.ring.all.after(f.written, most), f.ring.wide.after(f.written, most))
-	anew := f.lines == 0 || f.lines+len(fresh) > 4*most
-	if anew {
+	rewrite := f.lines == 0 || f.lines+len(fresh) > 4*most
+	if rewrite {
 		fresh = merge(f.ring.all.after(0, most), f.ring.wide.after(0, most))
 	}
 	f.ring.mu.Unlock()
 	if len(fresh) == 0 {
 		return
 	}
-	err := f.store(fresh, anew)
+	err := f.store(fresh, rewrite)
 	if err != nil && !f.broken {
 		f.failed(fmt.Errorf("keep events: %w", err))
 	}
@@ -123,7 +123,7 @@ func (f *ringFile) write() {
 	f.written = fresh[len(fresh)-1].Seq
 }
 
-func (f *ringFile) store(list []Entry, anew bool) error {
+func (f *ringFile) store(list []Entry, rewrite bool) error {
 	var lines bytes.Buffer
 	for _, e := range list {
 		line, err := json.Marshal(e)
@@ -132,7 +132,7 @@ func (f *ringFile) store(list []Entry, anew bool) error {
 		}
 		lines.Write(append(line, '\n'))
 	}
-	if anew {
+	if rewrite {
 		if err := os.WriteFile(f.path+".new", lines.Bytes(), 0o600); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 
 // IncrementalAlterConfigs, key 44, versions 0-1. Sets, deletes, appends to or subtracts from configs.
 //
-//	hawser.mirror.order on a topic gives its mirror an order: promote, failover, pause, …
+//	hawser.mirror.order on a topic gives its mirror a command: promote, failover, pause, …
 //	v1 flexible encoding.
 func incrementalAlterConfigs(ctx context.Context, c *call, rq *kmsg.IncrementalAlterConfigsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
@@ -43,7 +43,7 @@ type configOp = kmsg.IncrementalAlterConfigsRequestResourceConfig
 func (c *call) alterIncrementally(ctx context.Context, r resource, ops []configOp, validateOnly bool) error {
 	seen := map[string]bool{}
 	var rest []configOp
-	var order *string
+	var command *string
 	for _, op := range ops {
 		switch {
 		case seen[op.Name]:
@@ -55,20 +55,20 @@ func (c *call) alterIncrementally(ctx context.Context, r resource, ops []configO
 		case op.Op == kmsg.IncrementalAlterConfigOpDelete:
 			// Tools delete configs that are not in their file. These entries describe the mirror topic and are not stored, so there
 			// is nothing to do.
-		case op.Name != MirrorOrderConfig:
+		case op.Name != MirrorCommandConfig:
 			return kafka.Errorf(kafka.InvalidConfig, "Config %s is read-only. To change the state of the mirror topic, set %s.",
-				op.Name, MirrorOrderConfig)
+				op.Name, MirrorCommandConfig)
 		case op.Op != kmsg.IncrementalAlterConfigOpSet:
-			return kafka.Errorf(kafka.InvalidRequest, "%s supports only the operation SET, because it is a command and not a stored value.", MirrorOrderConfig)
+			return kafka.Errorf(kafka.InvalidRequest, "%s supports only the operation SET, because it is a command and not a stored value.", MirrorCommandConfig)
 		default:
-			order = op.Value
+			command = op.Value
 		}
 		seen[op.Name] = true
 	}
 	if r.kind == kmsg.ConfigResourceTypeBrokerLogger {
 		return c.alterLoggers(r.name, rest, validateOnly)
 	}
-	if len(rest) > 0 || order == nil {
+	if len(rest) > 0 || command == nil {
 		err := c.alter(ctx, r, validateOnly, func(set map[string]string) (map[string]string, error) {
 			return applyOps(set, rest, tableOf(r.kind), c.inEffect(r))
 		})
@@ -76,10 +76,10 @@ func (c *call) alterIncrementally(ctx context.Context, r resource, ops []configO
 			return err
 		}
 	}
-	if order == nil {
+	if command == nil {
 		return nil
 	}
-	return c.orderMirror(ctx, r.name, *order, validateOnly)
+	return c.commandMirror(ctx, r.name, *command, validateOnly)
 }
 
 // inEffect returns the values that APPEND and SUBTRACT start from if nothing is set.
@@ -156,8 +156,8 @@ func elements(list string) []string {
 	return parts
 }
 
-func (c *call) orderMirror(ctx context.Context, topic, order string, validateOnly bool) error {
-	right := orderRight(order)
+func (c *call) commandMirror(ctx context.Context, topic, command string, validateOnly bool) error {
+	right := commandPermission(command)
 	switch {
 	case !c.clusterAllowed(kmsg.ACLOperationDescribe):
 		return errClusterDenied
@@ -173,15 +173,15 @@ func (c *call) orderMirror(ctx context.Context, topic, order string, validateOnl
 	case c.Mirrors == nil:
 		return kafka.Errorf(kafka.InvalidConfig, "Topic '%s' is not a mirror topic. This broker has no cluster links.", topic)
 	case validateOnly:
-		return c.Mirrors.ValidateOrder(ctx, t.ID, order)
+		return c.Mirrors.ValidateCommand(ctx, t.ID, command)
 	}
-	return c.Mirrors.Order(ctx, t.ID, order)
+	return c.Mirrors.Command(ctx, t.ID, command)
 }
 
-// orderRight returns the permission on the topic that a command needs, in addition to ALTER and DESCRIBE on the cluster. Reversals
+// commandPermission returns the permission on the topic that a command needs, in addition to ALTER and DESCRIBE on the cluster. Reversals
 // and restores need more than commands that stop or pause mirroring.
-func orderRight(order string) kmsg.ACLOperation {
-	if strings.HasPrefix(order, "reverse-") || strings.HasPrefix(order, "truncate-") {
+func commandPermission(command string) kmsg.ACLOperation {
+	if strings.HasPrefix(command, "reverse-") || strings.HasPrefix(command, "truncate-") {
 		return kmsg.ACLOperationAlter
 	}
 	return kmsg.ACLOperationDescribe

@@ -232,7 +232,7 @@ func (n nothing) AllowedSomewhere(_, _ string, op kmsg.ACLOperation, _ kmsg.ACLR
 }
 
 // Every API that names something answers that it is not allowed, and has no effect.
-func TestDeniedAtTheKafkaDoor(t *testing.T) {
+func TestDeniedKafkaRequests(t *testing.T) {
 	w := newFullWorld(t, func(_ *world, d *Deps) { d.Authorizer, d.Settings.AutoCreateTopics = nothing{}, true }).serve()
 	made := w.make("t", 1, nil)
 	c := w.dial()

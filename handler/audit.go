@@ -9,15 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// orderedMax limits the number of names in one entry of the audit log.
-const orderedMax = 1000
+// auditedMax limits the number of names in one entry of the audit log.
+const auditedMax = 1000
 
 // audit records a request that changes something. Producing, commits, and the work of groups and transactions are not recorded.
 func (c *call) audit(api string, rq kmsg.Request, resp kmsg.Response) {
 	if c.Audit == nil || resp == nil {
 		return
 	}
-	o := event.Order{At: c.Now(), Principal: c.from.Principal, Client: strings.TrimPrefix(c.from.Host, "/"), Door: "kafka", Verb: api}
+	o := event.AuditEntry{At: c.Now(), Principal: c.from.Principal, Client: strings.TrimPrefix(c.from.Host, "/"), Interface: "kafka", Verb: api}
 	if !aboutTopics(&o, rq) && !aboutConfigs(&o, rq) && !aboutOthers(&o, rq) {
 		return
 	}
@@ -25,13 +25,13 @@ func (c *call) audit(api string, rq kmsg.Request, resp kmsg.Response) {
 		o.Err = fmt.Sprintf("%d refused: %s", len(fails), fails[0])
 	}
 	for _, names := range []*[]string{&o.Topics, &o.Configs, &o.Users, &o.ACLs, &o.Groups} {
-		*names = (*names)[:min(len(*names), orderedMax)]
+		*names = (*names)[:min(len(*names), auditedMax)]
 	}
 	c.Audit(o)
 }
 
 // aboutTopics fills in the audit entry of a request about topics, and reports whether it is one.
-func aboutTopics(o *event.Order, rq kmsg.Request) bool {
+func aboutTopics(o *event.AuditEntry, rq kmsg.Request) bool {
 	switch rq := rq.(type) {
 	case *kmsg.CreateTopicsRequest:
 		o.DryRun = rq.ValidateOnly
@@ -61,7 +61,7 @@ func aboutTopics(o *event.Order, rq kmsg.Request) bool {
 }
 
 // aboutConfigs is aboutTopics for configs. Some of them are commands for mirror topics.
-func aboutConfigs(o *event.Order, rq kmsg.Request) bool {
+func aboutConfigs(o *event.AuditEntry, rq kmsg.Request) bool {
 	switch rq := rq.(type) {
 	case *kmsg.AlterConfigsRequest:
 		o.DryRun = rq.ValidateOnly
@@ -77,7 +77,7 @@ func aboutConfigs(o *event.Order, rq kmsg.Request) bool {
 			noteResource(o, r.ResourceType, r.ResourceName)
 			for _, cfg := range r.Configs {
 				o.Configs = append(o.Configs, cfg.Name)
-				if cfg.Name == MirrorOrderConfig && cfg.Value != nil {
+				if cfg.Name == MirrorCommandConfig && cfg.Value != nil {
 					o.Verb = *cfg.Value
 				}
 			}
@@ -89,7 +89,7 @@ func aboutConfigs(o *event.Order, rq kmsg.Request) bool {
 }
 
 // aboutOthers is aboutTopics for all other changes.
-func aboutOthers(o *event.Order, rq kmsg.Request) bool {
+func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 	switch rq := rq.(type) {
 	case *kmsg.CreateACLsRequest:
 		for _, a := range rq.Creations {
@@ -138,7 +138,7 @@ func textOr(text *string) string {
 	return *text
 }
 
-func noteResource(o *event.Order, kind kmsg.ConfigResourceType, name string) {
+func noteResource(o *event.AuditEntry, kind kmsg.ConfigResourceType, name string) {
 	if kind == kmsg.ConfigResourceTypeTopic {
 		o.Topics = append(o.Topics, name)
 	}
@@ -163,7 +163,7 @@ func (f failedName) String() string {
 }
 
 // failuresOf returns the errors in a response. It also adds the names of topics that were deleted by id.
-func failuresOf(resp kmsg.Response, o *event.Order) []failedName {
+func failuresOf(resp kmsg.Response, o *event.AuditEntry) []failedName {
 	var fails []failedName
 	note := func(name string, code int16, text *string) {
 		if kafka.ErrorCode(code) != kafka.None {

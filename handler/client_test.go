@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kafkaClient is a franz-go client of the door.
+// kafkaClient is a franz-go client of the server.
 func (w *world) kafkaClient(opts ...kgo.Opt) *kgo.Client {
 	w.t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(w.Addr(plain)), kgo.MetadataMinAge(10 * time.Millisecond)}, opts...)...)

@@ -50,7 +50,7 @@ type Deps struct {
 	Security     Security     // nil: ACLs, credentials and quotas cannot be managed
 	Quotas       Quotas       // nil: nobody is throttled
 	// Audit is called after every request that changes something; nil: no audit log.
-	Audit  func(event.Order)
+	Audit  func(event.AuditEntry)
 	Logger *slog.Logger
 	// LogLevel is the level of Logger, which clients may change; nil: it has none that can be changed.
 	LogLevel *slog.LevelVar
@@ -148,8 +148,8 @@ const (
 	MirrorConfigPrefix = "hawser.mirror."
 	MirrorLinkConfig   = MirrorConfigPrefix + "link" // CreateTopics: the name of a link makes the topic a mirror topic
 	// CreateTopics: the name of the source topic, if it is not the mirror topic's name without the prefix.
-	MirrorSourceConfig = MirrorConfigPrefix + "source.topic"
-	MirrorOrderConfig  = MirrorConfigPrefix + "order" // IncrementalAlterConfigs: promote, failover, pause, resume, …
+	MirrorSourceConfig  = MirrorConfigPrefix + "source.topic"
+	MirrorCommandConfig = MirrorConfigPrefix + "order" // IncrementalAlterConfigs: promote, failover, pause, resume, …
 )
 
 // Mirrors is the interface to mirror topics. The broker implements it with package link. Errors are kafka.Error with the code for
@@ -159,9 +159,9 @@ type Mirrors interface {
 	Create(context.Context, NewMirror) (*meta.Topic, error)
 	// Validate is like Create without creating the topic.
 	Validate(context.Context, NewMirror) (*meta.Topic, error)
-	// Order runs one of the commands in the comment of MirrorOrderConfig. ValidateOrder only checks it.
-	Order(ctx context.Context, topic kafka.TopicID, order string) error
-	ValidateOrder(ctx context.Context, topic kafka.TopicID, order string) error
+	// Command runs one of the commands in the comment of MirrorCommandConfig. ValidateCommand only checks it.
+	Command(ctx context.Context, topic kafka.TopicID, command string) error
+	ValidateCommand(ctx context.Context, topic kafka.TopicID, command string) error
 	// Describe returns the hawser.mirror.* entries of a topic: link, source topic, state, lag and error. nil if it was never a
 	// mirror topic.
 	Describe(topic kafka.TopicID) []MirrorEntry

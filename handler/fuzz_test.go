@@ -101,7 +101,7 @@ func TestEveryParsedRequestIsAnswered(t *testing.T) {
 	t.Logf("seed %d", seed)
 	f := &filler{
 		r:     rand.New(rand.NewPCG(seed, 0)),
-		names: []string{"a", "a", "b", "nope", "", "a b", "1", "retention.ms", "cleanup.policy", MirrorLinkConfig, MirrorOrderConfig, "consumer", "range", "\x00", "é"},
+		names: []string{"a", "a", "b", "nope", "", "a b", "1", "retention.ms", "cleanup.policy", MirrorLinkConfig, MirrorCommandConfig, "consumer", "range", "\x00", "é"},
 		blobs: [][]byte{nil, {}, {0}, []byte("noise"), rawBatch(t, 2, noProducer()), make([]byte, 100)},
 	}
 	c := w.dial()

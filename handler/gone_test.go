@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// emptied waits until the door has no connection any more.
+// emptied waits until the server has no connection any more.
 func (w *world) emptied(within time.Duration) {
 	w.t.Helper()
 	eventually.Within(w.t, within, "the connection of a client that has gone has ended", func() (bool, int) { return w.Connections() == 0, w.Connections() })

@@ -32,12 +32,12 @@ func (m *fakeMirrors) Validate(_ context.Context, n NewMirror) (*meta.Topic, err
 	return &meta.Topic{Name: n.Topic, Partitions: 4, ReplicationFactor: 1}, nil
 }
 
-func (m *fakeMirrors) Order(_ context.Context, _ kafka.TopicID, order string) error {
-	m.orders = append(m.orders, order)
+func (m *fakeMirrors) Command(_ context.Context, _ kafka.TopicID, command string) error {
+	m.orders = append(m.orders, command)
 	return nil
 }
 
-func (m *fakeMirrors) ValidateOrder(context.Context, kafka.TopicID, string) error {
+func (m *fakeMirrors) ValidateCommand(context.Context, kafka.TopicID, string) error {
 	return kafka.Errorf(kafka.InvalidRequest, "wrong state")
 }
 
@@ -140,11 +140,11 @@ func TestMirrorsByAnyAdminClient(t *testing.T) {
 	if got := create(c, 7, false, configured(newTopic("x", 3, 1), MirrorLinkConfig, "l"))[0]; got.ErrorCode != int16(kafka.InvalidRequest) {
 		t.Fatalf("a mirror with a count of its own: %+v", got)
 	}
-	if got := alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorOrderConfig, "promote"); got.ErrorCode != 0 || !slices.Equal(m.orders, []string{"promote"}) {
+	if got := alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorCommandConfig, "promote"); got.ErrorCode != 0 || !slices.Equal(m.orders, []string{"promote"}) {
 		t.Fatalf("error %d, orders %v", got.ErrorCode, m.orders)
 	}
-	if got := alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorOrderConfig, ""); got.ErrorCode != 0 || !slices.Equal(m.orders, []string{"promote", ""}) {
-		t.Fatalf("an order without a word is for the link to refuse: error %d, orders %v", got.ErrorCode, m.orders)
+	if got := alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorCommandConfig, ""); got.ErrorCode != 0 || !slices.Equal(m.orders, []string{"promote", ""}) {
+		t.Fatalf("a command without a word is for the link to refuse: error %d, orders %v", got.ErrorCode, m.orders)
 	}
 	if got := alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorConfigPrefix+"state", "ACTIVE"); got.ErrorCode != int16(kafka.InvalidConfig) {
 		t.Fatalf("setting a state: error %d", got.ErrorCode)

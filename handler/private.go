@@ -114,25 +114,25 @@ func (h *handedOver) writeTo(c *conn, correlationID int32) error {
 		h.take(nil, err)
 		return err
 	}
-	lent := &lentConn{Conn: c.net, ended: make(chan struct{})}
-	h.take(lent, nil)
+	reverse := &reverseConn{Conn: c.net, ended: make(chan struct{})}
+	h.take(reverse, nil)
 	select { // the server still counts it, and closes it when it stops
-	case <-lent.ended:
+	case <-reverse.ended:
 	case <-c.server.stopping:
 	case <-c.server.ctx.Done():
 	}
 	return io.EOF
 }
 
-// lentConn is a reverse connection.
-type lentConn struct {
+// reverseConn is a reverse connection.
+type reverseConn struct {
 	net.Conn
 	once  sync.Once
 	ended chan struct{}
 }
 
 // Close implements net.Conn.
-func (l *lentConn) Close() error {
+func (l *reverseConn) Close() error {
 	l.once.Do(func() { close(l.ended) })
 	return l.Conn.Close()
 }

@@ -67,7 +67,7 @@ func (r rights) Allowed(_, _ string, op kmsg.ACLOperation, _ kmsg.ACLResourceTyp
 	return slices.Contains(r, op.String()+" "+name)
 }
 
-// linked is a connection to a world's door as a link has it.
+// linked is a connection to a world's server as a link has it.
 func linked(t *testing.T, w *world) *source.Cluster {
 	t.Helper()
 	c, err := source.Dial(source.Config{Bootstrap: []string{w.Addr(plain)}, RequestTimeout: 10 * time.Second})
@@ -198,7 +198,7 @@ func TestPrivateQuestionsAreAskedSideBySide(t *testing.T) {
 	}
 }
 
-// hold is a connection to a world's door that is held.
+// hold is a connection to a world's server that is held.
 func hold(t *testing.T, w *world) *source.Held {
 	t.Helper()
 	held, err := linked(t, w).Hold(t.Context(), w.Advertised(plain))
@@ -213,7 +213,7 @@ func connectRequest(phase peer.Phase) *peer.Request {
 	return &peer.Request{Ask: peer.Ask{Key: peer.Connect, Body: peer.ConnectRequest{Phase: phase, WaitMs: 60_000}.Encode()}}
 }
 
-// A connection that its client gives away is whoever's takes it, in both directions, and ends with the door.
+// A connection that its client gives away is whoever's takes it, in both directions, and ends with the server.
 func TestAConnectionIsHandedOver(t *testing.T) {
 	e := &echo{taken: make(chan net.Conn, 1)}
 	w := newWorld(t, func(_ *world, d *Deps) { d.Peers = e }).serve()
@@ -254,16 +254,16 @@ func TestAConnectionIsHandedOver(t *testing.T) {
 	defer cancel()
 	w.Shutdown(stop)
 	if _, err := far.Read(make([]byte, 1)); err == nil || time.Since(begun) > 10*time.Second {
-		t.Errorf("the door is closed and the connection reads %v after %v", err, time.Since(begun))
+		t.Errorf("the server is closed and the connection reads %v after %v", err, time.Since(begun))
 	}
 	near.Close()
 }
 
-// Who waits for a connection to be needed may hang up, and does not keep the door from closing.
-func TestAnOfferEndsWithItsConnectionAndWithTheDoor(t *testing.T) {
+// Who waits for a connection to be needed may hang up, and does not keep the server from closing.
+func TestAnOfferEndsWithItsConnectionAndWithTheServer(t *testing.T) {
 	for name, end := range map[string]func(*world, *source.Held){
 		"the client hangs up": func(_ *world, held *source.Held) { held.Close() },
-		"the door closes":     func(w *world, _ *source.Held) { go w.Shutdown(w.t.Context()) },
+		"the server closes":   func(w *world, _ *source.Held) { go w.Shutdown(w.t.Context()) },
 	} {
 		e := &echo{taken: make(chan net.Conn, 1)}
 		w := newWorld(t, func(_ *world, d *Deps) { d.Peers = e }).serve()

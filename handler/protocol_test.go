@@ -216,7 +216,7 @@ func TestShutdownClosesConnectionsAtRest(t *testing.T) {
 	c.closed("shut down")
 	if nc, err := net.Dial("tcp", w.Addr(plain)); err == nil {
 		_ = nc.Close()
-		t.Fatal("a closed door accepts")
+		t.Fatal("a closed server accepts")
 	}
 	if n := w.Connections(); n != 0 {
 		t.Fatalf("%d connections are left", n)

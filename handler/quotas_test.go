@@ -180,7 +180,7 @@ func TestThrottledConnectionIsClosedAfterARest(t *testing.T) {
 	}
 }
 
-func TestMutedConnectionEndsWithTheDoorAndTheClient(t *testing.T) {
+func TestMutedConnectionEndsWithTheServerAndTheClient(t *testing.T) {
 	q := &fakeQuotas{}
 	w := newFullWorld(t, func(_ *world, d *Deps) { d.Quotas = q })
 	w.make("orders", 1, nil)

@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world is a door with what stands behind it, held in memory where it is not
+// world is a server with what stands behind it, held in memory where it is not
 // what is tested.
 type world struct {
 	*Server
@@ -46,7 +46,7 @@ const (
 	plain       = "PLAINTEXT"
 )
 
-// newWorld makes a door; change may alter what it is given. Without partitions, unless change brings them.
+// newWorld makes a server; change may alter what it is given. Without partitions, unless change brings them.
 func newWorld(t testing.TB, change func(*world, *Deps)) *world {
 	t.Helper()
 	w := &world{t: t, topics: map[string]*meta.Topic{}, node: map[string]string{}, cluster: map[string]string{}}
@@ -72,7 +72,7 @@ func newWorld(t testing.TB, change func(*world, *Deps)) *world {
 	return w
 }
 
-// serve starts the door and ends it with the test.
+// serve starts the server and ends it with the test.
 func (w *world) serve() *world {
 	done := make(chan error, 1)
 	go func() { done <- w.Serve() }()

@@ -69,7 +69,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 	c.obeyed("l", Failover, "t")
 	c.state("t", mirror.Stopped)
 	if err := ask(kafka.NewTopicID()); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
-		t.Errorf("it is held a topic that was made anew: %v", err)
+		t.Errorf("it is held a topic that was created again: %v", err)
 	}
 	c.change("t", func(rec *meta.Mirror) {
 		rec.RoleChange = &meta.RoleChange{ID: plan.RoleChangeID(rec.Topic, 1), Restore: true, Release: true}

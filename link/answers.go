@@ -121,8 +121,8 @@ func (q question) hello(context.Context) ([]byte, error) {
 	}
 	answer := peer.HelloAnswer{Self: q.ls.local.Self(q.img)}
 	if rec != nil {
-		half := q.ls.local.Link(rec)
-		answer.Link = &half
+		linkInfo := q.ls.local.Link(rec)
+		answer.Link = &linkInfo
 	}
 	return answer.Encode(), nil
 }

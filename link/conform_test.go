@@ -62,7 +62,7 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 	r.link("l", settings.KeyRecopy, "false")
 	r.mirror("l", "keys")
 	r.mirror("l", "plain")
-	level := func() {
+	caughtUp := func() {
 		pool := r.pool()
 		pool.mu.Lock()
 		defer pool.mu.Unlock()
@@ -70,19 +70,19 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 			pool.status[kafka.TopicPartition{Topic: topic}] = fetcher.Status{SourceEnd: 10, LastFetched: 9, LastContact: time.Now()}
 		}
 	}
-	levelMs := func(topic string) int64 {
+	caughtUpMs := func(topic string) int64 {
 		img := r.meta.Image()
 		return img.Mirrors[img.TopicIDs[topic]].LevelMs
 	}
-	level()
-	r.eventually("it is noted when the mirror was made", func() bool { return levelMs("keys") > 0 })
-	if levelMs("plain") != 0 {
+	caughtUp()
+	r.eventually("it is noted when the mirror was made", func() bool { return caughtUpMs("keys") > 0 })
+	if caughtUpMs("plain") != 0 {
 		t.Error("a topic without compaction is watched")
 	}
 	if m, _ := r.links.Mirror("l", "keys"); m.Err != "NO_ERROR" {
 		t.Errorf("at first it shows %s", m.Err)
 	}
-	r.links.Close() // running, it would note at once that the mirror is level
+	r.links.Close() // running, it would note at once that the mirror is caught up
 	long := time.Now().Add(-48 * time.Hour).UnixMilli()
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec := *img.Mirrors[img.TopicIDs["keys"]]
@@ -94,10 +94,10 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 	}
 	r.start()
 	r.eventually("it is fetched again", func() bool { return r.pool().fetches("keys") == 1 })
-	level()
+	caughtUp()
 	r.eventually("it says so", func() bool {
 		m, _ := r.links.Mirror("l", "keys")
-		return m.Err == string(mirror.DeletionsMissed) && m.Status == "ACTIVE" && levelMs("keys") > long
+		return m.Err == string(mirror.DeletionsMissed) && m.Status == "ACTIVE" && caughtUpMs("keys") > long
 	})
 	r.obeyed("l", Pause, "keys")
 	r.obeyed("l", Resume, "keys")
@@ -107,16 +107,16 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 }
 
 // A mirror whose level was noted while the clock was ten years ahead: taken as it is, nothing would count as missed for ten years, and nothing be noted.
-func TestLevelNotedByAClockThatWasAhead(t *testing.T) {
+func TestCaughtUpByAClockThatWasAhead(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("keys", 1, "cleanup.policy", "compact")
 	r.link("l", settings.KeyRecopy, "false")
 	r.mirror("l", "keys")
-	levelMs := func() int64 {
+	caughtUpMs := func() int64 {
 		img := r.meta.Image()
 		return img.Mirrors[img.TopicIDs["keys"]].LevelMs
 	}
-	level := func() {
+	caughtUp := func() {
 		pool := r.pool()
 		pool.mu.Lock()
 		defer pool.mu.Unlock()
@@ -132,37 +132,37 @@ func TestLevelNotedByAClockThatWasAhead(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	level()
-	r.eventually("it is noted when the mirror was made", func() bool { return levelMs() > 0 })
+	caughtUp()
+	r.eventually("it is noted when the mirror was made", func() bool { return caughtUpMs() > 0 })
 	ahead := time.Now().AddDate(10, 0, 0)
 	note(ahead) // while it runs, it knows better
-	r.eventually("it is noted anew", func() bool { return levelMs() < ahead.UnixMilli() })
+	r.eventually("it is noted again", func() bool { return caughtUpMs() < ahead.UnixMilli() })
 	if m, _ := r.links.Mirror("l", "keys"); m.Err != "NO_ERROR" {
-		t.Errorf("a process that has seen the mirror level shows %s", m.Err)
+		t.Errorf("a process that has seen the mirror caught up shows %s", m.Err)
 	}
 	r.links.Close()
 	note(ahead)
 	r.start()
 	r.eventually("it is fetched again", func() bool { return r.pool().fetches("keys") == 1 })
-	level()
+	caughtUp()
 	r.eventually("it says so", func() bool {
 		m, _ := r.links.Mirror("l", "keys")
-		return m.Err == string(mirror.DeletionsMissed) && levelMs() < ahead.UnixMilli()
+		return m.Err == string(mirror.DeletionsMissed) && caughtUpMs() < ahead.UnixMilli()
 	})
 }
 
-// TestLevelAsOfTheLastAnswer has a mirror whose source answered last half a minute ago: what was deleted since then may be missing from then on, and not
+// TestCaughtUpAsOfTheLastResponse has a mirror whose source answered last half a minute ago: what was deleted since then may be missing from then on, and not
 // from when it is written down.
-func TestLevelAsOfTheLastAnswer(t *testing.T) {
+func TestCaughtUpAsOfTheLastResponse(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("keys", 1, "cleanup.policy", "compact")
 	r.link("l")
 	r.mirror("l", "keys")
-	levelMs := func() int64 {
+	caughtUpMs := func() int64 {
 		img := r.meta.Image()
 		return img.Mirrors[img.TopicIDs["keys"]].LevelMs
 	}
-	r.eventually("it is noted when the mirror was made", func() bool { return levelMs() > 0 })
+	r.eventually("it is noted when the mirror was made", func() bool { return caughtUpMs() > 0 })
 	r.links.Close()
 	before := time.Now().Add(-time.Hour)
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
@@ -180,15 +180,15 @@ func TestLevelAsOfTheLastAnswer(t *testing.T) {
 	pool.mu.Lock()
 	pool.status[kafka.TopicPartition{Topic: "keys"}] = fetcher.Status{SourceEnd: 10, LastFetched: 9, LastContact: answered}
 	pool.mu.Unlock()
-	r.eventually("it is noted that the mirror is level", func() bool { return levelMs() != before.UnixMilli() })
-	if got := time.UnixMilli(levelMs()); !got.Equal(answered.Truncate(time.Millisecond)) {
-		t.Errorf("it was level at %v, the source answered at %v", got, answered)
+	r.eventually("it is noted that the mirror is caught up", func() bool { return caughtUpMs() != before.UnixMilli() })
+	if got := time.UnixMilli(caughtUpMs()); !got.Equal(answered.Truncate(time.Millisecond)) {
+		t.Errorf("it was caught up at %v, the source answered at %v", got, answered)
 	}
 }
 
-// TestMirrorStoppedBeforeItIsLevelAgain is failed over on its way back to its source's end after two days: what it has taken may have come without
+// TestMirrorStoppedBeforeItCatchesUp is failed over on its way back to its source's end after two days: what it has taken may have come without
 // tombstones, and it says so as an ordinary topic too.
-func TestMirrorStoppedBeforeItIsLevelAgain(t *testing.T) {
+func TestMirrorStoppedBeforeItCatchesUp(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("keys", 1, "cleanup.policy", "compact")
 	r.link("l")

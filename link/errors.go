@@ -25,7 +25,8 @@ func noLink(name string) *Error {
 		Hint: "To list the links, use 'hawser link list' or GET …/links."}
 }
 
-// unreachable words a source that could not be asked, with the reason's name: a door may have no field of its own for it (case C68).
+// unreachable returns the error for a source that does not respond. The text includes the error code, because not every API has a field for
+// it.
 func unreachable(what string, err error) *Error {
 	out := &Error{Kind: Unreachable, Code: records.CodeOf(err), Err: err}
 	out.Text = fmt.Sprintf("Cannot %s: %s: %v.", what, out.Code, err)

@@ -288,7 +288,7 @@ type fakePool struct {
 	mu       sync.Mutex // guards what follows
 	assigned map[kafka.TopicPartition]fetcher.Assignment
 	status   map[kafka.TopicPartition]fetcher.Status
-	level    func(topic string) (bool, string)
+	caughtUp func(topic string) (bool, string)
 	asked    int
 	looks    int // how often a status was asked for
 	closed   bool
@@ -360,17 +360,17 @@ func (p *fakePool) CaughtUp(_ context.Context, topic string, _ []int32, _ int32)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.asked++
-	if p.level == nil {
+	if p.caughtUp == nil {
 		return true, "", nil
 	}
-	ok, text := p.level(topic)
+	ok, text := p.caughtUp(topic)
 	return ok, text, nil
 }
 
-func (p *fakePool) script(level func(string) (bool, string)) {
+func (p *fakePool) script(caughtUp func(string) (bool, string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.level = level
+	p.caughtUp = caughtUp
 }
 
 func (p *fakePool) Close() {

@@ -39,7 +39,7 @@ type rig struct {
 
 	mu         sync.Mutex // guards what follows
 	pools      []*fakePool
-	copies     []*fakePool // of copies that are made anew
+	copies     []*fakePool // of copies that are created again
 	dialed     []source.Config
 	violations []string
 	trace      []string
@@ -340,9 +340,9 @@ func (p *fakeParts) StopMirrors(ctx context.Context, topics []kafka.TopicID, lin
 	return errors.Join(err, offline)
 }
 
-func (p *fakeParts) Freeze(ctx context.Context, topic kafka.TopicID, turn string) ([]kafka.Offset, error) {
+func (p *fakeParts) Freeze(ctx context.Context, topic kafka.TopicID, roleChange string) ([]kafka.Offset, error) {
 	return nil, p.setRole(ctx, topic, func(state *meta.Partition, end kafka.Offset) {
-		state.Role, state.Frozen = meta.RoleFrozen, &meta.Freeze{Reversal: turn, End: end}
+		state.Role, state.Frozen = meta.RoleFrozen, &meta.Freeze{Reversal: roleChange, End: end}
 	})
 }
 

@@ -45,7 +45,7 @@ func TestRefusedCredentialsStopFetchingUntilTheyArePutRight(t *testing.T) {
 	r.status("t", "LINK_FAILED")
 	r.eventually("nobody tries to log in for fetching", func() bool { return r.pool().fetches("t") == 0 })
 	if info, _ := r.links.Mirror("l", "t"); info.Err != "AUTHENTICATION_ERROR" {
-		t.Errorf("C67: error is %s", info.Err)
+		t.Errorf("error is %s", info.Err)
 	}
 	r.source.change(func(s *fakeSource) { s.err = nil })
 	r.status("t", "ACTIVE")
@@ -114,7 +114,7 @@ func TestRecreatedTopicFailsItsMirrorAlone(t *testing.T) {
 	if out := r.order("l", Resume, "t"); out[0].Code != 400 {
 		t.Errorf("resume of a mirror whose source is another topic: %+v", out[0])
 	}
-	r.obeyed("l", Failover, "t") // case C55
+	r.obeyed("l", Failover, "t")
 	r.state("t", mirror.Stopped)
 }
 

@@ -101,7 +101,7 @@ func told(t *testing.T, what, text string, words ...string) {
 }
 
 // Rule T1: the cluster of a restore is gone before it has cut anything. Its hold binds this side until an operator takes it back, which is
-// said beforehand; then the restore that comes back gets none, stays as it is, and goes on only when it is ordered anew.
+// said beforehand; then the restore that comes back gets none, stays as it is, and goes on only when it is started again.
 func TestForcedFailoverReleasesATopic(t *testing.T) {
 	for _, compared := range []bool{false, true} {
 		t.Run(fmt.Sprintf("histories compared before: %v", compared), func(t *testing.T) { holdReleased(t, compared) })
@@ -194,10 +194,10 @@ func holdReleased(t *testing.T, compared bool) {
 	if stop := a.meta.Image().Partitions[a.meta.Image().TopicIDs["t"]].List[0].Stop; stop != nil {
 		t.Errorf("T4: a log that was not cut got the stop point %d", stop.Offset)
 	}
-	// Ordered anew it is another restore, which may be held for.
+	// Started again it is another restore, which may be held for.
 	out, err := a.links.Command(t.Context(), "l", Command{Verb: TruncateAndRestore, Topics: []string{"t"}, ValidateOnly: true})
 	if err != nil || out[0].Code != 0 {
-		t.Errorf("ordered anew: %+v, %v", out, err)
+		t.Errorf("started again: %+v, %v", out, err)
 	}
 }
 
@@ -245,7 +245,7 @@ func TestAFinishedRestoreBlocksNothing(t *testing.T) {
 	}
 }
 
-// Nor does it keep the topic from being restored anew, and once that has the hold, the one before gets none (rule T1).
+// Nor does it keep the topic from being restored again, and once that has the hold, the one before gets none (rule T1).
 func TestALateHoldDoesNotBlockTheNextRestore(t *testing.T) {
 	a, b := disaster(t)
 	id := a.meta.Image().TopicIDs["t"]
@@ -263,7 +263,7 @@ func TestALateHoldDoesNotBlockTheNextRestore(t *testing.T) {
 func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 	a, b := disaster(t)
 	img := a.meta.Image()
-	id, turn := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
+	id, roleChange := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
 	b.hold(a)
 	asked, heard := make(chan struct{}, 100), make(chan struct{})
 	a.source.change(func(s *fakeSource) {
@@ -282,7 +282,7 @@ func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 	})
 	restored := &meta.Mirror{
 		Topic: id, Link: img.LinkIDs["l"], SourceTopic: "t", SourceTopicID: b.meta.Image().TopicIDs["t"], State: mirror.Active.String(), RoleChanges: 1,
-		RoleChange: &meta.RoleChange{ID: turn, Restore: true, Release: true},
+		RoleChange: &meta.RoleChange{ID: roleChange, Restore: true, Release: true},
 	}
 	if err := a.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutMirror(restored)}, nil }); err != nil {
 		t.Fatal(err)
@@ -338,8 +338,8 @@ func TestCompletedReversalsAreRemembered(t *testing.T) {
 		t.Errorf("%d are kept", len(rec.Completed))
 	}
 	kept := rec.Completed
-	for _, turn := range []*meta.RoleChange{nil, {Handed: true, Over: true}, {Handed: true, Restore: true}, {}} {
-		records.RememberCompleted(&rec, &meta.Mirror{State: mirror.Stopped.String(), RoleChange: turn, Completed: kept})
+	for _, roleChange := range []*meta.RoleChange{nil, {Handed: true, Over: true}, {Handed: true, Restore: true}, {}} {
+		records.RememberCompleted(&rec, &meta.Mirror{State: mirror.Stopped.String(), RoleChange: roleChange, Completed: kept})
 	}
 	if records.RememberCompleted(&rec, nil); len(rec.Completed) != len(kept) || rec.Completed[0].ID != kept[0].ID {
 		t.Error("what completed nothing was remembered")

@@ -67,8 +67,8 @@ func (i *introduction) agree(ctx context.Context) (agreed, error) {
 	}
 	if deal.id.IsZero() {
 		deal.id = kafka.NewTopicID()
-		half := peer.LinkInfo{Name: spec.Name, Mode: mode, Connection: settings.ConnectionOf(set)}
-		if half.TwoSided() && deal.remote != "" {
+		linkInfo := peer.LinkInfo{Name: spec.Name, Mode: mode, Connection: settings.ConnectionOf(set)}
+		if linkInfo.TwoSided() && deal.remote != "" {
 			deal.id = peer.LinkID(spec.Name, own, deal.remote)
 		}
 	}
@@ -140,23 +140,23 @@ func checkBrokers(ctx context.Context, src Source, answer source.Probe) (warning
 
 // compare asks the other cluster about the link there, and checks that both match.
 func (i *introduction) compare(ctx context.Context, src Source, own *meta.Link, set settings.Settings, deal agreed) (agreed, error) {
-	half := i.ls.local.Link(own)
+	linkInfo := i.ls.local.Link(own)
 	answer, err := i.ls.local.Hello(ctx, src, own)
 	if err != nil {
-		return deal, notIntroduced(half, deal.remote, err)
+		return deal, notIntroduced(linkInfo, deal.remote, err)
 	}
 	switch {
-	case !half.TwoSided():
+	case !linkInfo.TwoSided():
 	case answer.Link != nil:
-		if err := peer.Fit(i.ls.env.Metadata.Image().Cluster.ID, half, *answer.Link); err != nil {
+		if err := peer.Fit(i.ls.env.Metadata.Image().Cluster.ID, linkInfo, *answer.Link); err != nil {
 			return deal, badRequest("Cannot create the link: %v.", err)
 		}
 		deal.id = answer.Link.ID
 		own.ID = deal.id
-		if half.OpensFor(answer.Link) {
+		if linkInfo.OpensFor(answer.Link) {
 			return deal, i.tryReverse(ctx, src, own, set)
 		}
-	case half.Mode == peer.Source:
+	case linkInfo.Mode == peer.Source:
 		err := remote.MissingLink(own.Name)
 		return deal, &Error{Kind: BadRequest, Code: records.CodeOf(err), Text: err.Error(), Err: err}
 	}
@@ -164,16 +164,16 @@ func (i *introduction) compare(ctx context.Context, src Source, own *meta.Link, 
 }
 
 // notIntroduced is the error if the other cluster did not say who it is. It is nil if the link does not need that.
-func notIntroduced(half peer.LinkInfo, cluster string, err error) error {
+func notIntroduced(linkInfo peer.LinkInfo, cluster string, err error) error {
 	var wrong *remote.WrongClusterError
 	switch {
 	case errors.As(err, &wrong):
 		return unreachable("create the link", err)
-	case !half.TwoSided():
+	case !linkInfo.TwoSided():
 		return nil // any Kafka cluster may be mirrored
 	case records.AnswerOf(err) == records.NotHawser:
 		return &Error{Kind: BadRequest, Code: string(mirror.InvalidRequest), Err: err,
-			Text: fmt.Sprintf("Cluster %s is not a hawser cluster. A link with the mode %s needs hawser on both clusters.", cluster, half.Mode),
+			Text: fmt.Sprintf("Cluster %s is not a hawser cluster. A link with the mode %s needs hawser on both clusters.", cluster, linkInfo.Mode),
 			Hint: "To mirror topics of Apache Kafka, create a link with link.mode=DESTINATION and connection.mode=OUTBOUND on the destination cluster."}
 	case records.AnswerOf(err) == records.Refused:
 		return forbidden(err)

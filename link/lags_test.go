@@ -18,7 +18,7 @@ func TestLagIsNotZeroWhileTheSourceIsSilent(t *testing.T) {
 		want   int64
 	}{
 		{"level", fetcher.Status{SourceEnd: 10}, 0},
-		{"level when last heard", fetcher.Status{SourceEnd: 10, Silent: true}, LagUnknown},
+		{"caught up when last heard", fetcher.Status{SourceEnd: 10, Silent: true}, LagUnknown},
 		{"behind when last heard", fetcher.Status{SourceEnd: 10, LagRecords: 4, Silent: true}, LagUnknown},
 		{"never heard", fetcher.Status{SourceEnd: -1, LagRecords: -1}, LagUnknown},
 	} {

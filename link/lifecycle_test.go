@@ -35,7 +35,7 @@ func TestFailoverIsStoredThenActedOnInOrder(t *testing.T) {
 		t.Errorf("last source fetch offsets %v, want [89 -1]", rec.LastSourceFetchOffset)
 	}
 	if off, _ := r.commits.get("b", "t", 0); off != 90 {
-		t.Errorf("C21: group b stands at %d, want 90", off)
+		t.Errorf("group b stands at %d, want 90", off)
 	}
 	if r.pool().fetches("u") != 1 {
 		t.Error("another mirror of the link is no longer fetched")
@@ -67,7 +67,7 @@ func TestRestartFinishesAStop(t *testing.T) {
 	r.restart()
 	info, err := r.links.Mirror("l", "t")
 	if err != nil || info.Status != "STOPPED" || info.Lags[0].LastSourceFetch != 39 || info.Lags[1].LastSourceFetch != -1 {
-		t.Errorf("C62: after another restart %+v, %v", info, err)
+		t.Errorf("after another restart %+v, %v", info, err)
 	}
 }
 
@@ -84,17 +84,17 @@ func TestPromoteWaitsForItsChecks(t *testing.T) {
 	r.pool().script(func(string) (bool, string) { return false, "5 records behind" })
 	r.obeyed("l", Promote, "t")
 	r.state("t", mirror.PendingStopped)
-	r.eventually("C54: it says what it waits for", func() bool {
+	r.eventually("it says what it waits for", func() bool {
 		info, _ := r.links.Mirror("l", "t")
 		return slices.ContainsFunc(info.TransitionErrors, func(c Coded) bool { return c.Code == "MIRROR_LAG_NOT_ZERO" && strings.Contains(c.Text, "5 records") })
 	})
 	if r.pool().fetches("t") != 1 {
-		t.Error("C60: a mirror that is being promoted is not fetched")
+		t.Error("a mirror that is being promoted is not fetched")
 	}
 	r.pool().script(nil)
 	r.state("t", mirror.Stopped)
 	if o, _ := r.commits.get("g", "t", 0); o != 1000 {
-		t.Errorf("C29: group g stands at %d, want 1000", o)
+		t.Errorf("group g stands at %d, want 1000", o)
 	}
 }
 

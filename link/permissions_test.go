@@ -44,6 +44,6 @@ func TestDryRunsListMissingRights(t *testing.T) {
 		}
 	}
 	if out := r.order("l", Pause, "t"); out[0].Missing != nil {
-		t.Errorf("an order that is carried out lists %v", out[0].Missing)
+		t.Errorf("a command that is carried out lists %v", out[0].Missing)
 	}
 }

@@ -32,7 +32,7 @@ var (
 	_ failover.StopLink    = procedureLink{}
 	_ failover.PromoteLink = procedureLink{}
 	_ recopy.Link          = procedureLink{}
-	_ recopy.Levels        = procedureLink{}
+	_ recopy.Lags          = procedureLink{}
 )
 
 // Wake implements rolechange.Link.
@@ -53,7 +53,7 @@ func (l procedureLink) Storing() (done func()) {
 // CheckRecords implements failover.PromoteLink.
 func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) {
 	found := l.Compare(ctx, p.Mirror)
-	p.Facts.Judged, p.Facts.DataLevel, p.Facts.DataText = found.Judged, found.CaughtUp, found.Text
+	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText = found.Judged, found.CaughtUp, found.Text
 }
 
 // MarkMissed implements failover.StopLink.

@@ -16,7 +16,7 @@ import (
 )
 
 // Whatever is ordered, fails, heals and restarts in whatever order: partitions open only as StopMirrors of
-// the rig allows, no state is left that an order cannot leave, and in the end everything can be failed over.
+// the rig allows, no state is left that a command cannot leave, and in the end everything can be failed over.
 func TestRandomLivesEndStopped(t *testing.T) {
 	for range 3 {
 		seed := rand.Uint64()
@@ -59,8 +59,8 @@ func randomLife(t *testing.T, random *rand.Rand) {
 		case 8, 9:
 			r.source.commit(fmt.Sprintf("g%d", random.IntN(3)), topic, int32(random.IntN(2)), kafka.Offset(random.IntN(2000)))
 		case 10:
-			level := random.IntN(2) == 0
-			r.pool().script(func(string) (bool, string) { return level, "scripted" })
+			caughtUp := random.IntN(2) == 0
+			r.pool().script(func(string) (bool, string) { return caughtUp, "scripted" })
 		case 11:
 			r.randomConfig(random)
 		}

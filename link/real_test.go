@@ -180,7 +180,7 @@ func TestMirrorThenFailOverWithTheRealPackages(t *testing.T) {
 		return err == nil && info.Status == "ACTIVE" && info.Lags[0].Records == 0 && info.Lags[0].LastSourceFetch == 99
 	})
 	if _, err := r.at("orders", 0).Append(t.Context(), plainBatch(t, 0), nil); kafka.CodeOf(err) != kafka.InvalidRequest {
-		t.Errorf("C17: produce to a mirror: %v", err)
+		t.Errorf("produce to a mirror: %v", err)
 	}
 	r.source.commit("a", "orders", 0, 80)
 	r.source.commit("b", "orders", 0, 250)
@@ -265,7 +265,7 @@ func TestPromoteWithTheRealPackages(t *testing.T) {
 	r.same(tp)
 }
 
-// A source topic made anew is never spliced on, and its mirror says so.
+// A source topic created again is never spliced on, and its mirror says so.
 func TestRecreatedTopicWithTheRealPackages(t *testing.T) {
 	r := newReal(t)
 	r.topic("orders", 1)

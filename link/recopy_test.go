@@ -241,7 +241,7 @@ func TestCopiedAgainAFewAtATime(t *testing.T) {
 	}
 }
 
-// TestNotCopiedAgain lists what keeps the mark: no room, an order not to, and a copy that is none.
+// TestNotCopiedAgain lists what keeps the mark: no room, a command not to, and a copy that is none.
 func TestNotCopiedAgain(t *testing.T) {
 	stays := func(t *testing.T, r *rig, words string) {
 		t.Helper()

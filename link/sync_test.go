@@ -43,14 +43,14 @@ func TestGroupOffsetAboveMirrorEndIsClamped(t *testing.T) {
 	if _, is := r.commits.get("none", "t", 0); is {
 		t.Error("an offset of -1 was copied")
 	}
-	// C34: nothing changes, nothing is written.
+	// nothing changes, nothing is written.
 	n := r.commits.written()
 	r.rounds(func(s *fakeSource) int { return s.lists })
 	if got := r.commits.written(); got != n {
 		t.Errorf("%d offsets were written though nothing changed", got-n)
 	}
 	r.source.commit("a", "t", 0, 10)
-	r.eventually("C24: an offset goes back", func() bool { a, _ := r.commits.get("a", "t", 0); return a == 10 })
+	r.eventually("an offset goes back", func() bool { a, _ := r.commits.get("a", "t", 0); return a == 10 })
 }
 
 // TestOffsetsComeOverWhenAMirrorHasCaughtUp: a mirror that was just made does not wait for the next round of offsets.
@@ -63,14 +63,14 @@ func TestOffsetsComeOverWhenAMirrorHasCaughtUp(t *testing.T) {
 	r.mirror("l", "t")
 	r.part("t", 0).grow(90)
 	r.eventually("t is fetched", func() bool { return r.pool().fetches("t") == 2 })
-	level := func(p int32) {
+	caughtUp := func(p int32) {
 		pool := r.pool()
 		pool.mu.Lock()
 		pool.status[kafka.TopicPartition{Topic: "t", Partition: p}] = fetcher.Status{CaughtUp: time.Now()}
 		pool.mu.Unlock()
 	}
-	level(0)
-	level(1)
+	caughtUp(0)
+	caughtUp(1)
 	r.eventually("the offset is here", func() bool { at, _ := r.commits.get("a", "t", 0); return at == 80 })
 }
 
@@ -242,7 +242,7 @@ func TestAutoCreate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if set := r.meta.Image().LinkByName("l").Configs; set[settings.KeyTopicFilters] != "" {
-		t.Error("C50: turning it off does not clear the filters")
+		t.Error("turning it off does not clear the filters")
 	}
 }
 
@@ -264,7 +264,7 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 		}
 	}
 	r.source.change(func(s *fakeSource) { s.acls, s.aclsErr = nil, kafka.SecurityDisabled })
-	r.eventually("C41: a source without an authorizer is told", func() bool {
+	r.eventually("a source without an authorizer is told", func() bool {
 		info, _ := r.links.Describe("l")
 		i := slices.IndexFunc(info.Tasks, func(one Task) bool { return one.Name == task.ACLSync })
 		return len(info.Tasks[i].Errors) == 1 && info.Tasks[i].Errors[0].Code == "SECURITY_DISABLED_ERROR"
@@ -276,7 +276,7 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 	r.eventually("what went at the source goes here", func() bool { return len(r.meta.Image().ACLs) == 1 })
 }
 
-// Two clusters copy ACLs from each other, over the halves of one link or over two links. What was made on one of them and is removed there
+// Two clusters copy ACLs from each other, over the sides of one link or over two links. What was made on one of them and is removed there
 // goes on both: the copy at the other must not be taken for an ACL of its own, or nobody could ever take the right away.
 func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 	for _, mode := range []string{peer.Bidirectional, peer.Destination} {

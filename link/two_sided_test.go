@@ -47,17 +47,17 @@ func TestBidirectionalLinksAgreeOnOneID(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.described("l", "a says that the other half is missing", func(i Info) bool {
+	a.described("l", "a says that the other side is missing", func(i Info) bool {
 		return i.State == "ACTIVE" && i.RemoteState == string(mirror.RemoteLinkNotFound) && strings.Contains(i.RemoteText, "Create it there")
 	})
 	_, err = b.links.Create(t.Context(), CreateSpec{Name: "l", LinkID: kafka.NewTopicID().String(), Configs: fast(settings.KeyMode, peer.Bidirectional), Validate: true})
 	if kindOf(err) != BadRequest || !strings.Contains(err.Error(), first.ID) {
-		t.Errorf("another id than that of the first half: %v", err)
+		t.Errorf("another id than that of the first side: %v", err)
 	}
 	if _, err := b.create("l"); err != nil {
 		t.Errorf("a plain link of that name: %v", err)
 	}
-	a.described("l", "a sees that the halves do not fit", func(i Info) bool {
+	a.described("l", "a sees that the sides do not fit", func(i Info) bool {
 		return i.State == "FAILED" && i.Err == string(mirror.Misconfiguration) && strings.Contains(i.ErrText, "link.mode=DESTINATION")
 	})
 	if err := b.links.Delete(t.Context(), "l", false, false); err != nil {
@@ -65,7 +65,7 @@ func TestBidirectionalLinksAgreeOnOneID(t *testing.T) {
 	}
 	second, err := b.create("l", settings.KeyMode, peer.Bidirectional)
 	if err != nil || second.ID != first.ID {
-		t.Fatalf("the second half has the id %s, the first %s, %v", second.ID, first.ID, err)
+		t.Fatalf("the second side has the id %s, the first %s, %v", second.ID, first.ID, err)
 	}
 	for _, r := range []*rig{a, b} {
 		r.described("l", "both see both", func(i Info) bool {
@@ -112,7 +112,7 @@ func TestACopyIsFoundThatWasSilentFirst(t *testing.T) {
 	})
 }
 
-// Both halves made before either knows of the other, as two operators do it at the same moment.
+// Both sides made before either knows of the other, as two operators do it at the same moment.
 func TestLinksCreatedAtOnceHaveOneID(t *testing.T) {
 	a, b := newPair(t)
 	var infos []Info
@@ -171,7 +171,7 @@ func TestAnswersGoOnlyToTheLinksOwnCluster(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, err, test.code)
 		}
 	}
-	// By name alone somebody else does not learn of the half.
+	// By name alone somebody else does not learn of the side.
 	body, err := a.links.Answer(t.Context(), "User:x", &peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: hello}, Caller: "somebody"})
 	if err != nil {
 		t.Fatal(err)
@@ -218,9 +218,9 @@ func TestASourceThatOnlyShowsItsConfigs(t *testing.T) {
 
 func TestSourceLinksNeedTheDestinationLink(t *testing.T) {
 	a, b := newPair(t)
-	half := []string{settings.KeyMode, peer.Source}
-	if _, err := a.create("l", half...); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "does not have a link named l") {
-		t.Errorf("before the other half: %v", err)
+	linkConfigs := []string{settings.KeyMode, peer.Source}
+	if _, err := a.create("l", linkConfigs...); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "does not have a link named l") {
+		t.Errorf("before the other side: %v", err)
 	}
 	in := map[string]string{settings.KeyConnection: peer.Inbound}
 	if _, err := b.links.Create(t.Context(), CreateSpec{Name: "l", Configs: in, Validate: true}); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "Give that id") {
@@ -229,16 +229,16 @@ func TestSourceLinksNeedTheDestinationLink(t *testing.T) {
 	if _, err := b.links.Create(t.Context(), CreateSpec{Name: "l", Configs: in, RemoteClusterID: a.meta.Image().Cluster.ID, Validate: true}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(half...)}); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "cluster_link_id") {
+	if _, err := a.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(linkConfigs...)}); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "cluster_link_id") {
 		t.Errorf("neither validated nor an id: %v", err)
 	}
 	for _, feature := range []string{settings.KeyAutoCreate, settings.KeyOffsetSync, settings.KeyACLSync} {
-		set := fast(append(half, feature, "true", settings.KeyTopicFilters, "x", settings.KeyGroupFilters, "x", settings.KeyACLFilters, "x")...)
+		set := fast(append(linkConfigs, feature, "true", settings.KeyTopicFilters, "x", settings.KeyGroupFilters, "x", settings.KeyACLFilters, "x")...)
 		if _, err := a.links.Create(t.Context(), CreateSpec{Name: "l", Configs: set, Validate: true}); !strings.Contains(err.Error(), feature+" has no effect on a link with the mode SOURCE") {
 			t.Errorf("%s: %v", feature, err)
 		}
 	}
-	if _, err := a.create("l", half...); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "its own cluster") {
+	if _, err := a.create("l", linkConfigs...); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "its own cluster") {
 		t.Errorf("a cluster without listeners of its own: %v", err)
 	}
 }

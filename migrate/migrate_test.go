@@ -77,8 +77,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestNoBrokerStartsOnAHalf interrupts a migration. Until it has finished, no broker takes the etcd or the directory for its own.
-func TestNoBrokerStartsOnAHalf(t *testing.T) {
+// TestNoBrokerStartsOnAnUnfinishedMigration interrupts a migration. Until it has finished, no broker takes the etcd or the directory for its own.
+func TestNoBrokerStartsOnAnUnfinishedMigration(t *testing.T) {
 	w := newWorld(t, nil)
 	ctx, stop := context.WithCancel(t.Context())
 	w.cloud.SetFault(func(op, key string) storetest.Fault {

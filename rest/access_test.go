@@ -140,8 +140,8 @@ func TestTopicsInABodyAreChecked(t *testing.T) {
 	}
 	// Reversing needs ALTER on the topic, which the operator lacks.
 	got := as(t, c, "operator", "POST", base+"/links/live/mirrors:reverse-and-start-mirror", `{"mirror_topic_names":["orders"]}`)
-	if got.status != 200 || !strings.Contains(got.body, `"error_code":403`) || len(c.Links.Ordered) != 0 {
-		t.Errorf("got %d %s, ordered %v", got.status, got.body, c.Links.Ordered)
+	if got.status != 200 || !strings.Contains(got.body, `"error_code":403`) || len(c.Links.Commands) != 0 {
+		t.Errorf("got %d %s, ordered %v", got.status, got.body, c.Links.Commands)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestARestoreByPatternTakesOnlyTopicsThatTheCallerMayAlter(t *testing.T) {
 	c.Links.Ordinary = []string{"invoices", "payroll"}
 	for _, row := range []struct {
 		user, pattern string
-		ordered       string // the topics of the order that was carried out, "" for none
+		audited       string // the topics of the order that was carried out, "" for none
 		told          string // what the answer shows
 	}{
 		{"operator", "pay.*", "", ""},
@@ -159,7 +159,7 @@ func TestARestoreByPatternTakesOnlyTopicsThatTheCallerMayAlter(t *testing.T) {
 		{"restorer", ".*", "invoices", "invoices:0 orders:403 secrets:403 "},
 		{"admin", "pay.*|inv.*", "invoices,payroll", "invoices:0 payroll:0 "},
 	} {
-		c.Links.Ordered = nil
+		c.Links.Commands = nil
 		got := as(t, c, row.user, "POST", base+"/links/live/mirrors:truncate-and-restore", `{"mirror_topic_name_pattern":"`+row.pattern+`"}`)
 		var out api.List[api.AlteredMirror]
 		if err := json.Unmarshal([]byte(got.body), &out); err != nil || got.status != 200 {
@@ -173,9 +173,9 @@ func TestARestoreByPatternTakesOnlyTopicsThatTheCallerMayAlter(t *testing.T) {
 			}
 			told += fmt.Sprintf("%s:%d ", one.MirrorTopicName, code)
 		}
-		ordered := strings.TrimPrefix(strings.Join(c.Links.Ordered, ";"), "truncate-and-restore live ")
-		if ordered != row.ordered || told != row.told {
-			t.Errorf("%s orders %s: ordered %q, want %q; told %q, want %q", row.user, row.pattern, ordered, row.ordered, told, row.told)
+		audited := strings.TrimPrefix(strings.Join(c.Links.Commands, ";"), "truncate-and-restore live ")
+		if audited != row.audited || told != row.told {
+			t.Errorf("%s orders %s: ordered %q, want %q; told %q, want %q", row.user, row.pattern, audited, row.audited, told, row.told)
 		}
 	}
 }

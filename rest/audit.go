@@ -47,8 +47,8 @@ var orders = map[string]string{
 	"POST " + atACLs:              "create-acls", "POST " + atACLs + ":batch": "create-acls", "DELETE " + atACLs: "delete-acls",
 }
 
-// orderName is the name of a route in the audit log.
-func orderName(method, path string) string {
+// auditName is the name of a route in the audit log.
+func auditName(method, path string) string {
 	if name := orders[method+" "+path]; name != "" {
 		return name
 	}
@@ -67,13 +67,13 @@ func (c *call) audit(rt route, failed error) {
 	if c.Access == nil {
 		principal = "User:ANONYMOUS" // Kafka's name for clients without authentication
 	}
-	o := event.Order{
-		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Door: "rest", Verb: orderName(rt.method, rt.path),
-		Link: c.r.PathValue("link_name"), Topics: c.ordered.topics, Configs: c.ordered.configs, Users: c.ordered.users,
-		ACLs: c.ordered.acls, DryRun: c.ordered.dryRun, Err: c.ordered.failed,
+	o := event.AuditEntry{
+		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
+		Link: c.r.PathValue("link_name"), Topics: c.audited.topics, Configs: c.audited.configs, Users: c.audited.users,
+		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Err: c.audited.failed,
 	}
 	if c.r.Header.Get(consoleHeader) != "" {
-		o.Door = "console"
+		o.Interface = "console"
 	}
 	if o.Link == "" {
 		o.Link = c.r.URL.Query().Get("link_name")
@@ -106,19 +106,19 @@ func (c *call) audit(rt route, failed error) {
 // consoleHeader is a header that marks requests of the console.
 const consoleHeader = "X-Hawser-Console"
 
-// ordered has the details of a command for the audit log.
-type ordered struct {
+// audited has the details of a command for the audit log.
+type audited struct {
 	topics, configs []string
 	users, acls     []string
 	dryRun          bool
 	failed          string
 }
 
-// orderedMax limits the names in one entry, because a command can have a hundred thousand topics.
-const orderedMax = 1000
+// auditedMax limits the names in one entry, because a command can have a hundred thousand topics.
+const auditedMax = 1000
 
 // note reads the names for the audit log from a request body. It does not record the values of configs.
-func (o *ordered) note(raw []byte) {
+func (o *audited) note(raw []byte) {
 	var body struct {
 		Topics  []string         `json:"mirror_topic_names"`
 		Pattern string           `json:"mirror_topic_name_pattern"`
@@ -148,7 +148,7 @@ func (o *ordered) note(raw []byte) {
 	if body.User != "" {
 		o.users = append(o.users, body.User)
 	}
-	o.acls = o.acls[:min(len(o.acls), orderedMax)]
+	o.acls = o.acls[:min(len(o.acls), auditedMax)]
 	o.topics = body.Topics
 	for _, name := range []string{body.Pattern, body.Topic, body.Mirror, body.Source} {
 		if name != "" && !slices.Contains(o.topics, name) {
@@ -163,12 +163,12 @@ func (o *ordered) note(raw []byte) {
 			o.configs = append(o.configs, d.Name)
 		}
 	}
-	o.topics, o.configs = o.topics[:min(len(o.topics), orderedMax)], o.configs[:min(len(o.configs), orderedMax)]
+	o.topics, o.configs = o.topics[:min(len(o.topics), auditedMax)], o.configs[:min(len(o.configs), auditedMax)]
 	o.dryRun = o.dryRun || body.DryRun
 }
 
 // noteFailures sums up the errors of a command for many topics.
-func (o *ordered) noteFailures(answers []api.AlteredMirror) {
+func (o *audited) noteFailures(answers []api.AlteredMirror) {
 	bad, first := 0, ""
 	for _, answer := range answers {
 		if answer.ErrorCode == nil || *answer.ErrorCode == 0 {

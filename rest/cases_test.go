@@ -20,13 +20,13 @@ func TestDryRunChangesNothing(t *testing.T) {
 	for _, verb := range verbs {
 		c := aCluster(t)
 		before := mustDo(t, c, 200, "GET", base+"/links/-/mirrors", "")
-		orders := len(c.Links.Ordered)
+		orders := len(c.Links.Commands)
 		body := `{"mirror_topic_names":["orders","stopped","gone"]}`
 		dry := mustDo(t, c, 200, "POST", base+"/links/live/mirrors:"+verb+"?validate_only=true", body)
 		if after := mustDo(t, c, 200, "GET", base+"/links/-/mirrors", ""); after != before {
 			t.Errorf("%s: validate_only changed\n%s\nto\n%s", verb, before, after)
 		}
-		if len(c.Links.Ordered) != orders {
+		if len(c.Links.Commands) != orders {
 			t.Errorf("%s: validate_only was carried out", verb)
 		}
 		if real := mustDo(t, c, 200, "POST", base+"/links/live/mirrors:"+verb, body); real != dry {
@@ -332,7 +332,7 @@ func TestAlterConfigs(t *testing.T) {
 	}
 }
 
-func TestOrdersByPatternAndPerTopicErrors(t *testing.T) {
+func TestCommandsByPatternAndPerTopicErrors(t *testing.T) {
 	c := aCluster(t)
 	out := must[api.List[api.AlteredMirror]](t, c, 200, "POST", base+"/links/live/mirrors:failover", `{"mirror_topic_name_pattern":".*"}`).Data
 	if len(out) != 3 || out[0].MirrorTopicName != "orders" || out[2].MirrorTopicName != "stopped" {
@@ -366,7 +366,7 @@ func TestTruncationData(t *testing.T) {
 
 func TestHeadIsGetWithoutABody(t *testing.T) {
 	c := aCluster(t)
-	srv := httptest.NewServer(c.Door)
+	srv := httptest.NewServer(c.Handler)
 	defer srv.Close()
 	response, err := srv.Client().Head(srv.URL + base + "/links/live")
 	if err != nil {

@@ -118,8 +118,8 @@ func (c *call) namesTopic(name string) error {
 	if err := c.allow(Read, topicResource(name)); err != nil {
 		return err
 	}
-	if !slices.Contains(c.ordered.topics, name) && len(c.ordered.topics) < orderedMax {
-		c.ordered.topics = append(c.ordered.topics, name)
+	if !slices.Contains(c.audited.topics, name) && len(c.audited.topics) < auditedMax {
+		c.audited.topics = append(c.audited.topics, name)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (c *call) offsetChanges(changes []OffsetChange) error {
 		if change.Err != nil {
 			code := int32(kafka.CodeOf(change.Err))
 			one.ErrorCode, one.ErrorMessage = &code, kafka.MessageOf(change.Err)
-			c.ordered.failed = *one.ErrorMessage
+			c.audited.failed = *one.ErrorMessage
 		}
 		out = append(out, one)
 	}

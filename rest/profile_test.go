@@ -17,7 +17,7 @@ func TestProfilesAreForWhoAltersTheCluster(t *testing.T) {
 		rq := httptest.NewRequest(method, "/debug/pprof/goroutine?debug=1", nil)
 		rq.SetBasicAuth(user, "secret")
 		answer := httptest.NewRecorder()
-		c.Door.ServeHTTP(answer, rq)
+		c.Handler.ServeHTTP(answer, rq)
 		if answer.Code == http.StatusOK && !strings.HasPrefix(answer.Body.String(), "goroutine profile:") {
 			t.Errorf("%s %s: %.80s", method, user, answer.Body)
 		}

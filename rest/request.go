@@ -85,7 +85,7 @@ func (c *call) queryBool(name string, otherwise bool) (bool, error) {
 	}
 	switch strings.ToLower(values[0]) {
 	case "true":
-		c.ordered.dryRun = c.ordered.dryRun || name == "validate_only"
+		c.audited.dryRun = c.audited.dryRun || name == "validate_only"
 		return true, nil
 	case "false":
 		return false, nil
@@ -124,7 +124,7 @@ func (c *call) body(out any, empty emptyBody) error {
 	if raw, err = textfile.Text(raw); err != nil {
 		return badRequest("The request body cannot be read: %v.", err)
 	}
-	c.ordered.note(raw)
+	c.audited.note(raw)
 	if err := json.Unmarshal(raw, out); err != nil {
 		return badJSON(err)
 	}

@@ -35,7 +35,7 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for users who may alter the cluster.
 	Profiles bool
 	// Audit is called after every command; nil: no audit log.
-	Audit    func(event.Order)
+	Audit    func(event.AuditEntry)
 	Timeline Timeline // nil: there are no events
 	Trends   Trends   // nil: there are no graphs
 	// Ready returns an error with the reason if the broker is not ready; nil: always ready.

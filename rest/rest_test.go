@@ -24,7 +24,7 @@ type asked struct {
 	body   string
 }
 
-// ask sends a request through the checked door.
+// ask sends a request through the checked server.
 func ask(t *testing.T, c *resttest.Cluster, method, path, body string) asked {
 	t.Helper()
 	rq := httptest.NewRequest(method, path, strings.NewReader(body))
@@ -37,7 +37,7 @@ func ask(t *testing.T, c *resttest.Cluster, method, path, body string) asked {
 func send(t *testing.T, c *resttest.Cluster, rq *http.Request) asked {
 	t.Helper()
 	w := httptest.NewRecorder()
-	c.Door.ServeHTTP(w, rq)
+	c.Handler.ServeHTTP(w, rq)
 	raw, err := io.ReadAll(w.Result().Body)
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func mustDo(t *testing.T, c *resttest.Cluster, status int, method, path, body st
 	return string(must[json.RawMessage](t, c, status, method, path, body))
 }
 
-// newLink makes a link by the door.
+// newLink makes a link by the server.
 func newLink(t *testing.T, c *resttest.Cluster, name string, configs ...string) {
 	t.Helper()
 	list := []map[string]string{{"name": "bootstrap.servers", "value": "SASL_SSL://source.example:9092"}}

@@ -32,7 +32,7 @@ type call struct {
 	r         *http.Request
 	prefix    string // the prefix in the request
 	principal string
-	ordered   ordered
+	audited   audited
 }
 
 // mount adds the routes to the mux. It checks methods itself, so that the error for a wrong method is JSON too.

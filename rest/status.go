@@ -94,9 +94,9 @@ func failureOf(err error, about subject) *failure {
 		kafka.TransactionalIDAuthorizationFailed:
 		return &failure{status: 403, code: codeForbidden, text: textOf(err)}
 	}
-	var order *link.Error
-	if errors.As(err, &order) {
-		if row, ok := linkFailure(order, about); ok {
+	var linkErr *link.Error
+	if errors.As(err, &linkErr) {
+		if row, ok := linkFailure(linkErr, about); ok {
 			return row
 		}
 	}
@@ -105,13 +105,13 @@ func failureOf(err error, about subject) *failure {
 
 // linkFailure returns the response for a failed command. Internal errors have none here, because they can have an error code of
 // Kafka.
-func linkFailure(order *link.Error, about subject) (*failure, bool) {
-	f := &failure{text: order.Error()}
-	switch order.Kind {
+func linkFailure(linkErr *link.Error, about subject) (*failure, bool) {
+	f := &failure{text: linkErr.Error()}
+	switch linkErr.Kind {
 	case link.BadRequest, link.WrongState, link.Unreachable:
 		f.status, f.code = 400, codeInvalid
 	case link.NotFound:
-		f.status, f.code, f.text = 404, 404, absent(order, about)
+		f.status, f.code, f.text = 404, 404, absent(linkErr, about)
 	case link.Forbidden:
 		f.status, f.code = 403, codeForbidden
 	case link.InUse:
@@ -128,14 +128,14 @@ func linkFailure(order *link.Error, about subject) (*failure, bool) {
 }
 
 // absent returns a message that begins like those of Confluent's servers, because some clients check for it.
-func absent(order *link.Error, about subject) string {
+func absent(linkErr *link.Error, about subject) string {
 	switch {
-	case order.Code == "LINK_NOT_FOUND_ERROR":
-		return "The cluster link doesn't exist: " + order.Error()
+	case linkErr.Code == "LINK_NOT_FOUND_ERROR":
+		return "The cluster link doesn't exist: " + linkErr.Error()
 	case about == aboutMirror:
-		return "The mirror topic doesn't exist: " + order.Error()
+		return "The mirror topic doesn't exist: " + linkErr.Error()
 	}
-	return order.Error()
+	return linkErr.Error()
 }
 
 // kafkaFailure returns the response for a protocol error, with the statuses of Confluent's kafka-rest.
@@ -201,9 +201,9 @@ func internalFailure(err error) *failure {
 
 // textOf returns the message of an error, without the name of its error code if there is other text.
 func textOf(err error) string {
-	var order *link.Error
-	if errors.As(err, &order) {
-		return order.Error()
+	var linkErr *link.Error
+	if errors.As(err, &linkErr) {
+		return linkErr.Error()
 	}
 	return *kafka.MessageOf(err)
 }

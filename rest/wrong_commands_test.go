@@ -2,7 +2,7 @@ package rest_test
 
 import "slices"
 
-var wrongCommands = slices.Concat(wrongWords, wrongLinkCommands, wrongMirrorCommands, wrongDoors, wrongTopicCommands, wrongToolCommands)
+var wrongCommands = slices.Concat(wrongWords, wrongLinkCommands, wrongMirrorCommands, wrongEndpoints, wrongTopicCommands, wrongToolCommands)
 
 // command is a row of the command line.
 func command(line, wrong, do string) wrongUse { return wrongUse{line, "", 0, wrong, do} }
@@ -74,7 +74,7 @@ var wrongMirrorCommands = []wrongUse{
 	command("mirror verify gone", `mirror topic "gone" does not exist`, "hawser mirror list"),
 }
 
-var wrongDoors = []wrongUse{
+var wrongEndpoints = []wrongUse{
 	command("link list --url http://127.0.0.1:1", "connection refused", "--url or HAWSER_REST_URL"),
 	command("link list --url ftp://x", `"ftp://x"`, "Use http://HOST:PORT"),
 	command("link list --url {url}/elsewhere", "/elsewhere/v3/clusters does not exist", "/openapi.yaml"),

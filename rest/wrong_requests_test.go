@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-var wrongRequests = slices.Concat(wrongPaths, wrongBodies, wrongLinks, wrongMirrors, wrongOrders, wrongTopics, wrongRights)
+var wrongRequests = slices.Concat(wrongPaths, wrongBodies, wrongLinks, wrongMirrors, wrongCommandRequests, wrongTopics, wrongRights)
 
 var wrongPaths = []wrongUse{
 	{"GET /kafka/v3/nothing", "", 404, "/kafka/v3/nothing does not exist", "/openapi.yaml"},
@@ -112,7 +112,7 @@ var wrongMirrors = []wrongUse{
 	{"POST links/poor/mirrors", `{"source_topic_name":"secret"}`, 40301, "authorization failed on the source cluster for topic 'secret'", "needs permission to"},
 }
 
-var wrongOrders = []wrongUse{
+var wrongCommandRequests = []wrongUse{
 	{"POST links/gone/mirrors:promote", `{"mirror_topic_names":["orders"]}`, 404, "does not exist", "GET …/links."},
 	{"POST links/live/mirrors:promote", `{}`, 400, "No mirror topics are selected", "Set mirror_topic_names, or set mirror_topic_name_pattern"},
 	{"POST links/live/mirrors:promote", `{"mirror_topic_names":[]}`, 400, "No mirror topics are selected", "Set mirror_topic_names"},

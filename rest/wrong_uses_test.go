@@ -123,7 +123,7 @@ func (w *world) command(t *testing.T, line string, last ...string) (int, string)
 	return code, err.String()
 }
 
-// request sends one order by REST and answers its status, and the error's code and words.
+// request sends one command by REST and answers its status, and the error's code and words.
 func (w *world) request(t *testing.T, use wrongUse) (status, code int, text string) {
 	t.Helper()
 	words := strings.SplitN(use.order, " ", 3)
@@ -289,7 +289,7 @@ func TestForeignContentTypesAreRefused(t *testing.T) {
 	}
 }
 
-func TestOtherSitesCannotOrder(t *testing.T) {
+func TestOtherSitesCannotSendCommands(t *testing.T) {
 	c := aCluster(t)
 	for header, want := range map[string]int{"same-origin": 204, "none": 204, "cross-site": 403, "same-site": 403} {
 		rq := httptest.NewRequest("DELETE", base+"/links/live/configs/acl.filters", nil)

@@ -203,7 +203,7 @@ func (w *world) checkKeys(c *cluster, p int32, part *partition.Partition) {
 		case here[last.number]:
 		case !last.gone:
 			// What a mirror missed may have been the marker that committed it, or one that aborted what it holds for later records of the key:
-			// that was told, or will be once it is level.
+			// that was told, or will be once it is caught up.
 			if s.had[last.number] && !(last.txn && (w.mayLack(s) || c.awayTooLong())) {
 				w.violate("T2", "%s-%d on %s: record %s, the newest of key %s, at %d, is gone", topicName, p, c.name, last.number, key, last.offset)
 			}
@@ -255,7 +255,7 @@ func (w *world) checkDeletions(c *cluster, p int32) {
 	}
 }
 
-// checkCopies compares a mirror that is level with its source, as verify does (rule X4).
+// checkCopies compares a mirror that is caught up with its source, as verify does (rule X4).
 func (w *world) checkCopies(c *cluster, p int32) {
 	s := c.topic.seen[p]
 	if w.mayLack(s) {
@@ -384,12 +384,12 @@ func (s *shell) watchDeletions() {
 	c.run(func() { s.deletions.Watch(c.ctx, []records.Mirror{c.mirror()}) })
 }
 
-// levelAt reports whether all partitions have all of the source, and when the one that heard of it longest ago asked.
-func (s *shell) levelAt() (at time.Time, is bool) {
+// caughtUpAt reports whether all partitions have all of the source, and when the one that heard of it longest ago asked.
+func (s *shell) caughtUpAt() (at time.Time, is bool) {
 	at = s.c.now()
 	for p := range s.c.topic.Partitions {
 		f := s.followers[p]
-		if f == nil || f.fault != plan.NoFault || f.mend || f.unproven || !f.level {
+		if f == nil || f.fault != plan.NoFault || f.mend || f.unproven || !f.caughtUp {
 			return at, false
 		}
 		if f.contact.Before(at) {
@@ -405,7 +405,7 @@ func (p *profile) describe() string {
 	if p.compact {
 		name += ", compacted"
 	}
-	return fmt.Sprintf("%s, turns %v, turns only %v", name, p.turns, p.rolesOnly)
+	return fmt.Sprintf("%s, turns %v, turns only %v", name, p.roleChanges, p.rolesOnly)
 }
 
 // mustHoldKeys is what must hold of a compacted topic in the end.

@@ -39,7 +39,7 @@ func TestEndWaitsForWhatIsToldOfDeletions(t *testing.T) {
 
 // quietPair is two clusters to which nothing happens by itself.
 func quietPair() profile {
-	return profile{layout: pair, crashes: 1 << 30, losses: 1 << 30, doubles: 1 << 30, segment: segmentFull, turns: true}
+	return profile{layout: pair, crashes: 1 << 30, losses: 1 << 30, doubles: 1 << 30, segment: segmentFull, roleChanges: true}
 }
 
 // TestClampToAnEndThatIsNotSyncedYet stops a mirror that is copied again, whose groups stand where the copy has not come to: what they are

@@ -11,7 +11,7 @@ import (
 )
 
 // producer is a client that writes to one cluster, and knows it by its bootstrap address alone: it does not notice that a topic was
-// made again, restored or turned.
+// made again, restored or reversed.
 type producer struct {
 	kind     producerKind
 	at       *cluster
@@ -293,7 +293,7 @@ func (k *consumer) read(b batch.Batch) {
 		return // not looked at yet
 	}
 	if s := k.at.topic.seen[k.p]; k.last != nil && k.last.next <= s.rootFrom && !k.at.w.ledger.isOf(s.root, k.last) {
-		k.last = nil // of a topic that the log's source was made anew of, unawares (rule E6)
+		k.last = nil // of a topic that the log's source was created again of, unawares (rule E6)
 	}
 	if err := follows(k.last, n); err != nil {
 		k.at.w.violate("ConsumerMissesNothing", "a consumer of %s-%d on %s at %d: %v", topicName, k.p, k.at.name, k.position, err)

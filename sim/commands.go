@@ -29,7 +29,7 @@ func (w *world) drawCommand(c *cluster) func() {
 		return c.create
 	case c.topic.rec != nil && c.topic.rec.Hold != nil && w.chance(3):
 		return func() { c.giveCommand(mirror.FailoverForced) }
-	case w.profile.turns && w.chance(2):
+	case w.profile.roleChanges && w.chance(2):
 		if c.state() == mirror.Stopped || c.state() == mirror.PendingSetup || c.state() == mirror.PendingMirror && w.chance(2) {
 			peer := w.clusters[w.random.IntN(len(w.clusters))]
 			if peer == c {
@@ -231,7 +231,7 @@ func (c *cluster) rootOf(p int32) kafka.TopicID {
 	return kafka.TopicID{}
 }
 
-// opensBeside reports whether an order may make a topic writable while its other side is.
+// opensBeside reports whether a command may make a topic writable while its other side is.
 func (c *cluster) opensBeside(now mirror.State, e mirror.Event) bool {
 	switch e {
 	case mirror.FailoverAsked, mirror.FailoverForced, mirror.PromoteAsked:

@@ -34,7 +34,7 @@ type follower struct {
 	since          time.Time
 	start          kafka.Offset // the source's log start as last heard
 	contact        time.Time    // when the question was asked that was answered last
-	level          bool         // the source had nothing more when last asked
+	caughtUp       bool         // the source had nothing more when last asked
 	heard          bool         // the source has answered since fetching began
 }
 
@@ -173,7 +173,7 @@ func (s *shell) answered(a ask, answer fetched) {
 	part := s.c.part(a.partition)
 	if f == nil || f.serial != a.serial {
 		// It is late, and whoever waited for it is gone. Should it be appended all the same, it must be refused or be what
-		// was asked for (rule D3). Not so where the topic was made anew since the question: the fetcher that asked was
+		// was asked for (rule D3). Not so where the topic was created again since the question: the fetcher that asked was
 		// refused then, and appends nothing after that, for where topics have no ids nobody else can tell (rule E6).
 		if part != nil && len(answer.batches) > 0 && !a.unproven && answer.err == nil && !s.createdAgain(a) {
 			_ = s.append(part, a, answer)
@@ -208,7 +208,7 @@ func (s *shell) answered(a ask, answer fetched) {
 			return
 		}
 		s.well(f)
-		f.level = true
+		f.caughtUp = true
 	default:
 		f.aligned = false
 		s.store(f, part, a, answer)
@@ -263,7 +263,7 @@ func (s *shell) store(f *follower, part *partition.Partition, a ask, answer fetc
 	case err == nil:
 		f.noEpoch = f.reread
 		s.well(f)
-		f.level = answer.high <= part.Offsets().LogEnd
+		f.caughtUp = answer.high <= part.Offsets().LogEnd
 	case errors.Is(err, partition.ErrStale):
 	case errors.Is(err, partition.ErrEpochBack):
 		s.fault(f, plan.AppendEpochBack)
@@ -399,7 +399,7 @@ func (s *shell) fault(f *follower, fault plan.Fault) {
 	if f.fault != fault {
 		f.fault, f.since = fault, s.c.now()
 	}
-	f.level = false
+	f.caughtUp = false
 }
 
 // well notes that nothing stands in its way any more.
@@ -420,7 +420,7 @@ func (s *shell) judge() {
 	if plan.JudgeFaults(list, s.c.now(), limits).Judgement != plan.Fail {
 		return
 	}
-	// The finding is stored a moment later, whatever has been ordered meanwhile.
+	// The finding is stored a moment later, whatever has been requested meanwhile.
 	s.find(mirror.SourceFailed)
 	if s.c.w.chance(4) && !s.c.w.calm {
 		s.c.giveCommand(mirror.PauseAsked)

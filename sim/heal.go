@@ -57,7 +57,7 @@ func (w *world) quiet(do func()) {
 	w.check()
 }
 
-// Everything must have settled in roundsMax rounds, and when idleRounds have brought nothing new, nothing will: a turn
+// Everything must have settled in roundsMax rounds, and when idleRounds have brought nothing new, nothing will: a role change
 // that begins when the faults end comes in small steps, with questions that change nothing between them.
 const (
 	roundsMax  = 400
@@ -69,7 +69,7 @@ func (w *world) rounds() {
 	for _, c := range w.clusters {
 		if c.shell != nil {
 			for _, f := range c.shell.followers {
-				f.level = false // ends may be the same by chance: each mirror asks its source once more
+				f.caughtUp = false // ends may be the same by chance: each mirror asks its source once more
 			}
 		}
 	}
@@ -102,7 +102,7 @@ func (w *world) rounds() {
 	w.pass(5 * time.Second)
 	for _, c := range w.clusters {
 		if c.shell != nil && c.topic != nil && c.topic.rec != nil {
-			w.quiet(c.shell.watchDeletions) // which a link does at every turn of its loop, here perhaps not since the mirror got level
+			w.quiet(c.shell.watchDeletions) // which a link does at every turn of its loop, here perhaps not since the mirror caught up
 		}
 	}
 }
@@ -131,7 +131,7 @@ func (w *world) settled() bool {
 	return true
 }
 
-// atRest reports whether a topic is where it can stay: an ordinary topic, or a mirror level with its source.
+// atRest reports whether a topic is where it can stay: an ordinary topic, or a mirror caught up with its source.
 func (c *cluster) atRest() bool {
 	switch c.state() {
 	case mirror.Stopped:
@@ -145,7 +145,7 @@ func (c *cluster) atRest() bool {
 		for p := range c.topic.Partitions {
 			f, o := c.shell.followers[p], c.part(p).Offsets()
 			there, err := c.topic.rec.upstream.ends(p)
-			if err != nil || f == nil || !f.level || f.mend || f.cut != nil || o.HighWatermark != o.LogEnd || o.LogEnd != there.end {
+			if err != nil || f == nil || !f.caughtUp || f.mend || f.cut != nil || o.HighWatermark != o.LogEnd || o.LogEnd != there.end {
 				return false
 			}
 		}
@@ -189,7 +189,7 @@ func (c *cluster) healingCommand(try int) {
 		}
 	case mirror.Active:
 		if !c.atRest() {
-			c.mustGetLevel()
+			c.mustCatchUp()
 			c.giveCommand(mirror.FailoverAsked)
 		}
 	case mirror.Stopped:
@@ -233,7 +233,7 @@ func (c *cluster) mustBeReleased() {
 	}
 	asker := c.w.named(rec.Hold.Cluster)
 	if asker.topic == nil || asker.topic.ID != rec.Hold.Topic || asker.topic.rec == nil || !asker.linked || !c.linked {
-		return // nobody is left to give it back; it is asked for with the next order
+		return // nobody is left to give it back; it is asked for with the next command
 	}
 	if t := asker.topic.rec.RoleChange; t == nil || t.ID != rec.Hold.ID || !t.Release {
 		return // it was given by a message that came too late, and the same holds
@@ -243,8 +243,8 @@ func (c *cluster) mustBeReleased() {
 	}
 }
 
-// mustGetLevel: a mirror whose source is there, the same, and well, gets level by itself.
-func (c *cluster) mustGetLevel() {
+// mustCatchUp: a mirror whose source is there, the same, and well, catches up by itself.
+func (c *cluster) mustCatchUp() {
 	source := c.topic.rec.upstream
 	id, partitions, err := source.describe()
 	if err != nil || partitions != c.topic.Partitions || source.plain == nil && source.state() != mirror.Stopped ||
@@ -255,7 +255,7 @@ func (c *cluster) mustGetLevel() {
 		there, err := source.ends(p)
 		c.w.log("%s-%d on %s: %+v of %+v %v: %+v", topicName, p, c.name, c.part(p).Offsets(), there, err, c.shell.followers[p])
 	}
-	c.w.violate("NoStuckState", "%s does not get level with %s, which is well", c.name, source.name)
+	c.w.violate("NoStuckState", "%s does not catch up with %s, which is well", c.name, source.name)
 }
 
 // mustBeSettled is what must hold of a topic in the end.
@@ -276,7 +276,7 @@ func (c *cluster) mustBeSettled() {
 		w.checkAcked(c, p)
 		c.mustHoldKeys(p)
 		if c.state() == mirror.Active {
-			c.mustBeLevel(p)
+			c.mustBeCaughtUp(p)
 			continue
 		}
 		if c.topic.parts.List[p].Role != meta.RoleOpen {
@@ -306,8 +306,8 @@ func (c *cluster) mustTakeRecords() {
 	}
 }
 
-// mustBeLevel wants a mirror to have what its source has.
-func (c *cluster) mustBeLevel(p int32) {
+// mustBeCaughtUp wants a mirror to have what its source has.
+func (c *cluster) mustBeCaughtUp(p int32) {
 	source := c.topic.rec.upstream
 	there, err := source.ends(p)
 	o := c.part(p).Offsets()

@@ -56,7 +56,7 @@ func TestLateResponseOfARecreatedTopic(t *testing.T) {
 			}
 			b.shell.answered(late, answer)
 			if got := b.part(0).Offsets().LogEnd; got != want {
-				t.Errorf("made anew %v: the mirror ends at %d", again, got)
+				t.Errorf("created again %v: the mirror ends at %d", again, got)
 			}
 		})
 	}

@@ -204,7 +204,7 @@ func (l *plainLog) elect(keep int) {
 	if len(l.batches) == 0 {
 		l.epochs = nil
 	}
-	clear(l.open) // and anew from what is left: an end that was lost opens a transaction again
+	clear(l.open) // and again from what is left: an end that was lost opens a transaction again
 	for _, b := range l.batches {
 		l.noteTxn(b)
 	}

@@ -28,7 +28,7 @@ type copies struct{ s *shell }
 
 var _ recopy.Pool = copies{}
 
-// Assign begins anew for each partition that was not fetched before.
+// Assign begins again for each partition that was not fetched before.
 func (p copies) Assign(list []fetcher.Assignment) {
 	before := p.s.copies
 	p.s.copies = map[int32]*copier{}
@@ -45,7 +45,7 @@ func (p copies) Status(mirror kafka.TopicPartition) fetcher.Status {
 	if f == nil || !f.heard {
 		return fetcher.Status{SourceEnd: kafka.NoOffset}
 	}
-	return fetcher.Status{LastContact: p.s.c.now(), Compared: f.level, SourceEnd: f.part.Offsets().LogEnd}
+	return fetcher.Status{LastContact: p.s.c.now(), Compared: f.caughtUp, SourceEnd: f.part.Offsets().LogEnd}
 }
 
 func (p copies) Close() { clear(p.s.copies) }
@@ -54,8 +54,8 @@ func (p copies) Close() { clear(p.s.copies) }
 type copyLink struct{ s *shell }
 
 var (
-	_ recopy.Link   = copyLink{}
-	_ recopy.Levels = copyLink{}
+	_ recopy.Link = copyLink{}
+	_ recopy.Lags = copyLink{}
 )
 
 func (l copyLink) Copies() (allowed, fetches bool) { return true, !l.s.c.linkStops && l.s.c.linked }
@@ -90,7 +90,7 @@ func (l copyLink) Explain(_ kafka.TopicID, why string) {
 func (l copyLink) CaughtUpAt(_ context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time {
 	times := map[kafka.TopicID]time.Time{}
 	for _, m := range mirrors {
-		if at, is := l.s.levelAt(); is {
+		if at, is := l.s.caughtUpAt(); is {
 			times[m.Topic.ID] = at
 		}
 	}
@@ -207,7 +207,7 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 		f.unproven = true
 		return
 	}
-	f.heard, f.level = true, !a.unproven && !answer.diverging && len(answer.batches) == 0 && answer.high == a.offset
+	f.heard, f.caughtUp = true, !a.unproven && !answer.diverging && len(answer.batches) == 0 && answer.high == a.offset
 	switch {
 	case answer.diverging, len(answer.batches) == 0 && answer.high < a.offset:
 		f.mend, f.doubt = true, plan.DoubtHistories
@@ -233,7 +233,7 @@ func (s *shell) copyAnswered(f *copier, part *partition.Partition, a ask, answer
 		c.alive()
 		c.w.log("the copy of %s-%d on %s takes %d bytes at %d: %v", topicName, f.p, c.name, len(answer.batches), a.offset, err)
 		if f.unproven = err != nil; err == nil {
-			f.noEpoch, f.level = f.reread, answer.high <= part.Offsets().LogEnd
+			f.noEpoch, f.caughtUp = f.reread, answer.high <= part.Offsets().LogEnd
 		}
 	}
 }
@@ -277,9 +277,9 @@ func (c *cluster) copiesAgain() bool {
 }
 
 // mayLack reports whether a log may lack deletions, as somebody was told.
-func (w *world) mayLack(s *seen) bool { return w.missed[s.root] && !s.anew }
+func (w *world) mayLack(s *seen) bool { return w.missed[s.root] && !s.recopied }
 
-// awayTooLong reports whether the topic is a mirror that will say, when it gets level, that deletions may be missing.
+// awayTooLong reports whether the topic is a mirror that will say, when it catches up, that deletions may be missing.
 func (c *cluster) awayTooLong() bool {
 	if c.shell == nil || c.topic.rec == nil || !c.topic.rec.State.Live() {
 		return false

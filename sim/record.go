@@ -204,14 +204,14 @@ func (w *world) toldOfDeletions(c *cluster, old, now *record) {
 	case now.Error == missed && (old == nil || old.Error != missed):
 		w.log("%s: deletions may be missing", c.name)
 		for _, seen := range c.topic.seen {
-			w.missed[seen.root], seen.anew = true, false
+			w.missed[seen.root], seen.recopied = true, false
 		}
 	case old != nil && old.Recopy != nil && now.Recopy == nil && now.Error != missed && now.State == old.State:
 		source := now.upstream
 		whole := source.plain != nil || source.topic != nil && source.topic.rec == nil // else it may lack what this one missed
 		w.log("%s: the mirror was copied again", c.name)
 		for _, seen := range c.topic.seen {
-			seen.anew = whole
+			seen.recopied = whole
 		}
 	}
 }

@@ -11,19 +11,19 @@ import (
 
 // profile is what a schedule's dice are loaded for.
 type profile struct {
-	name      string
-	layout    layout
-	crashes   int // one event in so many, per cluster
-	losses    int // one message in so many
-	doubles   int
-	slow      bool // few records are produced: mirrors are level most of the time
-	segment   int64
-	compact   bool
-	holes     bool // mirrors keep what their sources remove: a jump leaves a hole
-	turns     bool // reversals and restores
-	rolesOnly bool // and no order that leaves two sides writable
-	orders    int  // weights, beside 100 for work and messages
-	troubles  int
+	name        string
+	layout      layout
+	crashes     int // one event in so many, per cluster
+	losses      int // one message in so many
+	doubles     int
+	slow        bool // few records are produced: mirrors are caught up most of the time
+	segment     int64
+	compact     bool
+	holes       bool // mirrors keep what their sources remove: a jump leaves a hole
+	roleChanges bool // reversals and restores
+	rolesOnly   bool // and no command that leaves two sides writable
+	orders      int  // weights, beside 100 for work and messages
+	troubles    int
 }
 
 type layout int
@@ -75,7 +75,7 @@ func drawProfile(r *rand.Rand) profile {
 	// Whoever mirrors a hole at the end waits there for the next record; and a jump leaves open what became of a transaction.
 	p.holes = (p.layout == fromKafka || p.layout == kafkaFan) && r.IntN(3) == 0 && !p.compact
 	if !p.layout.kafka() {
-		p.turns = r.IntN(5) > 0
+		p.roleChanges = r.IntN(5) > 0
 		p.rolesOnly = p.layout == pair && r.IntN(2) == 0
 	}
 	p.name = p.describe()
@@ -385,7 +385,7 @@ func (w *world) groups(c *cluster) func() {
 	}
 }
 
-// trouble is something that nobody ordered.
+// trouble is something that nobody requested.
 func (w *world) trouble(c *cluster) func() {
 	return func() {
 		if kafka := w.clusters[0].plain; kafka != nil && w.chance(3) {

@@ -32,7 +32,7 @@ func (w *world) script() []func() {
 			return w.lossBelowCleaner(c, source)
 		}
 	default:
-		if source.plain == nil && w.profile.turns && !w.profile.rolesOnly && source.state() == mirror.Stopped {
+		if source.plain == nil && w.profile.roleChanges && !w.profile.rolesOnly && source.state() == mirror.Stopped {
 			return w.restoreAfterCleaning(c, source)
 		}
 	}

@@ -23,9 +23,9 @@ type seen struct {
 	stop        kafka.Offset // the stop point while it is open, NoOffset for none
 	// had is the records of a compacted topic, by number, that were ever here since the log was last empty.
 	had map[string]bool
-	// anew is set once all of the log was copied again from a source that lacks nothing; home is where the log is.
-	anew bool
-	home kafka.TopicID
+	// recopied is set once all of the log was copied again from a source that lacks nothing; home is where the log is.
+	recopied bool
+	home     kafka.TopicID
 }
 
 func (s *seen) end() kafka.Offset {
@@ -88,7 +88,7 @@ func (w *world) look(c *cluster, p int32, part *partition.Partition) {
 	if s.home != entry.Home && !cut && o.LogStart <= s.end() {
 		w.rehomed(c, p, s, part)
 	}
-	s.home, s.anew = entry.Home, s.anew && !cut
+	s.home, s.recopied = entry.Home, s.recopied && !cut
 	before, end := s.tip, s.end()
 	jumped := o.LogStart > end
 	if cut || jumped {
@@ -205,7 +205,7 @@ func readFrom(part *partition.Partition, from, to kafka.Offset) []batch.Batch {
 	return list
 }
 
-// indistinct reports whether nobody can tell this topic from the one that a mirror has copied so far: a topic was made anew under
+// indistinct reports whether nobody can tell this topic from the one that a mirror has copied so far: a topic was created again under
 // the name on a Kafka that gives topics no ids, and all that could be compared was removed, there or here.
 func (c *cluster) indistinct(p int32, mirrored *seen) bool {
 	if c.plain == nil {

@@ -52,16 +52,16 @@ func (l stopLink) CheckRecords(_ context.Context, p *failover.Promotion) {
 	}
 	s.promised = other.view().list() // what must not be lost if this passes
 	if err != nil {
-		p.Facts.DataLevel, p.Facts.DataText = false, "the source cannot be asked"
+		p.Facts.CaughtUp, p.Facts.DataText = false, "the source cannot be asked"
 		return
 	}
-	p.Facts.DataLevel, p.Facts.DataText = s.level(there)
+	p.Facts.CaughtUp, p.Facts.DataText = s.caughtUp(there)
 	s.promised = there.list()
 }
 
 func (l stopLink) CheckConfigs(_ context.Context, list []*failover.Promotion) {
 	for _, p := range list {
-		p.Facts.SourcePartitions = p.Mirror.Topic.Partitions // level has compared them
+		p.Facts.SourcePartitions = p.Mirror.Topic.Partitions // caughtUp has compared them
 	}
 }
 
@@ -106,14 +106,14 @@ func (v view) list() []kafka.Offset {
 	return list
 }
 
-// level reports whether the source had nothing more and nothing open (rules X2, P5): link/fetcher's CaughtUp.
-func (s *shell) level(there view) (bool, string) {
+// caughtUp reports whether the source had nothing more and nothing open (rules X2, P5): link/fetcher's CaughtUp.
+func (s *shell) caughtUp(there view) (bool, string) {
 	rec := s.c.topic.rec
 	switch {
 	case there.err != nil:
 		return false, there.err.Error()
 	case rec == nil || !rec.SourceTopicID.IsZero() && there.id != rec.SourceTopicID:
-		return false, "the source topic was made anew"
+		return false, "the source topic was created again"
 	case len(there.ends) != int(s.c.topic.Partitions):
 		return false, "another number of partitions"
 	}
@@ -121,7 +121,7 @@ func (s *shell) level(there view) (bool, string) {
 		f, o := s.followers[int32(p)], s.c.part(int32(p)).Offsets()
 		if f == nil || f.unproven || f.mend || f.cut != nil || f.fault != plan.NoFault || o.HighWatermark != o.LogEnd || e.end != o.LogEnd ||
 			e.stable != e.end {
-			return false, "not level"
+			return false, "not caught up"
 		}
 	}
 	return true, ""

@@ -214,7 +214,7 @@ func checkFiltered(t *testing.T, seed uint64, b, out batch.Batch, newest map[str
 	switch {
 	case len(have) == int(b.Count()) && (b.HasDeleteHorizon() || !tombstones):
 		if !bytes.Equal(b, out) {
-			t.Fatalf("seed %d: a batch that loses nothing at %d was written anew", seed, b.BaseOffset())
+			t.Fatalf("seed %d: a batch that loses nothing at %d was written again", seed, b.BaseOffset())
 		}
 	case len(have) > 0 && out.Codec() != b.Codec():
 		t.Fatalf("seed %d: codec %d became %d", seed, b.Codec(), out.Codec())

@@ -323,7 +323,7 @@ func TestXerialFramingIsRead(t *testing.T) {
 	}
 }
 
-// TestXerialStreamsMayBeAppended: Java's writers may begin a stream anew in the middle, and its readers refuse version 0.
+// TestXerialStreamsMayBeAppended: Java's writers may begin a stream again in the middle, and its readers refuse version 0.
 func TestXerialStreamsMayBeAppended(t *testing.T) {
 	plain := build(t, spec(0, batch.CodecNone), odd[:1]...).Payload()
 	stream := func(version byte, part []byte) []byte {

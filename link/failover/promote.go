@@ -78,10 +78,10 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 		return
 	}
 	c.checkRecords(ctx, list)
-	level := slices.DeleteFunc(slices.Clone(list), func(p *Promotion) bool { return !p.Facts.DataLevel })
-	c.Link.CheckConfigs(ctx, level)
-	c.Link.CheckOffsets(ctx, level)
-	c.checkRecords(ctx, slices.DeleteFunc(level, func(p *Promotion) bool { return len(plan.PromoteObstacles(p.Facts)) > 0 }))
+	caughtUp := slices.DeleteFunc(slices.Clone(list), func(p *Promotion) bool { return !p.Facts.CaughtUp })
+	c.Link.CheckConfigs(ctx, caughtUp)
+	c.Link.CheckOffsets(ctx, caughtUp)
+	c.checkRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(plan.PromoteObstacles(p.Facts)) > 0 }))
 	var done []kafka.TopicID
 	for _, p := range list {
 		obstacles := plan.PromoteObstacles(p.Facts)

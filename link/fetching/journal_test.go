@@ -52,7 +52,7 @@ func TestKnowledgeFromBeforeOnlyMakesAMirrorOlder(t *testing.T) {
 		{"not heard yet", fetcher.Status{}, 40, sec(100), sec(110)},
 		{"heard, and behind still", fetcher.Status{LastContact: sec(200), Behind: sec(200)}, 40, sec(100), sec(110)},
 		{"past what was missing", fetcher.Status{LastContact: sec(200), Behind: sec(200)}, 50, sec(100), sec(200)},
-		{"level again", fetcher.Status{LastContact: sec(200), CaughtUp: sec(200)}, 50, sec(200), time.Time{}},
+		{"caught up again", fetcher.Status{LastContact: sec(200), CaughtUp: sec(200)}, 50, sec(200), time.Time{}},
 	} {
 		before.refine(&row.status, row.synced)
 		if !row.status.CaughtUp.Equal(row.caught) || !row.status.Behind.Equal(row.behind) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/states.md anew")
+var rewrite = flag.Bool("rewrite", false, "write docs/states.md again")
 
 const docsPath = "../../docs/states.md"
 

@@ -91,8 +91,8 @@ func DecodeHelloAnswer(b []byte) (HelloAnswer, error) {
 	in := Reader{Rest: b}
 	m := HelloAnswer{Self: readSelf(&in)}
 	if in.Bool() {
-		half := readLinkInfo(&in)
-		m.Link = &half
+		linkInfo := readLinkInfo(&in)
+		m.Link = &linkInfo
 	}
 	return m, in.End()
 }

@@ -9,17 +9,17 @@ import (
 
 func TestLinksMustMatch(t *testing.T) {
 	id := kafka.TopicID{7}
-	half := func(mode, connection string) LinkInfo {
+	linkInfo := func(mode, connection string) LinkInfo {
 		return LinkInfo{Name: "l", ID: id, Mode: mode, Connection: connection, Remote: "a"}
 	}
 	fits := map[[2]LinkInfo]bool{
-		{half(Destination, Inbound), half(Source, Outbound)}:           true,
-		{half(Source, Outbound), half(Destination, Inbound)}:           true,
-		{half(Bidirectional, Outbound), half(Bidirectional, Outbound)}: true,
-		{half(Bidirectional, Outbound), half(Bidirectional, Inbound)}:  true,
-		{half(Bidirectional, Inbound), half(Bidirectional, Outbound)}:  true,
+		{linkInfo(Destination, Inbound), linkInfo(Source, Outbound)}:           true,
+		{linkInfo(Source, Outbound), linkInfo(Destination, Inbound)}:           true,
+		{linkInfo(Bidirectional, Outbound), linkInfo(Bidirectional, Outbound)}: true,
+		{linkInfo(Bidirectional, Outbound), linkInfo(Bidirectional, Inbound)}:  true,
+		{linkInfo(Bidirectional, Inbound), linkInfo(Bidirectional, Outbound)}:  true,
 	}
-	kinds := []LinkInfo{half(Destination, Inbound), half(Destination, Outbound), half(Source, Outbound), half(Bidirectional, Outbound), half(Bidirectional, Inbound)}
+	kinds := []LinkInfo{linkInfo(Destination, Inbound), linkInfo(Destination, Outbound), linkInfo(Source, Outbound), linkInfo(Bidirectional, Outbound), linkInfo(Bidirectional, Inbound)}
 	for _, own := range kinds {
 		for _, other := range kinds {
 			err := Fit("a", own, other)
@@ -27,7 +27,7 @@ func TestLinksMustMatch(t *testing.T) {
 				t.Errorf("%s with %s: %v", own.kind(), other.kind(), err)
 			}
 		}
-		if own.TwoSided() != (own != half(Destination, Outbound)) {
+		if own.TwoSided() != (own != linkInfo(Destination, Outbound)) {
 			t.Errorf("%s: two-sided is %v", own.kind(), own.TwoSided())
 		}
 	}
@@ -37,7 +37,7 @@ func TestLinksMustMatch(t *testing.T) {
 		"the id":        func(own, _ *LinkInfo) { own.ID = kafka.TopicID{8} },
 		"":              func(own, other *LinkInfo) { own.ID, other.Remote = kafka.TopicID{}, "" },
 	} {
-		own, other := half(Bidirectional, Outbound), half(Bidirectional, Inbound)
+		own, other := linkInfo(Bidirectional, Outbound), linkInfo(Bidirectional, Inbound)
 		change(&own, &other)
 		if err := Fit("a", own, other); (err == nil) != (word == "") || err != nil && !strings.Contains(err.Error(), word) {
 			t.Errorf("%q: %v", word, err)
@@ -60,7 +60,7 @@ func TestLinkIDDependsOnNameAndClusters(t *testing.T) {
 func TestWhichClusterOpensConnections(t *testing.T) {
 	in, out := LinkInfo{Mode: Bidirectional, Connection: Inbound}, LinkInfo{Mode: Bidirectional, Connection: Outbound}
 	for name, got := range map[string]bool{
-		"a source half":                      LinkInfo{Mode: Source, Connection: Outbound}.OpensFor(nil),
+		"a source side":                      LinkInfo{Mode: Source, Connection: Outbound}.OpensFor(nil),
 		"one that dials for one that cannot": out.OpensFor(&in),
 		"not one that is dialled":            !in.OpensFor(&out),
 		"not where both dial":                !out.OpensFor(&out),

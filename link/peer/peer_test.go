@@ -32,7 +32,7 @@ func TestWhatChangesATopicTakesAlterOnItAndOnTheCluster(t *testing.T) {
 				t.Errorf("%s needs %v on the cluster and %v on topics, want DESCRIBE", row.Name, row.Cluster, row.Topic)
 			}
 		case row.Cluster != kmsg.ACLOperationAlter || row.Link != WithLink:
-			t.Errorf("%s needs %v on the cluster, half %v; want ALTER and a half of the link", row.Name, row.Cluster, row.Link)
+			t.Errorf("%s needs %v on the cluster, side %v; want ALTER and a side of the link", row.Name, row.Cluster, row.Link)
 		case row.Key != Connect && row.Topic != kmsg.ACLOperationAlter:
 			t.Errorf("%s needs %v on the topic, want ALTER", row.Name, row.Topic)
 		}
@@ -96,10 +96,10 @@ func TestEnvelopesAreBounded(t *testing.T) {
 }
 
 func TestEveryCutMessageIsRefused(t *testing.T) {
-	half := LinkInfo{Name: "l", ID: kafka.TopicID{3}, Mode: "BIDIRECTIONAL", Connection: "INBOUND", Prefix: "p", Remote: "r", State: "ACTIVE", Groups: "{}"}
+	linkInfo := LinkInfo{Name: "l", ID: kafka.TopicID{3}, Mode: "BIDIRECTIONAL", Connection: "INBOUND", Prefix: "p", Remote: "r", State: "ACTIVE", Groups: "{}"}
 	self := Self{Incarnation: "i", ProducerPrefix: 7, Version: "v1"}
-	ask := HelloRequest{Self: self, Link: half}
-	answer := HelloAnswer{Self: self, Link: &half}
+	ask := HelloRequest{Self: self, Link: linkInfo}
+	answer := HelloAnswer{Self: self, Link: &linkInfo}
 	if got, err := DecodeHelloRequest(ask.Encode()); err != nil || got != ask {
 		t.Fatalf("read %+v, %v", got, err)
 	}
@@ -144,18 +144,18 @@ func TestEveryCutMessageIsRefused(t *testing.T) {
 		bytes []byte
 		read  func([]byte) error
 	}{
-		"depth":   {ChainRequest{Depth: ChainMax}.Encode(), func(b []byte) error { _, err := DecodeChainRequest(b); return err }},
-		"chain":   {chain.Encode(), func(b []byte) error { _, err := DecodeChainAnswer(b); return err }},
-		"after":   {MirrorsRequest{"m"}.Encode(), func(b []byte) error { _, err := DecodeMirrorsRequest(b); return err }},
-		"page":    {page.Encode(), func(b []byte) error { _, err := DecodeMirrorsAnswer(b); return err }},
-		"acls":    {acls.Encode(), func(b []byte) error { _, err := DecodeACLsAnswer(b); return err }},
-		"kin":     {ancestors.Encode(), func(b []byte) error { _, err := DecodeAncestorsAnswer(b); return err }},
-		"connect": {offer.Encode(), func(b []byte) error { _, err := DecodeConnectRequest(b); return err }},
-		"wanted":  {want.Encode(), func(b []byte) error { _, err := DecodeConnectAnswer(b); return err }},
-		"request": {request().AppendTo(nil), func(b []byte) error { return NewRequest(Freeze).ReadFrom(b) }},
-		"answer":  {(&Answer{Cluster: "c", Body: []byte("b")}).AppendTo(nil), func(b []byte) error { return new(Answer).ReadFrom(b) }},
-		"hello":   {ask.Encode(), func(b []byte) error { _, err := DecodeHelloRequest(b); return err }},
-		"told":    {answer.Encode(), func(b []byte) error { _, err := DecodeHelloAnswer(b); return err }},
+		"depth":     {ChainRequest{Depth: ChainMax}.Encode(), func(b []byte) error { _, err := DecodeChainRequest(b); return err }},
+		"chain":     {chain.Encode(), func(b []byte) error { _, err := DecodeChainAnswer(b); return err }},
+		"after":     {MirrorsRequest{"m"}.Encode(), func(b []byte) error { _, err := DecodeMirrorsRequest(b); return err }},
+		"page":      {page.Encode(), func(b []byte) error { _, err := DecodeMirrorsAnswer(b); return err }},
+		"acls":      {acls.Encode(), func(b []byte) error { _, err := DecodeACLsAnswer(b); return err }},
+		"ancestors": {ancestors.Encode(), func(b []byte) error { _, err := DecodeAncestorsAnswer(b); return err }},
+		"connect":   {offer.Encode(), func(b []byte) error { _, err := DecodeConnectRequest(b); return err }},
+		"wanted":    {want.Encode(), func(b []byte) error { _, err := DecodeConnectAnswer(b); return err }},
+		"request":   {request().AppendTo(nil), func(b []byte) error { return NewRequest(Freeze).ReadFrom(b) }},
+		"answer":    {(&Answer{Cluster: "c", Body: []byte("b")}).AppendTo(nil), func(b []byte) error { return new(Answer).ReadFrom(b) }},
+		"hello":     {ask.Encode(), func(b []byte) error { _, err := DecodeHelloRequest(b); return err }},
+		"told":      {answer.Encode(), func(b []byte) error { _, err := DecodeHelloAnswer(b); return err }},
 	} {
 		for n := range message.bytes {
 			if err := message.read(message.bytes[:n]); !errors.Is(err, ErrMalformed) {

@@ -4,12 +4,12 @@ import "github.com/hawserio/hawser/kafka"
 
 // Bounds of the messages of reversals and restores.
 const (
-	turnMax       = 64      // bytes of the id of a role change
-	wordMax       = 32      // bytes of a word about a reversal
-	partitionsMax = 200_000 // partitions of a topic
-	epochsMax     = 100_000 // leader epochs of a partition
-	marksMax      = 64      // batches of a partition (rule T5)
-	openMax       = 100     // open transactions listed
+	roleChangeIDMax = 64      // bytes of the id of a role change
+	wordMax         = 32      // bytes of a word about a reversal
+	partitionsMax   = 200_000 // partitions of a topic
+	epochsMax       = 100_000 // leader epochs of a partition
+	marksMax        = 64      // batches of a partition (rule T5)
+	openMax         = 100     // open transactions listed
 )
 
 // FreezeRequest asks to freeze a topic for a reversal; DescribeFreeze asks with the same body how far that is.
@@ -143,7 +143,7 @@ func (m FreezeRequest) Encode() []byte {
 // DecodeFreezeRequest reads a body.
 func DecodeFreezeRequest(b []byte) (FreezeRequest, error) {
 	in := Reader{Rest: b}
-	m := FreezeRequest{RoleChange: in.String(turnMax), Topic: in.ID(), Mirror: in.ID(), MirrorName: in.String(nameMax), Paused: in.Bool(),
+	m := FreezeRequest{RoleChange: in.String(roleChangeIDMax), Topic: in.ID(), Mirror: in.ID(), MirrorName: in.String(nameMax), Paused: in.Bool(),
 		Validate: in.Bool()}
 	return m, in.End()
 }
@@ -182,7 +182,7 @@ func (m HandOverRequest) Encode() []byte {
 // DecodeHandOverRequest reads a body.
 func DecodeHandOverRequest(b []byte) (HandOverRequest, error) {
 	in := Reader{Rest: b}
-	m := HandOverRequest{RoleChange: in.String(turnMax), Topic: in.ID(), Ends: readOffsets(&in)}
+	m := HandOverRequest{RoleChange: in.String(roleChangeIDMax), Topic: in.ID(), Ends: readOffsets(&in)}
 	return m, in.End()
 }
 
@@ -196,7 +196,7 @@ func (m ReverseRequest) Encode() []byte {
 // DecodeReverseRequest reads a body.
 func DecodeReverseRequest(b []byte) (ReverseRequest, error) {
 	in := Reader{Rest: b}
-	m := ReverseRequest{RoleChange: in.String(turnMax), Topic: in.ID(), End: in.Bool()}
+	m := ReverseRequest{RoleChange: in.String(roleChangeIDMax), Topic: in.ID(), End: in.Bool()}
 	return m, in.End()
 }
 
@@ -224,7 +224,7 @@ func (m HoldRequest) Encode() []byte {
 // DecodeHoldRequest reads a body.
 func DecodeHoldRequest(b []byte) (HoldRequest, error) {
 	in := Reader{Rest: b}
-	m := HoldRequest{RoleChange: in.String(turnMax), Topic: in.ID(), Name: in.String(nameMax), Validate: in.Bool()}
+	m := HoldRequest{RoleChange: in.String(roleChangeIDMax), Topic: in.ID(), Name: in.String(nameMax), Validate: in.Bool()}
 	return m, in.End()
 }
 

@@ -21,7 +21,7 @@ func reader[T any](decode func([]byte) (T, error)) func([]byte) (any, error) {
 	return func(b []byte) (any, error) { return decode(b) }
 }
 
-func turnMessages() map[string]message {
+func roleChangeMessages() map[string]message {
 	id, other := kafka.TopicID{1, 15: 2}, kafka.TopicID{3}
 	log := Log{
 		Start: 1, End: 9, CleanedTo: 2, Stop: kafka.NoOffset, Born: true,
@@ -35,15 +35,15 @@ func turnMessages() map[string]message {
 		"hand over":   {HandOverRequest{RoleChange: "R", Topic: id, Ends: []kafka.Offset{4}}.Encode(), reader(DecodeHandOverRequest)},
 		"reverse":     {ReverseRequest{RoleChange: "R", Topic: id, End: true}.Encode(), reader(DecodeReverseRequest)},
 		"reversed":    {ReverseAnswer{Word: "LIVE", Halted: true, Ends: []kafka.Offset{1, 2}}.Encode(), reader(DecodeReverseAnswer)},
-		"pledge":      {HoldRequest{RoleChange: "P", Topic: id, Name: "t", Validate: true}.Encode(), reader(DecodeHoldRequest)},
-		"pledged":     {HoldAnswer{Topic: id, Partitions: 3, StoppedMs: 4, Compacted: true, DeleteRetentionMs: 5}.Encode(), reader(DecodeHoldAnswer)},
+		"hold":        {HoldRequest{RoleChange: "P", Topic: id, Name: "t", Validate: true}.Encode(), reader(DecodeHoldRequest)},
+		"held":        {HoldAnswer{Topic: id, Partitions: 3, StoppedMs: 4, Compacted: true, DeleteRetentionMs: 5}.Encode(), reader(DecodeHoldAnswer)},
 		"lineage":     {LineageRequest{First: 2, Below: []kafka.Offset{5, 6}}.Encode(), reader(DecodeLineageRequest)},
 		"lineage too": {LineageAnswer{Partitions: 4, Logs: []Log{log, {Stop: 3}}}.Encode(), reader(DecodeLineageAnswer)},
 	}
 }
 
 func TestRoleChangeMessagesRoundTrip(t *testing.T) {
-	for name, m := range turnMessages() {
+	for name, m := range roleChangeMessages() {
 		first, err := m.read(m.body)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -74,8 +74,8 @@ func TestALineageRequestBeginsAtAPartition(t *testing.T) {
 	}
 }
 
-func FuzzTurnMessages(f *testing.F) {
-	all := turnMessages()
+func FuzzRoleChangeMessages(f *testing.F) {
+	all := roleChangeMessages()
 	for _, m := range all {
 		f.Add(m.body)
 	}

@@ -156,7 +156,7 @@ func TestReconfigure(t *testing.T) {
 	mirror := map[string]string{"max.message.bytes": "1"}
 	maps.Copy(mirror, set)
 	if again, _ := Reconfigure(ConfigFacts{Source: source, Mirror: mirror, Check: taken}); len(again) != 0 {
-		t.Errorf("C34: a second round sets %v", again)
+		t.Errorf("a second round sets %v", again)
 	}
 	_, skipped = Reconfigure(ConfigFacts{Source: map[string]string{"cleanup.policy": "bad"}, Check: taken})
 	if len(skipped) != 1 || !skipped[0].Vital {
@@ -213,11 +213,11 @@ func TestOffsetsAreClampedToTheMirror(t *testing.T) {
 	}
 	p = CopyOffsets([]Commit{{tp(2), 50, "new"}}, bound, map[kafka.TopicPartition]Commit{mirror: {mirror, 50, "same"}})
 	if len(p.Copies) != 1 {
-		t.Errorf("C25: other metadata at the same offset: %+v", p)
+		t.Errorf("other metadata at the same offset: %+v", p)
 	}
 	zero := func(at kafka.TopicPartition) (Bound, bool) { return Bound{Mirror: at, End: 10}, true }
 	if p := CopyOffsets([]Commit{{tp(0), 0, ""}}, zero, nil); len(p.Copies) != 1 || p.Copies[0].Offset != 0 {
-		t.Errorf("C22: offset 0: %+v", p)
+		t.Errorf("offset 0: %+v", p)
 	}
 }
 
@@ -309,17 +309,17 @@ func TestContactFollowsProbes(t *testing.T) {
 		t.Errorf("last success %v", c.LastOK)
 	}
 	if w := ProbeWait(Contact{Reach: Misconfigured}, 100*time.Millisecond); w < time.Second {
-		t.Errorf("C74: refused credentials are tried again after %v", w)
+		t.Errorf("refused credentials are tried again after %v", w)
 	}
 }
 
 func TestPromoteObstacles(t *testing.T) {
-	level := PromoteFacts{Topic: "t", DataLevel: true, SourcePartitions: 3, MirrorPartitions: 3}
-	if got := PromoteObstacles(level); len(got) != 0 {
+	caughtUp := PromoteFacts{Topic: "t", CaughtUp: true, SourcePartitions: 3, MirrorPartitions: 3}
+	if got := PromoteObstacles(caughtUp); len(got) != 0 {
 		t.Errorf("nothing stands in the way, but %v", got)
 	}
 	for name, change := range map[string]func(*PromoteFacts){
-		"lag":        func(f *PromoteFacts) { f.DataLevel = false },
+		"lag":        func(f *PromoteFacts) { f.CaughtUp = false },
 		"fault":      func(f *PromoteFacts) { f.Judged = Judged{Judgement: Wait, Problem: Problem{codeAuthorization, "x"}} },
 		"configs":    func(f *PromoteFacts) { f.ConfigProblems = []Problem{{codeAuthorization, "x"}} },
 		"changed":    func(f *PromoteFacts) { f.ConfigsChanged = true },
@@ -328,13 +328,13 @@ func TestPromoteObstacles(t *testing.T) {
 		"offsets":    func(f *PromoteFacts) { f.OffsetsWanted = true },
 		"group":      func(f *PromoteFacts) { f.OffsetProblems = []Problem{{"CONSUMER_GROUP_IN_USE_ERROR", "x"}} },
 	} {
-		f := level
+		f := caughtUp
 		change(&f)
 		if got := PromoteObstacles(f); len(got) != 1 {
 			t.Errorf("%s: %v, want one obstacle", name, got)
 		}
 	}
-	done := level
+	done := caughtUp
 	done.OffsetsWanted, done.OffsetsDone = true, true
 	if got := PromoteObstacles(done); len(got) != 0 {
 		t.Errorf("offsets are synced, but %v", got)
@@ -381,7 +381,7 @@ func TestAutoCreate(t *testing.T) {
 	}}
 	got, problems = AutoCreate(long)
 	if len(got) != 2 || len(problems) != 1 || problems[0].Code != codeInvalidTopic {
-		t.Errorf("C46: %d created, problems %v", len(got), problems)
+		t.Errorf("%d created, problems %v", len(got), problems)
 	}
 	alike := AutoCreateFacts{Filters: filters, Taken: free, Collides: func(m string) string {
 		if m == "usa_clicks" {
@@ -391,7 +391,7 @@ func TestAutoCreate(t *testing.T) {
 	}, Source: []SourceTopic{{Name: "usa_clicks"}, {Name: "fine"}}}
 	got, problems = AutoCreate(alike)
 	if !slices.Equal(got, []string{"fine"}) || len(problems) != 1 || !strings.Contains(problems[0].Text, "usa.clicks") {
-		t.Errorf("C47: %v, %v", got, problems)
+		t.Errorf("%v, %v", got, problems)
 	}
 }
 
@@ -507,7 +507,7 @@ func TestACLsWithAPrefix(t *testing.T) {
 		t.Errorf("missing %v, problems %v", want, problems)
 	}
 	if again, _ := SyncACLs(f); len(again) != 0 {
-		t.Errorf("C34: a second round changes %v", again)
+		t.Errorf("a second round changes %v", again)
 	}
 	f.GroupPrefix, f.Copied = "usa_", nil
 	changes, _ = SyncACLs(f)

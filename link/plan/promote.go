@@ -10,7 +10,7 @@ import (
 type PromoteFacts struct {
 	Topic            string
 	Judged           Judged // faults of its partitions
-	DataLevel        bool   // the source had no more records and no open transaction, with its current leader epoch
+	CaughtUp         bool   // the source had no more records and no open transaction, with its current leader epoch
 	DataText         string // what was missing
 	SourcePartitions int32  // 0 if unknown
 	MirrorPartitions int32
@@ -28,7 +28,7 @@ func PromoteObstacles(f PromoteFacts) []Problem {
 	if f.Judged.Judgement != Well {
 		list = append(list, f.Judged.Problem)
 	}
-	if !f.DataLevel && !plant.On("promote-unchecked") {
+	if !f.CaughtUp && !plant.On("promote-unchecked") {
 		text := f.DataText
 		if text == "" {
 			text = "the mirror topic has not caught up with its source"

@@ -60,9 +60,9 @@ func Recopy(f RecopyFacts) RecopyStep {
 type CopyFacts struct {
 	Taken  bool // the copy has replaced the mirror
 	Copied bool // it is fetched, and the source has responded without a fault
-	// Level is set if the copy has all records of the source's last response. Then the newer values of all compacted records are below the end
+	// CaughtUp is set if the copy has all records of the source's last response. Then the newer values of all compacted records are below the end
 	// of the copy.
-	Level               bool
+	CaughtUp            bool
 	Full                bool // the volume has no space for it
 	CopyEnd, MirrorEnd  kafka.Offset
 	Compared, Different bool // result of comparing the records that both have
@@ -87,7 +87,7 @@ func CopyNext(f CopyFacts) CopyStep {
 		return CopyNothing
 	case f.Full || f.Different:
 		return CopyGiveUp
-	case !f.Copied || f.CopyEnd < f.MirrorEnd || !f.Level && !plant.On("copy-not-level"):
+	case !f.Copied || f.CopyEnd < f.MirrorEnd || !f.CaughtUp && !plant.On("copy-not-caught-up"):
 		return CopyFetch
 	case !f.Compared:
 		return CopyCompare

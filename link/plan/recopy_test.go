@@ -59,14 +59,14 @@ func TestWhenACopyReplacesTheMirror(t *testing.T) {
 	}{
 		{"not fetched yet", CopyFacts{}, CopyFetch},
 		{"behind", CopyFacts{Copied: true, CopyEnd: 9, MirrorEnd: 10}, CopyFetch},
-		{"level", CopyFacts{Copied: true, Level: true, CopyEnd: 10, MirrorEnd: 10}, CopyCompare},
+		{"level", CopyFacts{Copied: true, CaughtUp: true, CopyEnd: 10, MirrorEnd: 10}, CopyCompare},
 		// The source can have compacted records before they were copied. Their newer values can be above the end of the
 		// copy.
 		{"behind the source", CopyFacts{Copied: true, CopyEnd: 10, MirrorEnd: 10, Compared: true}, CopyFetch},
-		{"compared", CopyFacts{Copied: true, Level: true, CopyEnd: 11, MirrorEnd: 10, Compared: true}, CopySwap},
-		{"compared, behind again", CopyFacts{Level: true, Copied: true, CopyEnd: 9, MirrorEnd: 10, Compared: true}, CopyFetch},
-		{"compared, in error", CopyFacts{Level: true, CopyEnd: 11, MirrorEnd: 10, Compared: true}, CopyFetch},
-		{"different", CopyFacts{Level: true, Copied: true, CopyEnd: 11, MirrorEnd: 10, Compared: true, Different: true}, CopyGiveUp},
+		{"compared", CopyFacts{Copied: true, CaughtUp: true, CopyEnd: 11, MirrorEnd: 10, Compared: true}, CopySwap},
+		{"compared, behind again", CopyFacts{CaughtUp: true, Copied: true, CopyEnd: 9, MirrorEnd: 10, Compared: true}, CopyFetch},
+		{"compared, in error", CopyFacts{CaughtUp: true, CopyEnd: 11, MirrorEnd: 10, Compared: true}, CopyFetch},
+		{"different", CopyFacts{CaughtUp: true, Copied: true, CopyEnd: 11, MirrorEnd: 10, Compared: true, Different: true}, CopyGiveUp},
 		{"full", CopyFacts{Full: true}, CopyGiveUp},
 		{"in its place", CopyFacts{Taken: true, Full: true}, CopyNothing},
 	} {

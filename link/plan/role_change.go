@@ -106,7 +106,7 @@ func Speak(f RoleChangeFacts, id string) Word {
 	}
 	current := f.ID == id && !f.Over
 	dead := Dead
-	if n <= f.Stopped && !plant.On("stopped-turn-called-dead") {
+	if n <= f.Stopped && !plant.On("completed-called-aborted") {
 		// It has been a regular topic since, perhaps because it completed this reversal, and is a mirror of another topic now.
 		dead = Aborted
 	}
@@ -252,7 +252,7 @@ func MayFreeze(f SideFacts, id string) error {
 // its remaining steps. frozen means that partitions are still frozen for it. held means that the topic on the other cluster is still held for it.
 func CheckRoleChange(topic string, e mirror.Event, frozen, held bool) error {
 	switch {
-	case plant.On("turn-forgotten"):
+	case plant.On("change-forgotten"):
 	case frozen:
 		return kafka.Errorf(kafka.ReassignmentInProgress, "Topic '%s' has an earlier reversal or restore in progress. Try again in a moment.", topic)
 	case held && e == mirror.ReverseAsked:
@@ -317,10 +317,10 @@ func noLater(id, last string) bool {
 // does not prevent a new one. A topic has only one role change at a time, so the earlier one has ended, and its request arrived late.
 func CheckHold(f HoldFacts, id string, topic kafka.TopicID, cluster string) error {
 	switch {
-	case ReleasedHold(f.ReleasedHold, id) && !plant.On("withdrawn-pledge-given"):
+	case ReleasedHold(f.ReleasedHold, id) && !plant.On("released-hold-given"):
 		return kafka.Errorf(kafka.FencedStateEpoch, "An operator released topic '%s' from this restore, so the restore cannot continue. Fail over "+
 			"the topic that is being restored. No records were removed from it, and you can restore it again.", f.Topic)
-	case f.Related(topic, cluster) || f.Recorded && plant.On("pledge-to-anybody"):
+	case f.Related(topic, cluster) || f.Recorded && plant.On("hold-for-anybody"):
 		return f.checkHoldNow(id)
 	case !f.Recorded && f.Of != "":
 		return kafka.Errorf(kafka.UnknownTopicOrPartition, "Topic '%s' mirrored a topic of cluster %s over another cluster link, "+

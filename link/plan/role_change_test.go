@@ -44,10 +44,10 @@ func TestReportedStateOfAReversal(t *testing.T) {
 		{"completed", at(mirror.Stopped, second, false, true, false), second, Completed},
 		{"completed with pause", at(mirror.Stopped, second, false, true, true), second, CompletedPaused},
 		{"an earlier one of a topic that is stopped", at(mirror.Stopped, second, false, true, false), first, Aborted},
-		{"completed, and in another turn by now", at(mirror.PendingMirror, "x", false, false, false), second, Aborted},
+		{"completed, and in another reversal by now", at(mirror.PendingMirror, "x", false, false, false), second, Aborted},
 		{"never ordered", at(mirror.Active, second, true, false, false), RoleChangeID(topic, 3), Unheard},
 		{"completed, and a mirror of a third since", RoleChangeFacts{State: mirror.Active, Topic: topic, RoleChanges: 1, Stopped: 1, ID: second, Recorded: true}, first, Aborted},
-		{"completed, and in a turn of its own since", RoleChangeFacts{State: mirror.PendingSynchronize, Topic: topic, RoleChanges: 2, Stopped: 1, ID: second, Recorded: true}, first, Aborted},
+		{"completed, and in a reversal of its own since", RoleChangeFacts{State: mirror.PendingSynchronize, Topic: topic, RoleChanges: 2, Stopped: 1, ID: second, Recorded: true}, first, Aborted},
 		{"dead since it last stopped", RoleChangeFacts{State: mirror.Active, Topic: topic, RoleChanges: 2, Stopped: 1, ID: second, Over: true, Recorded: true}, second, Dead},
 		{"of another topic", at(mirror.Active, second, true, false, false), RoleChangeID(kafka.NewTopicID(), 1), Unheard},
 		{"no record", RoleChangeFacts{Topic: topic, RoleChanges: 2}, second, Unheard},
@@ -120,7 +120,7 @@ func TestWhenATopicIsFrozenHeldAndHandedOver(t *testing.T) {
 		}
 		facts := HoldFacts{SideFacts: SideFacts{Topic: "t", State: state}, Recorded: true, SourceTopicID: topic, SourceCluster: "A"}
 		if err := CheckHold(facts, "P", topic, "A"); (err == nil) != (state == mirror.Stopped) {
-			t.Errorf("pledge a topic that is %v: %v", state, err)
+			t.Errorf("hold a topic that is %v: %v", state, err)
 		}
 	}
 	stopped := HoldFacts{SideFacts: SideFacts{Topic: "t", State: mirror.Stopped, HeldFor: "P"}, Recorded: true, SourceTopicID: topic, SourceCluster: "A"}
@@ -200,29 +200,29 @@ func TestReleasedTopicIsNotHeldAgain(t *testing.T) {
 // A topic can be restored only from a copy of it, over any number of clusters. Otherwise, the error says what to do instead (rules T6,
 // T10).
 func TestRestoreNeedsACopyOfTheTopic(t *testing.T) {
-	topic, turn := kafka.NewTopicID(), RoleChangeID(kafka.NewTopicID(), 1)
+	topic, roleChange := kafka.NewTopicID(), RoleChangeID(kafka.NewTopicID(), 1)
 	facts := HoldFacts{SideFacts: SideFacts{Topic: "t", State: mirror.Stopped}, Of: "B", Ancestors: []Ancestor{{"B", kafka.NewTopicID()}, {"A", topic}}}
-	if err := CheckHold(facts, turn, topic, "A"); err != nil {
+	if err := CheckHold(facts, roleChange, topic, "A"); err != nil {
 		t.Errorf("a copy over another cluster: %v", err)
 	}
-	for name, other := range map[string]Ancestor{"made anew": {"A", kafka.NewTopicID()}, "of another cluster": {"C", topic}} {
-		err := CheckHold(facts, turn, other.Topic, other.Cluster)
+	for name, other := range map[string]Ancestor{"created again": {"A", kafka.NewTopicID()}, "of another cluster": {"C", topic}} {
+		err := CheckHold(facts, roleChange, other.Topic, other.Cluster)
 		if err == nil || !Final(kafka.CodeOf(err)) || !strings.Contains(err.Error(), "of cluster B") || !strings.Contains(err.Error(), "create it as a mirror of this one") {
 			t.Errorf("a topic %s: %v", name, err)
 		}
 	}
 	for _, state := range []mirror.State{mirror.Active, mirror.Failed, mirror.PendingSetup, mirror.Stopping} {
 		facts.State = state
-		if err := CheckHold(facts, turn, topic, "A"); err == nil || !strings.Contains(err.Error(), "not STOPPED") {
+		if err := CheckHold(facts, roleChange, topic, "A"); err == nil || !strings.Contains(err.Error(), "not STOPPED") {
 			t.Errorf("a copy that is %v: %v", state, err)
 		}
 	}
 	facts.State, facts.HeldFor = mirror.Stopped, RoleChangeID(kafka.NewTopicID(), 3)
-	if CheckHold(facts, turn, topic, "A") == nil {
+	if CheckHold(facts, roleChange, topic, "A") == nil {
 		t.Error("a copy that is held for somebody is held again")
 	}
-	facts.HeldFor, facts.ReleasedHold = "", turn
-	if CheckHold(facts, turn, topic, "A") == nil {
+	facts.HeldFor, facts.ReleasedHold = "", roleChange
+	if CheckHold(facts, roleChange, topic, "A") == nil {
 		t.Error("a hold that was taken back is given again")
 	}
 }

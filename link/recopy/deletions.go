@@ -15,8 +15,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Levels says how mirror topics stand to their sources.
-type Levels interface {
+// Lags says how mirror topics stand to their sources.
+type Lags interface {
 	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
 	CaughtUpAt(ctx context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time
 	// Note shows what is in the way of a topic, instead of what was noted before.
@@ -25,22 +25,22 @@ type Levels interface {
 
 // Deletions finds mirror topics of one link that may have missed deletions. It is used by one goroutine.
 type Deletions struct {
-	broker *records.Broker
-	link   Levels
-	name   string                       // the link's
-	level  map[kafka.TopicID]plan.Level // when topics were level with their sources
+	broker   *records.Broker
+	link     Lags
+	name     string                              // the link's
+	caughtUp map[kafka.TopicID]plan.LastCaughtUp // when topics were caught up with their sources
 }
 
 // NewDeletions watches the mirror topics of a link.
-func NewDeletions(broker *records.Broker, link Levels, name string) *Deletions {
-	return &Deletions{broker: broker, link: link, name: name, level: map[kafka.TopicID]plan.Level{}}
+func NewDeletions(broker *records.Broker, link Lags, name string) *Deletions {
+	return &Deletions{broker: broker, link: link, name: name, caughtUp: map[kafka.TopicID]plan.LastCaughtUp{}}
 }
 
-// Watch notes when mirror topics of compacted sources are level with them, and marks those that become level again after the source may have
+// Watch notes when mirror topics of compacted sources are caught up with them, and marks those that catch up again after the source may have
 // removed tombstones (rule T3). Such a topic continues, and is copied again beside its present logs. Watch reports whether it stored anything.
 func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored bool) {
 	now := d.broker.Now()
-	store := map[kafka.TopicID]levelFound{}
+	store := map[kafka.TopicID]caughtUpFound{}
 	var ids []kafka.TopicID
 	mirrors = d.watched(mirrors)
 	caughtUp := d.link.CaughtUpAt(ctx, mirrors)
@@ -51,17 +51,17 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		at, is := caughtUp[m.Topic.ID]
 		if !is || !states.Complete(m.Topic) {
 			if m.Rec.LevelMs == 0 {
-				store[m.Topic.ID] = levelFound{at: now}
+				store[m.Topic.ID] = caughtUpFound{at: now}
 				ids = append(ids, m.Topic.ID)
 			}
 			continue
 		}
 		problem, missed := plan.MissedDeletions(last, at, retention)
-		d.level[m.Topic.ID] = plan.Level{At: at, Ends: logEnds(m, states)}
+		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: logEnds(m, states)}
 		// What is stored is ahead of the clock where that was set back since: it must not stay so.
 		since := at.Sub(time.UnixMilli(m.Rec.LevelMs))
-		if every := plan.LevelStoredEvery(retention); missed || since >= every || since <= -every {
-			store[m.Topic.ID] = levelFound{at, problem}
+		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
+			store[m.Topic.ID] = caughtUpFound{at, problem}
 			ids = append(ids, m.Topic.ID)
 		}
 	}
@@ -77,7 +77,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		return true
 	})
 	if err != nil && ctx.Err() == nil {
-		d.broker.Logger.Warn("store when mirrors were level", "link", d.name, "error", err)
+		d.broker.Logger.Warn("store when mirrors were caught up", "link", d.name, "error", err)
 		return false
 	}
 	for _, m := range mirrors {
@@ -96,7 +96,7 @@ func (d *Deletions) watched(mirrors []records.Mirror) (list []records.Mirror) {
 		}
 		switch m.State {
 		case mirror.Stopped, mirror.PendingMirror, mirror.HandedOver, mirror.Reopening, mirror.PendingSetup:
-			delete(d.level, m.Topic.ID) // if it becomes a mirror topic again, its record says since when it has been caught up
+			delete(d.caughtUp, m.Topic.ID) // if it becomes a mirror topic again, its record says since when it has been caught up
 		default:
 			if m.State.Fetches() && !m.Rec.Paused {
 				list = append(list, m)
@@ -108,22 +108,22 @@ func (d *Deletions) watched(mirrors []records.Mirror) (list []records.Mirror) {
 
 func compacted(m records.Mirror) bool { return plan.Compacts(m.Topic.Configs["cleanup.policy"]) }
 
-// levelFound is what Watch stores of a mirror.
-type levelFound struct {
-	at      time.Time    // when it was level: not later than its source's answer, for what was deleted since then is not here
+// caughtUpFound is what Watch stores of a mirror.
+type caughtUpFound struct {
+	at      time.Time    // when it was caught up: not later than its source's answer, for what was deleted since then is not here
 	problem plan.Problem // empty for one that is well
 }
 
-// Last is when the topic was level, as far as this process knows, or what is stored of it.
-func (d *Deletions) Last(m records.Mirror) plan.Level {
+// Last is when the topic was caught up, as far as this process knows, or what is stored of it.
+func (d *Deletions) Last(m records.Mirror) plan.LastCaughtUp {
 	now := d.broker.Now()
-	last, known := d.level[m.Topic.ID]
+	last, known := d.caughtUp[m.Topic.ID]
 	if !known {
-		last = plan.StoredLevel(time.UnixMilli(m.Rec.LevelMs), now)
+		last = plan.StoredCaughtUp(time.UnixMilli(m.Rec.LevelMs), now)
 		if m.Rec.LevelMs == 0 {
-			last = plan.Level{At: now} // made just now, or before this was noted
+			last = plan.LastCaughtUp{At: now} // made just now, or before this was noted
 		}
-		d.level[m.Topic.ID] = last
+		d.caughtUp[m.Topic.ID] = last
 	}
 	return last
 }
@@ -187,15 +187,15 @@ func logEnds(m records.Mirror, states leaders.Parts[leaders.State]) []kafka.Offs
 
 const (
 	// tombstonesLeast is how long a tombstone counts as kept at the least, where only what is stored says when the mirror
-	// was level: that is stored once a minute. With delete.retention.ms=0 every start would mark a mirror that never was
+	// was caught up: that is stored once a minute. With delete.retention.ms=0 every start would mark a mirror that never was
 	// behind, and the mark would tell nobody anything.
 	tombstonesLeast = 90 * time.Second
-	// tombstonesSeen is the same where this process has seen the mirror level, which it looks at every second. A cleaner
+	// tombstonesSeen is the same where this process has seen the mirror caught up, which it looks at every second. A cleaner
 	// removes a tombstone in its second run over it at the earliest, and each waits 15 s by default.
 	tombstonesSeen = 10 * time.Second
 )
 
-// keptAtLeast is how long tombstones are kept after a mirror was level, as exactly as that is known.
+// keptAtLeast is how long tombstones are kept after a mirror was caught up, as exactly as that is known.
 func keptAtLeast(configs map[string]string, seen bool) time.Duration {
 	if !seen {
 		return max(deleteRetention(configs), tombstonesLeast)

@@ -8,13 +8,13 @@ import (
 	"github.com/hawserio/hawser/link/plan"
 )
 
-// A mirror that is looked at every second, and stored as level once a minute, is not behind for that (rule T3).
+// A mirror that is looked at every second, and stored as caught up once a minute, is not behind for that (rule T3).
 func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 	now := time.Now()
-	stored, seen := plan.Level{}, plan.Level{Ends: []kafka.Offset{1}}
+	stored, seen := plan.LastCaughtUp{}, plan.LastCaughtUp{Ends: []kafka.Offset{1}}
 	for _, c := range []struct {
 		value string
-		last  plan.Level
+		last  plan.LastCaughtUp
 		want  time.Duration
 	}{
 		{"0", stored, tombstonesLeast},
@@ -29,13 +29,13 @@ func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 		}
 	}
 	none := map[string]string{"delete.retention.ms": "0"}
-	missed := func(ago time.Duration, last plan.Level) bool {
+	missed := func(ago time.Duration, last plan.LastCaughtUp) bool {
 		last.At = now.Add(-ago)
 		_, missed := plan.MissedDeletions(last, now, keptAtLeast(none, last.Ends != nil))
 		return missed
 	}
-	if missed(plan.LevelStoredEvery(0)+10*time.Second, stored) || missed(5*time.Second, seen) {
-		t.Error("a mirror that was level at the last look is marked")
+	if missed(plan.CaughtUpStoredEvery(0)+10*time.Second, stored) || missed(5*time.Second, seen) {
+		t.Error("a mirror that was caught up at the last look is marked")
 	}
 	if !missed(5*time.Minute, stored) || !missed(11*time.Second, seen) {
 		t.Error("a mirror that was away is not marked")

@@ -20,7 +20,7 @@ import (
 // compared is what a comparison of a copy with its mirror has found.
 type compared struct{ different string }
 
-// takePlaces compares copies that are level, and puts them in their mirrors' places; it reports whether any came on.
+// takePlaces compares copies that are caught up, and puts them in their mirrors' places; it reports whether any came on.
 func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 	img := c.broker.Metadata.Image()
 	if rec := img.Mirrors[m.Topic.ID]; rec == nil || rec.Recopy == nil || rec.Recopy.ID != m.Rec.Recopy.ID {
@@ -77,7 +77,7 @@ func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
 	found, is := c.compared[one.copied]
 	f.Copied = s.Fault == plan.NoFault && !s.LastContact.IsZero()
 	// A copy that goes beyond its source's end has what the source has lost since, and is cut first.
-	f.Level = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd
+	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd
 	f.Full = s.Fault == plan.TargetFull
 	f.CopyEnd, f.MirrorEnd = one.copy.Offsets().HighWatermark, one.mirror.Offsets().HighWatermark
 	f.Compared, f.Different = is || one.damaged, found.different != ""

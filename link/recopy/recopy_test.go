@@ -26,19 +26,19 @@ type ended struct {
 
 func (e ended) Offsets() partition.Offsets { return e.at }
 
-// TestCopyIsLevelOnceItIsComparedWithItsSource: a copy that ends behind its source's end has records that the source has lost since. What
+// TestCopyIsCaughtUpOnceItIsComparedWithItsSource: a copy that ends behind its source's end has records that the source has lost since. What
 // replaced records that are gone everywhere may be above its end otherwise.
-func TestCopyIsLevelOnceItIsComparedWithItsSource(t *testing.T) {
+func TestCopyIsCaughtUpOnceItIsComparedWithItsSource(t *testing.T) {
 	pool := &answers{}
 	c := &Runner{pool: pool, compared: map[kafka.PartitionID]compared{}}
 	one := pair{mirror: ended{}, copy: ended{at: partition.Offsets{HighWatermark: 9, LogEnd: 10}}}
 	for _, s := range []struct {
 		end      kafka.Offset
 		compared bool
-		level    bool
+		caughtUp bool
 	}{{-1, false, false}, {12, true, false}, {10, false, false}, {10, true, true}, {9, true, false}} {
 		pool.status = fetcher.Status{SourceEnd: s.end, Compared: s.compared}
-		if got := c.facts(records.Mirror{Topic: &meta.Topic{Name: "keys"}}, one).Level; got != s.level {
+		if got := c.facts(records.Mirror{Topic: &meta.Topic{Name: "keys"}}, one).CaughtUp; got != s.caughtUp {
 			t.Errorf("a copy that ends at 10, its source at %d, compared %v: level %v", s.end, s.compared, got)
 		}
 	}

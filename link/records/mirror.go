@@ -124,12 +124,12 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 		rec.Paused = false
 	}
 	if change == mirror.ReversalOver && rec.RoleChange != nil {
-		turn := *rec.RoleChange
-		turn.Over = true
-		rec.RoleChange = &turn
+		roleChange := *rec.RoleChange
+		roleChange.Over = true
+		rec.RoleChange = &roleChange
 		if e == mirror.FailoverAsked || e == mirror.FailoverForced {
 			// The other cluster may not hear of it before it asks to freeze the topic again.
-			rec.Ended = plan.WithEnded(rec.Ended, rec.Topic, turn.ID)
+			rec.Ended = plan.WithEnded(rec.Ended, rec.Topic, roleChange.ID)
 		}
 	}
 	return change != mirror.Nothing

@@ -22,22 +22,22 @@ var peeksAt = []time.Duration{5 * time.Millisecond, 20 * time.Millisecond, 50 * 
 
 // ahead is what one reversal has found out early. Runner.mu guards it.
 type ahead struct {
-	turn   string
-	groups []string        // of the source, that have committed offsets for the topic
-	known  bool            // groups was read
-	search chan struct{}   // closed when the search for groups has ended; nil for none
-	logs   []plan.LogFacts // the source's, as last told
-	peeks  int             // questions for them that are under way, or about to be
-	news   chan struct{}   // room for one: logs or peeks have changed
-	called chan struct{}   // room for one: the source has called back
-	end    context.CancelFunc
+	roleChange string
+	groups     []string        // of the source, that have committed offsets for the topic
+	known      bool            // groups was read
+	search     chan struct{}   // closed when the search for groups has ended; nil for none
+	logs       []plan.LogFacts // the source's, as last told
+	peeks      int             // questions for them that are under way, or about to be
+	news       chan struct{}   // room for one: logs or peeks have changed
+	called     chan struct{}   // room for one: the source has called back
+	end        context.CancelFunc
 }
 
 // aheadOf is what was found for the role change that m is in; nil for nothing.
 func (r *Runner) aheadOf(m records.Mirror) *ahead {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a := r.ahead[m.Topic.ID]; a != nil && a.turn == m.Rec.RoleChange.ID {
+	if a := r.ahead[m.Topic.ID]; a != nil && a.roleChange == m.Rec.RoleChange.ID {
 		return a
 	}
 	return nil
@@ -53,7 +53,7 @@ func (r *Runner) prepare(ctx context.Context, m records.Mirror) []plan.Problem {
 		return problems
 	}
 	ctx, end := context.WithCancel(ctx)
-	a := &ahead{turn: m.Rec.RoleChange.ID, news: make(chan struct{}, 1), called: make(chan struct{}, 1), end: end}
+	a := &ahead{roleChange: m.Rec.RoleChange.ID, news: make(chan struct{}, 1), called: make(chan struct{}, 1), end: end}
 	r.mu.Lock()
 	r.ahead[m.Topic.ID] = a
 	r.mu.Unlock()

@@ -36,7 +36,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 	case err != nil:
 		return restLong, &failure{records.PeerCodeOf(err), "request the restore from the other cluster", err}
 	}
-	cuts, level, err := r.findTruncations(ctx, m, held, ends)
+	cuts, caughtUp, err := r.findTruncations(ctx, m, held, ends)
 	switch {
 	case err != nil && isFinal(err):
 		return r.cancelRestore(ctx, m, &failure{records.PeerCodeOf(err), "the histories cannot be compared", err})
@@ -56,7 +56,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 	}
 	_, err = r.advance(ctx, m, mirror.CutsStored, func(rec *meta.Mirror) {
 		rec.RoleChange.Cuts = stored
-		rec.LevelMs = level.UnixMilli()
+		rec.LevelMs = caughtUp.UnixMilli()
 		if bytes > 0 {
 			rec.RoleChange.Quarantine = quarantineName(m.Topic, m.Rec.RoleChange.SinceMs)
 		}
@@ -106,11 +106,11 @@ func (r *Runner) cancelRestore(ctx context.Context, m records.Mirror, why *failu
 
 // findTruncations compares the logs of both clusters and decides for each partition where to truncate. It asks for the other cluster's leader epochs
 // first, and then for the batches below the point where they part. ends bound this cluster's logs; nil means as they are. level is since when
-// the topic will count as level with the other one.
+// the topic will count as caught up with the other one.
 func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held peer.HoldAnswer,
-	ends []kafka.Offset) (cuts []plan.Cut, level time.Time, err error) {
+	ends []kafka.Offset) (cuts []plan.Cut, caughtUp time.Time, err error) {
 	if held.Partitions < m.Topic.Partitions {
-		return nil, level, kafka.Errorf(kafka.InvalidRequest,
+		return nil, caughtUp, kafka.Errorf(kafka.InvalidRequest,
 			"The topic has %d partitions here and %d on the other cluster, and partitions cannot be removed.", m.Topic.Partitions,
 			held.Partitions)
 	}
@@ -123,10 +123,10 @@ func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held pee
 			below = common
 		}
 		if theirs, err = r.remoteLogs(ctx, m, n, below); err != nil {
-			return nil, level, err
+			return nil, caughtUp, err
 		}
 		if mine, err = r.localLogs(ctx, m, common); err != nil {
-			return nil, level, err
+			return nil, caughtUp, err
 		}
 		for p := range mine {
 			if ends != nil {
@@ -144,7 +144,7 @@ func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held pee
 		unseen := held.Compacted && age > held.DeleteRetentionMs && theirs[p].CleanedTo > common[p]
 		cuts[p] = plan.FindTruncation(mine[p], theirs[p], common[p], unseen)
 	}
-	return cuts, plan.RestoredLevel(cuts, theirs, time.UnixMilli(held.StoppedMs), now), nil
+	return cuts, plan.RestoredCaughtUp(cuts, theirs, time.UnixMilli(held.StoppedMs), now), nil
 }
 
 // restore truncates the topic and lets it follow the other one.

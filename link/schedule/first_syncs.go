@@ -14,9 +14,9 @@ import (
 
 // firstSyncs is which mirror topics have caught up with their sources since the link was started. One goroutine uses it.
 type firstSyncs struct {
-	level map[kafka.TopicID]bool
-	due   bool // some have, and no sync of offsets was started since
-	begun time.Time
+	caughtUp map[kafka.TopicID]bool
+	due      bool // some have, and no sync of offsets was started since
+	begun    time.Time
 }
 
 // firstSyncEvery is how often such a sync is started at most. A thousand mirror topics catch up one after the other.
@@ -29,12 +29,12 @@ func (t *Tasks) SyncFirst(ctx context.Context, mirrors []records.Mirror) {
 	if !t.link.Settings().Offsets.Wanted() {
 		return // when it is turned on, a sync begins at once
 	}
-	if len(first.level) > 2*len(mirrors)+100 {
-		clear(first.level) // mostly of deleted topics
+	if len(first.caughtUp) > 2*len(mirrors)+100 {
+		clear(first.caughtUp) // mostly of deleted topics
 	}
-	waiting := slices.DeleteFunc(slices.Clone(mirrors), func(m records.Mirror) bool { return m.State != mirror.Active || first.level[m.Topic.ID] })
+	waiting := slices.DeleteFunc(slices.Clone(mirrors), func(m records.Mirror) bool { return m.State != mirror.Active || first.caughtUp[m.Topic.ID] })
 	for _, m := range t.topics.CaughtUpOnce(ctx, waiting) {
-		first.level[m.Topic.ID], first.due = true, true
+		first.caughtUp[m.Topic.ID], first.due = true, true
 	}
 	if now := t.broker.Now(); first.due && now.Sub(first.begun) >= firstSyncEvery {
 		first.due, first.begun = false, now

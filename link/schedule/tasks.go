@@ -80,7 +80,7 @@ func (r runners) all() []*task.Runner {
 // New makes the tasks of a link. Run runs them.
 func New(broker *records.Broker, link Link, topics Topics, roles func() Roles, id kafka.TopicID, name string) *Tasks {
 	t := &Tasks{broker: broker, link: link, topics: topics, roles: roles, id: id, name: name, last: newLastSyncs(),
-		first: firstSyncs{level: map[kafka.TopicID]bool{}}}
+		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := local{t}
 	src := func() (task.Source, error) { return link.KnownSource() }
 	t.configs = &task.Configs{Source: src, Here: here, Include: func() []string { return link.Settings().Configs.Include }}

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write docs/reasons.md anew")
+var rewrite = flag.Bool("rewrite", false, "write docs/reasons.md again")
 
 const reasonsPath = "../../docs/reasons.md"
 

@@ -213,13 +213,13 @@ func TestOffsetsAreCopiedToTheMirrorTopic(t *testing.T) {
 	res := o.Run(t.Context())
 	at := kafka.TopicPartition{Topic: "w_s"}
 	if h.commits["w_a"][at].Offset != 90 || len(h.commits) != 1 {
-		t.Errorf("C31, C32: commits %v", h.commits)
+		t.Errorf("commits %v", h.commits)
 	}
 	if res.Err != nil || len(res.Problems) != 2 || res.Problems[0].Code != "AUTHORIZATION_ERROR" || res.Problems[1].Code != "CONSUMER_GROUP_IN_USE_ERROR" {
-		t.Errorf("C23, C27: %+v", res)
+		t.Errorf("%+v", res)
 	}
 	if again := o.Run(t.Context()); again.Changed != 0 {
-		t.Errorf("C34: a second round writes %d", again.Changed)
+		t.Errorf("a second round writes %d", again.Changed)
 	}
 	if !slices.Equal(h.renewed, []string{"w_a w_s-0 90"}) {
 		t.Errorf("renewed %q: what the source still has must not expire here", h.renewed)
@@ -472,7 +472,7 @@ func TestACLSync(t *testing.T) {
 		t.Errorf("%+v, here %v", res, h.copied)
 	}
 	if res := sync.Run(t.Context()); res.Changed != 0 {
-		t.Errorf("C34: a second round changes %d", res.Changed)
+		t.Errorf("a second round changes %d", res.Changed)
 	}
 	s.acls = nil
 	if res := sync.Run(t.Context()); res.Changed != 1 || len(h.copied) != 0 {
@@ -495,7 +495,7 @@ func TestACLSync(t *testing.T) {
 	}
 	s.err = kafka.SecurityDisabled
 	if res := sync.Run(t.Context()); res.Err == nil || res.Problems[0].Code != "SECURITY_DISABLED_ERROR" {
-		t.Errorf("C41: %+v", res)
+		t.Errorf("%+v", res)
 	}
 	s.err = nil
 	for i := range aclsMax + 1 {

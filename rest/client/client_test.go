@@ -77,11 +77,11 @@ func TestEmptyNamesAreNotSent(t *testing.T) {
 	}
 }
 
-// TestAnOrderThatIsRedirectedIsNotTakenForDone has a server in between that sends all to another address, as from http to https.
-func TestAnOrderThatIsRedirectedIsNotTakenForDone(t *testing.T) {
-	door := resttest.New(t).Serve(t)
+// TestARedirectedCommandIsAnError has a server in between that sends all to another address, as from http to https.
+func TestARedirectedCommandIsAnError(t *testing.T) {
+	endpoint := resttest.New(t).Serve(t)
 	between := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, rq *http.Request) {
-		http.Redirect(w, rq, door+rq.URL.RequestURI(), http.StatusMovedPermanently)
+		http.Redirect(w, rq, endpoint+rq.URL.RequestURI(), http.StatusMovedPermanently)
 	}))
 	defer between.Close()
 	rest, err := client.New(between.URL, client.Options{})
@@ -92,7 +92,7 @@ func TestAnOrderThatIsRedirectedIsNotTakenForDone(t *testing.T) {
 		t.Errorf("a question was not followed to where it is answered: %v", err)
 	}
 	_, err = rest.CreateTopic(t.Context(), api.CreateTopicRequest{TopicName: "t"})
-	if e := (*client.Error)(nil); !errors.As(err, &e) || e.Status != 301 || !strings.Contains(e.Message, "a redirect to "+door) {
+	if e := (*client.Error)(nil); !errors.As(err, &e) || e.Status != 301 || !strings.Contains(e.Message, "a redirect to "+endpoint) {
 		t.Errorf("the order ended with %v", err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-// The vendor's own Go client against the door: what it cannot decode, its users cannot use.
+// The vendor's own Go client against the server: what it cannot decode, its users cannot use.
 
 func officialClient(t *testing.T, c *resttest.Cluster) (context.Context, official.ClusterLinkingV3Api) {
 	t.Helper()

@@ -21,13 +21,13 @@ const ClusterID = "hawserTestCluster_0001"
 
 // Cluster is an in-memory cluster. Tests set it up through its fields and methods.
 type Cluster struct {
-	Links  *Links
-	Topics *Topics
-	Groups *Groups
-	Users  *Users
-	Quotas *Quotas
-	Check  *Checker
-	Door   http.Handler
+	Links   *Links
+	Topics  *Topics
+	Groups  *Groups
+	Users   *Users
+	Quotas  *Quotas
+	Check   *Checker
+	Handler http.Handler
 }
 
 // New returns a cluster with a checked server. with can change the dependencies of the server.
@@ -38,13 +38,13 @@ func New(tb testing.TB, with ...func(*rest.Deps)) *Cluster {
 	for _, change := range with {
 		change(&deps)
 	}
-	c.Door = c.Check.Wrap(tb, rest.Handler(deps))
+	c.Handler = c.Check.Wrap(tb, rest.Handler(deps))
 	return c
 }
 
 // Serve starts the server on a local port until the test ends, and returns its URL.
 func (c *Cluster) Serve(tb testing.TB) string {
-	srv := httptest.NewServer(c.Door)
+	srv := httptest.NewServer(c.Handler)
 	tb.Cleanup(srv.Close)
 	return srv.URL
 }

@@ -43,12 +43,12 @@ type Links struct {
 	Offline []link.Offline
 	// ReleasedHold is returned as the restore from which each command releases a topic.
 	ReleasedHold *link.ReleasedTopic
-	// After is called at the end of each order.
+	// After is called at the end of each command.
 	After func()
 	// Ordinary has topics that are not mirror topics, which a restore can select too.
 	Ordinary []string
-	// Ordered has the commands that were run, such as "promote my-link a,b".
-	Ordered []string
+	// Commands has the commands that were run, such as "promote my-link a,b".
+	Commands []string
 }
 
 // NewLinks returns a value without links.
@@ -461,10 +461,10 @@ func (ls *Links) Command(_ context.Context, name string, cmd link.Command) ([]li
 	}
 	var out []link.Outcome
 	for _, topic := range topics {
-		out = append(out, ls.orderOne(name, cmd.Verb, topic, cmd.ValidateOnly))
+		out = append(out, ls.runCommand(name, cmd.Verb, topic, cmd.ValidateOnly))
 	}
 	if !cmd.ValidateOnly {
-		ls.Ordered = append(ls.Ordered, fmt.Sprintf("%s %s %s", shown(cmd), name, strings.Join(topics, ",")))
+		ls.Commands = append(ls.Commands, fmt.Sprintf("%s %s %s", shown(cmd), name, strings.Join(topics, ",")))
 	}
 	return out, nil
 }
@@ -503,7 +503,7 @@ func (ls *Links) matching(name string, cmd link.Command) []string {
 	return topics
 }
 
-func (ls *Links) orderOne(name string, verb link.Verb, topic string, validateOnly bool) link.Outcome {
+func (ls *Links) runCommand(name string, verb link.Verb, topic string, validateOnly bool) link.Outcome {
 	m, ok := ls.mirrors[name+"/"+topic]
 	if !ok && slices.Contains(ls.Ordinary, topic) && verb == link.TruncateAndRestore {
 		return link.Outcome{Topic: topic}

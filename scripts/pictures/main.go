@@ -170,7 +170,7 @@ func end(cmd *exec.Cmd) {
 	_ = cmd.Wait()
 }
 
-// hawser runs a command line against the REST door.
+// hawser runs a command line against the REST API.
 func hawser(ctx context.Context, http string, in io.Reader, args ...string) error {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(os.Environ(), "HAWSER_REST_URL=http://"+http)

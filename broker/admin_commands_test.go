@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// TestEveryOrderByAnAdminClient makes a mirror with CreateTopics and takes it through its life with IncrementalAlterConfigs alone.
-func TestEveryOrderByAnAdminClient(t *testing.T) {
+// TestEveryCommandByAnAdminClient makes a mirror with CreateTopics and takes it through its life with IncrementalAlterConfigs alone.
+func TestEveryCommandByAnAdminClient(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	a.create("t", 2)
@@ -22,9 +22,9 @@ func TestEveryOrderByAnAdminClient(t *testing.T) {
 	b.must(err)
 	b.must(made.Err)
 	b.ends("t", 2, 5)
-	order := func(s *site, word string) error {
+	command := func(s *site, word string) error {
 		t.Helper()
-		done, err := kadm.NewClient(s.kgo).AlterTopicConfigs(within(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: handler.MirrorOrderConfig, Value: &word}}, "t")
+		done, err := kadm.NewClient(s.kgo).AlterTopicConfigs(within(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: handler.MirrorCommandConfig, Value: &word}}, "t")
 		s.must(err)
 		if done[0].Err != nil {
 			return fmt.Errorf("%w: %s", done[0].Err, done[0].ErrMessage)
@@ -52,7 +52,7 @@ func TestEveryOrderByAnAdminClient(t *testing.T) {
 		}
 		// A state is shown a moment before it is stored, and a topic is released from a restore a moment after.
 		eventually.Within(t, 20*time.Second, step.word+" is accepted", func() (bool, error) {
-			err := order(step.at, step.word)
+			err := command(step.at, step.word)
 			return err == nil, err
 		})
 		for s, want := range map[*site]string{a: step.a, b: step.b} {
@@ -62,7 +62,7 @@ func TestEveryOrderByAnAdminClient(t *testing.T) {
 		}
 	}
 	b.must(b.put("t", 2, 1, "own"))
-	if err := order(b, "fly"); err == nil || !strings.Contains(err.Error(), "fly is not valid") || !strings.Contains(err.Error(), "truncate-and-restore") {
+	if err := command(b, "fly"); err == nil || !strings.Contains(err.Error(), "fly is not valid") || !strings.Contains(err.Error(), "truncate-and-restore") {
 		t.Errorf("a word that is no order: %v", err)
 	}
 }

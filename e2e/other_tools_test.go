@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// TestDoors_CommandLinesOfOtherTools runs the command lines that people bring along, word for word.
-func TestDoors_CommandLinesOfOtherTools(t *testing.T) {
+// TestCommandLinesOfOtherTools runs the command lines that people bring along, word for word.
+func TestCommandLinesOfOtherTools(t *testing.T) {
 	t.Parallel()
 	source := StartHawser(t)
 	admin := Client(t, source.Kafka)
@@ -30,7 +30,7 @@ func TestDoors_CommandLinesOfOtherTools(t *testing.T) {
 	shell.login("eve.properties", "eve", "eve-secret")
 	shell.env = append(shell.env, "KAFKA="+secured, "SOURCE="+source.Kafka, "CONFIG=command-config.properties",
 		"AT=--bootstrap-server "+secured+" --command-config command-config.properties")
-	script, err := os.ReadFile("testdata/doors/commands.txt")
+	script, err := os.ReadFile("testdata/other_tools/commands.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestDoors_CommandLinesOfOtherTools(t *testing.T) {
 	}
 }
 
-// startLoggingIn starts a hawser whose second listener and REST door know the users bob, who may do everything, and eve.
+// startLoggingIn starts a hawser whose second listener and REST API know the users bob, who may do everything, and eve.
 func startLoggingIn(t *testing.T) (h *Hawser, secured string) {
 	t.Helper()
 	ports, err := freePorts(2)

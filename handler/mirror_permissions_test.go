@@ -33,20 +33,20 @@ var mirrorRights = map[string][]string{
 }
 
 // Each order goes through with exactly its rights, and with none of them missing.
-func TestRightsOnMirrorsAtTheKafkaDoor(t *testing.T) {
-	for order, needs := range mirrorRights {
+func TestPermissionsOfKafkaClientsOnMirrors(t *testing.T) {
+	for command, needs := range mirrorRights {
 		h := &held{}
 		w, m := newMirrorWorld(t, h)
 		c := w.dial()
 		give := func(now []string) kafka.ErrorCode {
 			h.now = now
-			if order == "create" {
+			if command == "create" {
 				return kafka.ErrorCode(create(c, 7, true, configured(newTopic("new", -1, -1), MirrorLinkConfig, "l"))[0].ErrorCode)
 			}
-			return kafka.ErrorCode(alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorOrderConfig, order).ErrorCode)
+			return kafka.ErrorCode(alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorCommandConfig, command).ErrorCode)
 		}
 		if got := give(needs); got != kafka.None {
-			t.Errorf("%s with all it needs: %v", order, got)
+			t.Errorf("%s with all it needs: %v", command, got)
 		}
 		given := len(m.orders)
 		for i, missing := range needs {
@@ -55,11 +55,11 @@ func TestRightsOnMirrorsAtTheKafkaDoor(t *testing.T) {
 				want = kafka.ClusterAuthorizationFailed
 			}
 			if got := give(slices.Delete(slices.Clone(needs), i, i+1)); got != want {
-				t.Errorf("%s without %s: %v, want %v", order, missing, got, want)
+				t.Errorf("%s without %s: %v, want %v", command, missing, got, want)
 			}
 		}
 		if len(m.orders) != given {
-			t.Errorf("%s was carried out without its rights", order)
+			t.Errorf("%s was carried out without its rights", command)
 		}
 	}
 }
@@ -69,9 +69,9 @@ func TestMirrorsAreControlledWithoutAlterOnTheCluster(t *testing.T) {
 	h := &held{now: rights{"DESCRIBE kafka-cluster", "DESCRIBE m", "ALTER m"}}
 	w, _ := newMirrorWorld(t, h)
 	c := w.dial()
-	for order, want := range map[string]kafka.ErrorCode{"failover": kafka.None, "pause": kafka.None, "reverse-and-start": kafka.ClusterAuthorizationFailed} {
-		if got := kafka.ErrorCode(alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorOrderConfig, order).ErrorCode); got != want {
-			t.Errorf("%s: %v, want %v", order, got, want)
+	for command, want := range map[string]kafka.ErrorCode{"failover": kafka.None, "pause": kafka.None, "reverse-and-start": kafka.ClusterAuthorizationFailed} {
+		if got := kafka.ErrorCode(alter(c, topicKind, "m", kmsg.IncrementalAlterConfigOpSet, MirrorCommandConfig, command).ErrorCode); got != want {
+			t.Errorf("%s: %v, want %v", command, got, want)
 		}
 	}
 }

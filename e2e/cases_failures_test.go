@@ -327,7 +327,7 @@ func TestThrottledLinkPrincipal(t *testing.T) {
 		produce(t, source, &kgo.Record{Topic: topic, Value: value})
 	}
 	_, end := Ends(t, source, topic, 0)
-	eventually.Within(t, 60*time.Second, "the mirror is level", func() (bool, string) {
+	eventually.Within(t, 60*time.Second, "the mirror is caught up", func() (bool, string) {
 		m := h.Mirror("east", topic)
 		if m.Status != "ACTIVE" {
 			t.Errorf("a throttled mirror is %s: %v", m.Status, m.Raw)

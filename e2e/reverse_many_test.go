@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// restless is a rider whose client is made anew every few records, and which writes down how long a refusal took.
+// restless is a rider whose client is created again every few records, and which writes down how long a refusal took.
 func (r *rider) restless(ctx context.Context, t *testing.T, slowest *atomic.Int64) {
 	defer func() {
 		if r.client != nil {
@@ -37,7 +37,7 @@ func (r *rider) restless(ctx context.Context, t *testing.T, slowest *atomic.Int6
 	}
 }
 
-// TestReverse100TopicsAtOnce turns a hundred topics by one order, under producers that restart all the time. Each is refused at
+// TestReverse100TopicsAtOnce reverses a hundred topics by one command, under producers that restart all the time. Each is refused at
 // once where it may not write, and what was accepted is there.
 func TestReverse100TopicsAtOnce(t *testing.T) {
 	t.Parallel()
@@ -86,14 +86,14 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d topics turned in %v; acknowledged %d, unknown %d, failed %d, the slowest refusal took %v; %d topics were written on the other side", n, took, acked, unknown, failed, time.Duration(slowest.Load()), moved)
+	t.Logf("%d topics reversed in %v; acknowledged %d, unknown %d, failed %d, the slowest refusal took %v; %d topics were written on the other side", n, took, acked, unknown, failed, time.Duration(slowest.Load()), moved)
 	if moved < n/2 {
-		t.Errorf("only %d topics were written to after the turn", moved)
+		t.Errorf("only %d topics were written to after the reversal", moved)
 	}
 	if slow := time.Duration(slowest.Load()); slow > 10*time.Second {
 		t.Errorf("a refusal took %v", slow)
 	}
 	if took > 30*time.Second {
-		t.Errorf("%d topics took %v to turn", n, took)
+		t.Errorf("%d topics took %v to reverse", n, took)
 	}
 }

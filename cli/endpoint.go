@@ -25,8 +25,8 @@ const (
 	restTime = 60 * time.Second
 )
 
-// door finds the cluster and logs in: with a REST URL, or with a Kafka bootstrap server that knows the REST address.
-type door struct {
+// endpoint finds the cluster and logs in: with a REST URL, or with a Kafka bootstrap server that knows the REST address.
+type endpoint struct {
 	url, user, password, cluster string
 	bootstrap, commandConfig     string
 	ca, cert, key                string
@@ -34,7 +34,7 @@ type door struct {
 	kafka map[string]string // of commandConfig, after it was read
 }
 
-func (d *door) bind(cmd *cobra.Command) {
+func (d *endpoint) bind(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	flags.StringVar(&d.url, "url", "", "REST `URL` of the broker (default "+defaultURL+"). You can also set "+envURL+".")
 	flags.StringVar(&d.bootstrap, "bootstrap-server", "", "`HOST:PORT` of a Kafka listener. The command gets the REST URL from it. Use this flag or "+
@@ -58,7 +58,7 @@ func (d *door) bind(cmd *cobra.Command) {
 
 // client returns a client for the REST API.
 func (a *app) client(ctx context.Context) (*client.Client, error) {
-	d := &a.door
+	d := &a.endpoint
 	if err := d.readCommandConfig(); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 }
 
 // address returns the REST address: from --url, otherwise from the bootstrap server, otherwise from the environment.
-func (d *door) address(ctx context.Context) (string, error) {
+func (d *endpoint) address(ctx context.Context) (string, error) {
 	switch {
 	case d.url != "" && d.bootstrap != "":
 		return "", errors.New("--url and --bootstrap-server cannot be used together. Set the REST URL or a Kafka listener")
@@ -94,7 +94,7 @@ func (d *door) address(ctx context.Context) (string, error) {
 }
 
 // login returns the user from the flags, otherwise the SASL user of --command-config.
-func (d *door) login() (user, password string) {
+func (d *endpoint) login() (user, password string) {
 	if d.user != "" {
 		return d.user, orElse(d.password, os.Getenv(envPassword))
 	}
@@ -112,7 +112,7 @@ func orElse(text, otherwise string) string {
 }
 
 // transport uses TLS as set by the flags, otherwise by --command-config.
-func (d *door) transport() (*http.Client, error) {
+func (d *endpoint) transport() (*http.Client, error) {
 	client, err := d.flagTLS()
 	if err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (d *door) transport() (*http.Client, error) {
 }
 
 // flagTLS returns the TLS settings of --certificate-authority-path, --client-cert-path and --client-key-path.
-func (d *door) flagTLS() (stores.Client, error) {
+func (d *endpoint) flagTLS() (stores.Client, error) {
 	var c stores.Client
 	if (d.cert == "") != (d.key == "") {
 		return c, errors.New("--client-cert-path and --client-key-path must be used together")

@@ -18,8 +18,8 @@ import (
 // told, in a dry run as in the order, and nothing happens until the rights are there.
 func TestReversalNeedsRightsBothWays(t *testing.T) {
 	t.Parallel()
-	a, doorA, certA := startTwoDoors(t)
-	b, doorB, certB := startTwoDoors(t)
+	a, endpointA, certA := startTwoListeners(t)
+	b, endpointB, certB := startTwoListeners(t)
 	ca, cb := byHand(t, a.Kafka), byHand(t, b.Kafka)
 	adminA, adminB := kadm.NewClient(ca), kadm.NewClient(cb)
 	CreateTopic(t, ca, "orders", 1, 1, nil)
@@ -30,13 +30,13 @@ func TestReversalNeedsRightsBothWays(t *testing.T) {
 		acl(t, admin, "add", may("link", "orders", kadm.OpAlter))
 	}
 	acl(t, adminA, "add", may("link", "orders", kadm.OpRead, kadm.OpDescribeConfigs))
-	half := func(door, certificate string) map[string]string {
-		set := map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": door}
+	linkConfigs := func(endpoint, certificate string) map[string]string {
+		set := map[string]string{"link.mode": "BIDIRECTIONAL", "bootstrap.servers": endpoint}
 		maps.Copy(set, loginAt("", "link", "link-secret", certificate))
 		return set
 	}
-	a.mustHalf("l", "", half(doorB, certB))
-	b.mustHalf("l", "", half(doorA, certA))
+	a.mustCreateLink("l", "", linkConfigs(endpointB, certB))
+	b.mustCreateLink("l", "", linkConfigs(endpointA, certA))
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
 	WaitLevel(t, ca, cb, "orders", 1, 60*time.Second)

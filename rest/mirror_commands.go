@@ -10,12 +10,12 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// order handles one command. The status is 200 even if some topics failed. Their errors are in the response.
-func order(verb link.Verb) func(*call) error {
-	return func(c *call) error { return orderMirrorTopics(c, verb) }
+// mirrorCommand handles one command. The status is 200 even if some topics failed. Their errors are in the response.
+func mirrorCommand(verb link.Verb) func(*call) error {
+	return func(c *call) error { return alterMirrorTopics(c, verb) }
 }
 
-func orderMirrorTopics(c *call, verb link.Verb) error {
+func alterMirrorTopics(c *call, verb link.Verb) error {
 	validateOnly, err := c.queryBool("validate_only", false)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func orderMirrorTopics(c *call, verb link.Verb) error {
 	}
 	cmd.Pattern = rq.MirrorTopicNamePattern
 	var denied []link.Outcome
-	if cmd.Topics, denied, err = c.orderable(cmd, rq); err != nil {
+	if cmd.Topics, denied, err = c.permittedTopics(cmd, rq); err != nil {
 		return err
 	}
 	outcomes := denied
@@ -56,7 +56,7 @@ func orderMirrorTopics(c *call, verb link.Verb) error {
 		}
 		out = append(out, c.outcomeJSON(outcome))
 	}
-	c.ordered.noteFailures(out)
+	c.audited.noteFailures(out)
 	return list(c, api.KindAlterMirrorsList, c.self("links", escape(c.linkName()), "mirrors"), out)
 }
 
@@ -93,10 +93,9 @@ func badPattern(err error) error {
 		"names.", err)
 }
 
-// orderable parts the topics that the caller may order from those denied. Without ACLs the selection goes on as it came; with
-// them a pattern is resolved first, as the order itself resolves it, and only what it names goes on. No topic at all means that
-// nothing is ordered then.
-func (c *call) orderable(cmd link.Command, rq api.AlterMirrorsRequest) (topics []string, denied []link.Outcome, err error) {
+// permittedTopics separates the topics that the caller may change from the denied ones. Without ACLs, the selection is unchanged. With ACLs, a
+// pattern is first resolved to names, in the same way as by the command. If no topic is left, the command does not run.
+func (c *call) permittedTopics(cmd link.Command, rq api.AlterMirrorsRequest) (topics []string, denied []link.Outcome, err error) {
 	names := slices.Compact(slices.Sorted(slices.Values(rq.MirrorTopicNames)))
 	if c.Access == nil {
 		return names, nil, nil

@@ -30,7 +30,7 @@ var verbs = []verb{
 	{"truncate-and-restore", "truncate-and-restore", "Truncate topics to the offsets shared with the other cluster, and mirror them from that cluster"},
 }
 
-type orderRow struct {
+type resultRow struct {
 	Topic     string `human:"Mirror Topic Name" json:"mirror_topic_name"`
 	Partition int32  `human:"Partition" json:"partition"`
 	Lag       int64  `human:"Partition Mirror Lag" json:"partition_mirror_lag"`
@@ -42,8 +42,8 @@ type orderRow struct {
 	RPOMs     *int64 `json:"rpo_ms,omitempty"`
 }
 
-// orderTopicRow is the row of a topic in a terminal, instead of a row for each partition.
-type orderTopicRow struct {
+// resultTopicRow is the row of a topic in a terminal, instead of a row for each partition.
+type resultTopicRow struct {
 	Topic      string `human:"Mirror Topic"`
 	Partitions int    `human:"Partitions"`
 	Lag        lagSum `human:"Records Behind"`
@@ -67,7 +67,7 @@ type restorePartitionRow struct {
 	Offset    string `human:"Offset Truncated To" json:"offset_truncated_to"`
 }
 
-func (a *app) order(v verb) *cobra.Command {
+func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
 	var dryRun, withPartitions, wait, force, paused bool
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
@@ -88,7 +88,7 @@ func (a *app) order(v verb) *cobra.Command {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkOrder(cmd, args, link, pattern); err != nil {
+		if err := checkSelection(cmd, args, link, pattern); err != nil {
 			return err
 		}
 		c, err := a.client(cmd.Context())
@@ -109,7 +109,7 @@ func (a *app) order(v verb) *cobra.Command {
 			return fmt.Errorf("no mirror topic of link %q matches the pattern %q. The pattern must match the full name. Nothing was changed. To list "+
 				"the names, run 'hawser mirror list --link %s'", link, pattern, link)
 		}
-		if err := a.printOrder(v, done, withPartitions, dryRun); err != nil {
+		if err := a.printResult(v, done, withPartitions, dryRun); err != nil {
 			return err
 		}
 		given := topicsThat(done, taken)
@@ -128,7 +128,7 @@ func (a *app) order(v verb) *cobra.Command {
 	return cmd
 }
 
-func checkOrder(cmd *cobra.Command, topics []string, link, pattern string) error {
+func checkSelection(cmd *cobra.Command, topics []string, link, pattern string) error {
 	switch {
 	case len(topics) == 0 && pattern == "":
 		return fmt.Errorf("<mirror-topic> is missing. Usage: %s", cmd.UseLine())
@@ -172,14 +172,14 @@ func failedTopics(done []api.AlteredMirror) error {
 	return fmt.Errorf("%d of %d topics failed: %s. See the rows above", len(names), len(done), someOf(names))
 }
 
-func (a *app) printOrder(v verb, done []api.AlteredMirror, withPartitions, dryRun bool) error {
+func (a *app) printResult(v verb, done []api.AlteredMirror, withPartitions, dryRun bool) error {
 	human := a.format == "human"
 	if human && dryRun {
 		if err := a.say("%sNothing was changed. State before %s:", dryRunMark(dryRun), v.use); err != nil {
 			return err
 		}
 	}
-	if err := a.printOrderRows(v, done, withPartitions); err != nil || !human {
+	if err := a.printResultRows(v, done, withPartitions); err != nil || !human {
 		return err
 	}
 	if names := topicsThat(done, stoppedBefore); len(names) > 0 {
@@ -238,7 +238,7 @@ func would(dryRun bool, does, would string) string {
 	return does
 }
 
-func (a *app) printOrderRows(v verb, done []api.AlteredMirror, withPartitions bool) error {
+func (a *app) printResultRows(v verb, done []api.AlteredMirror, withPartitions bool) error {
 	switch {
 	case v.name == "truncate-and-restore" && withPartitions:
 		return printRows(a, restorePartitionRows(done))
@@ -251,15 +251,15 @@ func (a *app) printOrderRows(v verb, done []api.AlteredMirror, withPartitions bo
 		return printRows(a, rows)
 	}
 	if a.width() > 0 && a.format == "human" {
-		return printRows(a, orderTopicRows(done))
+		return printRows(a, resultTopicRows(done))
 	}
-	return printRows(a, orderRows(done))
+	return printRows(a, resultRows(done))
 }
 
-func orderTopicRows(done []api.AlteredMirror) []orderTopicRow {
-	var rows []orderTopicRow
+func resultTopicRows(done []api.AlteredMirror) []resultTopicRow {
+	var rows []resultTopicRow
 	for _, topic := range done {
-		rows = append(rows, orderTopicRow{topic.MirrorTopicName, len(topic.MirrorLags), sumLag(topic.MirrorLags),
+		rows = append(rows, resultTopicRow{topic.MirrorTopicName, len(topic.MirrorLags), sumLag(topic.MirrorLags),
 			rpoText("", rpoOf(topic.MirrorLags, time.Now())), failure(topic)})
 	}
 	return rows
@@ -331,16 +331,16 @@ func countStates(mirrors []api.Mirror) string {
 	return strings.Join(parts, ", ")
 }
 
-// orderRows returns a row for each partition, or one row with partition -1 for a topic that failed or has no lags.
-func orderRows(done []api.AlteredMirror) []orderRow {
-	var rows []orderRow
+// resultRows returns a row for each partition, or one row with partition -1 for a topic that failed or has no lags.
+func resultRows(done []api.AlteredMirror) []resultRow {
+	var rows []resultRow
 	for _, topic := range done {
 		if failed(topic) || len(topic.MirrorLags) == 0 {
-			rows = append(rows, orderRow{topic.MirrorTopicName, -1, -1, -1, failure(topic), failureCode(topic), topic.AlreadyStopped, 0, nil})
+			rows = append(rows, resultRow{topic.MirrorTopicName, -1, -1, -1, failure(topic), failureCode(topic), topic.AlreadyStopped, 0, nil})
 			continue
 		}
 		for _, lag := range topic.MirrorLags {
-			rows = append(rows, orderRow{topic.MirrorTopicName, lag.Partition, lag.Lag, lag.LastSourceFetchOffset, "", "", topic.AlreadyStopped,
+			rows = append(rows, resultRow{topic.MirrorTopicName, lag.Partition, lag.Lag, lag.LastSourceFetchOffset, "", "", topic.AlreadyStopped,
 				lag.LagAtLeast, lag.RPOMs})
 		}
 	}
