@@ -1,6 +1,5 @@
-// Package console is the web page at /: links, their mirror topics, states and lag.
-// rest mounts it; the page in the browser speaks only REST. It knows nothing of links,
-// needs no build step and loads nothing from any other host.
+// Package console serves the web console at /. Package rest mounts it. The page uses only the REST API, needs no build step, and loads nothing
+// from other hosts.
 package console
 
 import (

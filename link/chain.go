@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// chainMax bounds asking one cluster for where a topic comes from, with all that it asks in turn.
+// chainMax limits the time to ask one cluster where a topic comes from, including its requests to further clusters.
 const chainMax = 8 * time.Second
 
 // sourceOf is the link and the source topic that a topic follows; nil for one that is no live mirror. One that is stopping

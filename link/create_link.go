@@ -79,7 +79,7 @@ func checkSpec(spec CreateSpec) (map[string]string, error) {
 	return set, nil
 }
 
-// free says that a link's name, id or prefix is taken.
+// free returns an error if the name, id or prefix of a link is in use.
 func free(img *meta.Image, name string, id kafka.TopicID, prefix string) error {
 	if _, is := img.LinkIDs[name]; is {
 		return &Error{Kind: Exists, Text: fmt.Sprintf("Cluster link '%s' already exists.", name),

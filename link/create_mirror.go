@@ -222,7 +222,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	return made, nil
 }
 
-// askTopic reads a source topic and its configs. One that is not there is asked for again for a second.
+// askTopic reads a source topic and its configs. If the topic does not exist, it retries for one second.
 func askTopic(ctx context.Context, src Source, name string) (source.Topic, map[string]string, error) {
 	for try := 1; ; try++ {
 		topic, configs, err := readTopic(ctx, src, name)
@@ -300,7 +300,7 @@ func askStarts(ctx context.Context, src Source, topic source.Topic, text string)
 	return starts, nil
 }
 
-// startOf asks one partition. No record as new as the time asked for is the end, as for a consumer.
+// startOf returns the start offset for one partition. If all records are older than the requested time, it is the log end, as for a consumer.
 func startOf(ctx context.Context, src Source, tp kafka.TopicPartition, spec int64) (kafka.Offset, error) {
 	offset, err := askStart(ctx, src, tp, spec)
 	if err == nil && offset < 0 {

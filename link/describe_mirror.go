@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Mirrors lists the mirrors of one link, or with "" of all, perhaps of one status only, by link and topic.
+// Mirrors lists mirror topics, sorted by link and topic. An empty link or status selects all.
 func (ls *Links) Mirrors(link, status string) ([]MirrorInfo, error) {
 	if link == "" {
 		return Reporter{ls}.MirrorsOf(nil, status)

@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// follow starts and ends links as the image says, and wakes those that it has news for. An image that is older than one
-// before says nothing: the watch may be late, and would end a link that was just made.
+// follow starts and ends links to match a metadata image, and wakes the links that have changed. It ignores an image that is older than the
+// last one. Otherwise, a late watch would end a link that was just created.
 func (ls *Links) follow(img *meta.Image) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -46,11 +46,11 @@ func (ls *Links) follow(img *meta.Image) {
 	}
 }
 
-// linkMemoryLeast is what a link may hold however many there are, in bytes.
+// linkMemoryLeast is the minimum memory of a link in bytes, for any number of links.
 const linkMemoryLeast = 4 << 20
 
-// news is which links have something to look at in an image that they had not in the one before; all for every one. With a
-// thousand links, each of which looks through all mirrors at every change, making them took minutes.
+// news returns the links that changed between two images, or all. If 1,000 links checked all mirror topics after every change, creating them
+// would take minutes.
 func news(old, img *meta.Image) (links map[kafka.TopicID]bool, all bool) {
 	if old == nil || len(old.Links) != len(img.Links) { // each has its part of the memory
 		return nil, true

@@ -25,14 +25,14 @@ const (
 	InUse       Kind = "in use"      // 409/40903: a link with live mirrors
 	WrongState  Kind = "wrong state" // per-topic 400
 	Unreachable Kind = "unreachable" // 400: the source cannot be reached
-	Forbidden   Kind = "forbidden"   // 403/40301: the link's principal may not, on the source
+	Forbidden   Kind = "forbidden"   // 403/40301: the link's principal lacks a permission on the source
 	Internal    Kind = "internal"
 )
 
 // Error is a failed command: what failed, why, and what to do next.
 type Error struct {
 	Kind Kind
-	Code string // a name of link-semantics' lists where there is one, as AUTHENTICATION_ERROR
+	Code string // an error code of docs/reasons.md, such as AUTHENTICATION_ERROR, or empty
 	Text string
 	Hint string
 	Err  error `json:"-"` // brokers send each other only the text
@@ -90,7 +90,7 @@ type Task struct {
 	Errors []Coded
 }
 
-// Coded is an error code of link-semantics' lists with its words.
+// Coded is an error code of docs/reasons.md with its message.
 type Coded struct{ Code, Text string }
 
 // ConfigEntry is one config of a link; Value is nil where unset or sensitive.
@@ -173,7 +173,7 @@ type RecopyLag struct {
 	Offset, End kafka.Offset
 }
 
-// RecopyState is a word for how far a partition's copy is.
+// RecopyState is the progress of the new copy of a partition.
 type RecopyState string
 
 // The states of a partition's copy.
@@ -244,7 +244,7 @@ type Outcome struct {
 	Groups    []LoweredOffset   // of a truncate-and-restore: by group and partition
 	Open      []OpenTransaction // of a failover: what it aborts, at most openShown
 	Released  *ReleasedTopic    // of a forced failover of a regular topic
-	Missing   []MissingACL      // of a dry run: rights on the source cluster that are needed and not there
+	Missing   []MissingACL      // of a dry run: missing permissions on the source cluster
 	Waits     []Coded           // of a dry run of promote: what it would wait for, beside what there is left to copy
 	Offline   []Offline         // of a failover: the partitions that it leaves offline
 	Unheard   *Coded            // of a dry run: why the source does not say what the mirror lacks; nil if it does

@@ -12,7 +12,7 @@ import (
 
 type keyHash [16]byte
 
-// record is what is kept of one: enough to compare it and to find it again.
+// record has enough of a record to compare it and to find it again.
 type record struct {
 	offset    kafka.Offset
 	key, sum  keyHash
@@ -41,7 +41,7 @@ type answer struct {
 	record record
 }
 
-// each gives the batch's records. A record of a transaction is told with its producer.
+// each passes on the records of a batch. A transactional record includes its producer.
 func each(b batch.Batch, do func(record) error) error {
 	producer := kafka.NoProducerID
 	if b.IsTransactional() {
@@ -63,7 +63,7 @@ func each(b batch.Batch, do func(record) error) error {
 	return nil
 }
 
-// takeApart turns the batch that begins lower, or both if they begin alike, into records.
+// takeApart decodes the batch with the lower base offset, or both if their base offsets are equal.
 func (c *Comparison) takeApart() error {
 	lowest := kafka.Offset(-1)
 	for s := range c.sides {
@@ -96,7 +96,7 @@ func (c *Comparison) open(s Side) error {
 	})
 }
 
-// records compares taken apart records; more is false if a side has to be read first.
+// records compares decoded records. more is false if a side must be read first.
 func (c *Comparison) records() (more bool, err error) {
 	for s := range c.sides {
 		at := &c.sides[s]
@@ -178,7 +178,7 @@ func (c *Comparison) resolve(s Side, key keyHash, is func(question) bool) {
 	}
 }
 
-// decided ends a transaction. What an aborted one wrote need not be there and supersedes nothing.
+// decided ends a transaction. Records of an aborted transaction may be missing, and supersede nothing.
 func (c *Comparison) decided(marker record) {
 	t := c.transactions[marker.producer]
 	delete(c.transactions, marker.producer)

@@ -31,7 +31,7 @@ func (s Side) String() string { return [...]string{"source", "mirror"}[s] }
 func (s Side) other() Side { return 1 - s }
 
 const (
-	// differencesMax bounds how many differences are told; they are all counted.
+	// differencesMax limits how many differences are listed. All are counted.
 	differencesMax = 20
 	// questionsMax bounds how many records may wait for a later one of their key.
 	questionsMax = 1 << 20
@@ -54,7 +54,7 @@ type Spec struct {
 	Alone         Alone
 }
 
-// Alone is what is said of a record that a single side has.
+// Alone says how to treat a record that only one side has.
 type Alone int
 
 // The values of Alone.
@@ -77,7 +77,7 @@ type Result struct {
 	Sum         []byte       // SHA-256 of the batches that are the same, in their order
 }
 
-// Comparison is a comparison under way: ask Next which side is wanted, Add what was read of it, until it is done.
+// Comparison is a running comparison. Until it is done, call Next, read the side that it returns, and pass the batches to Add.
 type Comparison struct {
 	spec   Spec
 	sides  [2]side
@@ -118,8 +118,8 @@ func (c *Comparison) Next() (s Side, from kafka.Offset, done bool) {
 	return 0, 0, true
 }
 
-// Add takes in whole batches read from the offset that Next gave; a part of one at the end is left out. It keeps the
-// bytes. Nothing in them means that the side ends here. The error is for bytes that are no batches.
+// Add accepts batches from the offset that Next returned, and keeps the bytes. It ignores an incomplete last batch. Empty input means that the
+// side ends here. It returns an error if the bytes are not batches.
 func (c *Comparison) Add(s Side, read batch.Batches) error {
 	at := &c.sides[s]
 	some, before := false, at.next
@@ -151,7 +151,7 @@ func (c *Comparison) Add(s Side, read batch.Batches) error {
 	return c.advance()
 }
 
-// Jump leaves out what lies below an offset, because a side has removed it meanwhile.
+// Jump skips the records below an offset, because a side has deleted them meanwhile.
 func (c *Comparison) Jump(to kafka.Offset) {
 	for s := range c.sides {
 		at := &c.sides[s]
@@ -288,7 +288,7 @@ func (c *Comparison) same(b batch.Batch) error {
 	})
 }
 
-// unlike tells how the two first batches differ and goes past the lower one.
+// unlike records how the first batches of both sides differ, and skips the lower one.
 func (c *Comparison) unlike() {
 	a, b := &c.sides[Source], &c.sides[Mirror]
 	lower := Source

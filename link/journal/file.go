@@ -14,8 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// The file is a head and entries, all of one size and each with its own CRC-32C, so that one that is damaged takes no other with it.
-// docs/format/journal.md has the bytes.
+// The file has a header and entries of equal size. Each has its own CRC-32C, so a damaged entry does not affect the others.
 const (
 	magic     = "HWMJ"
 	version   = 1
@@ -54,7 +53,7 @@ func (e Entry) append(b []byte) []byte {
 	return seal(b, at)
 }
 
-// parse reads a slot; ok is false for one that is damaged, or says what cannot be.
+// parse reads a slot. ok is false if it is damaged or has impossible values.
 func parse(slot []byte) (e Entry, ok bool) {
 	copy(e.Partition.Topic[:], slot)
 	e.Partition.Partition = int32(binary.BigEndian.Uint32(slot[16:]))
@@ -91,7 +90,7 @@ func read(path string, take func(Entry)) (damaged int, err error) {
 	return scan(f, take)
 }
 
-// checkHead reads a file's head and says why the file is none of this version's.
+// checkHead reads the header of a file, and returns an error if this version cannot use the file.
 func checkHead(in io.Reader) error {
 	slot := make([]byte, entrySize)
 	switch _, err := io.ReadFull(in, slot); {
@@ -129,7 +128,7 @@ func scan(f io.Reader, take func(Entry)) (damaged int, err error) {
 	}
 }
 
-// replace puts a file with these entries in the place of the one at path, in one step, and leaves it open.
+// replace atomically replaces the file at path with one that has these entries, and leaves it open.
 func replace(path string, list []Entry) (_ *os.File, size int64, err error) {
 	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o644)
 	if err != nil {

@@ -1,6 +1,5 @@
-// Package journal keeps, over restarts, what a cluster saw of the sources of its mirrors: per partition the source's end, the mirror's
-// synced end, and when the mirror last had all that the source had. From it comes what a failover could lose, in seconds, while
-// the source is out of reach (rule X3). It decides nothing, and is asked for nothing that a mirror could not do without.
+// Package journal stores for each mirror partition the end offset of its source, its own synced end, and when it was last caught up. So the
+// RPO is known after a restart, even if the source is unreachable (rule X3). Mirroring works without the journal.
 package journal
 
 import (
@@ -43,7 +42,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Journal is one open file. Its methods may be called at once.
+// Journal is an open journal file. It is safe for concurrent use.
 type Journal struct {
 	cfg Config
 
@@ -74,8 +73,8 @@ func Open(cfg Config) *Journal {
 	return j
 }
 
-// remember takes an entry in. One that differs from the last in its times only takes its place; of too many the one goes that was
-// noted soonest after the one before it. It needs mu.
+// remember adds an entry. It replaces the last one if only the times differ. If there are too many, it drops the entry that is closest in time
+// to the one before. The caller holds mu.
 func (j *Journal) remember(e Entry) {
 	list, is := j.last[e.Partition]
 	if !is && len(j.last) >= partitionsMax {
@@ -106,8 +105,8 @@ func (j *Journal) Last(id kafka.PartitionID) []Entry {
 	return list
 }
 
-// Append notes entries and syncs them. Applied was synced before that, so that no entry says more than the log holds. After an error
-// the entries may be there or not; the journal goes on.
+// Append writes and syncs entries. The log must be synced up to Applied, so that no entry is ahead of it. After an error, the entries may be
+// missing, but the journal stays usable.
 func (j *Journal) Append(list []Entry) error {
 	if len(list) == 0 {
 		return nil
@@ -147,7 +146,7 @@ func (j *Journal) sizeMax() int64 {
 	return max(rotateLeast, 4*kept*entrySize)
 }
 
-// rotate puts a file in the place of the present one that has only what is kept, and the list. It needs mu, but for Open.
+// rotate replaces the file with one that has only the kept entries and the list. All callers except Open hold mu.
 func (j *Journal) rotate(list []Entry) error {
 	for _, e := range list {
 		j.remember(e)

@@ -146,8 +146,8 @@ func (r *Reader) Bytes(most int) []byte {
 	return r.take(n)
 }
 
-// Count reads how many items follow, each of at least size bytes (1 or more): a count that the bytes left
-// cannot hold is a fault, so that nobody makes room for a lie.
+// Count reads the number of following items, each of at least size bytes (1 or more). It fails if the remaining bytes cannot hold them, so
+// that a wrong count allocates no memory.
 func (r *Reader) Count(most, size int) int {
 	n := int(r.Int32())
 	if n < 0 || n > most || n > len(r.Rest)/size {

@@ -9,24 +9,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Key is an API key of ours. Kafka counts its own up from 0; vendors' brokers begin at 10000.
+// Key is a private API key. Kafka's keys start at 0, and those of other vendors at 10000.
 type Key int16
 
-// The keys. They are never used again for anything else.
+// The keys. A number is never reused. rows describes each key.
 const (
-	Hello             Key = 31200 // who are you, and what is your link of this id or name
-	DescribeMirrors   Key = 31201 // what do you mirror, and from where
-	Connect           Key = 31202 // ask me over this connection, from now on (a reversed connection)
-	Freeze            Key = 31203 // stop taking records of these topics: a reversal begins
-	DescribeFreeze    Key = 31204 // where did they end, and how is it going
-	HandOver          Key = 31205 // this reversal is decided: become the mirror
-	DescribeReverse   Key = 31206 // is this reversal still alive at your side
-	Hold              Key = 31207 // promise to stay as you are: I restore from you
-	Release           Key = 31208 // the promise is no longer needed
-	Lineage           Key = 31209 // which epochs, minted where, and where did you stop
-	Chain             Key = 31210 // where does this topic come from, over all clusters
-	DescribeACLs      Key = 31211 // which of your ACLs have you copied from me
-	DescribeAncestors Key = 31212 // which topics' history is this topic's
+	Hello             Key = 31200
+	DescribeMirrors   Key = 31201
+	Connect           Key = 31202
+	Freeze            Key = 31203
+	DescribeFreeze    Key = 31204
+	HandOver          Key = 31205
+	DescribeReverse   Key = 31206
+	Hold              Key = 31207
+	Release           Key = 31208
+	Lineage           Key = 31209
+	Chain             Key = 31210
+	DescribeACLs      Key = 31211
+	DescribeAncestors Key = 31212
 )
 
 // Row is what dispatch, ApiVersions and docs/protocol.md know of a key.
@@ -49,7 +49,7 @@ const (
 	WithoutLink                 // answered even if this cluster does not have the link
 )
 
-// Rule R9: what stops a topic's producers or asks for its stop points takes ALTER on it and on the cluster.
+// rows has all keys. A request that blocks producers or reads stop points needs ALTER on the topic and on the cluster (rule R9).
 var rows = []Row{
 	{Key: Hello, Name: "LinkHello", Cluster: kmsg.ACLOperationDescribe, Link: WithoutLink, Doc: "who the cluster is, and its link of an id or name"},
 	{Key: DescribeMirrors, Name: "LinkDescribeMirrors", Cluster: kmsg.ACLOperationDescribe, Link: WithoutLink,
@@ -97,7 +97,7 @@ func (k Key) Name() string {
 	return "unknown"
 }
 
-// ErrNotHawser says that the other cluster does not list our keys: it is an Apache Kafka, say.
+// ErrNotHawser means that the other cluster does not support the private keys, for example because it is Apache Kafka.
 var ErrNotHawser = errors.New("the other cluster is not a hawser cluster. It does not support the private API keys of links")
 
 // Limits of an envelope. Longer answers are sent in pages.

@@ -37,14 +37,14 @@ type FreezeAnswer struct {
 	Open       []OpenTransaction
 }
 
-// HandOverRequest says that the mirror has all up to the ends, and asks for the source's role.
+// HandOverRequest reports that the mirror topic has reached the end offsets, and requests the role of the source.
 type HandOverRequest struct {
 	RoleChange string
 	Topic      kafka.TopicID
 	Ends       []kafka.Offset
 }
 
-// ReverseRequest asks how a reversal stands at the mirror's side.
+// ReverseRequest requests the state of a reversal from the cluster of the mirror topic.
 type ReverseRequest struct {
 	RoleChange string
 	Topic      kafka.TopicID // at the answering side

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Lags says how mirror topics stand to their sources.
+// Lags reports whether mirror topics have caught up with their sources.
 type Lags interface {
 	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
 	CaughtUpAt(ctx context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time
@@ -58,7 +58,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		}
 		problem, missed := plan.MissedDeletions(last, at, retention)
 		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: logEnds(m, states)}
-		// What is stored is ahead of the clock where that was set back since: it must not stay so.
+		// If the clock was set back, the stored time is in the future and must be replaced.
 		since := at.Sub(time.UnixMilli(m.Rec.LevelMs))
 		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
 			store[m.Topic.ID] = caughtUpFound{at, problem}

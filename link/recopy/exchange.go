@@ -20,7 +20,7 @@ import (
 // compared is what a comparison of a copy with its mirror has found.
 type compared struct{ different string }
 
-// takePlaces compares copies that are caught up, and puts them in their mirrors' places; it reports whether any came on.
+// takePlaces compares copies that have caught up, and replaces their mirror partitions. It reports whether any made progress.
 func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 	img := c.broker.Metadata.Image()
 	if rec := img.Mirrors[m.Topic.ID]; rec == nil || rec.Recopy == nil || rec.Recopy.ID != m.Rec.Recopy.ID {
@@ -84,8 +84,8 @@ func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
 	return f
 }
 
-// compare reads what both hold. Records that only one has are what the copy is for, or what the mirror's own cleaner
-// removed; one that both have and that differs says that this is no copy of the same history.
+// compare reads the offsets that the copy and the mirror share. Compaction explains records that only one has. A record that differs means
+// that they have different histories.
 func (c *Runner) compare(ctx context.Context, m records.Mirror, one pair) {
 	ours, theirs := one.mirror.Offsets(), one.copy.Offsets()
 	from, to := max(ours.LogStart, theirs.LogStart), min(ours.HighWatermark, theirs.HighWatermark)
@@ -185,5 +185,5 @@ func (c *Runner) finish(ctx context.Context, m records.Mirror) {
 		"took", c.broker.Now().Sub(begun), "deletions_missed", missed)
 }
 
-// recopyRest is how long a mirror is left alone whose copying took longer than its source keeps tombstones.
+// recopyRest is the wait before the next copy, if copying took longer than the source keeps tombstones.
 const recopyRest = 24 * time.Hour

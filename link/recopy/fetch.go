@@ -38,7 +38,7 @@ func copyName(topic string, p int32) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: topic + " (copy)", Partition: p}
 }
 
-// goOn opens the copies that are to be fetched now, most at most, and says how many there are.
+// goOn opens the copies to fetch now, up to the limit most, and returns their number.
 func (c *Runner) goOn(ctx context.Context, m records.Mirror, want map[kafka.TopicPartition]target, most int) (n int) {
 	for _, one := range pairs(c.broker, c.broker.Metadata.Image(), m) {
 		if n == most {

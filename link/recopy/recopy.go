@@ -21,9 +21,9 @@ const (
 	AtOnce = 4
 	// Part is the share of the link's memory for responses that copies get while there are any: one in so many.
 	Part = 8
-	// copyAgain is how long a mirror whose copy was given up, or had no room, is left alone.
+	// copyAgain is the wait before the next attempt, if a copy failed or had no disk space.
 	copyAgain = time.Minute
-	// copyBusy is the pause between looks while something comes about.
+	// copyBusy is the interval between checks while a copy makes progress.
 	copyBusy = 100 * time.Millisecond
 )
 

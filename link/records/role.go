@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// What the record of a topic says of its role changes, in the words of link/plan, and how it changes with them.
+// This file converts the record of a topic to the facts that link/plan needs for role changes, and updates the record.
 
 // Facts is what the other cluster's requests are judged by. A topic without a record is a regular one.
 func Facts(m Mirror) plan.SideFacts {

@@ -109,7 +109,7 @@ func (j *verifying) extend(ctx context.Context) error {
 	return err
 }
 
-// feed reads the side that the comparison wants and gives it over.
+// feed reads the side that the comparison needs next, and adds its batches.
 func (j *verifying) feed(ctx context.Context, side compare.Side, at kafka.Offset) error {
 	if side == compare.Mirror {
 		read, err := j.part.Batches(at)
@@ -206,7 +206,7 @@ func (j *verifying) connect(ctx context.Context, src fetcher.Source, at kafka.Of
 	return nil
 }
 
-// patiently tries again what fails for a while: leaders move, brokers start again, credentials change.
+// patiently retries for a while, because leaders move, brokers restart and credentials change.
 func (j *verifying) patiently(ctx context.Context, do func(fetcher.Source) error) error {
 	for try := 1; ; try++ {
 		src, err := j.from()

@@ -8,14 +8,14 @@ import (
 	"github.com/hawserio/hawser/link/compare"
 )
 
-// Verdict is what a verification found; a closed list.
+// Verdict is the result of a verification.
 type Verdict string
 
-// The verdicts, best first. A verification's is the worst of its partitions'.
+// The verdicts, best first. A verification has the worst verdict of its partitions.
 const (
 	// Identical: the same bytes at the same offsets.
 	Identical Verdict = "IDENTICAL"
-	// Equivalent: the same but for what cleaners removed with reason, on a compacted topic.
+	// Equivalent: the same, except records that compaction correctly removed.
 	Equivalent Verdict = "EQUIVALENT"
 	// Incomplete: not all could be compared.
 	Incomplete Verdict = "INCOMPLETE"

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-// The vendor's own Go client against the server: what it cannot decode, its users cannot use.
+// These tests check that the vendor's own Go client can decode the responses.
 
 func officialClient(t *testing.T, c *resttest.Cluster) (context.Context, official.ClusterLinkingV3Api) {
 	t.Helper()
