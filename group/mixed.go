@@ -80,7 +80,7 @@ func assignmentBytes(m *rebalance.ConsumerMember, a rebalance.Assignment, image 
 
 var (
 	errNoUpgrade      = errors.New("the group cannot be moved to the consumer protocol")
-	errCustomAssignor = errors.New("an assignor of its own writes into the group's assignments")
+	errCustomAssignor = errors.New("a custom assignor adds its own data to the assignments of the group")
 )
 
 // upgrade converts the members of a classic group to members of the consumer protocol.

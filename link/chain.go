@@ -94,7 +94,7 @@ func (r *runner) refuseLoop(ctx context.Context, name, source string, configs ma
 		return loop(chain.Hops, own, name)
 	}
 	if chain.Open != "" {
-		r.ls.env.Logger.Warn("where a new mirror's source topic comes from is not known to its end", "link", r.name, "topic", name,
+		r.ls.env.Logger.Warn("cannot check all clusters that the source topic was mirrored through", "link", r.name, "topic", name,
 			"why", chain.Open)
 	}
 	return nil

@@ -184,6 +184,6 @@ func (ls *Links) CheckConfigChange(topic string, names []string) error {
 	return &Error{
 		Kind: BadRequest, Code: string(mirror.InvalidRequest),
 		Text: fmt.Sprintf("Cannot modify mirror topic %s because '%s' are set to always sync.", topic, strings.Join(hit, ",")),
-		Hint: "They follow the source topic: change them there, or leave those that may be out of " + settings.KeyConfigInclude + " on the link.",
+		Hint: "Change them on the source topic. To stop syncing an optional config, remove it from " + settings.KeyConfigInclude + " on the link.",
 	}
 }

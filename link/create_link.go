@@ -93,7 +93,7 @@ func free(img *meta.Image, name string, id kafka.TopicID, prefix string) error {
 	}
 	for _, other := range img.Links {
 		if settings.PrefixOf(other.Configs) == prefix {
-			return badRequest("The prefix '%s' already exists on cluster link '%s'. Choose another, so that two links do not want the "+
+			return badRequest("The prefix '%s' already exists on cluster link '%s'. Choose another prefix, so that two links cannot create the "+
 				"same topic.", prefix, other.Name)
 		}
 	}

@@ -269,7 +269,7 @@ func topicError(name, right string, err error) error {
 	case kafka.UnknownTopicOrPartition, kafka.UnknownTopicID:
 		return &Error{Kind: NotFound, Code: string(mirror.UnknownTopicOrPartition), Text: "Topic '" + name +
 			"' does not exist on the source cluster.",
-			Hint: "Check the name; a principal that may not DESCRIBE the topic is told the same.", Err: err}
+			Hint: "Check the name, and that the link's principal has DESCRIBE on the topic.", Err: err}
 	case kafka.TopicAuthorizationFailed, kafka.ClusterAuthorizationFailed:
 		return &Error{Kind: Forbidden, Code: string(mirror.Authorization),
 			Text: "Topic authorization failed on the source cluster for topic '" + name + "'.",

@@ -203,7 +203,7 @@ func (c *Comparison) alone(has Side, r record) error {
 	c.seen(has, r)
 	switch {
 	case lacks == Mirror && r.offset >= c.spec.MirrorCleaned:
-		c.differ(r.offset, "the mirror lacks a record, and its cleaner has not been there")
+		c.differ(r.offset, "the mirror lacks a record at an offset that it has not compacted")
 		return nil
 	case r.control, r.keyless:
 		c.result.Explained++

@@ -128,7 +128,7 @@ func (c *Comparison) Add(s Side, read batch.Batches) error {
 			break // cut short by the reader's limit
 		}
 		if err != nil {
-			return fmt.Errorf("take a batch of the %s from offset %d apart: %w", s, at.next, err)
+			return fmt.Errorf("decode the batch of the %s at offset %d: %w", s, at.next, err)
 		}
 		some = true
 		if b.NextOffset() <= at.next {
@@ -314,9 +314,9 @@ func (c *Comparison) unlike() {
 func how(source, mirror batch.Batch) string {
 	switch {
 	case source.LastOffset() != mirror.LastOffset():
-		return fmt.Sprintf("the source's ends at offset %d, the mirror's at %d", source.LastOffset(), mirror.LastOffset())
+		return fmt.Sprintf("the batch ends at offset %d on the source, and at %d on the mirror", source.LastOffset(), mirror.LastOffset())
 	case source.LeaderEpoch() != mirror.LeaderEpoch():
-		return fmt.Sprintf("the source's has leader epoch %d, the mirror's %d", source.LeaderEpoch(), mirror.LeaderEpoch())
+		return fmt.Sprintf("the batch has leader epoch %d on the source, and %d on the mirror", source.LeaderEpoch(), mirror.LeaderEpoch())
 	case source.CRC() != mirror.CRC():
 		return fmt.Sprintf("the source's CRC is %08x, the mirror's %08x", source.CRC(), mirror.CRC())
 	case mirror.CheckCRC() != nil:

@@ -131,8 +131,8 @@ var reasons = []Explained{
 		"Set acl.sync.enable to false, or configure an authorizer on the source cluster."},
 	{ACLLimitExceeded, "This cluster has reached its maximum number of ACLs.", "Change acl.filters so that fewer ACLs match."},
 	{LinkNotFound, "The link does not exist on this cluster.", "Create the link, or correct its name."},
-	{RemoteLinkNotFound, "The other cluster has no link with this name.", "Create the link there."},
-	{RemoteMirrorNotFound, "The other cluster has no mirror of this topic.", "Create a mirror topic there, or do not reverse this topic."},
+	{RemoteLinkNotFound, "The other cluster has no link with this name.", "Create the link on the other cluster."},
+	{RemoteMirrorNotFound, "The other cluster has no mirror of this topic.", "Create a mirror topic on the other cluster, or do not reverse this topic."},
 	{InUseByRestore, "The other cluster is restoring its topic from this topic. Until that is complete, this topic accepts writes, but you cannot restore, " +
 		"reverse or delete it.", "Wait until the restore is complete, or fail over the topic on the other cluster. If " +
 		"that cluster is gone for good, run failover with force here to release this topic."},
@@ -140,7 +140,7 @@ var reasons = []Explained{
 		"You can restore it again if the topic on the other cluster is still STOPPED."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
-	{Unknown, "The cause is unknown.", "Read the message."},
+	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},
 }
 
 // Reasons returns all error codes.

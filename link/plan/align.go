@@ -157,7 +157,7 @@ func align(h Histories) Aligned {
 		return Aligned{Course: Continue, Unnamed: true} // the next fetch compares the last batch, and its result decides
 	case h.Shared < h.MirrorEnd && h.SourceEpoch > h.MirrorEpoch:
 		return Aligned{Course: Truncate, To: max(h.Shared, h.MirrorStart),
-			Why: fmt.Errorf("source partition %s lost its tail: in leader epoch %d its history leaves the mirror's (epoch %d, end %d) at "+
+			Why: fmt.Errorf("source partition %s lost its newest records. In leader epoch %d, its log diverges from the mirror (epoch %d, end %d) at "+
 				"offset %d", h.Source, h.SourceEpoch, h.MirrorEpoch, h.MirrorEnd, h.Shared)}
 	case h.Shared < h.MirrorEnd:
 		return Aligned{Course: ShowFault, Twice: true, Fault: Truncated,

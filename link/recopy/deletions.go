@@ -77,7 +77,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		return true
 	})
 	if err != nil && ctx.Err() == nil {
-		d.broker.Logger.Warn("store when mirrors were caught up", "link", d.name, "error", err)
+		d.broker.Logger.Warn("cannot store when mirror topics were last caught up", "link", d.name, "error", err)
 		return false
 	}
 	for _, m := range mirrors {

@@ -53,7 +53,7 @@ func Sweep(ctx context.Context, b *records.Broker, link kafka.TopicID) {
 			continue
 		}
 		if err := dropCopy(ctx, b, id, entries); err != nil && ctx.Err() == nil {
-			b.Logger.Warn("a copy that is not needed stays for now", "copy", id.String(), "error", err)
+			b.Logger.Warn("cannot remove an unused copy yet", "copy", id.String(), "error", err)
 		}
 	}
 }

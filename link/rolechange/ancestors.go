@@ -37,7 +37,7 @@ func (r *Runner) FetchAncestors(ctx context.Context, topic string, id kafka.Topi
 	}
 	if err != nil {
 		if records.AnswerOf(err) != records.NotHawser {
-			r.broker.Logger.Info("what a source topic was copied from is not known", "link", r.name, "topic", topic, "error", err)
+			r.broker.Logger.Info("cannot read which topics a source topic was copied from", "link", r.name, "topic", topic, "error", err)
 		}
 		return nil
 	}

@@ -97,7 +97,7 @@ func movedTo(img *meta.Image, topic *meta.Topic, rec *meta.Mirror, source meta.A
 	found []meta.Ancestor) (*meta.Mirror, error) {
 	if rec.RoleChange != nil && (rec.RoleChange.Release || records.Frozen(img, rec)) {
 		return nil, kafka.Errorf(kafka.ReassignmentInProgress,
-			"Topic '%s' has still to finish a reversal or restore with another cluster: try again in a moment, or once that cluster can "+
+			"Topic '%s' has an unfinished reversal or restore with another cluster. Try again in a moment, or when that cluster can "+
 				"be reached.", topic.Name)
 	}
 	next := *rec
@@ -153,7 +153,7 @@ func (r *Runner) CheckHolds(ctx context.Context, img *meta.Image, names []string
 				return nil // it is under way, as far as is known here
 			}
 			if err := r.broker.endHold(ctx, rec.Topic, rec.Hold.ID); err != nil {
-				r.broker.Logger.Warn("a topic stays in use by a restore that is over, for now", "topic", name, "restore", rec.Hold.ID, "error", err)
+				r.broker.Logger.Warn("cannot release a topic from a finished restore yet", "topic", name, "restore", rec.Hold.ID, "error", err)
 			}
 			return nil
 		})

@@ -283,7 +283,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	case ends == nil:
 		return nil, kafka.Errorf(kafka.ReassignmentInProgress, "Topic '%s' is not frozen yet.", m.Topic.Name)
 	case !slices.Equal(ends, rq.Ends):
-		return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' was frozen at other ends than the mirror has reached.", m.Topic.Name)
+		return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is read-only, and its end offsets differ from those of the mirror topic.", m.Topic.Name)
 	}
 	stored, err := r.advance(ctx, m, mirror.HandOverAsked, nil)
 	if err != nil {

@@ -27,7 +27,7 @@ func CheckNew(name string, configs map[string]string) (map[string]string, error)
 	checked := config.Link.Check(set)
 	faults := []error{checked}
 	if a, b := set[KeyPrefix], set[KeyPrefixAlias]; a != "" && b != "" && a != b {
-		faults = append(faults, fmt.Errorf("%s and %s are two names of one config, but have two values", KeyPrefix, KeyPrefixAlias))
+		faults = append(faults, fmt.Errorf("%s and %s are two names of one config, but have different values. Set only one", KeyPrefix, KeyPrefixAlias))
 	}
 	if a := set[KeyPrefixAlias]; a != "" && known(KeyPrefix) {
 		delete(set, KeyPrefixAlias)

@@ -54,7 +54,7 @@ func (vs *Verifications) Begin(img *meta.Image, link *meta.Link, m records.Mirro
 			now.Started.UTC().Format(time.RFC3339))
 	}
 	if vs.running >= atOnce {
-		return nil, fmt.Errorf("%d mirror topics are being verified now, and no more are at once. Try again when one has ended.",
+		return nil, fmt.Errorf("%d mirror topics are being verified now, which is the maximum. Try again when one is complete.",
 			vs.running)
 	}
 	if vs.list == nil {
