@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/browser"
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -83,10 +84,8 @@ func TestConsole_DailyWork(t *testing.T) {
 	person.sees("This cannot be undone.")
 	person.clicks("Delete")
 	person.sees("Create a topic")
-	deadline := time.Now().Add(10 * time.Second)
-	for topics, err := admin.ListTopics(testContext(t), "orders"); err != nil || topics.Has("orders"); topics, err = admin.ListTopics(testContext(t), "orders") {
-		if time.Now().After(deadline) {
-			t.Fatal("the topic is still there")
-		}
-	}
+	eventually.Within(t, 10*time.Second, "the topic is deleted", func() (bool, error) {
+		topics, err := admin.ListTopics(testContext(t), "orders")
+		return err == nil && !topics.Has("orders"), err
+	})
 }

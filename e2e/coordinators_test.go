@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -100,16 +101,13 @@ func (c *rawTalk) say(what string, rq kmsg.Request, version int16) kmsg.Response
 
 // until sends a request again while its answer's code is one of those that a client waits out.
 func (c *rawTalk) until(rq kmsg.Request, version int16) kmsg.Response {
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); {
-		resp, err := c.send(rq, version)
-		if err == nil && !slices.Contains([]kafka.ErrorCode{kafka.CoordinatorLoadInProgress, kafka.CoordinatorNotAvailable, kafka.NotCoordinator,
-			kafka.ConcurrentTransactions}, firstCode(resp)) {
-			return resp
-		}
-		pause(testContext(c.t), 50*time.Millisecond)
-	}
-	c.t.Fatalf("%T is never answered for good", rq)
-	return nil
+	var resp kmsg.Response
+	eventually.Within(c.t, 30*time.Second, fmt.Sprintf("%T gets a final response", rq), func() (done bool, err error) {
+		resp, err = c.send(rq, version)
+		return err == nil && !slices.Contains([]kafka.ErrorCode{kafka.CoordinatorLoadInProgress, kafka.CoordinatorNotAvailable, kafka.NotCoordinator,
+			kafka.ConcurrentTransactions}, firstCode(resp)), err
+	})
+	return resp
 }
 
 // firstCode is the answer's own error code, or that of the first coordinator in it.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,16 +55,14 @@ func (c *rawTalk) end(what, id string, as writer, commit bool, v int16) writer {
 func (c *rawTalk) completed(id string) {
 	rq := kmsg.NewPtrDescribeTransactionsRequest()
 	rq.TransactionalIDs = []string{id}
-	for range 200 {
+	eventually.Within(c.t, 30*time.Second, "the transaction of "+id+" is complete", func() (bool, string) {
 		resp, err := c.send(rq, 0)
-		if err == nil {
-			if state := resp.(*kmsg.DescribeTransactionsResponse).TransactionStates[0].State; state != "PrepareCommit" && state != "PrepareAbort" {
-				return
-			}
+		if err != nil {
+			return false, err.Error()
 		}
-		pause(testContext(c.t), 50*time.Millisecond)
-	}
-	c.t.Fatalf("the transaction of %q is never completed", id)
+		state := resp.(*kmsg.DescribeTransactionsResponse).TransactionStates[0].State
+		return state != "PrepareCommit" && state != "PrepareAbort", state
+	})
 }
 
 func initTalk(c *rawTalk) {

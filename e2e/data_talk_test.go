@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -72,13 +73,10 @@ func recordsOf(c *rawTalk, id kafka.TopicID, n int, ms int64, spec batch.Spec) *
 // untilProduced sends a request until the new topic's leader takes it.
 func (c *rawTalk) untilProduced(rq *kmsg.ProduceRequest) {
 	c.t.Helper()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); pause(testContext(c.t), 50*time.Millisecond) {
+	eventually.Within(c.t, 30*time.Second, "the new topic has a leader", func() (bool, error) {
 		resp, err := c.send(rq, 9)
-		if err == nil && resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0 {
-			return
-		}
-	}
-	c.t.Fatal("nobody leads the new topic")
+		return err == nil && resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0, err
+	})
 }
 
 func (c *rawTalk) idOf(name string) kafka.TopicID {

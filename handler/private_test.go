@@ -5,13 +5,13 @@ import (
 	"errors"
 	"io"
 	"net"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/source"
@@ -273,18 +273,11 @@ func TestAnOfferEndsWithItsConnectionAndWithTheServer(t *testing.T) {
 			_, err := held.Call(t.Context(), connectRequest(peer.Offer))
 			failed <- err
 		}()
-		for deadline := time.Now().Add(10 * time.Second); ; {
+		eventually.True(t, name+": the offer arrives", func() bool {
 			e.mu.Lock()
-			asked := len(e.asked)
-			e.mu.Unlock()
-			if asked == 1 {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: the offer does not arrive", name)
-			}
-			runtime.Gosched()
-		}
+			defer e.mu.Unlock()
+			return len(e.asked) == 1
+		})
 		end(w, held)
 		select {
 		case <-e.taken:

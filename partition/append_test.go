@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -412,13 +413,7 @@ func TestManyProducersShareSyncs(t *testing.T) {
 // syncerIdle waits until all counted bytes are released.
 func (b *bed) syncerIdle() {
 	b.t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for b.UnsyncedBytes() != 0 {
-		if time.Now().After(deadline) {
-			b.t.Fatalf("%d bytes stay unsynced", b.UnsyncedBytes())
-		}
-		time.Sleep(time.Millisecond)
-	}
+	eventually.Within(b.t, 10*time.Second, "no bytes are unsynced", func() (bool, any) { return b.UnsyncedBytes() == 0, b.UnsyncedBytes() })
 }
 
 func TestAppendsWaitWhileTooMuchIsUnsynced(t *testing.T) {
