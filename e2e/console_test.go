@@ -11,12 +11,12 @@ import (
 
 // atConsole runs the console's scripts, as the broker serves them, over a page of its own: a person gives a command to a topic there, and
 // says yes. It is what the page said before, what it asked, and what it said once it said awaited.
-func atConsole(t *testing.T, h *Hawser, order, topic, awaited string) (before, asked, after string) {
+func atConsole(t *testing.T, h *Hawser, command, topic, awaited string) (before, asked, after string) {
 	t.Helper()
-	cmd := exec.CommandContext(testContext(t), "node", "testdata/console.js", h.HTTP, order, topic, awaited)
+	cmd := exec.CommandContext(testContext(t), "node", "testdata/console.js", h.HTTP, command, topic, awaited)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", order, topic, err, out)
+		t.Fatalf("%s %s: %v\n%s", command, topic, err, out)
 	}
 	before, rest, _ := strings.Cut(string(out), "\nASKED ")
 	asked, after, _ = strings.Cut(rest, "\nAFTER ")

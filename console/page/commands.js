@@ -6,22 +6,22 @@ import { draw } from "./links.js";
 import { once } from "./refresh.js";
 import { state } from "./state.js";
 
-// ordersFor is what may sensibly be ordered in a state; the server decides in any case.
-/** @param {string} status @param {boolean} turns */
-export function ordersFor(status, turns) {
-  if (status === "STOPPED") return turns ? ["truncate-and-restore"] : [];
+// commandsFor lists the commands to offer in a status. The broker still checks each command.
+/** @param {string} status @param {boolean} bidirectional */
+export function commandsFor(status, bidirectional) {
+  if (status === "STOPPED") return bidirectional ? ["truncate-and-restore"] : [];
   if (status === "PAUSED") return ["resume", "failover"];
   if (status === "FAILED") return ["resume", "failover"];
   if (["SOURCE_UNAVAILABLE", "LINK_FAILED", "LINK_PAUSED"].includes(status)) return ["failover", "pause"]; // a promotion would only wait
   if (status === "PENDING_MIRROR") return ["truncate-and-restore", "failover"];
   if (status.startsWith("PENDING_")) return ["failover"];
-  if (status === "ACTIVE" && turns) return ["pause", "promote", "reverse-and-start", "reverse-and-pause", "failover"];
+  if (status === "ACTIVE" && bidirectional) return ["pause", "promote", "reverse-and-start", "reverse-and-pause", "failover"];
   return ["pause", "promote", "failover"];
 }
 
-// order sends an order to a link's mirrors, or with the query asks what it would do; one answer for each topic.
+// sendCommand sends a command or a dry run to mirror topics of a link. It returns a result for each topic.
 /** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string}} topics @param {string} query */
-export async function order(verb, link, topics, query) {
+export async function sendCommand(verb, link, topics, query) {
   const path = state.seen.root + "/" + encodeURIComponent(link) + "/mirrors:" + (verb.startsWith("reverse-") ? verb + "-mirror" : verb);
   const body = await send("POST", path + query, topics, 120000);
   return body.data;
@@ -29,11 +29,11 @@ export async function order(verb, link, topics, query) {
 
 export const trying = "?validate_only=true&include_partition_level_truncation_data=true";
 
-// give asks what an order would do, asks the person, and gives it.
+// give makes a dry run, asks the user to confirm, and sends the command.
 /** @param {string} verb @param {string} link @param {string} topic */
 export async function give(verb, link, topic) {
   const one = async (/** @type {string} */ query) => {
-    const [outcome] = await order(verb, link, { mirror_topic_names: [topic] }, query);
+    const [outcome] = await sendCommand(verb, link, { mirror_topic_names: [topic] }, query);
     if (outcome.error_message) throw new Error(outcome.error_message);
     return outcome;
   };
@@ -49,11 +49,11 @@ export async function give(verb, link, topic) {
   await once();
 }
 
-// restore asks which of a link's topics can be restored, and what each would lose; then it is the order to the one that is picked.
+// restore lists the topics that can be restored and what each would lose. Then it restores the one that the user picks.
 /** @param {string} link */
 export async function restore(link) {
   try {
-    const all = await order("truncate-and-restore", link, { mirror_topic_name_pattern: ".*" }, trying);
+    const all = await sendCommand("truncate-and-restore", link, { mirror_topic_name_pattern: ".*" }, trying);
     const topic = await picked(link, all);
     if (topic) await give("truncate-and-restore", link, topic);
   } catch (e) {

@@ -35,7 +35,7 @@ export async function configsCard(title, path) {
       if (e.key === "Escape") cancel();
     });
     const cancel = () => cell.replaceChildren(...view(c, cell));
-    cell.replaceChildren(value, make("span", "orders", button("Save", save, "main"), c.is_default ? null : button("Reset to default", () => change("DELETE", undefined)), button("Cancel", cancel)));
+    cell.replaceChildren(value, make("span", "buttons", button("Save", save, "main"), c.is_default ? null : button("Reset to default", () => change("DELETE", undefined)), button("Cancel", cancel)));
     value.select();
   };
   /** @param {Config} c @param {any} cell */

@@ -21,9 +21,9 @@ $("links").addEventListener("click", (/** @type {any} */ e) => {
   if (!button) return;
   if (button.dataset.unfold !== undefined) unfolded.set(button.dataset.unfold, Number(button.dataset.rows));
   if (button.dataset.sort) state.sorting = button.dataset.sort;
-  if (button.dataset.order) {
+  if (button.dataset.command) {
     const m = state.seen.mirrors.find((one) => key(one) === button.dataset.of);
-    if (m) give(button.dataset.order, m.link_name, m.mirror_topic_name);
+    if (m) give(button.dataset.command, m.link_name, m.mirror_topic_name);
     return;
   }
   if (button.dataset.restore) {

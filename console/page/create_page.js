@@ -46,5 +46,5 @@ async function otherLink(box, name) {
   const brokers = (await ask(root() + "/brokers")).data.filter((/** @type {any} */ b) => b.host).map((/** @type {any} */ b) => b.host + ":" + b.port).join(",");
   box.replaceChildren(card("Create the link on the other cluster", make("p", "", "A bidirectional link needs a link with the same name on both clusters. Open the console of the other cluster, and create a link there with the name ", make("b", "", name), ", both directions, and these brokers: ", make("b", "", brokers || "the addresses of this cluster"), "."),
     make("p", "quiet", "Or use the command line:"), make("pre", "command", "hawser link create " + name + " --remote-bootstrap-server " + (brokers || "HOST:PORT") + " --bootstrap-server OTHER-CLUSTER:9092"),
-    make("div", "orders", button("Check again", () => otherLink(box, name)))));
+    make("div", "buttons", button("Check again", () => otherLink(box, name)))));
 }

@@ -11,7 +11,7 @@ export const confirmed = (verb, topic, lines) => sure(names[verb] + " " + topic 
 /** @param {string} title @param {string[]} lines @param {string} yes @param {boolean} [light] */
 export async function sure(title, lines, yes, light) {
   $("ask-yes").textContent = yes;
-  $("ask-yes").className = "order" + (light ? "" : " grave");
+  $("ask-yes").className = "button" + (light ? "" : " grave");
   return await answer(title, lines.map((line) => make("p", "", line)), true) === "yes";
 }
 
@@ -20,7 +20,7 @@ export async function sure(title, lines, yes, light) {
 export async function picked(link, all) {
   const can = all.filter((one) => !one.error_message), cannot = all.filter((one) => one.error_message), most = 50;
   const lines = can.slice(0, most).map((one) => {
-    const button = make("button", "order grave", one.mirror_topic_name);
+    const button = make("button", "button grave", one.mirror_topic_name);
     button.value = "topic " + one.mirror_topic_name;
     return make("p", "", button, " ", one.messages_truncated ? records(one.messages_truncated, "is", "are") + " removed here" : "no records are removed");
   });

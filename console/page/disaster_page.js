@@ -1,6 +1,6 @@
 // The page for disasters: a command to all mirror topics of a link, first as a dry run, then with progress and a report.
 import { ask } from "./api.js";
-import { alsoLines, grave, order, trying } from "./commands.js";
+import { alsoLines, grave, sendCommand, trying } from "./commands.js";
 import { make } from "./dom.js";
 import { addLags, age, count, lagWords, seconds, totalLag } from "./figures.js";
 import { button, card, field, message, select, table } from "./form.js";
@@ -55,14 +55,14 @@ export function disasterPage(box) {
   const check = button("Check what would happen", async () => {
     said.say("Checking with both clusters. Nothing is changed …");
     try {
-      const would = await order(action.verb, choice.value, { mirror_topic_name_pattern: ".*" }, trying);
+      const would = await sendCommand(action.verb, choice.value, { mirror_topic_name_pattern: ".*" }, trying);
       said.say("");
       dryRun(result, choice.value, action, would);
     } catch (e) {
       said.say(e.message, "bad");
     }
   }, "main");
-  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, make("div", "orders", check), said.node), result);
+  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, make("div", "buttons", check), said.node), result);
 }
 
 /** @param {Outcome} one @param {boolean} restores */
@@ -80,7 +80,7 @@ function sums(list, restores) {
   const groups = new Set(list.flatMap((one) => (one.group_offsets_lowered || []).map((g) => g.group_id))).size;
   const open = list.reduce((n, one) => n + (one.open_transactions || []).length, 0);
   const ages = list.map(age), worst = ages.includes(null) ? null : Math.max(0, .../** @type {number[]} */ (ages));
-  return [[lagWords(lag), restores ? "records removed here" : "records not mirrored"],
+  return [[lagWords(lag), (lag.records === 1 ? "record" : "records") + (restores ? " removed here" : " not mirrored")],
     restores ? [count(groups), groups === 1 ? "consumer group whose offsets are lowered" : "consumer groups whose offsets are lowered"] : [seconds(worst), "highest RPO of a topic"],
     [count(open), open === 1 ? "open transaction, which is aborted" : "open transactions, which are aborted"]];
 }
@@ -93,8 +93,8 @@ function dryRun(result, link, action, would) {
   const parts = [];
   if (can.length > 0) {
     parts.push(make("div", "tiles three", ...sums(can, restores).map(([number, words]) => make("div", "tile", make("b", "", number), make("span", "quiet", words)))),
-      table("Dry run", ["Topic", restores ? "#Records removed" : "#Lag", ...(restores ? [] : ["#RPO"]), "Also"], rows));
-    parts.push(make("div", "orders", button(action.name + " " + several(can.length, "topic"), () => run(result, link, action, would, can.map((one) => one.mirror_topic_name)), grave(action.verb) ? "grave main" : "main")));
+      table("Dry run", ["Topic", restores ? "#Records removed" : "#Lag", ...(restores ? [] : ["#RPO"]), "Notes"], rows));
+    parts.push(make("div", "buttons", button(action.name + " " + several(can.length, "topic"), () => run(result, link, action, would, can.map((one) => one.mirror_topic_name)), grave(action.verb) ? "grave main" : "main")));
   } else {
     parts.push(make("p", "message", "No topic of this link can be changed with this command now."));
   }
@@ -114,13 +114,13 @@ function focusTitle(shown) {
 /** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would @param {string[]} topics */
 async function run(result, link, action, would, topics) {
   const report = { cluster_id: state.seen.cluster, link_name: link, command: action.verb, started: new Date().toISOString(), finished: "", dry_run: would, result: /** @type {Outcome[]} */ ([]), mirror_topics: /** @type {any[]} */ ([]) };
-  const said = message(), rows = make("div"), done = make("div", "orders");
+  const said = message(), rows = make("div"), done = make("div", "buttons");
   const shown = card(action.name + " " + link, said.node, rows, done);
   result.replaceChildren(shown);
   focusTitle(shown);
   said.say("Sending the command …");
   try {
-    report.result = await order(action.verb, link, { mirror_topic_names: topics }, "?include_partition_level_truncation_data=true");
+    report.result = await sendCommand(action.verb, link, { mirror_topic_names: topics }, "?include_partition_level_truncation_data=true");
   } catch (e) {
     said.say(e.message + " The command may have reached some topics. Check again before you repeat it.", "bad");
     return;

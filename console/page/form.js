@@ -49,7 +49,7 @@ export function select(options) {
  * @param {string} text @param {() => any} act @param {string} [classes] @returns {any}
  */
 export function button(text, act, classes) {
-  const node = make("button", "order " + (classes || ""), text);
+  const node = make("button", "button " + (classes || ""), text);
   node.type = "button";
   node.addEventListener("click", async () => {
     if (node.getAttribute("aria-disabled") === "true") return;
@@ -88,9 +88,13 @@ export function table(caption, columns, rows) {
     cell.scope = "col";
     return cell;
   }));
-  const body = make("tbody", "", ...rows.map((row) => make("tr", "", ...row.map((cell, i) => make("td", number[i] ? "n" : "break", cell)))));
+  const body = make("tbody", "", ...rows.map((row) => make("tr", "", ...row.map((content, i) => {
+    const cell = make("td", number[i] ? "n" : "break", content);
+    if (cell.textContent) cell.dataset.label = columns[i].replace("#", ""); // a phone shows it above the value
+    return cell;
+  }))));
   const title = make("caption", "hidden", caption);
-  const scroll = make("div", "scroll", make("table", "", title, make("thead", "", head), body));
+  const scroll = make("div", "scroll", make("table", columns.length > 2 ? "wraps" : "", title, make("thead", "", head), body));
   scroll.tabIndex = 0; // so that the keyboard scrolls it
   scroll.setAttribute("role", "region");
   scroll.setAttribute("aria-label", caption);

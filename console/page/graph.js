@@ -33,11 +33,11 @@ export function graph(of) {
   for (const run of runs(of.points)) {
     const at = (/** @type {Point} */ p) => x(p.at).toFixed(1) + "," + y(p.value).toFixed(1), line = run.map(at).join(" ");
     svg.append(svgNode("polygon", { points: x(run[0].at).toFixed(1) + "," + height + " " + line + " " + x(run[run.length - 1].at).toFixed(1) + "," + height, class: "area" }),
-      svgNode("polyline", { points: run.length > 1 ? line : line + " " + line, class: "line" })); // one point alone is a dot
+      svgNode("polyline", { points: run.length > 1 ? line : line + " " + line, class: x(run[run.length - 1].at) - x(run[0].at) < 3 ? "line dot" : "line" })); // a very short line is a dot
   }
   const value = make("b", "", now), left = make("span", "", of.span + " ago");
   if (of.time) point(svg, of, x, value, left);
-  return make("div", "plot", make("div", "words", make("span", "", of.title), value), svg, make("div", "words faint", left, make("span", "", "most " + highest)));
+  return make("div", "plot", make("div", "words", make("span", "", of.title), value), svg, make("div", "words faint", left, make("span", "", "max " + highest)));
 }
 
 /** point shows the value that a person points at. @param {any} svg @param {Graph} of @param {(at: number) => number} x @param {any} value @param {any} left */

@@ -69,12 +69,12 @@ export function resetCard(at, lags, changed) {
       const rows = would.slice(0, shownMost).map((one) => [one.topic_name, String(one.partition_id), offsetWords(one.current_offset), offsetWords(one.new_offset), one.error_message || one.note || ""]);
       result.replaceChildren(table("Preview", ["Topic", "#Partition", "#Current offset", "#New offset", "Note"], rows), would.length > shownMost ? make("p", "quiet", "Showing " + shownMost + " of " + count(would.length) + " partitions.") : "",
         links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets with those of the source cluster. To keep them, exclude the group in consumer.offset.group.filters first.") : "",
-        make("div", "orders", button("Reset the offsets of " + count(would.length) + (would.length === 1 ? " partition" : " partitions"), apply, "grave main")));
+        make("div", "buttons", button("Reset the offsets of " + count(would.length) + (would.length === 1 ? " partition" : " partitions"), apply, "grave main")));
     } catch (e) {
       said.say(e.message, "bad");
     }
   }, "main");
   adapt();
   return card("Reset offsets", make("p", "quiet", "Stop the consumers of the group first. The preview changes nothing."), make("div", "fields", field("Move the group to", to), numberField, timeField), make("div", "fields", field("Topics", topic), partitionField),
-    make("div", "orders", preview), said.node, result);
+    make("div", "buttons", preview), said.node, result);
 }

@@ -60,7 +60,7 @@ async function groupPage(box, name) {
   }, "grave");
   draw();
   box.replaceChildren(back("groups", "All consumer groups"), card("Consumer group " + name, summary, lagList.node), card("Members", memberList.node), card("Offset sync", sync),
-    resetCard(at, () => now.lags, refresh), card("Delete", make("div", "orders", remove), said.node));
+    resetCard(at, () => now.lags, refresh), card("Delete", make("div", "buttons", remove), said.node));
   again(box, lagEvery, refresh);
 }
 

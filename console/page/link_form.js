@@ -75,7 +75,7 @@ export function linkForm(created) {
     make("div", "fields", field("Direction", direction, "For both directions, the other cluster must be hawser too."), field("Authentication", mechanism)),
     make("div", "fields", field("Prefix for mirror topics", prefix, "Optional. With eu. the topic orders becomes eu.orders.")),
     login, make("div", "field", tls.node), authority, make("div", "field", groups.node),
-    make("div", "orders", button("Test connection", () => request(true)), button("Create link", () => request(false), "main")), said.node);
+    make("div", "buttons", button("Test connection", () => request(true)), button("Create link", () => request(false), "main")), said.node);
   form.addEventListener("submit", (/** @type {Event} */ e) => {
     e.preventDefault();
     request(true);

@@ -40,7 +40,7 @@ export function drawLink(l, mirrors) {
   const card = make("article", "link");
   const head = make("div", "head", make("h2", "", l.link_name), badge(l.link_state), make("span", "quiet", remote(l)));
   if (bothWays(l)) {
-    const button = make("button", "order", "Restore a topic …");
+    const button = make("button", "button", "Restore a topic …");
     button.type = "button";
     button.title = "Mirror a topic from the other cluster, where it was failed over";
     button.dataset.restore = l.link_name;
@@ -61,7 +61,7 @@ export function drawLink(l, mirrors) {
     return card;
   }
   const titles = make("tr", "", title("Mirror topic", "name", ""), title("Status", "trouble", ""), make("th", "n wide", "Since"), make("th", "n wide", "Partitions"),
-    make("th", "n wide", "Worst partition"), title("Lag", "lag", "n"), title("RPO", "rpo", "n"));
+    make("th", "n wide", "Max partition lag"), title("Lag", "lag", "n"), title("RPO", "rpo", "n"));
   const body = make("tbody");
   const shown = mirrors.slice(0, unfolded.get(l.link_name) || rowsMax);
   for (const m of shown) body.append(...drawMirror(m, l.link_error !== "NO_ERROR" ? l.link_error_message || "" : ""));

@@ -36,7 +36,7 @@ export const number = (n) => n === null || n === undefined || n < 0 ? "unknown" 
  * @template T @param {Listed<T>} of
  */
 export function listed(of) {
-  const filter = input("search"), filterField = field("Filter by name", filter), rows = make("div"), pages = make("div", "orders"), where = make("span", "quiet");
+  const filter = input("search"), filterField = field("Filter by name", filter), rows = make("div"), pages = make("div", "buttons"), where = make("span", "quiet");
   let items = of.items, first = 0;
   const draw = async () => {
     const wanted = filter.value.trim().toLowerCase(), fits = wanted ? items.filter((item) => of.name(item).toLowerCase().includes(wanted)) : items;

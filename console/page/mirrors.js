@@ -1,5 +1,5 @@
 // The table of the mirror topics of a link.
-import { grave, names, ordersFor } from "./commands.js";
+import { grave, names, commandsFor } from "./commands.js";
 import { make } from "./dom.js";
 import { age, count, key, lagOf, lagWords, live, maxLag, seconds, since, totalLag } from "./figures.js";
 import { opened, state } from "./state.js";
@@ -21,12 +21,12 @@ export function drawParts(m, said) {
 }
 
 /** @param {import("./types.js").Mirror} m */
-export function drawOrders(m) {
-  const box = make("div", "orders");
-  for (const verb of ordersFor(m.mirror_status, bothWays(state.seen.links.find((l) => l.link_name === m.link_name)))) {
-    const button = make("button", "order" + (grave(verb) ? " grave" : ""), names[verb]);
+export function drawCommands(m) {
+  const box = make("div", "buttons");
+  for (const verb of commandsFor(m.mirror_status, bothWays(state.seen.links.find((l) => l.link_name === m.link_name)))) {
+    const button = make("button", "button" + (grave(verb) ? " grave" : ""), names[verb]);
     button.type = "button";
-    button.dataset.order = verb;
+    button.dataset.command = verb;
     button.dataset.of = key(m);
     button.dataset.id = verb + " " + key(m);
     box.append(button);
@@ -52,7 +52,7 @@ export function drawMirror(m, said) {
   const row = make("tr", "", name, state, make("td", "n wide", since(m.state_time_ms)), make("td", "n wide", count(m.num_partitions)),
     make("td", "n wide", lagWords(maxLag(m))), make("td", "n", lagWords(totalLag(m))), make("td", "n", seconds(age(m))));
   if (!open) return [row];
-  const cell = make("td", "", drawOrders(m), ...nextStep(m.mirror_topic_error, m.mirror_topic_error_message), drawParts(m, said + (m.mirror_topic_error_message || "")));
+  const cell = make("td", "", drawCommands(m), ...nextStep(m.mirror_topic_error, m.mirror_topic_error_message), drawParts(m, said + (m.mirror_topic_error_message || "")));
   cell.colSpan = 7;
   return [row, make("tr", "opened", cell)];
 }

@@ -39,7 +39,7 @@ async function usersCard(box, done) {
     if (!user || !password.value) return said.say("Enter a user name and a password.", "bad");
     return change(() => send("POST", root() + "/users", { user_name: user, password: password.value }), "User " + user + " is saved. The user needs ACLs for its topics and groups.");
   }, "main");
-  const form = make("form", "", make("div", "fields", field("User name", name), field("User password", password)), make("div", "orders", save));
+  const form = make("form", "", make("div", "fields", field("User name", name), field("User password", password)), make("div", "buttons", save));
   form.addEventListener("submit", (/** @type {Event} */ e) => {
     e.preventDefault();
     save.click();
@@ -99,7 +99,7 @@ async function aclsCard(box, done) {
     box.replaceChildren(listCard({ title: "ACLs", columns: ["Principal", "Permission", "Operation", "Resource", "Host", "Delete"], items: /** @type {ACL[]} */ (list), name: (a) => a.principal + " " + a.resource_name,
       row: (a) => [a.principal, words(a.permission), words(a.operation), words(a.resource_type) + " " + a.resource_name + (a.pattern_type === "PREFIXED" ? "*" : ""), a.host, remove(a)], empty: "No ACLs." },
     make("h3", "", "Add an ACL"), make("div", "fields", field("Principal", principal, "Such as User:alice."), field("Permission", permission), field("Operation", operation)), make("div", "fields", field("Resource", resource), nameField, patternField), make("div", "fields", field("Host", host, "IP address of the client. * means all.")),
-    make("div", "orders", add), said.node));
+    make("div", "buttons", add), said.node));
   } catch (e) {
     box.replaceChildren(card("ACLs", make("p", "quiet", e.message)));
   }

@@ -15,7 +15,7 @@ const shortText = 160; // letters of a value in the table
 /** recordsCard searches the records of a topic. @param {string} at the path of the topic */
 export function recordsCard(at) {
   const start = select([["latest", "Latest records"], ["earliest", "Earliest records"], ["offset", "Offset"], ["time", "Time"]]);
-  const partition = input("number"), offset = input("number", "0"), time = input("datetime-local"), key = input("text"), said = message(), result = make("div"), next = make("div", "orders");
+  const partition = input("number"), offset = input("number", "0"), time = input("datetime-local"), key = input("text"), said = message(), result = make("div"), next = make("div", "buttons");
   time.step = 1;
   partition.min = offset.min = "0";
   const offsetField = field("First offset", offset), timeField = field("First time", time, "Your local time.");
@@ -73,7 +73,7 @@ export function recordsCard(at) {
       said.say(e.message, "bad");
     }
   };
-  const form = make("form", "", make("div", "fields four", field("Start at", start), offsetField, timeField, field("Partition", partition, "Empty means all."), field("Key", key, "Empty means all.")), make("div", "orders", button("Show records", go(begin), "main")));
+  const form = make("form", "", make("div", "fields four", field("Start at", start), offsetField, timeField, field("Partition", partition, "Empty means all."), field("Key", key, "Empty means all.")), make("div", "buttons", button("Show records", go(begin), "main")));
   form.addEventListener("submit", (/** @type {Event} */ e) => {
     e.preventDefault();
     go(begin)();

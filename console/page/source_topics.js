@@ -104,7 +104,7 @@ function chooser(box, link, topics) {
     chosen.clear();
     draw();
   });
-  return make("div", "", field("Filter by name", filter), make("div", "orders", all, none, make("span", "quiet", count(free.length) + " of " + count(topics.length) + " topics can be mirrored")), list, make("div", "orders", create), said.node);
+  return make("div", "", field("Filter by name", filter), make("div", "buttons", all, none, make("span", "quiet", count(free.length) + " of " + count(topics.length) + " topics can be mirrored")), list, make("div", "buttons", create), said.node);
 }
 
 // automatic turns on the automatic creation of mirror topics, after a preview of what the prefixes select.
@@ -128,5 +128,5 @@ function automatic(link, topics) {
     }
   });
   return make("details", "", make("summary", "", "Mirror current and new topics automatically"),
-    make("div", "fields", field("Topics that start with", include, "Prefixes, separated by commas. * is all topics."), field("Except those that start with", exclude)), preview, make("div", "orders", turnOn), said.node);
+    make("div", "fields", field("Topics that start with", include, "Prefixes, separated by commas. * is all topics."), field("Except those that start with", exclude)), preview, make("div", "buttons", turnOn), said.node);
 }

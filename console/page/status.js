@@ -15,6 +15,6 @@ export function mood(state) {
 /** @param {string} state */
 export const badge = (state) => make("span", "badge " + mood(state), state.replaceAll("_", " ").toLowerCase());
 
-// bothWays reports that a link is one of two halves that mirror in both directions, so that topics can change sides over it.
+// bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */
 export const bothWays = (l) => Boolean(l && l.remote_cluster_id && !l.source_cluster_id && !l.destination_cluster_id);

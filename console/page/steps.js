@@ -14,5 +14,5 @@ export async function loadSteps(cluster) {
 /** nextStep is a line with the next step, or nothing if the message has it. @param {string} code @param {string} [message] */
 export function nextStep(code, message) {
   const step = steps.get(code);
-  return step && !(message || "").includes(step) ? [make("span", "step", "Next step: " + step)] : [];
+  return step && code !== "NO_ERROR" && !(message || "").includes(step) ? [make("span", "step", "Next step: " + step)] : [];
 }

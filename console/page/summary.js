@@ -10,26 +10,26 @@ export function tile(number, words, bad) {
 
 /** @param {import("./types.js").Seen} now */
 export function drawTiles(now) {
-  const ailing = now.mirrors.filter((m) => mood(m.mirror_status) === "bad").length;
+  const failing = now.mirrors.filter((m) => mood(m.mirror_status) === "bad").length;
   const badLinks = now.links.filter((l) => mood(l.link_state) === "bad").map((l) => l.link_name);
   const mirrors = now.mirrors.filter(live), worst = worstAge(mirrors);
-  drawVerdict(mirrors, ailing, badLinks, worst);
+  drawVerdict(mirrors, failing, badLinks, worst);
   $("tiles").hidden = now.links.length === 0;
   $("tiles").replaceChildren(
     tile(count(now.links.length), now.links.length === 1 ? badLinks.length ? "link, with errors" : "link" : badLinks.length ? "links, " + badLinks.length + " with errors" : "links", badLinks.length > 0),
     tile(count(mirrors.length), mirrors.length === 1 ? "mirror topic" : "mirror topics"),
-    tile(count(ailing), ailing === 1 ? "mirror topic with errors" : "mirror topics with errors", ailing > 0),
+    tile(count(failing), failing === 1 ? "mirror topic with errors" : "mirror topics with errors", failing > 0),
     tile(lagWords(addLags(mirrors.map(totalLag))), "lag in records"),
     tile(mirrors.length ? seconds(worst) : "–", "highest RPO: data that a failover now could lose", mirrors.length > 0 && (worst === null || worst > 60000)));
 }
 
 // drawVerdict says in a sentence whether there is something to do, and in the title how much.
-/** @param {import("./types.js").Mirror[]} live @param {number} ailing @param {string[]} badLinks @param {number | null} worst */
-export function drawVerdict(live, ailing, badLinks, worst) {
+/** @param {import("./types.js").Mirror[]} live @param {number} failing @param {string[]} badLinks @param {number | null} worst */
+export function drawVerdict(live, failing, badLinks, worst) {
   let words = "", good = false;
   const are = (/** @type {number} */ n, /** @type {string} */ what) => count(n) + " " + what + (n === 1 ? " is" : "s are");
-  if (badLinks.length > 0) words = (badLinks.length === 1 ? "Link " : "Links ") + badLinks.slice(0, 3).join(", ") + (badLinks.length > 3 ? " …" : "") + " cannot reach the other cluster." + (ailing ? " " + are(ailing, "mirror topic") + " not mirrored now." : "");
-  else if (ailing > 0) words = are(ailing, "mirror topic") + " failing.";
+  if (badLinks.length > 0) words = (badLinks.length === 1 ? "Link " : "Links ") + badLinks.slice(0, 3).join(", ") + (badLinks.length > 3 ? " …" : "") + " cannot reach the other cluster." + (failing ? " " + are(failing, "mirror topic") + " not mirrored now." : "");
+  else if (failing > 0) words = are(failing, "mirror topic") + " failing.";
   else if (live.length > 0) {
     const resting = live.filter((m) => mood(m.mirror_status) === "wait").length, follow = live.length - resting;
     good = resting === 0 && worst !== null && worst <= 10000;
@@ -39,7 +39,7 @@ export function drawVerdict(live, ailing, badLinks, worst) {
     if (resting > 0) words += (words ? " " : "") + are(resting, "mirror topic") + " paused or changing state.";
   }
   $("verdict").hidden = words === "";
-  $("verdict").className = "verdict " + (good ? "good" : badLinks.length + ailing > 0 ? "bad" : "wait");
+  $("verdict").className = "verdict " + (good ? "good" : badLinks.length + failing > 0 ? "bad" : "wait");
   if ($("verdict").textContent !== words) $("verdict").textContent = words; // read aloud when it changes
-  document.title = (badLinks.length + ailing > 0 ? "(" + count(badLinks.length + ailing) + ") " : "") + "hawser";
+  document.title = (badLinks.length + failing > 0 ? "(" + count(badLinks.length + failing) + ") " : "") + "hawser";
 }

@@ -50,5 +50,5 @@ function changeCard(at, name, partitions, mirror, changed) {
       said.say(e.message, "bad");
     }
   }, "grave");
-  return card("Change or delete", mirror ? null : make("div", "with", field("Number of partitions", total), add), make("div", "orders", remove), said.node);
+  return card("Change or delete", mirror ? null : make("div", "with", field("Number of partitions", total), add), make("div", "buttons", remove), said.node);
 }

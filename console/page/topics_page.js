@@ -41,5 +41,5 @@ function createCard() {
     }
   }, "main");
   return card("Create a topic", make("div", "fields", field("Topic name", name), field("Partitions", partitions, "Empty means the default of the cluster.")),
-    make("div", "fields", field("Cleanup policy", policy), field("Days to keep records", days, "Empty means the default of the cluster.")), make("div", "orders", create), said.node);
+    make("div", "fields", field("Cleanup policy", policy), field("Days to keep records", days, "Empty means the default of the cluster.")), make("div", "buttons", create), said.node);
 }

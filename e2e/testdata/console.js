@@ -1,7 +1,7 @@
-// A page's worth of DOM for the console, which runs in it against the broker at argv[2]. It gives the order argv[3] to the topic argv[4], waits
+// A page's worth of DOM for the console, which runs in it against the broker at argv[2]. It gives the command argv[3] to the topic argv[4], waits
 // until the page says argv[5], and prints what it says before and after.
 const fs = require("fs"), os = require("os"), path = require("path"), { pathToFileURL } = require("url");
-const [, , base, order, mirror, awaited] = process.argv;
+const [, , base, command, mirror, awaited] = process.argv;
 
 class Node {
   constructor(tag) { this.tag = tag; this.children = []; this.dataset = {}; this.listeners = {}; this.value = ""; this.hidden = tag === "login"; this.classList = { add() {}, remove() {} }; }
@@ -63,19 +63,19 @@ const shown = (about, value) => [...byId("links").all()].find((n) => n.tag === "
 const click = (node) => byId("links").listeners.click({ target: node });
 (async () => {
   await load("console.js");
-  if (order === "look") {
+  if (command === "look") {
     await until("links are shown", () => byId("links").textContent);
     for (const node of byId("links").all()) if (node.tag === "button" && (node.dataset.mirror || "").endsWith("/" + mirror)) click(node);
     console.log("BEFORE " + byId("verdict").textContent + " " + says());
     process.exit(0);
   }
-  if (order === "restore") {
+  if (command === "restore") {
     const restore = await until("restoring is offered", () => shown("restore", ""));
     console.log("BEFORE " + says());
     click(restore);
   } else {
     click(await until("the mirror is shown", () => shown("mirror", "/" + mirror)));
-    const button = await until(order + " is offered", () => shown("order", order));
+    const button = await until(command + " is offered", () => shown("command", command));
     console.log("BEFORE " + says());
     click(button);
   }
