@@ -46,6 +46,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	person.clicks("Fail over")
 	person.clicks("Check what would happen")
 	person.sees("Dry run: fail over source")
+	person.sees("Consumer groups that the link syncs continue at their")
 	person.clicks("Fail over 2 topics")
 	person.sees("2 of 2 topics accept writes. Done.")
 	person.sees("Download the report")

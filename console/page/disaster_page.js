@@ -85,6 +85,18 @@ function sums(list, restores) {
     [count(open), open === 1 ? "open transaction, which is aborted" : "open transactions, which are aborted"]];
 }
 
+/** groupsLine says where consumer groups continue once the topics accept writes. @param {string} link */
+function groupsLine(link) {
+  const said = message();
+  ask(state.seen.root + "/" + encodeURIComponent(link) + "?include_tasks=true").then((/** @type {import("./types.js").Link} */ l) => {
+    const sync = l.tasks.find((task) => task.task_name === "ConsumerOffsetSync").state;
+    if (sync === "ACTIVE") said.say("Consumer groups that the link syncs continue at their synced offsets.");
+    else if (sync === "NOT_CONFIGURED") said.say("Consumer groups are not synced by this link. Without committed offsets on this cluster, they start as configured by auto.offset.reset.", "bad");
+    else said.say("Consumer groups that the link syncs continue at their last synced offsets, and may read records again. The offset sync is " + sync + ".");
+  }).catch((e) => said.say("The state of the offset sync is unknown: " + e.message, "bad"));
+  return said.node;
+}
+
 /** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would */
 function dryRun(result, link, action, would) {
   const restores = action.verb === "truncate-and-restore";
@@ -94,6 +106,7 @@ function dryRun(result, link, action, would) {
   if (can.length > 0) {
     parts.push(make("div", "tiles three", ...sums(can, restores).map(([number, words]) => make("div", "tile", make("b", "", number), make("span", "quiet", words)))),
       table("Dry run", ["Topic", restores ? "#Records removed" : "#Lag", ...(restores ? [] : ["#RPO"]), "Notes"], rows));
+    if (action.ends.includes("STOPPED")) parts.push(groupsLine(link));
     parts.push(make("div", "buttons", button(action.name + " " + several(can.length, "topic"), () => run(result, link, action, would, can.map((one) => one.mirror_topic_name)), grave(action.verb) ? "grave main" : "main")));
   } else {
     parts.push(make("p", "message", "No topic of this link can be changed with this command now."));
