@@ -10,12 +10,12 @@ import (
 	"github.com/hawserio/hawser/internal/browser"
 )
 
-// TestConsole_MirrorsAClusterAndFailsItOver only clicks and types: from an empty hawser to mirror topics of another cluster. Then the source is
+// TestConsole_MirrorsAClusterAndFailsItOver only clicks and types: from an empty hawser to mirror topics of Apache Kafka. Then the source is
 // killed, and the whole link is failed over.
 func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	t.Parallel()
-	src, h := StartHawser(t), StartHawser(t)
-	source := byHand(t, src.Kafka)
+	src, h := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t)
+	source := byHand(t, src.Bootstrap())
 	for _, topic := range []string{"orders", "payments", "private"} {
 		CreateTopic(t, source, topic, 1, 1, nil)
 		write(t, source, topic, 0, 5, "v")
@@ -30,7 +30,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	person.sees("127.0.0.1:1: dial tcp") // the broker that cannot be reached
 	person.clicks("Source brokers")
 	person.erases(len("127.0.0.1:1"))
-	person.types(src.Kafka)
+	person.types(src.Bootstrap())
 	person.clicks("Test connection")
 	person.sees("The connection works.")
 	person.clicks("Create link")
@@ -42,7 +42,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 		WaitLevel(t, source, Client(t, h.Kafka), topic, 1, 30*time.Second)
 	}
 
-	src.Kill()
+	src.KillAll()
 	person.clicks("Fail over")
 	person.clicks("Check what would happen")
 	person.sees("Dry run: fail over source")
