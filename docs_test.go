@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -116,6 +117,25 @@ func TestFollowAFailover(t *testing.T) {
 		}
 		if !regexp.MustCompile(`(?m)^(func (\(.*\) )?|var )` + step[2] + `\b`).Match(text) {
 			t.Errorf("%s declares no %s, which ARCHITECTURE.md names", step[1], step[2])
+		}
+	}
+}
+
+// testCommand is a command in a page that runs some tests of a package. It can begin with the directory of its module.
+var testCommand = regexp.MustCompile("(?:in `(\\w+)`: .*?)?go test (?:-tags \\w+ )?\\./([\\w/]+) -run (\\w+)")
+
+// TestCommandsForContributorsRunATest: after a test is renamed, go test passes without running anything.
+func TestCommandsForContributorsRunATest(t *testing.T) {
+	all := pages(t)
+	commands := testCommand.FindAllStringSubmatch(all["ARCHITECTURE.md"]+all["CONTRIBUTING.md"], -1)
+	if len(commands) == 0 {
+		t.Fatal("the pages have no commands")
+	}
+	for _, command := range commands {
+		pkg := strings.TrimPrefix(command[1]+"/"+command[2], "/")
+		test := regexp.MustCompile(`(?m)^func Test\w*` + strings.TrimPrefix(command[3], "Test"))
+		if !slices.ContainsFunc(sources(t), func(s source) bool { return s.pkg == pkg && test.Match(s.text) }) {
+			t.Errorf("%s matches no test", command[0])
 		}
 	}
 }

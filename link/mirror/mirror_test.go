@@ -268,14 +268,14 @@ func TestStatesPageIsFresh(t *testing.T) {
 	}
 	got, err := os.ReadFile(docsPath)
 	if err != nil || string(got) != want {
-		t.Errorf("docs/states.md is not what the tables say (%v); run go test ./link/mirror -run Docs -rewrite", err)
+		t.Errorf("docs/states.md is not what the tables say (%v); run go test ./link/mirror -run StatesPage -rewrite", err)
 	}
 }
 
 func docs() string {
 	var b strings.Builder
 	b.WriteString("# States of a mirror topic\n\n")
-	b.WriteString("Generated from the table of package link/mirror by `go test ./link/mirror -run Docs -rewrite`. Do not edit.\n\n")
+	b.WriteString("Generated from the table of package link/mirror by `go test ./link/mirror -run StatesPage -rewrite`. Do not edit.\n\n")
 	b.WriteString("| stored | shown as | fetches | accepts writes |\n|---|---|---|---|\n")
 	for s := range numStates {
 		fmt.Fprintf(&b, "| %v | %s | %v | %v |\n", s, shown[s], s.Fetches(), s.Writable())
