@@ -203,9 +203,11 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 func checkPage(t *testing.T, all map[string]family) {
 	t.Helper()
 	var page strings.Builder
-	page.WriteString("# Metrics\n\nServed at `/metrics` of the HTTP port in Prometheus' text format, read when they are asked for. This page is what a broker with a\n" +
-		"link answered; a test writes and checks it. Histograms have `_bucket`, `_sum` and `_count`. Alert rules and a Grafana dashboard are in\n" +
-		"`deploy/`. Beside these there are the Go runtime's (`go_…`) and the process's (`process_…`).\n\n| metric | type | labels | what it is |\n|---|---|---|---|\n")
+	page.WriteString("# Metrics\n\nThe HTTP port serves these metrics at `/metrics`, in the text format of Prometheus. It also serves those of the Go\n" +
+		"runtime (`go_…`) and of the process (`process_…`). Histograms have `_bucket`, `_sum` and `_count`. This page is generated. Do not edit.\n\n" +
+		"Set up [alerts](operations.md#monitor-lag-and-rpo) for at least `hawser_mirror_rpo_seconds`, `hawser_mirror_state`, `hawser_link_state`,\n" +
+		"`hawser_mirror_lost_records_total` and `hawser_partitions`. `deploy/` has alert rules and a Grafana dashboard.\n\n" +
+		"| Metric | Type | Labels | Description |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if f := all[name]; strings.HasPrefix(name, "hawser_") {
 			fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", name, f.kind, strings.Join(f.labels(), ", "), f.help)

@@ -114,18 +114,11 @@ func protocolDocument(compatibility string) string {
 	doc.WriteString("## API versions\n\nHawser closes the connection after a request with another key or version, as Apache Kafka does. Only ApiVersions responds to an unknown version, with version 0.\n\n")
 	doc.WriteString("| key | API | versions | notes |\n|---|---|---|---|\n")
 	for _, row := range apis {
-		note := row.note
-		switch row.needs {
-		case transactions:
-			note = strings.TrimPrefix(note+"; where transactions are offered", "; ")
-		case security:
-			note = strings.TrimPrefix(note+"; where users and quotas are kept", "; ")
-		}
 		versions := fmt.Sprintf("%d-%d", row.min, row.max)
 		if row.min == row.max {
 			versions = fmt.Sprint(row.min)
 		}
-		fmt.Fprintf(&doc, "| %d | %s | %s | %s |\n", row.key, row.name, versions, note)
+		fmt.Fprintf(&doc, "| %d | %s | %s | %s |\n", row.key, row.name, versions, row.note)
 	}
 	doc.WriteString(compatibilityBegins + compatibility + privateBegins)
 	doc.WriteString("\nTwo hawser clusters use these keys over a link, with the user of the link. Other clients ignore keys that they do not know. The user needs the permissions in the columns \"cluster\" and \"topics\" on the cluster that responds: on the cluster, and on each topic in the request.\n\n")

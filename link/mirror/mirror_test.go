@@ -260,7 +260,7 @@ func TestEachErrorCodeHasACauseAndARemedy(t *testing.T) {
 }
 
 func TestStatesPageIsFresh(t *testing.T) {
-	want := docs()
+	want := docs(t)
 	if *rewrite {
 		if err := os.WriteFile(docsPath, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -272,10 +272,35 @@ func TestStatesPageIsFresh(t *testing.T) {
 	}
 }
 
-func docs() string {
+// statusHelp has the meaning and the next step of each status, as two cells of a table.
+var statusHelp = map[string]string{
+	"ACTIVE":                    "The topic mirrors its source. | Nothing to do.",
+	"PAUSED":                    "Mirroring of this topic is paused. | Run `hawser mirror resume`.",
+	"PENDING_STOPPED":           "A promotion, failover or reversal is making the topic writable. | Wait.",
+	"STOPPED":                   "Mirroring has ended. The topic accepts writes. | Switch the clients to this cluster.",
+	"PENDING_SYNCHRONIZE":       "A reversal is copying the remaining records. | Wait.",
+	"PENDING_MIRROR":            "A reversal is making this source topic a mirror topic. | Wait.",
+	"PENDING_SETUP_FOR_RESTORE": "A restore is comparing and truncating the topic. | Wait.",
+	"PENDING_RESTORE":           "A restore is starting to mirror the other cluster. | Wait.",
+	"FAILED":                    "Mirroring cannot continue. The topic stays readable. | Look up its error in [Errors](reasons.md).",
+	StatusLinkPaused:            "The whole link is paused. | Set `cluster.link.paused=false` on the link.",
+	StatusLinkFailed:            "The credentials or other configs of the link do not work. | Correct the error that `hawser link describe` shows.",
+	StatusSourceUnavailable:     "The source does not respond. Mirroring continues when it is back. | If it is lost, [fail over](runbook.md#fail-over).",
+}
+
+func docs(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString("# States of a mirror topic\n\n")
 	b.WriteString("Generated from the table of package link/mirror by `go test ./link/mirror -run StatesPage -rewrite`. Do not edit.\n\n")
+	b.WriteString("| Status | Meaning | Next step |\n|---|---|---|\n")
+	for _, status := range Statuses() {
+		if statusHelp[status] == "" {
+			t.Errorf("statusHelp does not explain %s", status)
+		}
+		fmt.Fprintf(&b, "| `%s` | %s |\n", status, statusHelp[status])
+	}
+	b.WriteString("\nIf a topic stays in a `PENDING_` status, `hawser mirror state-transition-error list` shows why.\n\n")
+	b.WriteString("## Stored states\n\nThe rest of this page is for developers.\n\n")
 	b.WriteString("| stored | shown as | fetches | accepts writes |\n|---|---|---|---|\n")
 	for s := range numStates {
 		fmt.Fprintf(&b, "| %v | %s | %v | %v |\n", s, shown[s], s.Fetches(), s.Writable())
@@ -292,10 +317,6 @@ func docs() string {
 				fmt.Fprintf(&b, "| %v | %v | %v |\n", s, e, c.next)
 			}
 		}
-	}
-	b.WriteString("\n## Reasons\n\n| name | cause | what to do |\n|---|---|---|\n")
-	for _, r := range reasons {
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", r.Reason, r.Cause, r.Remedy)
 	}
 	return b.String()
 }

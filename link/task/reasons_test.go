@@ -30,16 +30,16 @@ func TestReasonsPageIsFresh(t *testing.T) {
 
 func reasonsPage() string {
 	var b strings.Builder
-	b.WriteString("# Why something is not as it should be\n\n")
+	b.WriteString("# Errors\n\n")
 	b.WriteString("Generated from package link/mirror and link/task by `go test ./link/task -run ReasonsPage -rewrite`. Do not edit.\n\n")
-	b.WriteString("One closed list. REST (`mirror_topic_error`, `mirror_state_transition_errors`, `link_error`, a task's `errors`), the command line, ")
-	b.WriteString("the topic config `hawser.mirror.error`, the console and the log (`code=`) use these words and no others.\n\n")
-	b.WriteString("| reason | cause | what to do |\n|---|---|---|\n")
+	b.WriteString("This page lists all error codes of links, mirror topics and tasks. REST (`mirror_topic_error`, `mirror_state_transition_errors`, `link_error`, a task's `errors`), the command line, ")
+	b.WriteString("the topic config `hawser.mirror.error`, the console and the log (`code=`) use the same codes.\n\n")
+	b.WriteString("| Error code | Cause | What to do |\n|---|---|---|\n")
 	for _, r := range mirror.Reasons() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", r.Reason, r.Cause, r.Remedy)
 	}
 	b.WriteString("\n## States of a task\n\nTasks are `" + strings.Join([]string{TopicConfigsSync, ConsumerOffsetSync, AutoCreateMirror, ACLSync}, "`, `") + "`.\n\n")
-	b.WriteString("| state | meaning | what to do |\n|---|---|---|\n")
+	b.WriteString("| State | Meaning | What to do |\n|---|---|---|\n")
 	for _, s := range States() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", s.State, s.Meaning, s.Remedy)
 	}
