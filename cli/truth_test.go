@@ -3,6 +3,9 @@ package cli_test
 import (
 	"bytes"
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -87,5 +90,26 @@ func TestWaitForAReversalAndARestore(t *testing.T) {
 		if want := "orders: " + row.pending + "\norders: " + row.end + "\n"; code != row.code || !strings.HasPrefix(stderr.String(), want) {
 			t.Errorf("%s: exit %d\n%s", row.verb, code, stderr.String())
 		}
+	}
+}
+
+// TestAnEmptyListNamesTheMissingLogin: without a login, the list is empty although the cluster has topics.
+func TestAnEmptyListNamesTheMissingLogin(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status, body := http.StatusForbidden, `{"error_code":40301,"message":"User:ANONYMOUS is not allowed to DESCRIBE on CLUSTER."}`
+		switch path.Base(r.URL.Path) {
+		case "clusters":
+			status, body = http.StatusOK, `{"data":[{"cluster_id":"c"}]}`
+		case "topics":
+			status, body = http.StatusOK, `{"data":[]}`
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(status)
+		_, _ = w.Write([]byte(body))
+	}))
+	defer server.Close()
+	r := hawser(t, server.URL, "topic", "list")
+	if r.code != 0 || !strings.Contains(r.err, "shows only topics for which") || !strings.Contains(r.err, "--user") {
+		t.Errorf("exit %d, %s", r.code, r.err)
 	}
 }

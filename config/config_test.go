@@ -351,3 +351,13 @@ func TestStartSpecWithoutZoneIsUTC(t *testing.T) {
 		t.Fatalf("%+v, %v", s, err)
 	}
 }
+
+// TestDynamicOnlyBrokerConfigsAreKnown: Kafka's tools set them during a reassignment, but Kafka's list of broker configs lacks them.
+func TestDynamicOnlyBrokerConfigsAreKnown(t *testing.T) {
+	for _, name := range []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"} {
+		key, _ := config.Broker.Key(name)
+		if err := config.Broker.CheckOne(name, "1000000"); err != nil || key.Fixed {
+			t.Errorf("%s: fixed %v, %v", name, key.Fixed, err)
+		}
+	}
+}
