@@ -28,8 +28,10 @@ const (
 func TestThreeBrokers(t *testing.T) {
 	for _, interval := range []int{250, 10} {
 		t.Run(fmt.Sprint("hawser-", interval, "ms"), func(t *testing.T) {
-			if stop, kill := startThreeHawsers(t, interval).measure(t); stop >= stopGoal || kill >= killGoal {
+			c := startThreeHawsers(t, interval)
+			if stop, kill := c.measure(t); stop >= stopGoal || kill >= killGoal {
 				t.Errorf("records waited %v during a shutdown and %v after kill -9. The goals are %v and %v", stop, kill, stopGoal, killGoal)
+				t.Log(c.brokers[0].tail())
 			}
 		})
 	}

@@ -26,6 +26,7 @@ func (o *Owner) Release(ids []kafka.PartitionID) (closed []kafka.PartitionID, er
 		p.transition <- struct{}{}
 		p.stopAppends()
 		p.syncOnce()
+		p.wantSnapshot()
 		p.unlockTransition()
 		*errs[p.id] = p.close(moved)
 		return nil
@@ -42,6 +43,15 @@ func (o *Owner) Release(ids []kafka.PartitionID) (closed []kafka.PartitionID, er
 		closed = append(closed, id)
 	}
 	return closed, errors.Join(failed...)
+}
+
+// wantSnapshot makes close write a snapshot, so that the next leader reads no records before it accepts new ones.
+func (p *Partition) wantSnapshot() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.derived != nil && p.derived.end > 0 {
+		p.unsaved = snapshotAtClose + 1
+	}
 }
 
 // Forget closes partitions that another broker already leads. The local state of them is no longer valid.

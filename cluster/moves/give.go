@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -16,6 +17,7 @@ func (m *Mover) release(ctx context.Context, ids []kafka.PartitionID) error {
 	if len(ids) == 0 {
 		return nil
 	}
+	begun := time.Now()
 	m.env.Leaves(ids)
 	closed, failed := ids, error(nil)
 	if !plant.On("handover-while-open") {
@@ -43,6 +45,7 @@ func (m *Mover) release(ctx context.Context, ids []kafka.PartitionID) error {
 		if _, err := m.change(ctx, closed, decide); err != nil {
 			return fmt.Errorf("store what was handed over: %w", err)
 		}
+		m.log.Info("handed partitions over", "partitions", len(closed), "took", time.Since(begun))
 		return nil
 	}))
 }

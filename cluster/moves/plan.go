@@ -47,6 +47,7 @@ func (do *steps) handovers() []string {
 // plan compares the entries of all partitions with what this broker has.
 func plan(s *situation) steps {
 	do := steps{takeovers: map[int32][]kafka.PartitionID{}, adopts: map[string][]kafka.PartitionID{}}
+	busy := map[int32]bool{} // brokers that have not yet taken what this one has handed over
 	for topic, states := range s.img.Partitions {
 		closed := false
 		for n := range states.List {
@@ -54,6 +55,9 @@ func plan(s *situation) steps {
 			switch {
 			case e.Life == s.life:
 				closed = s.own(&do, e, id) || closed
+				if e.Handover != nil && e.Target != nil {
+					busy[*e.Target] = true
+				}
 			case e.Leader == s.self && e.Life < s.life, e.Life == 0: // 0: it was moved into the bucket, and no broker has started since
 				do.claims = append(do.claims, id)
 			case e.Leader != s.self && e.Target != nil && *e.Target == s.self:
@@ -64,6 +68,8 @@ func plan(s *situation) steps {
 			do.opens = append(do.opens, topic)
 		}
 	}
+	// A partition waits for its turn while it is still open.
+	do.releases = slices.DeleteFunc(do.releases, func(id kafka.PartitionID) bool { return busy[*entry(s.img, id).Target] })
 	return do
 }
 

@@ -51,3 +51,16 @@ func TestPlan(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartitionStaysOpenWhileItsTargetIsBusy(t *testing.T) {
+	topic := kafka.TopicID{1}
+	img := &meta.Image{Partitions: map[kafka.TopicID]*meta.Partitions{topic: {List: []meta.Partition{
+		{Leader: 1, Life: 10, Target: to(2)},
+		{Leader: 1, Life: 10, Target: to(2), Handover: json.RawMessage(`{}`)},
+		{Leader: 1, Life: 10, Target: to(3)},
+	}}}}
+	got := plan(&situation{self: 1, life: 10, img: img, live: map[int32]int64{1: 10, 2: 20, 3: 30}}).releases
+	if want := []kafka.PartitionID{{Topic: topic, Partition: 2}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("released %v, want %v", got, want)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -127,6 +128,7 @@ func (m *Mover) adopt(ctx context.Context, left string, ids []kafka.PartitionID)
 
 // receive makes partitions of another journal this broker's, and opens them. The next step drops those that it did not get.
 func (m *Mover) receive(ctx context.Context, from object.Handover, ids []kafka.PartitionID, expected func(*meta.Partition) bool) error {
+	begun := time.Now()
 	err := m.env.Journal.Adopt(ctx, from, m.markSpare(ids))
 	if errors.Is(err, layout.ErrLaterLife) {
 		return nil // the other broker has begun a new life, and has them
@@ -134,9 +136,13 @@ func (m *Mover) receive(ctx context.Context, from object.Handover, ids []kafka.P
 	if err != nil && !plant.On("lead-without-files") {
 		return err
 	}
-	return m.lead(ctx, ids, func(_ kafka.PartitionID, e *meta.Partition) bool {
+	err = m.lead(ctx, ids, func(_ kafka.PartitionID, e *meta.Partition) bool {
 		return e.Life != m.env.Life && e.Target != nil && *e.Target == m.env.View.Self() && expected(e)
 	})
+	if err == nil {
+		m.log.Info("received partitions", "from", from.Stream, "partitions", len(ids), "took", time.Since(begun))
+	}
+	return err
 }
 
 // takeBack goes on with partitions that this broker has handed over, as they are to stay after all.

@@ -6,14 +6,18 @@ import (
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
-// hurryInterval is the time between two flushes while partitions move.
-const hurryInterval = 10 * time.Millisecond
+const (
+	// hurryInterval is the time between two flushes while partitions move.
+	hurryInterval = 10 * time.Millisecond
+	// hurryAfter is how long this lasts afterwards, for the producers that have waited.
+	hurryAfter = 750 * time.Millisecond
+)
 
-// Hurry shortens the flush interval until done is called. A partition that moves is closed for several flushes in a row.
+// Hurry shortens the flush interval until shortly after done is called. A partition that moves is closed for several flushes in a row.
 func (s *Store) Hurry() (done func()) {
 	s.hurried.Add(1)
 	s.nudge()
-	return func() { s.hurried.Add(-1) }
+	return func() { time.AfterFunc(hurryAfter, func() { s.hurried.Add(-1) }) }
 }
 
 // currentPace is the configured pace, or a faster one during Hurry.

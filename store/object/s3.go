@@ -187,9 +187,10 @@ func (s *S3) Put(ctx context.Context, key string, body []byte) error {
 	return nil
 }
 
-// putOptions sends an object in one request. An upload in parts would lose its condition.
+// putOptions sends an object in one request. An upload in parts would lose its condition. The signed MD5 protects the content, so it
+// is not hashed a second time without TLS.
 func putOptions() minio.PutObjectOptions {
-	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, ContentType: "application/octet-stream"}
+	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ContentType: "application/octet-stream"}
 }
 
 // Create is Put, but returns ErrObjectExists if the key is in use. Some servers ignore this condition.
