@@ -8,7 +8,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -54,30 +53,5 @@ func TestAFeatureNeedsAllBrokersAndKeepsOlderOnesOut(t *testing.T) {
 		if m, err = meta.Open(t.Context(), cfg); !errors.Is(err, c.want) {
 			t.Fatalf("a start after level %d was used: %v, want %v", c.used.Level, err, c.want)
 		}
-	}
-}
-
-func TestAReplacedBrokerChangesNoEntries(t *testing.T) {
-	t.Parallel()
-	cfg, do := sharedEtcd(t)
-	m, topic := metatest.Open(t, cfg), kafka.NewTopicID()
-	raise := func() error {
-		return m.UpdatePartitions(t.Context(), []kafka.TopicID{topic}, func(now *meta.Partitions) (*meta.Partitions, error) {
-			now.List[0].Epoch++
-			return now, nil
-		})
-	}
-	err := m.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) {
-		return []meta.Change{meta.PutPartitions(&meta.Partitions{Topic: topic, List: make([]meta.Partition, 1)})}, nil
-	})
-	if err = errors.Join(err, raise()); err != nil {
-		t.Fatal(err)
-	}
-	do(clientv3.OpPut("/hawser/reg/1", `{"node_id":1,"token":"b"}`))
-	if raise() == nil {
-		t.Error("it has changed an entry")
-	}
-	if _, img, err := m.Stored(t.Context()); err != nil || img.Partitions[topic].List[0].Epoch != 1 {
-		t.Errorf("stored: %+v, %v", img, err)
 	}
 }

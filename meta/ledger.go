@@ -56,7 +56,7 @@ func (l *Ledger) Take(ctx context.Context, w layout.Writer) (layout.Committed, e
 	if _, err := l.m.client.Delete(ctx, headKey(w)); err != nil {
 		return layout.Committed{}, fmt.Errorf("register as the broker of the bucket: %w", l.m.storeError(err))
 	}
-	now, err := l.seal(ctx, w.Stream, w.Life, clientv3.OpPut(headKey(w), ""))
+	now, err := l.seal(ctx, w.Stream, w.Life, nil, clientv3.OpPut(headKey(w), ""))
 	if err != nil {
 		return now, fmt.Errorf("register as the broker of the bucket: %w", err)
 	}
@@ -65,7 +65,9 @@ func (l *Ledger) Take(ctx context.Context, w layout.Writer) (layout.Committed, e
 
 // Seal ends the earlier lives of a journal.
 func (l *Ledger) Seal(ctx context.Context, stream string, before layout.Life) (layout.Committed, error) {
-	now, err := l.seal(ctx, stream, before)
+	// A broker that has registered again trusts its lease. It would show consumers old high watermarks after a takeover.
+	absent := clientv3.Compare(clientv3.CreateRevision(registrations+stream), "<", int64(before)+1)
+	now, err := l.seal(ctx, stream, before, []clientv3.Cmp{absent})
 	if err != nil {
 		return now, fmt.Errorf("end the life of journal %s: %w", stream, err)
 	}
@@ -73,7 +75,7 @@ func (l *Ledger) Seal(ctx context.Context, stream string, before layout.Life) (l
 }
 
 // seal ends the lives before a given one, writes further changes, and returns what was committed.
-func (l *Ledger) seal(ctx context.Context, stream string, before layout.Life, writes ...clientv3.Op) (layout.Committed, error) {
+func (l *Ledger) seal(ctx context.Context, stream string, before layout.Life, guards []clientv3.Cmp, writes ...clientv3.Op) (layout.Committed, error) {
 	for range maxAttempts {
 		now, err := l.stream(ctx, stream)
 		switch {
@@ -85,7 +87,7 @@ func (l *Ledger) seal(ctx context.Context, stream string, before layout.Life, wr
 		// This uses one revision, because a checkpoint replaces commits that are read here.
 		earlier := clientv3.OpDelete(ledgerHead+stream+"/", clientv3.WithRange(headKey(layout.Writer{Stream: stream, Life: before})))
 		commits := clientv3.OpGet(commitsPrefix(layout.Writer{Stream: stream, Life: now.Life}), clientv3.WithPrefix())
-		resp, err := l.m.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(ledgerStream+stream), "=", now.Token)).
+		resp, err := l.m.client.Txn(ctx).If(append(guards, clientv3.Compare(clientv3.ModRevision(ledgerStream+stream), "=", now.Token))...).
 			Then(append([]clientv3.Op{earlier, commits}, writes...)...).Commit()
 		if err != nil {
 			return now, l.m.storeError(err)
