@@ -17,7 +17,10 @@ func (b *Broker) metricsHandler() http.Handler {
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&collector{b}, linkCollector{b.links}, b.cleaner)
 	if st, ok := b.store.(*object.Store); ok {
-		registry.MustRegister(bucketCollector{st}, clusterCollector{b})
+		registry.MustRegister(bucketCollector{st})
+	}
+	if b.view != nil {
+		registry.MustRegister(clusterCollector{b})
 	}
 	return withMany(promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}), func(text metricsText) {
 		b.collectLogs(text)
