@@ -18,7 +18,6 @@ type follower struct {
 	p              int32
 	serial         int // of the question under way, 0 for none
 	unproven       bool
-	aligned        bool
 	noEpoch        bool
 	reread         bool
 	truncatedUnder kafka.LeaderEpoch
@@ -161,7 +160,7 @@ func (s *shell) steer(f *follower, source *cluster) bool {
 		return false
 	}
 	if e.epoch > f.epoch {
-		f.unproven = f.unproven || !f.aligned
+		f.unproven = true
 		f.epoch = e.epoch
 	}
 	return true
@@ -196,7 +195,6 @@ func (s *shell) answered(a ask, answer fetched) {
 	case a.unproven:
 		s.checkAlignment(f, part, a, answer)
 	case len(answer.batches) == 0:
-		f.aligned = false
 		if answer.high < a.offset {
 			f.mend, f.doubt = true, plan.DoubtHistories
 			return
@@ -210,7 +208,6 @@ func (s *shell) answered(a ask, answer fetched) {
 		s.well(f)
 		f.caughtUp = true
 	default:
-		f.aligned = false
 		s.store(f, part, a, answer)
 	}
 }
@@ -247,7 +244,7 @@ func (s *shell) checkAlignment(f *follower, part *partition.Partition, a ask, an
 	}
 	switch plan.Compare(last, answer.batches) {
 	case plan.SameBatch:
-		f.unproven, f.aligned = false, false
+		f.unproven = false
 		s.well(f)
 	case plan.CompactedBatch:
 		f.mend, f.doubt = true, plan.DoubtRewritten
@@ -302,7 +299,7 @@ func (s *shell) align(f *follower, part *partition.Partition, source *cluster) {
 		h.MirrorStart, h.MirrorEnd, h.MirrorEpoch, h.SourceStart, h.SourceEnd, h.SourceEpoch, h.Shared, h.Doubt, v.Course, v.To, v.Fault)
 	switch v.Course {
 	case plan.Continue:
-		f.mend, f.unproven, f.aligned, f.short, f.noEpoch = false, v.Prove, !v.Prove, 0, v.Unnamed
+		f.mend, f.unproven, f.short, f.noEpoch = false, v.Prove, 0, v.Unnamed
 		f.reread = v.Reread
 	case plan.CompareAgain:
 		f.mend, f.unproven = false, f.unproven || v.Prove

@@ -317,7 +317,7 @@ func (k *plainKafka) refusePolls() {
 			continue
 		}
 		for _, f := range c.shell.followers {
-			f.serial, f.epoch, f.unproven, f.aligned = 0, kafka.NoEpoch, true, false
+			f.serial, f.epoch, f.unproven = 0, kafka.NoEpoch, true
 		}
 	}
 }

@@ -111,3 +111,14 @@ func TestSeedsAreReproducible(t *testing.T) {
 		}
 	}
 }
+
+// TestRareSchedules runs seeds that have failed, and that only long runs reach.
+func TestRareSchedules(t *testing.T) {
+	for seed, what := range map[uint64]string{
+		36740: "the source loses records after a comparison that had nothing to compare",
+	} {
+		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
+			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)
+		}
+	}
+}
