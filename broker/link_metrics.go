@@ -14,23 +14,24 @@ var (
 	metricLinks     = desc("hawser_link_state", "1 for the current state of a link.", "link", "state", "error")
 	metricTasks     = desc("hawser_link_task_state", "1 for the current state of a link task.", "link", "task", "state")
 	metricTaskError = desc("hawser_link_task_error", "1 for each error of a link task.", "link", "task", "code")
-	metricFetches   = desc("hawser_link_fetch_seconds", "Fetches from the source that brought records, from the request to the "+
-		"whole answer.", "link")
-	metricLent = desc("hawser_link_lent_connections", "Connections of a link with two halves that one of them opened for the "+
-		"other one to ask over: waiting to be needed, and in_use.", "link", "use")
+	metricFetches   = desc("hawser_link_fetch_seconds",
+		"Duration of fetches from the source that returned records.", "link")
+	metricLent = desc("hawser_link_lent_connections",
+		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
 	metricObstacle = gaugeOfMany("hawser_mirror_transition_error",
 		"1 for each error that blocks the requested state change of a mirror topic.", "link", "topic", "code")
 	metricLag = gaugeOfMany("hawser_mirror_lag_records", "Records that the source has and the mirror has not synced to disk yet. Absent while the "+
 		"end offset of the source is unknown.", "link", "topic", "partition")
-	metricLagTime = gaugeOfMany("hawser_mirror_lag_seconds", "How long ago the oldest record that the mirror has not synced yet was "+
-		"first seen at the source; 0 where nothing is missing. Absent while that is unknown.", "link", "topic", "partition")
-	metricRPO = gaugeOfMany("hawser_mirror_rpo_seconds", "Now minus the last moment at which all that the source had then is synced "+
-		"here: what a failover now could lose. It grows while the source is silent, also over restarts; +Inf until the mirror was "+
-		"level once.", "link", "topic", "partition")
+	metricLagTime = gaugeOfMany("hawser_mirror_lag_seconds",
+		"Time since the oldest record that is not mirrored yet was first seen on the source. 0 without lag. Absent if unknown.", "link", "topic", "partition")
+	metricRPO = gaugeOfMany("hawser_mirror_rpo_seconds",
+		"Time since the mirror last had all records of the source. A failover can lose the records of this time. "+
+			"It grows while the source is unavailable, also across restarts. +Inf until the mirror has caught up once.", "link", "topic", "partition")
 	metricFetched = counterOfMany("hawser_mirror_fetched_bytes_total",
-		"Bytes of record batches taken over from the source since the partition's fetching began.", "link", "topic", "partition")
-	metricSourceEnd = gaugeOfMany("hawser_mirror_source_end_offset", "The source's high watermark when it was last heard, exclusive.",
+		"Bytes of record batches mirrored since this broker began to fetch the partition.", "link", "topic", "partition")
+	metricSourceEnd = gaugeOfMany("hawser_mirror_source_end_offset",
+		"Last known high watermark of the source partition.",
 		"link", "topic", "partition")
 	metricRecopy = gaugeOfMany("hawser_mirror_recopy_partitions",
 		"Partitions of a mirror topic that still must be copied again because deletions may be missing.", "link", "topic")
