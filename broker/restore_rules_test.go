@@ -80,8 +80,8 @@ func level(t *testing.T, a, b *site, topic string) {
 	})
 }
 
-// TestATopicMadeAnewIsNotRestored checks rule T10.
-func TestATopicMadeAnewIsNotRestored(t *testing.T) {
+// TestATopicCreatedAgainIsNotRestored checks rule T10.
+func TestATopicCreatedAgainIsNotRestored(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	split(t, a, b, 1)
@@ -96,7 +96,7 @@ func TestATopicMadeAnewIsNotRestored(t *testing.T) {
 	a.ends("t", 1, 3)
 }
 
-func TestRestoreIsRefusedWithWords(t *testing.T) {
+func TestARejectedRestoreSaysWhy(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	a.create("t", 1)

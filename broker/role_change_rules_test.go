@@ -335,7 +335,7 @@ func TestOpenTransactionsAreWaitedForThenAborted(t *testing.T) {
 
 // level waits until both sites end alike.
 // A verb's dry run answers as the verb does, and changes nothing.
-func TestForcedDeletionEndsAHalfTurnedReversal(t *testing.T) {
+func TestForcedDeletionEndsAnUnfinishedReversal(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	for _, s := range []*site{a, b} {
@@ -384,7 +384,7 @@ func TestReverseUnderAPrefix(t *testing.T) {
 // Rule T5: what cannot be compared is copied again from the other side's start, and all that was here is kept in quarantine.
 // Rule T1: a hold to a restore that is over, though that was never said, does not bind for ever.
 // Rule R8: what groups committed on the source before it was handed over is there after the reversal.
-func TestGroupOffsetsComeAlong(t *testing.T) {
+func TestAReversalSyncsGroupOffsets(t *testing.T) {
 	t.Parallel()
 	set := func(name, value string) api.ConfigData { return api.ConfigData{Name: name, Value: &value} }
 	a, b := newSite(t, "A"), newSite(t, "B")
@@ -534,7 +534,7 @@ func TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror(t *testing.T) {
 }
 
 // A second mirror of the source goes on through the reversal, as a mirror of a mirror, and follows the new source's records.
-func TestASecondMirrorGoesOnThroughATurn(t *testing.T) {
+func TestASecondMirrorContinuesDuringAReversal(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	c := newSite(t, "C")
@@ -580,7 +580,7 @@ func linkBoth(name string, a, b *site) {
 
 // Rule R1: the mirror completed the reversal and got into another one, with a third cluster, before its old source has heard so. It still says
 // so, and the old source follows it.
-func TestACompletedReversalIsToldFromTheNextTurn(t *testing.T) {
+func TestACompletedReversalIsNotConfusedWithTheNext(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	c := newSite(t, "C")

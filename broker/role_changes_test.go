@@ -231,7 +231,7 @@ func same(t *testing.T, a, b *site, topic string, partitions int32) {
 	}
 }
 
-func TestReverseAndStartTurnsSourceAndMirror(t *testing.T) {
+func TestReverseAndStartSwapsSourceAndMirror(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	a.create("t", 3)
