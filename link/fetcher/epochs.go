@@ -89,7 +89,8 @@ func (q *part) askStarts(gap epochGap) []kafka.EpochStart {
 				return nil
 			}
 		}
-		select { // Take a slot for one try only, because repairs of other partitions are more urgent.
+		// Take a slot for one try only, because repairs of other partitions are more urgent.
+		select {
 		case q.pool.repair <- struct{}{}:
 		case <-q.ctx.Done():
 			return nil

@@ -225,10 +225,10 @@ func (l *loop) current(e entry) bool {
 	if e.q.line.Load() != l || e.q.turn != e.turn || time.Now().Before(e.q.notBefore) {
 		return false
 	}
-	return e.asked.unproven || !e.asked.ahead || e.q.Target.Offsets().LogEnd == e.asked.offset // handle passes a response to its partition and carries out the verdict.
+	return e.asked.unproven || !e.asked.ahead || e.q.Target.Offsets().LogEnd == e.asked.offset
 }
 
-// give lets a partition take its answer and does what it asks for.
+// handle passes a response to its partition and carries out the verdict.
 func (l *loop) handle(q *part, f *Fetched) {
 	switch q.handleResponse(f) {
 	case keepFetching:

@@ -8,10 +8,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/plan"
-) // patience is how many times in a row a temporary state (no leader, old metadata) is seen before it is shown as a fault.
+)
 
 const (
-	// patience is how many times in a row a passing state (no leader, old metadata) is met before it is shown as a fault.
+	// patience is how many times in a row a temporary state (no leader, old metadata) is seen before it is shown as a fault.
 	patience = 5
 	// missingWait is the longest wait between lookups of a topic that is missing or has another id.
 	missingWait = 2 * time.Second

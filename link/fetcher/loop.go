@@ -35,7 +35,7 @@ type loop struct {
 	before  atomic.Int64  // Unix ns of the response before it
 	waiting atomic.Pointer[waiting]
 	frame   frame
-	// new partitions; guarded by Pool.mu
+
 	inbox []*part // new partitions; guarded by Pool.mu
 
 	// used only by run

@@ -63,8 +63,8 @@ type part struct {
 	followedTo kafka.Offset      // and the new log start
 	backwards  int               // how often in a row metadata had an older leader epoch
 	proven     kafka.LeaderEpoch // highest epoch with which the source has answered a fetch; metadata alone can be wrong
-	suspect    suspicion         // the last suspicious epoch
-	odd        oddEpoch          // the last that was doubted
+	suspect    suspicion         // the last fault that was seen only once
+	odd        oddEpoch          // the last suspicious epoch
 }
 
 // silence is how long a response can take beyond its long poll before the lag counts as unknown.

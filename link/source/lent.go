@@ -159,10 +159,10 @@ func (c *lending) next() error {
 	if _, err := io.ReadFull(c.in, body); err != nil {
 		return err
 	}
-	return c.instead(to, id, version, body) // instead keeps a body for the session, and creates the empty response for the library.
+	return c.instead(to, id, version, body)
 }
 
-// instead keeps a body for the session and makes the empty answer that the library gets.
+// instead keeps a body for the session, and creates the empty response for the library.
 func (c *lending) instead(to *lent, id int32, version int16, body []byte) error {
 	empty := kmsg.NewPtrFetchResponse()
 	empty.Version = version

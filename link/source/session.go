@@ -324,7 +324,7 @@ func (s *session) forget(wanted []fetcher.Want) []kmsg.FetchRequestForgottenTopi
 	return list
 }
 
-// learn stores the session id and epoch for the next request.
+// took stores the session id and epoch for the next request.
 func (s *session) took(answer *kmsg.FetchResponse) {
 	s.id = answer.SessionID
 	switch {
