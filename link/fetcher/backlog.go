@@ -98,7 +98,7 @@ func density(f *Fetched) float64 {
 
 // newBacklog prepares to fetch a partition over several connections. It returns nil if that is not possible.
 func (p *Pool) newBacklog(q *part, f *Fetched, roundTrip time.Duration, rate float64) *backlog {
-	leader := *q.leader.Load()
+	leader, c := *q.leader.Load(), f.parse()
 	b := &backlog{pool: p, q: q}
 	ctx, cancel := context.WithCancelCause(q.ctx)
 	b.cancel = cancel
@@ -107,8 +107,7 @@ func (p *Pool) newBacklog(q *part, f *Fetched, roundTrip time.Duration, rate flo
 		want:    Want{TopicPartition: q.Source, TopicID: q.topicID, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch},
 		high:    f.HighWatermark,
 		planned: q.last.end,
-		density: density(f),
-		largest: f.parse().largest,
+		shape:   shape{density: density(f), batch: float64(len(c.whole)) / float64(c.count), largest: c.largest},
 		least:   stretchLeast,
 		moved: func() error {
 			if q.hint.Load() != nil {
@@ -142,7 +141,7 @@ func (p *Pool) lanesTo(broker int32, roundTrip time.Duration, rate float64) *lan
 	l := p.lanes[broker]
 	if l == nil {
 		l = newLanes(p.src, broker, roundTrip, rate, p.cfg.Load().MemoryMax)
-		l.share = p.share
+		l.share, l.paced = p.share, p.paced
 		l.pace = func(ctx context.Context, expected int) (int, error) { return p.pace.wait(ctx, p.rateMax, expected) }
 		l.paid = func(answers []Fetched, reserved int) { p.pace.paid(p.rateMax(), answers, reserved) }
 		p.lanes[broker] = l

@@ -55,7 +55,7 @@ func TestStretchesHaveAMaximumSize(t *testing.T) {
 		return []Fetched{{TopicPartition: tp, Offset: at, HighWatermark: 1 << 30, Batches: batch.Batches(b)}}, nil
 	}}
 	x := &stretch{stream: &stream{ctx: t.Context(), want: Want{TopicPartition: tp}}, from: 10, end: 10, until: 2000, size: stretchLeast}
-	if _, err := alone(nil, time.Millisecond).fill(session, x); err != nil {
+	if _, err := alone(nil, time.Millisecond).fill(&lane{session: session}, x); err != nil {
 		t.Fatal(err)
 	}
 	held := 0

@@ -5,7 +5,6 @@ package fetcher
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -62,9 +61,15 @@ type Ask struct {
 	// Memory is where a large response can be stored, nil for none. The batches in the response then use this memory. Use it for another Fetch
 	// only when they are no longer needed, and never after an error.
 	Memory *Memory
-	// Arrived counts the bytes of the response as they arrive. nil for no count.
-	Arrived *atomic.Int64
+	// Arrived is called with the number of bytes of each read from the connection. nil for no count.
+	Arrived func(bytes int)
+	// Pipelined sends the request without waiting for earlier responses. Up to PipelineMost such fetches can run at once. The response has all wanted
+	// partitions. Set it for all fetches of a Session, or for none.
+	Pipelined bool
 }
+
+// PipelineMost is the maximum number of running fetches on one connection.
+const PipelineMost = 2
 
 // Want is a partition to fetch.
 type Want struct {

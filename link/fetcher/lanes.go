@@ -2,13 +2,10 @@ package fetcher
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/hawserio/hawser/kafka"
 )
 
 const (
@@ -23,6 +20,9 @@ const (
 	measureEvery = 50 * time.Millisecond
 	// laneMemory is the minimum memory for each connection, in bytes.
 	laneMemory = 1 << 20
+	// laneStretches is how many stretches a stream can have for each of its connections. While its first one is late, for example after lost packets,
+	// it can have laneStretchesLate, so that the other connections continue. At most lanePending of them wait for a connection.
+	laneStretches, laneStretchesLate, lanePending = 4, 16, 2
 )
 
 // lanes are the parallel connections that read the backlogs of one source broker, for all of its partitions. One connection transfers one window per
@@ -31,11 +31,12 @@ const (
 type lanes struct {
 	src    Source
 	broker int32
-	memory int64                                   // maximum for all stretches together, in bytes
+	memory int64                                   // maximum for the stretches of all brokers, in bytes
 	share  func(bytes int64) bool                  // takes memory from the link; a negative number returns it
 	most   atomic.Int64                            // maximum for this broker: an equal share of the link's connections
 	pace   func(context.Context, int) (int, error) // waits until more can be read, and reserves the expected bytes
 	paid   func([]Fetched, int)                    // counts what was read, including the reserved bytes
+	paced  func(bytes int) int                     // limits a size to what the link may read in a second; nil for no limit
 	fresh  bool                                    // the caller keeps the responses, so their memory is not reused
 	wg     sync.WaitGroup
 	// arrived counts the bytes that all connections have read, including running responses.
@@ -44,19 +45,20 @@ type lanes struct {
 	mu        sync.Mutex // guards the following fields
 	more      *sync.Cond // signaled when there is a stretch to read, or a connection must end
 	streams   []*stream  // the next one first
-	readers   int
+	readers   int        // connections that take stretches
+	open      int        // the same, and those that finish their last stretch
 	tuner     tuner
 	meter     meter
 	roundTrip time.Duration
 	rate      float64 // throughput of one connection while it reads, in bytes per second
-	largest   int     // size of the largest batch, in bytes
+	useful    float64 // share of the arriving bytes that is not read twice
 	spare     []*Memory
 	used      time.Time // when the last stream ended
 	closed    bool
 }
 
 func newLanes(src Source, broker int32, roundTrip time.Duration, rate float64, memory int64) *lanes {
-	l := &lanes{src: src, broker: broker, memory: memory, roundTrip: roundTrip, rate: rate, tuner: tuner{lanes: startLanes(roundTrip)}}
+	l := &lanes{src: src, broker: broker, memory: memory, roundTrip: roundTrip, rate: rate, useful: 1, tuner: tuner{lanes: startLanes(roundTrip)}}
 	l.more = sync.NewCond(&l.mu)
 	l.most.Store(lanesMost)
 	l.meter.again(time.Now().Add(settling(roundTrip)))
@@ -111,44 +113,11 @@ func (l *lanes) wanted() int {
 func (l *lanes) grow() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for !l.closed && l.readers < l.wanted() {
+	for !l.closed && l.readers < l.wanted() && l.open < int(l.most.Load()) {
 		l.readers++
+		l.open++
+		l.meter.rest(time.Now(), 1)
 		l.wg.Go(l.read)
-	}
-}
-
-// read runs one connection. It reads the next stretch of the next stream.
-func (l *lanes) read() {
-	var session Session
-	defer func() {
-		if session != nil {
-			session.Close()
-		}
-	}()
-	for {
-		x := l.take()
-		if x == nil {
-			return
-		}
-		begun, again, err := time.Now(), true, error(nil)
-		if session == nil {
-			session, err = l.src.Session(x.stream.ctx, l.broker)
-		}
-		if err == nil {
-			again, err = l.fill(session, x)
-		}
-		if err != nil && session != nil {
-			session.Close()
-			session = nil
-		}
-		if err != nil && again && x.tries < stretchTries && x.stream.pause() {
-			l.retry(x)
-			continue
-		}
-		x.err = err
-		l.note(x, session, time.Since(begun))
-		close(x.done)
-		l.grow()
 	}
 }
 
@@ -170,9 +139,7 @@ func (l *lanes) take() *stretch {
 				return x
 			}
 		}
-		l.meter.rest(time.Now(), 1)
 		l.more.Wait()
-		l.meter.rest(time.Now(), -1)
 	}
 }
 
@@ -191,7 +158,7 @@ func (l *lanes) add(x *stretch, first bool) {
 // retry lets another connection try, unless the stream has ended.
 func (l *lanes) retry(x *stretch) {
 	x.tries++
-	x.end, x.joint, x.bytes, x.answers, x.memory = x.from, 0, 0, nil, nil
+	x.end, x.joint, x.bytes, x.batches, x.answers, x.memory = x.from, 0, 0, 0, nil, nil
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Contains(l.streams, x.stream) {
@@ -227,127 +194,111 @@ func (l *lanes) tune(now time.Time) {
 	if !done {
 		return
 	}
-	size := stretchSize(l.rate, l.roundTrip, l.largest, l.memory/int64(4*l.wanted()))
-	rate *= float64(size) / float64(size+margin(size, l.largest)) // the margin is read twice
 	before := l.tuner.lanes
 	l.meter.again(now)
-	if l.tuner.next(rate, used) != before {
+	if l.tuner.next(rate*l.useful, used) != before {
 		l.meter.again(now.Add(settling(l.roundTrip)))
 		l.more.Broadcast() // there may be too many connections now
 	}
 }
 
-// note updates the measured values from a stretch.
-func (l *lanes) note(x *stretch, session Session, took time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if session != nil {
-		trip := session.RoundTrip()
-		if l.roundTrip == 0 && trip > 0 { // the first response shows the distance
-			l.tuner.lanes = startLanes(trip)
-			l.meter.again(time.Now().Add(settling(trip)))
-		}
-		if trip > 0 && (l.roundTrip == 0 || trip < l.roundTrip) {
-			l.roundTrip = trip
-		}
+// note updates the measured values from a stretch that was read at rate, in bytes per second. trip is 0 if it is unknown. It needs mu.
+func (l *lanes) note(x *stretch, trip time.Duration, rate float64) {
+	if l.roundTrip == 0 && trip > 0 { // the first response shows the distance
+		l.tuner.lanes = startLanes(trip)
+		l.meter.again(time.Now().Add(settling(trip)))
 	}
-	if x.err == nil && x.bytes > 0 {
-		l.largest = max(l.largest, x.largest)
-		l.rate = l.rate*0.8 + rateOf(x.bytes, took, l.roundTrip)*0.2
+	if trip > 0 && (l.roundTrip == 0 || trip < l.roundTrip) {
+		l.roundTrip = trip
 	}
+	l.rate = 1 / (0.9/l.rate + 0.1/rate) // averages times, because a pipelined response can arrive together with the one before
+	l.useful = l.useful*0.9 + 0.1*float64(x.size)/float64(x.size+x.margin)
 }
 
-// portion returns the size of the next stretch of a stream, and how many stretches it can have at once. This is twice its share of the connections,
-// so that reading continues while an earlier stretch is late.
-func (l *lanes) portion(largest int) (size, most int) {
+// ownMemory returns this broker's share of the memory, in bytes.
+func (l *lanes) ownMemory() int64 { return l.memory / lanesMost * l.most.Load() }
+
+// stretchSize returns the size of the next stretch of a stream, in bytes.
+func (l *lanes) stretchSize(s shape) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := l.wanted()
-	size = stretchSize(l.rate, l.roundTrip, largest, l.memory/int64(4*all))
-	return size, 2*((all+len(l.streams)-1)/max(len(l.streams), 1)) + 1
+	all := int(min(l.ownMemory()/laneStretches, lanesMost*stretchMost))
+	if l.paced != nil {
+		all = l.paced(all)
+	}
+	return s.stretchSize(l.rate, l.roundTrip, int64(all/l.wanted()))
 }
 
-// takeMemory returns memory for a response. returnMemory takes back that of a stretch.
-func (l *lanes) takeMemory() *Memory {
+// portion returns how many more stretches of this many bytes a stream can plan. An eighth of the memory is left for stretches that are larger than
+// expected, and for the loops.
+func (l *lanes) portion(s *stream, bytes, perLane int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	share := func(all int) int { return max(all/max(len(l.streams), 1), 2) }
+	all := int(min(int64(perLane*l.wanted()), l.ownMemory()/8*7/int64(bytes)))
+	return min(share(all)-len(s.queue), share(lanePending*l.wanted())-len(s.pending))
+}
+
+// planEvery returns how often a waiting stream must plan stretches to keep the connections busy.
+func (l *lanes) planEvery() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return min(stretchTime/4*time.Duration(1+len(l.streams)/l.wanted()), time.Second)
+}
+
+// roomFor returns the size of the buffer for a response with this many bytes of batches. Similar responses fit into the same buffer.
+func roomFor(bytes int) int {
+	const headers, step = 1 << 10, 64 << 10
+	return (bytes + headers + step - 1) / step * step
+}
+
+// takeMemory returns memory for the first response of a stretch. It uses a spare buffer that is too large only if the link has memory for it.
+func (l *lanes) takeMemory(x *stretch) *Memory {
 	if l.fresh {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := len(l.spare); n > 0 {
-		m := l.spare[n-1]
-		l.spare = l.spare[:n-1]
+	room := roomFor(x.size + x.margin)
+	if m := l.takeSpare(room); m != nil && l.hold(x, cap(m.bytes)-room) {
 		return m
 	}
-	return new(Memory)
+	return &Memory{bytes: make([]byte, room)}
 }
 
+// takeSpare returns the last used buffer of a suitable size in bytes. If there is none, it drops the oldest one, which the caller replaces.
+func (l *lanes) takeSpare(room int) *Memory {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, m := range slices.Backward(l.spare) {
+		if cap(m.bytes) >= room && cap(m.bytes) <= 2*room {
+			l.spare = slices.Delete(l.spare, i, i+1)
+			return m
+		}
+	}
+	l.spare = slices.Delete(l.spare, 0, min(len(l.spare), 1))
+	return nil
+}
+
+// hold takes more bytes from the memory of the link for a stretch. It reports false if there are not enough.
+func (l *lanes) hold(x *stretch, bytes int) bool {
+	if !l.share(int64(bytes)) {
+		return false
+	}
+	x.held += int64(bytes)
+	return true
+}
+
+// returnMemory takes back the memory of a stretch. Spare buffers have at most half of the broker's share.
 func (l *lanes) returnMemory(x *stretch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, m := range x.memory {
-		if len(l.spare) < l.readers && cap(m.bytes) <= 2*x.size {
-			l.spare = append(l.spare, m)
+	if x.memory != nil {
+		bytes := cap(x.memory.bytes)
+		for _, m := range l.spare {
+			bytes += cap(m.bytes)
+		}
+		if int64(bytes) <= l.ownMemory()/2 {
+			l.spare = append(l.spare, x.memory)
 		}
 	}
 	x.memory, x.answers = nil, nil
-}
-
-// fill reads a stretch. If one response is not enough, it continues exactly where that one ended. again reports whether another try may help. If the
-// stretch has reached its maximum size, another stretch gets the rest.
-func (l *lanes) fill(session Session, x *stretch) (again bool, err error) {
-	s, need, early := x.stream, x.size+x.margin, 0
-	for x.end < x.until && x.joint == 0 && x.bytes < stretchHeld*x.size {
-		reserved, err := l.pace(s.ctx, need)
-		if err != nil {
-			return false, err
-		}
-		want, memory := s.want, l.takeMemory()
-		want.Offset, want.MaxBytes = x.end, need
-		answers, err := session.Fetch(s.ctx, []Want{want}, Ask{MaxWait: stretchWait, MinBytes: 1, MaxBytes: need, Memory: memory, Arrived: &l.arrived})
-		l.paid(answers, reserved)
-		if err != nil {
-			return true, err
-		}
-		if memory != nil {
-			x.memory = append(x.memory, memory)
-		}
-		switch {
-		case len(answers) == 1 && answers[0].Err != nil:
-			return false, fmt.Errorf("fetch source partition %s at offset %d: %w", want.TopicPartition, x.end, answers[0].Err)
-		case len(answers) != 1 || answers[0].Diverging:
-			return false, fmt.Errorf("source partition %s sent no data for offset %d", want.TopicPartition, x.end)
-		}
-		f := answers[0]
-		c := f.parse()
-		switch {
-		case c.err != nil:
-			return false, c.err
-		case len(c.whole) > 0:
-			x.take(f, c)
-			need = max(stretchLeast, x.margin+int(float64(x.size)*float64(x.until-x.end)/float64(max(1, x.until-x.from))))
-		case c.above && early < earlyMost: // they were committed meanwhile; the next response includes them
-			early++
-		case c.need > need && c.need <= stretchMost*4:
-			need = c.need
-		default:
-			return false, fmt.Errorf("source partition %s has no records between offsets %d and %d", want.TopicPartition, x.end, x.until)
-		}
-	}
-	return false, nil
-}
-
-// take keeps the complete batches of a response.
-func (x *stretch) take(f Fetched, c parsed) {
-	f.Batches, f.walked = c.whole, nil
-	x.answers, x.bytes, x.end = append(x.answers, f), x.bytes+len(c.whole), c.last.NextOffset()
-	x.largest = max(x.largest, c.largest)
-	if c.next != nil && c.next.BaseOffset() >= x.end && c.next.NextOffset() > x.until {
-		x.joint = c.next.BaseOffset()
-	}
-}
-
-// offsetsFor returns how many offsets need this many bytes.
-func offsetsFor(bytes int, density float64) kafka.Offset {
-	return max(1, kafka.Offset(float64(bytes)/density))
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// readerBatch is the batch size that a reader assumes at first, in bytes.
-const readerBatch = 256 << 10
-
 // Reader reads a partition of the source in order, without mirroring it. Over a distance, it uses several connections. It must not be used
 // concurrently.
 type Reader struct {
@@ -34,7 +31,7 @@ func NewReader(ctx context.Context, src Source, broker int32, want Want, to kafk
 	r.lanes.paid = func([]Fetched, int) {}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	want.LastEpoch = kafka.NoEpoch
-	r.stream = &stream{lanes: r.lanes, ctx: ctx, want: want, high: to, planned: want.Offset, largest: readerBatch}
+	r.stream = &stream{lanes: r.lanes, ctx: ctx, want: want, high: to, planned: want.Offset}
 	r.lanes.join(r.stream)
 	return r
 }

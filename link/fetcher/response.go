@@ -347,6 +347,7 @@ type parsed struct {
 	whole   batch.Batches // complete batches below the high watermark
 	last    batch.Batch   // last batch of whole; nil for none
 	largest int           // size of the largest batch of whole, in bytes
+	count   int           // number of batches in whole
 	need    int           // size of a first batch that did not fit, otherwise 0
 	next    batch.Batch   // header of the incomplete batch after whole; nil if it is not in the response
 	above   bool          // batches at or above the high watermark were left out
@@ -401,7 +402,7 @@ func parseBatches(bs batch.Batches, highWatermark kafka.Offset) parsed {
 			c.above = true
 			break
 		}
-		c.last, c.largest = b, max(c.largest, len(b))
+		c.last, c.largest, c.count = b, max(c.largest, len(b)), c.count+1
 		used += len(b)
 	}
 	c.whole = bs[:used]

@@ -2,6 +2,7 @@ package fetcher
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -14,7 +15,7 @@ const stretchHeld = 2
 
 // stream reads one partition in order over lanes, stretch by stretch. The beginning of a stretch is an estimate, but no batch is lost. Responses with
 // the same leader epoch come from the same log. Each has consecutive batches, from the first one that ends after the requested offset. If a stretch
-// ends early, another one gets the rest.
+// ends early, others get the rest.
 type stream struct {
 	lanes *lanes
 	ctx   context.Context // done when the records are no longer needed
@@ -23,10 +24,9 @@ type stream struct {
 
 	high    kafka.Offset // exclusive end
 	planned kafka.Offset // start of the next stretch
-	density float64      // bytes per offset; 0 for unknown
-	largest int          // size of the largest batch, in bytes
-	least   int          // minimum size of a stretch in bytes
-	queue   []*stretch   // by offset
+	shape   shape
+	least   int        // minimum size of a stretch in bytes
+	queue   []*stretch // by offset
 
 	pending []*stretch // not started by any connection; guarded by lanes.mu
 }
@@ -37,7 +37,6 @@ type stretch struct {
 	from, until kafka.Offset // requested from from on; ends with the batch that reaches until, or at the maximum size
 	size        int          // expected size in bytes
 	margin      int          // additional bytes to request, so that the response includes the beginning of the next stretch's first batch
-	held        int64        // bytes taken from the memory of the link
 	tries       int
 
 	// written by the connection until done is closed
@@ -45,10 +44,12 @@ type stretch struct {
 	// joint is where the next batch begins, if it reaches until or beyond. The next stretch begins with this batch, so nothing is missing between
 	// them. 0 for none: offset 0 follows nothing.
 	joint   kafka.Offset
+	held    int64 // bytes taken from the memory of the link
 	bytes   int
+	batches int
 	largest int       // size of the largest batch, in bytes
 	answers []Fetched // consecutive, with complete batches only
-	memory  []*Memory // of answers
+	memory  *Memory   // of the first response
 	err     error
 	done    chan struct{}
 }
@@ -61,9 +62,15 @@ func (x *stretch) begin() kafka.Offset {
 	return batch.Batch(x.answers[0].Batches).BaseOffset()
 }
 
+// shape describes the batches that were read. There must be one.
+func (x *stretch) shape() shape {
+	offsets := max(x.end-min(x.from, x.begin()), 1)
+	return shape{density: float64(x.bytes) / float64(offsets), batch: float64(x.bytes) / float64(x.batches), largest: x.largest}
+}
+
 // next waits for the next stretch, nil for none. The caller can use its batches until release.
 func (s *stream) next() (*stretch, error) {
-	s.plan()
+	s.plan(laneStretches)
 	if len(s.queue) == 0 {
 		return nil, nil
 	}
@@ -76,30 +83,30 @@ func (s *stream) next() (*stretch, error) {
 	}
 	s.queue = s.queue[1:]
 	if x.end < x.until && x.joint == 0 && x.end < s.planned {
-		rest := &stretch{stream: s, from: x.end, until: x.until, size: x.size, margin: x.margin, end: x.end, done: make(chan struct{})}
-		s.queue = append([]*stretch{rest}, s.queue...)
-		s.lanes.add(rest, true)
+		s.planRest(x)
 	}
-	s.planned, s.largest = max(s.planned, x.end), max(s.largest, x.largest)
-	if offsets := x.end - x.from; offsets > 0 && x.bytes > 0 {
-		found := float64(x.bytes) / float64(offsets)
-		if s.density == 0 {
-			s.density = found
-		}
-		s.density = s.density*0.7 + found*0.3
+	s.planned = max(s.planned, x.end)
+	if x.batches > 0 {
+		s.shape = s.shape.with(x.shape())
 	}
 	return x, nil
 }
 
 // await waits for a stretch while the partition has the same leader.
 func (s *stream) await(x *stretch) error {
-	look := time.NewTicker(time.Second)
+	look := time.NewTicker(s.lanes.planEvery())
 	defer look.Stop()
 	for {
 		if s.moved != nil {
 			if err := s.moved(); err != nil {
 				return err
 			}
+		}
+		select {
+		case <-x.done:
+			return nil
+		default:
+			s.plan(laneStretchesLate)
 		}
 		select {
 		case <-x.done:
@@ -112,28 +119,45 @@ func (s *stream) await(x *stretch) error {
 }
 
 // plan queues stretches up to the high watermark of the source, as many as the stream's share of connections and memory allows.
-func (s *stream) plan() {
-	size, most := s.lanes.portion(s.largest)
-	for len(s.queue) < most && s.planned < s.high {
-		until := s.planned + 1
-		if s.density > 0 {
-			if float64(s.high-s.planned)*s.density < float64(s.least) {
-				return
-			}
-			until = min(s.planned+offsetsFor(size, s.density), s.high)
-		} else if len(s.queue) > 0 {
+func (s *stream) plan(perLane int) {
+	offsets, size, margin := s.shape.cut(s.lanes.stretchSize(s.shape))
+	for more := s.lanes.portion(s, roomFor(size+margin), perLane); more > 0 && s.planned < s.high; more-- {
+		if s.shape.density == 0 && len(s.queue) > 0 {
 			return // the first stretch shows the size of the records
 		}
-		held := int64(size) * stretchHeld
+		if s.shape.density > 0 && float64(s.high-s.planned)*s.shape.density < float64(s.least) {
+			return
+		}
+		until, held := s.planned+min(offsets, s.high-s.planned), int64(roomFor(size+margin))
 		if !s.lanes.share(held) {
 			if len(s.queue) > 0 {
 				return
 			}
 			held = 0 // each stream has at least one
 		}
-		x := &stretch{stream: s, from: s.planned, until: until, size: size, margin: margin(size, s.largest), held: held, end: s.planned, done: make(chan struct{})}
+		x := &stretch{stream: s, from: s.planned, until: until, size: size, margin: margin, held: held, end: s.planned, done: make(chan struct{})}
 		s.queue, s.planned = append(s.queue, x), until
 		s.lanes.add(x, false)
+	}
+}
+
+// planRest queues the offsets that a stretch has not reached, before all others. If the records have become much larger, several connections share them.
+func (s *stream) planRest(x *stretch) {
+	found := x.shape()
+	whole := s.lanes.stretchSize(found)
+	var rest []*stretch
+	for from := x.end; from < x.until; {
+		offsets, size, margin := found.cut(int(min(float64(whole), float64(x.until-from)*found.density+found.batch/2)))
+		y := &stretch{stream: s, from: from, until: from + min(offsets, x.until-from), size: size, margin: margin, end: from, done: make(chan struct{})}
+		if len(rest) == lanesMost || !s.lanes.hold(y, roomFor(size+margin)) && len(rest) > 0 {
+			rest[len(rest)-1].until = x.until
+			break
+		}
+		rest, from = append(rest, y), y.until
+	}
+	s.queue = slices.Concat(rest, s.queue)
+	for _, y := range slices.Backward(rest) {
+		s.lanes.add(y, true)
 	}
 }
 

@@ -8,15 +8,19 @@ import (
 const (
 	// lanesMost is the maximum number of parallel connections of one link.
 	lanesMost = 64
-	// Twice the connections are kept if they are faster by the factor lanesGain. Three quarters of them are kept if they are slower by at most
-	// the factor lanesLoss.
-	lanesGain, lanesLoss = 1.2, 0.93
+	// lanesGain is the share of an average connection's throughput that each additional one must add. Twice the connections must be 20 % faster.
+	lanesGain = 0.2
 	// lanesHold is the number of measurements before another number of connections is tried, because the network can change.
 	lanesHold = 8
+	// lanesHoldMost replaces lanesHold if the maximum number was the fastest. Trying fewer then costs throughput until the connections are open again.
+	lanesHoldMost = 64
 	// lanesUsed is the share of time that connections must spend reading. Below it, fewer connections are enough.
 	lanesUsed = 0.5
 	// lanesBusy is the share above which more connections may help.
 	lanesBusy = 0.8
+	// lanesDoubts is how often a measurement is repeated before connections are closed. A lost packet, a slow sync or a pause of the source can spoil
+	// a single one.
+	lanesDoubts = 2
 )
 
 // tuner chooses the number of parallel connections. It tries more and fewer, and keeps the smallest number that is about as fast as any.
@@ -25,6 +29,7 @@ type tuner struct {
 	before int     // number before the current try; 0 for no try
 	rate   float64 // throughput with that number, in bytes per second
 	hold   int     // measurements until the next try
+	doubts int     // measurements in a row that were a reason for fewer connections
 	fewer  bool    // the next try uses fewer
 	// failed is the last number that was tried and rejected, failedRate its throughput. It is tried a second time, because it may have been
 	// compared with new connections, which are faster at first.
@@ -36,18 +41,23 @@ type tuner struct {
 func startLanes(roundTrip time.Duration) int {
 	switch {
 	case roundTrip < 2*time.Millisecond:
-		return 2
-	case roundTrip < 10*time.Millisecond:
 		return 4
-	case roundTrip < 40*time.Millisecond:
+	case roundTrip < 10*time.Millisecond:
 		return 8
+	case roundTrip < 40*time.Millisecond:
+		return 16
 	}
-	return 16
+	return 32
 }
 
 // next takes a measurement: the throughput in bytes per second, and the share of time that the connections were reading. It returns the new
 // number of connections.
 func (t *tuner) next(rate, used float64) int {
+	if t.doubts < lanesDoubts && (used < lanesUsed || t.before > 0 && isBetter(t.lanes, rate, t.before, t.rate) == (t.lanes < t.before)) {
+		t.doubts++
+		return t.lanes
+	}
+	t.doubts = 0
 	switch {
 	case used < lanesUsed: // the connections are faster than the source or the disk
 		t.before, t.failed, t.hold = 0, 0, lanesHold
@@ -76,9 +86,9 @@ func (t *tuner) next(rate, used float64) int {
 // isBetter compares two numbers of connections by their throughput.
 func isBetter(lanes int, rate float64, before int, rateBefore float64) bool {
 	if lanes > before {
-		return rate >= rateBefore*lanesGain
+		return rate >= rateBefore*(1+lanesGain*float64(lanes-before)/float64(before))
 	}
-	return rate >= rateBefore*lanesLoss
+	return rateBefore < rate*(1+lanesGain*float64(before-lanes)/float64(lanes))
 }
 
 // try changes the number, to compare the throughput.
@@ -91,13 +101,16 @@ func (t *tuner) try(rate float64) {
 	}
 	if t.lanes = max(t.lanes, 1); t.lanes == t.before { // no other number is possible in that direction
 		t.before, t.hold, t.fewer = 0, lanesHold, !t.fewer
+		if t.lanes == lanesMost {
+			t.hold = lanesHoldMost
+		}
 	}
 }
 
 // settling is how long new connections need to connect and to leave slow start. This time is not measured. measuring is the duration of a
 // measurement.
 func settling(roundTrip time.Duration) time.Duration {
-	return max(10*roundTrip, 200*time.Millisecond)
+	return max(14*roundTrip, 200*time.Millisecond)
 }
 
 func measuring(roundTrip time.Duration) time.Duration {
@@ -148,23 +161,4 @@ func later(a, b time.Time) time.Time {
 		return a
 	}
 	return b
-}
-
-const (
-	stretchLeast = 128 << 10
-	stretchMost  = 4 << 20
-	// stretchTrips is the minimum number of round trips for a stretch, because a connection is idle for one between two stretches.
-	stretchTrips = 8
-	// stretchBatches is the minimum size of a stretch in largest batches, because the last batch of a response is usually incomplete.
-	stretchBatches = 4
-)
-
-// margin returns how many bytes to request in addition to a stretch, because its offsets are only an estimate of its end.
-func margin(size, largest int) int { return max(size/16, largest*3/4) }
-
-// stretchSize returns how many bytes one connection reads at once: enough to keep it busy at its throughput (in bytes per second), and at most
-// its share of the memory.
-func stretchSize(rate float64, roundTrip time.Duration, largest int, memory int64) int {
-	size := max(int(rate*roundTrip.Seconds()*stretchTrips), largest*stretchBatches, stretchLeast)
-	return int(min(int64(size), max(memory, stretchLeast), stretchMost))
 }

@@ -55,7 +55,7 @@ func TestNumberOfConnectionsFollowsTheNetwork(t *testing.T) {
 			t.Errorf("%s: %d to %d connections, want %d to %d", c.name, least, most, c.least, c.most)
 		}
 		// The network changes, and then changes back.
-		resolve(path{each: 100 * mb, all: 100 * mb}, 100)
+		resolve(path{each: 100 * mb, all: 100 * mb}, 100+lanesHoldMost)
 		if u.lanes > 4 {
 			t.Errorf("%s: %d connections where one is enough", c.name, u.lanes)
 		}
@@ -69,7 +69,7 @@ func TestNumberOfConnectionsFollowsTheNetwork(t *testing.T) {
 func TestFastNewConnectionsDoNotMisleadTheTuner(t *testing.T) {
 	u, old := tuner{lanes: 16}, 0
 	most := 0
-	for range 8 {
+	for range 8 + lanesDoubts {
 		fresh := max(u.lanes-old, 0)
 		old = u.lanes
 		most = max(most, u.next(float64(u.lanes+2*fresh)*3e6, 1))
@@ -89,25 +89,55 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 	}
 }
 
+func TestOneBadMeasurementClosesNoConnections(t *testing.T) {
+	for bad := range 10 {
+		u := tuner{lanes: 16}
+		for i := range 10 {
+			before, used := u.lanes, 1.0
+			if i == bad {
+				used = 0.1
+			}
+			if u.next(float64(u.lanes)*used, used) < before {
+				t.Errorf("measurement %d was bad: %d connections after %d", bad, u.lanes, before)
+			}
+		}
+	}
+}
+
+func TestConnectionsReachTheMaximumFromAnyNumber(t *testing.T) {
+	for start := 1; start <= lanesMost; start++ {
+		u := tuner{lanes: start}
+		for range 20 {
+			u.next(float64(u.lanes), 1)
+		}
+		if u.lanes != lanesMost {
+			t.Errorf("%d connections after a start with %d", u.lanes, start)
+		}
+	}
+}
+
 func TestStretchesKeepAConnectionBusy(t *testing.T) {
 	const mb = 1 << 20
+	small, full, mixed := shape{100, 1000, 2000}, shape{1000, 500_000, 500_000}, shape{1000, 250_000, 500_000}
 	for _, c := range []struct {
-		name    string
-		rate    float64
-		trip    time.Duration
-		largest int
-		memory  int64
-		want    int
+		name         string
+		rate         float64
+		trip         time.Duration
+		shape        shape
+		memory       int64
+		size, margin int
 	}{
-		{"1 ms", 180 * mb, time.Millisecond, 16 << 10, 64 * mb, 1509949},
-		{"1 ms, little memory", 180 * mb, time.Millisecond, 16 << 10, mb, mb},
-		{"160 ms", 3.3 * mb, 160 * time.Millisecond, 16 << 10, 64 * mb, stretchMost},
-		{"lossy", 0.1 * mb, 160 * time.Millisecond, 1 << 10, 64 * mb, 134217},
-		{"large batches", 0.1 * mb, 160 * time.Millisecond, 1 * mb, 64 * mb, 4 * mb},
-		{"no memory", 3.3 * mb, 160 * time.Millisecond, 1 * mb, 0, stretchLeast},
+		{"1 ms", 10e6, time.Millisecond, small, 64 * mb, 2_000_000, 64_000},
+		{"1 ms, little memory", 40e6, time.Millisecond, small, 800_000, 800_000, 26_500},
+		{"160 ms", 2.5e6, 160 * time.Millisecond, small, 64 * mb, 1_600_000, 51_500},
+		{"160 ms, large buffers", 25e6, 160 * time.Millisecond, full, 64 * mb, 4_000_000, 125_000},
+		{"lossy, full batches", 0.1e6, 160 * time.Millisecond, full, 64 * mb, 500_000, 15_625},
+		{"lossy, mixed batches", 0.1e6, 160 * time.Millisecond, mixed, 64 * mb, 3_000_000, 468_750},
+		{"no memory", 2.5e6, 160 * time.Millisecond, small, 0, 131_000, 5593},
 	} {
-		if got := stretchSize(c.rate, c.trip, c.largest, c.memory); got < c.want*99/100 || got > c.want*101/100 {
-			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
+		offsets, size, margin := c.shape.cut(c.shape.stretchSize(c.rate, c.trip, c.memory))
+		if size != c.size || margin != c.margin || float64(offsets)*c.shape.density != float64(size) {
+			t.Errorf("%s: %d offsets in %d + %d bytes, want %d + %d", c.name, offsets, size, margin, c.size, c.margin)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -28,8 +29,10 @@ const (
 // lent is a running fetch whose response goes to memory of the fetcher. The library would allocate new memory for each response. For
 // megabytes, clearing and collecting it costs as much as reading them.
 type lent struct {
-	mu      sync.Mutex // guards the following fields
-	memory  *fetcher.Memory
+	written func() // called after the request is written, so that the next one can follow
+
+	mu      sync.Mutex      // guards the following fields
+	memory  *fetcher.Memory // nil: the library reads the response
 	used    bool
 	body    []byte // the response without its header; nil if the library has it
 	version int16
@@ -77,14 +80,19 @@ type lending struct {
 	most    int64        // largest response to read; the library rejects larger ones
 	in      *bufio.Reader
 
-	mu      sync.Mutex // guards the following fields, because requests are written while responses are read
-	to      *lent
-	version int16
-	id      int32 // correlation id
+	mu      sync.Mutex // guards awaited, because requests are written while responses are read
+	awaited []awaited  // in the order of the requests
 
 	// used only by Read
 	left int64  // remaining bytes of a response that is passed on
 	out  []byte // bytes to return next
+}
+
+// awaited is a request whose response can go to lent memory.
+type awaited struct {
+	to      *lent
+	version int16
+	id      int32 // correlation id
 }
 
 func newLending(conn net.Conn, current func() *lent, most int32) *lending {
@@ -93,23 +101,35 @@ func newLending(conn net.Conn, current func() *lent, most int32) *lending {
 
 // Write implements net.Conn. The library writes each request in one call.
 func (c *lending) Write(p []byte) (int, error) {
-	if len(p) >= requestHead && int(binary.BigEndian.Uint32(p)) == len(p)-4 && binary.BigEndian.Uint16(p[4:]) == fetchKey {
+	to := c.current()
+	if to == nil || len(p) < requestHead || int(binary.BigEndian.Uint32(p)) != len(p)-4 || binary.BigEndian.Uint16(p[4:]) != fetchKey {
+		return c.Conn.Write(p)
+	}
+	if to.memory != nil {
 		c.mu.Lock()
-		c.to, c.version, c.id = c.current(), int16(binary.BigEndian.Uint16(p[6:])), int32(binary.BigEndian.Uint32(p[8:]))
+		c.awaited = append(c.awaited, awaited{to, int16(binary.BigEndian.Uint16(p[6:])), int32(binary.BigEndian.Uint32(p[8:]))})
+		// Short responses do not remove their requests.
+		c.awaited = slices.Delete(c.awaited, 0, max(len(c.awaited)-fetcher.PipelineMost, 0))
 		c.mu.Unlock()
 	}
-	return c.Conn.Write(p)
+	n, err := c.Conn.Write(p)
+	if err == nil { // otherwise, the library may write it again on another connection
+		to.written()
+	}
+	return n, err
 }
 
 // expects returns the fetch of a response, or nil if the library must get the response.
 func (c *lending) expects(id int32) (to *lent, version int16) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.to == nil || c.id != id {
-		return nil, 0
+	for i, a := range c.awaited {
+		if a.id == id {
+			c.awaited = slices.Delete(c.awaited, 0, i+1)
+			return a.to, a.version
+		}
 	}
-	to, c.to = c.to, nil
-	return to, c.version
+	return nil, 0
 }
 
 // Read implements net.Conn.

@@ -2,10 +2,12 @@ package source
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -121,7 +123,7 @@ func TestOtherResponsesArePassedOn(t *testing.T) {
 			near, far := net.Pipe()
 			defer near.Close()
 			memory := new(fetcher.Memory)
-			c := newLending(near, func() *lent { return &lent{memory: memory} }, 1<<20)
+			c := newLending(near, func() *lent { return &lent{memory: memory, written: func() {}} }, 1<<20)
 			go func() {
 				defer far.Close()
 				_, _ = io.ReadFull(far, make([]byte, requestHead)) // a pipe in memory does not fail
@@ -182,4 +184,32 @@ func TestInvalidResponseReturnsAnError(t *testing.T) {
 	if _, err := l.answer(kmsg.NewPtrFetchResponse()); err == nil || !strings.Contains(err.Error(), "read the answer to a fetch") {
 		t.Errorf("three bytes are read as an answer: %v", err)
 	}
+}
+
+// TestPipelinedFetchesGetTheirOwnResponses mixes short responses, which the library reads, with long ones.
+func TestPipelinedFetchesGetTheirOwnResponses(t *testing.T) {
+	b := newBorrower(t, lastByName)
+	const batches = 7
+	for i := range batches {
+		b.produce(1, strings.Repeat("x", 1+i%3*lentLeast))
+	}
+	var all sync.WaitGroup
+	for n := range fetcher.PipelineMost {
+		all.Go(func() {
+			want, ask := b.want, fetcher.Ask{MaxWait: time.Second, MinBytes: 1, MaxBytes: 1, Memory: new(fetcher.Memory), Pipelined: true}
+			for i := range 100 {
+				want.Offset, want.MaxBytes = kafka.Offset(i*(n+1)%batches), 1
+				got, err := b.session.Fetch(t.Context(), []fetcher.Want{want}, ask)
+				if err != nil || len(got) != 1 {
+					t.Errorf("fetch offset %d: %d partitions, %v", want.Offset, len(got), err)
+					return
+				}
+				records := got[0].Batches
+				if kafka.Offset(binary.BigEndian.Uint64(records)) != want.Offset || len(records) > lentLeast && !within(ask.Memory, records) {
+					t.Errorf("the fetch of offset %d got another response, or other memory", want.Offset)
+				}
+			}
+		})
+	}
+	all.Wait()
 }

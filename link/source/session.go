@@ -25,6 +25,8 @@ const (
 	restMost = 15 * time.Second
 	// lastByName is the last version of Fetch with topic names instead of topic ids.
 	lastByName = 12
+	// noSession is the session epoch of a request that opens no fetch session.
+	noSession = -1
 )
 
 // session is a fetch session (KIP-227) on its own connection. The first request has all partitions and opens the session on the broker.
@@ -40,17 +42,25 @@ type session struct {
 	closed bool
 
 	byName bool // the client uses only versions with topic names
-	id     int32
-	epoch  int32 // 0: the next request has all partitions
-	sent   map[kafka.TopicPartition]fetcher.Want
-	names  map[kafka.TopicID]string
+	incremental
 
-	roundTrip atomic.Int64 // ns, the smallest measured value; 0 for none
-	limited   atomic.Int64 // Unix ns until which the broker counts as throttling this client
-	expected  atomic.Int64 // maximum expected size of the running response, in bytes
-	arriving  atomic.Int64 // Unix ns until which the running response can take, after it has begun
-	lent      atomic.Pointer[lent]
-	counter   atomic.Pointer[atomic.Int64] // counts the bytes as they arrive; nil for none
+	writing chan struct{} // has a value from the start of a fetch until its request is written
+	broken  atomic.Bool   // a pipelined fetch has failed
+
+	roundTrip atomic.Int64              // ns, the smallest measured value; 0 for none
+	limited   atomic.Int64              // Unix ns until which the broker counts as throttling this client
+	expected  atomic.Int64              // maximum expected size of the running response, in bytes
+	arriving  atomic.Int64              // Unix ns until which the running response can take, after it has begun
+	lent      atomic.Pointer[lent]      // of the fetch that holds writing
+	counter   atomic.Pointer[func(int)] // counts the bytes as they arrive; nil for none
+}
+
+// incremental is what the broker knows about a fetch session.
+type incremental struct {
+	id    int32
+	epoch int32 // 0: the next request has all partitions
+	sent  map[kafka.TopicPartition]fetcher.Want
+	names map[kafka.TopicID]string
 }
 
 var _ fetcher.Session = (*session)(nil)
@@ -64,7 +74,7 @@ func (c *Cluster) Session(ctx context.Context, broker int32) (fetcher.Session, e
 	if err != nil {
 		return nil, err
 	}
-	s := &session{cluster: c, broker: broker, address: address}
+	s := &session{cluster: c, broker: broker, address: address, writing: make(chan struct{}, 1)}
 	s.expected.Store(batchUsual)
 	if s.client, err = c.newClient([]string{address}, kgo.WithHooks(s), kgo.Dialer(s.dial),
 		kgo.RequestTimeoutOverhead(min(max(c.cfg.FetchTimeout, 100*time.Millisecond), 15*time.Minute))); err != nil {
@@ -129,10 +139,12 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 	if err != nil {
 		return nil, err
 	}
+	if ask.Pipelined {
+		return s.pipelined(ctx, client, wanted, ask)
+	}
 	for try := 0; ; try++ {
 		req := s.request(wanted, ask)
-		s.expected.Store(max(int64(req.MaxBytes), batchUsual) + fetchExtra + partitionExtra*int64(len(s.sent)))
-		answer, err := s.send(ctx, client, req, ask)
+		answer, err := s.send(ctx, client, req, ask, len(wanted))
 		if err != nil {
 			s.reset()
 			return nil, s.explain(s.cluster.classify(err, s.address))
@@ -149,6 +161,21 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 	}
 }
 
+// pipelined sends a request without a fetch session, because each request of a session needs the response before it.
+func (s *session) pipelined(ctx context.Context, client *kgo.Client, wanted []fetcher.Want, ask fetcher.Ask) ([]fetcher.Fetched, error) {
+	var single incremental
+	req := single.request(wanted, ask)
+	req.SessionEpoch = noSession
+	answer, err := s.send(ctx, client, req, ask, len(wanted))
+	if err != nil {
+		return nil, s.explain(s.cluster.classify(err, s.address))
+	}
+	if answer.ErrorCode != 0 {
+		return nil, answered(answer.ErrorCode, "a fetch from broker %d", s.broker)
+	}
+	return single.read(answer), nil
+}
+
 // explain returns a better error for a fetch without a response, if the broker has answered shorter requests on this connection.
 func (s *session) explain(err error) error {
 	var known *Error
@@ -160,19 +187,35 @@ func (s *session) explain(err error) error {
 
 // send limits the duration of a request. The client library limits it only after the request was written. Before that, it waits as long
 // as the broker has requested, which can be weeks after a single wrong bit.
-func (s *session) send(ctx context.Context, client *kgo.Client, req *kmsg.FetchRequest, ask fetcher.Ask) (*kmsg.FetchResponse, error) {
+func (s *session) send(ctx context.Context, client *kgo.Client, req *kmsg.FetchRequest, ask fetcher.Ask, partitions int) (*kmsg.FetchResponse, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s.arriving.Store(0)
 	defer s.bound(ctx, cancel, ask.MaxWait+s.cluster.cfg.FetchTimeout+restMost).Stop()
-	s.counter.Store(ask.Arrived)
-	l := &lent{memory: ask.Memory}
-	if ask.Memory != nil {
-		s.lent.Store(l)
-		defer s.lent.Store(nil)
+	select {
+	case s.writing <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
 	}
+	l := &lent{memory: ask.Memory, written: sync.OnceFunc(func() {
+		s.lent.Store(nil)
+		<-s.writing
+	})}
+	defer l.written()
+	if s.broken.Load() { // the library may still write the failed request, and this fetch would get its response
+		return nil, net.ErrClosed
+	}
+	expected := max(int64(req.MaxBytes), batchUsual) + fetchExtra + partitionExtra*int64(partitions)
+	if ask.Pipelined { // the response to a larger request may arrive first
+		expected = max(expected, s.expected.Load())
+	} else {
+		s.arriving.Store(0)
+	}
+	s.expected.Store(expected)
+	s.counter.Store(&ask.Arrived)
+	s.lent.Store(l)
 	resp, err := client.SeedBrokers()[0].Request(ctx, req)
 	if err != nil {
+		s.broken.Store(ask.Pipelined)
 		if cause := context.Cause(ctx); errors.Is(cause, context.DeadlineExceeded) {
 			err = cause
 		}
@@ -187,8 +230,8 @@ func (s *session) extend(until time.Time) { s.arriving.Store(until.UnixNano()) }
 
 // count counts bytes as they arrive.
 func (s *session) count(n int) {
-	if counter := s.counter.Load(); counter != nil {
-		counter.Add(int64(n))
+	if counter := s.counter.Load(); counter != nil && *counter != nil {
+		(*counter)(n)
 	}
 }
 
@@ -217,7 +260,7 @@ func sessionError(code kafka.ErrorCode) bool {
 
 // reset makes the next request include all partitions. It keeps the id of the session, so that the broker closes the old session when
 // it opens the new one.
-func (s *session) reset() {
+func (s *incremental) reset() {
 	s.epoch = 0
 }
 
@@ -258,7 +301,7 @@ func withoutID(wanted []fetcher.Want) bool {
 
 // request builds a request with the difference between the session of the broker and the wanted partitions, and stores it as sent.
 // After any failure, the next request has all partitions.
-func (s *session) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.FetchRequest {
+func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.FetchRequest {
 	if s.epoch == 0 {
 		s.sent = make(map[kafka.TopicPartition]fetcher.Want, len(wanted))
 		s.names = make(map[kafka.TopicID]string)
@@ -302,7 +345,7 @@ func (s *session) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.FetchReq
 }
 
 // forget removes partitions from the session that are no longer wanted.
-func (s *session) forget(wanted []fetcher.Want) []kmsg.FetchRequestForgottenTopic {
+func (s *incremental) forget(wanted []fetcher.Want) []kmsg.FetchRequestForgottenTopic {
 	still := make(map[kafka.TopicPartition]struct{}, len(wanted))
 	for i := range wanted {
 		still[wanted[i].TopicPartition] = struct{}{}
@@ -325,7 +368,7 @@ func (s *session) forget(wanted []fetcher.Want) []kmsg.FetchRequestForgottenTopi
 }
 
 // took stores the session id and epoch for the next request.
-func (s *session) took(answer *kmsg.FetchResponse) {
+func (s *incremental) took(answer *kmsg.FetchResponse) {
 	s.id = answer.SessionID
 	switch {
 	case s.id == 0: // the broker has no room for a session, so each request has all partitions
@@ -338,7 +381,7 @@ func (s *session) took(answer *kmsg.FetchResponse) {
 }
 
 // read converts a response. It drops partitions that were not requested.
-func (s *session) read(answer *kmsg.FetchResponse) []fetcher.Fetched {
+func (s *incremental) read(answer *kmsg.FetchResponse) []fetcher.Fetched {
 	seen := make(map[kafka.TopicPartition]struct{})
 	var list []fetcher.Fetched
 	for i := range answer.Topics {
