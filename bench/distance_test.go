@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -27,8 +28,11 @@ import (
 
 const (
 	kafkaBuffers = 102_400 // Kafka's default for its sockets, in bytes
-	streamWarm   = 12      // round trips, and a second, before plain streams are measured
-	streamsMost  = 64
+	streamsMost  = 64      // as many connections as a link opens at most
+	// distanceTrips is how many round trips a copy gets in addition to HAWSER_DISTANCE_SECONDS, because TCP needs round trips to find its rate.
+	distanceTrips = 100
+	// distanceGoal is the share of the best plain streams that hawser must reach, unless the measured processes use the share cpuLimit of all CPUs.
+	distanceGoal, cpuLimit = 0.8, 0.75
 	// distanceBatch is the largest batch, in bytes: between the default of Kafka's producers, 16 KiB, and that of busy ones.
 	distanceBatch = 128 << 10
 )
@@ -76,6 +80,7 @@ type far struct {
 	source, mirror region
 	line           io.Writer
 	answers        *bufio.Scanner
+	pid            int // of the line
 }
 
 // regions makes two regions; without root the measurement is skipped.
@@ -104,7 +109,7 @@ func regions(t *testing.T) *far {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { in.Close(); _ = cmd.Wait() })
-	f.line, f.answers = in, bufio.NewScanner(out)
+	f.line, f.answers, f.pid = in, bufio.NewScanner(out), cmd.Process.Pid
 	f.expect(t)
 	return f
 }
@@ -116,13 +121,14 @@ func (f *far) expect(t *testing.T) {
 	}
 }
 
-// set changes the line, and the congestion control of both regions.
+// set changes the line, and the congestion control of both regions. TCP remembers nothing about the line before.
 func (f *far) set(t *testing.T, trip time.Duration, loss float64, control string) {
 	t.Helper()
 	fmt.Fprintf(f.line, "rtt=%v loss=%v\n", trip.Seconds()*1000, loss)
 	f.expect(t)
 	for _, r := range []region{f.source, f.mirror} {
-		out, err := exec.Command("ip", "netns", "exec", r.name, "sysctl", "-qw", "net.ipv4.tcp_congestion_control="+control).CombinedOutput()
+		out, err := exec.Command("ip", "netns", "exec", r.name, "sysctl", "-qw", "net.ipv4.tcp_no_metrics_save=1",
+			"net.ipv4.tcp_congestion_control="+control).CombinedOutput()
 		if err != nil {
 			t.Fatalf("set congestion control %s: %v: %s", control, err, out)
 		}
@@ -142,12 +148,13 @@ func sendFile(conn net.Conn, name string) error {
 }
 
 // streams is the rate of so many plain TCP connections together, in MB/s. Their sender has Kafka's buffers, and sends a file as Kafka does.
-func (f *far) streams(t *testing.T, n int, trip, measure time.Duration) float64 {
+func (f *far) streams(t *testing.T, n int, most time.Duration) float64 {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "data")
 	if err := os.WriteFile(data, make([]byte, 64<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	defer os.Remove(data)
 	var listener net.Listener
 	err := f.source.within(func() (err error) {
 		listener, err = net.Listen("tcp", f.source.host+":0")
@@ -173,75 +180,118 @@ func (f *far) streams(t *testing.T, n int, trip, measure time.Duration) float64 
 	}()
 	var read atomic.Int64
 	var all sync.WaitGroup
+	defer all.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	for range n {
-		conn, err := f.mirror.dial(t.Context(), "tcp", listener.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
 		all.Go(func() {
-			block := make([]byte, 256<<10)
-			for {
-				got, err := conn.Read(block)
-				read.Add(int64(got))
-				if err != nil {
-					return
-				}
+			conn, err := f.mirror.dial(t.Context(), "tcp", listener.Addr().String())
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			context.AfterFunc(ctx, func() { conn.Close() })
+			for block := make([]byte, 256<<10); err == nil; {
+				_, err = counted{conn, &read}.Read(block)
 			}
 		})
 	}
-	pause(t.Context(), time.Second+streamWarm*trip)
-	before, begun := read.Load(), time.Now()
-	pause(t.Context(), measure)
-	return float64(read.Load()-before) / 1e6 / time.Since(begun).Seconds()
+	return steady(t, math.MaxInt64, most, read.Load).rate
 }
 
-// steady is the rate of a copy in MB/s: of the second half of the time that it took from its first bytes on, or was given. at says how many
-// bytes have come.
-func steady(t *testing.T, all int64, most time.Duration, at func() int64) float64 {
+// bestStreams returns the highest rate of plain streams in MB/s, and their number. It tries fewer until they are clearly slower.
+func (f *far) bestStreams(t *testing.T, most time.Duration) (best float64, count int) {
+	t.Helper()
+	best, count = f.streams(t, streamsMost, most), streamsMost
+	for n := streamsMost / 4; n > 0; n /= 4 {
+		rate := f.streams(t, n, most/4)
+		if rate > best {
+			best, count = rate, n
+		}
+		if rate < best*0.8 {
+			break
+		}
+	}
+	return best, count
+}
+
+// counted is a connection that counts the bytes that are read.
+type counted struct {
+	net.Conn
+	bytes *atomic.Int64
+}
+
+func (c counted) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.bytes.Add(int64(n))
+	return n, err
+}
+
+// pace is the measurement of one copy.
+type pace struct {
+	rate  float64 // MB/s in the second half of the time
+	cpus  float64 // CPUs that the measured processes used in the same time
+	whole float64 // MB/s from the first bytes on
+}
+
+// steady measures a copy from its first bytes until it has all bytes, or for the time most. at returns how many bytes have arrived.
+func steady(t *testing.T, all int64, most time.Duration, at func() int64, pids ...int) pace {
 	t.Helper()
 	type seen struct {
-		after time.Duration
-		bytes int64
+		bytes        int64
+		seconds, cpu float64
 	}
 	eventuallyAsked(t, time.Minute, "the first bytes come", func(context.Context) (bool, string) { return at() > 0, "" })
-	begun, points := time.Now(), []seen{{bytes: at()}}
+	begun := time.Now()
+	look := func() seen { return seen{at(), time.Since(begun).Seconds(), cpuSeconds(t, pids...)} }
+	points := []seen{look()}
 	for {
-		pause(t.Context(), 20*time.Millisecond)
-		now := seen{time.Since(begun), at()}
-		points = append(points, now)
-		if now.bytes < all && now.after < most {
+		pause(t.Context(), 50*time.Millisecond)
+		now := look()
+		if now.bytes < all && now.seconds < most.Seconds() {
+			points = append(points, now)
 			continue
 		}
+		half := points[0]
 		for _, p := range points {
-			if p.after >= now.after/2 {
-				return float64(now.bytes-p.bytes) / 1e6 / (now.after - p.after).Seconds()
+			if p.seconds <= now.seconds/2 {
+				half = p
 			}
 		}
+		since := func(p seen) float64 { return float64(now.bytes-p.bytes) / 1e6 / (now.seconds - p.seconds) }
+		return pace{rate: since(half), cpus: (now.cpu - half.cpu) / (now.seconds - half.seconds), whole: since(points[0])}
 	}
 }
 
-// consumer is the rate of a plain consumer with its defaults.
+// consumer is the rate of a plain consumer with its defaults, in MB/s. It counts bytes at the socket, because with packet loss one response can take
+// minutes.
 func (f *far) consumer(t *testing.T, k *kafkaBroker, topic string, all int64, most time.Duration) float64 {
 	t.Helper()
-	c := client(t, k.bootstrap, kgo.Dialer(f.mirror.dial), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	const greetings = 8 << 10 // more bytes than the responses before the first fetch
 	var read atomic.Int64
-	ctx, cancel := context.WithCancel(t.Context())
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := f.mirror.dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return counted{conn, &read}, nil
+	}
+	c := client(t, k.bootstrap, kgo.Dialer(dial), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	defer c.Close()
 	var reading sync.WaitGroup
+	defer reading.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
 	reading.Go(func() {
 		for ctx.Err() == nil {
-			read.Add(int64(c.PollFetches(ctx).NumRecords() * recordBytes))
+			c.PollFetches(ctx)
 		}
 	})
-	rate := steady(t, all, most, read.Load)
-	cancel()
-	reading.Wait()
-	c.Close()
-	return rate
+	return steady(t, all, most, func() int64 { return read.Load() - greetings }).rate
 }
 
 // hawser is the rate of a mirror in a new hawser.
-func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, partitions int32, all int64, most time.Duration) float64 {
+func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, partitions int32, all int64, most time.Duration) pace {
 	t.Helper()
 	dir := t.TempDir()
 	h := &hawser{dir: dir}
@@ -268,13 +318,13 @@ func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, 
 	return steady(t, all, most, func() int64 {
 		n, _ := landed(t.Context(), c, topic, partitions) // not there yet is nothing yet
 		return n * recordBytes
-	})
+	}, h.pid(), k.pid(), f.pid, os.Getpid())
 }
 
 // TestDistance measures catching up from a stock Kafka with its default buffers, over real TCP: hawser beside plain streams and a plain consumer.
 func TestDistance(t *testing.T) {
-	size := int64(envInt(t, "HAWSER_DISTANCE_MB", 512)) << 20
-	most := time.Duration(envInt(t, "HAWSER_DISTANCE_SECONDS", 20)) * time.Second
+	size := int64(envInt(t, "HAWSER_DISTANCE_MB", 3072)) << 20
+	least := time.Duration(envInt(t, "HAWSER_DISTANCE_SECONDS", 20)) * time.Second
 	f := regions(t)
 	f.set(t, 0, 0, "reno")
 	k := startKafkaAt(t, "source", place{host: f.source.host, buffers: kafkaBuffers, within: f.source.command(), dialer: f.source.dial})
@@ -283,42 +333,72 @@ func TestDistance(t *testing.T) {
 		createTopic(t, k.client, topic, partitions, nil)
 		f.fill(t, k, topic, partitions, size)
 	}
-	fmt.Printf("| round trip, loss, congestion control | plain streams: 1, best | consumer: 1, 12 partitions | hawser: 1, 12 partitions | of the best |\n|---|---|---|---|---|\n")
+	syncDisk(t)
+	keepInMemory(t, k)
+	f.set(t, 5*time.Millisecond, 0, "reno")
+	for partitions, topic := range topics { // Kafka compiles its code for fetches
+		f.hawser(t, hawserBinary(t), k, topic, partitions, size, least)
+	}
+	fmt.Println("| Line | Best plain streams | Consumer | Hawser | Share of the streams | CPUs used | Hawser with its start | Load |\n|---|---|---|---|---|---|---|---|")
 	for _, control := range strings.Split(envText("HAWSER_DISTANCE_CONTROL", "reno,bbr"), ",") {
 		for _, loss := range floats(t, "HAWSER_DISTANCE_LOSS", "0,1") {
 			for _, ms := range floats(t, "HAWSER_DISTANCE_MS", "1,5,20,80,160") {
 				trip := time.Duration(ms * float64(time.Millisecond))
 				f.set(t, trip, loss, control)
-				alone, best, count := 0.0, 0.0, 0
-				for n := 1; n <= streamsMost; n *= 4 {
-					rate := f.streams(t, n, trip, 2*time.Second)
-					if n == 1 {
-						alone = rate
-					}
-					if rate > best {
-						best, count = rate, n
-					}
-				}
-				var plain, ours, idle [2]float64
+				line, most := fmt.Sprintf("%v ms, %v %%, %s", ms, loss, control), least+distanceTrips*trip
+				best, count := f.bestStreams(t, most)
+				var plain [2]float64
+				var ours [2]pace
 				for i, partitions := range []int32{1, 12} {
-					plain[i] = f.consumer(t, k, topics[partitions], size, most/2)
-					begun, used := time.Now(), busy(t)
+					plain[i] = f.consumer(t, k, topics[partitions], size, most/5)
 					ours[i] = f.hawser(t, hawserBinary(t), k, topics[partitions], partitions, size, most)
-					idle[i] = 1 - (busy(t)-used)/time.Since(begun).Seconds()/float64(runtime.NumCPU())
 				}
-				fmt.Printf("| %v ms, %v %%, %s | %.1f, %.0f with %d | %.1f, %.1f | %.1f, %.1f | %.2f, %.2f |\n", ms, loss, control, alone, best, count,
-					plain[0], plain[1], ours[0], ours[1], ours[0]/best, ours[1]/best)
-				for i := range ours {
-					if ours[i] < plain[i]*0.9 {
-						t.Errorf("%v ms, %v %%, %s: hawser copies %.1f MB/s where a consumer reads %.1f", ms, loss, control, ours[i], plain[i])
+				fmt.Printf("| %s | %.0f with %d | %.1f, %.1f | %.0f, %.0f | %.2f, %.2f | %.1f, %.1f | %.0f, %.0f | %.0f |\n", line, best, count, plain[0], plain[1],
+					ours[0].rate, ours[1].rate, ours[0].rate/best, ours[1].rate/best, ours[0].cpus, ours[1].cpus, ours[0].whole, ours[1].whole, load())
+				for i, p := range ours {
+					if p.rate < plain[i] {
+						t.Errorf("%s: hawser copies %.1f MB/s where a consumer reads %.1f", line, p.rate, plain[i])
 					}
-					if ours[i] < best*0.8 && idle[i] > 0.25 {
-						t.Errorf("%v ms, %v %%, %s: hawser copies %.1f MB/s of %.1f, and %.0f %% of the CPUs were idle", ms, loss, control, ours[i], best, 100*idle[i])
+					if p.rate < best*distanceGoal && p.cpus < cpuLimit*float64(runtime.NumCPU()) {
+						t.Errorf("%s: hawser copies %.1f MB/s of %.1f, and the measured processes use only %.2f CPUs", line, p.rate, best, p.cpus)
 					}
 				}
 			}
 		}
 	}
+}
+
+// keepInMemory locks the segments of a broker in the page cache. Otherwise, its disk could limit hawser, but not the plain streams.
+func keepInMemory(t *testing.T, k *kafkaBroker) {
+	t.Helper()
+	names, err := filepath.Glob(filepath.Join(filepath.Dir(k.log), "data", "[^_]*", "*.log"))
+	if err != nil || len(names) == 0 {
+		t.Fatalf("find the segments of the source: %v", err)
+	}
+	for _, name := range names {
+		if err := lockFile(t, name); err != nil {
+			t.Fatalf("lock %s in memory: %v", name, err)
+		}
+	}
+}
+
+func lockFile(t *testing.T, name string) error {
+	t.Helper()
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	pages, err := unix.Mmap(int(file.Fd()), 0, int(info.Size()), unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return err
+	}
+	t.Cleanup(func() { _ = unix.Munmap(pages) })
+	return unix.Mlock(pages)
 }
 
 // fill writes records of recordBytes, from the region of the source.

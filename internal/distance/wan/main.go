@@ -19,6 +19,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -33,6 +34,9 @@ const (
 	headers      = 52 // of IP and TCP, with timestamps
 	frameMost    = 70_000
 	underway     = 100_000 // frames
+	// A frame of largeFrame bytes or more keeps the buffer that it was read into, and up to spareMost buffers are used again. The line shares the CPUs
+	// with the measured programs.
+	largeFrame, spareMost = 16 << 10, 4096
 )
 
 // line is what both directions share.
@@ -151,13 +155,20 @@ func (l *line) set(text string) error {
 // carry takes frames from one end to the other.
 func (l *line) carry(from, to int) {
 	queue := make(chan frame, underway)
+	spare := make(chan []byte, spareMost)
 	go func() {
 		for f := range queue {
-			if wait := time.Until(f.at); wait > 0 {
+			for wait := time.Until(f.at); wait > 0; wait = time.Until(f.at) { // a signal ends a sleep early
 				pause := unix.NsecToTimespec(int64(wait)) // the runtime's timers are too coarse for half a millisecond
 				_ = unix.Nanosleep(&pause, nil)
 			}
 			_, _ = unix.Write(to, f.bytes) // a line has nobody to tell
+			if cap(f.bytes) == frameMost {
+				select {
+				case spare <- f.bytes[:frameMost]:
+				default:
+				}
+			}
 		}
 	}()
 	buf := make([]byte, frameMost)
@@ -173,8 +184,17 @@ func (l *line) carry(from, to int) {
 		if l.lost(buf[:n]) {
 			continue
 		}
+		f := frame{time.Now().Add(time.Duration(l.delay.Load())), buf[:n]}
+		switch {
+		case n < largeFrame:
+			f.bytes = slices.Clone(f.bytes)
+		case len(spare) > 0:
+			buf = <-spare
+		default:
+			buf = make([]byte, frameMost)
+		}
 		select {
-		case queue <- frame{time.Now().Add(time.Duration(l.delay.Load())), append([]byte(nil), buf[:n]...)}:
+		case queue <- f:
 		default: // the line is full
 		}
 	}
