@@ -16,6 +16,8 @@ const (
 	// packet loss, a normal response can take half a minute. frameStep is the factor by which the next response can be larger.
 	frameFirst = 128 << 10
 	frameStep  = 4
+	// frameShares is how many partitions share a frame on a new connection.
+	frameShares = 4
 	// calm is the number of small responses in a row after which a frame shrinks again.
 	calm = 20
 )
@@ -33,10 +35,11 @@ type frame struct {
 // begin is called for a new connection.
 func (fr *frame) begin() { fr.ramp = frameFirst }
 
-// ramped returns the new limit after a response of this size.
+// ramped returns the new limit after a response of this size. Half of one partition's share is enough to raise it, because a response can have
+// only one partition: the others are caught up, or Kafka leaves them out because their first batch is larger than their share.
 func ramped(bound, bytes int) int {
 	switch {
-	case bound == 0 || bytes < bound/2:
+	case bound == 0 || bytes < bound/frameShares/2:
 		return bound
 	case bound*frameStep > frameMost:
 		return 0
@@ -102,7 +105,7 @@ func (fr *frame) lost() {
 // leaves a quarter to the others. The first frame shows which partitions are behind.
 func (fr *frame) partitionMax(cfg *Config, partitions int) int {
 	if fr.ramp > 0 && fr.ramp <= fr.size {
-		return min(cfg.PartitionMax, fr.size/min(max(partitions, 1), 4))
+		return min(cfg.PartitionMax, fr.size/min(max(partitions, 1), frameShares))
 	}
 	if fr.size > cfg.ResponseMax {
 		return fr.size / 4 * 3

@@ -146,3 +146,18 @@ func TestFaultTextsSayWhatToDo(t *testing.T) {
 		t.Errorf("%v %v", fault, err)
 	}
 }
+
+func TestRequestsGrowIfResponsesHaveOnlyOnePartition(t *testing.T) {
+	cfg := Config{}.withDefaults()
+	for _, first := range []int{1000, 1_000_000} { // Kafka sends the first batch completely
+		fr, asked := frame{ramp: frameFirst}, 0
+		for range 5 {
+			fr.size = min(fr.ramp, cfg.ResponseMax)
+			asked = fr.partitionMax(&cfg, 12)
+			fr.ramp = ramped(fr.ramp, max(asked, first))
+		}
+		if asked != cfg.PartitionMax {
+			t.Errorf("batches of %d bytes: the fifth request asks for %d bytes of a partition", first, asked)
+		}
+	}
+}
