@@ -45,6 +45,9 @@ type cache struct {
 	bytes  int64
 	broken bool // a write failed and was logged
 	counts Counts
+	// unread is why the last read from the bucket failed, and unreadAt when. It is nil after a success.
+	unread   error
+	unreadAt time.Time
 }
 
 // Counts are statistics about the cache and the bucket.
@@ -251,6 +254,7 @@ func (c *cache) fetch(b *block, size int64) ([]byte, error) {
 func (c *cache) get(id blockID, size int64) ([]byte, error) {
 	from := id.n * blockBytes
 	want := min(blockBytes, size-from)
+	begun := time.Now()
 	ctx, cancel := context.WithTimeout(c.life, readTimeout)
 	defer cancel()
 	for wait := retryFirst; ; wait = min(2*wait, retryLast) {
@@ -264,10 +268,13 @@ func (c *cache) get(id blockID, size int64) ([]byte, error) {
 		case err == nil:
 			c.mu.Lock()
 			c.counts.ReadBytes += want
+			c.unread = nil
 			c.mu.Unlock()
 			return content, nil
 		case errors.Is(err, ErrNoObject):
 			return nil, fmt.Errorf("object %s is missing in the bucket: %w", id.key, err)
+		case time.Since(begun) > time.Second && ctx.Err() == nil:
+			c.noteUnread(err)
 		}
 		select {
 		case <-time.After(wait):
@@ -275,6 +282,26 @@ func (c *cache) get(id blockID, size int64) ([]byte, error) {
 			return nil, fmt.Errorf("%w: %w", store.ErrAway, err)
 		}
 	}
+}
+
+// noteUnread records a failed read, and logs it if it is the first one.
+func (c *cache) noteUnread(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.unread == nil {
+		c.log.Error("cannot read records from the bucket. hawser tries again", "error", err)
+	}
+	c.unread, c.unreadAt = err, time.Now()
+}
+
+// troubles says why reads currently fail. An old failure does not count, because no consumer may be left to try again.
+func (c *cache) troubles() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.unread == nil || time.Since(c.unreadAt) > readTimeout {
+		return nil
+	}
+	return []string{"read records: " + c.unread.Error()}
 }
 
 // ahead fetches the blocks for a part of an object. It returns false if there is no room for that.

@@ -13,6 +13,8 @@ import (
 const (
 	// sweepEvery is how often the bucket is searched for unused objects that this broker does not know.
 	sweepEvery = time.Hour
+	// sweepAgain is the pause after a failed search.
+	sweepAgain = 30 * time.Second
 	deleteMost = 1000
 )
 

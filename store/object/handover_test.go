@@ -134,7 +134,7 @@ func TestAThousandPartitionsAreTakenOverInSeconds(t *testing.T) {
 		for _, f := range files {
 			check(t, f.Append([]byte("0123456789")))
 		}
-		check(t, a.Settle(ids[0]))
+		check(t, a.Settle(ids[999]))
 	}
 	var requests atomic.Int64
 	cloud.SetFault(func(string, string) storetest.Fault {

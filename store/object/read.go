@@ -79,6 +79,8 @@ func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error
 
 // readPart reads a part of an object.
 func readPart(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience*timeFor(int(ref.Len)))
+	defer cancel()
 	part, err := bucket.Get(ctx, ref.Key, ref.At, ref.Len)
 	if errors.Is(err, ErrNoObject) {
 		return nil, fmt.Errorf("object %s is missing, and data with it: %w. Restore it from a backup or an older version of the bucket",

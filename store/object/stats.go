@@ -24,6 +24,8 @@ func (s *Store) Stats() Stats {
 
 // put writes an object and counts it.
 func (s *Store) put(ctx context.Context, key string, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, patience*timeFor(len(body)))
+	defer cancel()
 	if err := s.bucket.Put(ctx, key, body); err != nil {
 		return err
 	}

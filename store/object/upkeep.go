@@ -52,6 +52,7 @@ func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
 	swept := time.Now()
+	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
 	for {
 		select {
 		case <-ticker.C:
@@ -64,9 +65,10 @@ func (s *Store) keepUp(ctx context.Context) {
 		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
 		s.forgetUnused()
 		s.report(ctx, "delete objects", s.deleteWaiting(ctx))
-		if time.Since(swept) >= s.cfg.DeleteDelay && s.sweepIsDue(time.Since(swept)) {
+		if since := time.Since(swept); since >= s.cfg.DeleteDelay && s.sweepIsDue(since) || unswept != nil && since >= sweepAgain {
+			unswept = s.sweep(ctx)
 			swept = time.Now()
-			s.report(ctx, "look for unused objects", s.sweep(ctx))
+			s.report(ctx, "look for unused objects", unswept)
 		}
 	}
 }
@@ -102,7 +104,7 @@ func (s *Store) trouble(what string, err error) {
 func (s *Store) Troubles() []string {
 	s.upkeep.mu.Lock()
 	defer s.upkeep.mu.Unlock()
-	var list []string
+	list := s.cache.troubles()
 	for what, why := range s.upkeep.trouble {
 		list = append(list, what+": "+why)
 	}
