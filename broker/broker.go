@@ -412,6 +412,7 @@ func (b *Broker) openLinks(ctx context.Context) error {
 			}
 		},
 		ReplicationFactor: int16(b.values.Int("default.replication.factor")),
+		CreatesAtOnce:     min(store.AtOnce(b.store, 0), createsInBucket),
 		MemoryMax:         b.values.Int("hawser.link.memory.bytes"),
 		Transactions:      b.txns,
 		Journal:           noted,

@@ -16,6 +16,9 @@ import (
 // keyTimeout limits the requests for the copy of the key file.
 const keyTimeout = 30 * time.Second
 
+// createsInBucket is how many mirror topics a link creates at the same time. Each waits for uploads, which they share.
+const createsInBucket = 64
+
 // connectBucket checks the bucket before anything is written to it or to the metadata.
 func (b *Broker) connectBucket(ctx context.Context) error {
 	at, err := object.ParseLocation(b.values.Text("hawser.store.url"))

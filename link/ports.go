@@ -23,6 +23,8 @@ type Env struct {
 	Transactions Transactions
 	// OpenTopic opens the partitions of a topic that was just stored or widened, and returns when they are open.
 	OpenTopic func(ctx context.Context, id kafka.TopicID) error
+	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
+	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.
 	ConfigsChanged func(id kafka.TopicID)
 	// ReplicationFactor is a new mirror topic's if the command names none. 0 means 1.

@@ -99,7 +99,7 @@ func New(broker *records.Broker, link Link, topics Topics, roles func() Roles, i
 		Count:   t.count,
 	}
 	create := &task.AutoCreate{
-		Source: src, Here: here,
+		Source: src, Here: here, AtOnce: broker.CreatesAtOnce,
 		Prefix:  func() string { return link.Settings().Prefix },
 		Filters: func() plan.Filters { return link.Settings().AutoCreate.Filters },
 		Cluster: broker.Metadata.Image().Cluster.ID,

@@ -19,6 +19,7 @@ type AutoCreate struct {
 	Prefix  func() string
 	Filters func() plan.Filters
 	Cluster string // id of this cluster
+	AtOnce  int    // replaces createsAtOnce if it is higher
 }
 
 // Run checks all topics of the source once. The next run tries again to create what failed.
@@ -73,7 +74,7 @@ const createsAtOnce = 8
 func (a *AutoCreate) createAll(ctx context.Context, names []string) []error {
 	errs := make([]error, len(names))
 	var g errgroup.Group
-	g.SetLimit(createsAtOnce)
+	g.SetLimit(max(createsAtOnce, a.AtOnce))
 	for i, name := range names {
 		g.Go(func() error {
 			if errs[i] = ctx.Err(); errs[i] == nil {
