@@ -19,12 +19,40 @@ func onlyBucketArgs(s3 *s3Server) []string {
 }
 
 func onlyBucketAt(store string) []string {
-	return []string{"--set", "hawser.store.passphrase=the passphrase of the tests", "--set", "hawser.store.flush.interval.ms=20", "--store", store}
+	return []string{"--set", "hawser.store.passphrase=the passphrase of the tests", "--set", flushInterval, "--store", store}
 }
 
 func TestOnlyBucket_AMirrorSurvivesALostDisk(t *testing.T) {
 	t.Parallel()
 	mirrorAndLoseDisk(t, "lost-only-disk", onlyBucketArgs(startS3(t)))
+}
+
+// TestOnlyBucket_StartsAsDocumented runs the commands of docs/cluster.md with other addresses, and then loses the disk.
+func TestOnlyBucket_StartsAsDocumented(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/cluster.md")
+	fatal(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## One broker with only a bucket\n")
+	const topic = "documented-bucket"
+	k, sh := SharedKafka(t), newShell(t)
+	source := Client(t, k.Bootstrap())
+	CreateTopic(t, source, topic, 1, 1, nil)
+	write(t, source, topic, 0, 100, "before")
+	ours := strings.NewReplacer("https://s3.example.com", startS3(t).URL, "s3://bucket", "s3://hawser", "broker-1:9092", k.Bootstrap(),
+		"orders", topic, "hawser.key", filepath.Join(sh.dir, "hawser.key"))
+	var h *Hawser
+	for line := range strings.Lines(ours.Replace(strings.Split(section, "```\n")[1])) {
+		if args, is := strings.CutPrefix(line, "hawser serve "); is {
+			h = StartHawser(t, strings.Fields(strings.ReplaceAll(args, "'", ""))...)
+			sh.env = append(sh.env, "HAWSER_REST_URL="+h.HTTP)
+			continue
+		}
+		sh.run(step{line: line})
+	}
+	h.LoseDisk()
+	write(t, source, topic, 0, 100, "after")
+	WaitLevel(t, source, Client(t, h.Kafka), topic, 1, time.Minute)
+	sh.run(step{line: "hawser mirror verify " + topic})
 }
 
 func TestOnlyBucket_KillsWithALostDisk(t *testing.T) {

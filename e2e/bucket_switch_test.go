@@ -29,6 +29,7 @@ var onlyOnDisk = map[string]string{
 	"TestUpgradeFromAnEarlierRelease":                          "starts with a data directory",
 	"TestNewerFormatsAreRefused":                               "changes a file in the data directory",
 	"TestVerify_MirrorOfAStockKafka":                           "damages a segment in the data directory",
+	"TestStart_EmptyDirectoryToFirstProduce":                   "would also measure the start of etcd and the S3 server",
 	"TestMigrate_IntoABucketAndBack":                           "starts with a data directory",
 }
 

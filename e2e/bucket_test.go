@@ -114,9 +114,12 @@ func (s *s3Server) run() *process {
 	return p
 }
 
+// flushInterval is short, so that tests wait little. HAWSER_E2E_FLUSH_MS=250 runs them with the default.
+var flushInterval = fmt.Sprint("hawser.store.flush.interval.ms=", envInt("HAWSER_E2E_FLUSH_MS", 20))
+
 // bucketArgs are the arguments of a broker that keeps all data in the bucket and an etcd of its own.
 func bucketArgs(etcd *etcdServer, s3 *s3Server) []string {
-	return []string{"--set", "hawser.metadata.endpoints=" + etcd.Address, "--set", "hawser.store.flush.interval.ms=20",
+	return []string{"--set", "hawser.metadata.endpoints=" + etcd.Address, "--set", flushInterval,
 		"--store", "s3://hawser/" + strings.ReplaceAll(etcd.Address, ":", "-") + "?endpoint=" + s3.URL}
 }
 
