@@ -30,6 +30,7 @@ var onlyOnDisk = map[string]string{
 	"TestNewerFormatsAreRefused":                               "changes a file in the data directory",
 	"TestVerify_MirrorOfAStockKafka":                           "damages a segment in the data directory",
 	"TestStart_EmptyDirectoryToFirstProduce":                   "would also measure the start of etcd and the S3 server",
+	"TestThroughput_MirrorBesideDiskAndPlainConsumer":          "compares the rate with that of the disk",
 	"TestMigrate_IntoABucketAndBack":                           "starts with a data directory",
 }
 
