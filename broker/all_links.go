@@ -119,12 +119,11 @@ func (l *allLinks) Create(ctx context.Context, spec link.CreateSpec) (link.Info,
 		return made, err
 	}
 	l.b.announce(ctx)
-	info, err := l.Describe(made.Name)
-	if err != nil {
-		return made, nil // it exists, and only its state is not known yet
+	if info, unknown := l.Describe(made.Name); unknown == nil { // otherwise it exists, and only its state is not known yet
+		info.Warnings = made.Warnings
+		return info, nil
 	}
-	info.Warnings = made.Warnings
-	return info, nil
+	return made, nil
 }
 
 // Delete implements rest.Links.

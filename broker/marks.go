@@ -104,7 +104,7 @@ func (b *Broker) markLeaders(ctx context.Context, asked marksAsked, partitions [
 	for _, id := range partitions {
 		node := b.cfg.NodeID
 		if b.view != nil {
-			led := false
+			var led bool
 			if node, _, led = b.view.Leader(id); !led {
 				found[id] = marks{Problem: "It has no leader at the moment", Moving: true}
 				moving = append(moving, id)
