@@ -173,3 +173,20 @@ func (s *several) same(path string) map[string]any {
 	}
 	return first
 }
+
+// TestBrokersThatStopTogetherDoNotWaitForEachOther stops a broker whose partitions no other one can take, because all are stopping.
+func TestBrokersThatStopTogetherDoNotWaitForEachOther(t *testing.T) {
+	t.Parallel()
+	s := startSeveral(t, 2, nil)
+	s.topic("t")
+	for _, b := range s.brokers {
+		if err := b.Metadata().Registration().Announce(within(t), func(m *meta.Member) { m.Leaving = true }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, b := range s.brokers {
+		if err := b.Left(within(t)); err != nil {
+			t.Error(err)
+		}
+	}
+}

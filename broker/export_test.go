@@ -44,3 +44,6 @@ func (b *Broker) Metadata() *meta.Meta { return b.meta }
 func (b *Broker) Move(ctx context.Context, to map[kafka.PartitionID]int32) error {
 	return b.mover.Move(ctx, to)
 }
+
+// Left waits as a broker does that stops.
+func (b *Broker) Left(ctx context.Context) error { return b.mover.Left(ctx) }

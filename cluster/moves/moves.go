@@ -158,7 +158,7 @@ func (m *Mover) Run(ctx context.Context) {
 	}
 }
 
-// Left returns when this broker leads nothing more, or when ctx ends. Run must be under way.
+// Left returns when this broker leads nothing more, when all brokers are stopping, or when ctx ends. Run must be under way.
 func (m *Mover) Left(ctx context.Context) error {
 	wake := make(chan struct{}, 1)
 	defer m.env.Metadata.Notify(wake)()
@@ -171,7 +171,7 @@ func (m *Mover) Left(ctx context.Context) error {
 				}
 			}
 		}
-		if left == 0 {
+		if members, _ := m.env.Metadata.MembersAt(); left == 0 || len(serving(Brokers(members, m.env.Metadata.Image()))) == 0 {
 			return nil
 		}
 		select {
