@@ -125,7 +125,7 @@ Link Name | Mirror Topic Name | Source Topic Name | Mirror Status | Mirror Topic
 my-link   | orders            | orders            | FAILED        | SOURCE_TOPIC_ID_CHANGED | 1700000000000    | 0         | 12                   | 100                      | unknown
 my-link   | orders            | orders            | FAILED        | SOURCE_TOPIC_ID_CHANGED | 1700000000000    | 1         | 0                    | -1                       | unknown
 
-The source topic was made anew.[31m Fail over.
+The source topic was created again.[31m Fail over.
 Partition 0: 3 records were lost. The source deleted them before they were mirrored.
 Partition 1: offset 5 is corrupt
 `},
