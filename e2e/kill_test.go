@@ -146,7 +146,7 @@ func waitForMoment(t *testing.T, h *Hawser, moment string, proxies []*Proxy) str
 	deadline := time.Now().Add(5 * time.Second)
 	for time.Now().Before(deadline) {
 		poll := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-		if n, _ := unix.Poll(poll, 200); n == 0 {
+		if n, _ := unix.Poll(poll, 200); n <= 0 { // -1 after a signal
 			continue
 		}
 		n, err := unix.Read(fd, buffer)
