@@ -82,7 +82,7 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 	topic, p, sink := e.Mirror.Topic, e.Mirror.Partition, f.broker.Events
 	switch e.Kind {
 	case fetcher.Failed:
-		if e.Fault == plan.TargetOffline && kafka.CodeOf(e.Err) == kafka.NotLeaderForPartition {
+		if (e.Fault == plan.TargetOffline || e.Fault == plan.TargetFailed) && kafka.CodeOf(e.Err) == kafka.NotLeaderForPartition {
 			break // it has moved, and its new leader fetches it
 		}
 		text := ""
