@@ -184,14 +184,12 @@ func addLag(sum *trend.Values, one trend.Values, first bool) {
 // groupTrends returns the lag of each consumer group over all its topics.
 func (b *Broker) groupTrends() []trend.Entry {
 	var list []trend.Entry
-	last := ""
 	for _, lag := range b.groupLags() {
 		one := trend.None
 		one.Lag = max(lag.records, trend.Unknown)
-		first := last != lag.group
+		first := len(list) == 0 || list[len(list)-1].Name != lag.group
 		if first {
 			list = append(list, trend.Entry{Object: trend.Object{Kind: trend.Group, Name: lag.group}, Values: trend.None})
-			last = lag.group
 		}
 		addLag(&list[len(list)-1].Values, one, first)
 	}

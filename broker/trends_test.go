@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -58,5 +59,19 @@ func TestTrendsOfAMirrorWhoseSourceDies(t *testing.T) {
 	})
 	if _, err := c.Trends(t.Context(), 1441); err == nil || restclient.NotFound(err) {
 		t.Errorf("more than a day: %v", err)
+	}
+}
+
+// TestTrendsOfGroupsWithUnusualNames samples groups whose names Kafka accepts.
+func TestTrendsOfGroupsWithUnusualNames(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "A")
+	s.create("t", 1)
+	s.must(s.put("t", 1, 3, "x"))
+	for _, group := range []string{"", "\x00", "\xff", strings.Repeat("g", 30_000)} {
+		commitAt(t, s, group, 1)
+	}
+	if last := lastTrends(t, s.b, s.rest); last["CONSUMER_GROUPS  lag"] != 8 {
+		t.Errorf("four groups have a lag of 2 each, and the graphs show %v", last)
 	}
 }
