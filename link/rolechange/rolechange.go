@@ -60,6 +60,7 @@ const (
 	// restShort is the time between steps while only the two clusters work, and restLong while an operator or the network is waited for.
 	restShort = 10 * time.Millisecond
 	restLong  = 250 * time.Millisecond
+	restEach  = 2 * time.Millisecond // for each topic; see pace
 	// askMax bounds one question to the other cluster, and commandAskMax one that a user waits for.
 	askMax        = 8 * time.Second
 	commandAskMax = 2 * time.Second
@@ -186,6 +187,9 @@ func (r *Runner) finish(ctx context.Context, id kafka.TopicID, woken <-chan stru
 		if !more {
 			return
 		}
+		if rest > 0 {
+			rest -= r.pace(ctx)
+		}
 		t := time.NewTimer(max(rest, time.Millisecond))
 		select {
 		case <-ctx.Done():
@@ -194,6 +198,22 @@ func (r *Runner) finish(ctx context.Context, id kafka.TopicID, woken <-chan stru
 		}
 		t.Stop()
 	}
+}
+
+// pace delays a topic that is waiting, the longer the more topics there are, and returns the delay. In a cluster, each step calls all brokers,
+// and each change of one topic wakes all others.
+func (r *Runner) pace(ctx context.Context) time.Duration {
+	if len(r.broker.Others()) == 0 {
+		return 0
+	}
+	r.mu.Lock()
+	delay := min(time.Duration(len(r.busy))*restEach, restLong)
+	r.mu.Unlock()
+	select {
+	case <-ctx.Done():
+	case <-time.After(delay):
+	}
+	return delay
 }
 
 // Step does the next step of a topic's role change and says how long to rest before the one after it. more is false if there was none.
