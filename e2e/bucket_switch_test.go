@@ -31,12 +31,19 @@ var onlyOnDisk = map[string]string{
 	"TestVerify_MirrorOfAStockKafka":                           "damages a segment in the data directory",
 	"TestStart_EmptyDirectoryToFirstProduce":                   "would also measure the start of etcd and the S3 server",
 	"TestThroughput_MirrorBesideDiskAndPlainConsumer":          "compares the rate with that of the disk",
+	"TestKillWhileMirroring":                                   "watches the data directory to choose the moment of each kill",
 	"TestMigrate_IntoABucketAndBack":                           "starts with a data directory",
 }
 
 // onlyOneBroker are tests that get one broker with a bucket instead of a cluster, with the reason. So does a broker that advertises
 // the address of a proxy, because the other brokers have none.
 var onlyOneBroker = map[string]string{
+	"TestBadInputMakesNothing":                               "sends all requests to one broker",
+	"TestGroupsAndTransactionsAnswerAsKafkaDoes":             "sends all requests to one broker",
+	"TestAdmin_AsKafka":                                      "expects broker 1 as every leader and coordinator",
+	"TestTools_Topics":                                       "expects broker 1 as every leader",
+	"TestTools_Transactions":                                 "expects broker 1 as the coordinator",
+	"TestTerraform_EachCallOfTheProvider":                    "has ACLs, and no super user for the brokers",
 	"TestTwoSided_LentConnectionsBreak":                      "has a proxy before one broker",
 	"TestDistance_ReversalBlocksProducersForThreeRoundTrips": "has a slow connection to one broker",
 }
