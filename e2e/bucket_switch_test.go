@@ -44,6 +44,10 @@ var onlyOneBroker = map[string]string{
 	"TestTools_Topics":                                       "expects broker 1 as every leader",
 	"TestTools_Transactions":                                 "expects broker 1 as the coordinator",
 	"TestTerraform_EachCallOfTheProvider":                    "has ACLs, and no super user for the brokers",
+	"TestAuthorisation_AsKafka":                              "sends all requests to one broker",
+	"TestDenyNeverLagsBehindAllow":                           "sends all requests to one broker",
+	"TestLoadLeavesNothingBehind":                            "would count the connections between brokers",
+	"TestLinkRateEndToEnd":                                   "measures a limit that applies to each broker",
 	"TestTwoSided_LentConnectionsBreak":                      "has a proxy before one broker",
 	"TestDistance_ReversalBlocksProducersForThreeRoundTrips": "has a slow connection to one broker",
 }
