@@ -48,6 +48,7 @@ var onlyOneBroker = map[string]string{
 	"TestDenyNeverLagsBehindAllow":                           "sends all requests to one broker",
 	"TestLoadLeavesNothingBehind":                            "would count the connections between brokers",
 	"TestLinkRateEndToEnd":                                   "measures a limit that applies to each broker",
+	"TestStart_ThousandPartitions":                           "measures the start of one broker",
 	"TestTwoSided_LentConnectionsBreak":                      "has a proxy before one broker",
 	"TestDistance_ReversalBlocksProducersForThreeRoundTrips": "has a slow connection to one broker",
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -302,6 +303,9 @@ func knownToAll(t *testing.T, client *kgo.Client, topic string) {
 			rs, err := rq.RequestWith(ctx, client.Broker(int(id)))
 			if err == nil && len(rs.Topics) == 1 {
 				err = kerr.ErrorForCode(rs.Topics[0].ErrorCode)
+				if slices.ContainsFunc(rs.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
+					err = kerr.LeaderNotAvailable // it is still opening the partition
+				}
 			}
 			if err != nil {
 				return false, fmt.Sprintf("broker %d: %v", id, err)
