@@ -100,6 +100,9 @@ func inspect(dir string) error {
 	if err != nil {
 		return err
 	}
+	if last == 0 {
+		return f.removeUnused()
+	}
 	if !haveDB {
 		if f.rebuilds() {
 			return nil // etcd creates it again
@@ -115,6 +118,18 @@ func inspect(dir string) error {
 			"New entries would be ignored and lost", last, applied))
 	}
 	return nil
+}
+
+// removeUnused handles a log without entries, which a killed first start can leave. The first entry adds the only member, so
+// etcd would wait for a leader forever.
+func (f files) removeUnused() error {
+	if !f.isUnused() {
+		return f.damaged(f.wal, errors.New("its log has no entries"))
+	}
+	if err := os.RemoveAll(f.wal); err != nil {
+		return err
+	}
+	return os.Remove(f.db)
 }
 
 // mayWrite returns an error if this process cannot write to the files. That is not damage, but etcd would panic.

@@ -3,10 +3,13 @@ package meta
 import (
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"os"
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.uber.org/zap"
 )
 
 // TestAFirstStartThatWasKilledIsRepeated has only the database that etcd creates before its log.
@@ -47,5 +50,27 @@ func TestAFirstStartThatWasKilledIsRepeated(t *testing.T) {
 		if _, err := os.Stat(f.db); (err == nil) != c.damaged {
 			t.Errorf("%s: the database: %v", name, err)
 		}
+	}
+}
+
+func TestAFirstStartThatWasKilledBeforeItsFirstEntryIsRepeated(t *testing.T) {
+	f := filesIn(t.TempDir())
+	if err := errors.Join(os.MkdirAll(f.snap, 0o700), os.WriteFile(f.db, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	log, err := wal.Create(zap.NewNop(), f.wal, []byte{8, 1, 16, 1}) // member 1 of cluster 1
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	e, err := startEmbedded(t.Context(), Config{Dir: f.dir, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = e.client.Put(t.Context(), "key", "value")
+	if err := errors.Join(err, e.close()); err != nil {
+		t.Fatal(err)
 	}
 }
