@@ -173,5 +173,10 @@ func (m Methods) answer(ctx context.Context, node int32, rq *Request) (any, erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(time.Duration(rq.TimeoutMillis)*time.Millisecond, callMost))
 	defer cancel()
-	return method(ctx, rq.Body)
+	out, err := method(ctx, rq.Body)
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		// This response can arrive just before the caller's own deadline, and must mean the same.
+		return nil, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not answer: it did not respond in time. Try again.", node)
+	}
+	return out, err
 }
