@@ -9,7 +9,6 @@ import (
 
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/store/object"
 )
 
 // farLeader is broker 1 as broker 2 sees it. It leads all partitions.
@@ -42,7 +41,7 @@ func (l *farLeader) call(ctx context.Context, _ int32, method string, _, out any
 func TestAConsumerAtTheEndWaitsWithoutCallsAndMissesNoChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := &farLeader{changes: make(chan []kafka.PartitionID), during: func() {}}
-		r := NewReader(leader, "b", leader.call, &object.Store{})
+		r := NewReader(leader, "b", leader.call, healthyBucket{})
 		go r.Run(t.Context())
 		synctest.Wait()
 		wants := []Want{{From: 5, LastEpoch: kafka.NoEpoch}}
@@ -72,3 +71,8 @@ func TestAConsumerAtTheEndWaitsWithoutCallsAndMissesNoChange(t *testing.T) {
 		}
 	})
 }
+
+// healthyBucket is for tests that read no records.
+type healthyBucket struct{ Bucket }
+
+func (healthyBucket) Troubles() []string { return nil }

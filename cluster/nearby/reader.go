@@ -8,18 +8,25 @@ import (
 	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
 )
 
 // Caller calls a method of another broker, like peers.Peers.Call.
 type Caller func(ctx context.Context, node int32, method string, in, out any) error
 
+// Bucket is what a Reader needs of an object.Store.
+type Bucket interface {
+	Assemble(head []byte, places []object.Place) (store.File, error)
+	Troubles() []string
+}
+
 // Reader reads partitions that brokers in other racks lead.
 type Reader struct {
 	view  cluster.View
 	rack  string
 	call  Caller
-	store *object.Store
+	store Bucket
 
 	mu sync.Mutex // guards the following fields
 	// known has a map for each leader that is asked for changes. A change removes its partition from the map.
@@ -40,8 +47,8 @@ type Result struct {
 }
 
 // NewReader makes a Reader, which works while Run does.
-func NewReader(view cluster.View, rack string, call Caller, store *object.Store) *Reader {
-	return &Reader{view: view, rack: rack, call: call, store: store, known: map[int32]map[kafka.PartitionID]*lastHeard{}, changed: make(chan struct{})}
+func NewReader(view cluster.View, rack string, call Caller, bucket Bucket) *Reader {
+	return &Reader{view: view, rack: rack, call: call, store: bucket, known: map[int32]map[kafka.PartitionID]*lastHeard{}, changed: make(chan struct{})}
 }
 
 // asking is a call to one leader.
