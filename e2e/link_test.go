@@ -105,6 +105,10 @@ func TestPartitionsAndConfigsFollow(t *testing.T) {
 	if _, err := from.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "cleanup.policy", Value: &value}}, "l-wide"); err != nil {
 		t.Fatal(err)
 	}
+	eventually.Within(t, 30*time.Second, "the source accepts records without a key", func() (bool, error) {
+		err := source.ProduceSync(ctx, &kgo.Record{Topic: "l-wide", Value: []byte("x")}).FirstErr()
+		return err == nil, err
+	})
 	for p := range int32(6) {
 		eventually.Within(t, 30*time.Second, "the new partition has a leader", func() (bool, string) {
 			broker, _, _, err := leader(ctx, source, "l-wide", p)
