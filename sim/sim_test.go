@@ -116,6 +116,7 @@ func TestSeedsAreReproducible(t *testing.T) {
 func TestRareSchedules(t *testing.T) {
 	for seed, what := range map[uint64]string{
 		36740: "the source loses records after a comparison that had nothing to compare",
+		40540: "two restores begin at the same clock time, and each needs its own quarantine topic",
 	} {
 		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
 			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)

@@ -78,12 +78,17 @@ const quarantinePrefix = "hawser.cut."
 // IsQuarantine reports whether a topic keeps the records that a restore removed.
 func IsQuarantine(topic string) bool { return strings.HasPrefix(topic, quarantinePrefix) }
 
-// quarantineName is hawser.cut.<topic>.<time>. If that is too long, the topic's id stands for its name.
-func quarantineName(topic *meta.Topic, atMs int64) string {
-	at := time.UnixMilli(atMs).UTC().Format(".20060102T150405.000Z")
-	name := quarantinePrefix + topic.Name + at
-	if kafka.CheckTopicName(name) != nil {
-		name = quarantinePrefix + topic.ID.String() + at
+// quarantineName is hawser.cut.<topic>.<time>. If that is too long, the topic's id stands for its name. A clock can show a time twice,
+// so the name of an existing topic is skipped: the records in it would count as already copied.
+func quarantineName(img *meta.Image, topic *meta.Topic, atMs int64) string {
+	for ; ; atMs++ {
+		at := time.UnixMilli(atMs).UTC().Format(".20060102T150405.000Z")
+		name := quarantinePrefix + topic.Name + at
+		if kafka.CheckTopicName(name) != nil {
+			name = quarantinePrefix + topic.ID.String() + at
+		}
+		if records.Taken(img, name) == "" {
+			return name
+		}
 	}
-	return name
 }

@@ -58,7 +58,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 		rec.RoleChange.Cuts = stored
 		rec.LevelMs = caughtUp.UnixMilli()
 		if bytes > 0 {
-			rec.RoleChange.Quarantine = quarantineName(m.Topic, m.Rec.RoleChange.SinceMs)
+			rec.RoleChange.Quarantine = quarantineName(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.SinceMs)
 		}
 	})
 	return 0, err
