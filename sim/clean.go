@@ -119,6 +119,8 @@ type history struct {
 	newest  map[string]kept
 	records []kept
 	aborted map[string]bool // by number
+	// lastAborted is the offset of the last aborted record of each key.
+	lastAborted map[string]kafka.Offset
 }
 
 // historyOf follows the log's way through the tree.
@@ -127,7 +129,7 @@ func (s *seen) historyOf(stable kafka.Offset) history {
 	for n := s.tip; n != nil; n = n.parent {
 		way = append(way, n)
 	}
-	h := history{newest: map[string]kept{}, aborted: map[string]bool{}}
+	h := history{newest: map[string]kept{}, aborted: map[string]bool{}, lastAborted: map[string]kafka.Offset{}}
 	open := map[kafka.ProducerID][]kept{}
 	for _, n := range slices.Backward(way) {
 		switch {
@@ -150,6 +152,9 @@ func (s *seen) historyOf(stable kafka.Offset) history {
 	}
 	for _, n := range slices.Backward(way) {
 		for _, r := range n.records {
+			if h.aborted[r.number] {
+				h.lastAborted[r.key] = r.offset
+			}
 			if r.offset < s.start || r.offset >= stable || h.aborted[r.number] {
 				continue
 			}
@@ -202,9 +207,10 @@ func (w *world) checkKeys(c *cluster, p int32, part *partition.Partition) {
 		switch {
 		case here[last.number]:
 		case !last.gone:
-			// What a mirror missed may have been the marker that committed it, or one that aborted what it holds for later records of the key:
-			// that was told, or will be once it is caught up.
-			if s.had[last.number] && !(last.txn && (w.mayLack(s) || c.awayTooLong())) {
+			// A mirror that was away too long may have missed the marker that commits the record, or one that aborts a later record of
+			// the key. It reports this (rule T3), at the latest when it has caught up.
+			needsMarker := last.txn || h.lastAborted[key] > last.offset
+			if s.had[last.number] && !(needsMarker && (w.mayLack(s) || c.awayTooLong())) {
 				w.violate("T2", "%s-%d on %s: record %s, the newest of key %s, at %d, is gone", topicName, p, c.name, last.number, key, last.offset)
 			}
 		case s.had[last.number]:
