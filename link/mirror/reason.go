@@ -111,7 +111,7 @@ var reasons = []Explained{
 		"Free or add disk space. Mirroring then continues automatically."},
 	{DeletionsMissed, "This mirror of a compacted topic was behind its source for longer than delete.retention.ms. The source may have removed " +
 		"tombstones and transaction markers that were not mirrored. Deleted keys may still be here. If you stop the mirror now, a committed " +
-		"transaction may count as aborted.",
+		"transaction may count as aborted, or an aborted one as committed.",
 		"If the message says that the topic is being copied again, wait: this error then clears automatically. If the message says that there is no " +
 			"room, add disk space. If mirror.recopy.enable is false, set it to true, or check the copy with hawser mirror verify. The error stays " +
 			"until the topic has been copied again."},
