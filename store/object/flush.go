@@ -73,6 +73,17 @@ func (s *Store) due(closed time.Time) time.Duration {
 	return s.currentPace().Due(now)
 }
 
+// withRoom returns the body of a flush with room for more bytes. append grows in small steps, and would copy each byte four times.
+func (s *Store) withRoom(body []byte, more int) []byte {
+	const small = 256 << 10
+	need := len(body) + more
+	if need <= cap(body) || need < small {
+		return body
+	}
+	full := int(s.cfg.Bytes + s.cfg.Bytes/4) // records arrive until it is closed
+	return append(make([]byte, 0, max(min(16*need, full), need+need/2)), body...)
+}
+
 // closeFlush starts a new flush and completes the previous one.
 func (s *Store) closeFlush() *flush {
 	s.mu.Lock()

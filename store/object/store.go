@@ -262,7 +262,7 @@ func (s *Store) record(e *layout.Entry, data []byte) error {
 	if len(f.Entries) == 0 {
 		f.first = time.Now()
 	}
-	f.body = append(f.body, data...)
+	f.body = append(s.withRoom(f.body, len(data)), data...)
 	f.Entries = append(f.Entries, *e)
 	s.last++
 	s.pending += int64(len(data))

@@ -12,17 +12,20 @@ const (
 	// mergeAtOnce is how many objects of a size class are merged, and mergeMost how many at most.
 	mergeAtOnce = 32
 	mergeMost   = 1024
+	// An object of at least largeObject that consists mostly of extents of at least longExtent is cheap to read as it is.
+	largeObject = 4 << 20
+	longExtent  = 256 << 10
 )
 
 // PlanMerge picks objects to merge, nil for none now: many that are of about one size, so that each byte is copied a few times at most,
-// or large ones that are mostly unused. covered says whether an object's entries are in an image.
+// or large ones that are mostly unused.
 func (t *Tree) PlanMerge() []ObjectID {
 	classes := map[int][]ObjectID{}
 	var sparse []ObjectID
 	var sparseLive int64
 	for id, o := range t.objects {
 		switch {
-		case o.Live == 0 || o.Size == 0:
+		case o.Live == 0 || o.Size == 0 || o.readsWell():
 		case o.Live < RunBytes/2 && o.Size < RunBytes:
 			class := 0
 			for size := o.Live; size > 256<<10; size /= 8 {
@@ -45,6 +48,9 @@ func (t *Tree) PlanMerge() []ObjectID {
 	}
 	return nil
 }
+
+// readsWell reports whether a merge would gain too little to upload the bytes a second time.
+func (o *Object) readsWell() bool { return o.Size >= largeObject && o.long >= o.Size/4*3 }
 
 func (t *Tree) live(list []ObjectID) (sum int64) {
 	for _, id := range list {

@@ -85,6 +85,7 @@ type Object struct {
 	Key  string
 	Size int64 // in bytes; 0 while it is being written
 	Live int64 // bytes of it that files consist of; shared bytes count for each file
+	long int64 // the part of Live that is in extents of at least longExtent
 	// Shared says that another journal may refer to the object, too. It is not stored: a later life takes every object for shared.
 	Shared bool
 }
@@ -296,16 +297,33 @@ func (t *Tree) drop(dir map[string]*Node) {
 func (t *Tree) count(e Extent, sign int64) {
 	if o := t.objects[e.Object]; o != nil {
 		o.Live += sign * e.Len
+		if e.Len >= longExtent {
+			o.long += sign * e.Len
+		}
 	}
 }
 
 // Grow appends an extent to a file.
 func (t *Tree) Grow(n *Node, e Extent) {
 	e.Start = n.Size()
-	if n.links > 0 {
-		t.count(e, 1)
+	if n.links == 0 {
+		n.Extents = join(n.Extents, e)
+		return
 	}
-	n.Extents = join(n.Extents, e)
+	t.count(e, 1)
+	n.Extents = t.joinCounted(n.Extents, e)
+}
+
+// joinCounted is join for extents that are counted. Two short ones can become a long one.
+func (t *Tree) joinCounted(list []Extent, e Extent) []Extent {
+	joined := join(list, e)
+	if len(joined) == len(list) {
+		both := joined[len(joined)-1]
+		t.count(Extent{Object: e.Object, Len: both.Len - e.Len}, -1)
+		t.count(e, -1)
+		t.count(both, 1)
+	}
+	return joined
 }
 
 // join appends an extent, as a part of the last one if it continues it.
@@ -370,7 +388,7 @@ func (t *Tree) moveNode(n *Node, moves []Move) {
 				break
 			}
 		}
-		moved = join(moved, x)
+		moved = t.joinCounted(moved, x)
 	}
 	n.Extents = moved
 }

@@ -1,0 +1,52 @@
+package layout
+
+import (
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+func TestOnlyObjectsThatAreCostlyToReadAreMerged(t *testing.T) {
+	for name, c := range map[string]struct {
+		object, batch       int
+		partitions, deleted int32
+		merged              bool
+	}{
+		"large batches":                       {object: 8 << 20, batch: 1 << 20, partitions: 4},
+		"small batches of one partition":      {object: 8 << 20, batch: 16 << 10, partitions: 1},
+		"small batches of several partitions": {object: 8 << 20, batch: 16 << 10, partitions: 4, merged: true},
+		"small objects":                       {object: 1 << 20, batch: 1 << 20, partitions: 1, merged: true},
+		"half of the partitions are deleted":  {object: 8 << 20, batch: 1 << 20, partitions: 4, deleted: 2, merged: true},
+	} {
+		tree := NewTree()
+		apply := func(e Entry, object ObjectID) {
+			if err := tree.Apply(&e, object); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var files []*Node
+		for p := range c.partitions {
+			dir := kafka.PartitionID{Partition: p}
+			apply(Entry{Op: OpMakeDir, Dir: dir}, 0)
+			apply(Entry{Op: OpWrite, Dir: dir, Name: "log", Node: tree.NextNode}, 0)
+			files = append(files, tree.Lookup(dir, "log"))
+		}
+		for range mergeAtOnce {
+			id := tree.NextObject
+			tree.AddObject(id, "flush", int64(c.object))
+			for i := range c.object / c.batch {
+				tree.Grow(files[i%len(files)], Extent{Object: id, At: int64(i * c.batch), Len: int64(c.batch)})
+			}
+		}
+		for p := range c.deleted {
+			apply(Entry{Op: OpRemoveDir, Dir: kafka.PartitionID{Partition: p}}, 0)
+		}
+		restarted, err := DecodeTree(tree.Encode())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if before, after := tree.PlanMerge() != nil, restarted.PlanMerge() != nil; before != c.merged || after != c.merged {
+			t.Errorf("%s: merged %v, and after a restart %v", name, before, after)
+		}
+	}
+}
