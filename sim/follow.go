@@ -69,7 +69,7 @@ func (s *shell) advance(f *follower) {
 		} else {
 			s.fault(f, plan.SourceUnreachable)
 		}
-	case f.serial == 0 || s.c.w.chance(8):
+	case f.serial == 0 || s.c.w.chance(8) || s.c.w.calm && len(s.c.w.messages) == 0: // a lost fetch times out
 		s.ask(f, part, source)
 	}
 }

@@ -118,6 +118,7 @@ func TestRareSchedules(t *testing.T) {
 		36740: "the source loses records after a comparison that had nothing to compare",
 		40540: "two restores begin at the same clock time, and each needs its own quarantine topic",
 		42949: "a mirror that was away too long misses the marker that aborts a later record of a key",
+		70984: "a fetch is lost before the faults end",
 	} {
 		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
 			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)
