@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -124,7 +125,9 @@ func (t Type) check(text string) error {
 }
 
 func checkInteger(text string, bits int, name string) error {
-	if _, err := strconv.ParseInt(text, 10, bits); err != nil {
+	if _, err := strconv.ParseInt(text, 10, bits); errors.Is(err, strconv.ErrSyntax) {
+		return fmt.Errorf("Not a number of type %s. Use a whole number without a unit", strings.ToUpper(name))
+	} else if err != nil {
 		low, high := int64(-1)<<(bits-1), int64(1)<<(bits-1)-1
 		return fmt.Errorf("Not a number of type %s. Use a whole number from %d to %d", strings.ToUpper(name), low, high)
 	}

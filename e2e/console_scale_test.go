@@ -2,7 +2,10 @@
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // largeCluster makes the page see 1,000 links and 10,000 topics. It repeats the first entry of the broker's responses under new names.
 const largeCluster = `{
@@ -28,9 +31,11 @@ func TestConsole_DrawsLittleOfALargeCluster(t *testing.T) {
 	person.sees("orders")
 	fatal(t, person.page.Run(largeCluster))
 	person.sees("10,000")
+	begun := time.Now()
 	person.clicks("Topics")
 	person.sees("Create a topic")
 	person.sees("topic-0")
+	t.Logf("the page of 10,000 topics appeared %v after the click", time.Since(begun))
 	var elements int
 	fatal(t, person.page.Eval(`document.querySelectorAll("*").length`, &elements))
 	if elements >= 10_000 {

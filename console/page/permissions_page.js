@@ -88,6 +88,7 @@ async function aclsCard(box, done) {
     const cluster = resource.value === "CLUSTER";
     const acl = { principal: principal.value.trim(), permission: permission.value, operation: operation.value, resource_type: resource.value, resource_name: cluster ? "kafka-cluster" : name.value.trim(), pattern_type: cluster ? "LITERAL" : pattern.value, host: host.value.trim() };
     if (!acl.resource_name) return said.say("Enter the name of the " + words(acl.resource_type) + ", or * for all.", "bad");
+    if (!/^[^:]+:./.test(acl.principal)) return said.say("Enter the principal with its type and name, such as User:alice.", "bad");
     return change(() => send("POST", root() + "/acls", acl), "Added: " + aclWords(acl) + ".");
   }, "main");
   const remove = (/** @type {ACL} */ a) => named(button("Delete", async () => {

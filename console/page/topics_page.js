@@ -23,11 +23,16 @@ function createCard() {
   const name = input("text"), partitions = input("number"), said = message();
   const policy = select([["", "Default"], ["delete", "Delete old records"], ["compact", "Keep the latest record of each key"], ["compact,delete", "Both"]]), days = input("number");
   name.autocomplete = "off";
-  partitions.min = days.min = "1";
+  partitions.min = "1";
+  days.min = "0.001";
+  days.step = "any";
   const create = button("Create topic", async () => {
-    if (!name.value.trim()) {
-      name.focus();
-      said.say("Enter a name for the topic.", "bad");
+    const wrong = !name.value.trim() ? [name, "Enter a name for the topic."]
+      : !partitions.validity.valid ? [partitions, "Enter the partitions as a whole number above 0."]
+      : !days.validity.valid ? [days, "Enter the days as a number above 0."] : null;
+    if (wrong) {
+      wrong[0].focus();
+      said.say(wrong[1], "bad");
       return;
     }
     const configs = [];

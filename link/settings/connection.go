@@ -101,12 +101,12 @@ func readSecurity(r reader) (source.Security, error) {
 	}
 	if s.KeyStore.Given() {
 		if _, err := s.KeyStore.KeyPair(); err != nil {
-			return s, fmt.Errorf("read ssl.keystore: %w", err)
+			return s, fmt.Errorf("read ssl.keystore: %w. Set the key and its certificates as PEM text, or a PEM, JKS or PKCS12 file and its password", err)
 		}
 	}
 	if s.TrustStore.Given() {
 		if _, err := s.TrustStore.Roots(); err != nil {
-			return s, fmt.Errorf("read ssl.truststore: %w", err)
+			return s, fmt.Errorf("read ssl.truststore: %w. Set the trusted CA certificates as PEM text, or a PEM, JKS or PKCS12 file and its password", err)
 		}
 	}
 	return s, nil

@@ -141,6 +141,8 @@ func classOf(err error) (Class, string) {
 		return Auth, ""
 	case isTLS(err):
 		return TLS, ""
+	case strings.Contains(err.Error(), "'HTTP' in ascii"): // the client library says so in words only
+		return Refused, "An HTTP server responds at this address. Use the port of a Kafka listener."
 	case hungUp(err):
 		return Auth, "The broker closed the connection immediately. Its listener may require another security.protocol (TLS or SASL)."
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), isTimeout(err):

@@ -1,0 +1,66 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/internal/eventually"
+)
+
+// TestConsole_ExplainsWrongInput fills in forms wrongly, and wants a message that says what is wrong.
+func TestConsole_ExplainsWrongInput(t *testing.T) {
+	t.Parallel()
+	src, h := StartHawser(t), StartHawser(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"--set", "super.users=User:ANONYMOUS")
+	CreateTopic(t, Client(t, h.Kafka), "orders", 1, 1, nil)
+	person, source := atPage(t, h.HTTP), "Source brokers="+src.Kafka
+	person.sees("No cluster links yet")
+	for _, c := range []struct{ page, steps, want string }{ // a step is a button, or FIELD=TEXT
+		{"create", "Create link", "Enter the address"},
+		{"create", "Link name= |Create link", "Enter a name"},
+		{"create", "Link name=my link|" + source + "|Create link", "Use 1 to 200 ASCII letters"},
+		{"create", "Source brokers=127.0.0.1|Create link", "Use host:port"},
+		{"create", "Source brokers=127.0.0.1:99999|Create link", "Use host:port"},
+		{"create", "Source brokers=" + strings.TrimPrefix(src.HTTP, "http://") + "|Create link", "Use the port of a Kafka listener"},
+		{"create", "Source brokers=" + h.Kafka + "|Create link", "Set the bootstrap servers of the other cluster"},
+		{"create", source + "|Use TLS|Create link", "may not use TLS"},
+		{"create", source + "|Use TLS|CA certificate=ca.pem|Create link", "as PEM text"},
+		{"create", source + "|Prefix for mirror topics=eu/|Create link", "only ASCII letters"},
+		{"topics", "Create topic", "Enter a name"},
+		{"topics", "Topic name=new orders|Create topic", "Choose another name"},
+		{"topics", "Topic name=orders|Create topic", "already exists"},
+		{"topics", "Topic name=a|Partitions=0|Create topic", "Enter the partitions as a whole number"},
+		{"topics", "Topic name=a|Partitions=1.5|Create topic", "Enter the partitions as a whole number"},
+		{"topics", "Topic name=a|Days to keep records=-7|Create topic", "Enter the days as a number above 0"},
+		{"topics", "Topic name=a|Days to keep records=7-14|Create topic", "Enter the days as a number above 0"},
+		{"topics/orders", "Edit retention.ms=7d|Save", "without a unit"},
+		{"topics/orders", "Edit cleanup.policy=keep|Save", "one of: compact, delete"},
+		{"topics/orders", "Partition=4|Show records", "no partition 4"},
+		{"permissions", "User name=alice|Save user", "Enter a user name and a password"},
+		{"permissions", "Principal=User:alice|Add ACL", "Enter the name of the topic"},
+		{"permissions", "Principal=alice|Resource name=orders|Add ACL", "User:alice"},
+		{"permissions", "Resource name=orders|Add ACL", "User:alice"},
+	} {
+		fatal(t, person.page.Run(`location.hash = ""`)) // for an empty form
+		person.sees("No cluster links yet")
+		fatal(t, person.page.Run(`location.hash = "`+c.page+`"`))
+		for step := range strings.SplitSeq(c.steps, "|") {
+			name, text, isField := strings.Cut(step, "=")
+			if person.clicks(name); isField {
+				fatal(t, person.page.Run(`document.activeElement.select()`))
+				person.types(text)
+			}
+		}
+		var said string
+		eventually.Within(t, 40*time.Second, "an error after "+c.steps, func() (bool, error) {
+			err := person.page.Eval(`document.querySelector(".message.bad")?.textContent || ""`, &said)
+			return said != "", err
+		})
+		if !strings.Contains(said, c.want) {
+			t.Errorf("%s: the page says %q, want %q", c.steps, said, c.want)
+		}
+	}
+}
