@@ -179,7 +179,7 @@ func TestSeveralBrokersSyncAndLowerOffsets(t *testing.T) {
 			return is && at.At == min(n, 9)
 		})
 	}
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	for n := range groups {
 		if at := committedAt(t, b, fmt.Sprint("ahead", n)); at != 9 {
@@ -209,7 +209,7 @@ func TestSeveralBrokersKnowTheRPOAfterMoves(t *testing.T) {
 		m, err := b.rest.Mirror(within(t), "ab", "t")
 		return err == nil && known(m)
 	})
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	if m := b.status("t", "STOPPED"); !known(m) {
 		t.Errorf("the failover has not stored the RPO of all partitions: %+v", m.MirrorLags)
 	}

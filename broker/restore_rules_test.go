@@ -25,10 +25,10 @@ func TestRestoreOnBothSidesAtOnceEndsWithOneWritable(t *testing.T) {
 	a, b := twoSites(t)
 	split(t, a, b, 1)
 	// Another round, so that each side has a record of the other and may be restored from it.
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 9)
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 1, 2, "again A"))
 	b.must(b.put("t", 1, 3, "again B"))
@@ -55,7 +55,7 @@ func TestRestoreOnBothSidesAtOnceEndsWithOneWritable(t *testing.T) {
 		t.Fatalf("A is %s, B is %s", states[0], states[1])
 	}
 	if states == [2]string{"STOPPED", "STOPPED"} {
-		a.mustOrder("truncate-and-restore", "t")
+		a.mustCommand("truncate-and-restore", "t")
 		a.status("t", "ACTIVE")
 	}
 	if states[0] == "ACTIVE" || states == [2]string{"STOPPED", "STOPPED"} {
@@ -106,7 +106,7 @@ func TestARejectedRestoreSaysWhy(t *testing.T) {
 	a.refused("truncate-and-restore", "plain", "plain")
 	a.refused("truncate-and-restore", "none", "none")
 	b.refused("truncate-and-restore", "t")
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	b.refused("truncate-and-restore", "t", "was never a mirror topic")
 	a.refused("reverse-and-start-mirror", "plain", "regular topic", b.b.ClusterID())
@@ -118,10 +118,10 @@ func TestRestorePausedBeginsPaused(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	split(t, a, b, 1)
-	a.mustOrder("truncate-and-restore?paused=true", "t")
+	a.mustCommand("truncate-and-restore?paused=true", "t")
 	a.status("t", "PAUSED")
 	a.refuses("t")
-	a.mustOrder("resume", "t")
+	a.mustCommand("resume", "t")
 	a.ends("t", 1, 9)
 	same(t, a, b, "t", 1)
 }
@@ -144,7 +144,7 @@ func TestDryRunsOfReverseAndRestoreChangeNothing(t *testing.T) {
 	if now := b.status("t", "ACTIVE"); now.StateTimeMs != before.StateTimeMs {
 		t.Error("a dry run changed the mirror's record")
 	}
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	// It is shown as STOPPED before that is stored.
 	eventually.True(t, "the failover is stored", func() bool { return b.order("failover", rest.Do, "t")[0].ErrorMessage != nil })
 	stopped := b.status("t", "STOPPED")
@@ -220,7 +220,7 @@ func TestNothingToCompareCopiesAllAgain(t *testing.T) {
 				t.Fatalf("the dry run says %+v, want a full copy", dry)
 			}
 			want := a.values("t", 0)
-			a.mustOrder("truncate-and-restore", "t")
+			a.mustCommand("truncate-and-restore", "t")
 			a.status("t", "ACTIVE")
 			level(t, a, b, "t")
 			same(t, a, b, "t", 1)
@@ -237,11 +237,11 @@ func TestAHoldThatWasNotReleasedIsAskedAbout(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
 	split(t, a, b, 1)
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
-	b.mustOrder("truncate-and-restore", "t")
+	b.mustCommand("truncate-and-restore", "t")
 	b.status("t", "ACTIVE")
 	a.must(a.put("t", 1, 1, "more"))
 	level(t, a, b, "t")
@@ -255,7 +255,7 @@ func TestAHoldForALostClusterIsReleased(t *testing.T) {
 	a, b := twoSites(t)
 	split(t, a, b, 1)
 	a.alter("cluster.link.paused", "true")
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "PENDING_RESTORE")
 	a.transition("t", "paused")
 	address, lost := a.b.KafkaAddress(), a.b.ClusterID()
@@ -304,14 +304,14 @@ func TestFailoverEndsARestore(t *testing.T) {
 	a, b := twoSites(t)
 	split(t, a, b, 2)
 	a.alter("cluster.link.paused", "true")
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "PENDING_RESTORE")
 	a.transition("t", "paused")
 	a.refuses("t")
 	b.refused("truncate-and-restore", "t")
 	a.again()
 	a.status("t", "PENDING_RESTORE")
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "on its own"))
 	if got := strings.Join(a.values("t", 0), " "); got != "0:both-0 1:both-1 2:both-2 3:both-3 4:both-4 5:on its own-0" {
@@ -321,7 +321,7 @@ func TestFailoverEndsARestore(t *testing.T) {
 		t.Errorf("the quarantine has %s", got)
 	}
 	a.alter("cluster.link.paused", "false")
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 9)
 	same(t, a, b, "t", 2)
@@ -359,7 +359,7 @@ func TestWhatTheTailCompactedAwayComesBack(t *testing.T) {
 	write(a, "other", "o1")
 	b.mirror("t")
 	b.ends("t", 1, 2)
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	write(a, "k", "k2")
 	for i := range 4 {
@@ -370,7 +370,7 @@ func TestWhatTheTailCompactedAwayComesBack(t *testing.T) {
 	if dry := a.order("truncate-and-restore", rest.ValidateOnly, "t")[0]; dry.ErrorMessage != nil || !dry.PartitionLevelTruncationData[0].FullCopy {
 		t.Errorf("the dry run says %+v, want a full copy", dry)
 	}
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	level(t, a, b, "t")
 	same(t, a, b, "t", 1)
@@ -391,7 +391,7 @@ func TestRestoreByPattern(t *testing.T) {
 	b.mirror("t2")
 	b.ends("t1", 1, 2)
 	b.ends("t2", 1, 2)
-	b.mustOrder("failover", "t1", "t2")
+	b.mustCommand("failover", "t1", "t2")
 	b.status("t1", "STOPPED")
 	b.status("t2", "STOPPED")
 	a.must(a.put("t2", 1, 1, "cut off"))
@@ -419,7 +419,7 @@ func TestARestoreAbortsTheOldSourcesTransactions(t *testing.T) {
 	if dry := a.order("truncate-and-restore", rest.ValidateOnly, "t")[0]; len(dry.OpenTransactions) != 1 || dry.OpenTransactions[0].TransactionalID != "tx" {
 		t.Errorf("the dry run shows open transactions %+v", dry.OpenTransactions)
 	}
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 9)
 	bounded, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -458,7 +458,7 @@ func TestRestoreOverALinkThatWasMadeAgain(t *testing.T) {
 	b.must(b.put("u", 1, 1, "only B"))
 	b.again() // what is known is stored
 	b.link(a, a.link(b, "", nil), nil)
-	a.mustOrder("truncate-and-restore", "t", "u")
+	a.mustCommand("truncate-and-restore", "t", "u")
 	for topic, want := range map[string]struct {
 		partitions int32
 		end        int64
@@ -478,7 +478,7 @@ func TestRestoreOverALinkThatWasMadeAgain(t *testing.T) {
 	a.link(b, b.link(a, "", nil), nil)
 	a.must(a.put("t", 2, 1, "later"))
 	b.must(b.put("t", 2, 2, "cut off"))
-	b.mustOrder("truncate-and-restore", "t")
+	b.mustCommand("truncate-and-restore", "t")
 	b.status("t", "ACTIVE")
 	b.ends("t", 2, 10)
 	same(t, a, b, "t", 2)
@@ -508,7 +508,7 @@ func TestASourceIsRestoredFromTheMirrorOfItsMirror(t *testing.T) {
 		t.Errorf("a restore from a mirror that follows: %+v", one)
 	}
 	b.must(b.b.Close(context.Background()))
-	c.mustOrder("failover", "t")
+	c.mustCommand("failover", "t")
 	c.status("t", "STOPPED")
 	c.must(c.put("t", 2, 4, "only C"))
 	a.must(a.put("t", 2, 3, "only A"))

@@ -39,7 +39,7 @@ func unfinishedReversal(t *testing.T, verb string) (a, b *site) {
 	b.alter("cluster.link.paused", "true")
 	b.status("t", "LINK_PAUSED")
 	a.must(a.put("t", 2, 3, "late"))
-	b.mustOrder(verb, "t")
+	b.mustCommand(verb, "t")
 	b.status("t", "PENDING_SYNCHRONIZE")
 	a.status("t", "PENDING_MIRROR")
 	a.refuses("t")
@@ -87,17 +87,17 @@ func (s *site) refused(verb, topic string, words ...string) {
 func TestFailoverOfTheMirrorIsNoCompletion(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 2, 4, "only B"))
 	a.transition("t", "was failed over")
 	a.refuses("t")
 	a.ends("t", 2, 8) // nothing of B's came
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "only A"))
 	// T4: A's frozen end is a stop point, above what both have; the lineage says where they part.
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 9)
 	same(t, a, b, "t", 2)
@@ -108,7 +108,7 @@ func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
 	a.refused("truncate-and-restore", "t", "not STOPPED")
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 2, 4, "only B"))
 	a.transition("t", "Truncate and restore this topic")
@@ -116,7 +116,7 @@ func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 		t.Fatalf("the dry run says %+v", dry)
 	}
 	a.refuses("t")
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.refuses("t")
 	a.status("t", "ACTIVE")
 	a.refuses("t")
@@ -126,7 +126,7 @@ func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 		t.Errorf("the quarantine has %s", got)
 	}
 	b.alter("cluster.link.paused", "false")
-	a.mustOrder("reverse-and-start-mirror", "t")
+	a.mustCommand("reverse-and-start-mirror", "t")
 	a.status("t", "STOPPED")
 	b.status("t", "ACTIVE")
 	same(t, a, b, "t", 2)
@@ -136,7 +136,7 @@ func TestAnAbortedReversalEndsInARestore(t *testing.T) {
 func TestFailoverOfTheSourceEndsTheReversal(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 2, "goes on"))
 	b.alter("cluster.link.paused", "false")
@@ -147,7 +147,7 @@ func TestFailoverOfTheSourceEndsTheReversal(t *testing.T) {
 	if m := b.status("t", "ACTIVE"); m.MirrorTopicError == "NO_ERROR" {
 		t.Error("the mirror does not say why its reversal ended")
 	}
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	b.status("t", "STOPPED")
 	a.status("t", "ACTIVE")
 }
@@ -161,14 +161,14 @@ func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 	a.create("t", 1)
 	b.mirror("t")
 	failover := func() {
-		a.mustOrder("failover", "t")
+		a.mustCommand("failover", "t")
 		a.status("t", "STOPPED")
 	}
 	for round, end := range []func(){failover, func() { b.again(failover, func() { a.again() }) }} {
 		open := client(t, a.b, kgo.TransactionalID(fmt.Sprint("open", round)), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		a.must(open.BeginTransaction())
 		a.must(open.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())
-		b.mustOrder("reverse-and-start-mirror", "t")
+		b.mustCommand("reverse-and-start-mirror", "t")
 		a.status("t", "PENDING_MIRROR")
 		end()
 		if m := b.status("t", "ACTIVE"); !strings.Contains(m.MirrorTopicErrorMessage, "was failed over, which ended this reversal") {
@@ -180,7 +180,7 @@ func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 	}
 	level(t, a, b, "t")
 	same(t, a, b, "t", 1)
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	b.status("t", "STOPPED")
 	a.status("t", "ACTIVE")
 	committed := client(t, b.b, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -199,17 +199,17 @@ func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 func TestPauseHoldsAReversalAndSaysSo(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-pause-mirror")
-	b.mustOrder("pause", "t")
+	b.mustCommand("pause", "t")
 	b.alter("cluster.link.paused", "false")
 	b.transition("t", "paused")
 	a.transition("t", "has been read-only for")
 	b.ends("t", 2, 5)
-	b.mustOrder("resume", "t")
+	b.mustCommand("resume", "t")
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 2, 2, "after"))
 	a.status("t", "PAUSED")
 	a.ends("t", 2, 8)
-	a.mustOrder("resume", "t")
+	a.mustCommand("resume", "t")
 	a.ends("t", 2, 10)
 	same(t, a, b, "t", 2)
 }
@@ -223,7 +223,7 @@ func TestAMirrorThatWasDeletedLeavesTheSourceToItsOperator(t *testing.T) {
 	}
 	a.transition("t", "does not know the reversal")
 	a.refuses("t")
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "on"))
 	a.ends("t", 2, 9)
@@ -305,7 +305,7 @@ func TestOpenTransactionsAreWaitedForThenAborted(t *testing.T) {
 	if len(dry.OpenTransactions) != 2 {
 		t.Errorf("the dry run shows %+v, want two open transactions", dry.OpenTransactions)
 	}
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	a.status("t", "PENDING_MIRROR")
 	a.refuses("t")
 	a.must(ends.EndTransaction(within(t), kgo.TryCommit))
@@ -362,17 +362,17 @@ func TestReverseUnderAPrefix(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.ends("usa_t", 1, 2)
-	b.mustOrder("reverse-and-start-mirror", "usa_t")
+	b.mustCommand("reverse-and-start-mirror", "usa_t")
 	b.status("usa_t", "STOPPED")
 	b.must(b.put("usa_t", 1, 3, "second"))
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 5)
 	// And a restore of what the prefix was put before.
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 1, 1, "cut off"))
 	b.must(b.put("usa_t", 1, 1, "kept"))
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 6)
 	if have, want := strings.Join(a.values("t", 0), " "), strings.Join(b.values("usa_t", 0), " "); have != want {
@@ -395,7 +395,7 @@ func TestAReversalSyncsGroupOffsets(t *testing.T) {
 	b.mirror("t")
 	b.ends("t", 1, 9)
 	commitAt(t, a, "g", 4)
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	b.status("t", "STOPPED")
 	if at := committedAt(t, b, "g"); at != 4 {
 		t.Errorf("the group is at %d on the new source, want 4", at)
@@ -448,9 +448,9 @@ func TestAReversalGoesOnAfterARestartOfBothSides(t *testing.T) {
 func TestALateFreezeIsNotObeyed(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "writable"))
 	call, mirror := a.wire(b)
@@ -512,7 +512,7 @@ func handedOver(t *testing.T) (a, b *site) {
 func TestFailoverAfterTheHandOverAsksTheMirror(t *testing.T) {
 	t.Parallel()
 	a, b := handedOver(t)
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	eventually.True(t, "the source accepts records again", func() bool { return a.put("t", 2, 1, "again") == nil })
 	b.refuses("t")
 	b.alter("cluster.link.paused", "false")
@@ -528,7 +528,7 @@ func TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror(t *testing.T) {
 	stop(t, b.b)
 	a.refused("failover", "t", "handed over", "force the failover")
 	a.refuses("t")
-	a.mustOrder("failover?force=true", "t")
+	a.mustCommand("failover?force=true", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "alone"))
 }
@@ -545,19 +545,19 @@ func TestASecondMirrorContinuesDuringAReversal(t *testing.T) {
 	c.mirror("t")
 	b.ends("t", 2, 3)
 	c.ends("t", 2, 3)
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	b.status("t", "STOPPED")
 	b.must(b.put("t", 2, 4, "second"))
 	a.status("t", "ACTIVE")
 	c.ends("t", 2, 7)
 	same(t, b, c, "t", 2)
 	// The new source's tail is lost: it is failed over from, and restored; what follows the middle is cut with it.
-	a.mustOrder("failover", "t")
+	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 2, "lost"))
 	c.ends("t", 2, 9)
 	b.must(b.put("t", 2, 1, "kept"))
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 8)
 	c.ends("t", 2, 8)

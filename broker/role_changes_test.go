@@ -120,7 +120,7 @@ func (s *site) order(verb string, mode rest.Mode, topics ...string) []api.Altere
 	return done
 }
 
-func (s *site) mustOrder(verb string, topics ...string) {
+func (s *site) mustCommand(verb string, topics ...string) {
 	s.t.Helper()
 	for _, one := range s.order(verb, rest.Do, topics...) {
 		if one.ErrorMessage != nil {
@@ -239,7 +239,7 @@ func TestReverseAndStartSwapsSourceAndMirror(t *testing.T) {
 	b.mirror("t")
 	b.ends("t", 3, 5)
 	begun := time.Now()
-	b.mustOrder("reverse-and-start-mirror", "t")
+	b.mustCommand("reverse-and-start-mirror", "t")
 	b.status("t", "STOPPED")
 	t.Logf("STOPPED after %v", time.Since(begun))
 	b.must(b.put("t", 3, 4, "second"))
@@ -250,12 +250,12 @@ func TestReverseAndStartSwapsSourceAndMirror(t *testing.T) {
 	}
 	same(t, a, b, "t", 3)
 	// And back.
-	a.mustOrder("reverse-and-pause-mirror", "t")
+	a.mustCommand("reverse-and-pause-mirror", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 3, 1, "third"))
 	b.status("t", "PAUSED")
 	b.ends("t", 3, 9)
-	b.mustOrder("resume", "t")
+	b.mustCommand("resume", "t")
 	b.ends("t", 3, 10)
 	same(t, a, b, "t", 3)
 }
@@ -268,7 +268,7 @@ func split(t *testing.T, a, b *site, partitions int32) {
 	a.must(a.put("t", partitions, 5, "both"))
 	b.mirror("t")
 	b.ends("t", partitions, 5)
-	b.mustOrder("failover", "t")
+	b.mustCommand("failover", "t")
 	b.status("t", "STOPPED")
 	a.must(a.put("t", partitions, 3, "only A"))
 	b.must(b.put("t", partitions, 4, "only B"))
@@ -301,7 +301,7 @@ func TestTruncateAndRestoreKeepsTheTailInQuarantine(t *testing.T) {
 		t.Errorf("the dry run shows group offsets %+v", dry.GroupOffsets)
 	}
 	a.must(a.put("t", 1, 0, ""))
-	a.mustOrder("truncate-and-restore", "t")
+	a.mustCommand("truncate-and-restore", "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 9)
 	same(t, a, b, "t", 2)
@@ -319,7 +319,7 @@ func TestTruncateAndRestoreKeepsTheTailInQuarantine(t *testing.T) {
 		t.Errorf("a producer on the quarantine hears %v", err)
 	}
 	// And back to where it began.
-	a.mustOrder("reverse-and-start-mirror", "t")
+	a.mustCommand("reverse-and-start-mirror", "t")
 	a.status("t", "STOPPED")
 	b.status("t", "ACTIVE")
 	a.must(a.put("t", 2, 2, "home"))

@@ -104,16 +104,16 @@ func TestChainAndFanOut(t *testing.T) {
 	b, c, d := Client(t, middle.Kafka), Client(t, last.Kafka), Client(t, beside.Kafka)
 	produce(t, rr, texts("chain", "a", 100, 200)...)
 	for _, end := range []*kgo.Client{b, c, d} {
-		WaitLevel(t, a, end, "chain", 2, 30*time.Second)
+		WaitCaughtUp(t, a, end, "chain", 2, 30*time.Second)
 		SameAll(t, a, end, "chain", 2)
 	}
-	middle.Order("from-a", "failover", "chain")
+	middle.Command("from-a", "failover", "chain")
 	middle.WaitStatus("from-a", "chain", "STOPPED", 20*time.Second)
 	produce(t, b, texts("chain", "b", 0, 100)...)
 	produce(t, rr, texts("chain", "a", 200, 300)...)
-	WaitLevel(t, b, c, "chain", 2, 30*time.Second)
+	WaitCaughtUp(t, b, c, "chain", 2, 30*time.Second)
 	SameAll(t, b, c, "chain", 2)
-	WaitLevel(t, a, d, "chain", 2, 30*time.Second)
+	WaitCaughtUp(t, a, d, "chain", 2, 30*time.Second)
 	SameAll(t, a, d, "chain", 2)
 	if m := last.Mirror("from-b", "chain"); m.Status != "ACTIVE" {
 		t.Errorf("the end of the chain is %v", m.Raw)
@@ -187,7 +187,7 @@ func TestPromoteCarriesTheLastCommit(t *testing.T) {
 	w.level("c29", 1)
 	commit(t, w.source, "c29", "c29", 1000)
 	begun := time.Now()
-	w.h.Order("east", "promote", "c29")
+	w.h.Command("east", "promote", "c29")
 	w.h.WaitStatus("east", "c29", "STOPPED", 30*time.Second)
 	took := time.Since(begun)
 	t.Logf("promote at zero lag took %v", took)
@@ -379,7 +379,7 @@ func TestSourceBrokersGetNewAddresses(t *testing.T) {
 		k.Move(t, id)
 		source = Client(t, k.Bootstrap(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		produce(t, source, texts("c106", "v", 0, 20)...)
-		WaitLevel(t, source, mirror, "c106", 2, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "c106", 2, 60*time.Second)
 	}
 	SameAll(t, source, mirror, "c106", 2)
 	if m := h.Mirror("east", "c106"); m.Status != "ACTIVE" {
@@ -406,13 +406,13 @@ func TestIndependentRetentionKeepsWhatTheSourceRemoves(t *testing.T) {
 	if err != nil || altered[0].Err != nil {
 		t.Fatalf("retention.ms is the mirror's own: %v %+v", err, altered)
 	}
-	w.h.Order("east", "pause", topic)
+	w.h.Command("east", "pause", topic)
 	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
 	for i := 1000; i < 2000; i += 100 { // so that a batch begins at 1500
 		produce(t, w.source, texts(topic, "r", i, i+100)...)
 	}
 	deleteTo(t, w.source, topic, 1500)
-	w.h.Order("east", "resume", topic)
+	w.h.Command("east", "resume", topic)
 	eventually.Within(t, 30*time.Second, "the rest is mirrored", func() (bool, string) {
 		_, end := Ends(t, w.mirror, topic, 0)
 		return end == 2000, fmt.Sprint(end)

@@ -51,7 +51,7 @@ func TestOnlyBucket_StartsAsDocumented(t *testing.T) {
 	}
 	h.LoseDisk()
 	write(t, source, topic, 0, 100, "after")
-	WaitLevel(t, source, Client(t, h.Kafka), topic, 1, time.Minute)
+	WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 1, time.Minute)
 	sh.run(step{line: "hawser mirror verify " + topic})
 }
 

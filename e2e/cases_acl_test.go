@@ -100,7 +100,7 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 		"acl.filters": `{"aclFilters":[{"resourceFilter":{"resourceType":"topic","patternType":"literal","name":"` + topic + `"},"accessFilter":{"operation":"any","permissionType":"any"}}]}`})
 	h.CreateMirror("east", topic)
 	mirror := Client(t, h.Kafka)
-	WaitLevel(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
 	_, id, _, err := leader(testContext(t), mirror, topic, 0)
 	fatal(t, err)
 	bob, eve := loggedIn(t, secured, "bob"), loggedIn(t, secured, "eve")
@@ -171,7 +171,7 @@ func TestSourceWithoutAnAuthorizer(t *testing.T) {
 	}
 	wantTask()
 	produce(t, source, texts(topic, "v", 0, 10)...)
-	WaitLevel(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
 	alterTopic(t, source, topic, "retention.ms", "123456789")
 	eventually.Within(t, 30*time.Second, "configs follow", func() (bool, string) {
 		now := describedConfig(t, mirror, topic, "retention.ms")
@@ -384,13 +384,13 @@ func TestWritingIsRefusedAsReadOnly(t *testing.T) {
 		have := strings.Join(describedACLs(t, mirror, aclsOf("User:bob")), "\n")
 		return strings.Contains(have, topic+" LITERAL User:bob * WRITE ALLOW"), have
 	})
-	WaitLevel(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
 	bob := login{"PLAIN", "bob", "bob-secret"}
 	_, err := franzLogin().produce(t, bob, secured, topic, 1)
 	if err == nil || !strings.Contains(err.Error(), kerr.InvalidRequest.Message) {
 		t.Errorf("on the mirror he is told %v, want INVALID_REQUEST", err)
 	}
-	h.Order("east", "failover", topic)
+	h.Command("east", "failover", topic)
 	h.WaitStatus("east", topic, "STOPPED", 20*time.Second)
 	if out, err := franzLogin().produce(t, bob, secured, topic, 1); err != nil {
 		t.Errorf("after failover he is told %v %s", err, out)

@@ -67,7 +67,7 @@ func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 		if n < 10 {
 			t.Errorf("%s: %d batches show little", topic, n)
 		}
-		w.h.Order("east", "failover", topic)
+		w.h.Command("east", "failover", topic)
 		w.h.WaitStatus("east", topic, "STOPPED", 30*time.Second)
 		produce(t, Client(t, w.h.Kafka, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression())), kgo.StringRecord(strings.Repeat("after ", 100)))
 		_, now := Ends(t, w.mirror, topic, 0)
@@ -257,7 +257,7 @@ func TestTwentyCompactedTopicsAreEqualByTheRule(t *testing.T) {
 		}
 		produce(t, source, all...)
 		for i := range topics {
-			WaitLevel(t, source, mirror, name(i), 1, time.Minute)
+			WaitCaughtUp(t, source, mirror, name(i), 1, time.Minute)
 			sameByTheRule(t, source, mirror, name(i)) // the cleaners go on meanwhile
 		}
 	}

@@ -51,7 +51,7 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 	fatal(t, err)
 	eventually.Within(t, 30*time.Second, "kcat has read the mirror", func() (bool, string) { n := lines(); return n >= 500, fmt.Sprint(n) })
 	eventually.Within(t, 60*time.Second, "the Java consumer has read the mirror", func() (bool, string) { n := javaLines(); return n >= 500, fmt.Sprint(n) })
-	w.h.Order("east", "promote", topic)
+	w.h.Command("east", "promote", topic)
 	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
 	produce(t, w.mirror, texts(topic, "here", 0, 1000)...)
 	have = append(have, pollOffsets(t, reader, 1000)...)

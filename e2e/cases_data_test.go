@@ -242,7 +242,7 @@ func TestWhatFollowsTheSource(t *testing.T) {
 	w.restart()
 	stays("after a restart", own)
 	w.level(topic, 1)
-	w.h.Order("east", "promote", topic)
+	w.h.Command("east", "promote", topic)
 	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
 	stays("after promote", own)
 	follows(map[string]string{"compression.type": "gzip", "max.message.bytes": "3000000"})

@@ -278,7 +278,7 @@ func TestPlaintextToTLSUnderLoad(t *testing.T) {
 	follows("it goes on")
 	stop()
 	<-done
-	WaitLevel(t, source, mirror, "c73-tls", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c73-tls", 1, 30*time.Second)
 	SameAll(t, source, mirror, "c73-tls", 1)
 	if front.accepted.Load() == 0 {
 		t.Error("nothing went over TLS")
@@ -312,7 +312,7 @@ func TestThrottledLinkPrincipal(t *testing.T) {
 	}
 	// Whatever the link connects to, it has connected to by the time that a first record is there and all tasks have run.
 	produce(t, source, texts(topic, "first", 0, 1)...)
-	WaitLevel(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
 	h.alter("east", map[string]string{"topic.config.sync.ms": "500"})
 	alterTopic(t, source, topic, "retention.ms", "123456789")
 	eventually.Within(t, 30*time.Second, "the task of configs has run", func() (bool, string) {

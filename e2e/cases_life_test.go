@@ -81,7 +81,7 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 	close(begin)
 	pause(testContext(t), 300*time.Millisecond)
 	begun := time.Now()
-	w.h.Order("east", "promote", names...)
+	w.h.Command("east", "promote", names...)
 	answered := time.Since(begun)
 	tries.Wait()
 	took := time.Since(begun)
@@ -151,13 +151,13 @@ func TestFailoverFromEveryState(t *testing.T) {
 	}
 	for _, topic := range topics {
 		h.CreateMirror(linkOf(topic), topic)
-		WaitLevel(t, source, mirror, topic, 1, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, topic, 1, 60*time.Second)
 	}
 	open := Client(t, k.Bootstrap(), kgo.TransactionalID(base))
 	fatal(t, open.BeginTransaction())
 	produce(t, open, texts(promoted, "open", 0, 1)...)
-	h.Order("east", "pause", paused)
-	h.Order("east", "promote", promoted)
+	h.Command("east", "pause", paused)
+	h.Command("east", "promote", promoted)
 	acl(t, admin, "remove", may("c55", denied, kadm.OpRead))
 	for _, topic := range []string{deleted, recreated} {
 		if rs, err := admin.DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
@@ -199,7 +199,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 		if now := h.Mirror(link, topic); now.Status != before.Status || fmt.Sprint(now.Raw["state_time_ms"]) != fmt.Sprint(before.Raw["state_time_ms"]) {
 			t.Errorf("%s: the dry run changed %v to %v", topic, before.Raw, now.Raw)
 		}
-		h.Order(link, "failover", topic)
+		h.Command(link, "failover", topic)
 		h.WaitStatus(link, topic, "STOPPED", 30*time.Second)
 		produce(t, mirror, texts(topic, "here", 0, 1)...)
 		if have := values(t, h.Kafka, topic, kgo.ReadCommitted(), 6); have[0] != "v-0" || have[5] != "here-0" {

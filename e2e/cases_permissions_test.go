@@ -39,7 +39,7 @@ func TestReversalNeedsRightsBothWays(t *testing.T) {
 	b.mustCreateLink("l", "", linkConfigs(endpointA, certA))
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitLevel(t, ca, cb, "orders", 1, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 1, 60*time.Second)
 	ordered := func(query string) map[string]any {
 		t.Helper()
 		answer := b.Must("POST", b.path("/links/l/mirrors:reverse-and-start-mirror%s", query), map[string]any{"mirror_topic_names": []string{"orders"}})
@@ -64,7 +64,7 @@ func TestReversalNeedsRightsBothWays(t *testing.T) {
 	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
 	a.WaitStatus("l", "orders", "ACTIVE", 30*time.Second)
 	write(t, cb, "orders", 0, 10, "the other way")
-	WaitLevel(t, cb, ca, "orders", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "orders", 1, 60*time.Second)
 	SameAll(t, cb, ca, "orders", 1)
 }
 
@@ -95,7 +95,7 @@ func TestAwkwardNamesEndToEnd(t *testing.T) {
 					t.Errorf("%s/%s is %v", link, at, m.Raw)
 				}
 			}
-			WaitLevel(t, source, mirror, topic, 1, 30*time.Second)
+			WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
 		}
 		if listed := h.Must("GET", h.path("/links/-/mirrors"), nil)["data"].([]any); len(listed) != len(topics) {
 			t.Errorf("links/-/mirrors lists %d of %d", len(listed), len(topics))

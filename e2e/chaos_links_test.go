@@ -112,7 +112,7 @@ func (l *chaosLinks) check() {
 	l.running.Wait()
 	clients := [2]*kgo.Client{Client(t, l.sites[0].Kafka), Client(t, l.sites[1].Kafka)}
 	for topic, pair := range map[string][2]*kgo.Client{chaosMirrored: {l.kafka, clients[0]}, chaosReversed: clients} {
-		WaitLevel(t, pair[0], pair[1], topic, chaosPartitions, time.Minute)
+		WaitCaughtUp(t, pair[0], pair[1], topic, chaosPartitions, time.Minute)
 		SameAll(t, pair[0], pair[1], topic, chaosPartitions)
 	}
 	checkTally(t, l.sites, chaosReversed, chaosPartitions, &l.written)

@@ -51,7 +51,7 @@ func TestCluster_FailsOverManyPartitions(t *testing.T) {
 	})
 	source.Kill()
 	begun := time.Now()
-	h.Order("l", "failover", topics...)
+	h.Command("l", "failover", topics...)
 	t.Logf("the command took %v", time.Since(begun))
 	h.WaitStatus("l", slices.Max(topics), "STOPPED", 2*time.Minute) // it is stored last
 	t.Logf("%d partitions are writable after %v", len(topics)*partitions, time.Since(begun))

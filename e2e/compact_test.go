@@ -61,7 +61,7 @@ func TestCompactionWithKills(t *testing.T) {
 	for _, x := range []*Hawser{h, dst} {
 		c := Client(t, x.Kafka)
 		if x == dst {
-			WaitLevel(t, client, c, "compact", 1, time.Minute)
+			WaitCaughtUp(t, client, c, "compact", 1, time.Minute)
 		}
 		cleanerRests(t, x)
 		newestAre(t, c, newest)

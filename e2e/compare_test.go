@@ -163,8 +163,8 @@ func ends(ctx context.Context, client *kgo.Client, topic string, partition int32
 	return s.Offset, e.Offset, nil
 }
 
-// WaitLevel waits until both ends of the mirror's partitions are the source's.
-func WaitLevel(t *testing.T, source, mirror *kgo.Client, topic string, partitions int32, within time.Duration) {
+// WaitCaughtUp waits until both ends of the mirror's partitions are the source's.
+func WaitCaughtUp(t *testing.T, source, mirror *kgo.Client, topic string, partitions int32, within time.Duration) {
 	t.Helper()
 	for p := range partitions {
 		eventually.Within(t, within, fmt.Sprintf("%s-%d is caught up", topic, p), func() (bool, string) {

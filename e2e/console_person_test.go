@@ -39,7 +39,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	person.clicks("Create 2 mirror topics")
 	person.sees("Created 2 of 2 mirror topics.")
 	for _, topic := range []string{"orders", "payments"} {
-		WaitLevel(t, source, Client(t, h.Kafka), topic, 1, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 1, 30*time.Second)
 	}
 
 	src.KillAll()

@@ -46,7 +46,7 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 	h.CreateMirror("east", "other")
 	for _, topic := range []string{"shown", "other"} {
 		write(t, source, topic, 0, 7, "v")
-		WaitLevel(t, source, Client(t, h.Kafka), topic, 2, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 2, 30*time.Second)
 	}
 	before, asked, after := atConsole(t, h, "failover", "shown", "1 mirror topic ")
 	says(t, "before", before, "BEFORE cluster "+h.Cluster, "east", "from "+src.Cluster, "2 mirror topics", "shown", "other", "active", "p0: ", "p1: ", "lag 0, read up to offset 6", "TopicConfigsSync")
@@ -73,7 +73,7 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 		CreateTopic(t, source, topic, 1, 1, nil)
 		b.CreateMirror("both", topic)
 		write(t, source, topic, 0, 5, "v")
-		WaitLevel(t, source, Client(t, b.Kafka), topic, 1, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, 30*time.Second)
 	}
 
 	// A person who is told no asks again; the page's is not that patient.
@@ -84,7 +84,7 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 	b.WaitStatus("both", "turned", "STOPPED", 20*time.Second)
 	a.WaitStatus("both", "turned", "ACTIVE", 20*time.Second)
 
-	b.Order("both", "failover", "lost")
+	b.Command("both", "failover", "lost")
 	b.WaitStatus("both", "lost", "STOPPED", 20*time.Second)
 	write(t, source, "lost", 0, 3, "only here")
 	a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", "lost")

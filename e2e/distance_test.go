@@ -51,7 +51,7 @@ func TestDistance_ReversalBlocksProducersForThreeRoundTrips(t *testing.T) {
 		var blocked []time.Duration
 		for range 5 {
 			w[1-source].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
-			WaitLevel(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, 2, 60*time.Second)
+			WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, 2, 60*time.Second)
 			commitText(t, kadm.NewClient(Client(t, w[source].Kafka)), "readers", topic, 0, 1, "")
 			blocked = append(blocked, reverseUnderProducers(t, w, source, topic))
 			source = 1 - source
@@ -94,7 +94,7 @@ func reverseUnderProducers(t *testing.T, w twins, source int, topic string) time
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		w[1-source].Order("ab", "reverse-and-start-mirror", topic)
+		w[1-source].Command("ab", "reverse-and-start-mirror", topic)
 	}()
 	for took(&last, 0) {
 		pause(t.Context(), 2*time.Millisecond)

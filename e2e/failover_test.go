@@ -129,7 +129,7 @@ func clampGroups(t *testing.T, w *pair, topic string) {
 	t.Helper()
 	produce(t, w.source, texts(topic, "r", 0, 90)...)
 	w.level(topic, 1)
-	w.h.Order("east", "pause", topic)
+	w.h.Command("east", "pause", topic)
 	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
 	produce(t, w.source, texts(topic, "r", 90, 100)...)
 	commit(t, w.source, "A", topic, 80)
@@ -219,7 +219,7 @@ func failOverAll(t *testing.T, w *pair, names, probed, flowing []string) stopRep
 		news[i] = newFresh(t, w.h.Kafka, flowing[len(flowing)-1-i], i)
 		group.Go(func() { news[i].run(testContext(t), 40) })
 	}
-	w.h.Order("east", "failover", names...)
+	w.h.Command("east", "failover", names...)
 	group.Wait()
 	report.last, report.all = accepted[len(accepted)-1], slices.Max(accepted)
 	for _, f := range news {
@@ -381,7 +381,7 @@ func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 		return idle < 0, fmt.Sprint("none yet in topic ", idle)
 	})
 	w.refuse()
-	w.h.Order("east", "failover", names...)
+	w.h.Command("east", "failover", names...)
 	for range envInt("HAWSER_STOP_KILLS", 4) {
 		w.h.Kill()
 		w.h.Start()

@@ -136,14 +136,14 @@ func TestPromoteStuckByAuthorization(t *testing.T) {
 	h, source, admin := guardedPair(t, "c54", "c54", nil)
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("c54", "v", 0, 10)...)
-	WaitLevel(t, source, mirror, "c54", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c54", 1, 30*time.Second)
 	CreateTopic(t, source, "c54-out", 1, 1, nil)
 	acl(t, admin, "add", may("c54", "c54-out", kadm.OpRead, kadm.OpDescribeConfigs))
 	h.CreateMirror("east", "c54-out")
 	for _, topic := range []string{"c54", "c54-out"} {
 		acl(t, admin, "remove", may("c54", topic, kadm.OpDescribeConfigs))
 	}
-	h.Order("east", "promote", "c54", "c54-out")
+	h.Command("east", "promote", "c54", "c54-out")
 	eventually.Within(t, 15*time.Second, "the error is listed", func() (bool, string) {
 		m := h.Mirror("east", "c54")
 		return m.Status == "PENDING_STOPPED" && strings.Contains(fmt.Sprint(m.Raw["mirror_state_transition_errors"]), "AUTHORIZATION_ERROR"), fmt.Sprint(m.Raw)
@@ -153,7 +153,7 @@ func TestPromoteStuckByAuthorization(t *testing.T) {
 	if text := fmt.Sprint(dry["data"].([]any)[0].(map[string]any)["missing_acls"]); !strings.Contains(text, "DESCRIBE_CONFIGS") || strings.Contains(text, "READ") {
 		t.Errorf("a dry run lists as missing %s, want DESCRIBE_CONFIGS alone", text)
 	}
-	h.Order("east", "failover", "c54-out")
+	h.Command("east", "failover", "c54-out")
 	h.WaitStatus("east", "c54-out", "STOPPED", 25*time.Second) // five times the bound
 	acl(t, admin, "add", may("c54", "c54", kadm.OpDescribeConfigs))
 	h.WaitStatus("east", "c54", "STOPPED", 30*time.Second)
@@ -202,7 +202,7 @@ func TestCredentialsAreRotatedUnderLoad(t *testing.T) {
 	follows("it is mirrored over another listener")
 	stop()
 	<-done
-	WaitLevel(t, source, mirror, "c73", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c73", 1, 30*time.Second)
 	SameAll(t, source, mirror, "c73", 1)
 	if m := h.Mirror("east", "c73"); m.Status != "ACTIVE" {
 		t.Errorf("it is %v", m.Raw)
@@ -226,7 +226,7 @@ func TestRevokedPasswordAndBack(t *testing.T) {
 	h.CreateMirror("east", "c74")
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("c74", "v", 0, 10)...)
-	WaitLevel(t, source, mirror, "c74", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
 	scramUser(t, admin, "c74", "new")
 	proxy.Cut()
 	eventually.Within(t, 15*time.Second, "the link tells of it", func() (bool, string) {
@@ -243,14 +243,14 @@ func TestRevokedPasswordAndBack(t *testing.T) {
 	// Put right at the source, and spoilt there again.
 	scramUser(t, admin, "c74", "old")
 	h.WaitStatus("east", "c74", "ACTIVE", 15*time.Second)
-	WaitLevel(t, source, mirror, "c74", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
 	scramUser(t, admin, "c74", "new")
 	proxy.Cut()
 	h.WaitStatus("east", "c74", "LINK_FAILED", 15*time.Second)
 	produce(t, source, texts("c74", "x", 0, 10)...)
 	h.alter("east", loginConfigs("SCRAM-SHA-256", "c74", "new"))
 	h.WaitStatus("east", "c74", "ACTIVE", 15*time.Second)
-	WaitLevel(t, source, mirror, "c74", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
 	SameAll(t, source, mirror, "c74", 1)
 }
 
@@ -265,7 +265,7 @@ func TestGroupOffsetAge(t *testing.T) {
 	})
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("age", "v", 0, 1000)...)
-	WaitLevel(t, source, mirror, "age", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "age", 1, 30*time.Second)
 	acl(t, admin, "add", kadm.NewACLs().Groups("*").Operations(kadm.OpRead, kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:age").AllowHosts("*"))
 	commit(t, mirror, "first", "age", 1) // so that the offsets topic is there
 	at := int64(0)

@@ -330,8 +330,8 @@ func (h *Hawser) Mirror(link, topic string) Mirror {
 	return m
 }
 
-// Order gives a verb to mirrors and fails the test if one of them refuses.
-func (h *Hawser) Order(link, verb string, topics ...string) {
+// Command runs a command on mirror topics, and fails the test if it is rejected for one of them.
+func (h *Hawser) Command(link, verb string, topics ...string) {
 	h.t.Helper()
 	answer := h.Must("POST", h.path("/links/%s/mirrors:%s", link, verb), map[string]any{"mirror_topic_names": topics})
 	for _, entry := range answer["data"].([]any) {

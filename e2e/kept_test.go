@@ -106,11 +106,11 @@ func TestAMirrorWithItsOwnRetentionCanBeReadToTheEnd(t *testing.T) {
 		})
 	}
 	ends(100)
-	dst.Order("l", "pause", "t")
+	dst.Command("l", "pause", "t")
 	dst.WaitStatus("l", "t", "PAUSED", 10*time.Second)
 	produce(t, source, texts("t", "r", 100, 200)...)
 	deleteTo(t, source, "t", 200)
-	dst.Order("l", "resume", "t")
+	dst.Command("l", "resume", "t")
 	ends(200)
 	if out, code := dst.CLI("consume", "t", "--exit-at-end"); code != 0 || strings.Count(out, "\n") != 99 {
 		t.Errorf("consume exits %d with %d lines", code, strings.Count(out, "\n")+1)

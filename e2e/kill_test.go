@@ -50,7 +50,7 @@ func TestKillWhileMirroring(t *testing.T) {
 		h.Kill()
 		h.Start()
 	}
-	WaitLevel(t, source, Client(t, h.Kafka), topic, partitions, 4*time.Minute)
+	WaitCaughtUp(t, source, Client(t, h.Kafka), topic, partitions, 4*time.Minute)
 	took := time.Since(began)
 	sent := side.stop()
 

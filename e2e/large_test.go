@@ -39,7 +39,7 @@ func mirrorLargeRecords(t *testing.T, from string) {
 	b.CreateLink("east", from, nil)
 	for _, topic := range []string{"growing", "medium"} {
 		b.CreateMirror("east", topic)
-		WaitLevel(t, source, Client(t, b.Kafka), topic, 1, 60*time.Second)
+		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, 60*time.Second)
 		if m := b.Mirror("east", topic); m.Error != "NO_ERROR" && m.Error != "" {
 			t.Errorf("%s: %s", topic, m.Error)
 		}

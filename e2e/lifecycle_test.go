@@ -60,7 +60,7 @@ func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 			t.Fatalf("record %d is %q", i, v)
 		}
 	}
-	w.h.Order("east", "failover", topic)
+	w.h.Command("east", "failover", topic)
 	w.h.WaitStatus("east", topic, "STOPPED", 30*time.Second)
 	if rs, err := kadm.NewClient(w.mirror).DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
@@ -102,7 +102,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	commit(t, w.source, "c05-g", topic, 150)
 	w.level(topic, 1)
 	waitCommitted(t, w.mirror, "c05-g", topic, 150)
-	WaitLevel(t, w.source, end, topic, 1, 60*time.Second)
+	WaitCaughtUp(t, w.source, end, topic, 1, 60*time.Second)
 	tail()
 	w.k.Stop(t, 2)
 	w.k.Start(t, 3)
@@ -132,7 +132,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	if state, text := w.h.task("east", "ConsumerOffsetSync"); state != "ACTIVE" {
 		t.Errorf("the task of group offsets is %s: %s", state, text)
 	}
-	WaitLevel(t, w.source, end, topic, 1, 60*time.Second)
+	WaitCaughtUp(t, w.source, end, topic, 1, 60*time.Second)
 	SameAll(t, w.source, end, topic, 1)
 	if m := last.Mirror("from-b", topic); m.Status != "ACTIVE" {
 		t.Errorf("the end of the chain is %v", m.Raw)
@@ -305,7 +305,7 @@ func TestPauseAndRestart(t *testing.T) {
 	w.h.CreateMirror("east", topic)
 	produce(t, w.source, texts(topic, "r", 0, 100)...)
 	w.level(topic, 1)
-	w.h.Order("east", "pause", topic)
+	w.h.Command("east", "pause", topic)
 	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
 	produce(t, w.source, texts(topic, "r", 100, 200)...)
 	w.restart()
@@ -331,7 +331,7 @@ func TestPauseAndRestart(t *testing.T) {
 	}
 	still("PAUSED")
 	alter("cluster.link.paused", "true")
-	w.h.Order("east", "resume", topic)
+	w.h.Command("east", "resume", topic)
 	w.h.WaitStatus("east", topic, "LINK_PAUSED", 30*time.Second)
 	still("LINK_PAUSED")
 	alter("cluster.link.paused", "false")
@@ -352,7 +352,7 @@ func TestPromoteWithProducersThatNeverStop(t *testing.T) {
 	}
 	produce(t, open, texts(topic, "tx", 0, 5)...)
 	f := startFlow(t, w.source, []string{topic})
-	w.h.Order("east", "promote", topic)
+	w.h.Command("east", "promote", topic)
 	w.h.WaitStatus("east", topic, "PENDING_STOPPED", 30*time.Second)
 	w.h.Kill()
 	w.h.Start()

@@ -120,7 +120,7 @@ func TestPartitionsAndConfigsFollow(t *testing.T) {
 		_, _, _, err := leader(ctx, mirror, "l-wide", 5)
 		return err == nil, fmt.Sprint(err)
 	})
-	WaitLevel(t, source, mirror, "l-wide", 6, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-wide", 6, 60*time.Second)
 	SameAll(t, source, mirror, "l-wide", 6)
 	eventually.Within(t, 20*time.Second, "cleanup.policy follows", func() (bool, string) {
 		got := configOf(t, here, "l-wide", "cleanup.policy")
@@ -153,7 +153,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	h.CreateMirror("l", "l-groups")
 	h.CreateMirror("l", "l-groups-2")
 	mirror := byHand(t, h.Kafka)
-	WaitLevel(t, source, mirror, "l-groups", 1, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-groups", 1, 60*time.Second)
 	from, here := kadm.NewClient(source), kadm.NewClient(mirror)
 
 	texts := []string{"", "x", "é☃", "a\u0000b", strings.Repeat("m", 4000)}
@@ -178,7 +178,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 
 	// Promote copies the last commit. A stopped mirror's offsets are left alone from then on.
 	commitText(t, from, "lg-both", "l-groups-2", 0, 100, "")
-	h.Order("l", "promote", "l-groups-2")
+	h.Command("l", "promote", "l-groups-2")
 	h.WaitStatus("l", "l-groups-2", "STOPPED", 60*time.Second)
 	if got := committedAt(t, here, "lg-both", "l-groups-2", 0).At; got != 100 {
 		t.Errorf("after promote lg-both is at %d, want 100", got)
@@ -191,12 +191,12 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	}
 
 	// The mirror is held at 100 while the source goes on.
-	h.Order("l", "pause", "l-groups")
+	h.Command("l", "pause", "l-groups")
 	eventually.Within(t, 20*time.Second, "the mirror is paused", func() (bool, string) { m := h.Mirror("l", "l-groups"); return m.Status == "PAUSED", m.Status })
 	write(t, source, "l-groups", 0, 20, "later")
 	commitText(t, from, "lg-ahead", "l-groups", 0, 115, "")
 	waitCommittedAt(t, here, "lg-ahead", "l-groups", 0, 100)
-	h.Order("l", "failover", "l-groups")
+	h.Command("l", "failover", "l-groups")
 	h.WaitStatus("l", "l-groups", "STOPPED", 20*time.Second)
 	write(t, mirror, "l-groups", 0, 10, "here")
 	if got := committedAt(t, here, "lg-ahead", "l-groups", 0).At; got != 100 {
@@ -216,7 +216,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	h.CreateMirror("l", "l-anew")
 	h.CreateMirror("l", "l-other")
 	mirror := byHand(t, h.Kafka)
-	WaitLevel(t, source, mirror, "l-anew", 1, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-anew", 1, 60*time.Second)
 	ctx := testContext(t)
 	if _, err := kadm.NewClient(source).DeleteTopics(ctx, "l-anew"); err != nil {
 		t.Fatal(err)
@@ -238,8 +238,8 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 		t.Errorf("the mirror ends at %d, want 100", end)
 	}
 	write(t, source, "l-other", 0, 5, "x")
-	WaitLevel(t, source, mirror, "l-other", 1, 30*time.Second)
-	h.Order("l", "failover", "l-anew")
+	WaitCaughtUp(t, source, mirror, "l-other", 1, 30*time.Second)
+	h.Command("l", "failover", "l-anew")
 	h.WaitStatus("l", "l-anew", "STOPPED", 20*time.Second)
 	eventually.Within(t, 20*time.Second, "STOPPED is stored: it is shown a little before", func() (bool, string) {
 		text, err := os.ReadFile(h.logPath())
@@ -257,7 +257,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.CreateMirror("l", "l-anew")
-	WaitLevel(t, source, mirror, "l-anew", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-anew", 1, 30*time.Second)
 	SameAll(t, source, mirror, "l-anew", 1)
 }
 
@@ -271,8 +271,8 @@ func TestPauseHoldsOverARestart(t *testing.T) {
 	h.CreateLink("l", k.Bootstrap(), nil)
 	h.CreateMirror("l", "l-pause")
 	mirror := Client(t, h.Kafka)
-	WaitLevel(t, source, mirror, "l-pause", 1, 60*time.Second)
-	h.Order("l", "pause", "l-pause")
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, 60*time.Second)
+	h.Command("l", "pause", "l-pause")
 	h.Stop()
 	h.Start()
 	mirror = Client(t, h.Kafka)
@@ -282,14 +282,14 @@ func TestPauseHoldsOverARestart(t *testing.T) {
 	if _, end := Ends(t, mirror, "l-pause", 0); end != 10 {
 		t.Errorf("a paused mirror grew to %d", end)
 	}
-	h.Order("l", "resume", "l-pause")
-	WaitLevel(t, source, mirror, "l-pause", 1, 30*time.Second)
+	h.Command("l", "resume", "l-pause")
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, 30*time.Second)
 	h.Must("PUT", h.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "true"})
 	h.WaitStatus("l", "l-pause", "LINK_PAUSED", 10*time.Second)
 	h.Must("PUT", h.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "false"})
 	h.WaitStatus("l", "l-pause", "ACTIVE", 10*time.Second)
 	write(t, source, "l-pause", 0, 10, "z")
-	WaitLevel(t, source, mirror, "l-pause", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, 30*time.Second)
 	SameAll(t, source, mirror, "l-pause", 1)
 }
 
@@ -313,7 +313,7 @@ func TestPromoteUnderLoadLosesNothing(t *testing.T) {
 		_ = source.Flush(testContext(t))
 	}()
 	pause(load, 2*time.Second)
-	h.Order("l", "promote", "l-busy")
+	h.Command("l", "promote", "l-busy")
 	pause(load, 3*time.Second)
 	if m := h.Mirror("l", "l-busy"); m.Status == "STOPPED" {
 		_, sourceEnd := Ends(t, source, "l-busy", 0)

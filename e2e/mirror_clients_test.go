@@ -83,7 +83,7 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	member.stop()
 	noLag(t, h, group, topic)
 
-	h.Order("clients", "failover", topic)
+	h.Command("clients", "failover", topic)
 	h.WaitStatus("clients", topic, "STOPPED", 30*time.Second)
 	clear(want)
 	send(h.Kafka, c.codecs[len(c.codecs)-1], "after")

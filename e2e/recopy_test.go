@@ -57,7 +57,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 		}
 		return now-first > 3000, fmt.Sprint(now - first)
 	})
-	w.h.Order("east", "pause", topic)
+	w.h.Command("east", "pause", topic)
 	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
 	away := time.Now()
 	produce(t, one, &kgo.Record{Topic: topic, Key: []byte("k3")})
@@ -71,7 +71,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 		t.Fatal("the mirror lost the key by itself")
 	}
 	t.Logf("the source forgot the deletion after %v", time.Since(away))
-	w.h.Order("east", "resume", topic)
+	w.h.Command("east", "resume", topic)
 	resumed := time.Now()
 	eventually.Within(t, 60*time.Second, "the deleted key is gone from the mirror", func() (bool, string) {
 		m := w.h.Mirror("east", topic)

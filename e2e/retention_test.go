@@ -38,7 +38,7 @@ func TestMirrorIsBornWithItsConfigs(t *testing.T) {
 	for topic, configs := range want {
 		dst.Must("POST", dst.path("/links/east/mirrors"), map[string]any{"source_topic_name": topic})
 		sameConfigs(t, mirror, topic, configs)
-		WaitLevel(t, source, mirror, topic, 1, time.Minute)
+		WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	}
 	until := time.Now().Add(2 * time.Second)
 	for time.Now().Before(until) { // twenty looks of the retention

@@ -62,7 +62,7 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 	}
 	pause(ctx, time.Second)
 	begun := time.Now()
-	w[1].Order("ab", "reverse-and-start-mirror", topics...)
+	w[1].Command("ab", "reverse-and-start-mirror", topics...)
 	for _, topic := range topics {
 		w[1].WaitStatus("ab", topic, "STOPPED", 60*time.Second)
 	}
@@ -76,7 +76,7 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 	var acked, unknown, failed, moved int
 	from, to := Client(t, w[1].Kafka), Client(t, w[0].Kafka)
 	for i, topic := range topics {
-		WaitLevel(t, from, to, topic, 1, 30*time.Second)
+		WaitCaughtUp(t, from, to, topic, 1, 30*time.Second)
 		checkTally(t, w, topic, 1, sums[i])
 		acked, unknown, failed = acked+len(sums[i].acked), unknown+len(sums[i].unknown), failed+len(sums[i].failed)
 		for _, a := range sums[i].acks {

@@ -240,7 +240,7 @@ func TestReverseUnderLoad(t *testing.T) {
 		} else {
 			orders = append(orders, time.Time{})
 		}
-		w[1-source].Order("ab", "reverse-and-start-mirror", topic)
+		w[1-source].Command("ab", "reverse-and-start-mirror", topic)
 		if turn%2 == 1 {
 			victim := w[rand.IntN(2)]
 			pause(ctx, time.Duration(rand.IntN(30))*time.Millisecond)
@@ -256,7 +256,7 @@ func TestReverseUnderLoad(t *testing.T) {
 	pause(ctx, 200*time.Millisecond)
 	stop()
 	riders.Wait()
-	WaitLevel(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, partitions, 60*time.Second)
+	WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, partitions, 60*time.Second)
 	checkTally(t, w, topic, partitions, &sum)
 	checkOneWritable(t, &sum, turns)
 	windows := readOnlyWindows(&sum, orders)
@@ -403,7 +403,7 @@ func quarantineOf(t *testing.T, h *Hawser, topic string) []string {
 
 func sameRecords(t *testing.T, w twins, topic string, partitions int32) map[string]string {
 	t.Helper()
-	WaitLevel(t, Client(t, w[0].Kafka), Client(t, w[1].Kafka), topic, partitions, 60*time.Second)
+	WaitCaughtUp(t, Client(t, w[0].Kafka), Client(t, w[1].Kafka), topic, partitions, 60*time.Second)
 	a, b := holds(t, w[0], topic, partitions), holds(t, w[1], topic, partitions)
 	for value, at := range a {
 		if b[value] != at {
@@ -426,7 +426,7 @@ func TestDisasterRoundTrip(t *testing.T) {
 	CreateTopic(t, Client(t, a.Kafka), topic, partitions, 1, nil)
 	kept := goOn(t, a, topic, partitions, "before", 400)
 	b.CreateMirror("ab", topic)
-	WaitLevel(t, Client(t, a.Kafka), Client(t, b.Kafka), topic, partitions, 30*time.Second)
+	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), topic, partitions, 30*time.Second)
 	commit(t, Client(t, a.Kafka), "readers", topic, 90)
 	ids := [2]kadm.TopicID{topicIDOf(t, a, topic), topicIDOf(t, b, topic)}
 	waitLinkDown := func() {
@@ -434,7 +434,7 @@ func TestDisasterRoundTrip(t *testing.T) {
 	}
 	a.Kill()
 	waitLinkDown()
-	b.Order("ab", "failover", topic)
+	b.Command("ab", "failover", topic)
 	b.WaitStatus("ab", topic, "STOPPED", 10*time.Second)
 	maps.Copy(kept, goOn(t, b, topic, partitions, "survivor", 300))
 	a.Start()
@@ -455,7 +455,7 @@ func TestDisasterRoundTrip(t *testing.T) {
 		t.Fatalf("the quarantine %v does not hold the %d records of the split at their offsets", cut, len(lost))
 	}
 
-	a.Order("ab", "reverse-and-start-mirror", topic) // which waits until the pledge of the restore is given back
+	a.Command("ab", "reverse-and-start-mirror", topic) // which waits until the pledge of the restore is given back
 	a.WaitStatus("ab", topic, "STOPPED", 30*time.Second)
 	b.WaitStatus("ab", topic, "ACTIVE", 30*time.Second)
 	maps.Copy(kept, goOn(t, a, topic, partitions, "home", 100))
@@ -500,7 +500,7 @@ func TestFailoversBackAndForth(t *testing.T) {
 	old := 0
 	for round := range 10 {
 		next := 1 - old
-		WaitLevel(t, Client(t, w[old].Kafka), Client(t, w[next].Kafka), topic, partitions, 30*time.Second)
+		WaitCaughtUp(t, Client(t, w[old].Kafka), Client(t, w[next].Kafka), topic, partitions, 30*time.Second)
 		w[next].eventuallyOrder("ab", "failover", topic)
 		w[next].WaitStatus("ab", topic, "STOPPED", 30*time.Second)
 		maps.Copy(kept, goOn(t, w[next], topic, partitions, fmt.Sprintf("kept%d", round), 50))

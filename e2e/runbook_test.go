@@ -346,7 +346,7 @@ func TestRunbook_Restore(t *testing.T) {
 	printed := walk(t, "Restore", links, b.Kafka, map[string]func(){
 		"A is down": func() {
 			s.stop["producers"]()
-			WaitLevel(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
+			WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
 			proxy.Refuse()
 			produce(t, Client(t, a.Kafka), texts("orders", "cut-off", 0, 3)...)
 		},
@@ -361,7 +361,7 @@ func TestRunbook_Restore(t *testing.T) {
 		}
 	}
 	s.stop["producers"]()
-	WaitLevel(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
+	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
 	SameAll(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1)
 	before := len(s.written)
 	s.keepOnly(a.Kafka)

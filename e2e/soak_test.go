@@ -148,7 +148,7 @@ func (s *soak) pauseOrResume(topic string) {
 	if s.paused[topic] {
 		verb = "resume"
 	}
-	s.w.h.Order("east", verb, topic)
+	s.w.h.Command("east", verb, topic)
 	s.paused[topic] = !s.paused[topic]
 }
 

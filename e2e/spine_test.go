@@ -68,7 +68,7 @@ func TestSpine_EveryShapeByteForByte(t *testing.T) {
 	mirror := Client(t, h.Kafka)
 	for _, s := range all {
 		t.Run(s.topic, func(t *testing.T) {
-			WaitLevel(t, source, mirror, s.topic, s.partitions, 60*time.Second)
+			WaitCaughtUp(t, source, mirror, s.topic, s.partitions, 60*time.Second)
 			SameAll(t, source, mirror, s.topic, s.partitions)
 			for p := range s.partitions {
 				sameEpochs(t, source, mirror, s.topic, p)

@@ -137,10 +137,10 @@ func TestSlowReadersOfAMirror(t *testing.T) {
 		t.Helper()
 		best := time.Hour
 		for range turns {
-			w.h.Order("east", "pause", topic)
+			w.h.Command("east", "pause", topic)
 			w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
 			total += fillBulk(t, w.k, topic, partitions, 64<<20)
-			w.h.Order("east", "resume", topic)
+			w.h.Command("east", "resume", topic)
 			began := time.Now()
 			w.level(topic, partitions)
 			best = min(best, time.Since(began))
@@ -229,7 +229,7 @@ func TestMemoryWhileCatchingUp(t *testing.T) {
 	h.CreateMirror("east", topic)
 	mirror := Client(t, h.Kafka)
 	began := time.Now()
-	WaitLevel(t, source, mirror, topic, partitions, 120*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, partitions, 120*time.Second)
 	took := time.Since(began)
 	peak := statusKB(t, h.Pid, "VmHWM:") >> 10
 	t.Logf("%d MB in batches of 8 MB over %d partitions were mirrored in %v; %d MB resident at most", 16*partitions, partitions, took.Round(time.Millisecond), peak)

@@ -249,7 +249,7 @@ func TestOldFormatsFailTheMirror(t *testing.T) {
 				t.Errorf("the error message does not name %q: %s", word, words)
 			}
 		}
-		s.h.Order("stub", "failover", name)
+		s.h.Command("stub", "failover", name)
 		s.h.WaitStatus("stub", name, "STOPPED", 30*time.Second)
 		s.same(t, name, 0, good)
 	}

@@ -127,7 +127,7 @@ func mirrorRate(t *testing.T, k *Kafka, source *kgo.Client, topic string, partit
 	unix.Sync()
 	before, began := cpuSeconds(t, h.Pid), time.Now()
 	h.CreateMirror("east", topic)
-	WaitLevel(t, source, mirror, topic, partitions, 3*time.Minute)
+	WaitCaughtUp(t, source, mirror, topic, partitions, 3*time.Minute)
 	took := time.Since(began)
 	if m := h.Mirror("east", topic); m.Lag != 0 {
 		t.Errorf("the mirror is caught up and shows lag %d", m.Lag)

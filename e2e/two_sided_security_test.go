@@ -129,7 +129,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitLevel(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
 	if status, body := b.Call("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "secret"}); status == 201 {
 		t.Errorf("a topic that the local user may not read is mirrored: %v", body)
 	}
@@ -140,7 +140,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "FAILED", "link_error_message": "~the other cluster cannot connect to itself"})
 	write(t, ca, "orders", 1, 100, "x")
 	a.alter("l", map[string]string{"local.sasl.jaas.config": out["local.sasl.jaas.config"]})
-	WaitLevel(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	// The link's user loses ALTER at the destination: no connection is taken any more, and it is said which right is missing.
 	acl(t, adminB, "remove", mayCluster("link", kadm.OpAlter))
@@ -149,7 +149,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	a.linkIs("l", map[string]string{"link_error": "AUTHORIZATION_ERROR", "link_error_message": "~ALTER"})
 	acl(t, kadm.NewClient(byHand(t, b.Kafka)), "add", mayCluster("link", kadm.OpAlter))
 	write(t, ca, "orders", 0, 50, "x")
-	WaitLevel(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
 	SameAll(t, ca, cb, "orders", 2)
 }
 
@@ -175,12 +175,12 @@ func TestTwoSided_NoTopicMirrorsItself(t *testing.T) {
 		t.Errorf("a ring of three: %d %s", status, text)
 	}
 	// Where one of them has stopped, the ring is open.
-	b.Order("from-a", "failover", "ring")
+	b.Command("from-a", "failover", "ring")
 	b.WaitStatus("from-a", "ring", "STOPPED", 30*time.Second)
 	if status, body := a.Call("POST", a.path("/links/from-c/mirrors"), map[string]any{"source_topic_name": "ring"}); status != 201 {
 		t.Errorf("an open chain: %d %v", status, body)
 	}
-	WaitLevel(t, byHand(t, c.Kafka), ca, "ring", 1, 60*time.Second)
+	WaitCaughtUp(t, byHand(t, c.Kafka), ca, "ring", 1, 60*time.Second)
 }
 
 // TestTwoLinksWithEverythingMakeNoCircle has auto-create with '*' on both sides of a bidirectional link, with and without a prefix.

@@ -98,7 +98,7 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "destination_cluster_id": b.Cluster, "remote_link_state": "ACTIVE"})
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE", "source_cluster_id": a.Cluster, "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitLevel(t, source, mirror, "orders", 4, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
 	if status, body := a.Call("POST", a.path("/links/l/mirrors"), map[string]any{"source_topic_name": "orders"}); status != 400 || !strings.Contains(fmt.Sprint(body), "SOURCE") {
 		t.Errorf("a mirror on the SOURCE side: %d %v", status, body)
 	}
@@ -112,15 +112,15 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 		for p := range int32(4) {
 			write(t, source, "orders", p, 500, "after")
 		}
-		WaitLevel(t, source, mirror, "orders", 4, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
 	}
 	SameAll(t, source, mirror, "orders", 4)
 	a.Must("PUT", a.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "true"})
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	write(t, source, "orders", 0, 10, "more")
 	a.Must("PUT", a.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "false"})
-	WaitLevel(t, source, mirror, "orders", 4, 60*time.Second)
-	b.Order("l", "promote", "orders")
+	WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
+	b.Command("l", "promote", "orders")
 	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
 }
 
@@ -166,7 +166,7 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 	}
 	a.CreateMirror("l", "west")
 	b.Must("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "east", "mirror_topic_name": "a.east"})
-	WaitLevel(t, cb, ca, "west", 2, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "west", 2, 60*time.Second)
 	eventually.Within(t, 60*time.Second, "the prefixed mirror is caught up", func() (bool, string) {
 		_, end := Ends(t, cb, "a.east", 1)
 		return end == 300, fmt.Sprint(end)
@@ -235,14 +235,14 @@ func TestTwoSided_BidirectionalInbound(t *testing.T) {
 	b.CreateMirror("l", "east")
 	write(t, ca, "east", 0, 300, "from a")
 	write(t, cb, "west", 0, 400, "from b")
-	WaitLevel(t, cb, ca, "west", 1, 60*time.Second)
-	WaitLevel(t, ca, cb, "east", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "west", 1, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "east", 1, 60*time.Second)
 	// A reversal needs questions in both directions, too.
-	b.Order("l", "reverse-and-start-mirror", "east")
+	b.Command("l", "reverse-and-start-mirror", "east")
 	b.WaitStatus("l", "east", "STOPPED", 60*time.Second)
 	a.WaitStatus("l", "east", "ACTIVE", 60*time.Second)
 	write(t, cb, "east", 0, 50, "from b now")
-	WaitLevel(t, cb, ca, "east", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "east", 1, 60*time.Second)
 	SameAll(t, cb, ca, "east", 1)
 }
 
@@ -269,14 +269,14 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 		}
 	}
 	more()
-	WaitLevel(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
 	if n, _ := b.Metric("hawser_link_lent_connections", `link="l"`, `use="in_use"`); n < 2 {
 		t.Errorf("%v reverse connections are in use", n)
 	}
 	for range 5 {
 		way.Cut()
 		more()
-		WaitLevel(t, source, mirror, "orders", 3, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
 	}
 	way.Refuse()
 	way.Cut()
@@ -284,7 +284,7 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE", "link_error_message": "~has offered no connection"})
 	a.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	way.Allow()
-	WaitLevel(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	// Nothing goes through and nobody is told: time-outs find it out.
 	way.Swallow()
@@ -292,6 +292,6 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	way.Mend()
 	way.Cut()
-	WaitLevel(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
 	SameAll(t, source, mirror, "orders", 3)
 }

@@ -82,12 +82,12 @@ func leaveRelease(t *testing.T, archive string) {
 	dst.CreateLink("east", secured, configs)
 	for _, topic := range []string{"orders", "accounts", "sales", "payments"} {
 		dst.CreateMirror("east", topic)
-		WaitLevel(t, source, mirror, topic, 2, 30*time.Second)
+		WaitCaughtUp(t, source, mirror, topic, 2, 30*time.Second)
 	}
 	waitCommitted(t, mirror, "readers", "orders", 7)
-	dst.Order("east", "pause", "accounts")
+	dst.Command("east", "pause", "accounts")
 	dst.WaitStatus("east", "accounts", "PAUSED", 30*time.Second)
-	dst.Order("east", "promote", "sales")
+	dst.Command("east", "promote", "sales")
 	dst.WaitStatus("east", "sales", "STOPPED", 30*time.Second)
 	produce(t, mirror, texts("sales", "here", 0, 3)...)
 	CreateTopic(t, mirror, "plain", 1, 1, map[string]string{"retention.ms": "-1", "segment.ms": "123456789"})
@@ -158,10 +158,10 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 	produce(t, source, keyed("orders", "after", "a", "b")...)
 	produce(t, source, keyed("accounts", "after", "a", "b")...)
 	commit(t, source, "readers", "orders", 9)
-	dst.Order("east", "resume", "accounts")
+	dst.Command("east", "resume", "accounts")
 	for _, topic := range []string{"orders", "accounts", "payments"} {
 		dst.WaitStatus("east", topic, "ACTIVE", 60*time.Second)
-		WaitLevel(t, source, mirror, topic, 2, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, topic, 2, 60*time.Second)
 		SameAll(t, source, mirror, topic, 2)
 	}
 	waitCommitted(t, mirror, "readers", "orders", 9)
@@ -175,7 +175,7 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 		t.Errorf("sales holds %v", have)
 	}
 	transaction(t, dst.Kafka, "local", "plain", "again", kgo.TryCommit)
-	dst.Order("east", "failover", "orders", "accounts", "payments")
+	dst.Command("east", "failover", "orders", "accounts", "payments")
 	for _, topic := range []string{"orders", "accounts", "payments"} {
 		dst.WaitStatus("east", topic, "STOPPED", 30*time.Second)
 		produce(t, mirror, keyed(topic, "own", "z")...)

@@ -78,7 +78,7 @@ func (w *pair) restart() {
 // level waits until the mirror has both ends of the source.
 func (w *pair) level(topic string, partitions int32) {
 	w.t.Helper()
-	WaitLevel(w.t, w.source, w.mirror, topic, partitions, 60*time.Second)
+	WaitCaughtUp(w.t, w.source, w.mirror, topic, partitions, 60*time.Second)
 }
 
 // texts makes records with the values "prefix-i" for i of [from, to).

@@ -72,7 +72,7 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 	}
 	caughtUpMs := func(topic string) int64 {
 		img := r.meta.Image()
-		return img.Mirrors[img.TopicIDs[topic]].LevelMs
+		return img.Mirrors[img.TopicIDs[topic]].CaughtUpMs
 	}
 	caughtUp()
 	r.eventually("it is noted when the mirror was made", func() bool { return caughtUpMs("keys") > 0 })
@@ -86,7 +86,7 @@ func TestMirrorAwayForLongerThanTombstonesAreKept(t *testing.T) {
 	long := time.Now().Add(-48 * time.Hour).UnixMilli()
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec := *img.Mirrors[img.TopicIDs["keys"]]
-		rec.LevelMs = long
+		rec.CaughtUpMs = long
 		return []meta.Change{meta.PutMirror(&rec)}, nil
 	})
 	if err != nil {
@@ -114,7 +114,7 @@ func TestCaughtUpByAClockThatWasAhead(t *testing.T) {
 	r.mirror("l", "keys")
 	caughtUpMs := func() int64 {
 		img := r.meta.Image()
-		return img.Mirrors[img.TopicIDs["keys"]].LevelMs
+		return img.Mirrors[img.TopicIDs["keys"]].CaughtUpMs
 	}
 	caughtUp := func() {
 		pool := r.pool()
@@ -125,7 +125,7 @@ func TestCaughtUpByAClockThatWasAhead(t *testing.T) {
 	note := func(at time.Time) {
 		err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 			rec := *img.Mirrors[img.TopicIDs["keys"]]
-			rec.LevelMs = at.UnixMilli()
+			rec.CaughtUpMs = at.UnixMilli()
 			return []meta.Change{meta.PutMirror(&rec)}, nil
 		})
 		if err != nil {
@@ -160,14 +160,14 @@ func TestCaughtUpAsOfTheLastResponse(t *testing.T) {
 	r.mirror("l", "keys")
 	caughtUpMs := func() int64 {
 		img := r.meta.Image()
-		return img.Mirrors[img.TopicIDs["keys"]].LevelMs
+		return img.Mirrors[img.TopicIDs["keys"]].CaughtUpMs
 	}
 	r.eventually("it is noted when the mirror was made", func() bool { return caughtUpMs() > 0 })
 	r.links.Close()
 	before := time.Now().Add(-time.Hour)
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec := *img.Mirrors[img.TopicIDs["keys"]]
-		rec.LevelMs = before.UnixMilli()
+		rec.CaughtUpMs = before.UnixMilli()
 		return []meta.Change{meta.PutMirror(&rec)}, nil
 	})
 	if err != nil {
@@ -195,12 +195,12 @@ func TestMirrorStoppedBeforeItCatchesUp(t *testing.T) {
 	r.mirror("l", "keys")
 	r.eventually("it is noted when the mirror was made", func() bool {
 		img := r.meta.Image()
-		return img.Mirrors[img.TopicIDs["keys"]].LevelMs > 0
+		return img.Mirrors[img.TopicIDs["keys"]].CaughtUpMs > 0
 	})
 	r.links.Close()
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec := *img.Mirrors[img.TopicIDs["keys"]]
-		rec.LevelMs = time.Now().Add(-48 * time.Hour).UnixMilli()
+		rec.CaughtUpMs = time.Now().Add(-48 * time.Hour).UnixMilli()
 		return []meta.Change{meta.PutMirror(&rec)}, nil
 	})
 	if err != nil {

@@ -217,7 +217,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID),
 	}
 	if plan.Compacts(made.topic.Configs["cleanup.policy"]) {
-		made.mirror.LevelMs = now // what is deleted from now on is missed if it is away for too long (rule T3)
+		made.mirror.CaughtUpMs = now // what is deleted from now on is missed if it is away for too long (rule T3)
 	}
 	return made, nil
 }

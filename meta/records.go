@@ -227,8 +227,8 @@ type Mirror struct {
 	LastStop *LastStop `json:"last_stop,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
-	// LevelMs is the Unix time in ms at which a mirror of a compacted topic stood at its source's end, as last stored; 0 for never.
-	LevelMs int64 `json:"level_ms,omitempty"`
+	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.
+	CaughtUpMs int64 `json:"level_ms,omitempty"`
 	// Missed is the text of DELETIONS_MAY_BE_MISSING while another error is shown: the mirror lacks the deletions still.
 	Missed string `json:"missed,omitempty"`
 	// Recopy is set while the topic is copied from its source anew, as deletions may be missing.

@@ -143,7 +143,7 @@ func (c *cluster) create() {
 	}
 	w.log("%s: a mirror is made", c.name)
 	c.addTopic(partitions, meta.RoleFrozen, &meta.Mirror{Link: linkID(c, c.upstream), SourceTopic: topicName, SourceTopicID: id,
-		State: mirror.Active.String(), StateMs: c.now().UnixMilli(), LevelMs: c.now().UnixMilli()})
+		State: mirror.Active.String(), StateMs: c.now().UnixMilli(), CaughtUpMs: c.now().UnixMilli()})
 }
 
 // delete deletes the topic, whatever it is.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -291,14 +292,10 @@ func TestCloseLeavesNoGoroutines(t *testing.T) {
 	targets[0].Await(t.Context(), func(o partition.Offsets) bool { return o.LogEnd == 1 })
 	pool.Close()
 	c.Close()
-	deadline := time.Now().Add(5 * time.Second)
-	for runtime.NumGoroutine() > before && time.Now().Before(deadline) {
-		runtime.Gosched()
-	}
-	if after := runtime.NumGoroutine(); after > before {
+	eventually.Within(t, 5*time.Second, "the goroutines end", func() (bool, string) {
 		buf := make([]byte, 1<<16)
-		t.Fatalf("%d goroutines before, %d after:\n%s", before, after, buf[:runtime.Stack(buf, true)])
-	}
+		return runtime.NumGoroutine() <= before, string(buf[:runtime.Stack(buf, true)])
+	})
 }
 
 func TestHangingBrokerDoesNotDelayOthers(t *testing.T) {

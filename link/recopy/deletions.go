@@ -50,7 +50,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		retention := keptAtLeast(m.Topic.Configs, last.Ends != nil)
 		at, is := caughtUp[m.Topic.ID]
 		if !is || !states.Complete(m.Topic) {
-			if m.Rec.LevelMs == 0 {
+			if m.Rec.CaughtUpMs == 0 {
 				store[m.Topic.ID] = caughtUpFound{at: now}
 				ids = append(ids, m.Topic.ID)
 			}
@@ -59,7 +59,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		problem, missed := plan.MissedDeletions(last, at, retention)
 		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: logEnds(m, states)}
 		// If the clock was set back, the stored time is in the future and must be replaced.
-		since := at.Sub(time.UnixMilli(m.Rec.LevelMs))
+		since := at.Sub(time.UnixMilli(m.Rec.CaughtUpMs))
 		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
 			store[m.Topic.ID] = caughtUpFound{at, problem}
 			ids = append(ids, m.Topic.ID)
@@ -70,7 +70,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 	}
 	err := d.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		found := store[rec.Topic]
-		rec.LevelMs = found.at.UnixMilli()
+		rec.CaughtUpMs = found.at.UnixMilli()
 		if p := found.problem; p.Code != "" && rec.Recopy == nil {
 			rec.Error, rec.ErrorText = p.Code, p.Text
 		}
@@ -119,8 +119,8 @@ func (d *Deletions) Last(m records.Mirror) plan.LastCaughtUp {
 	now := d.broker.Now()
 	last, known := d.caughtUp[m.Topic.ID]
 	if !known {
-		last = plan.StoredCaughtUp(time.UnixMilli(m.Rec.LevelMs), now)
-		if m.Rec.LevelMs == 0 {
+		last = plan.StoredCaughtUp(time.UnixMilli(m.Rec.CaughtUpMs), now)
+		if m.Rec.CaughtUpMs == 0 {
 			last = plan.LastCaughtUp{At: now} // made just now, or before this was noted
 		}
 		d.caughtUp[m.Topic.ID] = last

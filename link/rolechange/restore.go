@@ -56,7 +56,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 	}
 	_, err = r.advance(ctx, m, mirror.CutsStored, func(rec *meta.Mirror) {
 		rec.RoleChange.Cuts = stored
-		rec.LevelMs = caughtUp.UnixMilli()
+		rec.CaughtUpMs = caughtUp.UnixMilli()
 		if bytes > 0 {
 			rec.RoleChange.Quarantine = quarantineName(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.SinceMs)
 		}

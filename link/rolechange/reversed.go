@@ -153,7 +153,7 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
 		rec.State, rec.StateMs, rec.Paused, rec.Error, rec.ErrorText = next.String(), now, false, "", ""
 		rec.Ancestors = records.WithoutAncestor(records.Ancestors(img, topic), link.RemoteClusterID, rq.Mirror)
 		records.RememberCompleted(rec, old)
-		rec.LevelMs = now // it has all records, and what is deleted on the other cluster comes later
+		rec.CaughtUpMs = now // it has all records, and what is deleted on the other cluster comes later
 		rec.RoleChange = &meta.RoleChange{ID: rq.RoleChange, Paused: rq.Paused, Plain: old == nil, SinceMs: now}
 		changed = records.StateChanged(img, &meta.Mirror{State: m.State.String()}, rec)
 		return []meta.Change{meta.PutMirror(rec), meta.KeepLink(r.id)}, nil

@@ -24,6 +24,7 @@ import (
 	"github.com/youmark/pkcs8"
 
 	"github.com/hawserio/hawser/auth/stores"
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -465,17 +466,10 @@ func TestCloseCancelsRunningRequests(t *testing.T) {
 	timer := time.NewTimer(50 * time.Millisecond)
 	<-timer.C
 	c.Close()
-	deadline := time.Now().Add(5 * time.Second)
-	for (ended.Load() < 3 || runtime.NumGoroutine() > before+1) && time.Now().Before(deadline) {
-		runtime.Gosched()
-	}
-	if n := ended.Load(); n < 3 {
-		t.Errorf("%d of 3 calls ended", n)
-	}
-	if n := runtime.NumGoroutine(); n > before+1 { // the goroutine of the silent listener
+	eventually.Within(t, 5*time.Second, "the calls and all goroutines but that of the listener end", func() (bool, string) {
 		buf := make([]byte, 1<<16)
-		t.Errorf("%d goroutines before, %d after:\n%s", before, n, buf[:runtime.Stack(buf, true)])
-	}
+		return ended.Load() == 3 && runtime.NumGoroutine() <= before+1, string(buf[:runtime.Stack(buf, true)])
+	})
 	if _, err := c.Probe(t.Context()); err == nil {
 		t.Error("a closed cluster answers")
 	}
