@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,12 +58,18 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		if errors.Is(failed, metalog.ErrTakenOver) {
 			return failed // every partition repeats it in closed
 		}
-		if ctx.Err() != nil || !isReplaced(failed) {
+		if !isReplaced(cmp.Or(failed, closed)) {
 			return errors.Join(failed, closed)
 		}
-		if b, err = b.startAgain(ctx); err != nil {
-			return errors.Join(failed, err)
+		if ctx.Err() == nil {
+			if b, err = b.startAgain(ctx); err == nil {
+				continue
+			}
 		}
+		if ctx.Err() != nil {
+			return nil // other brokers have the partitions, which is all that a shutdown would achieve
+		}
+		return errors.Join(failed, err)
 	}
 }
 

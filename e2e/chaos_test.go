@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -49,8 +50,8 @@ func startEtcds(t *testing.T, n int) (addresses string, members []*process) {
 		if err != nil {
 			t.Fatalf("start etcd, which scripts/tools installs: %v", err)
 		}
-		t.Cleanup(func() { _ = p.cmd.Process.Kill() })
 		members = append(members, p)
+		t.Cleanup(func() { _ = members[i].cmd.Process.Kill() }) // also after restartEtcd, and only after the brokers
 	}
 	for i := range n {
 		waitForHTTP(t, "http://"+clients[i]+"/health", members[i])
@@ -95,7 +96,6 @@ func (c *chaos) restartEtcd(member int, after time.Duration) {
 	pause(c.Context(), after)
 	p, err := startProcess(exec.Command(old.cmd.Path, old.cmd.Args[1:]...), filepath.Join(c.TempDir(), "log"))
 	fatal(c.T, err)
-	c.Cleanup(func() { _ = p.cmd.Process.Kill() })
 	c.etcd[member] = p
 }
 
@@ -200,6 +200,26 @@ func TestChaos_NothingAcknowledgedIsLost(t *testing.T) {
 	readers.stop()
 	load.check()
 	links.check()
+}
+
+func TestCluster_AReplacedBrokerStopsWithoutAnError(t *testing.T) {
+	t.Parallel()
+	c := startChaos(t, 2, 0)
+	CreateTopic(t, Client(t, c.all.Kafka), "orders", 2, 1, nil)
+	logs := func(h *Hawser, text string) {
+		eventually.True(t, "a broker logs: "+text, func() bool {
+			log, _ := os.ReadFile(h.logPath())
+			return strings.Contains(string(log), text)
+		})
+	}
+	replaced := c.brokers[1]
+	fatal(t, syscall.Kill(replaced.Pid, syscall.SIGSTOP))
+	logs(c.brokers[0], `"received partitions" from=2`)
+	c.bucket.Refuse()
+	defer c.bucket.Allow()
+	fatal(t, syscall.Kill(replaced.Pid, syscall.SIGCONT))
+	logs(replaced, "cannot start again yet")
+	replaced.Stop()
 }
 
 // chaosBrokers is how many brokers the cluster has.
