@@ -171,6 +171,12 @@ func surelyCommon(mine, peer LogFacts) kafka.Offset {
 			end = min(end, stop)
 		}
 	}
+	// The stop point can be from mirroring a third cluster. Epochs only rise, so the deleted records of this log had no higher one.
+	if first := epochAt(mine.Epochs, mine.Start).Epoch; first != kafka.NoEpoch {
+		if i := slices.IndexFunc(peer.Epochs, func(m Minted) bool { return m.Epoch > first }); i >= 0 {
+			end = min(end, peer.Epochs[i].Start)
+		}
+	}
 	return end
 }
 
