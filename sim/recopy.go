@@ -288,9 +288,8 @@ func (c *cluster) awayTooLong() bool {
 	return missed
 }
 
-// rehomed takes in that a copy has taken the place of a log: what only the old one had, cleaners have removed at the source. A batch
-// that is not on the way to the log's own last one was lost by the source in an unclean election; all that followed it there had been
-// removed by then, so that the mirror could not tell and went on (see follows). The copy is right not to have it.
+// rehomed checks a copy that has replaced a log. It may lack batches that compaction has removed at the source. It may have or lack
+// batches that the source lost in an unclean election that the mirror could not detect (see follows).
 func (w *world) rehomed(c *cluster, p int32, s *seen, part *partition.Partition) {
 	o := part.Offsets()
 	var nodes []*node
@@ -300,7 +299,7 @@ func (w *world) rehomed(c *cluster, p int32, s *seen, part *partition.Partition)
 			break // the copy has more: that is looked at as any batch is
 		}
 		n := w.ledger.find(s.root, b)
-		if n == nil || !n.holds(s.tip) {
+		if n == nil || !n.holds(s.tip) && !slices.ContainsFunc(s.nodes, n.holds) {
 			if b.BaseOffset() >= s.rootFrom {
 				w.violate("MirrorIsPrefixOfSource", "%s-%d on %s: its copy holds [%d..%d] of epoch %d, which it has not got", topicName, p,
 					c.name, b.BaseOffset(), b.LastOffset(), b.LeaderEpoch())
@@ -315,4 +314,7 @@ func (w *world) rehomed(c *cluster, p int32, s *seen, part *partition.Partition)
 		}
 	}
 	s.nodes = nodes
+	if w.mayLack(s) { // the copy can miss tombstones too. checkDeletions wants that to be reported
+		s.had = numbersOf(readFrom(part, o.LogStart, o.HighWatermark))
+	}
 }

@@ -115,10 +115,15 @@ func TestSeedsAreReproducible(t *testing.T) {
 // TestRareSchedules runs seeds that have failed, and that only long runs reach.
 func TestRareSchedules(t *testing.T) {
 	for seed, what := range map[uint64]string{
-		36740: "the source loses records after a comparison that had nothing to compare",
-		40540: "two restores begin at the same clock time, and each needs its own quarantine topic",
-		42949: "a mirror that was away too long misses the marker that aborts a later record of a key",
-		70984: "a fetch is lost before the faults end",
+		36740:  "the source loses records after a comparison that had nothing to compare",
+		40540:  "two restores begin at the same clock time, and each needs its own quarantine topic",
+		42949:  "a mirror that was away too long misses the marker that aborts a later record of a key",
+		70984:  "a fetch is lost before the faults end",
+		99577:  "copying a topic again takes so long that the copy misses a tombstone",
+		112627: "compaction hides an unclean election from the mirror of a mirror",
+		132224: "a transaction begins immediately after a failover",
+		137016: "a topic that may lack deletions becomes the source",
+		140933: "the stop point of the other cluster is from mirroring a third one",
 	} {
 		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
 			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)

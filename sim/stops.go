@@ -202,7 +202,7 @@ func (s *shell) checkStopped(closed []int32) {
 			c.w.violate("D1", "%s-%d on %s is fenced without a stop point", topicName, p, c.name)
 			return
 		}
-		if o.LastStable != o.HighWatermark {
+		if o.LastStable < entry.Stop.Offset { // a producer may have begun a new transaction since
 			c.w.violate("D9", "%s-%d on %s has an open transaction behind its stop: %d of %d", topicName, p, c.name, o.LastStable, o.HighWatermark)
 		}
 	}
