@@ -40,6 +40,7 @@ var onlyOnDisk = map[string]string{
 var onlyOneBroker = map[string]string{
 	"TestBadInputMakesNothing":                               "sends all requests to one broker",
 	"TestGroupsAndTransactionsAnswerAsKafkaDoes":             "sends all requests to one broker",
+	"TestLibrdkafkaWithoutApiVersions":                       "expects kcat to give up, which it does only if all brokers close their connections",
 	"TestAdmin_AsKafka":                                      "expects broker 1 as every leader and coordinator",
 	"TestTools_Topics":                                       "expects broker 1 as every leader",
 	"TestTools_Transactions":                                 "expects broker 1 as the coordinator",
