@@ -56,7 +56,11 @@ func (r *Runner) prepare(ctx context.Context, m records.Mirror) []plan.Problem {
 	a := &ahead{roleChange: m.Rec.RoleChange.ID, news: make(chan struct{}, 1), called: make(chan struct{}, 1), end: end}
 	r.mu.Lock()
 	r.ahead[m.Topic.ID] = a
+	crowded := len(r.busy) > freezesAtOnce
 	r.mu.Unlock()
+	if crowded {
+		return nil // peeks would delay the requests of topics that are already read-only
+	}
 	r.running.Go(func() {
 		r.peek(ctx, m, a, make([]time.Duration, len(peeksAt)))
 		for {

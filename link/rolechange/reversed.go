@@ -2,6 +2,7 @@ package rolechange
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -19,9 +20,13 @@ import (
 // A reversal on the cluster of the source topic. It is asked to freeze the topic and to hand it over. While the topic is frozen, it asks the
 // mirror's cluster what became of the reversal.
 
-// freezeWait bounds how long an answer waits for the ends of the partitions. The mirror's cluster asks again. It is short, so that topics
-// that wait for transactions leave the questions under way to others.
-const freezeWait = 200 * time.Millisecond
+const (
+	// freezeWait bounds how long a response waits for open transactions. It is short, so that the mirror's cluster can ask for other topics.
+	freezeWait = 200 * time.Millisecond
+	// freezeWaits is how many times as long it waits for slow storage. The topic is already read-only, and the next request for it would
+	// wait behind those for all other topics.
+	freezeWaits = 10
+)
 
 // answerFreeze begins to freeze a topic if the mirror's cluster confirms the reversal, and answers the ends of its partitions once they are
 // known.
@@ -168,37 +173,51 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
 	return nil
 }
 
-// freezeAnswer says how far the freeze is now.
-func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) (body []byte, err error) {
-	answer := peer.FreezeAnswer{Partitions: m.Topic.Partitions}
-	answer.Ends = records.FrozenEnds(r.broker.Metadata.Image(), m.Topic, id)
-	if answer.Ready = answer.Ends != nil; answer.Ready {
-		return answer.Encode(), nil
-	}
-	if answer.Open, err = r.broker.open(ctx, m.Topic.Name); err != nil {
+func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) ([]byte, error) {
+	state, err := r.freezeState(ctx, m.Topic, id)
+	if err != nil {
 		return nil, err
 	}
-	answer.Text = "the end offsets of the partitions are being stored"
-	if n := len(answer.Open); n > 0 {
-		answer.Text = fmt.Sprintf("%d open transactions block it. The first belongs to '%s'", n, answer.Open[0].TransactionalID)
+	return state.Encode(), nil
+}
+
+// freezeState says how far the freeze is now.
+func (r *Runner) freezeState(ctx context.Context, topic *meta.Topic, id string) (state peer.FreezeAnswer, err error) {
+	state = peer.FreezeAnswer{Partitions: topic.Partitions, Ends: records.FrozenEnds(r.broker.Metadata.Image(), topic, id)}
+	if state.Ready = state.Ends != nil; state.Ready {
+		return state, nil
 	}
-	return answer.Encode(), nil
+	state.Open, err = r.broker.open(ctx, topic.Name)
+	state.Text = "the end offsets of the partitions are being stored"
+	if n := len(state.Open); n > 0 {
+		state.Text = fmt.Sprintf("%d open transactions block it. The first belongs to '%s'", n, state.Open[0].TransactionalID)
+	}
+	return state, err
 }
 
 // awaitEnds waits a moment until the ends of all partitions are known.
 func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string) ([]byte, error) {
-	waiting, cancel := context.WithTimeout(ctx, freezeWait)
-	defer cancel()
-	r.broker.Metadata.Watch(waiting, func(_, img *meta.Image) {
-		if topic := img.Topics[id]; topic == nil || records.FrozenEnds(img, topic, change) != nil {
-			cancel()
+	for waits := 1; ; waits++ {
+		waiting, cancel := context.WithTimeout(ctx, freezeWait)
+		r.broker.Metadata.Watch(waiting, func(_, img *meta.Image) {
+			if topic := img.Topics[id]; topic == nil || records.FrozenEnds(img, topic, change) != nil {
+				cancel()
+			}
+		})
+		cancel()
+		topic := r.broker.Metadata.Image().Topics[id]
+		if topic == nil {
+			return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic was deleted.")
 		}
-	})
-	topic := r.broker.Metadata.Image().Topics[id]
-	if topic == nil {
-		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic was deleted.")
+		state, err := r.freezeState(ctx, topic, change)
+		if err != nil {
+			return nil, err
+		}
+		slow := errors.Is(waiting.Err(), context.DeadlineExceeded) && !state.Ready && len(state.Open) == 0
+		if !slow || waits == freezeWaits {
+			return state.Encode(), nil
+		}
 	}
-	return r.freezeAnswer(ctx, records.Mirror{Topic: topic}, change)
 }
 
 // freeze freezes a topic in the order of rule R5. The stored PENDING_MIRROR refuses new records and new transactions already. Open
