@@ -10,8 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// PrincipalOf names who showed a client certificate: User: and the mapped name of its
-// subject. "" is for a connection without one.
+// PrincipalOf returns "User:" and the mapped subject of the client certificate, or "" if the connection has none.
 func (m *Mapping) PrincipalOf(state *tls.ConnectionState) (string, error) {
 	if state == nil || len(state.VerifiedChains) == 0 {
 		return "", nil

@@ -1,6 +1,5 @@
-// Package broker puts a hawser together: metadata, store, partitions, groups,
-// links and the servers; start order and stop order. It is the only package that
-// knows all the others, and decides nothing that one of them could.
+// Package broker assembles the metadata, the store, partitions, groups, links and servers, and starts and stops them in order. It is
+// the only package that depends on all others, and it leaves decisions to them.
 package broker
 
 import (
@@ -51,7 +50,7 @@ type Config struct {
 	HTTP      string // host:port of REST, console, metrics; empty: none
 	ClusterID string // wanted for a new directory; for an old one it must be empty or equal
 	NodeID    int32
-	// NewIdentity draws a new incarnation and producer prefix, for a directory that was copied.
+	// NewIdentity creates a new incarnation and producer prefix, for a directory that was copied.
 	NewIdentity bool
 	// ForgetSecrets opens a directory whose key file is lost: links lose their credentials.
 	ForgetSecrets bool
@@ -148,8 +147,8 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	return b, nil
 }
 
-// showFlags puts what the broker was told by flags among its settings, where flags win, so that who asks for its configs sees what is in
-// effect. As Kafka does, the broker's number is shown under its older name, too.
+// showFlags adds the values of flags to the settings, so that DescribeConfigs shows what is in effect. As in Kafka, the node ID is
+// also shown under its older name.
 func (b *Broker) showFlags() {
 	id := strconv.Itoa(int(b.cfg.NodeID))
 	b.show("node.id", id)
@@ -164,7 +163,7 @@ func (b *Broker) showFlags() {
 	}
 }
 
-// show changes a setting as others see it: what the broker starts by was read before.
+// show changes the value that is reported for a setting. It does not affect the start.
 func (b *Broker) show(name, value string) {
 	b.cfg.Settings = maps.Clone(b.cfg.Settings)
 	if b.cfg.Settings == nil {
@@ -173,7 +172,7 @@ func (b *Broker) show(name, value string) {
 	b.cfg.Settings[name] = value
 }
 
-// boundListeners is the Kafka listeners as NAME://host:port, parted by commas.
+// boundListeners returns the Kafka listeners as NAME://host:port, separated by commas.
 func (b *Broker) boundListeners() string {
 	var list []string
 	for _, l := range b.listening {
@@ -256,8 +255,8 @@ func (b *Broker) openStore(ctx context.Context) error {
 	return nil
 }
 
-// mayBegin refuses to begin a cluster over partitions that an older one has left, unless that is asked for: metadata
-// that is lost, or on a disk that is not mounted, would be taken for a new start, and all topics would be gone.
+// mayBegin rejects starting a new cluster in a directory that has partitions, unless this was requested. Lost or unmounted metadata
+// would otherwise look like a first start, and all topics would be gone.
 func (b *Broker) mayBegin() error {
 	if b.bucket != nil {
 		return b.bucketIsFree()

@@ -137,7 +137,7 @@ func noGroup(id string) error {
 	return kafka.Errorf(kafka.GroupIDNotFound, "Consumer group '%s' does not exist.", id)
 }
 
-// owned reads what a leader assigned: bytes that clients agree on among themselves. None that cannot be read.
+// owned decodes an assignment. Clients choose its format, so it is empty if it cannot be read.
 func owned(assignment []byte) []rest.Owned {
 	read := kmsg.NewConsumerMemberAssignment()
 	if len(assignment) == 0 || read.ReadFrom(assignment) != nil {

@@ -49,8 +49,7 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 	return nil
 }
 
-// confirmTxn is asked by the group coordinator, which is there before the
-// transactions are loaded.
+// confirmTxn is called by the group coordinator, which starts before the transactions are loaded.
 func (b *Broker) confirmTxn(ctx context.Context, transactionalID string, tp kafka.TopicPartition, id kafka.ProducerID, epoch int16) error {
 	if b.txns == nil {
 		return kafka.CoordinatorLoadInProgress

@@ -12,8 +12,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// role is a bundle of access rules under the name by which mirroring's documents
-// speak of it: what it grants on the cluster, and what on the topics and groups named.
+// role is a named set of ACLs: its permissions on the cluster, and on the given topics and groups.
 type role struct {
 	does    string
 	cluster []string // operations on the cluster
@@ -24,7 +23,7 @@ type role struct {
 	formerly []string
 }
 
-// roles by name. What they hold is what link and mirror orders, and a link's principal at its source, need.
+// roles has the permissions for link and mirror commands, and for the user of a link at its source.
 var roles = map[string]role{
 	"CloudClusterAdmin": {does: "manage everything on this cluster: links, mirror topics, topics, groups and ACLs", whole: true,
 		cluster: []string{"ALL"}, topic: []string{"ALL"}, group: []string{"ALL"}},

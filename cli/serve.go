@@ -115,8 +115,7 @@ func serveSettings(file string, set []string, bucket string) (map[string]string,
 	return settings, nil
 }
 
-// fromSettings takes from the configs what was given by no flag: a server.properties that a broker ran with names its
-// directory and its number itself.
+// fromSettings uses configs for the options that no flag sets. A server.properties file names its own directory and node ID.
 func (o *ServeOptions) fromSettings(given func(flag string) bool) error {
 	take := func(flag string, to *string, names ...string) {
 		for _, name := range names {
@@ -147,7 +146,7 @@ func (o *ServeOptions) fromSettings(given func(flag string) bool) error {
 	return nil
 }
 
-// check refuses what cannot work on any machine; the rest is for whoever listens.
+// check rejects options that cannot work on any machine. The broker checks the others.
 func (o *ServeOptions) check() error {
 	if o.DataDir == "" {
 		return errors.New("--data is empty. Set the data directory")

@@ -35,16 +35,15 @@ func writeTable(w io.Writer, lines [][]string) error {
 	return err
 }
 
-// leastWidth is what a column is wrapped to at least, in characters, and paragraphsMax how many rows are shown as
-// paragraphs: more are a table again, which the terminal breaks.
+// leastWidth is the minimum width of a wrapped column, in characters. paragraphsMax is the maximum number of rows that are shown as
+// paragraphs. More rows stay a table, which the terminal wraps.
 const (
 	leastWidth    = 16
 	paragraphsMax = 40
 )
 
-// writeScreen writes a table for a terminal. One that is too wide for it is made narrower by steps that lose nothing:
-// columns in which no row has anything go, the first ones that say the same in every row are said once above, long texts
-// wrap, and at last each row is a paragraph.
+// writeScreen writes a table for a terminal. If it is too wide, these steps make it narrower without losing content: remove empty
+// columns, show equal leading columns once above it, wrap long texts, and show each row as a paragraph.
 func writeScreen(w io.Writer, lines [][]string, width int) error {
 	if tableWidth(lines) < width {
 		return writeTable(w, lines)
@@ -81,7 +80,7 @@ func writeScreen(w io.Writer, lines [][]string, width int) error {
 	return nil
 }
 
-// writeFields writes one row as a line for each column that has something to say.
+// writeFields writes one row as a line for each column that is not empty.
 func writeFields(w io.Writer, names, values []string) error {
 	width := 0
 	for _, name := range names {
@@ -98,8 +97,7 @@ func writeFields(w io.Writer, names, values []string) error {
 	return nil
 }
 
-// sameColumns is how many columns from the first one on say the same in every row: what the rows are of. Figures behind
-// them that happen to be equal do not count.
+// sameColumns returns how many leading columns are equal in all rows. Later columns that are equal by chance do not count.
 func sameColumns(rows [][]string) int {
 	n := 0
 	for n < len(rows[0]) && !slices.ContainsFunc(rows, func(row []string) bool { return row[n] != rows[0][n] }) {
@@ -141,8 +139,7 @@ func withoutColumns(lines [][]string, drop func(i int) bool) [][]string {
 	return out
 }
 
-// wrapColumns breaks the texts of the widest columns between words until the table is narrower than the terminal, or no
-// column gives any more. A row becomes as many lines as its longest text.
+// wrapColumns wraps the widest columns between words, until the table fits or no column can become narrower.
 func wrapColumns(lines [][]string, width int) [][]string {
 	widths := columnWidths(lines)
 	total := tableWidth(lines)

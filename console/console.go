@@ -15,8 +15,7 @@ var page embed.FS
 // types are the content types of the page's files, by extension.
 var types = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 
-// policy lets the page run its own script and ask its own server, and nothing else: should a
-// name ever slip through unescaped, the browser still runs none of it.
+// policy allows only the page's own scripts and server, so that a name that was not escaped cannot run code.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // Handler serves / and the files below /console/.

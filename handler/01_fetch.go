@@ -98,7 +98,7 @@ func (f *fetching) resolveAll() {
 			part.p, part.err = f.open(t, part.want.number)
 		}
 		if part.err != nil {
-			// A client that asks the wrong broker hears it at once.
+			// A client that asks the wrong broker gets its error immediately.
 			part.p, part.failed = nil, f.Cluster != nil && kafka.CodeOf(part.err) == kafka.NotLeaderForPartition
 		}
 		if t != nil {

@@ -55,7 +55,7 @@ func (l *listings) join(key listingKey) (one *listing, first bool) {
 	return one, true
 }
 
-// begin lets nobody else join: what is built from now on may be older than their requests.
+// begin closes the listing for later clients, because the response may be older than their requests.
 func (l *listings) begin(key listingKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

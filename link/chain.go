@@ -18,8 +18,7 @@ import (
 // chainMax limits the time to ask one cluster where a topic comes from, including its requests to further clusters.
 const chainMax = 8 * time.Second
 
-// sourceOf is the link and the source topic that a topic follows; nil for one that is no live mirror. One that is stopping
-// takes nothing more from its source.
+// sourceOf returns the link and the source topic of a mirror topic, or nil for a regular or stopping topic.
 func sourceOf(img *meta.Image, topic string) (*meta.Link, string) {
 	rec := img.Mirrors[img.TopicIDs[topic]]
 	if rec == nil || img.Topics[rec.Topic] == nil || img.Topics[rec.Topic].Name != topic {
@@ -50,7 +49,7 @@ func (q question) chain(ctx context.Context) ([]byte, error) {
 	return answer.Encode(), nil
 }
 
-// chainOf asks a link's source where one of its topics comes from. A source that does not say is the chain's last hop.
+// chainOf asks the source of a link where its topic is mirrored from. The chain ends at a source that cannot answer this.
 func chainOf(ctx context.Context, ls *Links, link *meta.Link, topic string, depth int16) peer.ChainAnswer {
 	end := peer.ChainAnswer{Hops: []peer.Hop{{Cluster: link.RemoteClusterID, Topic: topic}}}
 	if depth < 0 {

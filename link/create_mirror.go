@@ -309,8 +309,7 @@ func startOf(ctx context.Context, src Source, tp kafka.TopicPartition, spec int6
 	return max(offset, 0), err
 }
 
-// askStart asks again while the source says that its leaders are on the move: metadata shows
-// the leader of a new topic before that broker knows that it leads.
+// askStart retries while the source has no leader. Metadata names the leader of a new topic before that broker is ready.
 func askStart(ctx context.Context, src Source, tp kafka.TopicPartition, spec int64) (kafka.Offset, error) {
 	for try := 1; ; try++ {
 		offset, err := src.ListOffset(ctx, tp, spec)

@@ -170,8 +170,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m records.Mirror, 
 	return info
 }
 
-// Entries are the read-only configs by which a topic shows the mirror that it is or was, by name; nil if
-// it never was one.
+// Entries returns the read-only configs that describe a current or former mirror topic, or nil for other topics.
 func (ls *Links) Entries(topic string) []ConfigEntry {
 	img := ls.env.Metadata.Image()
 	info, _, is := mirrorOf(ls, topic, func(m records.Mirror) *heard {

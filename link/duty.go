@@ -11,7 +11,7 @@ import (
 const (
 	// tick is how often a link looks for changes that no event tells, such as faults that have lasted too long.
 	tick = time.Second
-	// restMax is how long changes that nobody waits for are left until the next look at most.
+	// restMax is the longest delay for changes that are not urgent.
 	restMax = 100 * time.Millisecond
 )
 

@@ -36,7 +36,7 @@ func unreachable(what string, err error) *Error {
 	case errors.As(err, &wrong):
 		out.Kind, out.Text = BadRequest, wrong.Text
 	case errors.As(err, &se):
-		// The source's own sentence ends in its hint; it is said once, at the end.
+		// The error of the source already ends with its hint, which must not appear twice.
 		out.Text = fmt.Sprintf("Cannot %s: %s: %s.", what, out.Code, strings.TrimSuffix(err.Error(), ". "+se.Hint))
 		if out.Hint = se.Hint; out.Hint == "" {
 			out.Hint = mirror.Explain(mirror.Reason(out.Code)).Remedy

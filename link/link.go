@@ -156,8 +156,8 @@ type Lag struct {
 	SourceEnd       kafka.Offset // the source's high watermark when last heard, exclusive; -1 for never
 	FetchedBytes    int64        // since the partition was last begun
 	LastContact     time.Time    // last answer of the source without error; zero for never
-	// CaughtUp is the last moment at which all that the source had then is synced here, zero for unknown; now minus
-	// it is the RPO. Behind is when the oldest record that is not here was first seen at the source, zero for none.
+	// CaughtUp is the last time for which all records of the source are on this disk, or zero if unknown. Its age is the RPO. Behind is
+	// when the oldest missing record was first seen at the source, or zero if none is missing.
 	CaughtUp, Behind time.Time
 	// RPO is the time for which a failover now could lose records; nil for unknown, as of a partition that never had all that its source
 	// had. Of a stopped mirror: when it stopped.

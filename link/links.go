@@ -23,7 +23,7 @@ type Links struct {
 	mu      sync.Mutex // guards the fields below
 	ctx     context.Context
 	running map[kafka.TopicID]*runner // by link id; empty before Start
-	// followed is the newest image that running was brought to; nil before Start.
+	// followed is the newest image that running matches. It is nil before Start.
 	followed *meta.Image
 	closed   bool
 	led      map[int32]bool // partitions of __consumer_offsets that this broker leads. Links are coordinated there, as groups are
@@ -123,8 +123,7 @@ func (ls *Links) named(name string) (*meta.Image, *meta.Link, error) {
 	return img, rec, nil
 }
 
-// TopicDeleted tells that a topic is gone, so that its mirror goes too: each link looks for mirrors without a
-// topic, as it does after a crash, drops the fetching and removes the record.
+// TopicDeleted makes each link look for mirrors without a topic, as after a crash. It stops fetching them and removes their records.
 func (ls *Links) TopicDeleted() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -133,7 +132,7 @@ func (ls *Links) TopicDeleted() {
 	}
 }
 
-// OffsetsSet hears that a client has set a group's offsets without being a member of the group, as tools do that reset offsets.
+// OffsetsSet is called when a client that is not a member has set the offsets of a group, as tools for resets do.
 func (ls *Links) OffsetsSet(group string, topics []string) {
 	for _, topic := range topics {
 		if r := following(ls, topic); r != nil {

@@ -36,7 +36,7 @@ type Env struct {
 	// open reverse connections.
 	Local  func(name, protocol string) (Listener, error)
 	Events event.Sink // nil: one log line each
-	// Stopped hears what mirror topics lacked when they became writable, for the audit log; nil for none. It may block.
+	// Stopped gets the lag of mirror topics that became writable, for the audit log. It can be nil, and it may block.
 	Stopped func(list []event.MirrorStopped)
 	Logger  *slog.Logger
 	Now     func() time.Time

@@ -88,7 +88,7 @@ func (l procedureLink) Share(copying bool) {
 	l.Partitions.Share(nil)
 }
 
-// notes is what is in the way of topics, for people.
+// notes has the problems that block topics, as they are shown to users.
 type notes struct {
 	mu       sync.Mutex // guards the fields below
 	problems map[kafka.TopicID][]plan.Problem

@@ -139,7 +139,7 @@ func (r *runner) Wake() {
 	poke(r.duty.looks.wakes)
 }
 
-// hurry is Wake for changes that somebody waits for.
+// hurry is Wake for urgent changes.
 func (r *runner) hurry() {
 	poke(r.here.urgent)
 	poke(r.duty.looks.urgent)

@@ -64,7 +64,7 @@ const (
 	startCheck = 5 * time.Millisecond
 )
 
-// AwaitStart returns when a link runs here. A broker hears of a new link a moment after the one that created it.
+// AwaitStart returns when a link runs on this broker. Other brokers see a new link slightly later than the one that created it.
 func (ls Reporter) AwaitStart(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()

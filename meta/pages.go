@@ -23,8 +23,8 @@ const (
 	pageLeaf    = 2
 )
 
-// pageTree looks at a database's pages as bbolt does when it looks for those that are free. bbolt panics at what it
-// finds then, where nobody can catch it; and what it may find is more than a walk over the keys shows.
+// pageTree checks the pages of a database as bbolt does when it searches for free ones. bbolt panics on damage in a goroutine of its
+// own, and reading all keys does not find all such damage.
 type pageTree struct {
 	file     io.ReaderAt
 	pageSize int64
@@ -47,8 +47,8 @@ func (t *pageTree) checkBucket(b *bolt.Bucket) error {
 	})
 }
 
-// check looks at a page and all below it, whose keys must rise from least (inclusive; nil: no bound) to most (exclusive; nil: none), and is
-// the last key there.
+// check checks a page and its children, and returns their last key. Keys must rise from least (inclusive) to most (exclusive). A nil
+// bound means no limit.
 func (t *pageTree) check(id uint64, least, most []byte) (last []byte, err error) {
 	page, err := t.read(id)
 	if err != nil {

@@ -16,9 +16,8 @@ const (
 	concurrentWrites = 8
 )
 
-// UpdatePartitions is Update for partition states alone: it may carry any number
-// (split over transactions by topic, each atomic), goes on when ordinary writes are refused for lack of
-// space, and is what partition calls its stream.
+// UpdatePartitions is Update for any number of partition states. It uses several transactions, and each topic changes atomically. It
+// also works when other writes are rejected for lack of space.
 //
 // decide is called by one goroutine at a time, with a copy that it may change
 // and return; nil leaves the topic as it is. A topic without states, as it was deleted, is

@@ -1,7 +1,5 @@
-// Package meta is what the cluster has agreed on: topics, partition roles,
-// links, mirrors, configs, over etcd, embedded or external. broker opens it;
-// link, handler and rest read its Image and write through Update. It knows no
-// record batches: consumer offsets and transactions live in the log.
+// Package meta stores topics, partition roles, links, mirrors and configs in an embedded or external etcd. broker opens it. link,
+// handler and rest read its Image and write through Update. Consumer offsets and transactions are in the log instead.
 package meta
 
 import (
@@ -11,16 +9,15 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Cluster is who this cluster is. Drawn once; the incarnation and the producer
-// prefix anew after a restore or with --new-identity (protocol rule P3).
+// Cluster is the identity of this cluster. The incarnation and the producer prefix change after a restore and with --new-identity
+// (rule P3).
 type Cluster struct {
 	ID             string `json:"id"`              // Kafka's cluster.id, 22 characters
 	Incarnation    string `json:"incarnation"`     // 22 characters
 	ProducerPrefix uint32 `json:"producer_prefix"` // 31 bits, never 0: the high half of the producer ids handed out
 }
 
-// Topic is a topic as its owner made it. Configs hold only what was set, by
-// Kafka's names; defaults are package config's.
+// Topic is a stored topic. Configs has only the values that were set, under Kafka's names. Package config has the defaults.
 type Topic struct {
 	ID                kafka.TopicID     `json:"id"`
 	Name              string            `json:"name"`
@@ -28,13 +25,12 @@ type Topic struct {
 	ReplicationFactor int16             `json:"replication_factor"`
 	Configs           map[string]string `json:"configs,omitempty"`
 	CreatedMs         int64             `json:"created_ms"` // Unix ms
-	// Origin is what the topic last mirrored over a link that is deleted since; nil where it never did. A mirror record of it, if there is
-	// one, is newer.
+	// Origin is the last source of the topic over a deleted link, or nil. A mirror record, if there is one, is newer.
 	Origin *Origin `json:"origin,omitempty"`
 }
 
-// Origin is what outlives a mirror's record (rule T4): with the lineages, which are with the partitions, it allows to restore the topic
-// that was mirrored over a link that is made later.
+// Origin remains after a mirror record is deleted (rule T4). With the lineages of the partitions, it allows a restore over a later
+// link.
 type Origin struct {
 	Cluster   string        `json:"cluster"` // of the topic that was mirrored
 	Topic     kafka.TopicID `json:"topic"`
@@ -55,9 +51,8 @@ const (
 	RoleFrozen Role = "frozen" // nobody appends: a reversal or a stop is under way
 )
 
-// Partition is one entry of a partition's ordered, guarded stream: the latest
-// says all. Entries are written by the partition's owner only, under a compare
-// with the version it read (rules M1, M2).
+// Partition is the complete state of one partition. Only its leader writes it, and only if the version that it read is still current
+// (rules M1, M2).
 type Partition struct {
 	Role Role `json:"role"`
 	// Generation rises with each change of role, truncation or jump; an append that
@@ -74,16 +69,15 @@ type Partition struct {
 	Truncations int64 `json:"truncations,omitempty"`
 	// Cuts lists epochs that a truncation removed, for OffsetForLeaderEpoch (rule E1).
 	Cuts []Cut `json:"cuts,omitempty"`
-	// Cutting is set while a stored truncation may not be done yet: the log must be
-	// cut to end at most there before anybody appends. Exclusive end.
+	// Cutting is set while a stored truncation may be incomplete. The log must be truncated to this end offset before the next append.
 	Cutting *kafka.Offset `json:"cutting,omitempty"`
-	// Jumps lists the holes that a mirror passed over because its source had removed
-	// the records (rules D4, D5), rising; holes below the log start are dropped.
+	// Jumps lists the gaps where the source had deleted records before they were mirrored (rules D4, D5), in rising order. Gaps below the
+	// log start are dropped.
 	Jumps []Jump `json:"jumps,omitempty"`
 	// Lineage is who minted the epochs of this log (rule T4), rising.
 	Lineage []Lineage `json:"lineage,omitempty"`
-	// Home is the id under which the store keeps the log: the topic's own where it is zero, else that of the copy which took its
-	// place (rule T3). Left is the home before, until its directory is removed.
+	// Home is the id of the log in the store: zero for the topic's own, or that of the copy that has replaced it (rule T3). Left is the
+	// previous home, until its directory is removed.
 	Home kafka.TopicID  `json:"home,omitzero"`
 	Left *kafka.TopicID `json:"left,omitempty"`
 	// Leader is the broker that has the partition's files, and Life the run of that broker which may change them and this entry. With
@@ -119,8 +113,7 @@ func (p *Partition) Dirs(id kafka.PartitionID) []kafka.PartitionID {
 	return slices.Compact(ids)
 }
 
-// Jump says that the log goes on at To after it had ended at From. Transactions
-// open at From ended there as aborted, without a marker.
+// Jump is a gap in the offsets, between From and To. Transactions that were open at From count as aborted, without a marker.
 type Jump struct {
 	From kafka.Offset `json:"from"`
 	To   kafka.Offset `json:"to"`
@@ -161,9 +154,8 @@ type Cut struct {
 	AtMs   int64               `json:"at_ms"`
 }
 
-// Lineage says that from Start on, up to the next entry, batches were minted by
-// Cluster, the first of them in Epoch (NoEpoch where it was not known yet). What lies below the first
-// entry came from the source of the first link; a topic without entries that never was a mirror is all its own.
+// Lineage names the cluster that wrote the batches from Start to the next entry, and the epoch of the first one (NoEpoch if it was not
+// known yet). Batches below the first entry came from the source of the first link. A topic that was never a mirror needs no entries.
 type Lineage struct {
 	Start   kafka.Offset      `json:"start"`
 	Epoch   kafka.LeaderEpoch `json:"epoch"`
@@ -231,7 +223,7 @@ type Mirror struct {
 	CaughtUpMs int64 `json:"level_ms,omitempty"`
 	// Missed is the text of DELETIONS_MAY_BE_MISSING while another error is shown: the mirror lacks the deletions still.
 	Missed string `json:"missed,omitempty"`
-	// Recopy is set while the topic is copied from its source anew, as deletions may be missing.
+	// Recopy is set while the topic is copied again because deletions may be missing.
 	Recopy *Recopy `json:"recopy,omitempty"`
 	// Synced holds configs taken from the source, by Kafka's names; Overrides what was set on the mirror.
 	Overrides map[string]string `json:"overrides,omitempty"`
@@ -256,8 +248,8 @@ const AncestorsMax = 16
 
 // Recopy is a copy of a mirror's partitions beside them, which takes their places one by one (rule T3).
 type Recopy struct {
-	// ID is under which the copy's partitions have their entries and their logs; there is no topic of that id. Entry p is of
-	// no more use once the topic's own names ID as its home.
+	// ID is the id of the copy's partition entries and logs. No topic has this id. An entry is obsolete once the topic's partition has ID
+	// as its home.
 	ID      kafka.TopicID `json:"id"`
 	SinceMs int64         `json:"since_ms"` // Unix ms at which it began: deletions from then on are seen
 	// Damaged says that only partitions are copied whose logs are damaged.

@@ -85,7 +85,7 @@ func (r *Registration) close() {
 	<-r.done
 }
 
-// wait registers as soon as no other broker is in the way.
+// wait registers as soon as no other broker prevents it.
 func (r *Registration) wait(ctx context.Context) error {
 	var seen int64 // how long the other's lease had to live when it was last looked at, in seconds
 	for {
@@ -136,7 +136,7 @@ func (m Member) obstructs(self Member) error {
 
 func registrationKey(node int32) string { return registrations + fmt.Sprint(node) }
 
-// try registers unless another broker is in the way, which it returns.
+// try registers, or returns the broker that prevents it.
 func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 	found, err := r.m.client.Get(ctx, registrations, clientv3.WithPrefix())
 	if err != nil {

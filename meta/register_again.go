@@ -40,7 +40,7 @@ func (r *Registration) again(ctx context.Context) error {
 	return r.refused((*clientv3.GetResponse)(answer.Responses[0].GetResponseRange()))
 }
 
-// refused says what is in the way of registering again.
+// refused explains what prevents registering again.
 func (r *Registration) refused(found *clientv3.GetResponse) error {
 	if own := findKey(found, registrationKey(r.self.NodeID)); own != nil && string(own.Value) == r.value {
 		r.lease = clientv3.LeaseID(own.Lease) // the answer to an earlier try was lost

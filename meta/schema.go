@@ -131,7 +131,7 @@ func newSchema(s *sealer) schema {
 				return fmt.Errorf("the cluster's own record was deleted")
 			},
 		},
-		// The counter is read where ids are drawn, and by nobody else.
+		// Only the code that allocates ids reads the counter.
 		kindProducers: {
 			version: 1,
 			own:     func(*Image) {},

@@ -27,7 +27,7 @@ const keyFile = "secret.key"
 
 const keySize = 32
 
-// sealVersion stands in front of each sealed value.
+// sealVersion precedes each encrypted value.
 const sealVersion = "1"
 
 // sealer seals secrets before they are stored.
@@ -83,8 +83,7 @@ func readKey(dir string) ([]byte, error) {
 	return key, nil
 }
 
-// makeKey draws a key and writes the key file, which must not exist. The name
-// appears only with the whole key behind it, on disk.
+// makeKey creates a key and writes the key file, which must not exist. The file appears only when it is complete and synced.
 func makeKey(dir string) ([]byte, error) {
 	key := make([]byte, keySize)
 	if _, err := rand.Read(key); err != nil {
@@ -134,7 +133,7 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// seal encrypts text. name and link are bound to it: a sealed value moved to another key or link does not open.
+// seal encrypts text. It cannot be decrypted for another name or link.
 func (s *sealer) seal(text, name string, link kafka.TopicID) (string, error) {
 	nonce := make([]byte, s.aead.NonceSize())
 	if _, err := rand.Read(nonce); err != nil {

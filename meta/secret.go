@@ -20,7 +20,7 @@ type Secret struct{ text unique.Handle[string] }
 // NewSecret wraps a sensitive value.
 func NewSecret(text string) Secret { return Secret{unique.Make(text)} }
 
-// Reveal is the text, for whoever must log in with it.
+// Reveal returns the plain text, for authentication.
 func (s Secret) Reveal() string {
 	if s == (Secret{}) {
 		return ""

@@ -7,8 +7,8 @@ import (
 	"fmt"
 )
 
-// signingKey makes the key for reports of the one that seals secrets: every broker of a cluster signs alike, and
-// nothing more is to be kept or lost.
+// signingKey derives the key for reports from the encryption key. All brokers of a cluster then sign with the same key, and there is
+// no second key to back up.
 func signingKey(sealing []byte) (ed25519.PrivateKey, error) {
 	seed, err := hkdf.Key(sha256.New, sealing, nil, "hawser: reports of verifications", ed25519.SeedSize)
 	if err != nil {

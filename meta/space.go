@@ -64,8 +64,8 @@ func spaceOf(used, inUse, quota int64) Space {
 	return s
 }
 
-// noteNoSpace remembers that etcd itself refused: until measured otherwise, nothing is tried.
-// The embedded etcd keeps refusing after space was found, until its alarm is lifted.
+// noteNoSpace records that etcd has rejected a write, so that none is tried until space is measured again. The embedded etcd rejects
+// writes until its alarm is cleared.
 func (m *Meta) noteNoSpace() {
 	if m.embedded != nil {
 		m.alarmed.Store(true)
@@ -79,7 +79,7 @@ func (m *Meta) noteNoSpace() {
 	}
 }
 
-// measureSpace asks the store how full it is. What cannot be asked leaves the last answer.
+// measureSpace requests the used space. After an error, the last value stays.
 func (m *Meta) measureSpace(ctx context.Context) {
 	if m.space.Load() == nil {
 		m.space.Store(&Space{QuotaBytes: m.cfg.QuotaBytes})
@@ -111,8 +111,8 @@ func (m *Meta) measureSpace(ctx context.Context) {
 	}
 }
 
-// watchSpace measures now and then, and when a write was refused, tells when
-// writes begin or cease to be refused, and reclaims what the embedded database can give back.
+// watchSpace measures the space regularly and after a rejected write. It reports when writes start or stop being rejected, and
+// reclaims space in the embedded database.
 func (m *Meta) watchSpace(ctx context.Context) {
 	ticker := time.NewTicker(spaceEvery)
 	defer ticker.Stop()
@@ -191,7 +191,7 @@ func (m *Meta) liftAlarm(ctx context.Context) error {
 		if one.Alarm != pb.AlarmType_NOSPACE {
 			continue
 		}
-		// It is lifted by its member's id: for another id etcd does nothing, and says that all is well.
+		// Clearing it needs the id of its member. With another id, etcd reports success and does nothing.
 		if _, err := m.client.AlarmDisarm(ctx, (*clientv3.AlarmMember)(one)); err != nil {
 			return fmt.Errorf("lift alarm: %w", err)
 		}

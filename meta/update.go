@@ -96,8 +96,7 @@ func (m *Meta) write(ctx context.Context, plan func(*Image) (*write, error)) err
 	return fmt.Errorf("change metadata: gave up after %d attempts: %w", maxAttempts, last)
 }
 
-// lane lets those that have lost a race go one by one. While the one inside
-// goes on losing, newcomers queue as well.
+// lane runs writers one at a time after a conflict. While the current one keeps getting conflicts, new writers wait too.
 type lane struct {
 	m      *Meta
 	inside bool
@@ -143,8 +142,8 @@ func (m *Meta) pause(ctx context.Context, attempt int) error {
 	}
 }
 
-// commit makes the write in one transaction and returns its revision, 0 if
-// there was nothing to do. On ErrConflict Image shows what was in the way.
+// commit writes in one transaction and returns its revision, or 0 if there was nothing to do. After ErrConflict, Image has the
+// conflicting change.
 func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if err := m.Err(); err != nil {
 		return 0, err

@@ -73,8 +73,8 @@ func (b *batches) finish() {
 	b.start, b.head = nil, b.head[:0]
 }
 
-// end says what is wrong. A broker that was killed may have left a part of a batch at the end of the last segment: nobody was promised
-// that, and the next start removes it.
+// end returns the damage that was found. An incomplete batch at the end of the last segment is no damage: it was never acknowledged,
+// and the next start removes it.
 func (b *batches) end(isLast bool) error {
 	if isLast {
 		return nil

@@ -38,7 +38,7 @@ func beginOnDisk(dir string, want meta.Migration) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	// A part of it would only be in the way: so it gets its name when it is whole.
+	// It gets its name only when it is complete, because an incomplete one would block the next attempt.
 	part := filepath.Join(dir, markerName+".tmp")
 	if err := errors.Join(os.WriteFile(part, text, 0o600), os.Rename(part, filepath.Join(dir, markerName))); err != nil {
 		return fmt.Errorf("begin the migration: %w", err)

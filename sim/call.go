@@ -77,7 +77,7 @@ type reply struct {
 
 var errLost = errors.New("the connection was lost")
 
-// finish gives the answer to the one who waits for it, and lets that go on. A second answer finds nobody.
+// finish passes the response to the waiting caller and resumes it. A second response is ignored.
 func (w *world) finish(one *call, answer reply) {
 	if one.answered {
 		return

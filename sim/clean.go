@@ -114,7 +114,7 @@ func (n *node) leaves(b batch.Batch) bool {
 	return true
 }
 
-// history is what a log would hold had nobody ever cleaned it, from its start to its last stable offset.
+// history is the content of a log without compaction, from its start to its last stable offset.
 type history struct {
 	newest  map[string]kept
 	records []kept

@@ -10,8 +10,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// producer is a client that writes to one cluster, and knows it by its bootstrap address alone: it does not notice that a topic was
-// made again, restored or reversed.
+// producer is a client that writes to one cluster. It does not notice that a topic was created again, restored or reversed.
 type producer struct {
 	kind     producerKind
 	at       *cluster
@@ -240,7 +239,7 @@ type consumer struct {
 	leader   kafka.LeaderEpoch // as last seen in metadata
 }
 
-// step reads on. A consumer must never miss a record that is in the log it stands in: after a truncation it must be told.
+// step reads the next records. A consumer must never skip a record, so it must detect a truncation.
 func (k *consumer) step() {
 	c, w := k.at, k.at.w
 	if c.owner == nil || c.topic == nil {

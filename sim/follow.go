@@ -171,9 +171,8 @@ func (s *shell) answered(a ask, answer fetched) {
 	f := s.followers[a.partition]
 	part := s.c.part(a.partition)
 	if f == nil || f.serial != a.serial {
-		// It is late, and whoever waited for it is gone. Should it be appended all the same, it must be refused or be what
-		// was asked for (rule D3). Not so where the topic was created again since the question: the fetcher that asked was
-		// refused then, and appends nothing after that, for where topics have no ids nobody else can tell (rule E6).
+		// The response is late. If it is appended anyway, the partition must reject it or it must still fit (rule D3). The exception is a
+		// topic that was created again: without topic IDs, only the fetcher can detect that, and it appends nothing afterwards (rule E6).
 		if part != nil && len(answer.batches) > 0 && !a.unproven && answer.err == nil && !s.createdAgain(a) {
 			_ = s.append(part, a, answer)
 		}
@@ -391,7 +390,7 @@ func (s *shell) unlucky(f *follower) bool {
 	return true
 }
 
-// fault notes what stands in a partition's way.
+// fault records what blocks a partition.
 func (s *shell) fault(f *follower, fault plan.Fault) {
 	if f.fault != fault {
 		f.fault, f.since = fault, s.c.now()
@@ -399,7 +398,7 @@ func (s *shell) fault(f *follower, fault plan.Fault) {
 	f.caughtUp = false
 }
 
-// well notes that nothing stands in its way any more.
+// well clears the fault of a partition.
 func (s *shell) well(f *follower) {
 	if f.fault != plan.NoFault {
 		f.fault = plan.NoFault

@@ -154,7 +154,7 @@ func (c *cluster) atRest() bool {
 	return false
 }
 
-// endTxns lets every coordinator finish what it has decided and end what nobody will end.
+// endTxns completes decided transactions and aborts the others.
 func (w *world) endTxns() {
 	for _, c := range w.clusters {
 		if c.plain != nil {
@@ -209,7 +209,7 @@ func (c *cluster) healingCommand(try int) {
 	}
 }
 
-// mustContinue: a reversal that both sides are in, and nobody holds up, ends by itself.
+// mustContinue checks that a reversal completes if both clusters take part and it is not paused.
 func (c *cluster) mustContinue() {
 	rec := c.topic.rec
 	if rec.RoleChange == nil || rec.Paused || !c.linked || rec.State != mirror.PendingSynchronize && rec.State != mirror.PendingHandOver {

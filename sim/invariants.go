@@ -31,7 +31,7 @@ func (w *world) checkCut(c *cluster, p int32, s *seen, before *node, entry meta.
 	w.checkAcked(c, p)
 }
 
-// checkJump: what a log passed over from an offset on, before it went on with n, its source had removed.
+// checkJump checks that the source had removed all batches that a log skipped between from and n.
 func (w *world) checkJump(c *cluster, p int32, n *node, from kafka.Offset) {
 	for q := n.parent; q != nil && q.base >= from; q = q.parent {
 		if !q.retired {

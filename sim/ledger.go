@@ -82,7 +82,7 @@ func keyOf(root kafka.TopicID, b batch.Batch) nodeKey {
 	return nodeKey{root, b.BaseOffset(), b.LeaderEpoch(), b.CRC()}
 }
 
-// find is the batch, or what a cleaner has left of it; nil if nobody ever made it.
+// find returns the node of a batch, which may be compacted, or nil if it was never produced.
 func (l *ledger) find(root kafka.TopicID, b batch.Batch) *node {
 	key := keyOf(root, b)
 	if n := l.nodes[key]; n != nil || !l.compacted {
@@ -128,8 +128,8 @@ func (l *ledger) mint(root kafka.TopicID, b batch.Batch, parent *node, minter in
 	return n
 }
 
-// follows says why a log in which tip was the last batch may not go on with n; nil for a log that held nothing. What was removed
-// everywhere may be missing, and where all of another history up to n is gone, nobody can tell that there was one.
+// follows returns an error if n cannot follow tip, which is nil for an empty log. Removed batches may be missing. A divergence cannot
+// be detected if all batches of the other history before n are removed.
 func follows(tip, n *node) error {
 	if tip == nil {
 		return nil

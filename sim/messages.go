@@ -20,7 +20,7 @@ func (w *world) send(from, to *cluster, what string, deliver func()) {
 	w.sendCall(from, to, what, deliver, nil)
 }
 
-// sendCall is send for a message that somebody waits for. Its loss is told.
+// sendCall is send for a request. The caller gets an error if it is lost.
 func (w *world) sendCall(from, to *cluster, what string, deliver, lost func()) {
 	w.did = true
 	w.messages = append(w.messages, &message{from: from.index, to: to.index, what: what, deliver: deliver, lost: lost,
@@ -114,5 +114,5 @@ func (w *world) talk(otherwise int) int {
 	return otherwise
 }
 
-// howIs begins the question of how a reversal stands, and its answer.
+// howIs is the prefix of the request for the state of a reversal, and of its response.
 const howIs = "how is "

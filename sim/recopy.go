@@ -101,7 +101,7 @@ func (l copyLink) Note(topic kafka.TopicID, problems []plan.Problem) {
 	stopLink(l).Note(topic, problems)
 }
 
-// recopyWork goes on with a topic that is copied again. It reports whether there was something to do.
+// recopyWork does the next step of copying a topic again. It reports whether there was one.
 func (s *shell) recopyWork() bool {
 	c, rec := s.c, s.c.topic.rec
 	if rec.Recopy == nil && rec.Error != string(mirror.DeletionsMissed) && len(c.copies) == 0 || s.copying {
@@ -276,7 +276,7 @@ func (c *cluster) copiesAgain() bool {
 	return rec != nil && rec.State == mirror.Active && rec.Recopy != nil
 }
 
-// mayLack reports whether a log may lack deletions, as somebody was told.
+// mayLack reports whether users were warned that a log may lack deletions.
 func (w *world) mayLack(s *seen) bool { return w.missed[s.root] && !s.recopied }
 
 // awayTooLong reports whether the topic is a mirror that will say, when it catches up, that deletions may be missing.

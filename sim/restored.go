@@ -81,7 +81,7 @@ func (w *world) excuse(c *cluster, t *meta.RoleChange) {
 	}
 }
 
-// checkCutGroups: no group stands beyond what both sides have when the cut is made, or it would miss what comes from the peer (rule T8).
+// checkCutGroups checks that no group offset is above the common records at a truncation. The group would skip records (rule T8).
 func (w *world) checkCutGroups(c, peer *cluster, tos []kafka.Offset) {
 	for p := range c.topic.Partitions {
 		for _, group := range groupNames {

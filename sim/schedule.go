@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/store/storetest"
 )
 
-// profile is what a schedule's dice are loaded for.
+// profile has the probabilities of a schedule.
 type profile struct {
 	name        string
 	layout      layout
@@ -72,7 +72,7 @@ func drawProfile(r *rand.Rand) profile {
 	if p.compact = r.IntN(4) == 0; p.compact {
 		p.segment = segmentFull
 	}
-	// Whoever mirrors a hole at the end waits there for the next record; and a jump leaves open what became of a transaction.
+	// A mirror waits at a gap at the end of its source until the next record, and a gap hides the result of a transaction.
 	p.holes = (p.layout == fromKafka || p.layout == kafkaFan) && r.IntN(3) == 0 && !p.compact
 	if !p.layout.kafka() {
 		p.roleChanges = r.IntN(5) > 0
@@ -385,7 +385,7 @@ func (w *world) groups(c *cluster) func() {
 	}
 }
 
-// trouble is something that nobody requested.
+// trouble injects a fault.
 func (w *world) trouble(c *cluster) func() {
 	return func() {
 		if kafka := w.clusters[0].plain; kafka != nil && w.chance(3) {

@@ -126,7 +126,7 @@ func (w *world) longAbsence(c, source *cluster) []func() {
 		w.repeated(4, w.write(source)), w.repeated(12, w.copyAgain(c)))
 }
 
-// copyAgain goes on with a topic that is copied again, but not with its mirror partitions.
+// copyAgain continues to copy a topic again, without fetching its mirror partitions.
 func (w *world) copyAgain(c *cluster) func() {
 	return func() {
 		if c.shell != nil && c.owner != nil && c.topic != nil && c.topic.rec != nil {

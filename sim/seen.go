@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// seen is what was last seen of one partition's log by whoever looks from outside, at or below the high watermark.
+// seen is the last observed content of a partition, up to the high watermark.
 type seen struct {
 	root        kafka.TopicID // of the history: the topic whose owner made the partition
 	rootFrom    kafka.Offset  // where that history began here, for one that nobody could tell from the one before
@@ -69,7 +69,7 @@ func (w *world) check() {
 	w.checkWritable()
 }
 
-// look takes in what is new in a partition's log.
+// look checks and records the changes of a partition's log.
 func (w *world) look(c *cluster, p int32, part *partition.Partition) {
 	s := c.topic.seen[p]
 	o, entry := part.Offsets(), part.Entry()
@@ -128,7 +128,7 @@ func (w *world) dropBelow(s *seen, start kafka.Offset) {
 	}
 }
 
-// took takes in one batch that is shown for the first time.
+// took checks and records a batch that is visible for the first time.
 func (w *world) took(c *cluster, p int32, s *seen, entry meta.Partition, b batch.Batch) {
 	if b.NextOffset() <= s.start {
 		return
@@ -205,8 +205,8 @@ func readFrom(part *partition.Partition, from, to kafka.Offset) []batch.Batch {
 	return list
 }
 
-// indistinct reports whether nobody can tell this topic from the one that a mirror has copied so far: a topic was created again under
-// the name on a Kafka that gives topics no ids, and all that could be compared was removed, there or here.
+// indistinct reports whether a mirror cannot detect that its source topic was created again: the source has no topic IDs, and one of
+// the two has deleted all records that could be compared.
 func (c *cluster) indistinct(p int32, mirrored *seen) bool {
 	if c.plain == nil {
 		if c.topic == nil || int(p) >= len(c.topic.seen) {

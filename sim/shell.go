@@ -81,8 +81,7 @@ func (s *shell) find(e mirror.Event) {
 	})
 }
 
-// late gives the topic news that is of an earlier round, and which nobody would act on: the table must not be in the way, and what it
-// would do is not done.
+// late counts an outdated event as visited in the state table, if the current state ignores it.
 func (w *world) late(c *cluster, e mirror.Event) {
 	if c.topic == nil || !c.up() || c.plain != nil {
 		return
@@ -132,7 +131,7 @@ func (s *shell) work() {
 	}
 }
 
-// advanceAny goes on with one of the partitions that are fetched.
+// advanceAny does the next step for a random fetched partition.
 func (s *shell) advanceAny() {
 	var list []*follower
 	for p := range s.c.topic.Partitions {

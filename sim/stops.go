@@ -192,7 +192,7 @@ func (s *shell) checkStopped(closed []int32) {
 			c.w.violate("X2", "%s-%d on %s was promoted at %d, its source had up to %d when it was checked", topicName, p, c.name,
 				entry.Stop.Offset, s.promised[p])
 		}
-		// A source that was forced out of its hand-over takes records again, and a mirror that has not stopped yet may copy some.
+		// After a forced failover, the source accepts writes again, and a mirror that has not stopped yet may copy them.
 		source := c.topic.rec.upstream
 		if t := c.topic.rec.RoleChange; t != nil && t.Handed && !t.Over && source.plain == nil && source.topic != nil &&
 			records.FrozenEnds(source.image(), &source.topic.Topic, t.ID) != nil && entry.Stop != nil && entry.Stop.Offset != t.Ends[p] {

@@ -88,7 +88,7 @@ func (c *cluster) finishTxn(t *transaction) error {
 	return nil
 }
 
-// recoverTxns goes on with decided transactions after a start.
+// recoverTxns completes decided transactions after a start.
 func (c *cluster) recoverTxns() {
 	for _, id := range sortedIDs(c.txns) {
 		if t := c.txns[id]; t.prepared {
@@ -99,7 +99,7 @@ func (c *cluster) recoverTxns() {
 	}
 }
 
-// abortTxns ends every transaction that holds the topic; with its epoch raised, so that its producer hears of it (rule R6).
+// abortTxns aborts all transactions on the topic. It raises their epochs, so that their producers notice (rule R6).
 func (c *cluster) abortTxns() bool {
 	for _, id := range sortedIDs(c.txns) {
 		t := c.txns[id]

@@ -108,14 +108,14 @@ func (w *world) close() {
 		if c.owner != nil {
 			c.die()
 			w.settle()
-			// What a closing owner cannot write any more, nobody misses.
+			// Errors of a closing owner do not matter.
 			_ = c.owner.Close()
 		}
 	}
 	w.dismiss()
 }
 
-// log adds a line to the trace, if somebody wants to see it.
+// log adds a line to the trace, if tracing is on.
 func (w *world) log(format string, args ...any) {
 	w.did = true
 	if !w.opts.Trace {
@@ -170,7 +170,7 @@ func (w *world) try(do func()) {
 	do()
 }
 
-// settle lets everything that runs beside come to rest: syncs that somebody waits for, epochs to be published.
+// settle waits until background work is idle, such as syncs and the publishing of epochs.
 func (w *world) settle() { synctest.Wait() }
 
 // pass lets time pass, so that what only waits for time happens.

@@ -145,7 +145,7 @@ func (m *Mover) receive(ctx context.Context, from object.Handover, ids []kafka.P
 	return err
 }
 
-// takeBack goes on with partitions that this broker has handed over, as they are to stay after all.
+// takeBack opens partitions again whose hand-over was canceled.
 func (m *Mover) takeBack(ctx context.Context, ids []kafka.PartitionID) error {
 	return m.lead(ctx, ids, func(_ kafka.PartitionID, e *meta.Partition) bool {
 		return e.Life == m.env.Life && e.Handover != nil && (e.Target == nil || *e.Target == e.Leader)

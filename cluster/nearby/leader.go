@@ -31,7 +31,7 @@ type Leader struct {
 	readers map[int32]*remoteReader
 }
 
-// remoteReader is another broker. It hears once of the next change of each partition that it has asked about.
+// remoteReader is another broker. It is notified once of the next change of each partition that it has read.
 type remoteReader struct {
 	waiter *partition.Waiter
 	told   map[*partition.Partition]marks

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// answerMax bounds what the browser says at once, in bytes: a picture in base64.
+// answerMax limits one message of the browser, in bytes. The largest is a picture in base64.
 const answerMax = 64 << 20
 
 // Page is a headless Chromium that shows one page. Commands go over a pipe, so that no port is opened.

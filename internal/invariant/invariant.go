@@ -1,6 +1,5 @@
-// Package invariant says that something happened that cannot. Packages call it
-// where a rule of theirs is broken and going on would spread the damage. It
-// knows no domain and decides nothing: the caller still returns an error.
+// Package invariant reports states that must be impossible. Packages call it where continuing would spread damage. The caller must
+// still return an error.
 package invariant
 
 import (

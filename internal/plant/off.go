@@ -1,7 +1,7 @@
 //go:build !plant
 
-// Package plant puts faults into the program for the tests that must find them: built with the tag plant, the fault that HAWSER_PLANT
-// names is on. In every other build it is a constant, and gone. Pure packages may ask it; it refuses to be asked for anything but tests.
+// Package plant injects the faults that tests must find. With the build tag plant, the fault in HAWSER_PLANT is on. In other builds,
+// the compiler removes it. Pure packages may use it.
 package plant
 
 // On reports whether a fault is planted.

@@ -1,6 +1,5 @@
-// Package batch is a record batch as bytes: the header read in place, its CRC
-// and offsets checked, never re-encoded. The log, the handlers and the fetcher
-// call it. It refuses to know where bytes come from or go to.
+// Package batch reads and checks record batches in place, without encoding them again. The log, the handlers and the fetcher use it.
+// It does no I/O.
 //
 // Format: Apache Kafka, "Record Batch", magic 2 (KIP-98). Big-endian:
 //

@@ -49,7 +49,7 @@ type Difference struct {
 type Spec struct {
 	From, To  kafka.Offset // To is exclusive; it may grow by Extend
 	Compacted bool         // cleaners may have been at work
-	// MirrorCleaned is above what the mirror's cleaner ever used as a newer record: from there on the mirror lacks nothing.
+	// MirrorCleaned is the end of the records that the mirror's cleaner has used as newer values. Later records are not compacted.
 	MirrorCleaned kafka.Offset
 	Alone         Alone
 }
@@ -85,7 +85,7 @@ type Comparison struct {
 	sum    hash.Hash
 	// waiting counts the open questions of both sides.
 	waiting int
-	// transactions whose end was not seen yet; only those on which something hangs.
+	// Open transactions whose result affects the comparison.
 	transactions map[kafka.ProducerID]transaction
 }
 
@@ -266,7 +266,7 @@ func (c *Comparison) advance() error {
 	}
 }
 
-// wanting reports whether the side has to be read before anything can be said.
+// wanting reports whether more of the side must be read to continue.
 func (s *side) wanting() bool { return len(s.batches) == 0 && len(s.records) == 0 && !s.ended }
 
 // same counts a batch that both sides hold.

@@ -39,7 +39,7 @@ type PromoteLink interface {
 	Note(topic kafka.TopicID, problems []plan.Problem)
 	// CheckRecords compares the records of a topic with the source's.
 	CheckRecords(ctx context.Context, p *Promotion)
-	// CheckConfigs and CheckOffsets copy configs and group offsets once more. They fill in what is in the way.
+	// CheckConfigs and CheckOffsets sync configs and group offsets once more, and add any problems to the promotions.
 	CheckConfigs(ctx context.Context, list []*Promotion)
 	CheckOffsets(ctx context.Context, list []*Promotion)
 	// Storing keeps the link from stopping some of the topics while the others are still being stored (rule P5). It returns what ends that.

@@ -21,7 +21,7 @@ import (
 
 // StopLink is what stops need of the link that they belong to.
 type StopLink interface {
-	// Note shows what is in the way of a topic, instead of what was noted before.
+	// Note replaces the problems that are shown for a topic.
 	Note(topic kafka.TopicID, problems []plan.Problem)
 	// MarkMissed marks topics that may lack deletions. Once they accept writes, nobody can find that out.
 	MarkMissed(ctx context.Context, stopping []records.Mirror) error

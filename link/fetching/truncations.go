@@ -37,7 +37,7 @@ func (t *truncations) take() map[kafka.TopicPartition]kafka.Offset {
 	return list
 }
 
-// Truncated hears that the records of a partition from an offset on are gone, or unknown.
+// Truncated is called when the records of a partition from an offset on are removed or unknown.
 func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset) {
 	f.truncations.add(partition, end)
 	f.link.Wake()

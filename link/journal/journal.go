@@ -53,9 +53,8 @@ type Journal struct {
 	last   map[kafka.PartitionID][]Entry // oldest first, at most keptMax
 }
 
-// Open reads the file, or begins one. What in it is damaged is passed over; a file that is none, that is of a newer version or that cannot
-// be read is set aside under another name, and the log says so. A disk that does not take the file is tried again with each Append: no
-// broker must stay down for this.
+// Open reads or creates the file. It skips damaged entries. If the whole file is unreadable or has a newer version, it renames it and
+// logs that. If the file cannot be written, each Append tries again, because this must not keep a broker from starting.
 func Open(cfg Config) *Journal {
 	j := &Journal{cfg: cfg, last: map[kafka.PartitionID][]Entry{}}
 	damaged, err := read(cfg.Path, j.remember)

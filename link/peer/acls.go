@@ -2,7 +2,7 @@ package peer
 
 import "github.com/hawserio/hawser/kafka"
 
-// ACLsMax bounds the ACLs that one cluster tells another of, in one answer: as many as one fits.
+// ACLsMax is the maximum number of ACLs that fit in one response.
 const ACLsMax = 200_000
 
 // ACLsAnswer lists the ACLs of the answering cluster that it has copied from the caller's, each by the hash that names it in

@@ -48,8 +48,7 @@ func AppendStrings(b []byte, list []string) []byte {
 // AppendBytes appends a 32-bit length and the bytes.
 func AppendBytes(b, p []byte) []byte { return append(AppendInt32(b, int32(len(p))), p...) }
 
-// Reader takes a message apart. After a fault every read answers zero and End says what was wrong, so
-// that a message is read in one go and checked once.
+// Reader decodes a message. After an error, each read returns zero and End returns the error, so callers check only once.
 type Reader struct {
 	Rest []byte
 	err  error

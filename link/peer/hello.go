@@ -10,7 +10,7 @@ const (
 	filtersMax = 1 << 20
 )
 
-// Self is what a cluster says of itself: rule P3 compares it, so that two copies of one cluster are not linked.
+// Self identifies a cluster. It is compared so that two copies of one cluster are not linked (rule P3).
 type Self struct {
 	Incarnation    string // drawn at the first start and again after a restore
 	ProducerPrefix int32  // the high half of the producer ids that it assigns, 31 bits

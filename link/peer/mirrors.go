@@ -8,7 +8,7 @@ const (
 	MirrorMax = 2000 // mirrors on one page
 )
 
-// ChainRequest asks where the topic that the request names comes from: over how many clusters it is to be followed.
+// ChainRequest asks where a topic is mirrored from, up to a number of clusters.
 type ChainRequest struct{ Depth int16 }
 
 // Hop is a topic on a cluster.

@@ -255,7 +255,7 @@ func DecodeLineageRequest(b []byte) (LineageRequest, error) {
 	return m, in.End()
 }
 
-// Encode is the body. Size is what one log takes in it.
+// Encode returns the body.
 func (m LineageAnswer) Encode() []byte {
 	b := AppendInt32(nil, m.Partitions)
 	b = AppendInt32(b, int32(len(m.Logs)))
@@ -265,7 +265,7 @@ func (m LineageAnswer) Encode() []byte {
 	return b
 }
 
-// Size is how many bytes the log takes in an answer.
+// Size returns the bytes that the log needs in a response.
 func (l Log) Size() int { return len(l.append(nil)) }
 
 func (l Log) append(b []byte) []byte {

@@ -19,7 +19,7 @@ import (
 type Lags interface {
 	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
 	CaughtUpAt(ctx context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time
-	// Note shows what is in the way of a topic, instead of what was noted before.
+	// Note replaces the problems that are shown for a topic.
 	Note(topic kafka.TopicID, problems []plan.Problem)
 }
 
@@ -128,8 +128,8 @@ func (d *Deletions) Last(m records.Mirror) plan.LastCaughtUp {
 	return last
 }
 
-// Mark marks the topics, among those that are about to accept writes, that lack deletions which their sources may have removed (rule T3). It is
-// stored first: once they accept writes, nobody could tell.
+// Mark marks the stopping topics that may have missed deletions (rule T3). It must run before they accept writes, because this cannot
+// be detected afterwards.
 func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
 	stopping = slices.DeleteFunc(slices.Clone(stopping), func(m records.Mirror) bool {
 		return m.Rec.Error == string(mirror.DeletionsMissed) || !compacted(m)
@@ -186,9 +186,8 @@ func logEnds(m records.Mirror, states leaders.Parts[leaders.State]) []kafka.Offs
 }
 
 const (
-	// tombstonesLeast is how long a tombstone counts as kept at the least, where only what is stored says when the mirror
-	// was caught up: that is stored once a minute. With delete.retention.ms=0 every start would mark a mirror that never was
-	// behind, and the mark would tell nobody anything.
+	// tombstonesLeast is the minimum retention of tombstones that is assumed after a start. The time when a mirror was caught up is stored
+	// only once a minute, so with delete.retention.ms=0, each start would otherwise mark a mirror that was never behind.
 	tombstonesLeast = 90 * time.Second
 	// tombstonesSeen is the same where this process has seen the mirror caught up, which it looks at every second. A cleaner
 	// removes a tombstone in its second run over it at the earliest, and each waits 15 s by default.

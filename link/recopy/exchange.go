@@ -76,7 +76,7 @@ func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
 	s := c.pool.Status(copyName(m.Topic.Name, one.id.Partition))
 	found, is := c.compared[one.copied]
 	f.Copied = s.Fault == plan.NoFault && !s.LastContact.IsZero()
-	// A copy that goes beyond its source's end has what the source has lost since, and is cut first.
+	// A copy that is longer than its source has records that the source has lost. It is truncated first.
 	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd
 	f.Full = s.Fault == plan.TargetFull
 	f.CopyEnd, f.MirrorEnd = one.copy.Offsets().HighWatermark, one.mirror.Offsets().HighWatermark

@@ -61,7 +61,7 @@ func (c *Runner) goOn(ctx context.Context, m records.Mirror, want map[kafka.Topi
 	return n
 }
 
-// open opens a copy, and has a new one begin where source and mirror both begin at the earliest.
+// open opens a copy. A new one starts at the first offset that both the source and the mirror have.
 func (c *Runner) open(ctx context.Context, m records.Mirror, one *pair) error {
 	parts := c.broker.Partitions
 	entries := c.broker.Metadata.Image().Partitions[one.copied.Topic]

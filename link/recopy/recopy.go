@@ -41,7 +41,7 @@ type Link interface {
 	Start(ctx context.Context, partition kafka.TopicPartition) (kafka.Offset, error)
 	// KeepsHoles reports whether mirror topics keep records that their sources remove.
 	KeepsHoles() bool
-	// Truncated hears that nobody knows what a partition held above end. Group offsets are lowered to it.
+	// Truncated is called when the records of a partition above end are unknown. It lowers group offsets to end.
 	Truncated(partition kafka.TopicPartition, end kafka.Offset)
 	// Explain says why a topic is not copied. An empty text clears it.
 	Explain(topic kafka.TopicID, why string)

@@ -41,11 +41,11 @@ type Cluster struct {
 	openerErr error // why there is none, although the other cluster needs it
 }
 
-// Owner hears of changes. Its methods must not block.
+// Owner is notified of changes. Its methods must not block.
 type Owner interface {
-	// Wake hears that the other cluster has told about the link there.
+	// Wake is called when the other cluster has described its link.
 	Wake()
-	// HealthChanged hears that the link's health has changed.
+	// HealthChanged is called when the health of the link has changed.
 	HealthChanged()
 }
 

@@ -43,8 +43,8 @@ func (r *Runner) aheadOf(m records.Mirror) *ahead {
 	return nil
 }
 
-// prepare copies configs and group offsets before the source is frozen, and lists what stands in the way. The connections that the
-// questions after the freeze need are opened as well.
+// prepare syncs configs and group offsets before the source is frozen, and returns the problems. It also opens the connections for the
+// requests after the freeze.
 func (r *Runner) prepare(ctx context.Context, m records.Mirror) []plan.Problem {
 	if !r.broker.Ahead || r.aheadOf(m) != nil {
 		return nil
@@ -148,7 +148,7 @@ func (r *Runner) Groups(m records.Mirror) (groups []string, known bool) {
 	return a.groups, a.known
 }
 
-// lastMetadata copies configs and group offsets once more and lists what is in the way.
+// lastMetadata syncs configs and group offsets once more, and returns the problems.
 func (r *Runner) lastMetadata(ctx context.Context, m records.Mirror) []plan.Problem {
 	if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
 		return problems
@@ -156,7 +156,7 @@ func (r *Runner) lastMetadata(ctx context.Context, m records.Mirror) []plan.Prob
 	return r.link.SyncOffsets(ctx, m)
 }
 
-// calledBack hears that the source is about to freeze: it has asked whether the reversal is alive.
+// calledBack is called when the source has asked whether the reversal is active. It freezes the topic next.
 func (r *Runner) calledBack(m records.Mirror) {
 	if m.State != mirror.PendingSynchronize || m.Rec.RoleChange == nil || m.Rec.RoleChange.Ends != nil {
 		return
@@ -202,8 +202,8 @@ func ended(logs []plan.LogFacts) (sum kafka.Offset) {
 	return sum
 }
 
-// frozenLogs are the source's logs up to the frozen ends. An early answer will do if its logs end there: nothing is cut off a log
-// that takes records.
+// frozenLogs describes the source's logs up to the frozen ends. An earlier response with these ends is still valid, because a writable
+// log is never truncated.
 func (r *Runner) frozenLogs(ctx context.Context, m records.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
 	for a := r.aheadOf(m); a != nil; {
 		r.mu.Lock()

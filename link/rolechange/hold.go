@@ -135,8 +135,8 @@ func (b *Broker) endHold(ctx context.Context, id kafka.TopicID, restore string) 
 	return nil
 }
 
-// CheckHolds asks whether the restores are still under way that use topics of a command, and releases the topics of the others. A cluster that
-// gave its restore up unheard must not block this one for ever. It returns the image to judge by.
+// CheckHolds releases the topics of a command that are held for a restore that has ended. If the request to release them was lost,
+// they would otherwise stay blocked. It returns the metadata after that.
 func (r *Runner) CheckHolds(ctx context.Context, img *meta.Image, names []string) *meta.Image {
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
@@ -163,7 +163,7 @@ func (r *Runner) CheckHolds(ctx context.Context, img *meta.Image, names []string
 	return r.broker.Metadata.Image()
 }
 
-// AskRestore asks how the restore stands that uses a topic. err says why there is no answer.
+// AskRestore requests the state of the restore that uses a topic.
 func (r *Runner) AskRestore(ctx context.Context, hold *meta.Hold) (plan.Word, error) {
 	rq := peer.ReverseRequest{RoleChange: hold.ID, Topic: hold.Topic}
 	answer, err := ask(ctx, r, peer.DescribeReverse, hold.Name, rq.Encode(), peer.DecodeReverseAnswer)

@@ -36,8 +36,8 @@ func (r *Runner) quarantine(ctx context.Context, img *meta.Image, m records.Mirr
 	return err
 }
 
-// quarantineTopic makes the topic, or finds it after a crash. Only super users may read it, because it has no ACLs. Nobody can write to it:
-// its partitions are mirrors without a source.
+// quarantineTopic creates the topic, or finds it after a crash. Only super users may read it, because it has no ACLs. It is read-only,
+// because its partitions are mirrors without a source.
 func (r *Runner) quarantineTopic(ctx context.Context, img *meta.Image, m records.Mirror) (kafka.TopicID, error) {
 	name := m.Rec.RoleChange.Quarantine
 	id, is := img.TopicIDs[name]

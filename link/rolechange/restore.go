@@ -104,9 +104,9 @@ func (r *Runner) cancelRestore(ctx context.Context, m records.Mirror, why *failu
 	return 0, r.giveUp(ctx, m, why)
 }
 
-// findTruncations compares the logs of both clusters and decides for each partition where to truncate. It asks for the other cluster's leader epochs
-// first, and then for the batches below the point where they part. ends bound this cluster's logs; nil means as they are. level is since when
-// the topic will count as caught up with the other one.
+// findTruncations compares the logs of both clusters and decides where to truncate each partition. It requests the other cluster's
+// leader epochs first, and then the batches below the divergence. ends limits this cluster's logs, unless it is nil. caughtUp is the
+// time at which the topic will count as last caught up.
 func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held peer.HoldAnswer,
 	ends []kafka.Offset) (cuts []plan.Cut, caughtUp time.Time, err error) {
 	if held.Partitions < m.Topic.Partitions {

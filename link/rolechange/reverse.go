@@ -161,8 +161,8 @@ func (r *Runner) lacksRecords(ctx context.Context, m records.Mirror) bool {
 	return true
 }
 
-// answerReversal says how a reversal stands that this cluster has started. If the other one asks to end it, and it is not too late, it ends:
-// a failover of a source topic that was handed over asks that (rule R2).
+// answerReversal returns the state of a reversal that this cluster has started. It also ends the reversal on request, unless it is too
+// late. The failover of a source topic that was handed over requests this (rule R2).
 func (r *Runner) answerReversal(ctx context.Context, q Question) ([]byte, error) {
 	rq, err := peer.DecodeReverseRequest(q.Body)
 	if err != nil {

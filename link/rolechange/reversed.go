@@ -220,9 +220,8 @@ func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string)
 	}
 }
 
-// freeze freezes a topic in the order of rule R5. The stored PENDING_MIRROR refuses new records and new transactions already. Open
-// transactions are waited for, and then aborted. After that the partitions store their ends. From then on the runner asks how the reversal
-// stands.
+// freeze freezes a topic in the order of rule R5. PENDING_MIRROR already rejects new records and transactions. freeze waits for open
+// transactions, aborts the remaining ones, and has the partitions store their ends. Then it follows the state of the reversal.
 func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
 	if records.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID) != nil {
 		return r.followReversal(ctx, img, m)
@@ -246,7 +245,7 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) 
 	return 0, nil
 }
 
-// followReversal asks the mirror's cluster how the reversal stands, and does what follows (rules R1, R4).
+// followReversal requests the state of the reversal from the mirror's cluster, and acts on it (rules R1, R4).
 func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
 	word, answer, unanswered := r.askReversal(ctx, m, false)
 	ends := records.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID)

@@ -41,7 +41,7 @@ type Link interface {
 	Wake()
 	// Unfetched returns a partition whose source has not answered since fetching began, or -1.
 	Unfetched(ctx context.Context, m records.Mirror) int32
-	// SyncConfigs and SyncOffsets copy the configs of the source topic, and the group offsets on it, once more. They list what is in the way.
+	// SyncConfigs and SyncOffsets sync the configs and the group offsets of the source topic once more, and return the problems.
 	SyncConfigs(ctx context.Context, m records.Mirror) []plan.Problem
 	SyncOffsets(ctx context.Context, m records.Mirror) []plan.Problem
 	// FindGroups lists the source's groups that have committed offsets for a topic. SyncGroups is SyncOffsets for the groups that Runner.Groups

@@ -51,8 +51,8 @@ func same(rec *meta.Mirror, m records.Mirror) bool {
 	return rec != nil && rec.State == m.Rec.State && rec.RoleChange != nil && rec.RoleChange.ID == m.Rec.RoleChange.ID
 }
 
-// advance gives an event to the topic's record if nothing has changed it since m was read, and stores the new state. more changes the
-// record besides. advance reports whether it stored something. Nobody has acted on the new state yet when it returns.
+// advance applies an event to the topic's record, unless the record has changed since m was read. more makes additional changes.
+// advance reports whether it stored a new state. It does not act on that state.
 func (r *Runner) advance(ctx context.Context, m records.Mirror, e mirror.Event, more func(*meta.Mirror)) (bool, error) {
 	stored := false
 	now := r.broker.Now().UnixMilli()

@@ -49,8 +49,8 @@ const (
 	toldMax = 10_000
 )
 
-// ReplacedOffsets hears that a client has set a group's offsets without being a member, as tools do that reset offsets. If the link syncs the group,
-// the source's offsets soon replace them. Kafka's protocol has no response for that, so an event says it.
+// ReplacedOffsets is called when a client that is not a member has set the offsets of a group. If the link syncs the group, the
+// source's offsets soon replace them. Kafka's protocol has no warning for that, so it emits an event.
 func (t *Tasks) ReplacedOffsets(group, topic string) {
 	if t.SyncsOffsets(group) && t.tellOnce(group+"\x00"+topic) {
 		t.broker.Events.Emit(event.OffsetsReplaced{Link: t.name, Topic: topic, Group: group, Every: t.link.Settings().Offsets.Period})

@@ -75,7 +75,7 @@ func (j *verifying) run(ctx context.Context) error {
 	}
 }
 
-// bounds is what both sides hold now; of a mirror that was stopped, what was mirrored.
+// bounds returns the offsets that both sides have. For a stopped mirror, they end where it stopped.
 func (j *verifying) bounds(ctx context.Context) (from, to kafka.Offset, err error) {
 	var start, end kafka.Offset
 	err = j.patiently(ctx, func(src fetcher.Source) error {

@@ -35,7 +35,7 @@ type Options struct {
 	ClusterID      string       // empty: the client asks the server once
 	HTTP           *http.Client // nil: a client with a timeout of 60 s. Without CheckRedirect, it does not follow redirects that change the method
 	UserAgent      string       // empty: "hawser-client"
-	// Incomplete is called after a response with a list that lacks entries, with the reason; nil: nobody is told.
+	// Incomplete is called with the reason if a list in a response lacks entries. It can be nil.
 	Incomplete func(missing string)
 }
 

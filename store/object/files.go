@@ -20,8 +20,8 @@ import (
 
 // Log has the tree of files and the journal of its changes.
 type Log interface {
-	// Do makes a change: check may refuse it, then data is stored, the entry gets the numbers and the place that it needs, and both
-	// trees and journal take it. Nobody else changes or sees the tree meanwhile. data is the caller's again afterwards.
+	// Do makes a change atomically, unless check rejects it. It stores data, completes the entry, and applies it to the trees and the
+	// journal. The caller can reuse data afterwards.
 	Do(e *layout.Entry, data []byte, check func(*layout.Tree) error) error
 	// View passes the tree to look, which must not change or keep it.
 	View(look func(*layout.Tree))

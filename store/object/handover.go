@@ -53,9 +53,9 @@ func (s *Store) HandOver(ctx context.Context, ids []kafka.PartitionID) (Handover
 	return Handover{Writer: s.writer, Files: layout.Ref{Key: key, Size: size, Len: size, CRC: crc32.Checksum(lists, castagnoli)}}, nil
 }
 
-// Sealed ends the life of a broker that is gone, and returns all that it had. before is the revision of the metadata at which the broker was
-// not registered, or the life of whoever calls. It fails with layout.ErrLaterLife if the broker has come back since. It may be repeated,
-// by any broker.
+// Sealed ends the life of a broker that is gone, and returns its files. before is a revision of the metadata at which the broker was
+// not registered, or the life of the caller. It fails with layout.ErrLaterLife if the broker has returned since. Any broker can repeat
+// it.
 func (s *Store) Sealed(ctx context.Context, stream string, before layout.Life) (Handover, error) {
 	at, tree, err := s.seal(ctx, stream, before)
 	if err != nil {

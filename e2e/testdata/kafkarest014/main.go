@@ -1,5 +1,5 @@
-// Command kafkarest014 drives a cluster's REST door with the old release of the vendor's Go client that the
-// Terraform provider pins: it knows only five mirror states, and has other types than the current one.
+// Command kafkarest014 calls the REST API with the old version of the vendor's Go client that the Terraform provider uses. It knows
+// only five mirror states, and has other types than the current version.
 package main
 
 import (

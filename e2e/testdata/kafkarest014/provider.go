@@ -128,7 +128,7 @@ func (p *provider) sameMirror(topic, status string) error {
 	return nil
 }
 
-// status orders and polls: only the old status and PENDING_STOPPED may be seen on the way.
+// status sends a command and polls. Only the old status and PENDING_STOPPED may appear in between.
 func (p *provider) status(verb, topic, from, to string) error {
 	l, body := p.api.ClusterLinkingV3Api, rest.AlterMirrorsRequestData{MirrorTopicNames: &[]string{topic}}
 	var response *http.Response
