@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -167,5 +168,20 @@ func newcomer(t *testing.T, k *Kafka, program string) {
 	t.Logf("from the released binary to the first mirrored record: %v, three commands", took.Round(time.Millisecond))
 	if took > 10*time.Second {
 		t.Errorf("it took %v, more than 10 s", took)
+	}
+}
+
+func TestDist_LaterPackagesHaveHigherVersions(t *testing.T) {
+	t.Parallel()
+	before := "0.0.0+2c3adba"
+	for i, described := range []string{"fffffff", "1234567", "0abcdef-dirty", "v0.0.1", "v0.0.1-9-gfffffff", "v0.0.1-10-g0000000"} {
+		cmd := exec.CommandContext(testContext(t), "../scripts/deb-version", described)
+		cmd.Env = append(os.Environ(), "SOURCE_DATE_EPOCH="+strconv.Itoa(1_800_000_000+i))
+		version, err := cmd.Output()
+		fatal(t, err)
+		if err := exec.CommandContext(testContext(t), "dpkg", "--compare-versions", before, "lt", string(version)).Run(); err != nil {
+			t.Errorf("%s does not come after %s: %v", version, before, err)
+		}
+		before = string(version)
 	}
 }
