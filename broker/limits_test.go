@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,6 +85,9 @@ func TestLimits(t *testing.T) {
 // boundedMemory fails the test if the process needs more than most MiB from now until the result is called. The test's own buffers count, too.
 func boundedMemory(t *testing.T, most int) func() {
 	t.Helper()
+	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		most *= 5 // for the memory of the race detector
+	}
 	if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil { // forgets the peak
 		return func() {}
 	}

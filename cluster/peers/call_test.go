@@ -90,7 +90,9 @@ func TestABrokerCallsAnother(t *testing.T) {
 		t.Errorf("a method's error: %v", err)
 	}
 	big := make([]byte, 8<<20)
-	if err := p.Call(t.Context(), 2, "size", big, &big); err != nil || len(big) != 8<<20 {
+	long, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // the race detector makes JSON slow
+	defer cancel()
+	if err := p.Call(long, 2, "size", big, &big); err != nil || len(big) != 8<<20 {
 		t.Errorf("%d bytes, %v", len(big), err)
 	}
 	if err := p.Call(t.Context(), 2, "size", make([]byte, 16<<20), nil); kafka.CodeOf(err) != kafka.MessageTooLarge {
