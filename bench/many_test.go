@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -79,15 +78,8 @@ func hawserMany(t *testing.T, source *kafkaBroker, names []string, records int64
 	h := startHawser(t, source.bootstrap)
 	defer h.remove()
 	w := startWatch(t, []int{source.pid()}, h.pid())
-	var orders errgroup.Group
-	orders.SetLimit(8)
-	for _, name := range names {
-		orders.Go(func() error { return h.order(mirrorsPath, mirrorOf(name)) })
-	}
-	if err := orders.Wait(); err != nil {
-		t.Fatal(err)
-	}
-	eventuallyAsked(t, copyWithin, "the mirrors are level", func(ctx context.Context) (bool, string) {
+	h.mirrorAll(t, names)
+	eventuallyAsked(t, copyWithin, "the mirrors have caught up", func(ctx context.Context) (bool, string) {
 		if h.ended() {
 			t.Fatalf("hawser ended:\n%s", h.tail())
 		}
@@ -122,7 +114,7 @@ func mirrorMakerMany(t *testing.T, source, destination *kafkaBroker, names []str
 	}
 	warm := reach("MirrorMaker 2 is warm", records/8)
 	w := startWatch(t, []int{source.pid()}, mm.pid(), destination.pid())
-	end := reach("the copies are level", records)
+	end := reach("the copies have caught up", records)
 	r := w.stop(t, end-warm)
 	r.peak, r.broker = peakMB(t, mm.pid()), peakMB(t, destination.pid())
 	return r
