@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -49,7 +48,6 @@ func startEmbedded(ctx context.Context, cfg Config) (*embedded, error) {
 }
 
 func (e *embedded) start(ctx context.Context, cfg Config) error {
-	smallerLog()
 	if err := inspect(cfg.Dir); err != nil {
 		return err
 	}
@@ -109,9 +107,8 @@ func (f fatal) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {
 	panic(fmt.Sprint(append([]any{e.Message}, slogArgs(fields)...)...))
 }
 
-// smallerLog makes etcd reserve 16 MB for a file of its log instead of 64 MB. It reserves two files at a time and keeps five, which
-// is too much for a small volume.
-var smallerLog = sync.OnceFunc(func() { wal.SegmentSizeBytes = 16 << 20 })
+// etcd reserves 64 MB for each file of its log, two files at a time, and keeps five. That is too much for a small volume.
+func init() { wal.SegmentSizeBytes = 16 << 20 } //nolint:gochecknoinits // every etcd of the process reads it without a lock
 
 func etcdConfig(cfg Config, opts ...zap.Option) *embed.Config {
 	c := embed.NewConfig()

@@ -338,9 +338,12 @@ func crashAll(t testing.TB, seed uint64, st storetest.Crashable) (crashes, doubt
 	w := newWorld(t, seed, st)
 	w.run()
 	w.mem.Hook(nil)
-	for _, c := range w.crashes {
+	w.stream.mu.Lock() // a sync may still be in the hook
+	all := w.crashes
+	w.stream.mu.Unlock()
+	for _, c := range all {
 		if err := w.survive(c, 1); err != nil {
-			return len(w.crashes), w.doubtful, fmt.Errorf("seed %d, crash at %q, entry %+v, shown %+v: %w", seed, c.at, c.entry, c.shown, err)
+			return len(all), w.doubtful, fmt.Errorf("seed %d, crash at %q, entry %+v, shown %+v: %w", seed, c.at, c.entry, c.shown, err)
 		}
 	}
 	return w.survived, w.doubtful, nil

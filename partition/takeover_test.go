@@ -77,7 +77,7 @@ func TestTakeoverReadsLittle(t *testing.T) {
 			}
 			for n := range c.partitions {
 				if end := b.p(int32(n)).Offsets().HighWatermark; end != kafka.Offset(c.batches) {
-					t.Fatalf("partition %d ends at %d", n, end)
+					t.Fatalf("partition %d ends at %d: %+v, %v", n, end, b.p(int32(n)).Offsets(), b.p(int32(n)).Err())
 				}
 			}
 			_ = old.Close()

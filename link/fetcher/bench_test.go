@@ -111,7 +111,7 @@ func (b *bench) reach(target *stubtest.Target, end kafka.Offset) {
 	if !target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd >= end }) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.Fatalf("mirror ends at %d, not %d; status %+v, events %v", target.Offsets().LogEnd, end, b.pool.Status(zero), b.events)
+		b.Fatalf("mirror ends at %d, not %d; status %+v, events %v", target.Offsets().LogEnd, end, b.pool.Status(zero), b.events[:min(len(b.events), 20)])
 	}
 	if got := target.Offsets().LogEnd; got != end {
 		b.Fatalf("mirror ends at %d, not %d", got, end)
