@@ -65,3 +65,9 @@ func (s *Store) Delete(ctx context.Context) error {
 
 // Sweep looks for objects that no journal needs.
 func (s *Store) Sweep(ctx context.Context) error { return s.sweep(ctx) }
+
+// Block makes all others wait, as a change does, until unblock is called.
+func (s *Store) Block() (unblock func()) {
+	s.mu.Lock()
+	return s.mu.Unlock
+}

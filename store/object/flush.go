@@ -203,9 +203,8 @@ func (s *Store) commit(f *flush) {
 // committed records that a flush is durable.
 func (s *Store) committed(f *flush, ref layout.Ref) {
 	s.keptMu.Lock()
-	err := s.kept.Replay(&f.Flush, ref)
-	s.keptMu.Unlock()
-	if err != nil {
+	defer s.keptMu.Unlock() // kept and sure must change together, because an image stores both
+	if err := s.kept.Replay(&f.Flush, ref); err != nil {
 		s.fail(fmt.Errorf("BUG: apply a flush: %w", err))
 		return
 	}
