@@ -29,8 +29,8 @@ type Bucket interface {
 	Put(ctx context.Context, key string, body []byte) error
 	// Get reads n bytes, starting at from. It returns ErrNoObject if there is no such object.
 	Get(ctx context.Context, key string, from, n int64) ([]byte, error)
-	// List lists the objects whose keys start with prefix, sorted by key.
-	List(ctx context.Context, prefix string) ([]Info, error)
+	// List lists the objects whose keys start with prefix and are greater than after, sorted by key.
+	List(ctx context.Context, prefix, after string) ([]Info, error)
 	// Delete deletes objects. Missing objects are not an error.
 	Delete(ctx context.Context, keys ...string) error
 }

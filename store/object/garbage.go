@@ -97,7 +97,7 @@ func (s *Store) sweep(ctx context.Context) error {
 			shared = append(shared, key)
 		}
 		s.upkeep.mu.Unlock()
-		keys, err = listKeys(ctx, s.bucket, "")
+		keys, err = listKeys(ctx, s.bucket, "", "")
 		return err
 	}
 	read := func() (err error) {

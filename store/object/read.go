@@ -14,7 +14,9 @@ import (
 
 // readJournal reads all files of a journal whose writer was ended. It fails if the bucket has later flushes than the ledger.
 func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*layout.Tree, error) {
-	keys, err := listKeys(ctx, s.bucket, layout.FlushPrefix(stream))
+	// A journal can have millions of older objects, and its partitions are offline until this returns.
+	last := layout.FlushKey(layout.Writer{Stream: stream, Life: at.Life}, at.Last(), 0, "")
+	keys, err := listKeys(ctx, s.bucket, layout.FlushPrefix(stream), last)
 	if err != nil {
 		return nil, err
 	}
@@ -24,8 +26,8 @@ func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*
 	return s.readTree(ctx, at)
 }
 
-func listKeys(ctx context.Context, bucket Bucket, prefix string) ([]string, error) {
-	objects, err := bucket.List(ctx, prefix)
+func listKeys(ctx context.Context, bucket Bucket, prefix, after string) ([]string, error) {
+	objects, err := bucket.List(ctx, prefix, after)
 	if err != nil {
 		return nil, err
 	}

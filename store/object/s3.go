@@ -238,11 +238,15 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 }
 
 // List implements Bucket.
-func (s *S3) List(ctx context.Context, prefix string) ([]Info, error) {
+func (s *S3) List(ctx context.Context, prefix, after string) ([]Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	var list []Info
-	for o := range s.client.ListObjects(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}) {
+	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}
+	if after != "" {
+		options.StartAfter = s.prefix + after
+	}
+	for o := range s.client.ListObjects(ctx, s.at.Bucket, options) {
 		if o.Err != nil {
 			return nil, fmt.Errorf("list objects: %w", o.Err)
 		}

@@ -159,10 +159,10 @@ func (c *Cloud) Get(ctx context.Context, key string, from, n int64) (part []byte
 }
 
 // List implements object.Bucket.
-func (c *Cloud) List(ctx context.Context, prefix string) (list []object.Info, err error) {
+func (c *Cloud) List(ctx context.Context, prefix, after string) (list []object.Info, err error) {
 	err = c.do(ctx, "list", prefix, func() error {
 		for _, key := range slices.Sorted(maps.Keys(c.objects)) {
-			if strings.HasPrefix(key, prefix) {
+			if strings.HasPrefix(key, prefix) && key > after {
 				list = append(list, object.Info{Key: key, Size: int64(len(c.objects[key]))})
 			}
 		}

@@ -132,7 +132,7 @@ func create(ctx context.Context, bucket Bucket, key string, body []byte) (other 
 	if err := bucket.Create(ctx, key, body); !errors.Is(err, object.ErrObjectExists) {
 		return nil, err
 	}
-	found, err := bucket.List(ctx, key)
+	found, err := bucket.List(ctx, key, "")
 	if err != nil {
 		return nil, err
 	}

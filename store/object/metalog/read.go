@@ -29,7 +29,7 @@ func LatestOwner(ctx context.Context, bucket Bucket) (owner Owner, err error) {
 
 // newest returns the object with the highest number in a directory. Its key is "" if there is none.
 func newest(ctx context.Context, bucket Bucket, dir string) (last object.Info, err error) {
-	found, err := bucket.List(ctx, dir)
+	found, err := bucket.List(ctx, dir, "")
 	for _, o := range found {
 		if numberOf(o.Key) > numberOf(last.Key) {
 			last = o
@@ -50,7 +50,7 @@ func readState(ctx context.Context, bucket Bucket) (*state, error) {
 			return nil, err
 		}
 	}
-	found, err := bucket.List(ctx, entriesDir)
+	found, err := bucket.List(ctx, entriesDir, "")
 	if err != nil {
 		return nil, err
 	}

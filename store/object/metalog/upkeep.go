@@ -71,7 +71,7 @@ func (l *Log) compact(ctx context.Context) error {
 // its next entry in the place of the deleted seal and acknowledge it.
 func (l *Log) deleteBefore(ctx context.Context, n uint64, seals []uint64) error {
 	for _, dir := range []string{entriesDir, snapshotsDir} {
-		found, err := l.bucket.List(ctx, dir)
+		found, err := l.bucket.List(ctx, dir, "")
 		if err != nil {
 			return err
 		}

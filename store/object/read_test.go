@@ -1,6 +1,7 @@
 package object_test
 
 import (
+	"context"
 	"crypto/rand"
 	"regexp"
 	"runtime"
@@ -54,4 +55,31 @@ func waitsForALock(t *testing.T, method string) {
 		stacks := make([]byte, 1<<20)
 		return waiting.Match(stacks[:runtime.Stack(stacks, true)])
 	})
+}
+
+// countingBucket counts the objects in its listings.
+type countingBucket struct {
+	object.Bucket
+	listed int
+}
+
+func (b *countingBucket) List(ctx context.Context, prefix, after string) ([]object.Info, error) {
+	list, err := b.Bucket.List(ctx, prefix, after)
+	b.listed += len(list)
+	return list, err
+}
+
+func TestAStartListsNoOldFlushes(t *testing.T) {
+	cloud := storetest.NewCloud()
+	st := open(t, cloud)
+	for range 20 {
+		write(t, st, partition(1), "a record")
+	}
+	bucket := &countingBucket{Bucket: cloud}
+	next, err := object.OpenSteps(t.Context(), object.Config{Stream: "1", Life: layout.Life(lives.Add(1)), CacheDir: t.TempDir()}, bucket, cloud, rand.Text)
+	check(t, err)
+	defer next.Kill()
+	if bucket.listed > 2 {
+		t.Errorf("%d objects were listed", bucket.listed)
+	}
 }
