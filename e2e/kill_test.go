@@ -55,7 +55,12 @@ func TestKillWhileMirroring(t *testing.T) {
 	sent := side.stop()
 
 	mirror := Client(t, h.Kafka)
-	SameAll(t, source, mirror, topic, partitions)
+	const piece = 4096 // records. The partitions of a long run do not fit in memory
+	for p := range int32(partitions) {
+		for from, end := Ends(t, source, topic, p); from < end; from += piece {
+			Same(t, source, mirror, topic, p, from, min(from+piece, end))
+		}
+	}
 	side.check(t, mirror, sent)
 	var fetched int64
 	for _, p := range proxies {
