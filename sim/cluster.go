@@ -178,6 +178,7 @@ func (c *cluster) put(change func()) {
 // UpdatePartitions is the owner's stream.
 func (c *cluster) UpdatePartitions(_ context.Context, topics []kafka.TopicID,
 	decide func(*meta.Partitions) (*meta.Partitions, error)) error {
+	c.w.sleeps.Load()
 	if c.due(&c.plan.beforeStore) {
 		return errDead
 	}

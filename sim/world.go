@@ -15,6 +15,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -41,6 +42,8 @@ const clustersMax = 3
 
 // world is the clusters of one schedule, and what is between them.
 type world struct {
+	// sleeps shows the race detector that goroutines that a timer wakes run after the schedule has begun to sleep.
+	sleeps     atomic.Int64
 	opts       Options
 	random     *rand.Rand
 	profile    profile
@@ -175,6 +178,7 @@ func (w *world) settle() { synctest.Wait() }
 
 // pass lets time pass, so that what only waits for time happens.
 func (w *world) pass(d time.Duration) {
+	w.sleeps.Add(1)
 	time.Sleep(d)
 	w.settle()
 }
