@@ -65,7 +65,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 		if err := r.confirm(ctx, rq); err != nil {
 			return nil, err
 		}
-		if err := r.storeFreeze(ctx, rq); err != nil {
+		if err := r.storeFreeze(ctx, rq, lastRoleChange(m.Rec)); err != nil {
 			return nil, err
 		}
 	}
@@ -124,8 +124,9 @@ func (r *Runner) callBack(ctx context.Context, rq peer.FreezeRequest) (plan.Word
 	return plan.ParseWord(answer.Word), nil
 }
 
-// storeFreeze stores PENDING_MIRROR. A topic that was never a mirror gets a record for it.
-func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
+// storeFreeze stores PENDING_MIRROR. A topic that was never a mirror gets a record for it. confirmedAfter is the topic's last role
+// change when the reversal was confirmed. While this broker is paused, others can complete the reversal and reverse the topic again.
+func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirmedAfter string) error {
 	now := r.broker.Now().UnixMilli()
 	var changed event.Event
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
@@ -149,6 +150,9 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
 		if next == m.State {
 			return nil, nil
 		}
+		if lastRoleChange(old) != confirmedAfter {
+			return nil, kafka.Errorf(kafka.ReassignmentInProgress, "Topic '%s' has changed since the reversal was confirmed. Try again.", topic.Name)
+		}
 		rec := &meta.Mirror{Topic: rq.Topic, RoleChanges: now} // the time, so that no role change gets the id of an earlier one
 		if old != nil {
 			copied := *old
@@ -171,6 +175,13 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest) error {
 	}
 	r.Wake()
 	return nil
+}
+
+func lastRoleChange(rec *meta.Mirror) string {
+	if rec == nil || rec.RoleChange == nil {
+		return ""
+	}
+	return rec.RoleChange.ID
 }
 
 func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) ([]byte, error) {
