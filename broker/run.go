@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 			}
 		}
 		if ctx.Err() != nil {
-			return nil // other brokers have the partitions, which is all that a shutdown would achieve
+			return nil //nolint:nilerr // other brokers have the partitions, which is all that a shutdown would achieve
 		}
 		return errors.Join(failed, err)
 	}
