@@ -315,6 +315,7 @@ func (w *world) rehomed(c *cluster, p int32, s *seen, part *partition.Partition)
 	}
 	s.nodes = nodes
 	if w.mayLack(s) { // the copy can miss tombstones too. checkDeletions wants that to be reported
-		s.had = numbersOf(readFrom(part, o.LogStart, o.HighWatermark))
+		copied := numbersOf(readFrom(part, o.LogStart, o.HighWatermark))
+		maps.DeleteFunc(s.had, func(number string, _ bool) bool { return w.expired[number] && !copied[number] })
 	}
 }
