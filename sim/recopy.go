@@ -42,6 +42,9 @@ func (p copies) Assign(list []fetcher.Assignment) {
 
 func (p copies) Status(mirror kafka.TopicPartition) fetcher.Status {
 	f := p.s.copies[mirror.Partition]
+	if f != nil && f.fault != plan.NoFault {
+		return fetcher.Status{Fault: f.fault, SourceEnd: kafka.NoOffset}
+	}
 	if f == nil || !f.heard {
 		return fetcher.Status{SourceEnd: kafka.NoOffset}
 	}
@@ -249,7 +252,7 @@ func (s *shell) alignCopy(f *copier, part *partition.Partition, source *cluster)
 	c.w.log("the copy of %s-%d on %s: [%d,%d) epoch %d, source [%d,%d) epoch %d, shared %d, doubt %d: course %d to %d %s", topicName,
 		f.p, c.name,
 		h.MirrorStart, h.MirrorEnd, h.MirrorEpoch, h.SourceStart, h.SourceEnd, h.SourceEpoch, h.Shared, h.Doubt, v.Course, v.To, v.Fault)
-	f.mend = false
+	f.mend, f.fault = false, v.Fault
 	switch v.Course {
 	case plan.Continue:
 		f.unproven, f.noEpoch, f.reread = v.Prove, v.Unnamed, v.Reread
@@ -278,6 +281,11 @@ func (c *cluster) copiesAgain() bool {
 
 // mayLack reports whether users were warned that a log may lack deletions.
 func (w *world) mayLack(s *seen) bool { return w.missed[s.root] && !s.recopied }
+
+// warnsOfDeletions reports whether the topic shows now that it may lack deletions.
+func (c *cluster) warnsOfDeletions() bool {
+	return c.topic != nil && c.topic.rec != nil && c.topic.rec.Error == string(mirror.DeletionsMissed)
+}
 
 // awayTooLong reports whether the topic is a mirror that will say, when it catches up, that deletions may be missing.
 func (c *cluster) awayTooLong() bool {

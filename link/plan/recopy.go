@@ -64,6 +64,7 @@ type CopyFacts struct {
 	// of the copy.
 	CaughtUp            bool
 	Full                bool // the volume has no space for it
+	Diverged            bool // the source has lost records of the copy, and no truncation repairs that
 	CopyEnd, MirrorEnd  kafka.Offset
 	Compared, Different bool // result of comparing the records that both have
 }
@@ -85,7 +86,7 @@ func CopyNext(f CopyFacts) CopyStep {
 	switch {
 	case f.Taken:
 		return CopyNothing
-	case f.Full || f.Different:
+	case f.Full || f.Diverged || f.Different:
 		return CopyGiveUp
 	case !f.Copied || f.CopyEnd < f.MirrorEnd || !f.CaughtUp && !plant.On("copy-not-caught-up"):
 		return CopyFetch

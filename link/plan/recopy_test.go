@@ -68,6 +68,7 @@ func TestWhenACopyReplacesTheMirror(t *testing.T) {
 		{"compared, in error", CopyFacts{CaughtUp: true, CopyEnd: 11, MirrorEnd: 10, Compared: true}, CopyFetch},
 		{"different", CopyFacts{CaughtUp: true, Copied: true, CopyEnd: 11, MirrorEnd: 10, Compared: true, Different: true}, CopyGiveUp},
 		{"full", CopyFacts{Full: true}, CopyGiveUp},
+		{"diverged", CopyFacts{Diverged: true}, CopyGiveUp},
 		{"in its place", CopyFacts{Taken: true, Full: true}, CopyNothing},
 	} {
 		if got := CopyNext(c.f); got != c.want {

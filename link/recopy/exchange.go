@@ -42,7 +42,7 @@ func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 		if ctx.Err() != nil {
 			return false
 		}
-		switch plan.CopyNext(c.facts(m, one)) {
+		switch facts := c.facts(m, one); plan.CopyNext(facts) {
 		case plan.CopyCompare:
 			c.compare(ctx, m, one)
 			busy = true
@@ -55,8 +55,10 @@ func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 			left--
 		case plan.CopyGiveUp:
 			why := "the disk is full"
-			if found := c.compared[one.copied].different; found != "" {
-				why = found
+			if facts.Different {
+				why = c.compared[one.copied].different
+			} else if facts.Diverged {
+				why = "the source has lost records that were copied"
 			}
 			c.drop(ctx, m, fmt.Sprintf("the copy of partition %d was given up: %s", one.id.Partition, why))
 			return true
@@ -79,6 +81,7 @@ func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
 	// A copy that is longer than its source has records that the source has lost. It is truncated first.
 	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd
 	f.Full = s.Fault == plan.TargetFull
+	f.Diverged = s.Fault == plan.Truncated || s.Fault == plan.EpochWentBack || s.Fault == plan.AppendEpochBack
 	f.CopyEnd, f.MirrorEnd = one.copy.Offsets().HighWatermark, one.mirror.Offsets().HighWatermark
 	f.Compared, f.Different = is || one.damaged, found.different != ""
 	return f
