@@ -56,8 +56,13 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 			}
 			continue
 		}
+		ends := logEnds(m, states)
 		problem, missed := plan.MissedDeletions(last, at, retention)
-		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: logEnds(m, states)}
+		if !missed {
+			// The ends are read later than the time at, so they can include records that arrived after a long outage.
+			problem, missed = plan.MissedAtStop(last, ends, now, retention)
+		}
+		d.caughtUp[m.Topic.ID] = plan.LastCaughtUp{At: at, Ends: ends}
 		// If the clock was set back, the stored time is in the future and must be replaced.
 		since := at.Sub(time.UnixMilli(m.Rec.CaughtUpMs))
 		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
