@@ -169,7 +169,8 @@ func (s *seen) historyOf(stable kafka.Offset) history {
 func (w *world) cleaned(c *cluster, p int32, part *partition.Partition) {
 	w.settle()
 	for _, other := range w.clusters {
-		if other == c || other.owner == nil || other.topic == nil || p >= other.topic.Partitions || other.state() != mirror.Stopped {
+		if other == c || other.owner == nil || other.topic == nil || p >= other.topic.Partitions ||
+			other.topic.parts.List[p].Role == meta.RoleMirror {
 			continue
 		}
 		if written := other.part(p); written != nil && written.Err() == nil {
@@ -204,18 +205,18 @@ func (w *world) checkKeys(c *cluster, p int32, part *partition.Partition) {
 	h := s.historyOf(o.LastStable)
 	here := numbersOf(readFrom(part, o.LogStart, o.HighWatermark))
 	for key, last := range h.newest {
+		// A mirror that was away too long may have missed the marker that commits the record, or one that aborts a later record of
+		// the key. It reports this (rule T3), at the latest when it has caught up.
+		missedMarker := (last.txn || h.lastAborted[key] > last.offset) && !here[last.number] && (w.mayLack(s) || c.awayTooLong())
 		switch {
 		case here[last.number]:
 		case !last.gone:
-			// A mirror that was away too long may have missed the marker that commits the record, or one that aborts a later record of
-			// the key. It reports this (rule T3), at the latest when it has caught up.
-			needsMarker := last.txn || h.lastAborted[key] > last.offset
-			if s.had[last.number] && !(needsMarker && (w.mayLack(s) || c.awayTooLong())) {
+			if s.had[last.number] && !missedMarker {
 				w.violate("T2", "%s-%d on %s: record %s, the newest of key %s, at %d, is gone", topicName, p, c.name, last.number, key, last.offset)
 			}
 		case s.had[last.number]:
 			w.expired[last.number] = true
-			if old := h.older(last, here); old != "" {
+			if old := h.older(last, here); old != "" && !missedMarker {
 				w.violate("T3", "%s-%d on %s: the tombstone %s of key %s at %d is gone, record %s of the key is not", topicName, p, c.name,
 					last.number, key, last.offset, old)
 			}
@@ -263,11 +264,10 @@ func (w *world) checkDeletions(c *cluster, p int32) {
 
 // checkCopies compares a mirror that is caught up with its source, as verify does (rule X4).
 func (w *world) checkCopies(c *cluster, p int32) {
-	s := c.topic.seen[p]
-	if w.mayLack(s) {
+	s, source := c.topic.seen[p], c.topic.rec.upstream
+	if w.mayLack(s) || source.warnsOfDeletions() {
 		return
 	}
-	source := c.topic.rec.upstream
 	h := s.historyOf(c.part(p).Offsets().LastStable)
 	there, ok := source.side(p, h.aborted)
 	here, _ := c.side(p, h.aborted)
@@ -334,6 +334,7 @@ func (k *plainKafka) clean() {
 	for _, b := range l.batches[:n] {
 		f.Learn(b)
 	}
+	l.decided = max(l.decided, l.commitsEnd(n))
 	var batches []batch.Batch
 	var nodes []*node
 	for i, b := range l.batches {
@@ -359,6 +360,22 @@ func (k *plainKafka) clean() {
 	for _, last := range log.historyOf(l.stable()).newest {
 		w.expired[last.number] = w.expired[last.number] || last.gone && !here[last.number]
 	}
+}
+
+// commitsEnd returns the end of the last marker that commits one of the first n batches.
+func (l *plainLog) commitsEnd(n int) (end kafka.Offset) {
+	open := map[kafka.ProducerID]bool{}
+	for i, b := range l.batches {
+		if b.IsControl() && open[b.ProducerID()] {
+			delete(open, b.ProducerID())
+			if marker, _, _ := b.Marker(); marker == batch.Commit {
+				end = b.NextOffset()
+			}
+		} else if i < n && b.IsTransactional() && !b.IsControl() {
+			open[b.ProducerID()] = true
+		}
+	}
+	return end
 }
 
 // aborted lists the aborted transactions.

@@ -24,6 +24,7 @@ type plainLog struct {
 	nodes   []*node
 	start   kafka.Offset
 	cleaned kafka.Offset // its cleaner has looked at everything below
+	decided kafka.Offset // its cleaner has relied on commit markers below
 	epochs  []kafka.EpochStart
 	epoch   kafka.LeaderEpoch
 	open    map[kafka.ProducerID]kafka.Offset // transactions, where they begin
@@ -196,7 +197,7 @@ func (l *plainLog) noteTxn(b batch.Batch) {
 // elect makes a leader that lacks everything from a batch on; with keep the number of all batches it is a clean election.
 func (l *plainLog) elect(keep int) {
 	l.epoch++
-	for keep < len(l.batches) && l.batches[keep].BaseOffset() < l.cleaned {
+	for keep < len(l.batches) && l.batches[keep].BaseOffset() < max(l.cleaned, l.decided) {
 		keep++ // what was used to remove other records is not lost, or they would be too
 	}
 	l.batches, l.nodes = l.batches[:keep:keep], l.nodes[:keep:keep]

@@ -124,6 +124,13 @@ func TestRareSchedules(t *testing.T) {
 		132224: "a transaction begins immediately after a failover",
 		137016: "a topic that may lack deletions becomes the source",
 		140933: "the stop point of the other cluster is from mirroring a third one",
+		318030: "the source is emptied while a topic is copied again",
+		320206: "an unclean election reaches a commit marker that the cleaner of the source has relied on",
+		726812: "a source that is becoming a mirror writes a marker during a compaction",
+		728086: "an unclean election reaches such a commit marker while a topic is copied again",
+		798317: "a mirror that was away too long misses the marker that commits a tombstone",
+		904022: "records arrive after a long outage, just before a failover",
+		979459: "a topic that may lack deletions becomes the source of one that was copied again",
 	} {
 		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
 			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)
