@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/store"
@@ -101,12 +102,13 @@ func (s *Store) closeFlush() *flush {
 // upload uploads a flush until it succeeds or the store's life ends.
 func (s *Store) upload(f *flush) {
 	defer func() { <-s.slots }()
+	var cached sync.WaitGroup
+	cached.Go(func() { s.cache.add(f.key, f.body) }) // nobody looks for the key before the commit
 	err := s.persist("upload records", len(f.body), func(ctx context.Context) error { return s.putTwice(ctx, f.key, f.body) })
-	if err != nil {
-		return
+	cached.Wait()
+	if err == nil {
+		close(f.sent)
 	}
-	s.cache.add(f.key, f.body)
-	close(f.sent)
 }
 
 // putTwice uploads the same bytes again with the same name if the first attempt takes long, because its connection may hang.

@@ -1,7 +1,6 @@
 package object
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -13,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -88,7 +88,8 @@ func (l Location) String() string { return "s3://" + l.Bucket + "/" + l.Prefix }
 type S3 struct {
 	client *minio.Client
 	at     Location
-	prefix string // "" or with a final slash
+	prefix string        // "" or with a final slash
+	crc    *atomic.Int32 // whether the server checks CRC-32C
 }
 
 var _ Bucket = (*S3)(nil)
@@ -115,7 +116,7 @@ func Connect(ctx context.Context, at Location) (*S3, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", at, err)
 	}
-	s := &S3{client: client, at: at}
+	s := &S3{client: client, at: at, crc: new(atomic.Int32)}
 	if at.Prefix != "" {
 		s.prefix = at.Prefix + "/"
 	}
@@ -176,38 +177,6 @@ func (s *S3) Below(dir string) *S3 {
 	below := *s
 	below.prefix += dir + "/"
 	return &below
-}
-
-// Put implements Bucket.
-func (s *S3) Put(ctx context.Context, key string, body []byte) error {
-	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), putOptions())
-	if err != nil {
-		return fmt.Errorf("put object %s: %w", key, err)
-	}
-	return nil
-}
-
-// putOptions sends an object in one request. An upload in parts would lose its condition. The signed MD5 protects the content, so it
-// is not hashed a second time without TLS.
-func putOptions() minio.PutObjectOptions {
-	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ContentType: "application/octet-stream"}
-}
-
-// Create is Put, but returns ErrObjectExists if the key is in use. Some servers ignore this condition.
-func (s *S3) Create(ctx context.Context, key string, body []byte) error {
-	options := putOptions()
-	options.SetMatchETagExcept("*")
-	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), options)
-	if err == nil {
-		return nil
-	}
-	switch minio.ToErrorResponse(err).StatusCode {
-	case http.StatusPreconditionFailed:
-		err = ErrObjectExists
-	case http.StatusNotImplemented:
-		err = ErrNoConditions
-	}
-	return fmt.Errorf("create object %s: %w", key, err)
 }
 
 // Get implements Bucket.

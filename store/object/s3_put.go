@@ -1,0 +1,85 @@
+package object
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// crcLeast is the size from which an upload is protected by CRC-32C, if the server checks it. MD5 takes much more CPU time on both sides.
+const crcLeast = 256 << 10
+
+// What is known about the server's support for CRC-32C.
+const (
+	crcUnknown int32 = iota
+	crcChecked
+	crcUnsupported
+)
+
+// Put implements Bucket.
+func (s *S3) Put(ctx context.Context, key string, body []byte) error {
+	if err := s.put(ctx, s.prefix+key, body); err != nil {
+		return fmt.Errorf("put object %s: %w", key, err)
+	}
+	return nil
+}
+
+func (s *S3) put(ctx context.Context, name string, body []byte) error {
+	support := s.crc.Load()
+	if len(body) < crcLeast || support == crcUnsupported {
+		return s.putWithMD5(ctx, name, body)
+	}
+	confirmed, err := s.putWithCRC(ctx, name, body)
+	if confirmed {
+		s.crc.Store(crcChecked)
+		return nil
+	}
+	if err != nil && support == crcChecked {
+		return err
+	}
+	// Servers without this checksum ignore it, or reject it with various errors.
+	if err = s.putWithMD5(ctx, name, body); err == nil {
+		s.crc.Store(crcUnsupported)
+	}
+	return err
+}
+
+// putWithCRC reports whether the server has stored the object and confirmed its checksum.
+func (s *S3) putWithCRC(ctx context.Context, name string, body []byte) (confirmed bool, err error) {
+	sum := minio.ChecksumCRC32C.ChecksumBytes(body).Encoded()
+	options := putOptions()
+	options.UserMetadata = map[string]string{minio.ChecksumCRC32C.Key(): sum}
+	info, err := minio.Core{Client: s.client}.PutObject(ctx, s.at.Bucket, name, bytes.NewReader(body), int64(len(body)), "", "", options)
+	return err == nil && info.ChecksumCRC32C == sum, err
+}
+
+func (s *S3) putWithMD5(ctx context.Context, name string, body []byte) error {
+	_, err := s.client.PutObject(ctx, s.at.Bucket, name, bytes.NewReader(body), int64(len(body)), putOptions())
+	return err
+}
+
+// putOptions sends an object in one request. An upload in parts would lose its condition. A signed checksum protects the content, so it
+// is not hashed a second time without TLS.
+func putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ContentType: "application/octet-stream"}
+}
+
+// Create is Put, but returns ErrObjectExists if the key is in use. Some servers ignore this condition.
+func (s *S3) Create(ctx context.Context, key string, body []byte) error {
+	options := putOptions()
+	options.SetMatchETagExcept("*")
+	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), options)
+	if err == nil {
+		return nil
+	}
+	switch minio.ToErrorResponse(err).StatusCode {
+	case http.StatusPreconditionFailed:
+		err = ErrObjectExists
+	case http.StatusNotImplemented:
+		err = ErrNoConditions
+	}
+	return fmt.Errorf("create object %s: %w", key, err)
+}
