@@ -17,7 +17,7 @@ import (
 
 const (
 	// The goals for the longest wait of a record: after kill -9, the lease and 3 s.
-	killGoal = 13 * time.Second
+	killGoal = 11 * time.Second
 	stopGoal = time.Second
 	// writeEvery is the pause between the response to a record and the next record of its partition.
 	writeEvery = 250 * time.Millisecond

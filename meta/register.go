@@ -17,7 +17,7 @@ const registrations = "/hawser/reg/"
 
 const (
 	// registrationTTL is how long a registration outlives a broker that was killed.
-	registrationTTL = 10 * time.Second
+	registrationTTL = 8 * time.Second
 	// renewalInterval is the time between two renewals of the lease.
 	renewalInterval = 2 * time.Second
 	// registrationRetry is the wait between two tries to register again.

@@ -58,7 +58,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} partitions have no leader'
-          description: Other brokers take over the partitions of a broker that is gone within 13 s. See the logs of the running brokers.
+          description: Other brokers take over the partitions of a broker that is gone within 11 s. See the logs of the running brokers.
       - alert: HawserBrokerMissing
         expr: max(hawser_cluster_brokers) < max(max_over_time(hawser_cluster_brokers[1h]))
         for: 5m
