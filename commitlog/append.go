@@ -202,6 +202,7 @@ func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config) (batch.Batches
 
 // publish shows the written batches to readers.
 func (l *Log) publish(g *segment, st state, bytes int64) {
+	change, _ := l.changes()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g.mu.Lock()
@@ -214,6 +215,9 @@ func (l *Log) publish(g *segment, st state, bytes int64) {
 		e.Start = max(e.Start, l.start)
 		l.epochs = append(l.epochs, e)
 		l.newEpoch = true
+	}
+	if !l.newNames && !l.stale && !l.newEpoch { // those need a sync of their own
+		l.late.add(change, l.end)
 	}
 	l.unsynced += bytes
 	l.changed = true

@@ -77,6 +77,7 @@ type Log struct {
 	changed  bool  // something was written since Open, so Close has work to do
 	failed   error // an earlier write or sync failed, and the log is read-only
 	closed   bool
+	late     lateAppends
 
 	opened openList
 

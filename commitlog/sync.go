@@ -116,6 +116,7 @@ func (l *Log) snapshot() (snapshot, error) {
 	slices.Reverse(s.dirty) // oldest first
 	if !s.idle() {
 		l.newNames, l.stale, l.newEpoch = false, false, false
+		l.late = lateAppends{collects: true}
 	}
 	return s, nil
 }
@@ -165,9 +166,10 @@ func (l *Log) syncBytes() (end kafka.Offset, segs []*segment, err error) {
 	if err := l.dir.Settle(); err != nil {
 		return s.synced, nil, err
 	}
+	_, settled := l.changes()
 	l.mu.Lock()
 	l.newEpoch = l.newEpoch || s.newEpoch
-	l.synced = max(l.synced, s.end)
+	l.synced = max(l.synced, s.end, l.late.take(settled))
 	l.unsynced -= s.unsynced
 	synced := l.synced
 	l.mu.Unlock()

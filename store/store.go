@@ -86,6 +86,12 @@ func RereadMax(d Dir, near int64) int64 {
 	return near
 }
 
+// Numbered is a Dir whose changes become durable in the order of their numbers, also while nobody waits in Settle.
+type Numbered interface {
+	// Changes returns a number that covers all changes so far, and the number up to which changes are durable.
+	Changes() (last, durable uint64)
+}
+
 // Near is a File that can keep a few bytes at its end where they can be read without delay.
 type Near interface {
 	// AppendNear is Append for bytes that must be read before a log can be used.

@@ -33,6 +33,7 @@ type Log interface {
 	Ahead(extents []layout.Extent)
 	// Settle waits until all changes to a directory are durable.
 	Settle(id kafka.PartitionID) error
+	store.Numbered
 }
 
 // inlineMax is the maximum size of a file that is stored in the tree, so that opening thousands of partitions does not read an
@@ -151,6 +152,9 @@ const rereadMax = 256 << 10
 
 // RereadMax implements store.Distant.
 func (d *fileDir) RereadMax() int64 { return rereadMax }
+
+// Changes implements store.Numbered.
+func (d *fileDir) Changes() (last, durable uint64) { return d.log.Changes() }
 
 func (d *fileDir) Settle() error { return d.log.Settle(d.id) }
 

@@ -66,7 +66,7 @@ func (s *Store) due(closed time.Time) time.Duration {
 	f := s.filling
 	now := layout.Filling{Bytes: int64(len(f.body)), Changes: len(f.Entries), Awaited: f.awaited || s.closing, Since: time.Since(closed)}
 	if now.Changes > 0 {
-		now.Age = time.Since(f.first)
+		now.Age, now.Quiet = time.Since(f.first), time.Since(f.latest)
 	}
 	if s.pending >= s.cfg.Memory/2 {
 		now.Bytes = max(now.Bytes, s.cfg.Bytes) // writers may be waiting

@@ -142,6 +142,7 @@ type flush struct {
 	last    uint64 // number of its last change
 	awaited bool
 	first   time.Time // of its changes
+	latest  time.Time // of its last change
 	at      int64     // the start of the entries
 	sent    chan struct{}
 }
@@ -259,15 +260,16 @@ func (s *Store) record(e *layout.Entry, data []byte) error {
 	if err := s.live.Apply(e, f.Object); err != nil {
 		return err
 	}
+	f.latest = time.Now()
 	if len(f.Entries) == 0 {
-		f.first = time.Now()
+		f.first = f.latest
 	}
 	f.body = append(s.withRoom(f.body, len(data)), data...)
 	f.Entries = append(f.Entries, *e)
 	s.last++
 	s.pending += int64(len(data))
 	s.changed[e.Dir], f.last = s.last, s.last
-	if int64(len(f.body)) >= s.cfg.Bytes || len(f.Entries) == 1 {
+	if int64(len(f.body)) >= s.cfg.Bytes/2 || len(f.Entries) == 1 {
 		s.nudge()
 	}
 	return nil
@@ -300,6 +302,13 @@ func (s *Store) Settle(id kafka.PartitionID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.await(s.changed[id])
+}
+
+// Changes implements store.Numbered.
+func (s *Store) Changes() (last, durable uint64) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.last, s.done
 }
 
 // await waits until a change is committed. The caller must hold mu, which is released while it waits.

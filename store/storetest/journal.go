@@ -26,6 +26,7 @@ type journalLog struct {
 	live *layout.Tree
 	kept *layout.Tree // without the changes in todo
 	todo []layout.Entry
+	done uint64 // number of the changes before todo
 	data []byte // only grows, so a crashed copy can share it
 	hook func(Op) error
 }
@@ -149,6 +150,14 @@ func (l *journalLog) Settle(id kafka.PartitionID) error {
 	for i := range l.todo {
 		apply(l.kept, &l.todo[i])
 	}
+	l.done += uint64(len(l.todo))
 	l.todo = nil
 	return nil
+}
+
+// Changes implements store.Numbered.
+func (l *journalLog) Changes() (last, durable uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.done + uint64(len(l.todo)), l.done
 }

@@ -9,12 +9,17 @@ type Pace struct {
 	Rest     time.Duration // how long changes that nobody waits for may stay in memory
 }
 
+// stallTime is how long a flush that is half full waits for more changes. After that, its producers have probably reached their limit of
+// requests in flight, and would send nothing more during the interval.
+const stallTime = 10 * time.Millisecond
+
 // Filling is the flush that takes changes.
 type Filling struct {
 	Bytes   int64
 	Changes int
 	Awaited bool          // somebody waits until it is durable
 	Age     time.Duration // since its first change
+	Quiet   time.Duration // since its last change
 	Since   time.Duration // since the flush before it was closed
 }
 
@@ -25,6 +30,8 @@ func (p Pace) Due(f Filling) time.Duration {
 		return -1
 	case f.Bytes >= p.Bytes:
 		return 0
+	case f.Awaited && f.Bytes >= p.Bytes/2:
+		return max(0, min(p.Interval-f.Since, stallTime-f.Quiet))
 	case f.Awaited:
 		return max(0, p.Interval-f.Since)
 	}

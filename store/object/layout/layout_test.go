@@ -203,6 +203,9 @@ func TestFlushesAreClosedInTime(t *testing.T) {
 		"the first after a rest":    {Filling{Changes: 1, Awaited: true, Since: time.Second}, 0},
 		"soon after another":        {Filling{Changes: 1, Awaited: true, Since: 100 * time.Millisecond}, 150 * time.Millisecond},
 		"full":                      {Filling{Changes: 1, Bytes: 1000}, 0},
+		"half full and growing":     {Filling{Changes: 1, Awaited: true, Bytes: 500, Quiet: time.Millisecond}, 9 * time.Millisecond},
+		"half full and stalled":     {Filling{Changes: 1, Awaited: true, Bytes: 500, Quiet: stallTime}, 0},
+		"small and stalled":         {Filling{Changes: 1, Awaited: true, Bytes: 499, Quiet: stallTime}, 250 * time.Millisecond},
 		"nobody waits for it":       {Filling{Changes: 1, Age: 4 * time.Second, Since: time.Hour}, 6 * time.Second},
 		"nobody waited for it long": {Filling{Changes: 1, Age: 11 * time.Second}, 0},
 	} {
