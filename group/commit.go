@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -20,7 +21,36 @@ type asked struct {
 }
 
 // OffsetCommit stores the offsets of a group member, or of any client if the group has no members.
-func (c *Coordinator) OffsetCommit(ctx context.Context, from Client, rq *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+func (c *Coordinator) OffsetCommit(ctx context.Context, _ Client, rq *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+	resp, written := c.BeginOffsetCommit(ctx, rq)
+	written.Await(ctx, resp)
+	return resp
+}
+
+// Written is a commit that may not be durable yet. The zero value has nothing to wait for.
+type Written struct {
+	group *group
+	end   kafka.Offset
+}
+
+// Await waits until the commit is durable. If that fails, it gives an error to each partition that resp has accepted.
+func (w Written) Await(ctx context.Context, resp *kmsg.OffsetCommitResponse) {
+	if w.group == nil {
+		return
+	}
+	err := w.group.shard.Synced(ctx, w.end)
+	if err == nil {
+		return
+	}
+	for _, topic := range resp.Topics {
+		for i, p := range topic.Partitions {
+			topic.Partitions[i].ErrorCode = cmp.Or(p.ErrorCode, int16(waitCode(err)))
+		}
+	}
+}
+
+// BeginOffsetCommit is OffsetCommit without the wait for the sync. The response must not be sent before Written.Await.
+func (c *Coordinator) BeginOffsetCommit(ctx context.Context, rq *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, Written) {
 	n := 0
 	for i := range rq.Topics {
 		n += len(rq.Topics[i].Partitions)
@@ -41,7 +71,8 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, from Client, rq *kmsg.Of
 	if rq.Version < 1 {
 		generation, memberID = -1, ""
 	}
-	if code := c.commitAsked(ctx, rq, memberID, generation, list); code != kafka.None {
+	written, code := c.commitAsked(ctx, rq, memberID, generation, list)
+	if code != kafka.None {
 		for i := range list {
 			list[i].code = code
 		}
@@ -60,23 +91,23 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, from Client, rq *kmsg.Of
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
-	return resp
+	return resp, written
 }
 
-// commitAsked writes the allowed offsets and sets an error code for each one. Its result applies to all of them.
+// commitAsked writes the allowed offsets and sets an error code for each one. The returned code applies to all of them.
 func (c *Coordinator) commitAsked(ctx context.Context, rq *kmsg.OffsetCommitRequest, memberID string, generation int32,
-	list []asked) kafka.ErrorCode {
+	list []asked) (Written, kafka.ErrorCode) {
 	if len(rq.Group) > nameMax {
-		return kafka.InvalidGroupID
+		return Written{}, kafka.InvalidGroupID
 	}
 	g, code := c.forCommit(rq.Group, generation)
 	switch {
 	case code != kafka.None:
-		return code
+		return Written{}, code
 	case g == nil && rq.Version >= 9:
-		return kafka.GroupIDNotFound
+		return Written{}, kafka.GroupIDNotFound
 	case g == nil:
-		return kafka.IllegalGeneration
+		return Written{}, kafka.IllegalGeneration
 	}
 	expires := int64(-1)
 	if rq.Version >= 2 && rq.Version <= 4 && rq.RetentionTimeMillis >= 0 {
@@ -91,12 +122,9 @@ func (c *Coordinator) commitAsked(ctx context.Context, rq *kmsg.OffsetCommitRequ
 	end := g.End
 	c.leave(g)
 	if code != kafka.None {
-		return code
+		return Written{}, code
 	}
-	if err := g.shard.Synced(ctx, end); err != nil {
-		return waitCode(err)
-	}
-	return kafka.None
+	return Written{g, end}, kafka.None
 }
 
 // forCommit returns the group, and creates it for a commit without a generation.

@@ -39,15 +39,9 @@ func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Respon
 		// The records of the request are in the log, so its memory is not needed while it waits.
 		millis := rq.TimeoutMillis
 		w.rq = nil
-		return &unsyncedAnswer{ProduceResponse: w.resp, finish: func(ctx context.Context) { w.await(ctx, millis) }}, nil
+		c.finish = func(ctx context.Context) { w.await(ctx, millis) }
 	}
 	return w.resp, nil
-}
-
-// unsyncedAnswer is a complete response that is sent when its records are synced.
-type unsyncedAnswer struct {
-	*kmsg.ProduceResponse
-	finish func(context.Context)
 }
 
 // producing is the state of one request.

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 
+	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -52,22 +53,38 @@ func offsetCommit(ctx context.Context, c *call, rq *kmsg.OffsetCommitRequest) (k
 			forward.Topics = append(forward.Topics, topic)
 		}
 	}
+	var written group.Written
 	if len(asked) > 0 || len(rq.Topics) == 0 {
-		for _, topic := range c.Groups.OffsetCommit(ctx, c.from, &forward).Topics { //  in the order of the request
+		var results *kmsg.OffsetCommitResponse
+		results, written = c.Groups.BeginOffsetCommit(ctx, &forward)
+		for _, topic := range results.Topics { // in the order of the request
 			for _, p := range topic.Partitions[:min(len(topic.Partitions), len(asked))] {
 				codes[asked[0]] = p.ErrorCode
 				asked = asked[1:]
 			}
 		}
 	}
-	if c.OffsetsSet != nil && rq.Generation < 0 && rq.MemberID == "" {
-		var set []string
-		for _, topic := range forward.Topics {
-			set = append(set, topic.Topic)
-		}
-		c.OffsetsSet(rq.Group, set)
+	c.noteOffsetsSet(&forward)
+	resp := commitAnswer(rq, codes)
+	if c.CommitFirst {
+		// Clients that commit asynchronously send more than one commit per upload, and their heartbeats wait behind them.
+		c.finish = func(ctx context.Context) { written.Await(ctx, resp) }
+	} else {
+		written.Await(ctx, resp)
 	}
-	return commitAnswer(rq, codes), nil
+	return resp, nil
+}
+
+// noteOffsetsSet reports a commit that does not come from a member of the group.
+func (c *call) noteOffsetsSet(rq *kmsg.OffsetCommitRequest) {
+	if c.OffsetsSet == nil || rq.Generation >= 0 || rq.MemberID != "" {
+		return
+	}
+	var set []string
+	for _, topic := range rq.Topics {
+		set = append(set, topic.Topic)
+	}
+	c.OffsetsSet(rq.Group, set)
 }
 
 // commitAnswer returns a response with all partitions of the request in order.

@@ -1,6 +1,7 @@
 package handler
 
 import (
+	"context"
 	"time"
 
 	"github.com/hawserio/hawser/group"
@@ -22,6 +23,8 @@ type call struct {
 	begun    time.Time     // when it began to be handled
 	waited   time.Duration // time in it that was only waiting
 	resting  time.Duration // how long the client must wait before its next request, because of quotas
+	// finish is set by a handler whose response must wait for a sync. It waits, and adds errors to the response.
+	finish func(context.Context)
 }
 
 // allowed checks a permission of the caller.

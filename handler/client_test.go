@@ -306,7 +306,7 @@ func TestProduceRequestsInFlight(t *testing.T) {
 	w := newFullWorld(t).serve()
 	w.make("t", 1, nil)
 	c := w.dial()
-	const n = 3 * unsentMax
+	const n = 3 * unsentOnDisk
 	rqs := make([]*kmsg.ProduceRequest, n)
 	sent := make(chan struct{})
 	go func() {

@@ -41,8 +41,8 @@ const (
 )
 
 // conn is one connection. Its goroutine reads a request, responds, and only then reads the next one, because the protocol requires
-// responses in order. The exception are produce requests that wait for a sync. The next ones are appended meanwhile, so that one
-// sync covers several. Their responses are still sent in order.
+// responses in order. The exception are produce requests and offset commits that wait for a sync. The next ones are appended
+// meanwhile, so that one sync covers several. Their responses are still sent in order.
 type conn struct {
 	server   *Server
 	listener *listener
@@ -58,8 +58,7 @@ type conn struct {
 	resting  time.Duration // wait before the next request is read
 	held     *requestShare // memory of the request from Server.memory, without the first part
 
-	later     chan unsent // responses that wait for a sync, in order; nil until there is one
-	laterDone sync.WaitGroup
+	later responseQueue
 
 	mu       sync.Mutex
 	draining bool
@@ -301,7 +300,7 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 	if h.ClientID != nil {
 		call.from.ID = *h.ClientID
 	}
-	if h.Key != kmsg.Produce.Int16() {
+	if h.Key != c.later.key {
 		c.waitForEarlier()
 	}
 	resp, err := c.run(ctx, row, call, rq)
@@ -313,8 +312,8 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 		return nil
 	}
 	resp.SetVersion(h.Version)
-	if h.Key == kmsg.Produce.Int16() {
-		return c.sendLater(ctx, h.CorrelationID, resp)
+	if h.Key == kmsg.Produce.Int16() || h.Key == kmsg.OffsetCommit.Int16() {
+		return c.sendLater(ctx, h.CorrelationID, call, resp)
 	}
 	return c.send(h.CorrelationID, resp)
 }

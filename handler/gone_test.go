@@ -46,11 +46,12 @@ func TestJoinEndsWhenTheClientHangsUp(t *testing.T) {
 func TestProduceEndsWhenTheClientHangsUp(t *testing.T) {
 	w := newWorld(t, nil)
 	waiting := make(chan struct{}, 1)
-	w.table[0] = &api{key: 0, name: "Produce", min: 0, max: 13, handle: func(context.Context, *call, kmsg.Request) (kmsg.Response, error) {
-		return &unsyncedAnswer{ProduceResponse: kmsg.NewPtrProduceResponse(), finish: func(ctx context.Context) {
+	w.table[0] = &api{key: 0, name: "Produce", min: 0, max: 13, handle: func(_ context.Context, c *call, _ kmsg.Request) (kmsg.Response, error) {
+		c.finish = func(ctx context.Context) {
 			waiting <- struct{}{}
 			<-ctx.Done()
-		}}, nil
+		}
+		return kmsg.NewPtrProduceResponse(), nil
 	}}
 	w.serve()
 	c := w.dial()
