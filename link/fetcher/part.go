@@ -22,9 +22,10 @@ type part struct {
 	hint   atomic.Pointer[Leader] // newer metadata, from findLeaders to the owner
 	line   atomic.Pointer[loop]   // the loop that fetches it, for LastContact
 
-	work  sync.Mutex  // held while Target is called
-	off   atomic.Bool // the partition is being dropped; set before cancel, and faster to check than ctx
-	begun time.Time
+	work     sync.Mutex  // held while Target is called
+	starting sync.Mutex  // held instead of work while the log start is moved
+	off      atomic.Bool // the partition is being dropped; set before cancel, and faster to check than ctx
+	begun    time.Time
 
 	unproven   atomic.Bool  // the next fetch reads the last batch again to compare it (rule E6); written by the owner
 	confirming atomic.Bool  // the source is being asked for its log start
@@ -61,6 +62,7 @@ type part struct {
 	start      kafka.Offset      // last known log start of the source; -1 for unknown
 	followed   kafka.Offset      // high watermark of the mirror when its log start was last moved
 	followedTo kafka.Offset      // and the new log start
+	moving     <-chan error      // result of that move; nil after it was read
 	backwards  int               // how often in a row metadata had an older leader epoch
 	proven     kafka.LeaderEpoch // highest epoch with which the source has answered a fetch; metadata alone can be wrong
 	suspect    suspicion         // the last fault that was seen only once

@@ -34,6 +34,7 @@ type Pool struct {
 	wg     sync.WaitGroup
 	queue  chan Event
 	repair chan struct{} // has a value for each running repair
+	starts chan struct{} // holds a value for each log start that is being moved
 	wake   chan struct{} // wakes findLeaders; buffered
 	checks checks        // connections of CaughtUp
 	pace   pace
@@ -63,6 +64,7 @@ func New(src Source, cfg Config, events func(Event)) *Pool {
 		src:    src,
 		events: events,
 		queue:  make(chan Event, eventsHeld),
+		starts: make(chan struct{}, startsAtOnce),
 		repair: make(chan struct{}, repairsAtOnce),
 		wake:   make(chan struct{}, 1),
 		parts:  make(map[kafka.TopicPartition]*part),
@@ -154,7 +156,9 @@ func drop(parts []*part) {
 	}
 	for _, q := range parts {
 		q.work.Lock()
+		q.starting.Lock()
 		q.gone.Store(true)
+		q.starting.Unlock()
 		q.work.Unlock()
 	}
 }

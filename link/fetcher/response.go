@@ -88,56 +88,6 @@ func (q *part) lastEpoch(o partition.Offsets) kafka.LeaderEpoch {
 	return q.last.epoch
 }
 
-// follow moves the log start of the mirror to that of the source, at most to the mirror's high watermark. It tries again after the high
-// watermark has moved. It reports whether the partition can be fetched.
-func (q *part) follow(o partition.Offsets, cfg *Config) bool {
-	if cfg.KeepHoles || q.unproven.Load() || q.start <= o.LogStart || o.HighWatermark <= o.LogStart {
-		return true
-	}
-	if q.start > kafka.Offset(q.confirmed.Load()) {
-		q.confirm()
-	}
-	start := min(q.start, kafka.Offset(q.confirmed.Load()))
-	if start <= o.LogStart || q.followed == o.HighWatermark && q.followedTo == start {
-		return true
-	}
-	q.followed, q.followedTo = o.HighWatermark, start
-	err := q.target(func() error { return q.Target.FollowLogStart(q.ctx, o.Generation, start) })
-	if err != nil && !errors.Is(err, partition.ErrStale) && !errors.Is(err, context.Canceled) {
-		q.followed = -1
-		q.fail(targetFault(err), fmt.Errorf("move the log start of %s to %d: %w", q.Mirror, start, err), stuckWait)
-		return false
-	}
-	return true
-}
-
-// confirm asks the source for its log start over another connection, beside the loop. A single response never makes a mirror delete records.
-func (q *part) confirm() {
-	if !q.confirming.CompareAndSwap(false, true) {
-		return
-	}
-	claimed := q.start
-	q.pool.wg.Go(func() {
-		defer q.confirming.Store(false)
-		select {
-		case q.pool.repair <- struct{}{}:
-		case <-q.ctx.Done():
-			return
-		}
-		start, err := q.pool.src.ListOffset(q.ctx, q.Source, -2)
-		<-q.pool.repair
-		if err == nil && start > kafka.Offset(q.confirmed.Load()) {
-			q.confirmed.Store(int64(start))
-		}
-		if err != nil || start < claimed {
-			select { // ask again, but not with each fetch
-			case <-time.After(confirmWait):
-			case <-q.ctx.Done():
-			}
-		}
-	})
-}
-
 // handleResponse handles the response for the partition.
 func (q *part) handleResponse(f *Fetched) verdict {
 	if q.ctx.Err() != nil || f.Offset != q.asked.offset {
