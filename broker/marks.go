@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -50,14 +49,23 @@ func (b *Broker) served(id kafka.PartitionID) *partition.Partition {
 
 // marksHere answers for partitions of this broker, in the order of the question.
 func (b *Broker) marksHere(ctx context.Context, asked marksAsked) ([]marks, error) {
+	if asked.Settled {
+		wait, cancel := context.WithTimeout(ctx, drainTime)
+		defer cancel()
+		parts := make([]*partition.Partition, len(asked.Partitions))
+		for i, id := range asked.Partitions {
+			parts[i] = b.served(id)
+		}
+		partition.AwaitProduced(wait, parts...)
+	}
 	list := make([]marks, len(asked.Partitions))
 	for i, id := range asked.Partitions {
-		list[i] = b.markHere(ctx, id, asked)
+		list[i] = b.markHere(id, asked)
 	}
 	return list, nil
 }
 
-func (b *Broker) markHere(ctx context.Context, id kafka.PartitionID, asked marksAsked) marks {
+func (b *Broker) markHere(id kafka.PartitionID, asked marksAsked) marks {
 	p := b.served(id)
 	switch {
 	case p == nil && b.view != nil:
@@ -66,12 +74,6 @@ func (b *Broker) markHere(ctx context.Context, id kafka.PartitionID, asked marks
 		return marks{Problem: "It is offline"}
 	}
 	now := p.Offsets()
-	if asked.Settled && now.Role == meta.RoleOpen && now.HighWatermark < now.LogEnd {
-		wait, cancel := context.WithTimeout(ctx, drainTime)
-		_ = p.WaitSynced(wait, now.LogEnd) // without it, what is visible counts
-		cancel()
-		now = p.Offsets()
-	}
 	m := marks{Start: now.LogStart, End: now.HighWatermark, Size: now.Size}
 	if asked.Since != nil {
 		found, err := p.OffsetForTime(*asked.Since, kafka.ReadUncommitted)

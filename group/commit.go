@@ -27,24 +27,27 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, _ Client, rq *kmsg.Offse
 	return resp
 }
 
-// Written is a commit that may not be durable yet. The zero value has nothing to wait for.
+// Written is a change of a group that may not be durable yet. The zero value has nothing to wait for.
 type Written struct {
 	group *group
 	end   kafka.Offset
 }
 
+func (w Written) wait(ctx context.Context) kafka.ErrorCode {
+	if w.group != nil {
+		if err := w.group.shard.Synced(ctx, w.end); err != nil {
+			return waitCode(err)
+		}
+	}
+	return kafka.None
+}
+
 // Await waits until the commit is durable. If that fails, it gives an error to each partition that resp has accepted.
 func (w Written) Await(ctx context.Context, resp *kmsg.OffsetCommitResponse) {
-	if w.group == nil {
-		return
-	}
-	err := w.group.shard.Synced(ctx, w.end)
-	if err == nil {
-		return
-	}
+	code := w.wait(ctx)
 	for _, topic := range resp.Topics {
 		for i, p := range topic.Partitions {
-			topic.Partitions[i].ErrorCode = cmp.Or(p.ErrorCode, int16(waitCode(err)))
+			topic.Partitions[i].ErrorCode = cmp.Or(p.ErrorCode, int16(code))
 		}
 	}
 }

@@ -17,25 +17,31 @@ const consumerProtocol = "consumer"
 // DeleteGroups deletes groups without members, with their offsets.
 func (c *Coordinator) DeleteGroups(ctx context.Context, rq *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
 	resp := rq.ResponseKind().(*kmsg.DeleteGroupsResponse)
-	for _, id := range rq.Groups {
-		deleted := kmsg.NewDeleteGroupsResponseGroup()
-		deleted.Group, deleted.ErrorCode = id, int16(c.deleteGroup(ctx, id))
-		resp.Groups = append(resp.Groups, deleted)
+	written := make([]Written, len(rq.Groups))
+	for i, id := range rq.Groups {
+		var code kafka.ErrorCode
+		written[i], code = c.deleteGroup(ctx, id)
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: int16(code)})
+	}
+	for i, w := range written { // they share a sync or an upload
+		if code := w.wait(ctx); code != kafka.None {
+			resp.Groups[i].ErrorCode = int16(code)
+		}
 	}
 	return resp
 }
 
-func (c *Coordinator) deleteGroup(ctx context.Context, id string) kafka.ErrorCode {
+func (c *Coordinator) deleteGroup(ctx context.Context, id string) (Written, kafka.ErrorCode) {
 	g, code := c.table.Find(id)
 	if code != kafka.None {
-		return code
+		return Written{}, code
 	}
 	if g == nil {
-		return kafka.GroupIDNotFound
+		return Written{}, kafka.GroupIDNotFound
 	}
 	if !g.empty() {
 		c.leave(g)
-		return kafka.NonEmptyGroup
+		return Written{}, kafka.NonEmptyGroup
 	}
 	err := c.write(ctx, g, coordinator.Producer{}, g.tombstones())
 	if err == nil {
@@ -44,13 +50,10 @@ func (c *Coordinator) deleteGroup(ctx context.Context, id string) kafka.ErrorCod
 	}
 	end := g.End
 	c.leave(g)
-	if err == nil {
-		err = g.shard.Synced(ctx, end)
-	}
 	if err != nil {
-		return waitCode(err)
+		return Written{}, waitCode(err)
 	}
-	return kafka.None
+	return Written{g, end}, kafka.None
 }
 
 // tombstones returns the records that delete everything stored about the group.

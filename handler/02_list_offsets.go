@@ -28,8 +28,7 @@ const (
 //	The epoch in the answer is that of the record found, not the leader's.
 //	v2 isolation level. v4 leader epochs. v6 flexible encoding. v7 -3. v8 -4. v9 -5. v10 a time-out, not needed here.
 func listOffsets(ctx context.Context, c *call, rq *kmsg.ListOffsetsRequest) (kmsg.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, acknowledgedMax)
-	defer cancel()
+	c.awaitProduced(ctx, rq)
 	resp := kmsg.NewPtrListOffsetsResponse()
 	seen := map[kafka.TopicPartition]int{}
 	for _, topic := range rq.Topics {
@@ -45,7 +44,7 @@ func listOffsets(ctx context.Context, c *call, rq *kmsg.ListOffsetsRequest) (kms
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			again := seen[kafka.TopicPartition{Topic: in.Topic, Partition: p.Partition}] > 1
-			out.Partitions = append(out.Partitions, c.listOffset(ctx, rq, t, p, err, again))
+			out.Partitions = append(out.Partitions, c.listOffset(rq, t, p, err, again))
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -55,12 +54,21 @@ func listOffsets(ctx context.Context, c *call, rq *kmsg.ListOffsetsRequest) (kms
 // acknowledgedMax limits how long a request waits for a sync.
 const acknowledgedMax = time.Second
 
-// acknowledged waits until all records that were appended before are synced and visible. With acks=1, their producer already has its
-// response, and must not see an end offset below its own records. If the sync fails or takes too long, the visible part counts.
-func acknowledged(ctx context.Context, p *partition.Partition) {
-	if o := p.Offsets(); o.Role == meta.RoleOpen && o.HighWatermark < o.LogEnd {
-		_ = p.WaitSynced(ctx, o.LogEnd)
+// awaitProduced waits for the records of the partitions whose ends are requested.
+func (c *call) awaitProduced(ctx context.Context, rq *kmsg.ListOffsetsRequest) {
+	var list []*partition.Partition
+	for _, topic := range rq.Topics {
+		t, err := c.readable(topic.Topic, kmsg.ACLOperationDescribe)
+		for _, in := range topic.Partitions {
+			if err == nil && in.Timestamp == timeLatest {
+				p, _ := c.open(t, in.Partition) // the response has the error
+				list = append(list, p)
+			}
+		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, acknowledgedMax)
+	defer cancel()
+	partition.AwaitProduced(ctx, list...)
 }
 
 // readable returns the topic with this name if the caller may do op on it.
@@ -71,7 +79,7 @@ func (c *call) readable(name string, op kmsg.ACLOperation) (*meta.Topic, error) 
 	return c.topicOf(name, kafka.TopicID{}, byName)
 }
 
-func (c *call) listOffset(ctx context.Context, rq *kmsg.ListOffsetsRequest, t *meta.Topic, in *kmsg.ListOffsetsRequestTopicPartition,
+func (c *call) listOffset(rq *kmsg.ListOffsetsRequest, t *meta.Topic, in *kmsg.ListOffsetsRequestTopicPartition,
 	err error, again bool) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = in.Partition
@@ -88,9 +96,6 @@ func (c *call) listOffset(ctx context.Context, rq *kmsg.ListOffsetsRequest, t *m
 	}
 	if err == nil {
 		err = checkEpoch(p, kafka.LeaderEpoch(in.CurrentLeaderEpoch))
-	}
-	if err == nil && in.Timestamp == timeLatest {
-		acknowledged(ctx, p)
 	}
 	if err == nil {
 		found, err = c.offsetAt(p, in.Timestamp, isolationOf(rq.IsolationLevel))

@@ -32,6 +32,10 @@ func createTopics(ctx context.Context, c *call, rq *kmsg.CreateTopicsRequest) (k
 		times[rq.Topics[i].Topic]++
 		total += int64(max(rq.Topics[i].NumPartitions, 1, int32(len(rq.Topics[i].ReplicaAssignment))))
 	}
+	resp.Topics = make([]kmsg.CreateTopicsResponseTopic, 0, len(times))
+	steps := c.steps()
+	defer steps.wait()
+	steps.inOrder = steps.inOrder || namesCollide(rq.Topics)
 	answered := map[string]bool{}
 	for i := range rq.Topics {
 		in := &rq.Topics[i]
@@ -39,20 +43,32 @@ func createTopics(ctx context.Context, c *call, rq *kmsg.CreateTopicsRequest) (k
 			continue
 		}
 		answered[in.Topic] = true
-		var t *meta.Topic
-		var err error
-		switch {
-		case times[in.Topic] > 1:
-			err = kafka.Errorf(kafka.InvalidRequest, "Duplicate topic name.")
-		case total > createPartitionsMax:
-			err = kafka.Errorf(kafka.PolicyViolation, "Excessively large number of partitions per request: at most %d.",
-				createPartitionsMax)
-		default:
-			t, err = c.createTopic(ctx, in, rq.ValidateOnly)
-		}
-		resp.Topics = append(resp.Topics, c.createdAnswer(in, t, err))
+		out := nextOf(&resp.Topics)
+		steps.do(func(c *call) {
+			var t *meta.Topic
+			var err error
+			switch {
+			case times[in.Topic] > 1:
+				err = kafka.Errorf(kafka.InvalidRequest, "Duplicate topic name.")
+			case total > createPartitionsMax:
+				err = kafka.Errorf(kafka.PolicyViolation, "Excessively large number of partitions per request: at most %d.",
+					createPartitionsMax)
+			default:
+				t, err = c.createTopic(ctx, in, rq.ValidateOnly)
+			}
+			*out = c.createdAnswer(in, t, err)
+		})
 	}
 	return resp, nil
+}
+
+// namesCollide reports whether two names differ at most in periods and underscores. Only the first of these topics can be created.
+func namesCollide(topics []kmsg.CreateTopicsRequestTopic) bool {
+	names := map[string]bool{}
+	for i := range topics {
+		names[strings.ReplaceAll(topics[i].Topic, ".", "_")] = true
+	}
+	return len(names) < len(topics)
 }
 
 func (c *call) createTopic(ctx context.Context, in *kmsg.CreateTopicsRequestTopic, validateOnly bool) (*meta.Topic, error) {

@@ -34,19 +34,23 @@ func deleteTopics(ctx context.Context, c *call, rq *kmsg.DeleteTopicsRequest) (k
 	for i := range ask {
 		times[keyOf(&ask[i])]++
 	}
+	resp.Topics = make([]kmsg.DeleteTopicsResponseTopic, 0, len(times))
+	steps := c.steps()
+	defer steps.wait()
 	for i := range ask {
 		k := keyOf(&ask[i])
 		if times[k] == 0 {
 			continue // it already has an error as a duplicate
 		}
-		err := kafka.Errorf(kafka.InvalidRequest, "Duplicate topic name or id.")
-		if times[k] == 1 {
-			err = c.deleteTopic(ctx, &ask[i])
-		}
+		out, once := nextOf(&resp.Topics), times[k] == 1
 		times[k] = 0
-		out := kmsg.NewDeleteTopicsResponseTopic()
-		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = ask[i].Topic, ask[i].TopicID, code(err), kafka.MessageOf(err)
-		resp.Topics = append(resp.Topics, out)
+		steps.do(func(c *call) {
+			err := kafka.Errorf(kafka.InvalidRequest, "Duplicate topic name or id.")
+			if once {
+				err = c.deleteTopic(ctx, &ask[i])
+			}
+			out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = ask[i].Topic, ask[i].TopicID, code(err), kafka.MessageOf(err)
+		})
 	}
 	return resp, nil
 }

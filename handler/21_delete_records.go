@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -18,6 +19,8 @@ func deleteRecords(ctx context.Context, c *call, rq *kmsg.DeleteRecordsRequest) 
 	ctx, cancel := context.WithTimeout(ctx, acknowledgedMax)
 	defer cancel()
 	resp := kmsg.NewPtrDeleteRecordsResponse()
+	steps := c.steps()
+	defer steps.wait()
 	for _, in := range rq.Topics {
 		out := kmsg.NewDeleteRecordsResponseTopic()
 		out.Topic = in.Topic
@@ -25,12 +28,12 @@ func deleteRecords(ctx context.Context, c *call, rq *kmsg.DeleteRecordsRequest) 
 		if err == nil {
 			err = c.trimmable(t)
 		}
-		for _, p := range in.Partitions {
-			part := kmsg.NewDeleteRecordsResponseTopicPartition()
-			part.Partition = p.Partition
-			low, perr := c.trim(ctx, t, p, err)
-			part.LowWatermark, part.ErrorCode = int64(low), code(perr)
-			out.Partitions = append(out.Partitions, part)
+		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(in.Partitions))
+		for i, p := range in.Partitions {
+			steps.do(func(c *call) {
+				low, err := c.trim(ctx, t, p, err)
+				out.Partitions[i] = kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: int64(low), ErrorCode: code(err)}
+			})
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -64,7 +67,7 @@ func (c *call) trim(ctx context.Context, t *meta.Topic, in kmsg.DeleteRecordsReq
 	if err != nil {
 		return kafka.NoOffset, err
 	}
-	acknowledged(ctx, p)
+	partition.AwaitProduced(ctx, p)
 	low, err := p.DeleteRecords(kafka.Offset(in.Offset))
 	if err != nil {
 		return kafka.NoOffset, err

@@ -17,19 +17,23 @@ func createPartitions(ctx context.Context, c *call, rq *kmsg.CreatePartitionsReq
 	for _, in := range rq.Topics {
 		times[in.Topic]++
 	}
+	resp.Topics = make([]kmsg.CreatePartitionsResponseTopic, 0, len(times))
+	steps := c.steps()
+	defer steps.wait()
 	for i := range rq.Topics {
 		in := &rq.Topics[i]
 		if times[in.Topic] == 0 {
 			continue
 		}
-		err := kafka.Errorf(kafka.InvalidRequest, "Duplicate topic in request.")
-		if times[in.Topic] == 1 {
-			err = c.growTopic(ctx, in, rq.ValidateOnly)
-		}
+		out, once := nextOf(&resp.Topics), times[in.Topic] == 1
 		times[in.Topic] = 0
-		out := kmsg.NewCreatePartitionsResponseTopic()
-		out.Topic, out.ErrorCode, out.ErrorMessage = in.Topic, code(err), kafka.MessageOf(err)
-		resp.Topics = append(resp.Topics, out)
+		steps.do(func(c *call) {
+			err := kafka.Errorf(kafka.InvalidRequest, "Duplicate topic in request.")
+			if once {
+				err = c.growTopic(ctx, in, rq.ValidateOnly)
+			}
+			out.Topic, out.ErrorCode, out.ErrorMessage = in.Topic, code(err), kafka.MessageOf(err)
+		})
 	}
 	return resp, nil
 }

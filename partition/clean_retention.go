@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/commitlog/retain"
@@ -73,22 +74,26 @@ func (p *Partition) segments() []retain.Segment {
 	return list
 }
 
-// ApplyRetention applies retention to all partitions, one after another, until stop is closed, and returns the total. It returns no
+// ApplyRetention applies retention to all partitions, several at a time, until stop is closed, and returns the total. It returns no
 // errors: a partition with an error is offline and reports it.
 func (o *Owner) ApplyRetention(now time.Time, stop <-chan struct{}) Removed {
 	var sum Removed
-	for _, p := range o.all(nil) {
+	var mu sync.Mutex
+	_ = o.inParallel(o.all(nil), func(p *Partition) error {
 		select {
 		case <-stop:
-			return sum
+			return nil
 		default:
 		}
 		removed, err := p.ApplyRetention(now)
 		if err != nil {
 			p.owner.cfg.Logger.Warn("cannot apply retention", "topic", p.name.Topic, "partition", p.name.Partition, "error", err)
 		}
+		mu.Lock()
+		defer mu.Unlock()
 		sum.Segments += removed.Segments
 		sum.Bytes += removed.Bytes
-	}
+		return nil
+	})
 	return sum
 }
