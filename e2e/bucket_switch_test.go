@@ -41,6 +41,7 @@ var onlyOneBroker = map[string]string{
 	"TestBadInputMakesNothing":                               "sends all requests to one broker",
 	"TestGroupsAndTransactionsAnswerAsKafkaDoes":             "sends all requests to one broker",
 	"TestLibrdkafkaWithoutApiVersions":                       "expects kcat to give up, which it does only if all brokers close their connections",
+	"TestCoordinatorsAreAmongTheBrokersOfTheMetadata":        "compares two responses, between which a broker can join",
 	"TestAdmin_AsKafka":                                      "expects broker 1 as every leader and coordinator",
 	"TestTools_Topics":                                       "expects broker 1 as every leader",
 	"TestTools_Transactions":                                 "expects broker 1 as the coordinator",

@@ -138,10 +138,11 @@ func fetchOnce(ctx context.Context, client *kgo.Client, topic string, partition 
 // Ends reads (earliest, latest) of a partition.
 func Ends(t *testing.T, client *kgo.Client, topic string, partition int32) (earliest, latest int64) {
 	t.Helper()
-	earliest, latest, err := ends(testContext(t), client, topic, partition)
-	if err != nil {
-		t.Fatalf("list offsets of %s-%d: %v", topic, partition, err)
-	}
+	// In a cluster, a partition has no leader for a moment after a restart.
+	eventually.Within(t, 20*time.Second, fmt.Sprintf("the offsets of %s-%d are listed", topic, partition), func() (_ bool, err error) {
+		earliest, latest, err = ends(testContext(t), client, topic, partition)
+		return err == nil, err
+	})
 	return earliest, latest
 }
 
