@@ -21,7 +21,7 @@ const (
 
 var conformanceEvents = flag.String("events", "", "outputs of go test -json, with commas between: every test of testdata/conformance.md must have passed in one of them")
 
-// promise is a row of the page: what is promised, and the tests that show it or what is missing.
+// promise is a row of the page: a requirement with its tests, or with the reason why it has none.
 type promise struct {
 	keys    []string
 	tests   []string // package.Test
@@ -151,7 +151,7 @@ func testsInTree(t *testing.T) map[string]bool {
 	return there
 }
 
-// TestConformance_EveryPromiseWasShown reads what a whole run did: the last step of make test.
+// TestConformance_EveryPromiseWasShown reads the results of a whole run. It is the last step of make test.
 func TestConformance_EveryPromiseWasShown(t *testing.T) {
 	if *conformanceEvents == "" {
 		t.Skip("needs -events: the last step of make test gives them")

@@ -94,7 +94,7 @@ func TestEveryPageIsInTheIndex(t *testing.T) {
 	}
 }
 
-// trailStep is a place of a procedure: a file, and what it declares.
+// trailStep is a file of a procedure, with its declarations.
 var trailStep = regexp.MustCompile("(?m)^\\d+\\. `([a-z_/]+\\.go)`, `(\\w+)`:")
 
 // TestFollowAFailover looks for each place that ARCHITECTURE.md names on the way of a failover. There are ten at most.

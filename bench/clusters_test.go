@@ -196,7 +196,7 @@ func startBinary(t *testing.T, binary, bootstrap string, settings ...string) *ha
 	return h
 }
 
-// ready waits until it serves and is where its Kafka door is.
+// ready waits until the broker serves, and finds its Kafka address.
 func (h *hawser) ready(t *testing.T) string {
 	t.Helper()
 	eventuallyAsked(t, startWithin, "hawser is ready", func(context.Context) (bool, string) {
@@ -231,7 +231,7 @@ func (h *hawser) post(t *testing.T, path string, body any) {
 	}
 }
 
-// order is post for goroutines.
+// order is like post, for use in goroutines.
 func (h *hawser) order(path string, body any) error {
 	text, err := json.Marshal(body)
 	if err != nil {

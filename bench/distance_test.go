@@ -135,8 +135,8 @@ func (f *far) set(t *testing.T, trip time.Duration, loss float64, control string
 	}
 }
 
-// sendFile sends a file as Kafka does: from the page cache, without copying it. The kernel counts these bytes against the socket's buffer in
-// another way than those of a write, and lets fewer be under way.
+// sendFile sends a file from the page cache without copying it, as Kafka does. With the same socket buffer, the kernel then allows fewer
+// bytes in flight than for a write.
 func sendFile(conn net.Conn, name string) error {
 	file, err := os.Open(name)
 	if err != nil {

@@ -18,8 +18,8 @@ const (
 	manyPrefix  = "many-"
 )
 
-// TestManyMirrors copies 1,000 topics of 1 MiB, which is what a migration of small services looks like: hawser from the first order
-// to the last record, MirrorMaker 2, as elsewhere, from when an eighth of the records has landed.
+// TestManyMirrors copies 1,000 topics of 1 MiB, as in a migration of small services. Hawser is measured from the first command, and
+// MirrorMaker 2 from an eighth of the records on.
 func TestManyMirrors(t *testing.T) {
 	topics := int32(envInt(t, "HAWSER_BENCH_TOPICS", manyTopics))
 	source := startKafka(t, "source")

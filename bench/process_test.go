@@ -64,13 +64,13 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// tail is the last of what it printed.
+// tail returns the end of its output.
 func (p *process) tail() string {
 	text, _ := os.ReadFile(p.log)
 	return string(text[max(0, len(text)-4000):])
 }
 
-// cpuSeconds is what processes have used, user and system.
+// cpuSeconds returns the user and system time of processes.
 func cpuSeconds(t *testing.T, pids ...int) float64 {
 	t.Helper()
 	var ticks int64
@@ -98,7 +98,7 @@ func peakMB(t *testing.T, pid int) float64 {
 	return memoryMB(t, pid, "VmHWM:")
 }
 
-// residentMB is what memory a process has resident now, in MB.
+// residentMB returns the resident memory of a process.
 func residentMB(t *testing.T, pid int) float64 {
 	t.Helper()
 	return memoryMB(t, pid, "VmRSS:")

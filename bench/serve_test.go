@@ -24,7 +24,7 @@ type broker struct {
 	configs map[string]*string // of its topics
 }
 
-// shape is what is written: records of a size over a number of partitions.
+// shape is a record size and a number of partitions.
 type shape struct {
 	size       int
 	partitions int32

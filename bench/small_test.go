@@ -23,8 +23,7 @@ type pair struct {
 	brokers []broker
 }
 
-// pairs starts the brokers that are measured beside each other: as they are safe, and as Kafka is by default. With
-// HAWSER_BENCH_BESIDE, another hawser binary, that one runs in the first pair as well: what a change has brought.
+// pairs starts the brokers to compare: one pair with sync and one without. The binary in HAWSER_BENCH_BESIDE joins the first pair.
 func pairs(t *testing.T) []pair {
 	t.Helper()
 	one := map[string]*string{"flush.messages": new(string)}
@@ -89,7 +88,7 @@ func middle(turns []figures, i int) float64 {
 	return all[len(all)/2]
 }
 
-// TestBurst creates a topic of many partitions and writes a few records to each: what a partition's first record costs.
+// TestBurst measures the first records of many new partitions.
 func TestBurst(t *testing.T) {
 	all := pairs(t)
 	for _, s := range []struct {

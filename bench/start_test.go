@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestStart fills a broker with partitions of one record each and measures its memory, what it does at rest, and how long it takes
-// from its start to a record that is acknowledged: after it was stopped in order, and after kill -9.
+// TestStart fills a broker with partitions of one record each. It measures memory, idle CPU time, and the time from a start to the first
+// acknowledged record, after a shutdown and after kill -9.
 func TestStart(t *testing.T) {
 	partitions := int32(envInt(t, "HAWSER_BENCH_PARTITIONS", 1000))
 	binary := func(path string) func() (*process, func(t *testing.T) string) {
@@ -78,17 +78,17 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// idle measures what a broker uses that nobody asks for anything.
+// idle measures a broker without requests.
 func idle(t *testing.T, p *process, say func(string, float64)) {
 	t.Helper()
-	pause(t.Context(), 5*time.Second) // what was begun ends
+	pause(t.Context(), 5*time.Second) // let background work finish
 	const during = 10 * time.Second
 	before := cpuSeconds(t, p.pid())
 	pause(t.Context(), during)
 	say("at rest, % of a CPU", (cpuSeconds(t, p.pid())-before)/during.Seconds()*100)
 }
 
-// connections measures the memory of connections that have asked once and are at rest.
+// connections measures the memory of idle connections that have sent one request.
 func connections(t *testing.T, p *process, address string, say func(string, float64)) {
 	t.Helper()
 	const many = 1000

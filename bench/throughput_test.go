@@ -84,8 +84,8 @@ func TestThroughput(t *testing.T) {
 	}
 }
 
-// besideRuns copies the topic with two binaries in turn, and prints what the first has of the second's figures: in each
-// turn, and in the median. On a machine that others use too only that counts.
+// besideRuns copies the topic with two binaries in turn, and prints the ratios of their figures. On a shared machine, only ratios are
+// reliable.
 func besideRuns(t *testing.T, source *kafkaBroker, bulk copied, runs int, beside string) {
 	t.Helper()
 	binaries := [2]string{hawserBinary(t), beside}
@@ -138,7 +138,7 @@ func medianOf(list []result) result {
 
 // watch is a clock, the CPU seconds of some processes and the machine's, from one moment on.
 type watch struct {
-	pids      []int // what is counted
+	pids      []int // the measured processes
 	part      []int // what takes part: those, the source and the measuring process
 	began     time.Time
 	cpu, busy float64
@@ -180,7 +180,7 @@ func fill(t *testing.T, source *kafkaBroker, size int64) int64 {
 	return records
 }
 
-// produceAll produces n records, record(0) to record(n-1), and wants each acknowledged.
+// produceAll produces record(0) to record(n-1), and fails unless each is acknowledged.
 func produceAll(t *testing.T, c *kgo.Client, n int64, record func(i int64) *kgo.Record) {
 	t.Helper()
 	failed := make(chan error, 1)
@@ -267,8 +267,7 @@ type copied struct {
 	records    int64
 }
 
-// hawserRun mirrors the topic into a new hawser. The clock runs from the order
-// until all high watermarks, which are ends of what is synced, are the source's ends.
+// hawserRun mirrors the topic into a new hawser. It measures from the command until all records are synced and visible.
 func hawserRun(t *testing.T, source *kafkaBroker, what copied, settings ...string) result {
 	t.Helper()
 	return binaryRun(t, hawserBinary(t), source, what, settings...)

@@ -33,7 +33,7 @@ func TestTransactions(t *testing.T) {
 				for n := range producers {
 					c := client(t, b.address, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerLinger(0), kgo.TransactionalID(fmt.Sprintf("%s-%d", topic, n)))
 					defer c.Close()
-					transact(ctx, t, c, records) // the coordinator's topic is made with the first
+					transact(ctx, t, c, records) // the first one creates the coordinator's topic
 					running.Go(func() {
 						<-ready
 						for !stop.Load() && transact(ctx, t, c, records) {

@@ -82,7 +82,7 @@ func TestRESTAsksForALoginWhereListenersDo(t *testing.T) {
 	}
 }
 
-// TestRESTIsOpenAloud says at start that whoever reaches the port may do everything.
+// A broker without authentication warns at its start that anyone who reaches the port has full access.
 func TestRESTIsOpenAloud(t *testing.T) {
 	for _, c := range []struct {
 		name, address, asked string

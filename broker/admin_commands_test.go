@@ -34,7 +34,7 @@ func TestEveryCommandByAnAdminClient(t *testing.T) {
 	for _, step := range []struct {
 		at   *site
 		word string
-		a, b string // what the topic is afterwards on either side
+		a, b string // the states of the topic on both clusters afterwards
 	}{
 		{b, "pause", "", "PAUSED"},
 		{b, "resume", "", "ACTIVE"},
@@ -45,7 +45,7 @@ func TestEveryCommandByAnAdminClient(t *testing.T) {
 		{b, "truncate-and-restore", "", "ACTIVE"},
 		{b, "failover", "", "STOPPED"},
 	} {
-		if step.word == "failover" { // which does not wait for what a link that is paused cannot copy, as promote would
+		if step.word == "failover" { // unlike promote, it does not wait for the paused link
 			b.alter("cluster.link.paused", "true")
 			b.status("t", "LINK_PAUSED")
 			a.must(a.put("t", 2, 1, "late"))

@@ -184,7 +184,7 @@ func TestCollidingTopicNamesAreRefused(t *testing.T) {
 	}
 }
 
-// The states of a topic's partitions are one record, so there is a most; what is beyond is refused before anything is made.
+// The states of a topic's partitions are one record, which limits their number. A larger topic is refused before anything is created.
 func TestATopicHasNoMorePartitionsThanItsRecordHolds(t *testing.T) {
 	c := client(t, start(t, t.TempDir(), nil))
 	admin := kadm.NewClient(c)

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// harm is what a disk or a hand does to a file.
+// harm is one way to damage a file.
 type harm string
 
 const (
@@ -53,7 +53,7 @@ func (h harm) do(path string) error {
 // What becomes of a partition one file of which is damaged.
 const (
 	served = "served" // all of it, as it was written
-	told   = "told"   // clients find by their CRC that a batch is not what was written; nothing is made up
+	told   = "told"   // clients detect the damaged batch by its CRC
 	out    = "out"    // of service: every call says why
 )
 

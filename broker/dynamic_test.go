@@ -152,7 +152,7 @@ func TestListenersFollowTheirConfigs(t *testing.T) {
 	}
 }
 
-// wantHidden looks for a secret among what a broker shows of its configs.
+// wantHidden fails if the broker shows a secret in its configs.
 func wantHidden(t *testing.T, b *broker.Broker, c *kgo.Client, dir, secret string) {
 	t.Helper()
 	rq := kmsg.NewPtrDescribeConfigsRequest()
@@ -178,7 +178,7 @@ func wantHidden(t *testing.T, b *broker.Broker, c *kgo.Client, dir, secret strin
 	}
 }
 
-// TestConnectionLimitsFollowTheirConfigs refuses connections beyond what is set while the broker runs, of one listener and of all.
+// The connection limits of a listener and of the broker can be changed while it runs.
 func TestConnectionLimitsFollowTheirConfigs(t *testing.T) {
 	b := start(t, t.TempDir(), map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT"})
 	c := client(t, b)
@@ -223,7 +223,7 @@ func TestConfigsShowWhatFlagsSaid(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, b) })
-	// It advertises an address where it is not, so what it is asked must not go by its metadata.
+	// It advertises a wrong address, so requests must not follow its metadata.
 	c := client(t, b, kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, b.KafkaAddress())
 	}))

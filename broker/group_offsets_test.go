@@ -46,7 +46,7 @@ func commitOffset(t *testing.T, admin *kadm.Client, group, topic string, partiti
 	}
 }
 
-// committedOffset is what Kafka clients see; -1 for none.
+// committedOffset returns the offset that Kafka clients see, or -1.
 func committedOffset(t *testing.T, admin *kadm.Client, group, topic string, partition int32) int64 {
 	t.Helper()
 	offsets, err := admin.FetchOffsets(within(t), group)

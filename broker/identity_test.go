@@ -136,9 +136,8 @@ func load(ctx context.Context, t *testing.T, s *site) {
 	}
 }
 
-// TestAnotherClusterAtTheAddressIsNotCopied: clusters A and B answer in turn at the address of one link, under load, while every task runs
-// each second. Nothing of B ever appears, the link says why it stands still, and goes on as soon as A is back. HAWSER_CLUSTER_TURNS is how
-// often B comes.
+// Clusters A and B take turns at the address of one link, under load, while every task runs each second. Nothing of B is copied. The link
+// reports the cause, and continues when A is back. HAWSER_CLUSTER_TURNS is the number of turns of B.
 func TestAnotherClusterAtTheAddressIsNotCopied(t *testing.T) {
 	t.Parallel()
 	turns := 5

@@ -182,7 +182,7 @@ func TestLimitBeforeAuthentication(t *testing.T) {
 		ClientSoftwareName: "test", ClientSoftwareVersion: "1"}), "EOF"}})
 }
 
-// made says how the creation of topics with so many partitions would end.
+// made returns the result of creating topics with this many partitions.
 func made(t *testing.T, c *kgo.Client, topics map[string]int) error {
 	rq := kmsg.NewPtrCreateTopicsRequest()
 	rq.ValidateOnly = true
@@ -246,7 +246,7 @@ func exchange(t *testing.T, address string, rq kmsg.Request) error {
 	return err
 }
 
-// post sends JSON to a path below the cluster and returns what a bad status says.
+// post sends JSON to a path below the cluster, and returns the error of the response.
 func post(t *testing.T, b *broker.Broker, path, body string) error {
 	t.Helper()
 	url := fmt.Sprintf("http://%s/kafka/v3/clusters/%s%s", b.HTTPAddress(), b.ClusterID(), path)

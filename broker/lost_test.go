@@ -48,7 +48,7 @@ func producesTo(t *testing.T, b *broker.Broker, p int32) error {
 	return c.ProduceSync(within(t), &kgo.Record{Partition: p, Value: []byte("new")}).FirstErr()
 }
 
-// outOfService is what clients hear of such a partition, in metadata or from the partition itself.
+// outOfService returns the error that clients get for an offline partition.
 func outOfService(err error) bool {
 	return errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.KafkaStorageError)
 }
@@ -191,7 +191,7 @@ func spoil(t *testing.T, dir string, id kafka.TopicID, partition int32) {
 	}
 }
 
-// committedBy is what a group is told of its offset on orders-0.
+// committedBy returns the offset of a group on orders-0.
 func committedBy(t *testing.T, b *broker.Broker, group string, orders kafka.TopicID) (int64, error) {
 	t.Helper()
 	c := client(t, b)

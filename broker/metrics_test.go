@@ -92,7 +92,7 @@ func scrape(t *testing.T, b *broker.Broker) map[string]family {
 	return all
 }
 
-// watched is a destination with a link that is well, mirrors two topics, and then loses its source.
+// watched is a destination with a healthy link that mirrors two topics and then loses its source.
 func watched(t *testing.T) (source, b *broker.Broker, c *restclient.Client) {
 	t.Helper()
 	source = start(t, t.TempDir(), nil)
@@ -226,7 +226,7 @@ func checkPage(t *testing.T, all map[string]family) {
 	}
 }
 
-// checkExpression wants an expression that Prometheus can read and that speaks of metrics and labels that there are.
+// checkExpression checks that Prometheus can parse an expression, and that its metrics and labels exist.
 func checkExpression(t *testing.T, where, expression string, all map[string]family) {
 	t.Helper()
 	for variable, value := range map[string]string{"$__rate_interval": "5m", "$link": ".*", "$topic": ".*"} {
@@ -335,7 +335,7 @@ func checkAlerts(t *testing.T, all map[string]family) {
 	}
 }
 
-// happened wants an event of that name, with the words in its text, in the timeline.
+// happened expects an event with this name and these words.
 func happened(t *testing.T, b *broker.Broker, name, words string) {
 	t.Helper()
 	c, err := restclient.New("http://"+b.HTTPAddress(), restclient.Options{})

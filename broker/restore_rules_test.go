@@ -379,7 +379,7 @@ func TestWhatTheTailCompactedAwayComesBack(t *testing.T) {
 	}
 }
 
-// A pattern means what the other side mirrored, whether there is a record of it here or not.
+// A pattern selects the topics that the other cluster mirrored, also those without a mirror record on this one.
 func TestRestoreByPattern(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
@@ -472,7 +472,7 @@ func TestRestoreOverALinkThatWasMadeAgain(t *testing.T) {
 		t.Errorf("the quarantine has %q", got)
 	}
 
-	// And the other way, over one more link: now A is what was a mirror.
+	// Now the other direction, over another link: A is the former mirror.
 	a.unlink()
 	b.unlink()
 	a.link(b, b.link(a, "", nil), nil)
@@ -546,7 +546,7 @@ func TestASourceIsRestoredFromTheMirrorOfItsMirror(t *testing.T) {
 	same(t, a, c, "t", 2)
 }
 
-// TestNoRestoreWhereTheOriginIsAnother wants a new link to restore nothing that was not mirrored from this very topic.
+// A new link restores a topic only from a former mirror of this topic.
 func TestNoRestoreWhereTheOriginIsAnother(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)

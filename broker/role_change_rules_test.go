@@ -28,7 +28,7 @@ func (s *site) alter(name, value string) {
 	s.must(s.rest.AlterLinkConfigs(within(s.t), "ab", []api.AlterConfig{{Name: name, Value: &value}}, rest.Do))
 }
 
-// unfinishedReversal is a reversal in the middle: A is frozen with records that B has not got, because B's link is paused.
+// unfinishedReversal starts a reversal that cannot finish: A is read-only with records that B lacks, because B's link is paused.
 func unfinishedReversal(t *testing.T, verb string) (a, b *site) {
 	t.Helper()
 	a, b = twoSites(t)
@@ -69,7 +69,7 @@ func (s *site) transition(topic, text string) {
 	})
 }
 
-// refused wants a command to be refused with words.
+// refused expects a command to fail with these words.
 func (s *site) refused(verb, topic string, words ...string) {
 	s.t.Helper()
 	one := s.order(verb, rest.Do, topic)[0]
@@ -277,7 +277,7 @@ func TestAMirrorOfAMirrorIsNotReversed(t *testing.T) {
 	}
 	_, err := a.rest.CreateMirror(within(t), "chain", api.CreateMirrorRequest{SourceTopicName: "t", MirrorTopicName: "x_t", Configs: []api.ConfigData{}})
 	if err != nil {
-		return // a loop back to the cluster of the topic is refused when it is made
+		return // a mirror topic that would close a loop is refused
 	}
 	done, err := a.rest.Order(within(t), "chain", "reverse-and-start-mirror", api.AlterMirrorsRequest{MirrorTopicNames: []string{"x_t"}}, rest.Do)
 	a.must(err)
@@ -367,7 +367,7 @@ func TestReverseUnderAPrefix(t *testing.T) {
 	b.must(b.put("usa_t", 1, 3, "second"))
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 5)
-	// And a restore of what the prefix was put before.
+	// A topic whose mirror has a prefix can be restored too.
 	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 1, 1, "cut off"))
@@ -403,7 +403,7 @@ func TestAReversalSyncsGroupOffsets(t *testing.T) {
 	a.status("t", "ACTIVE")
 }
 
-// again ends the site's broker and starts it on the same directory and port, after what is done to the directory meanwhile.
+// again stops the site's broker, changes its directory, and starts it on the same port.
 func (s *site) again(meanwhile ...func()) {
 	s.t.Helper()
 	s.kgo.Close()
@@ -443,8 +443,8 @@ func TestAReversalGoesOnAfterARestartOfBothSides(t *testing.T) {
 	same(t, a, b, "t", 2)
 }
 
-// A restore that cannot go on is ended by failover, also once the tail is cut off: what is in the quarantine stays there.
-// Rule R4: a freeze that arrives when its reversal is over, or never was, changes nothing.
+// A failover ends a blocked restore, even after the truncation, and the quarantine topic stays. A freeze for a finished or unknown
+// reversal changes nothing (rule R4).
 func TestALateFreezeIsNotObeyed(t *testing.T) {
 	t.Parallel()
 	a, b := unfinishedReversal(t, "reverse-and-start-mirror")
@@ -533,7 +533,7 @@ func TestFailoverAfterTheHandOverNeedsForceWithoutTheMirror(t *testing.T) {
 	a.must(a.put("t", 2, 1, "alone"))
 }
 
-// A second mirror of the source goes on through the reversal, as a mirror of a mirror, and follows the new source's records.
+// A second mirror of the source continues through the reversal, and gets the records of the new source through the old one.
 func TestASecondMirrorContinuesDuringAReversal(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)
@@ -609,7 +609,7 @@ func TestACompletedReversalIsNotConfusedWithTheNext(t *testing.T) {
 	b.refuses("t")
 }
 
-// Rule X3: what a failover could lose is known, and grows, though the broker was started again while the source is dead.
+// The RPO stays known and grows after a restart while the source is down (rule X3).
 func TestRPOIsKnownAfterARestartWithADeadSource(t *testing.T) {
 	t.Parallel()
 	a, b := twoSites(t)

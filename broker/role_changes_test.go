@@ -112,7 +112,7 @@ func (s *site) must(err error) {
 	}
 }
 
-// order gives a verb and returns what it answered about each topic.
+// order sends a command and returns the result for each topic.
 func (s *site) order(verb string, mode rest.Mode, topics ...string) []api.AlteredMirror {
 	s.t.Helper()
 	done, err := s.rest.Order(within(s.t), "ab", verb, api.AlterMirrorsRequest{MirrorTopicNames: topics}, mode)
@@ -152,7 +152,7 @@ func (s *site) follow(source *site) {
 	s.must(err)
 }
 
-// stored waits until the record that is stored of a mirror is as wanted: orders go by that, which what is shown may run ahead of.
+// stored waits for a stored mirror record. Commands use this record, which can be behind the displayed state.
 func (s *site) stored(topic string, wanted func(*meta.Mirror) bool) {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(within(s.t))
@@ -220,7 +220,7 @@ func (s *site) values(topic string, partition int32) []string {
 	}
 }
 
-// same wants the same records on both sides.
+// same expects equal records on both clusters.
 func same(t *testing.T, a, b *site, topic string, partitions int32) {
 	t.Helper()
 	for p := range partitions {
@@ -260,8 +260,7 @@ func TestReverseAndStartSwapsSourceAndMirror(t *testing.T) {
 	same(t, a, b, "t", 3)
 }
 
-// split makes the usual disaster: topic t is mirrored from A to B, B is failed over while A goes on, and both are written to. Both
-// have 5 records; A gets 3 more, B 4.
+// split mirrors 5 records of topic t from A to B and fails B over. Then A gets 3 more records, and B gets 4.
 func split(t *testing.T, a, b *site, partitions int32) {
 	t.Helper()
 	a.create("t", partitions)
@@ -274,7 +273,7 @@ func split(t *testing.T, a, b *site, partitions int32) {
 	b.must(b.put("t", partitions, 4, "only B"))
 }
 
-// quarantined finds the topic that keeps what a restore cut off.
+// quarantined finds the quarantine topic of a restore.
 func (s *site) quarantined(topic string) string {
 	s.t.Helper()
 	all, err := kadm.NewClient(s.kgo).ListTopics(within(s.t))

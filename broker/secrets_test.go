@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// everything is what was written to it; brokers log from many goroutines.
+// everything collects a log that many goroutines write.
 type everything struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -76,7 +76,7 @@ func newSecretWorld(t *testing.T) *secretWorld {
 	return w
 }
 
-// call sends a REST request, remembers what was answered, and returns the status.
+// call sends a REST request, keeps the response, and returns its status.
 func (w *secretWorld) call(method, path, body string, change ...func(*http.Request)) int {
 	w.t.Helper()
 	path = strings.ReplaceAll(path, "{c}", "/kafka/v3/clusters/"+w.b.ClusterID())
@@ -117,7 +117,7 @@ func (w *secretWorld) plant() {
 	want(201, w.call("POST", "{c}/links?link_name=one&validate_link=false", link(jaas, scramSHA)))
 	want(201, w.call("POST", "{c}/links?link_name=two&validate_link=false", link(config("sasl.mechanism", "OAUTHBEARER"), config("sasl.oauthbearer.token.endpoint.url", "http://127.0.0.1:1/token"),
 		config("sasl.oauthbearer.client.credentials.client.id", "id"), config("sasl.oauthbearer.client.credentials.client.secret", planted["a link's token"]))))
-	// These are refused: the words must not hold what was refused.
+	// These are refused. The errors must not contain the values.
 	want(400, w.call("POST", "{c}/links?link_name=three&validate_link=false", link(jaas, scramSHA, config("ssl.keystore.location", "/no/such/file"), config("ssl.key.password", planted["a link's key"]))))
 	want(400, w.call("POST", "{c}/links?link_name=four&validate_link=false", link(config("sasl.jaas.config", planted["a link"]), scramSHA)))
 	want(400, w.call("POST", "{c}/links?link_name=five", link(jaas, scramSHA)))

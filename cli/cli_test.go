@@ -455,7 +455,7 @@ func TestAPatternThatFitsNothingFails(t *testing.T) {
 	}
 }
 
-// TestWhatIsSaidIsOneObjectForPrograms: a command that has no data says in JSON and YAML what it says to people.
+// A command without data prints its message as one JSON or YAML object.
 func TestWhatIsSaidIsOneObjectForPrograms(t *testing.T) {
 	_, url := aCluster(t)
 	ok(t, url, "topic", "create", "t")
@@ -587,7 +587,7 @@ func TestAMirrorsFaultIsSaidOnce(t *testing.T) {
 	}
 }
 
-// TestNamesOfOtherTools shows that the name of the program decides what it is.
+// The name of the program decides which commands it has.
 func TestNamesOfOtherTools(t *testing.T) {
 	_, url := aCluster(t)
 	for _, row := range []struct{ program, args, want string }{

@@ -15,7 +15,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write testdata/import/*.txt again")
 
-// importCases are files and what they are read with; what is printed stands in a file beside each.
+// importCases are input files with their flags. The expected output is in a file beside each.
 var importCases = []struct{ file, flags, golden string }{
 	{"active-passive.properties", "", "active-passive"},
 	{"active-active.properties", "--target west", "active-active-west"},

@@ -34,7 +34,7 @@ func TestNoAnswerSaysWhichURLAndHowToSetIt(t *testing.T) {
 	}
 }
 
-// served runs `hawser serve` with the arguments and answers what the hook was given.
+// served runs `hawser serve` with the arguments, and returns the options that it passes on.
 func served(t *testing.T, args ...string) (cli.ServeOptions, string, int) {
 	t.Helper()
 	var got cli.ServeOptions
@@ -175,7 +175,7 @@ func TestModesOfALink(t *testing.T) {
 	}
 }
 
-// configsOf is what was set, secrets included.
+// configsOf returns the configs that were set, including secrets.
 func configsOf(t *testing.T, c *resttest.Cluster, name string) map[string]string {
 	t.Helper()
 	entries, err := c.Links.Configs(name)

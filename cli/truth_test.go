@@ -63,7 +63,7 @@ func TestTheMirrorsNameAloneIsNotEnoughWithAPrefix(t *testing.T) {
 	}
 }
 
-// TestWaitForAReversalAndARestore: both go on after they were accepted, and may end without success.
+// A reversal and a restore continue after their commands were accepted, and can still fail.
 func TestWaitForAReversalAndARestore(t *testing.T) {
 	for _, row := range []struct {
 		verb, pending, end string

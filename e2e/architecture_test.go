@@ -318,7 +318,7 @@ func (w *pair) gone(topics ...string) {
 	}
 }
 
-// TestManyUpdatesOfALink alters a link over and over, kills the broker in between, and wants to find what was stored last.
+// TestManyUpdatesOfALink alters a link many times and kills the broker in between. The last stored configs must survive.
 func TestManyUpdatesOfALink(t *testing.T) {
 	changes := 300
 	if n, err := strconv.Atoi(os.Getenv("HAWSER_CHANGES")); err == nil {
@@ -387,7 +387,7 @@ func TestSourceBrokersGetNewAddresses(t *testing.T) {
 	}
 }
 
-// TestIndependentRetentionKeepsWhatTheSourceRemoves leaves retention out of what a link syncs: the mirror has its own, and a log start of its own.
+// If a link does not sync retention configs, the mirror topic has its own retention and log start.
 func TestIndependentRetentionKeepsWhatTheSourceRemoves(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), map[string]string{
 		"topic.config.sync.include": "max.message.bytes,cleanup.policy,message.timestamp.type,message.timestamp.difference.max.ms,min.compaction.lag.ms,max.compaction.lag.ms",

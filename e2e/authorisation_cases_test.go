@@ -2,9 +2,8 @@
 
 package e2e
 
-// authorisationCase is one request of the matrix. Its text is the request's fields as JSON. Names that begin with mx- are
-// those that rights are granted on; on hidden ones there never is a right. In mx-del-N and mx-gd-N the N is another number in
-// each request, and the topic, or the group with a commit, is made before. A topic named id:x is asked for by x's id.
+// authorisationCase is one request of the matrix, with its fields as JSON. Only names that begin with mx- get ACLs. In mx-del-N and
+// mx-gd-N, N differs for each request, and the topic or group is created first. The name id:x stands for the id of topic x.
 type authorisationCase struct {
 	name    string
 	key     int16

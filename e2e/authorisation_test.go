@@ -254,13 +254,13 @@ func (m *rightsMatrix) complete(v reflect.Value) {
 }
 
 var (
-	// labels are the fields that say what an answer is about.
+	// labels are the fields that name the resource of a response.
 	labels   = []string{"Topic", "Group", "Name", "ResourceName", "TransactionalID", "Key", "CoordinatorKey"}
 	numbered = regexp.MustCompile(`-[0-9]+$`)
 	ours     = regexp.MustCompile(`^(mx-|hidden-)|^1?$`)
 )
 
-// told is the codes in an answer, level by level, with what each is about. Parts are sorted: their order is nobody's promise.
+// told lists the error codes at each level of a response, with their resources. They are sorted, because the protocol defines no order.
 func (m *rightsMatrix) told(v reflect.Value) string {
 	var head, below []string
 	for i := range v.NumField() {
@@ -306,7 +306,7 @@ func (m *rightsMatrix) told(v reflect.Value) string {
 	return ""
 }
 
-// answers is what came of a case, by set of rights.
+// answers has the results of a case for each set of permissions.
 type answers map[string]map[string]string
 
 func (m *rightsMatrix) run() answers {
@@ -419,7 +419,7 @@ func TestAuthorisation_RecordKafka(t *testing.T) {
 	}
 }
 
-// TestAuthorisation_AsKafka asks hawser the same, and wants the same codes at every level.
+// TestAuthorisation_AsKafka sends the same requests to hawser, and expects the same codes at every level.
 func TestAuthorisation_AsKafka(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(authorisationFile)

@@ -89,7 +89,7 @@ func badTopics() []bad {
 	}
 }
 
-// badConfigs are configs of what is not there, and values that cannot be.
+// badConfigs has invalid values, and configs of resources that do not exist.
 func badConfigs() []bad {
 	describe := func(kind kmsg.ConfigResourceType, name string) kmsg.Request {
 		return at(4, kmsg.NewPtrDescribeConfigsRequest(), func(rq *kmsg.DescribeConfigsRequest) {

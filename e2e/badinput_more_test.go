@@ -36,7 +36,7 @@ func badFetches(id kafka.TopicID) []bad {
 	}
 }
 
-// badReads are questions about what is not there.
+// badReads reads resources that do not exist.
 func badReads() []bad {
 	topicPartition := func(topic string, partition int32, ms int64) kmsg.Request {
 		return at(7, kmsg.NewPtrListOffsetsRequest(), func(rq *kmsg.ListOffsetsRequest) {

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// badRows is the table. client reads what the rows must name rightly to be wrong elsewhere.
+// badRows returns all cases. It uses client to look up the valid parts of their requests.
 func badRows(t *testing.T, client *kgo.Client) []bad {
 	t.Helper()
 	_, id, _, err := leader(testContext(t), client, "bad-input", 0)

@@ -33,9 +33,9 @@ type bad struct {
 	rq    kmsg.Request
 	// want is the code of the answer, by Kafka's name, or closed.
 	want string
-	// words is what the answer must say, or, where the connection is closed, the log.
+	// words must be in the response, or in the log if the connection is closed.
 	words string
-	// kafka is what Apache Kafka 4.1 answers where it is not want; unasked where it is not asked.
+	// kafka is the code of Apache Kafka 4.1 if it differs from want. With unasked, Kafka does not get the request.
 	kafka string
 	login bool // goes to the listener for logins
 }
@@ -223,7 +223,7 @@ func (l *latencies) take() (p99 time.Duration, n int, errs []error) {
 	return p99, n, errs
 }
 
-// badWorld makes what the rows speak of.
+// badWorld creates the resources that the cases use.
 func badWorld(t *testing.T, client *kgo.Client) {
 	t.Helper()
 	createOn(t, client, "bad-input", []int32{1}, map[string]string{"message.timestamp.after.max.ms": "3600000", "message.timestamp.before.max.ms": "1000000000000", "max.message.bytes": "1048588"})
@@ -292,7 +292,7 @@ func TestBadInputMakesNothing(t *testing.T) {
 	}
 }
 
-// logReader reads what a log grows by.
+// logReader reads the new lines of a log.
 type logReader struct {
 	path string
 	from int
@@ -306,7 +306,7 @@ func (l *logReader) more() []byte {
 	return fresh
 }
 
-// says reports whether the log has a line like that now. After twenty closed connections it bounds what it writes of them.
+// says reports whether the log has such a line. The broker logs only the first 20 closed connections.
 func (l *logReader) says(words string) bool {
 	if l.fed++; l.fed > 20 {
 		return true
@@ -320,7 +320,7 @@ func (l *logReader) says(words string) bool {
 	return false
 }
 
-// TestBadInputIsAnsweredAsKafka puts the rows to Apache Kafka 4.1 and wants the codes that the table names.
+// TestBadInputIsAnsweredAsKafka checks the codes of the table against Apache Kafka 4.1.
 func TestBadInputIsAnsweredAsKafka(t *testing.T) {
 	k := SharedKafka(t)
 	client := Client(t, k.Bootstrap())

@@ -26,8 +26,7 @@ func keyed(topic, value string, keys ...string) []*kgo.Record {
 	return records
 }
 
-// TestCursorAtABatchWhoseLastRecordsWereCompactedAway mirrors a batch of ten
-// offsets that holds seven records: the cursor must go on behind the tenth.
+// A compacted batch has 10 offsets and 7 records. Mirroring must continue after the tenth offset.
 func TestCursorAtABatchWhoseLastRecordsWereCompactedAway(t *testing.T) {
 	w := newPair(t)
 	topic := "c01"
@@ -77,7 +76,7 @@ func fetchesOf(proxies []*Proxy) int64 {
 	return n
 }
 
-// TestSourceTrimsWhileTheMirrorIsBehind wants the log start to follow without any more data.
+// The log start of a mirror follows its source even without new records.
 func TestSourceTrimsWhileTheMirrorIsBehind(t *testing.T) {
 	w := newPair(t)
 	topic := "c02"
@@ -344,7 +343,7 @@ func pollOffsets(t *testing.T, client *kgo.Client, n int) []int64 {
 	return offsets
 }
 
-// TestOffsetZeroIsARealCommit wants a group that committed 0 to read everything, whatever its reset policy.
+// A group that committed offset 0 reads everything, with any reset policy.
 func TestOffsetZeroIsARealCommit(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), allGroups("c22-"))
 	topic := "c22"

@@ -147,7 +147,7 @@ func outages(t *testing.T, etcd *etcdServer, server, parameters string) {
 	}
 }
 
-// breaks has a fault last, and wants what the test promises.
+// breaks keeps a fault for some time, and checks the broker during and after it.
 func (o *outage) breaks(name string, fails bool, cause string, lasts time.Duration, begin, end func()) {
 	o.t.Helper()
 	begun := time.Now()

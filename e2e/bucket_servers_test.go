@@ -27,7 +27,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// onBucket writes records, loses the disk, and wants them to be there.
+// onBucket checks that records survive the loss of the disk.
 func onBucket(t *testing.T, store string, env ...string) {
 	t.Helper()
 	keepsRecords(t, startHawserIn(t, env, "--set", "hawser.metadata.endpoints="+startEtcd(t).Address, "--set", "hawser.store.flush.interval.ms=20", "--store", store))

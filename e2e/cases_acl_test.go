@@ -148,8 +148,7 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 	t.Logf("refused %d times", tries.Load())
 }
 
-// TestSourceWithoutAnAuthorizer asks a source for ACLs that has none: the task says so with one code and seldom in the log, and
-// everything else goes on.
+// If the source has no authorizer, the ACL task shows one error code and seldom logs it. All other work continues.
 func TestSourceWithoutAnAuthorizer(t *testing.T) {
 	t.Parallel()
 	k := SharedKafka(t)
@@ -198,7 +197,7 @@ func TestSourceWithoutAnAuthorizer(t *testing.T) {
 	}
 }
 
-// aclKinds is what may stand in an ACL on a resource of each type: its operations, as Kafka has them.
+// aclKinds has the operations that Kafka allows for each resource type.
 var aclKinds = []struct {
 	kind       kmsg.ACLResourceType
 	name       string
@@ -251,7 +250,7 @@ func everyACL(t *testing.T, client *kgo.Client, principal string) int {
 	return len(rq.Creations)
 }
 
-// describedACLs lists what a request finds, a line each, sorted.
+// describedACLs returns the matching ACLs as sorted lines.
 func describedACLs(t *testing.T, client *kgo.Client, rq *kmsg.DescribeACLsRequest) []string {
 	t.Helper()
 	rs, err := rq.RequestWith(testContext(t), client)
@@ -275,8 +274,7 @@ func aclsOf(principal string) *kmsg.DescribeACLsRequest {
 	return rq
 }
 
-// TestEveryKindOfACLFollowsWithinTheFilters makes an ACL of each kind at the source. Links with different filters must copy what a stock
-// Kafka finds for the same filter, and nothing else.
+// The source has an ACL of each kind. A link copies exactly the ACLs that a stock Kafka finds for its filter.
 func TestEveryKindOfACLFollowsWithinTheFilters(t *testing.T) {
 	t.Parallel()
 	source := Client(t, GuardedKafka(t).Bootstrap())
@@ -368,7 +366,7 @@ func TestACLsUnderAPrefixEndToEnd(t *testing.T) {
 	}
 }
 
-// TestWritingIsRefusedAsReadOnly: what a synced WRITE allows counts after failover, without another ACL.
+// A synced WRITE permission takes effect after the failover, without another ACL.
 func TestWritingIsRefusedAsReadOnly(t *testing.T) {
 	t.Parallel()
 	source := Client(t, GuardedKafka(t).Bootstrap())

@@ -111,7 +111,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 		t.Errorf("the topic that was there ends at %d", end)
 	}
 
-	// A name by itself takes what a filter for all leaves out; bad filters change nothing.
+	// A filter with a name includes resources that a filter for all leaves out. Invalid filters change nothing.
 	h.alter("plain", map[string]string{"auto.create.mirror.topics.filters": topicFilters("+*", "+_schemas")})
 	if rs, err := kadm.NewClient(here).DeleteTopics(testContext(t), "taken"); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
@@ -160,7 +160,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 	logged(t, h, longer)
 }
 
-// logged wants the log to be quiet about something that goes wrong again in each round.
+// logged checks that an error of each run is not logged each time.
 func logged(t *testing.T, h *Hawser, about string) {
 	t.Helper()
 	text, err := os.ReadFile(h.logPath())

@@ -23,8 +23,7 @@ import (
 // xerial is how snappy streams of Java clients begin; others write a block as it is.
 var xerial = []byte("\x82SNAPPY\x00")
 
-// TestCodecsAreKeptWhateverTheMirrorsOwnIs: compression.type of a mirror says nothing of what is mirrored, and counts
-// from the moment on that its own producers write.
+// The compression.type of a mirror topic does not change mirrored batches. It applies to producers after the failover.
 func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 	w := newPair(t)
 	java := func(t *testing.T, k *Kafka, topic string, _ int) {
@@ -80,8 +79,8 @@ func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 	}
 }
 
-// TestChangeToDeleteWhileTheMirrorCompacts: the cleaner is busy when the source's policy changes; what the source
-// has afterwards the mirror has too, and compacting again works.
+// The source changes to cleanup.policy=delete during a compaction of the mirror. The mirror keeps all records of the source, and can be
+// compacted again later.
 func TestChangeToDeleteWhileTheMirrorCompacts(t *testing.T) {
 	keys := envInt("HAWSER_COMPACTED_KEYS", 20_000)
 	w := newPairTo(t, SharedKafka(t), fastLink, "--set", "log.cleaner.backoff.ms=50", "--set", "log.cleaner.io.max.bytes.per.second=2000000")
@@ -159,8 +158,7 @@ func describedConfig(t *testing.T, client *kgo.Client, topic, name string) strin
 	return ""
 }
 
-// TestCoordinatorsAreAmongTheBrokersOfTheMetadata: for 300 groups, while the broker restarts, whoever is named is
-// one of the brokers that the metadata shows, at the same address.
+// The coordinator of each of 300 groups is a broker of the metadata, at the same address, also during restarts.
 func TestCoordinatorsAreAmongTheBrokersOfTheMetadata(t *testing.T) {
 	h := StartHawser(t)
 	ctx, stop := context.WithCancel(t.Context())
@@ -258,7 +256,7 @@ func TestTwentyCompactedTopicsAreEqualByTheRule(t *testing.T) {
 		produce(t, source, all...)
 		for i := range topics {
 			WaitCaughtUp(t, source, mirror, name(i), 1, time.Minute)
-			sameByTheRule(t, source, mirror, name(i)) // the cleaners go on meanwhile
+			sameByTheRule(t, source, mirror, name(i)) // compaction continues meanwhile
 		}
 	}
 	cleanerRests(t, h)

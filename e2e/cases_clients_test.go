@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestConsumersGoOnOverPromote lets readers of a mirror (franz-go, kcat, Java, Sarama) read on into what is produced here.
+// Consumers of a mirror topic (franz-go, kcat, Java, Sarama) continue with the records that are produced after its promotion.
 func TestConsumersGoOnOverPromote(t *testing.T) {
 	w := newPair(t)
 	topic := "c63"
@@ -88,7 +88,7 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 	}
 }
 
-// saramaReader gives a partition's records, as Sarama reads what is committed.
+// saramaReader reads the committed records of a partition with Sarama.
 func saramaReader(t *testing.T, bootstrap, topic string, partition int32, from int64) <-chan *sarama.ConsumerMessage {
 	t.Helper()
 	config := saramaConfig(sarama.V4_1_0_0)

@@ -324,7 +324,7 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 		}))
 		return last
 	}
-	// What the last commits and creations led to is written within a moment; then all is quiet.
+	// The writes for the last commits and creations end soon. Then the broker must be idle.
 	quiet := 0
 	last := written()
 	window := time.Duration(envInt("HAWSER_IDLE_SECONDS", 4)) * time.Second

@@ -28,8 +28,8 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestWhyASourceCannotBeUsed makes links to what is no source, or not the one that was meant: each is refused in time, with a
-// code and words of its own. Unchecked, a link is made all the same and heals.
+// A link to an unusable or wrong source is refused in time, with an error for each cause. Without the check, the link is created and
+// recovers later.
 func TestWhyASourceCannotBeUsed(t *testing.T) {
 	t.Parallel()
 	k := GuardedKafka(t)

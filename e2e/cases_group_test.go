@@ -15,8 +15,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestOneSourceBrokerAway hides one broker of the source from the link: groups that another one coordinates go on, the rest
-// come back with it by themselves, and so does the task.
+// While one source broker is unreachable, the groups of other coordinators are synced. The rest and the task recover when it returns.
 func TestOneSourceBrokerAway(t *testing.T) {
 	const groups = 30
 	topic := again("c26")
@@ -87,7 +86,7 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	t.Logf("%d groups with a broker that is away, %d with others, which were in sync after %v", len(away), len(here), took.Round(time.Millisecond))
 }
 
-// TestDeletedGroupsAndOffsets deletes an offset and then its group at the source: what was known stays here, and other groups go on.
+// The source deletes an offset and then its group. The synced offsets stay, and other groups are still synced.
 func TestDeletedGroupsAndOffsets(t *testing.T) {
 	topic := again("c27")
 	other, stranger, g1, g2 := topic+"-other", topic+"-not-mirrored", topic+"-g1", topic+"-g2"

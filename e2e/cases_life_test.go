@@ -95,7 +95,7 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 	}
 }
 
-// refusedDeletion wants the link not to be deleted, and the mirrors to be named that keep it.
+// refusedDeletion expects the deletion of a link to fail with the names of its mirror topics.
 func (h *Hawser) refusedDeletion(link string, mirrors ...string) {
 	h.t.Helper()
 	status, body := h.Call("DELETE", h.path("/links/%s", link), nil)

@@ -67,7 +67,7 @@ func startChaosLoad(t *testing.T, bootstrap string, seed uint64, pace time.Durat
 	return l
 }
 
-// client is one that goes on until the load ends.
+// client returns a client that runs until the load ends.
 func (l *chaosLoad) client(options ...kgo.Opt) *kgo.Client {
 	options = append([]kgo.Opt{kgo.SeedBrokers(splitComma(l.bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordRetries(1_000_000), kgo.RequestTimeoutOverhead(5 * time.Second),
@@ -173,7 +173,7 @@ func (l *chaosLoad) commit(client int, rng *rand.Rand) {
 	}
 }
 
-// transact writes to all partitions of a topic together, and aborts some of it. After an error, it goes on with a new client.
+// transact writes transactions to all partitions of a topic, and aborts some. After an error, it uses a new client.
 func (l *chaosLoad) transact(client int, rng *rand.Rand) {
 	for n := 0; l.ctx.Err() == nil; {
 		cl := l.client(kgo.TransactionalID(fmt.Sprint("chaos ", client)), kgo.DefaultProduceTopic("pairs"), kgo.TransactionTimeout(20*time.Second),
@@ -186,7 +186,7 @@ func (l *chaosLoad) transact(client int, rng *rand.Rand) {
 	}
 }
 
-// transaction writes and ends one. It reports whether the client can go on.
+// transaction writes and ends one transaction. It reports whether the client is still usable.
 func (l *chaosLoad) transaction(cl *kgo.Client, name string, abort bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*chaosRequest)
 	defer cancel()

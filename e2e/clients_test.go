@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// reading is what a client read of one topic, and where it stood at the end.
+// reading has the records that a client read from a topic, and its final positions.
 type reading struct {
 	records   []string        // a line each
 	positions map[int32]int64 // of each partition; nil for a client that does not tell
@@ -119,7 +119,7 @@ func franzReads(t *testing.T, bootstrap string, all []shape) map[string]reading 
 	return found
 }
 
-// nothing wants a reader from the start to get no record and no error.
+// nothing expects no record and no error for a reader from the start.
 func nothing(t *testing.T, bootstrap, topic string, partition int32) {
 	t.Helper()
 	client := Client(t, bootstrap, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}))
@@ -168,7 +168,7 @@ func kcat(t *testing.T, bootstrap, topic string) string {
 // kcatRecordEnd ends what kcat prints of a record: header values may hold any single byte.
 const kcatRecordEnd = "#end of record#\n"
 
-// kcatSaying is kcat's records, each with the partition first, and what it says about them.
+// kcatSaying returns the records that kcat prints, each after its partition, and its messages.
 func kcatSaying(t *testing.T, bootstrap, topic string) (records []string, said string) {
 	t.Helper()
 	cmd := exec.CommandContext(testContext(t), "kcat", "-b", bootstrap, "-C", "-t", topic, "-e", "-o", "beginning",
@@ -298,7 +298,7 @@ func python(t *testing.T, script, bootstrap string, args ...string) string {
 	return text
 }
 
-// pythonSaying is what a script prints, and what it says on stderr.
+// pythonSaying returns the standard output and the standard error of a script.
 func pythonSaying(t *testing.T, script, bootstrap string, args ...string) (text, said string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(testContext(t), 60*time.Second)

@@ -185,7 +185,7 @@ func startEvents(t *testing.T, to *Hawser, partitions int) *events {
 	return e
 }
 
-// more waits until each partition has got n more records.
+// more waits for n more records in each partition.
 func (e *events) more(n int) {
 	e.t.Helper()
 	counts := func() (list []int) {
@@ -217,7 +217,7 @@ func (e *events) stop() (sent int) {
 	return sent
 }
 
-// check wants each acknowledged record once, in order.
+// check expects each acknowledged record once, in order.
 func (e *events) check(records []*kgo.Record) {
 	e.t.Helper()
 	last := map[int32]int{}

@@ -35,8 +35,8 @@ type written struct {
 	value  string // "" for a tombstone
 }
 
-// TestCompactionWithKills updates keys over and over, in aborted transactions too, kills the broker meanwhile, and
-// wants the newest record of each key at its offset, before and after the mirror of it has compacted by itself.
+// TestCompactionWithKills updates keys, also in aborted transactions, and kills the broker meanwhile. The topic and its mirror must keep
+// the newest record of each key at its offset.
 func TestCompactionWithKills(t *testing.T) {
 	updates, keys := envInt("HAWSER_COMPACT_UPDATES", 1_000_000), envInt("HAWSER_COMPACT_KEYS", 10_000)
 	h := StartHawser(t, "--set", "log.cleaner.backoff.ms=50")

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestConsole_ExplainsWrongInput fills in forms wrongly, and wants a message that says what is wrong.
+// TestConsole_ExplainsWrongInput fills in forms wrongly, and expects messages that name the mistakes.
 func TestConsole_ExplainsWrongInput(t *testing.T) {
 	t.Parallel()
 	src, h := StartHawser(t), StartHawser(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

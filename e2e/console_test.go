@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// atConsole runs the console's scripts, as the broker serves them, over a page of its own: a person gives a command to a topic there, and
-// says yes. It is what the page said before, what it asked, and what it said once it said awaited.
+// atConsole runs the scripts of the console, gives a command to a topic and confirms it. It returns the text of the page before, the
+// question, and the text when it contains awaited.
 func atConsole(t *testing.T, h *Hawser, command, topic, awaited string) (before, asked, after string) {
 	t.Helper()
 	cmd := exec.CommandContext(testContext(t), "node", "testdata/console.js", h.HTTP, command, topic, awaited)
@@ -23,7 +23,7 @@ func atConsole(t *testing.T, h *Hawser, command, topic, awaited string) (before,
 	return before, asked, after
 }
 
-// says wants words in what a page said.
+// says expects words in the text of a page.
 func says(t *testing.T, when, said string, words ...string) {
 	t.Helper()
 	for _, word := range words {

@@ -13,7 +13,7 @@ import (
 	page "github.com/hawserio/hawser/console"
 )
 
-// TestConsole_ShowsUnknownNumbersAsUnknown has the console draw what a server says of a source that fails.
+// TestConsole_ShowsUnknownNumbersAsUnknown checks the console while a source fails.
 func TestConsole_ShowsUnknownNumbersAsUnknown(t *testing.T) {
 	t.Parallel()
 	now := time.Now()

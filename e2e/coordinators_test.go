@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// rawTalk is one connection on which requests of any version are sent, and what was answered.
+// rawTalk sends requests of any version over one connection, and keeps the responses.
 type rawTalk struct {
 	t       *testing.T
 	address string
@@ -198,9 +198,8 @@ func (c *rawTalk) ready() {
 	c.until(init, 4)
 }
 
-// The APIs of groups, of transactions and of records answer as Apache Kafka does: the same requests, in all their versions,
-// right and wrong, to both. What differs on purpose is not asked: a group that was refused its only member is not kept here,
-// and what was decided is shown at once, where Kafka shows it when its log has caught up.
+// Hawser and Apache Kafka get the same valid and invalid requests about groups, transactions and records, in all versions, and must
+// respond alike. Two differences are left out: hawser keeps no group whose only member was refused, and shows decisions sooner.
 func TestGroupsAndTransactionsAnswerAsKafkaDoes(t *testing.T) {
 	k := NewKafka(t, KafkaOptions{Brokers: 1})
 	h := StartHawser(t)

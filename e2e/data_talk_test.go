@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// dataTalk is what is asked of the records of one partition, and of one that has none: what producers hear of their sequences, times,
-// epochs, ranges, sessions, and where the log starts.
+// dataTalk sends requests about sequences, timestamps, epochs, ranges, sessions and the log start, to a partition with records and an
+// empty one.
 func dataTalk(c *rawTalk) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()

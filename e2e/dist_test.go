@@ -21,8 +21,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestDist_PackageRuns makes what is released for this machine, unpacks the Debian package into a directory and walks
-// a newcomer's path with what is in it: three commands to the first mirrored record of a stock Kafka.
+// TestDist_PackageRuns builds and unpacks the Debian package, and uses it to mirror a stock Kafka with three commands.
 func TestDist_PackageRuns(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		t.Skip("this machine has no dpkg-deb")

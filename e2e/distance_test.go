@@ -35,8 +35,8 @@ func farTwins(t *testing.T, roundTrip time.Duration) (twins, [2]*distance.Line) 
 	return w, lines
 }
 
-// TestDistance_ReversalBlocksProducersForThreeRoundTrips has a producer beside each cluster, and a group that commits. What the same machine
-// takes without a distance comes on top.
+// TestDistance_ReversalBlocksProducersForThreeRoundTrips has a producer at each cluster, and a group that commits. The limit includes the
+// time without a distance.
 func TestDistance_ReversalBlocksProducersForThreeRoundTrips(t *testing.T) {
 	const topic = "far"
 	w, lines := farTwins(t, 0)

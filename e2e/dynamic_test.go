@@ -39,8 +39,7 @@ var (
 	perListener = []string{"ssl.", "sasl."}
 )
 
-// TestDynamicConfigs_AsKafka walks what a running Kafka says can be changed while it runs. Each is taken here, acting or with words
-// that it has no effect, or it is refused with words.
+// Each dynamic config of Kafka takes effect in hawser, or hawser says that it has no effect or why it is refused.
 func TestDynamicConfigs_AsKafka(t *testing.T) {
 	k := SharedKafka(t)
 	h := StartHawser(t)

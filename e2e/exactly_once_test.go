@@ -22,7 +22,7 @@ type watched struct {
 	said func(prefix string) []string
 }
 
-// startWatched runs a program until it is stopped and keeps what it says.
+// startWatched runs a program until it is stopped, and keeps its output.
 func startWatched(t *testing.T, cmd *exec.Cmd) *watched {
 	t.Helper()
 	var lines []string
@@ -45,9 +45,8 @@ func startWatched(t *testing.T, cmd *exec.Cmd) *watched {
 	}}
 }
 
-// TestTransactions_ReadProcessWrite kills the broker three times under a Java program
-// that copies exactly once, and wants each input to come out once and the group's offsets
-// to be the new ones as soon as a transaction has ended.
+// TestTransactions_ReadProcessWrite kills the broker three times while a Java program copies exactly once. Each input must be copied once,
+// and the group's offsets must change as soon as a transaction ends.
 func TestTransactions_ReadProcessWrite(t *testing.T) {
 	t.Parallel()
 	const n, kills, group = 1000, 3, "copier"

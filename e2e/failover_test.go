@@ -197,7 +197,7 @@ func (f *flow) stop() {
 	<-f.done
 }
 
-// stopReport is what a failover under load took.
+// stopReport has the measurements of a failover under load.
 type stopReport struct {
 	last, all        time.Duration // from the order to the first accepted produce, on the last topic and on every one
 	producers, acked int
@@ -295,7 +295,7 @@ func (f *fresh) run(ctx context.Context, n int) {
 	}
 }
 
-// check wants each acknowledged record once, where the answer said.
+// check expects each acknowledged record once, at the offset of its response.
 func (f *fresh) check(t *testing.T, w *pair) int {
 	t.Helper()
 	_, end := Ends(t, w.mirror, f.topic, 0)
@@ -324,7 +324,7 @@ func (f *fresh) check(t *testing.T, w *pair) int {
 	return len(f.acked)
 }
 
-// isPrefix wants the mirrored part of a flow to be the records 0, 1, 2 … without a hole, and nothing mirrored after the first local record.
+// isPrefix checks that the mirrored records have no gap, and that none follows the first local record.
 func isPrefix(t *testing.T, w *pair, topic string) {
 	t.Helper()
 	_, end := Ends(t, w.mirror, topic, 0)
@@ -356,8 +356,8 @@ func isPrefix(t *testing.T, w *pair, topic string) {
 	}
 }
 
-// TestFailover_KilledRightAfterTheCommand kills hawser at once when it has taken the
-// order, again and again: the stop goes on by itself, once, to the same end.
+// TestFailover_KilledRightAfterTheCommand kills hawser as soon as it has accepted the command. After the restart, the failover must finish
+// once, at the same offset.
 func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 	const topics = 20
 	w := newPair(t)

@@ -133,8 +133,7 @@ func javaMember(properties ...string) joiner {
 	}
 }
 
-// TestEveryClientInOneGroup lets consumers of every kind, of the classic and of the consumer protocol, join one group and
-// leave it while records are written. Nothing is missed, and after each of them left the others go on.
+// Consumers of all clients and both protocols join and leave one group while records are written. No record is missed.
 func TestEveryClientInOneGroup(t *testing.T) {
 	h := StartHawser(t)
 	client := Client(t, h.Kafka)

@@ -304,8 +304,7 @@ func TestGroupOffsetAge(t *testing.T) {
 	}
 }
 
-// offsetAges commits an offset for each group and says how long after the commit was acknowledged each one was
-// committed on the mirror's cluster, as its offsets topic tells.
+// offsetAges commits an offset for each group, and measures how long each takes to reach the offsets topic of the destination.
 func offsetAges(t *testing.T, there *kadm.Client, mirror string, groups int, at int64) []time.Duration {
 	t.Helper()
 	arrivals := commitArrivals(t, mirror, groups, at)

@@ -75,7 +75,7 @@ type Hawser struct {
 	node    string    // its ID, if there are several
 }
 
-// readyLine is what serve prints on stderr once it serves.
+// readyLine is the line that serve prints on stderr when it is ready.
 var readyLine = regexp.MustCompile(`hawser ready kafka=(\S+) http=(\S+) cluster=(\S+)(?: node=(\d+))?`)
 
 // StartHawser starts a broker on an empty directory and ports of its own.

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// mostHeap is what the tests themselves may hold, in bytes; they need a tenth of it. A client in them that runs away would
-// otherwise take the machine's memory, and the kernel ends the whole run without a word on which it was.
+// mostHeap limits the memory of the tests, in bytes. They need a tenth of it. Without it, the kernel would kill the run without naming the
+// test that leaks.
 const mostHeap = 3 << 30
 
 // watchHeap ends the process with a picture of its heap once it holds more than mostHeap.
@@ -23,7 +23,7 @@ func watchHeap() {
 		if runtime.ReadMemStats(&m); m.HeapAlloc < mostHeap {
 			continue
 		}
-		debug.SetGCPercent(-1) // what allocates goes on while this writes
+		debug.SetGCPercent(-1) // the leak continues meanwhile
 		fmt.Fprintf(os.Stderr, "panic: the tests hold %d MiB, more than %d MiB, in %d goroutines\n", m.HeapAlloc>>20, mostHeap>>20, runtime.NumGoroutine())
 		_ = pprof.Lookup("heap").WriteTo(os.Stderr, 1)
 		_ = pprof.Lookup("goroutine").WriteTo(os.Stderr, 1)

@@ -20,7 +20,7 @@ import (
 	"time"
 )
 
-// pemFiles is an authority and what it signed, as PEM files below a directory: NAME.pem and NAME.key, together in NAME.both.
+// pemFiles is a certificate authority with its certificates in a directory: NAME.pem, NAME.key, and both in NAME.both.
 type pemFiles struct {
 	t    *testing.T
 	dir  string

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// clusterStart bounds the start of a stock Kafka, five times what it takes on a quiet machine.
+// clusterStart limits the start of a stock Kafka, to five times its duration on an idle machine.
 const clusterStart = 120 * time.Second
 
 // Kafka is a running stock Apache Kafka: node 1 is controller and broker, the
@@ -167,7 +167,7 @@ auto.create.topics.enable=false
 	return b.String()
 }
 
-// guard is what a broker with logins and an authorizer is configured by.
+// guard has the configs of a broker with authentication and an authorizer.
 func guard(users []plainUser) string {
 	var known strings.Builder
 	for _, u := range users {

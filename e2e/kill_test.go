@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Moments at which a kill may strike, spread over what a mirroring broker does.
+// Moments for a kill, in each kind of work of a mirroring broker.
 var moments = []string{"fetch", "append", "roll", "index", "metadata"}
 
 // TestKillWhileMirroring kills hawser with SIGKILL again and again while
@@ -109,7 +109,7 @@ func fillBulk(t *testing.T, k *Kafka, topic string, partitions int32, size int64
 	return size
 }
 
-// waitForMoment returns at once when a write of the kind is seen, or after a while with what it saw instead.
+// waitForMoment waits for a write of this kind. After a timeout, it returns the writes that it saw.
 func waitForMoment(t *testing.T, h *Hawser, moment string, proxies []*Proxy) string {
 	t.Helper()
 	if moment == "fetch" {
@@ -201,7 +201,7 @@ func eventIs(moment string, events []byte) bool {
 	return false
 }
 
-// side produces acks=all records to a plain topic of hawser and remembers what was acknowledged.
+// side produces to a regular topic with acks=all, and keeps the acknowledged records.
 type side struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -239,7 +239,7 @@ func (s *side) stop() int {
 	return len(s.acked)
 }
 
-// check reads the topic and wants each acknowledged record exactly once: the producer is idempotent.
+// check expects each acknowledged record exactly once, because the producer is idempotent.
 func (s *side) check(t *testing.T, client *kgo.Client, sent int) {
 	t.Helper()
 	if sent == 0 {

@@ -141,8 +141,8 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	SameAll(t, w.source, w.mirror, hidden, 1)
 }
 
-// hiddenTail writes records that the leader has and may not show, and wants the mirror not to have them; so does the function it returns,
-// a while later.
+// hiddenTail writes records above the high watermark of the source, and checks that the mirror lacks them. The returned function checks
+// again.
 func hiddenTail(t *testing.T, w *pair, load *kgo.Client, topic string) func() {
 	t.Helper()
 	produce(t, load, texts(topic, "hidden", 10, 20)...)
@@ -267,7 +267,7 @@ func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t, w.source, "c23-g", topic, 60)
-	commit(t, w.source, "c23-other", topic, 33) // what shows that the task went on meanwhile
+	commit(t, w.source, "c23-other", topic, 33) // this shows that the task has run meanwhile
 	waitCommitted(t, w.mirror, "c23-other", topic, 33)
 	commit(t, w.source, "c23-other", topic, 34)
 	waitCommitted(t, w.mirror, "c23-other", topic, 34)
@@ -297,7 +297,7 @@ func TestResetToAnOlderOffsetComesOver(t *testing.T) {
 	}
 }
 
-// TestPauseAndRestart wants a paused mirror to stay so, and to go on from its end.
+// A paused mirror stays paused after a restart, and resumes from its end.
 func TestPauseAndRestart(t *testing.T) {
 	w := newPair(t)
 	topic := "c59"
@@ -429,7 +429,7 @@ func TestSilentNetwork(t *testing.T) {
 	SameAll(t, w.source, w.mirror, topic, 3)
 }
 
-// TestStoppedProcess holds hawser with SIGSTOP longer than its sessions last, and lets it go on.
+// TestStoppedProcess pauses hawser with SIGSTOP until its sessions have expired.
 func TestStoppedProcess(t *testing.T) {
 	w := newPair(t)
 	topic := "c61-held"

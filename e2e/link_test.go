@@ -190,7 +190,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 		t.Errorf("on a stopped topic lg-both went to %d", got)
 	}
 
-	// The mirror is held at 100 while the source goes on.
+	// The mirror stays at 100 while the source grows.
 	h.Command("l", "pause", "l-groups")
 	eventually.Within(t, 20*time.Second, "the mirror is paused", func() (bool, string) { m := h.Mirror("l", "l-groups"); return m.Status == "PAUSED", m.Status })
 	write(t, source, "l-groups", 0, 20, "later")
@@ -293,7 +293,7 @@ func TestPauseHoldsOverARestart(t *testing.T) {
 	SameAll(t, source, mirror, "l-pause", 1)
 }
 
-// TestPromoteUnderLoadLosesNothing promotes while a producer goes on, and then stops it.
+// TestPromoteUnderLoadLosesNothing promotes while a producer writes, and then stops the producer.
 func TestPromoteUnderLoadLosesNothing(t *testing.T) {
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())

@@ -18,7 +18,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// usage is what a broker holds at a moment.
+// usage has the resources that a broker uses at one moment.
 type usage struct {
 	at                time.Duration
 	mb                float64 // resident
@@ -62,9 +62,8 @@ func TestLoadLeavesNothingBehind(t *testing.T) {
 		}
 		all.Wait()
 	}
-	load(3 * time.Second) // everything that is made once is made
-	// rested removes what was written, since each segment that retention keeps is an open file, and waits until no more than
-	// files are open, or gives up.
+	load(3 * time.Second) // one-time allocations are done
+	// rested deletes the records, because each segment is an open file. Then it waits a limited time until at most files are open.
 	rested := func(files float64) usage {
 		removeRecords(t, steady, "load", "load-txn")
 		var now usage

@@ -44,9 +44,8 @@ func TestClients_JavaSticky(t *testing.T) {
 	matrix(t, javaClient(t, "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"))
 }
 
-// matrix takes a client through its whole day: topic, records of every codec, a group
-// that grows to two members, a broker that is killed and comes back, and a new member
-// that goes on where the old ones committed.
+// matrix has a client create a topic, use every codec and form a group of two. After a kill of the broker, a new member continues at the
+// committed offsets.
 func matrix(t *testing.T, c client) {
 	t.Parallel()
 	h := StartHawser(t)
@@ -122,7 +121,7 @@ func sawAll(t *testing.T, want map[string]bool, members ...*groupMember) {
 	})
 }
 
-// noLag wants the group's committed offsets to be the partitions' ends.
+// noLag expects the committed offsets of the group at the ends of the partitions.
 func noLag(t *testing.T, h *Hawser, group, topic string) {
 	t.Helper()
 	admin := kadm.NewClient(Client(t, h.Kafka))

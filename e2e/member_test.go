@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// groupMember is a member of a consumer group that says in lines what it owns and what it
-// reads: "own P,P…" and "got P OFFSET KEY VALUE". testdata/clients/Client.java says more.
+// groupMember is a consumer that prints its partitions and records: "own P,P…" and "got P OFFSET KEY VALUE". See
+// testdata/clients/Client.java.
 type groupMember struct {
 	t       *testing.T
 	stop    func()   // commits, leaves the group and waits for the end
@@ -63,7 +63,7 @@ func (m *groupMember) String() string {
 	return words
 }
 
-// own says what the member owns from now on.
+// own reports a new assignment.
 func (m *groupMember) own(partitions []int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +122,7 @@ func joinBy(t *testing.T, line func(*groupMember, string), cmd *exec.Cmd) *group
 	out, w := io.Pipe()
 	cmd.Stdout = w
 	if cmd.Stderr == nil {
-		cmd.Stderr = w // kcat says there what it owns
+		cmd.Stderr = w // kcat prints its assignment there
 	}
 	p, err := startProcess(cmd, os.DevNull)
 	if err != nil {

@@ -73,7 +73,7 @@ func migrate(t *testing.T, how, dir string, bucket []string) (string, int) {
 	return string(out), 0
 }
 
-// migrated wants a migration to succeed.
+// migrated expects a migration to succeed.
 func migrated(t *testing.T, how, dir string, bucket []string) {
 	t.Helper()
 	out, code := migrate(t, how, dir, bucket)

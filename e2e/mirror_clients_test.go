@@ -19,9 +19,8 @@ type mirrorClient struct {
 	client                  client
 }
 
-// TestMirrorClients_FailOverAndGoOn takes each client over a disaster: it writes to a stock Kafka, a group of it reads the
-// mirror, the mirror is failed over, the client writes to the same topic here and the group goes on where it was.
-// The README's table is made of what came out: HAWSER_UPDATE=1 writes it, without that it must be what it is.
+// Each client writes to a stock Kafka, and reads the mirror topic in a group. After a failover, it writes to hawser and the group
+// continues. The results must match the table in the README. HAWSER_UPDATE=1 writes that table.
 func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	t.Parallel()
 	k := SharedKafka(t)

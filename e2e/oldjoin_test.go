@@ -91,7 +91,7 @@ func (m *oldMember) leave(ctx context.Context) error {
 	return kerr.ErrorForCode(rs.ErrorCode)
 }
 
-// oldGroupLife is what came of each step.
+// oldGroupLife has the result of each step.
 func oldGroupLife(t *testing.T, bootstrap string) (steps []string) {
 	ctx := testContext(t)
 	group := again("c79-old-join")

@@ -110,7 +110,7 @@ type step struct {
 
 func readScript(text string) []step {
 	var steps []step
-	open := false // the command goes on in the next line
+	open := false // the command continues in the next line
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")
 		last := len(steps) - 1

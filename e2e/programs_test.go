@@ -43,7 +43,7 @@ func programClient(command func(t *testing.T, args ...string) *exec.Cmd, codecs 
 	}
 }
 
-// runProgram wants a program to end well and returns what it printed.
+// runProgram expects a program to succeed, and returns its output.
 func runProgram(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	out, err := cmd.CombinedOutput()
@@ -158,7 +158,7 @@ func compile(libs string) (string, error) {
 	return dir, nil
 }
 
-// kcatOwns is how kcat says on stderr what a rebalance gave it.
+// kcatOwns matches the assignment that kcat prints after a rebalance.
 var kcatOwns = regexp.MustCompile(`^% Group \S+ rebalanced \([^)]*\): (assigned|revoked|partitions lost).*?: ?(.*)$`)
 
 // kcatClient is kcat, which makes no topics and commits on its own when it ends.

@@ -166,7 +166,7 @@ func settled(t *testing.T, endpoint string, ids ...string) {
 	pause(testContext(t), 300*time.Millisecond)
 }
 
-// TestMutationQuotaRefusesAsKafka: what is over controller_mutation_rate is refused with the same code and about the same rest.
+// Requests above controller_mutation_rate get the same error as in Kafka, and about the same throttle time.
 func TestMutationQuotaRefusesAsKafka(t *testing.T) {
 	k, h := SharedKafka(t), StartHawser(t)
 	var rests [2]time.Duration

@@ -15,8 +15,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// TestMissedDeletionsGoFromTheMirror keeps a mirror of a compacted topic away from its source until a tombstone is gone there. It is copied again beside
-// itself: the deleted key goes, offsets and groups stay, and a consumer that reads meanwhile goes on.
+// A mirror misses a tombstone and is copied again. The deleted key disappears, offsets and groups stay, and a running consumer continues.
 func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), fastLink)
 	topic := "t3"

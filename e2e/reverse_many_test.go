@@ -37,8 +37,8 @@ func (r *rider) restless(ctx context.Context, t *testing.T, slowest *atomic.Int6
 	}
 }
 
-// TestReverse100TopicsAtOnce reverses a hundred topics by one command, under producers that restart all the time. Each is refused at
-// once where it may not write, and what was accepted is there.
+// TestReverse100TopicsAtOnce reverses 100 topics with one command while producers keep restarting. Read-only topics refuse them
+// immediately, and no accepted record is lost.
 func TestReverse100TopicsAtOnce(t *testing.T) {
 	t.Parallel()
 	const n = 100

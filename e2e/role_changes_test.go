@@ -53,7 +53,7 @@ func (w twins) linked() twins {
 	return w
 }
 
-// tally is what producers know of their records when they are done: each value has one fate.
+// tally has the final result of each produced value.
 type tally struct {
 	mu      sync.Mutex
 	acked   []string
@@ -189,7 +189,7 @@ func (r *rider) rideInTransactions(ctx context.Context, t *testing.T) {
 			err = client.ProduceSync(bounded, records...).FirstErr()
 		}
 		if err != nil {
-			// Not committed, so that nobody who reads what is committed may see it.
+			// It is not committed, so read_committed consumers must not see it.
 			_ = client.EndTransaction(bounded, kgo.TryAbort)
 			cancel()
 			r.add(&r.failed, values...)
@@ -207,9 +207,8 @@ func (r *rider) rideInTransactions(ctx context.Context, t *testing.T) {
 	}
 }
 
-// TestReverseUnderLoad turns source and mirror round and round under idempotent and transactional producers that
-// nobody stops, and kills either side right after every second order. What was acknowledged is there once, what failed is not, and never
-// do both sides take records.
+// TestReverseUnderLoad reverses a topic many times under idempotent and transactional producers, and kills a cluster after every second
+// command. Acknowledged records exist once, failed ones do not exist, and only one cluster is ever writable.
 func TestReverseUnderLoad(t *testing.T) {
 	t.Parallel()
 	turns := envInt("HAWSER_REVERSALS", 20)
@@ -362,7 +361,7 @@ func readOnlyWindows(sum *tally, orders []time.Time) []time.Duration {
 	return list
 }
 
-// goOn writes until told to stop on one site alone, and remembers what was acknowledged and where it went.
+// goOn writes to one cluster until it is stopped, and keeps the positions of acknowledged records.
 func goOn(t *testing.T, h *Hawser, topic string, partitions int32, name string, n int) map[string]string {
 	t.Helper()
 	cl := Client(t, h.Kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -391,7 +390,7 @@ func holds(t *testing.T, h *Hawser, topic string, partitions int32) map[string]s
 	return found
 }
 
-// quarantineOf finds the topics that keep what restores cut off.
+// quarantineOf finds the quarantine topics of restores.
 func quarantineOf(t *testing.T, h *Hawser, topic string) []string {
 	t.Helper()
 	all, err := kadm.NewClient(Client(t, h.Kafka)).ListTopics(testContext(t))
@@ -416,8 +415,8 @@ func sameRecords(t *testing.T, w twins, topic string, partitions int32) map[stri
 	return a
 }
 
-// TestDisasterRoundTrip fails over with the source dead, writes on both sides, restores the old source, and
-// turns back. Every record of the survivor is on both sides; what the old source had alone is in the quarantine, at its offsets.
+// TestDisasterRoundTrip fails over while the source is down, writes to both clusters, restores the old source, and reverses. Both get all
+// records of the survivor. The other records are in the quarantine topic, at their offsets.
 func TestDisasterRoundTrip(t *testing.T) {
 	t.Parallel()
 	const topic, partitions = "orders", 4
@@ -455,7 +454,7 @@ func TestDisasterRoundTrip(t *testing.T) {
 		t.Fatalf("the quarantine %v does not hold the %d records of the split at their offsets", cut, len(lost))
 	}
 
-	a.Command("ab", "reverse-and-start-mirror", topic) // which waits until the pledge of the restore is given back
+	a.Command("ab", "reverse-and-start-mirror", topic) // it waits until the restore has released the topic
 	a.WaitStatus("ab", topic, "STOPPED", 30*time.Second)
 	b.WaitStatus("ab", topic, "ACTIVE", 30*time.Second)
 	maps.Copy(kept, goOn(t, a, topic, partitions, "home", 100))
@@ -478,7 +477,7 @@ func topicIDOf(t *testing.T, h *Hawser, topic string) kadm.TopicID {
 	return details[topic].ID
 }
 
-// eventuallyOrder gives an order until the other cluster has been heard of again.
+// eventuallyOrder repeats a command until the other cluster is reachable again.
 func (h *Hawser) eventuallyOrder(link, verb string, topic string) {
 	h.t.Helper()
 	eventually.Within(h.t, 30*time.Second, verb+" is taken", func() (bool, string) {

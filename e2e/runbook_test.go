@@ -21,7 +21,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// runbookStep is a block of commands, or what is done by hand between them.
+// runbookStep is a block of commands, or a manual step.
 type runbookStep struct{ commands, byHand string }
 
 var runbookBold = regexp.MustCompile(`^\d+\. \*\*(.+)\.\*\*$`)
@@ -59,9 +59,9 @@ func readWalk(t *testing.T, title string) []runbookStep {
 	return steps
 }
 
-// walk runs a section of the runbook: its commands as they stand there, and for what is done by hand the function of that name.
+// walk runs the commands of a section of the runbook. For a manual step, it calls the function with that name.
 //
-// It gives what the commands printed.
+// It returns the output of the commands.
 func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
 	t.Helper()
 	s := newShell(t)
@@ -98,7 +98,7 @@ func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
 	return printed.String()
 }
 
-// shop is what goes on around a walk: producers of orders, and the group billing.
+// shop is the load during a procedure: producers of the topic orders, and the group billing.
 type shop struct {
 	t       *testing.T
 	mu      sync.Mutex // guards what follows
@@ -122,7 +122,7 @@ func (s *shop) run(name string, work func(context.Context)) {
 	s.t.Cleanup(s.stop[name])
 }
 
-// produce writes to orders; what is refused is tried again, as the application has to.
+// produce writes to orders, and retries refused records as an application must.
 func (s *shop) produce(bootstrap string) {
 	s.t.Helper()
 	// Without the second option a record whose answer got lost with its broker is waited for without end.
@@ -145,7 +145,7 @@ func (s *shop) produce(bootstrap string) {
 	s.flows("orders are written", func() int { return len(s.written) })
 }
 
-// consume reads orders as the group, commits what it has read, and leaves well.
+// consume reads orders in the group, commits, and leaves the group.
 func (s *shop) consume(bootstrap string) {
 	s.t.Helper()
 	client := Client(s.t, bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
@@ -206,7 +206,7 @@ func (s *shop) settle(most int) {
 	}
 }
 
-// keepOnly takes off the books what a cluster does not have: it was lost with another, as the runbook says.
+// keepOnly forgets the records that a cluster lacks. They were lost with the other cluster, as the runbook says.
 func (s *shop) keepOnly(bootstrap string) {
 	s.t.Helper()
 	client := Client(s.t, bootstrap)
@@ -224,7 +224,7 @@ func (s *shop) keepOnly(bootstrap string) {
 	s.t.Logf("%d of %d acknowledged orders were not mirrored yet", lost, lost+len(s.written))
 }
 
-// do is an order of the walk as one line.
+// do runs one command line of the procedure.
 func do(list ...func()) func() {
 	return func() {
 		for _, one := range list {
@@ -266,7 +266,7 @@ func TestRunbook_Migrate(t *testing.T) {
 	s.settle(1)
 }
 
-// TestRunbook_FailOver loses the source under load: what was mirrored is kept, and nobody skips a record of it.
+// TestRunbook_FailOver loses the source under load. Mirrored records stay, and no consumer skips one.
 func TestRunbook_FailOver(t *testing.T) {
 	a, b, s := StartHawser(t), StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
@@ -283,7 +283,7 @@ func TestRunbook_FailOver(t *testing.T) {
 	s.settle(2)
 }
 
-// TestRunbook_MoveOneConsumerGroup moves a group to the mirror while producers go on at the source.
+// TestRunbook_MoveOneConsumerGroup moves a group to the mirror topic while producers still write to the source.
 func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
 	k, h, s := runbookKafka(t), StartHawser(t), openShop(t)
 	s.produce(k.Bootstrap())

@@ -22,7 +22,7 @@ import (
 // login is how a client says who it is.
 type login struct{ mechanism, user, password string }
 
-// loggingIn is a client that logs in. Both ways give what the client said about an error.
+// loggingIn is a client that authenticates. Both functions return the error text of the client.
 type loggingIn struct {
 	produce func(t *testing.T, l login, address, topic string, n int) (string, error)
 	read    func(t *testing.T, l login, address, topic, group string, n int) (string, error) // n records as a member of a group
@@ -62,8 +62,7 @@ func TestSecurity_Kcat(t *testing.T)        { logsIn(t, kcatLogin()) }
 func TestSecurity_KafkaPython(t *testing.T) { logsIn(t, pythonLogin()) }
 func TestSecurity_FranzGo(t *testing.T)     { logsIn(t, franzLogin()) }
 
-// logsIn makes users and ACLs with Kafka's tools and wants a client to be let in, let
-// through and refused as they say, before and after a restart.
+// logsIn creates users and ACLs with Kafka's tools, and checks that they apply to a client before and after a restart.
 func logsIn(t *testing.T, c loggingIn) {
 	t.Parallel()
 	h, secured := startSecured(t)
@@ -138,7 +137,7 @@ func allowed(t *testing.T, c loggingIn, l login, address string) {
 	}
 }
 
-// patience is many times what the slowest client takes on a busy machine to log in and to write or read a few records.
+// patience is much longer than the slowest client needs on a busy machine to log in and to write or read a few records.
 const patience = 15 * time.Second
 
 // bounded runs a command with patience: some clients try a wrong password for ever.

@@ -167,8 +167,7 @@ func compactAndStop(t *testing.T, k *Kafka, topic string) {
 	if err != nil {
 		t.Fatalf("stop the cleaner of %s: %v", topic, err)
 	}
-	// A clean that was under way ends within its backoff of half a second; two looks
-	// a second apart that agree say that none is.
+	// A running compaction ends within half a second. If nothing changes for a second, none is running.
 	_, end := Ends(t, client, topic, 0)
 	before := Raw(t, client, topic, 0, 0, end)
 	eventually.Within(t, 30*time.Second, "the cleaner rests", func() (bool, string) {

@@ -96,7 +96,7 @@ func (s *soak) write(topic string) {
 	produce(s.t, s.writers[s.random.IntN(len(s.writers))], records...)
 }
 
-// transact goes on with the open transaction, or ends it one way or the other.
+// transact continues, commits or aborts the open transaction.
 func (s *soak) transact(topic string) {
 	s.t.Helper()
 	if s.inside && s.random.IntN(3) == 0 {

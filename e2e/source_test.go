@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestSource_SpeaksWithKafka runs the tests of package link/source that want a Kafka.
+// TestSource_SpeaksWithKafka runs the tests of package link/source that need a Kafka.
 func TestSource_SpeaksWithKafka(t *testing.T) {
 	t.Parallel()
 	source := GuardedKafka(t) // with an authorizer, so that it has ACLs to list

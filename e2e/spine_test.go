@@ -199,7 +199,7 @@ func dumpSegments(t *testing.T, k *Kafka, h *Hawser, compacted string) {
 		}
 	}
 	for _, file := range regexp.MustCompile(`Non-consecutive offsets in (\S+)`).FindAllStringSubmatch(out, -1) {
-		if !strings.Contains(file[1], compacted) { // holes are what compaction is for
+		if !strings.Contains(file[1], compacted) { // compaction leaves gaps
 			t.Errorf("kafka-dump-log finds holes in %s", file[1])
 		}
 	}

@@ -31,7 +31,7 @@ func TestStart_EmptyDirectoryToFirstProduce(t *testing.T) {
 	}
 }
 
-// TestStart_IdleMemory wants a broker that does nothing to take less than 120 MB.
+// An idle broker uses less than 120 MB.
 func TestStart_IdleMemory(t *testing.T) {
 	h := StartHawser(t)
 	most := int64(0)
@@ -51,7 +51,7 @@ func residentKB(t *testing.T, pid int) int64 {
 	return statusKB(t, pid, "VmRSS:")
 }
 
-// statusKB reads a line of a process's status: VmRSS: is what is resident now, VmHWM: the most that ever was.
+// statusKB reads a line of a process's status: VmRSS: for its resident memory, VmHWM: for the peak.
 func statusKB(t *testing.T, pid int, line string) int64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))

@@ -121,7 +121,7 @@ func TestAutoCreateOfManyTopics(t *testing.T) {
 	}
 }
 
-// TestSlowReadersOfAMirror has readers that ask for much and never read the answer: mirroring goes on as without them.
+// Consumers that send large fetches and never read the responses do not slow down mirroring.
 func TestSlowReadersOfAMirror(t *testing.T) {
 	const partitions = 4
 	w := newPairTo(t, SharedKafka(t), nil)
@@ -130,8 +130,8 @@ func TestSlowReadersOfAMirror(t *testing.T) {
 	size := fillBulk(t, w.k, topic, partitions, 32<<20)
 	w.h.CreateMirror("east", topic)
 	w.level(topic, partitions)
-	// Alone, and then beside them: how long the mirror takes for what it is behind when it is resumed. The best of some turns counts, as the
-	// machine does other work too.
+	// Measure how long a resumed mirror needs to catch up, without and with these consumers. The best of several runs counts, because the
+	// machine is shared.
 	var total int64
 	turn := func(turns int) time.Duration {
 		t.Helper()

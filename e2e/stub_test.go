@@ -51,7 +51,7 @@ func (s *stubbed) waitEnd(t *testing.T, topic string, partition int32, want int6
 	})
 }
 
-// same wants the mirror to hold the stub's bytes.
+// same expects the bytes of the stub in the mirror.
 func (s *stubbed) same(t *testing.T, topic string, partition int32, want []byte) {
 	t.Helper()
 	_, end := Ends(t, s.mirror, topic, partition)

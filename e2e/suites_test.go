@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestSuites_FranzGo runs tests that come with franz-go: chains of groups of every assignor, of both protocols, whose members
-// come and go, with and without transactions, and want each record once and in order. scripts/suites runs the rest of them.
+// TestSuites_FranzGo runs the group and transaction tests of franz-go, with every assignor and both protocols. scripts/suites runs its
+// other tests.
 func TestSuites_FranzGo(t *testing.T) {
 	t.Parallel()
 	tests := filepath.Join(t.TempDir(), "kgo.test")

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// floorMBs is a fifth of the goal, 80 % of the 350 MB/s that slow disks keep up. It is all that a short run judges:
-	// what a disk takes of a gigabyte says more about memory than about the disk.
+	// floorMBs is a fifth of the goal, which is 80 % of a slow disk's 350 MB/s. A short run checks only this, because the page cache distorts
+	// the rate of the disk.
 	floorMBs = 56
-	// longRun is from how many bytes on the ratio to the disk is judged, leastOfDisk what it must be.
+	// longRun is the number of bytes from which the rate must reach leastOfDisk times that of the disk.
 	longRun     = 6 << 30
 	leastOfDisk = 0.5
 	// diskSegment is how large the disk's files are, and the mirrored segments.
@@ -79,7 +79,7 @@ func rate(size int64, took time.Duration) float64 { return float64(size) / 1e6 /
 // diskRate writes as many bytes as a mirror does in files of the same shape, in turn to each partition's, and syncs them all at the end.
 func diskRate(t *testing.T, size int64, partitions int, flags int) float64 {
 	t.Helper()
-	chunk, err := unix.Mmap(-1, 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE) // aligned, as O_DIRECT wants it
+	chunk, err := unix.Mmap(-1, 0, 1<<20, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE) // aligned for O_DIRECT
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func diskRate(t *testing.T, size int64, partitions int, flags int) float64 {
 		chunk[i] = byte(random.Uint32())
 	}
 	dir := t.TempDir()
-	unix.Sync() // or the disk would still be busy with what was before
+	unix.Sync() // otherwise the disk would still be busy with the previous run
 	began := time.Now()
 	var all []*os.File
 	for written := int64(0); written < size; written += int64(partitions * len(chunk)) {
@@ -155,7 +155,7 @@ func consumerRate(t *testing.T, k *Kafka, topic string, partitions int32, size i
 	return rate(size, time.Since(began))
 }
 
-// cpuSeconds is what a process has used, user and system.
+// cpuSeconds returns the user and system time of a process.
 func cpuSeconds(t *testing.T, pid int) float64 {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))

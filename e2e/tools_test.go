@@ -61,7 +61,7 @@ func (h *Hawser) refused(why, class string, args ...string) {
 	wantText(h.t, out, why)
 }
 
-// wantText wants each pattern somewhere in the text.
+// wantText expects each pattern somewhere in the text.
 func wantText(t *testing.T, text string, patterns ...string) {
 	t.Helper()
 	for _, p := range patterns {

@@ -47,7 +47,7 @@ func TestExactlyOnceOverKills(t *testing.T) {
 		reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { counts[string(r.Value)]++ })
 	}
 	killing.Wait()
-	// What is still open is decided, and would show a second copy.
+	// Ending the open transactions would make a duplicate visible.
 	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); {
 		short, done := context.WithDeadline(ctx, end)
 		reader.PollFetches(short).EachRecord(func(r *kgo.Record) { counts[string(r.Value)]++ })

@@ -116,7 +116,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	}
 	wrong := strings.Replace(out["local.sasl.jaas.config"], "local-secret", "wrong", 1)
 	id := b.mustCreateLink("l", a.Cluster, map[string]string{"connection.mode": "INBOUND"})
-	// Each thing that is missing is named when the source's side is made.
+	// Creating the link on the source names each missing part.
 	a.linkIsRejected("l", "", out, 403, "DESCRIBE", "User:link")
 	acl(t, adminB, "add", mayCluster("link", kadm.OpDescribe))
 	a.linkIsRejected("l", "", with("local.sasl.jaas.config", wrong), 400, "local.", "its own cluster")
@@ -153,7 +153,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	SameAll(t, ca, cb, "orders", 2)
 }
 
-// TestTwoSided_NoTopicMirrorsItself closes a circle over three clusters and wants the last link of it refused.
+// The last link of a ring of three clusters is refused.
 func TestTwoSided_NoTopicMirrorsItself(t *testing.T) {
 	t.Parallel()
 	a, b, c := StartHawser(t), StartHawser(t), StartHawser(t)

@@ -45,7 +45,7 @@ func (h *Hawser) mustCreateLink(name, remote string, configs map[string]string) 
 	return body["cluster_link_id"].(string)
 }
 
-// linkIsRejected wants the order refused with a status and words.
+// linkIsRejected expects the command to fail with a status and these words.
 func (h *Hawser) linkIsRejected(name, remote string, configs map[string]string, status int, words ...string) {
 	h.t.Helper()
 	got, body := h.tryCreateLink(name, remote, configs)
@@ -56,7 +56,7 @@ func (h *Hawser) linkIsRejected(name, remote string, configs map[string]string, 
 	}
 }
 
-// linkIs waits until fields of the link have these values; what a value must contain only is put after a "~".
+// linkIs waits until fields of the link have these values. A value after "~" need only be contained.
 func (h *Hawser) linkIs(name string, want map[string]string) {
 	h.t.Helper()
 	eventually.Within(h.t, 30*time.Second, fmt.Sprintf("link %s has %v", name, want), func() (bool, string) {
@@ -124,7 +124,7 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
 }
 
-// TestTwoSided_NeedsAHawserOnBothSides wants an Apache Kafka refused as the other side of a link with two sides.
+// Apache Kafka is refused as the other cluster of a link that needs hawser on both sides.
 func TestTwoSided_NeedsAHawserOnBothSides(t *testing.T) {
 	k := SharedKafka(t)
 	h := StartHawser(t)

@@ -26,8 +26,8 @@ var recordRelease = flag.String("record-release", "", "keep what this hawser lea
 // go test -tags e2e ./e2e -run TestUpgradeFromAnEarlierRelease -record-release NAME
 const releases = "testdata/releases"
 
-// TestUpgradeFromAnEarlierRelease opens what earlier versions of hawser left, a source and a mirror cluster, and what this one
-// leaves: everything is there, and goes on.
+// TestUpgradeFromAnEarlierRelease opens the directories of a source and a destination, from earlier versions and from this one. All data
+// must be there, and mirroring must continue.
 func TestUpgradeFromAnEarlierRelease(t *testing.T) {
 	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(releases, "*.tar.zst"))
@@ -123,7 +123,7 @@ func openAt(t *testing.T, bootstrap, id, topic string) {
 	produce(t, client, texts(topic, "open", 0, 1)...)
 }
 
-// openRelease wants everything that was left to be there and to go on. start starts this hawser on the "source" and on the "mirror".
+// openRelease checks the data of one version, and that it can still be used. start starts this hawser on the "source" and on the "mirror".
 func openRelease(t *testing.T, start func(part string) (h *Hawser, secured string)) {
 	t.Helper()
 	src, secured := start("source")
@@ -154,7 +154,7 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 
 	// The source has another address now; the password that was sealed is good for it.
 	dst.alter("east", map[string]string{"bootstrap.servers": secured})
-	transaction(t, src.Kafka, "left-open", "payments", "after", kgo.TryCommit) // aborts what was left open, unless its time was over long ago
+	transaction(t, src.Kafka, "left-open", "payments", "after", kgo.TryCommit) // aborts the open transaction, unless it has timed out
 	produce(t, source, keyed("orders", "after", "a", "b")...)
 	produce(t, source, keyed("accounts", "after", "a", "b")...)
 	commit(t, source, "readers", "orders", 9)

@@ -64,7 +64,7 @@ func keyOfReports(t *testing.T, h *Hawser) string {
 	return cluster.Key
 }
 
-// forged changes what was signed: check-report must see it.
+// forged changes a signed report. check-report must notice it.
 func forged(t *testing.T, h *Hawser, file string) {
 	t.Helper()
 	raw, err := os.ReadFile(file)
@@ -81,8 +81,8 @@ func forged(t *testing.T, h *Hawser, file string) {
 	}
 }
 
-// TestVerify_MirrorOfAStockKafka compares mirrors with their source while data flows: an ordinary topic, one that
-// both sides compact by themselves, and one with a byte changed on the mirror's disk.
+// TestVerify_MirrorOfAStockKafka verifies three mirror topics under load: a regular one, one that both clusters compact, and one with a
+// changed byte on disk.
 func TestVerify_MirrorOfAStockKafka(t *testing.T) {
 	w := newPair(t)
 	CreateTopic(t, w.source, "v-plain", 3, 3, nil)

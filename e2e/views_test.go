@@ -62,7 +62,7 @@ func TestReadCommittedViewEqualsTheSources(t *testing.T) {
 	SameAll(t, w.source, w.mirror, topic, 1)
 }
 
-// sameAborted compares the lists as sets: the source's order is its own.
+// sameAborted compares the lists in any order.
 func sameAborted(a, b []kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
 	text := func(list []kmsg.FetchResponseTopicPartitionAbortedTransaction) []string {
 		var out []string
@@ -125,7 +125,7 @@ func TestProducingToAMirrorIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-// refusedProducer is a client that tries, and what it says.
+// refusedProducer is a producer with its error text.
 type refusedProducer struct {
 	name   string
 	within time.Duration
@@ -175,7 +175,7 @@ func refusedProducers(t *testing.T, w *pair, topic string) []refusedProducer {
 	}
 }
 
-// administerMirror tries what is refused on a mirror and what is not.
+// administerMirror tries allowed and forbidden changes of a mirror topic.
 func administerMirror(t *testing.T, w *pair, topic string) {
 	ctx, admin := testContext(t), kadm.NewClient(w.mirror)
 	offsets := kadm.Offsets{}

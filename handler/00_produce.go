@@ -20,7 +20,7 @@ import (
 //	connection, so that the client asks for metadata again.
 //	A partition must have exactly one batch, in format 2. Mirror topics reject it with INVALID_REQUEST.
 //	v7 zstd. v8 messages beside the error codes, and which records of a batch are wrong (KIP-467). v9 flexible encoding.
-//	v10 the new leader in the answer (KIP-951). v11 TRANSACTION_ABORTABLE, v12 adds the partition to the
+//	v10 the new leader in the response (KIP-951). v11 TRANSACTION_ABORTABLE, v12 adds the partition to the
 //	transaction by itself (KIP-890). v13 topic ids.
 func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Response, error) {
 	w := &producing{call: c, rq: rq, resp: kmsg.NewPtrProduceResponse()}

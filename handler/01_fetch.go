@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fetch, key 1, versions 4-18. Answers with batches as they lie in the log.
+// Fetch, key 1, versions 4-18. Returns the batches of the log unchanged.
 //
-//	Answers at once when there are min bytes, when a read failed or found a
+//	Responds immediately when there are min bytes, when a read failed or found a
 //	diverging history, or when nothing can be waited for; else at the first moment one of
 //	these is so, at max wait at the latest.
 //	The first batch found is sent even if it is larger than all limits (KIP-74).
@@ -23,7 +23,7 @@ import (
 //	v9 leader epochs (KIP-320). v10 zstd. v11 rack: a broker in it serves the consumer (KIP-392).
 //	v12 flexible encoding, diverging epochs (KIP-595). v13 topic ids. v15 replica state.
 //	v16 the new leader's address. v17 directory ids, v18 a follower's high watermark: for followers only, ignored.
-//	Not done: followers. A request with a replica id is answered NOT_LEADER_OR_FOLLOWER.
+//	Followers are not supported. A request with a replica id gets NOT_LEADER_OR_FOLLOWER.
 func fetch(ctx context.Context, c *call, rq *kmsg.FetchRequest) (kmsg.Response, error) {
 	scratch := takeScratch()
 	defer scratch.give()

@@ -25,7 +25,7 @@ const (
 //
 //	-1 is the end (the last stable offset for read_committed), with all that was acknowledged before; -2 the start, -3 the
 //	record with the largest timestamp. A time that nothing is at or after: -1/-1, no error.
-//	The epoch in the answer is that of the record found, not the leader's.
+//	The epoch in the response is that of the record found, not the leader's.
 //	v2 isolation level. v4 leader epochs. v6 flexible encoding. v7 -3. v8 -4. v9 -5. v10 a time-out, not needed here.
 func listOffsets(ctx context.Context, c *call, rq *kmsg.ListOffsetsRequest) (kmsg.Response, error) {
 	c.awaitProduced(ctx, rq)

@@ -12,11 +12,11 @@ import (
 // Metadata, key 3, versions 0-13.
 //
 //	Brokers have the addresses of the listener that the request came in on.
-//	A topic asked for by name that is not there is made, when both the broker
+//	A missing topic that is requested by name is created if both the broker
 //	(auto.create.topics.enable) and the request (v4 on; always before) allow it.
 //	v0 an empty list means all topics. v1 null means all; a controller. v2 cluster id.
-//	v7 leader epochs. v8 authorized operations. v9 flexible encoding. v10 topic ids in the answer.
-//	v12 topics may be asked for by id. v13 a code for the whole answer (KIP-1102), always 0.
+//	v7 leader epochs. v8 authorized operations. v9 flexible encoding. v10 topic ids in the response.
+//	v12 topics may be asked for by id. v13 a code for the whole response (KIP-1102), always 0.
 func metadata(ctx context.Context, c *call, rq *kmsg.MetadataRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrMetadataResponse()
 	for _, n := range c.nodes() {

@@ -10,7 +10,7 @@ import (
 
 // OffsetCommit, key 8, versions 2-10. Commits a group's offsets.
 //
-//	Partitions that are not there or not allowed are answered for themselves; the others are committed.
+//	Unknown and forbidden partitions get their own errors. The others are committed.
 //	v5 no retention time. v6 leader epochs. v7 static members. v8 flexible encoding.
 //	v9 errors of the new group protocol. v10 topic ids, which Apache Kafka 4.1
 //	holds back as unstable; offered here because Produce and Fetch name topics by id, too.

@@ -10,7 +10,7 @@ import (
 // OffsetFetch, key 9, versions 1-10. Reads groups' committed offsets.
 //
 //	Null topics mean all that the group committed and the caller may see. A partition
-//	without a commit is answered with offset -1 and no error.
+//	without a commit gets offset -1 and no error.
 //	v2 all topics, a code for the group. v5 leader epochs. v6 flexible encoding. v7 stable offsets only (KIP-447).
 //	v8 several groups. v9 the new group protocol. v10 topic ids, which Apache Kafka 4.1
 //	holds back as unstable; offered here because Produce and Fetch name topics by id, too.

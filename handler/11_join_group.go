@@ -9,7 +9,7 @@ import (
 // JoinGroup, key 11, versions 0-9. Enters a group and waits until all members have.
 //
 //	v1 rebalance time-out. v4 a member id is asked for first (KIP-394). v5 static members. v6 flexible encoding.
-//	v7 protocol type in the answer. v8 a reason. v9 a leader may be told to skip the assignment (KIP-814).
+//	v7 protocol type in the response. v8 a reason. v9 a leader may be told to skip the assignment (KIP-814).
 func joinGroup(ctx context.Context, c *call, rq *kmsg.JoinGroupRequest) (kmsg.Response, error) {
 	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) {
 		resp := kmsg.NewPtrJoinGroupResponse()

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Heartbeat, key 12, versions 0-4. A member says that it is there.
+// Heartbeat, key 12, versions 0-4. Keeps a member in its group.
 //
 //	v3 static members. v4 flexible encoding.
 func heartbeat(ctx context.Context, c *call, rq *kmsg.HeartbeatRequest) (kmsg.Response, error) {

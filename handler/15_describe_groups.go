@@ -9,7 +9,7 @@ import (
 
 // DescribeGroups, key 15, versions 0-6.
 //
-//	v3 authorized operations. v4 static members. v5 flexible encoding. v6 GROUP_ID_NOT_FOUND for a group that is not there (KIP-1043).
+//	v3 authorized operations. v4 static members. v5 flexible encoding. v6 GROUP_ID_NOT_FOUND for a group that does not exist (KIP-1043).
 func describeGroups(ctx context.Context, c *call, rq *kmsg.DescribeGroupsRequest) (kmsg.Response, error) {
 	forward := *rq
 	forward.Groups = []string{}

@@ -10,7 +10,7 @@ import (
 // ApiVersions, key 18, versions 0-5. Lists the table.
 //
 //	A version above 5 is answered in the form of version 0, with
-//	UNSUPPORTED_VERSION and the whole list (KIP-511); the header of the answer is
+//	UNSUPPORTED_VERSION and the whole list (KIP-511); the header of the response is
 //	that of version 0 always.
 //	v3 flexible encoding; the client's name and version are checked.
 //	v4 no feature has minimum version 0.

@@ -19,11 +19,11 @@ const createPartitionsMax = 10_000
 // clusterMetadataTopic is the name of Apache Kafka's metadata log. As in Kafka, no topic can have it.
 const clusterMetadataTopic = "__cluster_metadata"
 
-// CreateTopics, key 19, versions 2-7. Makes topics; with the config hawser.mirror.link, mirror topics.
+// CreateTopics, key 19, versions 2-7. Creates topics, or mirror topics if they have the config hawser.mirror.link.
 //
-//	Each topic is made or refused for itself. validate_only makes none.
+//	Each topic has its own result. validate_only changes nothing.
 //	The replication factor is at most the number of brokers. The first replica of an assignment leads the partition.
-//	v4 -1 means the default. v5 flexible encoding; configs, counts in the answer. v6 refused
+//	v4 -1 means the default. v5 flexible encoding; configs, counts in the response. v6 refused
 //	over the quota of mutations (KIP-599). v7 topic ids.
 func createTopics(ctx context.Context, c *call, rq *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrCreateTopicsResponse()

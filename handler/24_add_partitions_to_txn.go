@@ -9,7 +9,7 @@ import (
 
 // AddPartitionsToTxn, key 24, versions 0-5. Adds partitions to a producer's transaction.
 //
-//	All or none: if one partition may not be added, the others are answered OPERATION_NOT_ATTEMPTED.
+//	All or none: if one partition may not be added, the others get OPERATION_NOT_ATTEMPTED.
 //	A live mirror takes no transactions: INVALID_REQUEST for its partitions.
 //	v3 flexible encoding. v4 several transactions (between brokers). v5 TRANSACTION_ABORTABLE.
 func addPartitionsToTxn(ctx context.Context, c *call, rq *kmsg.AddPartitionsToTxnRequest) (kmsg.Response, error) {

@@ -8,7 +8,7 @@ import (
 
 // EndTxn, key 26, versions 0-5. Commits or aborts a producer's transaction.
 //
-//	v3 flexible encoding. v4 TRANSACTION_ABORTABLE. v5 the producer's next epoch in the answer (KIP-890).
+//	v3 flexible encoding. v4 TRANSACTION_ABORTABLE. v5 the producer's next epoch in the response (KIP-890).
 func endTxn(ctx context.Context, c *call, rq *kmsg.EndTxnRequest) (kmsg.Response, error) {
 	if !c.txnAllowed(kmsg.ACLOperationWrite, rq.TransactionalID) {
 		resp := kmsg.NewPtrEndTxnResponse()

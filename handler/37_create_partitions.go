@@ -9,7 +9,7 @@ import (
 
 // CreatePartitions, key 37, versions 0-3. Raises the number of a topic's partitions.
 //
-//	validate_only makes none. Mirror topics: refused, their partitions follow the source.
+//	validate_only changes nothing. Mirror topics: refused, their partitions follow the source.
 //	v2 flexible encoding. v3 refused over the quota of mutations (KIP-599).
 func createPartitions(ctx context.Context, c *call, rq *kmsg.CreatePartitionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrCreatePartitionsResponse()

@@ -9,7 +9,7 @@ import (
 
 // ElectLeaders, key 43, versions 0-2. Says for each partition whether a live broker leads it. A partition without a leader gets one by itself.
 //
-//	Null topics mean all partitions. Those that move, so that all brokers lead as many, are in the answer.
+//	Null topics mean all partitions. Those that move to balance the leaders are in the response.
 //	v1 the kind of election. v2 flexible encoding.
 func electLeaders(ctx context.Context, c *call, rq *kmsg.ElectLeadersRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrElectLeadersResponse()

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeTopicPartitions, key 75, version 0. Metadata by pages (KIP-966): topics in order of name, at most so many partitions an answer,
+// DescribeTopicPartitions, key 75, version 0. Metadata by pages (KIP-966): topics in order of name, a limited number of partitions in each response,
 // and a cursor for the next one.
 //
 //	An empty list of topics means all.

@@ -277,8 +277,7 @@ func TestDeniedKafkaRequests(t *testing.T) {
 	}
 }
 
-// What a topic is made of is shown only to those who may describe its configs.
-// groupsOnly lets everybody do everything to groups and nothing else.
+// Only clients that may describe the configs of a topic see its details. groupsOnly allows all operations on groups, and no others.
 type groupsOnly struct{ nothing }
 
 func (groupsOnly) Allowed(_, _ string, _ kmsg.ACLOperation, kind kmsg.ACLResourceType, _ string) bool {

@@ -48,7 +48,7 @@ func create(c *client, version int16, validateOnly bool, topics ...kmsg.CreateTo
 	return ask[*kmsg.CreateTopicsResponse](c, version, rq).Topics
 }
 
-// The codes and messages are what Apache Kafka 4.1.0 answered to the same requests.
+// The codes and messages are from Apache Kafka 4.1.0, for the same requests.
 func TestCreateTopicsRefusals(t *testing.T) {
 	w := newFullWorld(t).serve()
 	w.make("there.is", 1, nil)
@@ -226,7 +226,7 @@ const (
 
 func TestDescribeConfigs(t *testing.T) {
 	w := newFullWorld(t).serve()
-	// Set to what is the default anyway: it is set all the same.
+	// A config that is set to its default still counts as set.
 	w.make("t", 1, map[string]string{"retention.ms": "604800000"})
 	c := w.dial()
 	set := only(t, describe(c, topicKind, "t", "retention.ms"))

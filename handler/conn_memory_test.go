@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// TestLargeRequestsTakeWhatIsReserved gives no memory beyond what all requests may have together, and counts what it gives.
+// The buffers of large requests count toward the memory limit of all requests.
 func TestLargeRequestsTakeWhatIsReserved(t *testing.T) {
 	c := &conn{server: &Server{memory: newRequestMemory(4 << 20)}, held: &requestShare{}}
 	frame := []byte("begun")

@@ -240,5 +240,5 @@ func BenchmarkFetchAnswer(b *testing.B) {
 	}
 }
 
-// newTestServer is what a bare connection needs of a server.
+// newTestServer returns the minimal server for one connection.
 func newTestServer() *Server { return &Server{counters: newCounters(nil), writeTimeout: writeTimeout} }

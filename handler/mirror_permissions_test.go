@@ -20,7 +20,7 @@ func (h *held) AllowedSomewhere(string, string, kmsg.ACLOperation, kmsg.ACLResou
 	return false
 }
 
-// mirrorRights is what each order needs (link-semantics, section 12), as operation and resource.
+// mirrorRights has the permissions that each command needs, as operation and resource.
 var mirrorRights = map[string][]string{
 	"create":               {"ALTER kafka-cluster", "ALTER_CONFIGS kafka-cluster", "CREATE new"},
 	"promote":              {"ALTER kafka-cluster", "DESCRIBE kafka-cluster", "DESCRIBE m"},

@@ -153,7 +153,7 @@ func TestMirrorsByAnyAdminClient(t *testing.T) {
 	if *state.Value != "ACTIVE" || !state.ReadOnly {
 		t.Fatalf("%+v", state)
 	}
-	// Tools that keep a topic's configs as a file says delete what was set on the topic and is not in the file.
+	// Tools that manage topic configs from a file delete all configs that are set on the topic and not in the file.
 	if state.Source != kmsg.ConfigSourceDefaultConfig {
 		t.Errorf("what describes a mirror looks like a config that was set: source %v", state.Source)
 	}

@@ -244,7 +244,7 @@ func TestKIP890_WhatIsNotInATransactionAbortsIt(t *testing.T) {
 	}
 }
 
-// acks=1 is answered before the sync; whoever asks next must not be told less than it knows.
+// With acks=1, the response comes before the sync. The next request must still see the records.
 func TestEndsHoldWhatWasAcknowledged(t *testing.T) {
 	w := newFullWorld(t).serve()
 	w.make("t", 1, nil)

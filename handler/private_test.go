@@ -213,7 +213,7 @@ func connectRequest(phase peer.Phase) *peer.Request {
 	return &peer.Request{Ask: peer.Ask{Key: peer.Connect, Body: peer.ConnectRequest{Phase: phase, WaitMs: 60_000}.Encode()}}
 }
 
-// A connection that its client gives away is whoever's takes it, in both directions, and ends with the server.
+// A connection that its client hands over belongs to the new user in both directions, and ends with the server.
 func TestAConnectionIsHandedOver(t *testing.T) {
 	e := &echo{taken: make(chan net.Conn, 1)}
 	w := newWorld(t, func(_ *world, d *Deps) { d.Peers = e }).serve()

@@ -38,7 +38,7 @@ func TestApiVersionsWithAnUnknownVersion(t *testing.T) {
 		if got.ErrorCode != int16(kafka.UnsupportedVersion) || len(got.ApiKeys) != len(w.table) {
 			t.Fatalf("version %d: error %d and %d keys", version, got.ErrorCode, len(got.ApiKeys))
 		}
-		// The connection goes on.
+		// The connection stays usable.
 		if got := ask[*kmsg.ApiVersionsResponse](c, 4, apiVersionsRequest()); got.ErrorCode != 0 || len(got.ApiKeys) != len(w.table) {
 			t.Fatalf("after it: error %d", got.ErrorCode)
 		}
@@ -100,7 +100,7 @@ func TestBytesThatAreNoRequestCloseTheConnection(t *testing.T) {
 	}
 }
 
-// minimal fills what a request must have to be answered at all.
+// minimal fills the fields that a request needs to get a response.
 func minimal(rq kmsg.Request) kmsg.Request {
 	switch rq := rq.(type) {
 	case *kmsg.ApiVersionsRequest:
@@ -318,7 +318,7 @@ func TestApiVersionsFeatures(t *testing.T) {
 	}
 }
 
-// A request that is larger than what is left of the memory for requests waits for it, and all of it comes back.
+// A request waits if there is not enough memory for it. Afterwards, all memory is free again.
 func TestLargeRequestsShareMemory(t *testing.T) {
 	w := newFullWorld(t, func(_ *world, d *Deps) { d.Settings.RequestMaxBytes, d.Settings.QueuedMaxBytes = 1<<20, 1<<20 }).serve()
 	w.make("t", 1, nil)

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fakeQuotas says what the test wants it to.
+// fakeQuotas returns the throttle times that the test sets.
 type fakeQuotas struct {
 	mu                        sync.Mutex
 	rest                      time.Duration // after a produce, a fetch, a request
@@ -96,7 +96,7 @@ func TestThrottledProducerIsAnsweredThenMuted(t *testing.T) {
 	}
 }
 
-// TestThrottledFetchIsEmptyAndTheSessionGoesOn: what was not sent comes with the next answer.
+// The records that a throttled fetch leaves out come with the next response.
 func TestThrottledFetchIsEmptyAndTheSessionGoesOn(t *testing.T) {
 	q := &fakeQuotas{}
 	w := newFullWorld(t, func(_ *world, d *Deps) { d.Quotas = q }).serve()

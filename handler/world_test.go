@@ -24,8 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// world is a server with what stands behind it, held in memory where it is not
-// what is tested.
+// world is a server with its dependencies. Those that are not tested are in memory.
 type world struct {
 	*Server
 	t       testing.TB
@@ -46,7 +45,7 @@ const (
 	plain       = "PLAINTEXT"
 )
 
-// newWorld makes a server; change may alter what it is given. Without partitions, unless change brings them.
+// newWorld returns a server without partitions. change can alter its dependencies.
 func newWorld(t testing.TB, change func(*world, *Deps)) *world {
 	t.Helper()
 	w := &world{t: t, topics: map[string]*meta.Topic{}, node: map[string]string{}, cluster: map[string]string{}}

@@ -42,8 +42,8 @@ func (r *rig) change(topic string, change func(*meta.Mirror)) {
 	}
 }
 
-// Rule T10: whose copy a mirror of a mirror is, is remembered when it is made, or else asked when it matters. Then it is held the
-// first topic as to its own source, over the link with that cluster.
+// A mirror of a mirror stores its first source at creation, or asks for it later. That topic can then be restored from it, over a link
+// between their clusters (rule T10).
 func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 	b, c, first := chained(t)
 	if ancestors := c.record("t").Ancestors; !slices.Equal(ancestors, []meta.Ancestor{first}) {

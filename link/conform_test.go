@@ -151,8 +151,7 @@ func TestCaughtUpByAClockThatWasAhead(t *testing.T) {
 	})
 }
 
-// TestCaughtUpAsOfTheLastResponse has a mirror whose source answered last half a minute ago: what was deleted since then may be missing from then on, and not
-// from when it is written down.
+// The source last responded 30 s ago. The mirror counts as caught up at that time, not when the time is stored.
 func TestCaughtUpAsOfTheLastResponse(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("keys", 1, "cleanup.policy", "compact")
@@ -186,8 +185,7 @@ func TestCaughtUpAsOfTheLastResponse(t *testing.T) {
 	}
 }
 
-// TestMirrorStoppedBeforeItCatchesUp is failed over on its way back to its source's end after two days: what it has taken may have come without
-// tombstones, and it says so as an ordinary topic too.
+// A mirror is failed over while it catches up after two days. It may lack tombstones, and keeps the warning as a regular topic.
 func TestMirrorStoppedBeforeItCatchesUp(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("keys", 1, "cleanup.policy", "compact")

@@ -43,7 +43,7 @@ func TestCreateNamesEveryFaultAtOnce(t *testing.T) {
 	if len(r.links.List()) != 0 {
 		t.Error("a link was made all the same")
 	}
-	// At alter one key may come first: the task says what is missing.
+	// An update may set one key first. The task then reports the missing one.
 	r.link("l")
 	on := "true"
 	if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyAutoCreate, Value: &on}}, false); err != nil {
@@ -412,7 +412,7 @@ func TestDeletingALinkInUse(t *testing.T) {
 	}
 }
 
-// TestDeletingALinkWithManyStoppedMirrors: their records go in more than one update, and each topic keeps what it mirrored.
+// The records of many stopped mirrors are deleted in several updates, and each topic keeps its mirrored records.
 func TestDeletingALinkWithManyStoppedMirrors(t *testing.T) {
 	r := newRig(t)
 	r.link("l")

@@ -9,7 +9,7 @@ import (
 
 // places says where links are coordinated.
 type places struct {
-	Cluster // what the test never calls
+	Cluster // for the methods that the test never calls
 	node    int32
 }
 

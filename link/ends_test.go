@@ -167,7 +167,7 @@ func (h *heardEvents) Emit(e event.Event) {
 	h.list = append(h.list, e)
 }
 
-// A failover stores what the mirror lacked, shows it later, also after a restart, and tells the log and the audit log.
+// A failover stores the lag of the mirror, shows it also after a restart, and writes it to the log and the audit log.
 func TestFailoverRecordsWhatWasLost(t *testing.T) {
 	r := newRig(t)
 	events := &heardEvents{}

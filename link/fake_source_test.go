@@ -20,7 +20,7 @@ import (
 
 // fakeSource is a source cluster.
 type fakeSource struct {
-	rights  map[string]source.Permissions // what is not there is allowed
+	rights  map[string]source.Permissions // a missing entry means allowed
 	mu      sync.Mutex                    // guards what follows
 	id      string
 	err     error // of every call

@@ -100,7 +100,7 @@ func (r *rig) start() {
 	}
 }
 
-// restart is a crash and a new start: memory is gone, what is stored is there.
+// restart simulates a crash and a start. Only stored state survives.
 func (r *rig) restart() {
 	r.links.Close()
 	r.start()
@@ -224,7 +224,7 @@ func (r *rig) order(link string, verb Verb, topics ...string) []Outcome {
 	return list
 }
 
-// obeyed is order for orders that must succeed.
+// obeyed sends a command that must succeed.
 func (r *rig) obeyed(link string, verb Verb, topics ...string) {
 	r.t.Helper()
 	for _, o := range r.order(link, verb, topics...) {
@@ -299,7 +299,7 @@ func (p *fakeParts) StopMirrors(ctx context.Context, topics []kafka.TopicID, lin
 			}
 		}
 		name := img.Topics[id].Name
-		// What was opened before a crash may be opened once more: it is stored a moment before the image shows it.
+		// A partition can be opened again after a crash, because the image shows a stored change a moment later.
 		opens := slices.ContainsFunc(img.Partitions[id].List, func(state meta.Partition) bool { return state.Role != meta.RoleOpen })
 		late := img.Mirrors[id] != nil && img.Mirrors[id].Error == string(mirror.StorageError)
 		if rec := img.Mirrors[id]; opens && !late && (rec == nil || rec.State != mirror.Stopping.String()) {
@@ -384,7 +384,7 @@ func (p *fakePart) Err() error {
 	return p.err
 }
 
-// grow is what a fetcher does: the mirror gets longer.
+// grow appends to the mirror, as a fetcher does.
 func (p *fakePart) grow(to kafka.Offset) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -90,7 +90,7 @@ func (r *rig) record(topic string) *meta.Mirror {
 	return img.Mirrors[img.TopicIDs[topic]]
 }
 
-// told wants a text to have all words.
+// told expects all words in a text.
 func told(t *testing.T, what, text string, words ...string) {
 	t.Helper()
 	for _, w := range words {
@@ -100,8 +100,8 @@ func told(t *testing.T, what, text string, words ...string) {
 	}
 }
 
-// Rule T1: the cluster of a restore is gone before it has cut anything. Its hold binds this side until an operator takes it back, which is
-// said beforehand; then the restore that comes back gets none, stays as it is, and goes on only when it is started again.
+// The restoring cluster fails before it has truncated anything. Its hold stays until an operator releases it, after a warning. If that
+// cluster returns, its restore changes nothing until it is started again (rule T1).
 func TestForcedFailoverReleasesATopic(t *testing.T) {
 	for _, compared := range []bool{false, true} {
 		t.Run(fmt.Sprintf("histories compared before: %v", compared), func(t *testing.T) { holdReleased(t, compared) })
@@ -136,7 +136,7 @@ func holdReleased(t *testing.T, compared bool) {
 			}
 		}
 	})
-	// The dry run is made of the same questions; the order is stored in its stead.
+	// A dry run makes the same checks, but only the real command is stored.
 	_, rec, _ := a.links.named("l")
 	o := newExecution(a.links, rec, Command{Verb: TruncateAndRestore}, mirror.RestoreAsked)
 	o.outcomes["t"] = &Outcome{}
@@ -310,7 +310,7 @@ func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 	}
 }
 
-// Rule R1: what was cut off since a reversal was completed is seen in the lineage, and the note of it is one per link, and bounded.
+// The lineage shows truncations after a completed reversal. Each link has one such record, with a size limit (rule R1).
 func TestCompletedReversalsAreRemembered(t *testing.T) {
 	topic, img := kafka.NewTopicID(), &meta.Image{Cluster: meta.Cluster{ID: "own"}}
 	own, theirs := meta.Lineage{Start: 8, Cluster: "own"}, meta.Lineage{Start: 8, Cluster: "other"}

@@ -179,7 +179,7 @@ func TestCommandsByPattern(t *testing.T) {
 	if names, err := r.links.Matching("l", Command{Verb: Failover, Pattern: "ab.?"}); err != nil || !slices.Equal(names, []string{"ab", "abc"}) {
 		t.Errorf("%v, %v", names, err)
 	}
-	// The last is none by itself; with the brackets put around it it would match all that begins with x.
+	// The last pattern is invalid. Inside added parentheses, it would match all names that begin with x.
 	for _, bad := range [][2]any{{[]string(nil), ""}, {[]string(nil), "("}, {[]string(nil), "x)|(?:y"}} {
 		if _, err := r.links.Command(t.Context(), "l", Command{Verb: Pause, Topics: bad[0].([]string), Pattern: bad[1].(string)}); kindOf(err) != BadRequest {
 			t.Errorf("%v: %v", bad, err)

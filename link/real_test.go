@@ -40,7 +40,7 @@ type real struct {
 	dir   string
 }
 
-// stubSource adds to a real source what the stub brokers do not serve.
+// stubSource adds the calls that the stub brokers lack to a real source.
 type stubSource struct {
 	*source.Cluster
 	script *fakeSource

@@ -39,7 +39,7 @@ func (p *fakeParts) OpenCopy(id kafka.PartitionID, copied kafka.TopicID, entry m
 	return nil
 }
 
-// SwapCopy checks what must hold: the copy has what the mirror has.
+// SwapCopy checks that the copy has all records of the mirror.
 func (p *fakeParts) SwapCopy(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID) error {
 	at := kafka.PartitionID{Topic: copied, Partition: id.Partition}
 	c, m := p.get(at), p.get(id)
@@ -290,7 +290,7 @@ func recordsOf(t *testing.T, value string) batch.Batches {
 	return batch.Batches(b)
 }
 
-// TestStoppedWhileItIsCopiedAgain wants a failover not to wait, the copy to go and the mark to stay.
+// A failover does not wait for a copy. The copy is removed, and the warning stays.
 func TestStoppedWhileItIsCopiedAgain(t *testing.T) {
 	r := marked(t, 2)
 	r.copied(0).grow(10)

@@ -58,7 +58,7 @@ func TestHowOldAMirrorIsOutlivesARestart(t *testing.T) {
 	if l := info.Lags[0]; !l.CaughtUp.Equal(caught) || !l.Behind.Equal(behind) || l.Records != LagUnknown || l.AtLeast != 5 || l.SourceEnd != 95 {
 		t.Errorf("after a restart with a dead source the lag is %+v", l)
 	}
-	// A log that is not what was noted has nothing of it.
+	// A log that differs from the recorded one has nothing in common with it.
 	r.part("t", 0).grow(0)
 	r.restart()
 	if info, _ := r.links.Mirror("l", "t"); !info.Lags[0].CaughtUp.IsZero() {

@@ -10,8 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// The part of a failover that is this package's: a thousand topics with ten partitions each. The bound
-// is five times what it must take on the reference machine.
+// This package's part of a failover of 1,000 topics with 10 partitions each. The limit is five times the goal.
 func TestFailoverOfAThousandTopics(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a thousand topics")

@@ -276,8 +276,8 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 	r.eventually("what went at the source goes here", func() bool { return len(r.meta.Image().ACLs) == 1 })
 }
 
-// Two clusters copy ACLs from each other, over the sides of one link or over two links. What was made on one of them and is removed there
-// goes on both: the copy at the other must not be taken for an ACL of its own, or nobody could ever take the right away.
+// Two clusters sync ACLs from each other, over one link or two. An ACL that is deleted where it was created disappears on both. If its
+// copy were synced back, nobody could ever delete it.
 func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 	for _, mode := range []string{peer.Bidirectional, peer.Destination} {
 		t.Run(mode, func(t *testing.T) {

@@ -23,7 +23,7 @@ func TestOffsetsFollowTheOffsetsTopic(t *testing.T) {
 	})
 	r.source.commit("g", "t", 0, 50)
 	r.eventually("a commit comes over", func() bool { at, _ := r.commits.get("g", "t", 0); return at == 50 })
-	// It lies above what is mirrored, and no further commit tells of it: the group is looked at until the records are here.
+	// The offset is above the mirrored records, and no later commit follows. The group is checked again until the records arrive.
 	r.source.commit("g", "t", 0, 95)
 	r.eventually("it is clamped", func() bool { at, _ := r.commits.get("g", "t", 0); return at == 90 })
 	r.part("t", 0).grow(100)

@@ -86,7 +86,7 @@ func config(value string) manifest.Config {
 	return manifest.Config{Value: value, Set: true, HasValue: true}
 }
 
-// TestNothingExtraGoesFromASectionThatIsNotThere is what keeps --prune with a file of topics from deleting links.
+// With a file that has only topics, --prune deletes no links.
 func TestNothingExtraGoesFromASectionThatIsNotThere(t *testing.T) {
 	have := manifest.Cluster{
 		Topics:  map[string]manifest.TopicState{"t": {Partitions: 1}, "__consumer_offsets": {Internal: true}},

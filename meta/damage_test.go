@@ -19,7 +19,7 @@ import (
 // used is where a file's last written byte is: etcd reserves more.
 func used(b []byte) int { return len(bytes.TrimRight(b, "\x00")) }
 
-// damages are what a disk or a hand does to a file.
+// damages are ways to damage a file.
 var damages = map[string]func(b []byte) []byte{
 	"deleted":     func([]byte) []byte { return nil },
 	"empty":       func([]byte) []byte { return []byte{} },
@@ -100,8 +100,7 @@ func TestADamagedStoreIsNamed(t *testing.T) {
 	}
 }
 
-// openAnyhow opens a store of whose values one has a bit that is wrong. The database has no sums: it may open, or the value may be refused
-// for what it says now.
+// openAnyhow opens a store with one wrong bit in a value. The database has no checksums, so it may open, or reject the changed value.
 func openAnyhow(t *testing.T, dir string) {
 	t.Helper()
 	m, err := meta.Open(t.Context(), meta.Config{Dir: dir, UnsafeNoFsync: true})

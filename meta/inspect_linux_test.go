@@ -26,8 +26,7 @@ func asNobody(t *testing.T, f func()) {
 	<-done
 }
 
-// A broker that ran once as root leaves files that its own user may not write: etcd panicked over the database, and one that could
-// not be read was called damaged, with the advice to begin anew.
+// A broker that once ran as root leaves files that its own user cannot write. This must not cause a panic, or be reported as damage.
 func TestFilesOfAnotherUserAreNotDamaged(t *testing.T) {
 	dir := t.TempDir()
 	f := filesIn(dir)

@@ -212,7 +212,7 @@ func TestSpaceRunsOut(t *testing.T) {
 				})
 			}
 			n := 0
-			// full fills the store. What the store reclaims when it refuses may make room once.
+			// full fills the store. The first refusal can free some space.
 			full := func() {
 				t.Helper()
 				for limit := n + 600; n < limit; n++ {
@@ -228,7 +228,7 @@ func TestSpaceRunsOut(t *testing.T) {
 			if s := m.Space(); s.QuotaBytes != quota || s.UsedBytes < quota/2 || s.UsedBytes > quota {
 				t.Fatalf("space is %+v", s)
 			}
-			// Failover goes on.
+			// A failover still works.
 			err := m.UpdatePartitions(t.Context(), []kafka.TopicID{topic.ID}, func(p *meta.Partitions) (*meta.Partitions, error) {
 				p.List[0].Epoch = 7
 				return p, nil
@@ -259,7 +259,7 @@ func TestSpaceRunsOut(t *testing.T) {
 	}
 }
 
-// TestHistoryIsReclaimed fills the embedded store with history: it must give the space back by itself.
+// The embedded store frees the space of old revisions automatically.
 func TestHistoryIsReclaimed(t *testing.T) {
 	t.Parallel()
 	m := metatest.Open(t, meta.Config{Dir: t.TempDir(), QuotaBytes: 8 << 20, UnsafeNoFsync: true})
@@ -294,8 +294,7 @@ func TestHistoryIsReclaimed(t *testing.T) {
 
 const crashDir = "HAWSER_TEST_CRASH_DIR"
 
-// TestCrash kills a process that updates without end, and looks for what it had
-// said was written.
+// TestCrash kills a process during its updates. Each confirmed update must survive.
 func TestCrash(t *testing.T) {
 	if dir := os.Getenv(crashDir); dir != "" {
 		writeUntilKilled(t, dir)

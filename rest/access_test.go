@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-// access lets users in by password and allows what is written beside their name, as "ALTER CLUSTER" or "DESCRIBE TOPIC orders".
+// access authenticates users by password, and gives each a permission such as "ALTER CLUSTER" or "DESCRIBE TOPIC orders".
 type access map[string][]string
 
 func (a access) Login(r *http.Request) (string, error) {
@@ -152,7 +152,7 @@ func TestARestoreByPatternTakesOnlyTopicsThatTheCallerMayAlter(t *testing.T) {
 	for _, row := range []struct {
 		user, pattern string
 		audited       string // the topics of the order that was carried out, "" for none
-		told          string // what the answer shows
+		told          string // expected in the response
 	}{
 		{"operator", "pay.*", "", ""},
 		{"operator", ".*", "", "orders:403 secrets:403 "},

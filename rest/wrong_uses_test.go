@@ -22,11 +22,11 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-// wrongUse is what somebody does wrong, by REST or on the command line, and what the answer must say: what is
-// wrong, and what to do about it. In all its texts {main}, {source}, {login}, {url} and {dir} stand for what they are in this run.
+// wrongUse is a mistake in a REST request or a command line, with the expected cause and advice. In its texts, {main}, {source}, {login},
+// {url} and {dir} stand for the values of this run.
 type wrongUse struct {
-	// order is a method and a path, below the cluster unless it begins with a slash; before them may stand a user.
-	// Or it is a command line without the program's name.
+	// order is an optional user, a method and a path, which is relative to the cluster unless it begins with a slash. It can also be a command
+	// line without the program's name.
 	order, body string
 	code        int // error_code, of the answer or of its one topic; the command line has none
 	wrong, do   string
@@ -35,7 +35,7 @@ type wrongUse struct {
 // wrongUsesMin is how many there must be.
 const wrongUsesMin = 60
 
-// mayNotShow is what no answer may hold: our own insides.
+// mayNotShow has internal details that no response may contain.
 var mayNotShow = regexp.MustCompile(`goroutine \d|\.go:\d|panic|runtime error|0x[0-9a-f]{8}|Internal Server Error|%!`)
 
 // world is a running broker with links in several conditions, and another one as their source.
@@ -104,7 +104,7 @@ func (w *world) must(t *testing.T, line string, last ...string) {
 	}
 }
 
-// command runs a command line and answers what it printed to stderr, or to stdout when there is nothing.
+// command runs a command line, and returns its stderr, or its stdout if stderr is empty.
 func (w *world) command(t *testing.T, line string, last ...string) (int, string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -181,8 +181,8 @@ func refusal(t *testing.T, status int, raw []byte) (int, string) {
 	return body.Code, body.Message
 }
 
-// TestWrongUses makes every mistake of the tables against a running broker: each answer says what is wrong and what
-// to do, none is a 5xx or shows our insides, and nothing is left behind.
+// TestWrongUses makes every mistake of the tables against a running broker. Each response must give the cause and advice, without a 5xx
+// status or internal details, and nothing may change.
 func TestWrongUses(t *testing.T) {
 	w := newWorld(t)
 	before := w.everything(t)
@@ -226,7 +226,7 @@ func (w *world) check(t *testing.T, use wrongUse, text string) {
 	}
 }
 
-// everything is what orders may leave behind: names, states and configs.
+// everything returns all names, states and configs that commands can change.
 func (w *world) everything(t *testing.T) string {
 	t.Helper()
 	var out strings.Builder
@@ -241,7 +241,7 @@ func (w *world) everything(t *testing.T) string {
 		var rows []struct {
 			Link   string `json:"link_name"`
 			Topic  string `json:"mirror_topic_name"`
-			Status string `json:"mirror_status"` // a link's state changes by itself
+			Status string `json:"mirror_status"` // the state of a link also changes without commands
 		}
 		_, text := w.command(t, line)
 		if err := json.Unmarshal([]byte(text), &rows); err != nil {

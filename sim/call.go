@@ -195,7 +195,7 @@ func (c *cluster) answer(from *cluster, rq *peer.Request) ([]byte, error) {
 	return body, nil
 }
 
-// caught turns a crash in the middle of what a link calls into an error: it may come on any goroutine.
+// caught turns a crash during a call of the link into an error, because the call can run on any goroutine.
 func caught(err *error) {
 	stop := recover()
 	if _, is := stop.(crashed); is {

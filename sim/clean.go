@@ -26,11 +26,11 @@ func (c *cluster) clean() {
 		return
 	}
 	if c.topic == nil || c.owner == nil || c.shell != nil && c.shell.copying {
-		return // a partition whose copy takes its place keeps the cleaner out, and only this goroutine could let it go on
+		return // a swap blocks the cleaner, and only this goroutine could finish the swap
 	}
 	w, p := c.w, int32(c.w.random.IntN(int(c.topic.Partitions)))
 	part := c.part(p)
-	var stopped any // what a crash in the middle of it unwinds with
+	var stopped any // the panic of a crash during the compaction
 	done, err := part.Compact(c.ctx, c.now(), partition.Compaction{KeyBytes: 1 << 14, Pace: func(int) {
 		if stopped == nil && !w.calm && w.chance(12) {
 			stopped = w.beside(c)
@@ -42,7 +42,7 @@ func (c *cluster) clean() {
 		w.cleaned(c, p, part)
 	}
 	if rec := c.topic.rec; done.Removed > 0 && rec != nil && rec.upstream.plain != nil && !w.calm && w.chance(3) {
-		rec.upstream.plain.loseTail(p) // and with it perhaps what the cleaner relied on (rule T2)
+		rec.upstream.plain.loseTail(p) // the cleaner may have relied on these records (rule T2)
 	}
 	switch {
 	case stopped != nil:
@@ -165,7 +165,7 @@ func (s *seen) historyOf(stable kafka.Offset) history {
 	return h
 }
 
-// cleaned looks what cleaners have left of a log, and whether they were allowed to take the rest (rules T2, T3, X4).
+// cleaned checks that compaction has removed only records that it may remove (rules T2, T3, X4).
 func (w *world) cleaned(c *cluster, p int32, part *partition.Partition) {
 	w.settle()
 	for _, other := range w.clusters {
@@ -174,7 +174,7 @@ func (w *world) cleaned(c *cluster, p int32, part *partition.Partition) {
 			continue
 		}
 		if written := other.part(p); written != nil && written.Err() == nil {
-			w.look(other, p, written) // what was produced there beside the cleaning, this one may have copied
+			w.look(other, p, written) // c may have copied records that were produced there during the compaction
 		}
 	}
 	w.look(c, p, part)
@@ -198,8 +198,7 @@ func (w *world) cleaned(c *cluster, p int32, part *partition.Partition) {
 	w.checkKeys(c, p, part)
 }
 
-// checkKeys wants the newest value of each key that was ever here to be here, unless it was deleted, and nothing older where a
-// tombstone was, once that has gone.
+// checkKeys checks that the log keeps the newest value of each key, and no older value after a tombstone was removed.
 func (w *world) checkKeys(c *cluster, p int32, part *partition.Partition) {
 	s, o := c.topic.seen[p], part.Offsets()
 	h := s.historyOf(o.LastStable)
@@ -244,7 +243,7 @@ func (h history) older(last kept, here map[string]bool) string {
 	return ""
 }
 
-// checkDeletions: a mirror, or what was one, that has missed a deletion says that it may have (rule T3).
+// checkDeletions checks that a present or former mirror that has missed a deletion shows a warning (rule T3).
 func (w *world) checkDeletions(c *cluster, p int32) {
 	part := c.part(p)
 	s, o := c.topic.seen[p], part.Offsets()
@@ -279,7 +278,7 @@ func (w *world) checkCopies(c *cluster, p int32) {
 	}
 }
 
-// side is a partition as retain.Compare wants it.
+// side returns a partition as input for retain.Compare.
 func (c *cluster) side(p int32, aborted map[string]bool) (side retain.Side, ok bool) {
 	var batches []batch.Batch
 	if c.plain != nil {
@@ -431,7 +430,7 @@ func (p *profile) describe() string {
 	return fmt.Sprintf("%s, turns %v, turns only %v", name, p.roleChanges, p.rolesOnly)
 }
 
-// mustHoldKeys is what must hold of a compacted topic in the end.
+// mustHoldKeys checks a compacted topic at the end of a schedule.
 func (c *cluster) mustHoldKeys(p int32) {
 	w := c.w
 	if !w.profile.compact {

@@ -8,8 +8,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// TestEndWaitsForWhatIsToldOfDeletions has a mirror of a compacted topic come back after two hours and take what it lacks in few steps: before
-// a schedule's end is looked at, the link's loop has come to mark it.
+// A mirror of a compacted topic returns after two hours and catches up quickly. The link must mark it before the final checks run.
 func TestEndWaitsForWhatIsToldOfDeletions(t *testing.T) {
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,7 +36,7 @@ func TestEndWaitsForWhatIsToldOfDeletions(t *testing.T) {
 	}
 }
 
-// quietPair is two clusters to which nothing happens by itself.
+// quietPair returns two clusters without random events.
 func quietPair() profile {
 	return profile{layout: pair, crashes: 1 << 30, losses: 1 << 30, doubles: 1 << 30, segment: segmentFull, roleChanges: true}
 }
@@ -62,8 +61,7 @@ func TestClampToAnEndThatIsNotSyncedYet(t *testing.T) {
 	})
 }
 
-// TestAnAnswerOfATopicThatIsGone brings the histories that a topic told before it was deleted: what stands there now is not what a cut
-// is measured by, nor confirms the hold.
+// The histories of a topic arrive after it was deleted. The new topic with its name must not decide the truncation or confirm the hold.
 func TestAnAnswerOfATopicThatIsGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorldOf(Options{Seed: 1}, func(p *profile) { *p = quietPair() })

@@ -111,7 +111,7 @@ func (pr *producer) build() {
 	pr.retry = b
 }
 
-// send sends what is to be sent to hawser, and notes what was acknowledged.
+// send sends the next batch to hawser, and records its acknowledgment.
 func (pr *producer) send() {
 	c := pr.at
 	part := c.part(pr.p)
@@ -173,7 +173,7 @@ func (pr *producer) stored() {
 	}
 }
 
-// failed is what a client makes of an error.
+// failed handles an error as a client does.
 func (pr *producer) failed(err error) {
 	w := pr.at.w
 	switch code := kafka.CodeOf(err); {
@@ -222,7 +222,7 @@ func (pr *producer) toKafka() {
 	pr.stored()
 }
 
-// move sends an idempotent producer to another cluster with what it has (a bootstrap address that was moved).
+// move connects an idempotent producer to another cluster with its state, as if its bootstrap address had moved.
 func (pr *producer) move(to *cluster) {
 	if pr.kind != plainProducer {
 		pr.at = to

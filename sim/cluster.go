@@ -44,7 +44,7 @@ type cluster struct {
 
 	// What does not.
 	owner       *partition.Owner
-	ctx         context.Context // ends with a crash: nobody waits for what a dead cluster does
+	ctx         context.Context // ends with a crash
 	cancel      context.CancelFunc
 	shell       *shell
 	linkRecords map[kafka.TopicID]*meta.Link
@@ -78,7 +78,7 @@ type crashPlan struct {
 	seed                    uint64
 }
 
-// crashed is what a crash in the middle of the shell's work is unwound with.
+// crashed is the panic that ends the work of the shell at a crash.
 type crashed struct{ c *cluster }
 
 var errDead = errors.New("the cluster has crashed")
@@ -124,7 +124,7 @@ func (c *cluster) due(count *int) bool {
 	return c.dead
 }
 
-// die is a crash at this moment: what the store keeps is drawn now.
+// die crashes the cluster, and chooses which unsynced changes survive.
 func (c *cluster) die() {
 	now := 1
 	c.due(&now)
@@ -239,7 +239,7 @@ func (c *cluster) draw() uint32 {
 	}
 }
 
-// start starts the cluster, from what a crash has left.
+// start starts the cluster from its stored data.
 func (c *cluster) start() {
 	c.w.log("%s starts", c.name)
 	c.dead = false
@@ -252,7 +252,7 @@ func (c *cluster) start() {
 	}, c.mem, c)
 	c.shell = newShell(c)
 	for _, id := range c.deleted {
-		_ = c.owner.Delete(id, partitionsMax) // what is left is removed with the next start
+		_ = c.owner.Delete(id, partitionsMax) // the next start removes the rest
 	}
 	for _, q := range c.kept {
 		c.openQuarantine(q)

@@ -93,7 +93,7 @@ func (c *cluster) giveCommand(e mirror.Event) {
 		c.give(cmd)
 		return
 	}
-	// After the hand-over only what the other cluster says counts.
+	// After the hand-over, only the state of the other cluster counts.
 	m := c.mirror()
 	c.run(func() {
 		cmd.Refusal = c.shell.roles[rec.Link].EndReversal(c.ctx, m)

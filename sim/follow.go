@@ -16,7 +16,7 @@ import (
 // follower fetches one partition.
 type follower struct {
 	p              int32
-	serial         int // of the question under way, 0 for none
+	serial         int // of the running fetch, 0 for none
 	unproven       bool
 	noEpoch        bool
 	reread         bool
@@ -37,7 +37,7 @@ type follower struct {
 	heard          bool         // the source has answered since fetching began
 }
 
-// assign fetches exactly what is to be fetched, as fetching.Partitions does.
+// assign chooses the partitions to fetch, as fetching.Partitions does.
 func (s *shell) assign() {
 	c := s.c
 	rec := c.topic.rec
@@ -166,7 +166,7 @@ func (s *shell) steer(f *follower, source *cluster) bool {
 	return true
 }
 
-// answered takes what the source said: link/fetcher's answer.
+// answered handles a response of the source, as link/fetcher does.
 func (s *shell) answered(a ask, answer fetched) {
 	f := s.followers[a.partition]
 	part := s.c.part(a.partition)
@@ -228,7 +228,7 @@ func (s *shell) refused(f *follower, err error) {
 	}
 }
 
-// checkAlignment compares the mirror's last batch with what the source has there (rule E6).
+// checkAlignment compares the mirror's last batch with the batch of the source at that offset (rule E6).
 func (s *shell) checkAlignment(f *follower, part *partition.Partition, a ask, answer fetched) {
 	last, err := part.LastBatch()
 	s.c.alive()
@@ -252,7 +252,7 @@ func (s *shell) checkAlignment(f *follower, part *partition.Partition, a ask, an
 	}
 }
 
-// store appends what was fetched.
+// store appends the fetched batches.
 func (s *shell) store(f *follower, part *partition.Partition, a ask, answer fetched) {
 	err := s.append(part, a, answer)
 	switch {
@@ -351,7 +351,7 @@ func (s *shell) gather(f *follower, part *partition.Partition, source *cluster) 
 	return h, err
 }
 
-// carryOutCut truncates the mirror to what is common (rule E2).
+// carryOutCut truncates the mirror to the end of the common history (rule E2).
 func (s *shell) carryOutCut(f *follower, part *partition.Partition) {
 	v := f.cut
 	if s.unlucky(f) {
@@ -369,7 +369,7 @@ func (s *shell) carryOutCut(f *follower, part *partition.Partition) {
 	s.well(f)
 }
 
-// unlucky is what may come between the decision to cut and the cut.
+// unlucky puts a random fault or command between the decision to truncate and the truncation.
 func (s *shell) unlucky(f *follower) bool {
 	w := s.c.w
 	if w.calm || w.chance(8) {

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// commit is what a group has committed of one partition.
+// commit is the committed offset of a group for one partition.
 type commit struct {
 	offset kafka.Offset
 	synced bool // by a link's copy; else by a consumer here

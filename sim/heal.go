@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// heal ends the faults, lets everything settle, gives the orders that an operator has left, and wants an end to it: NoStuckState.
+// heal ends all faults and runs the commands that an operator would run. Then it checks that no topic is stuck (NoStuckState).
 func (w *world) heal() {
 	w.calm = true
 	w.log("the faults end")
@@ -171,7 +171,7 @@ func (w *world) endTxns() {
 	}
 }
 
-// healingCommand is what is left to an operator, try after try.
+// healingCommand runs the command that an operator would try next.
 func (c *cluster) healingCommand(try int) {
 	if c.plain != nil || c.topic == nil {
 		return
@@ -243,7 +243,7 @@ func (c *cluster) mustBeReleased() {
 	}
 }
 
-// mustCatchUp: a mirror whose source is there, the same, and well, catches up by itself.
+// mustCatchUp fails if a mirror does not catch up with a healthy source topic.
 func (c *cluster) mustCatchUp() {
 	source := c.topic.rec.upstream
 	id, partitions, err := source.describe()
@@ -258,7 +258,7 @@ func (c *cluster) mustCatchUp() {
 	c.w.violate("NoStuckState", "%s does not catch up with %s, which is well", c.name, source.name)
 }
 
-// mustBeSettled is what must hold of a topic in the end.
+// mustBeSettled checks a topic at the end of a schedule.
 func (c *cluster) mustBeSettled() {
 	w := c.w
 	for up, n := c, 0; up.plain == nil && up.topic != nil && up.state() != mirror.Stopped; up, n = up.topic.rec.upstream, n+1 {
@@ -306,7 +306,7 @@ func (c *cluster) mustTakeRecords() {
 	}
 }
 
-// mustBeCaughtUp wants a mirror to have what its source has.
+// mustBeCaughtUp checks that a mirror has all records of its source.
 func (c *cluster) mustBeCaughtUp(p int32) {
 	source := c.topic.rec.upstream
 	there, err := source.ends(p)
@@ -324,8 +324,8 @@ func (c *cluster) mustBeCaughtUp(p int32) {
 	if there.stable == there.end && o.LastStable != o.HighWatermark {
 		c.w.violate("D5", "%s-%d on %s: the last stable offset is %d, its source's %d", topicName, p, c.name, o.LastStable, there.stable)
 	}
-	// A source that has removed all that it had is nothing to compare with: a mirror that keeps more ends with a hole, or even with what an
-	// election took away.
+	// An empty source cannot be compared. A mirror with its own retention can end with a gap, or with records that the source lost in an
+	// election.
 	gone := c.w.profile.holes && there.start == there.end
 	if mine := c.topic.seen[p]; len(mine.nodes) > 0 && mine.tip != tip && !gone {
 		c.w.violate("MirrorIsPrefixOfSource", "%s-%d on %s ends with %v, its source with %v", topicName, p, c.name, mine.tip, tip)

@@ -8,22 +8,21 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// checkHighWatermark is HighWatermarkNeverFalls, per partition and count of truncations. Crashes do not count: what was
-// shown was synced (rule D2).
+// checkHighWatermark checks that only a truncation lowers the high watermark. A crash must not, because visible records are synced (rule
+// D2).
 func (w *world) checkHighWatermark(c *cluster, p int32, s *seen, o partition.Offsets, entry meta.Partition) {
 	if s.known && s.truncations == entry.Truncations && o.HighWatermark < s.high {
 		w.violate("HighWatermarkNeverFalls", "%s-%d on %s: from %d to %d", topicName, p, c.name, s.high, o.HighWatermark)
 	}
 }
 
-// checkCut: only a mirror, or what a restore makes one, loses what was shown.
+// checkCut checks that visible records are truncated only on a mirror or by a restore.
 func (w *world) checkCut(c *cluster, p int32, s *seen, before *node, entry meta.Partition) {
 	if entry.Role != meta.RoleMirror {
 		w.violate("NoAckedRecordLost", "%s-%d on %s was cut from %v to %v as %s", topicName, p, c.name, before, s.tip, entry.Role)
 	}
 	if entry.Role == meta.RoleMirror {
-		// A mirror's records are its source's to keep, also those that were acknowledged here in an earlier life: what a source loses or has
-		// cut off by a restore, its mirrors cut too; what it has comes again.
+		// A mirror follows the truncations of its source, even for records that it acknowledged before it became a mirror.
 		for _, a := range c.topic.acked {
 			a.excused = a.excused || a.partition == p && a.node != nil && !a.node.holds(s.tip)
 		}
@@ -94,7 +93,7 @@ func (w *world) checkRelease(c *cluster) {
 	}
 }
 
-// checkAcked is NoAckedRecordLost on one cluster: what was acknowledged there is there, or in the quarantine of a restore.
+// checkAcked checks that each record that a cluster acknowledged is in its log or in a quarantine topic (NoAckedRecordLost).
 func (w *world) checkAcked(c *cluster, p int32) {
 	s := c.topic.seen[p]
 	for _, a := range c.topic.acked {

@@ -8,8 +8,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// TestCommonEndSpansAJump has a mirror jump, stop and write, and a copy of it from before the jump write too: what they have in common is
-// what the copy was taken of, before the first write after the jump and with it.
+// A mirror skips a gap, stops and gets new records. A copy from before the gap gets records too. Their common history must end where the
+// copy was taken.
 func TestCommonEndSpansAJump(t *testing.T) {
 	first := &node{base: 0, next: 1}
 	copied := &seen{tip: &node{base: 1, next: 2, parent: first, depth: 1}}
@@ -27,8 +27,7 @@ func TestCommonEndSpansAJump(t *testing.T) {
 	}
 }
 
-// TestLateResponseOfARecreatedTopic brings an answer that nobody waits for any more, of a topic without id: as long as that is there it is what was
-// asked for, and once another one has its name it is nothing that a fetcher would still append.
+// A fetch response for a topic without an id arrives late. It can be appended only until another topic has the same name.
 func TestLateResponseOfARecreatedTopic(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// message is a message between two clusters, a request or an answer. What it does is a function of the receiver; it is
-// told whether the message is one that came late or twice only by what it finds.
+// message is a request or a response between two clusters. The receiver is not told whether it is late or a duplicate.
 type message struct {
 	from, to int
 	what     string
@@ -47,7 +46,7 @@ func (w *world) resend() {
 	}
 }
 
-// messagesMax bounds what is under way. The oldest that nobody waits for is lost.
+// messagesMax limits the messages in transit. Above it, the oldest one that nobody waits for is lost.
 const messagesMax = 40
 
 func pairOf(a, b int) [2]int { return [2]int{min(a, b), max(a, b)} }

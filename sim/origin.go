@@ -33,7 +33,7 @@ type fetched struct {
 	diverging bool
 }
 
-// ends is what a source partition says of itself.
+// ends has the offsets and the epoch of a source partition.
 type ends struct {
 	start, end, stable kafka.Offset
 	epoch              kafka.LeaderEpoch

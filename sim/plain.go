@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// plainKafka is a topic of an unmodified Kafka: what a link's source may do to it that hawser never does: elect a leader that lacks
-// acknowledged records, delete the topic and make it again under its name.
+// plainKafka is a topic of Apache Kafka. Unlike hawser, it can elect a leader that lacks acknowledged records. It can also be deleted and
+// created again.
 type plainKafka struct {
 	c       *cluster
 	id      kafka.TopicID // zero for a version without
@@ -198,14 +198,14 @@ func (l *plainLog) noteTxn(b batch.Batch) {
 func (l *plainLog) elect(keep int) {
 	l.epoch++
 	for keep < len(l.batches) && l.batches[keep].BaseOffset() < max(l.cleaned, l.decided) {
-		keep++ // what was used to remove other records is not lost, or they would be too
+		keep++ // the cleaner has relied on this batch, so losing it would damage the source itself
 	}
 	l.batches, l.nodes = l.batches[:keep:keep], l.nodes[:keep:keep]
 	l.epochs = slices.DeleteFunc(l.epochs, func(one kafka.EpochStart) bool { return one.Start >= l.end() })
 	if len(l.batches) == 0 {
 		l.epochs = nil
 	}
-	clear(l.open) // and again from what is left: an end that was lost opens a transaction again
+	clear(l.open) // a lost marker opens its transaction again
 	for _, b := range l.batches {
 		l.noteTxn(b)
 	}
@@ -311,7 +311,7 @@ func (k *plainKafka) mirrored(p int32) bool {
 	return false
 }
 
-// refusePolls answers the polls that stand at links' mirrors with UNKNOWN_TOPIC_OR_PARTITION, as a broker does when the topic is deleted.
+// refusePolls ends the waiting fetches of all mirrors with UNKNOWN_TOPIC_OR_PARTITION, as a broker does when the topic is deleted.
 func (k *plainKafka) refusePolls() {
 	for _, c := range k.c.w.clusters {
 		if c.topic == nil || c.shell == nil || c.topic.rec == nil || c.topic.rec.upstream != k.c {

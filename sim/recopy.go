@@ -23,7 +23,7 @@ type copier struct {
 	part *partition.Partition
 }
 
-// copies is what fetches the copies of the topic's partitions, one step at a time.
+// copies fetches the copies of the topic's partitions, one step at a time.
 type copies struct{ s *shell }
 
 var _ recopy.Pool = copies{}
@@ -154,7 +154,7 @@ func (p partitions) wanted(what string, err error) error {
 	return err
 }
 
-// fetchCopy asks the source once and takes what it says: a fetcher of its own, with the rules of the mirror's.
+// fetchCopy sends one fetch for a copy and handles the response, with the same rules as for the mirror.
 func (s *shell) fetchCopy(f *copier, part *partition.Partition) bool {
 	c, source := s.c, s.c.topic.rec.upstream
 	id, partitions, err := source.describe()

@@ -96,7 +96,7 @@ var _ records.Metadata = metadata{}
 
 func (m metadata) Image() *meta.Image { return m.s.c.image() }
 
-// Watch says once how it is. What was waited for comes with a later question.
+// Watch reports the current state once. Later changes need another call.
 func (m metadata) Watch(_ context.Context, fn func(old, new *meta.Image)) { fn(nil, m.s.c.image()) }
 
 func (m metadata) Update(_ context.Context, decide func(*meta.Image) ([]meta.Change, error)) error {
@@ -125,10 +125,10 @@ func (m metadata) Update(_ context.Context, decide func(*meta.Image) ([]meta.Cha
 	return nil
 }
 
-// take takes over what an update has changed.
+// take applies the changes of an update.
 func (c *cluster) take(before, after *meta.Image) {
 	for id, t := range after.Topics {
-		if before.Topics[id] == nil { // links make no other topics here than those that keep what a restore removes
+		if before.Topics[id] == nil { // links create only quarantine topics here
 			c.kept = append(c.kept, &quarantine{Topic: *t, parts: *after.Partitions[id]})
 		}
 	}
@@ -171,7 +171,7 @@ func (c *cluster) mirror() records.Mirror {
 	return records.NewMirror(&c.topic.rec.Mirror, &c.topic.Topic)
 }
 
-// checkRecord looks whether a new record may follow the one before.
+// checkRecord checks that a new mirror record is a legal successor of the previous one.
 func (w *world) checkRecord(c *cluster, old, now *record) {
 	for _, id := range now.Ended {
 		w.ended[c.name+id] = true
@@ -242,7 +242,7 @@ func (c *cluster) command(e mirror.Event, other *cluster) records.Command {
 	return records.Command{Event: e, Name: e.String(), Link: c.links()[linkID(c, other)], TwoWay: other.plain == nil}
 }
 
-// give carries a command out as links do: it is checked, and what it changes is stored.
+// give checks a command and stores its changes, as a link does.
 func (c *cluster) give(cmd records.Command) {
 	m := c.mirror()
 	if m.Rec == nil || cmd.Link == nil {

@@ -10,7 +10,7 @@ import (
 
 // What must hold when a restore removes records.
 
-// quarantine is the topic that keeps what a restore removes.
+// quarantine is the topic for the records that a restore removes.
 type quarantine struct {
 	meta.Topic
 	parts meta.Partitions
@@ -33,7 +33,7 @@ func (c *cluster) openQuarantine(q *quarantine) {
 	}
 }
 
-// checkRestoreCut: what stays of a log is a prefix of the other side's, and what is no prefix goes (rules T1 to T5).
+// checkRestoreCut checks that a restore leaves only a prefix of the other cluster's log (rules T1 to T5).
 func (w *world) checkRestoreCut(c, peer *cluster, p int32, cut meta.RestoreCut) {
 	if cut.To == kafka.NoOffset || peer.topic == nil || int(p) >= len(peer.topic.seen) {
 		return

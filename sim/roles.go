@@ -193,7 +193,7 @@ func (g coordinator) AbortOn(context.Context, string) (int, error) {
 	return 1, nil
 }
 
-// partitions are the cluster's, with a look at what a restore does to them.
+// partitions wraps the partitions of the cluster, to check each step of a restore.
 type partitions struct {
 	records.Owned
 	s *shell

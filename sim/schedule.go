@@ -338,8 +338,8 @@ const (
 	newsOfRare = 24 // of those that do not last
 )
 
-// lateNews brings what comes too late to matter: what the other side said in an earlier round, what a fetcher found before it was
-// stopped, a command that is refused. It happens between all events, and counts as none.
+// lateNews delivers an outdated message, an outdated result of a fetcher, or a command that is refused. It runs between events and does
+// not count as one.
 func (w *world) lateNews() {
 	for _, c := range w.clusters {
 		if c.topic == nil || c.owner == nil {

@@ -7,14 +7,14 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 )
 
-// syncSoon is longer than logs take to sync what was written.
+// syncSoon is longer than the sync delay of the logs.
 const syncSoon = 50 * time.Millisecond
 
 // scripts is one event in so many, of schedules with compacted topics, that begins a script.
 const scripts = 60
 
-// script draws several events that follow each other. Faults around cleaners need an order of events that chance alone seldom brings. Everything
-// else in the schedule, such as crashes, stays as it is.
+// script chooses a fixed sequence of events, because random ones seldom reach the faults of compaction. Crashes and other faults continue
+// meanwhile.
 func (w *world) script() []func() {
 	c := w.clusters[1+w.random.IntN(len(w.clusters)-1)]
 	if !c.isIn(mirror.Active) || !c.linked {
@@ -49,7 +49,7 @@ func (w *world) repeated(times int, do func()) func() {
 	}
 }
 
-// checkNow is what follows each event, for use in the middle of one. A cluster that has crashed ends the event.
+// checkNow checks the invariants in the middle of an event. If a cluster has crashed, the event ends.
 func (w *world) checkNow() {
 	w.settle()
 	for _, c := range w.clusters {
@@ -71,12 +71,12 @@ func (w *world) write(c *cluster) func() {
 	}
 }
 
-// cleanOn has a cluster's cleaner run several times, once what was written is synced.
+// cleanOn waits for the sync, and then runs the cleaner of a cluster several times.
 func (w *world) cleanOn(times int, c *cluster) func() {
 	clean := w.repeated(times, c.clean)
 	return func() {
 		w.pass(syncSoon)
-		w.checkNow() // it sees only what is synced, and must see that before it is cleaned
+		w.checkNow() // the checks must see the synced records before they are compacted
 		clean()
 	}
 }
@@ -168,7 +168,8 @@ func (k *plainKafka) loseFrom(p int32, offset kafka.Offset) {
 	k.c.w.log("%s-%d on %s: an unclean election, epoch %d, end %d", topicName, p, k.c.name, l.epoch, l.end())
 }
 
-// restoreAfterCleaning fails a mirror topic over. Its source cleans what it alone has, and is then restored from the former mirror topic.
+// restoreAfterCleaning fails a mirror topic over. Its source gets more records, is compacted, and is then restored from the former mirror
+// topic.
 func (w *world) restoreAfterCleaning(c, source *cluster) []func() {
 	w.log("script: %s is cleaned, then restored from %s", source.name, c.name)
 	return []func(){

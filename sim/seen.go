@@ -45,7 +45,7 @@ func (s *seen) at(offset kafka.Offset) *node {
 	return nil
 }
 
-// check looks at every partition and checks every invariant on what has changed.
+// check checks all invariants on the partitions that have changed.
 func (w *world) check() {
 	for _, c := range w.clusters {
 		if c.owner == nil || c.topic == nil {
@@ -119,7 +119,7 @@ func (w *world) look(c *cluster, p int32, part *partition.Partition) {
 		entry.Role == meta.RoleOpen
 }
 
-// dropBelow takes away what the log does not hold any more at its start.
+// dropBelow forgets the batches below the log start.
 func (w *world) dropBelow(s *seen, start kafka.Offset) {
 	s.start = start
 	for len(s.nodes) > 0 && s.nodes[0].next <= start {

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/rolechange"
 )
 
-// shell is what runs of a cluster's link, from one start to the next.
+// shell is the running link of a cluster. A crash loses it.
 type shell struct {
 	c                                      *cluster
 	serial                                 int
@@ -19,7 +19,7 @@ type shell struct {
 	promotions                             failover.Promotions
 	closed                                 []int32                          // partitions that were stopped in this event
 	round                                  int                              // rises with each state stored: news of an earlier one is late
-	promised                               []kafka.Offset                   // what the source had when a promotion passed its checks
+	promised                               []kafka.Offset                   // the end offsets of the source when a promotion passed its checks
 	cuts                                   map[int32]kafka.Offset           // truncations that group offsets are still to be clamped to
 	recopy                                 map[kafka.TopicID]*recopy.Runner // by link
 	deletions                              *recopy.Deletions
@@ -40,7 +40,7 @@ func (c *cluster) state() mirror.State {
 	return c.topic.rec.State
 }
 
-// begin finds out from what is stored what is left to do.
+// begin finds unfinished work in the stored records.
 func (s *shell) begin() {
 	c := s.c
 	if c.topic == nil {
@@ -52,7 +52,7 @@ func (s *shell) begin() {
 	s.recallTruncations()
 }
 
-// entered is what follows at once from a state that was stored.
+// entered reacts to a new state after it was stored.
 func (s *shell) entered(before, now mirror.State) {
 	if before == now {
 		return
@@ -77,7 +77,7 @@ func (s *shell) find(e mirror.Event) {
 			c.w.late(c, e)
 			return
 		}
-		_ = s.step(e, nil) // a state that does not want it is not changed
+		_ = s.step(e, nil) // some states ignore the event
 	})
 }
 
@@ -99,7 +99,7 @@ func (s *shell) dropAll() {
 	s.round++
 }
 
-// work does one thing that is to be done on the cluster.
+// work runs one step of the cluster's link.
 func (s *shell) work() {
 	c := s.c
 	if c.topic == nil || c.topic.rec == nil {

@@ -53,7 +53,7 @@ func runOne(t *testing.T, opts Options) (r Result) {
 	return r
 }
 
-// fail runs a schedule that failed once more, shows how it ended, and says how to see all of it.
+// fail replays a failed schedule, and prints its last events and the command to see all of them.
 func fail(t *testing.T, failed *Result) {
 	again := runOne(t, Options{Seed: failed.Seed, Events: eventsEach, Trace: true})
 	lines := again.Trace[max(0, len(again.Trace)-linesShown):]

@@ -136,13 +136,13 @@ func (g pausing) Clamp(ctx context.Context, topic string, ends []kafka.Offset) (
 	return lowered, err
 }
 
-// stop does what is left to do to make a STOPPING topic writable.
+// stop runs the remaining steps that make a STOPPING topic writable.
 func (s *shell) stop() {
 	if s.stopping {
 		return
 	}
 	c := s.c
-	if c.w.chance(6) { // nothing is fetched any more, and what was written may be synced before
+	if c.w.chance(6) { // fetching has stopped, and appended records may be synced first
 		c.w.pass(20 * time.Millisecond)
 		c.alive()
 	}
@@ -171,7 +171,7 @@ func (p partitions) StopMirrors(ctx context.Context, topics []kafka.TopicID, lin
 	var closed []int32
 	for n, entry := range p.s.c.topic.parts.List {
 		if entry.Role != meta.RoleOpen && entry.Frozen == nil {
-			closed = append(closed, int32(n)) // what is frozen was not cut yet, and opens without a stop point (rule T4)
+			closed = append(closed, int32(n)) // a frozen partition was not truncated yet, and opens without a stop point (rule T4)
 		}
 	}
 	if err := p.Owned.StopMirrors(ctx, topics, link); err != nil {
@@ -182,8 +182,8 @@ func (p partitions) StopMirrors(ctx context.Context, topics []kafka.TopicID, lin
 	return nil
 }
 
-// checkStopped is what holds when partitions of a mirror have their stop points: after a promotion nothing is lost that the source had when it
-// was checked, and no transaction was cut through.
+// checkStopped checks new stop points. A promotion must keep all records that the source had at its check, and must not split a
+// transaction.
 func (s *shell) checkStopped(closed []int32) {
 	c := s.c
 	for _, p := range closed {

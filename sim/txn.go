@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// transaction is what a cluster's coordinator has stored of a producer's transaction: package txn's state, as far as a partition can tell.
+// transaction is the part of the coordinator's state of a transaction that affects partitions.
 type transaction struct {
 	id       kafka.ProducerID
 	epoch    int16

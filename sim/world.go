@@ -29,7 +29,7 @@ type Options struct {
 	Trace  bool // tell what happens, line by line; a schedule that has failed is run once more to be seen
 }
 
-// Result is what a schedule came to.
+// Result is the outcome of a schedule.
 type Result struct {
 	Seed   uint64
 	Events int
@@ -40,7 +40,7 @@ type Result struct {
 // clustersMax is how many clusters a schedule has at most.
 const clustersMax = 3
 
-// world is the clusters of one schedule, and what is between them.
+// world has the clusters of one schedule and the network between them.
 type world struct {
 	// sleeps shows the race detector that goroutines that a timer wakes run after the schedule has begun to sleep.
 	sleeps     atomic.Int64

@@ -66,7 +66,7 @@ func TestRing_KeepsADayInAFixedSize(t *testing.T) {
 	}
 }
 
-// TestRing_SurvivesDamage opens a file that has a broken slot and is cut off in the last one.
+// TestRing_SurvivesDamage opens a file with a damaged slot and an incomplete last one.
 func TestRing_SurvivesDamage(t *testing.T) {
 	r, path := open(t)
 	for i := range 3 {

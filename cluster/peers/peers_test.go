@@ -139,7 +139,7 @@ func TestRequestsReachAnotherBroker(t *testing.T) {
 	}
 }
 
-// What arrives while a request is under way goes together into the next one.
+// Input that arrives during a request is collected for the next one.
 func TestRequestsOfManyTransactionsAreSentTogether(t *testing.T) {
 	b := newBroker(t)
 	b.arrived, b.hold = make(chan struct{}, 100), make(chan struct{})

@@ -269,7 +269,7 @@ func TestDecompressionIsBounded(t *testing.T) {
 	}
 }
 
-// TestASmallSnappyBlockCannotClaimMuch: a block says its size first; nobody allocates what the rest cannot hold.
+// A snappy block begins with its size. No memory is allocated for a size that its content cannot have.
 func TestASmallSnappyBlockCannotClaimMuch(t *testing.T) {
 	claim := binary.AppendUvarint(nil, 200<<20)
 	b := withPayload(t, batch.CodecSnappy, append(claim, 0, 0))
@@ -388,7 +388,7 @@ func withPayload(t testing.TB, codec batch.Codec, payload []byte) batch.Batch {
 	return first
 }
 
-// FuzzBatches walks any bytes: nothing may panic, and what is accepted must stand by its word.
+// FuzzBatches parses any bytes. Nothing may panic, and accepted batches must match their headers.
 func FuzzBatches(f *testing.F) {
 	for _, codec := range codecs {
 		f.Add([]byte(build(f, spec(100, codec), odd[:4]...)))

@@ -262,8 +262,7 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// TestLargeRequestsGrowFasterOnceTrusted: memory is doubled up to the first MiB, and eight times what has come from there on,
-// in memory that was used before where there is some.
+// The buffer of a request doubles up to 1 MiB, and then grows to eight times the received bytes. Used buffers are preferred.
 func TestLargeRequestsGrowFasterOnceTrusted(t *testing.T) {
 	const size = 20 << 20
 	raw := binary.BigEndian.AppendUint32(nil, size)

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// made is a log's batch before it is built: what a cleaner works on.
+// made describes a batch before it is built, so that the test can compact it.
 type made struct {
 	base, last kafka.Offset
 	producer   kafka.ProducerID // NoProducerID for no transaction
@@ -193,7 +193,7 @@ func TestChangesAreFound(t *testing.T) {
 	}
 }
 
-// spoil gives a changed copy; nil where the dice fell on what a cleaner may do.
+// spoil returns a changed copy, or nil if compaction could explain the random change.
 func spoil(rng *rand.Rand, mirror, source []made, compacted bool) []made {
 	out := slices.Clone(mirror)
 	i := rng.IntN(len(out))

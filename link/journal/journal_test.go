@@ -62,7 +62,7 @@ func TestTheJournalOutlivesACrash(t *testing.T) {
 	}
 }
 
-// What is damaged takes nothing else with it, and a tail that a crash cut short is written over.
+// A damaged entry does not affect the others, and an incomplete last one is overwritten.
 func TestDamagedEntriesArePassedOver(t *testing.T) {
 	topic := kafka.NewTopicID()
 	for name, damage := range map[string]func([]byte) []byte{

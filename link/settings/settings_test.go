@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/source"
 )
 
-// TestConnectionConfigsCount: what a link is told about connections and times reaches its source's client.
+// The connection and timeout configs of a link reach the client for its source.
 func TestConnectionConfigsCount(t *testing.T) {
 	s, err := Read("l", map[string]string{KeyBootstrap: "a:1", "connections.max.idle.ms": "7000", "default.api.timeout.ms": "8000",
 		"replica.socket.timeout.ms": "9000", "retry.backoff.ms": "10", "retry.backoff.max.ms": "11", "socket.connection.setup.timeout.max.ms": "12000",

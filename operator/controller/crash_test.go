@@ -21,7 +21,7 @@ import (
 
 var errCrashed = errors.New("the operator has crashed")
 
-// fuse lets an operator make so many changes, in Kubernetes and on clusters together. The last one is made, and its answer lost.
+// fuse limits the changes of an operator, in Kubernetes and on clusters together. The last change is applied, but its response is lost.
 type fuse struct{ left atomic.Int64 }
 
 type fused struct {
@@ -83,8 +83,8 @@ func (k *kubernetes) reconcile(t *testing.T, o *controller.Operator, f *fuse, na
 	return false
 }
 
-// TestACrashBetweenAnyTwoSteps ends the operator after each of its changes, and lets another one go on. Without HAWSER_LONG it tries every
-// third.
+// TestACrashBetweenAnyTwoSteps stops the operator after each of its changes, and starts a new one. Without HAWSER_LONG, it tries every
+// third change.
 func TestACrashBetweenAnyTwoSteps(t *testing.T) {
 	k := start(t)
 	source, here := livetest.Start(t), livetest.Start(t, "--set", "hawser.http.hosts=crashing.streaming.svc")

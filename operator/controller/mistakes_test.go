@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/manifest/livetest"
 )
 
-// TestMistakesInResources: Kubernetes refuses what the schemas exclude. The rest is in the condition of the resource, with what to do.
+// Kubernetes refuses resources that do not match their schemas. For other mistakes, a condition says what to do.
 func TestMistakesInResources(t *testing.T) {
 	k := start(t)
 	source := livetest.Start(t)

@@ -10,7 +10,7 @@ import (
 // errKilled is how a test ends a store's life at once.
 var errKilled = errors.New("killed")
 
-// OpenSteps opens a store that does nothing by itself: CloseFlush, CommitFlush and the other steps do it, in the caller's goroutine.
+// OpenSteps opens a store without background work. The caller runs CloseFlush, CommitFlush and the other steps.
 func OpenSteps(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger, random func() string) (*Store, error) {
 	cfg.random, cfg.atOnce = random, 1
 	cfg.steps = func(s *Store) {
@@ -22,7 +22,7 @@ func OpenSteps(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger, ra
 	return Open(ctx, cfg, bucket, ledger)
 }
 
-// CloseFlush uploads what was changed.
+// CloseFlush uploads the changes.
 func (s *Store) CloseFlush() {
 	s.mu.Lock()
 	empty := len(s.filling.Entries) == 0
@@ -57,7 +57,7 @@ func (s *Store) Merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	return s.merge(ctx, pick)
 }
 
-// Delete deletes what was unused for long enough.
+// Delete deletes the objects that have been unused for long enough.
 func (s *Store) Delete(ctx context.Context) error {
 	s.forgetUnused()
 	return s.deleteWaiting(ctx)

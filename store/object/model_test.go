@@ -38,11 +38,11 @@ type model struct {
 	names   int
 	brokers [modelBrokers]*node
 	entries [modelPartitions]entry
-	// states are what a partition's file may hold: what was settled last, and what was written since.
+	// states are the legal contents of a partition's file: the last settled one, and all later ones.
 	states [modelPartitions][]string
 	acting *node
 	killIn int            // requests until the acting broker is killed
-	seen   map[string]int // what has happened, over all seeds
+	seen   map[string]int // event counts over all seeds
 	log    []string
 	// backup is an earlier state of etcd. settled counts the changes that each broker has settled since.
 	backup  *storetest.Cloud
@@ -58,7 +58,7 @@ type entry struct {
 	version int64 // changes whenever the entry does
 }
 
-// node is a broker. It goes on with what it knows until it looks again.
+// node is a broker. It uses its old view of the metadata until it reads it again.
 type node struct {
 	id         int
 	st         *object.Store
@@ -139,7 +139,7 @@ func (m *model) start(n *node) {
 // usable reports whether a broker can act.
 func (n *node) usable() bool { return n.st != nil && n.st.Alive() }
 
-// claim has a broker go on with what its earlier life had, and drop what others have taken.
+// claim gives a broker the partitions of its earlier life, except those that others have taken.
 func (m *model) claim(n *node) {
 	ids, err := n.st.Partitions()
 	if err != nil {
@@ -163,7 +163,7 @@ func (m *model) claim(n *node) {
 	}
 }
 
-// settleOn checks what the partition's new owner finds, and has it go on from there.
+// settleOn checks the content that the new owner of a partition finds, and continues from it.
 func (m *model) settleOn(n *node, p int, how string) {
 	m.Helper()
 	got := m.read(n.st, p)
@@ -447,7 +447,7 @@ func (m *model) step(deep bool) {
 			m.start(n)
 		}
 	case pick == 2:
-		n.registered = false // it is paused for long, or cut off, and does not know
+		n.registered = false // it is paused or disconnected, and does not know that
 		m.logf("broker %d loses its lease", n.id)
 	case pick == 3 && !n.registered:
 		n.st.Kill()

@@ -198,7 +198,7 @@ func openDespiteFaults(t *testing.T, cloud *storetest.Cloud) *object.Store {
 	return nil
 }
 
-// written is a file with its writer, who appends numbered lines and sometimes writes the file anew.
+// written is a file with its writer, which appends numbered lines and sometimes replaces the file.
 type written struct {
 	id      kafka.PartitionID
 	rng     *rand.Rand
@@ -250,7 +250,7 @@ func (w *written) goOn(t *testing.T, st *object.Store) {
 	}
 }
 
-// check reads the file, and takes what it holds as the state to go on from.
+// check reads the file, and continues from its content.
 func (w *written) check(t *testing.T, st *object.Store) {
 	t.Helper()
 	dir, err := st.Dir(w.id)

@@ -19,7 +19,7 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the pages in docs")
 
-// attribute is what the schemas of providers, resources and data sources have in common.
+// attribute is the common part of the schemas of providers, resources and data sources.
 type attribute interface {
 	GetType() attr.Type
 	GetMarkdownDescription() string
