@@ -68,7 +68,7 @@ func TestRolesAreBundlesOfRules(t *testing.T) {
 	}
 }
 
-// What link-semantics section 12 asks of who sends commands, and of a link's principal at its source.
+// The permissions that commands need, and those that the principal of a link needs on its source.
 func TestRolesSufficeForLinksAndMirrors(t *testing.T) {
 	for role, c := range map[string]struct {
 		on   []string

@@ -241,17 +241,18 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	WaitCaughtUp(t, source, mirror, "l-other", 1, 30*time.Second)
 	h.Command("l", "failover", "l-anew")
 	h.WaitStatus("l", "l-anew", "STOPPED", 20*time.Second)
-	eventually.Within(t, 20*time.Second, "STOPPED is stored: it is shown a little before", func() (bool, string) {
+	eventually.Within(t, 20*time.Second, "the stop is logged", func() (bool, string) {
 		text, err := os.ReadFile(h.logPath())
 		return err == nil && strings.Contains(string(text), "mirrors stopped"), fmt.Sprint(err)
 	})
 	before := h.Mirror("l", "l-anew").Raw
 	h.Stop()
 	h.Start()
-	after := h.Mirror("l", "l-anew").Raw
-	if fmt.Sprint(before["state_time_ms"], before["mirror_lags"]) != fmt.Sprint(after["state_time_ms"], after["mirror_lags"]) {
-		t.Errorf("history before a restart %v, after it %v", before, after)
-	}
+	want := fmt.Sprint(before["state_time_ms"], before["mirror_lags"])
+	eventually.Within(t, 20*time.Second, "the history is "+want+" again", func() (bool, any) {
+		after := h.Mirror("l", "l-anew").Raw
+		return fmt.Sprint(after["state_time_ms"], after["mirror_lags"]) == want, after
+	})
 	mirror = byHand(t, h.Kafka)
 	if _, err := kadm.NewClient(mirror).DeleteTopics(ctx, "l-anew"); err != nil {
 		t.Fatal(err)

@@ -54,6 +54,7 @@ type Broker struct {
 	Kafka string
 	args  []string
 
+	mu   sync.Mutex // guards the following fields
 	cmd  *exec.Cmd
 	log  bytes.Buffer
 	done chan error
@@ -74,14 +75,19 @@ func FreeAddress(tb testing.TB) string {
 func Start(tb testing.TB, args ...string) *Broker {
 	tb.Helper()
 	b := &Broker{tb: tb, Dir: tb.TempDir(), URL: "http://" + FreeAddress(tb), Kafka: FreeAddress(tb), args: args}
-	b.Restart()
 	tb.Cleanup(func() { b.end(syscall.SIGTERM) })
+	b.Restart()
 	return b
 }
 
 // Restart starts a broker that was killed again, on its data.
 func (b *Broker) Restart() {
 	b.tb.Helper()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.tb.Context().Err() != nil {
+		return // the test has ended, so nothing would stop the process
+	}
 	args := append([]string{"serve", "--data", b.Dir, "--kafka", b.Kafka, "--http", b.URL[len("http://"):]}, b.args...)
 	b.cmd, b.done = exec.Command(Binary(b.tb), args...), make(chan error, 1)
 	b.cmd.Stdout, b.cmd.Stderr = &b.log, &b.log
@@ -105,6 +111,8 @@ func (b *Broker) Restart() {
 func (b *Broker) Kill() { b.end(syscall.SIGKILL) }
 
 func (b *Broker) end(signal os.Signal) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.cmd == nil {
 		return
 	}
