@@ -324,6 +324,9 @@ func (w *world) rehomed(c *cluster, p int32, s *seen, part *partition.Partition)
 	s.nodes = nodes
 	if w.mayLack(s) { // the copy can miss tombstones too. checkDeletions wants that to be reported
 		copied := numbersOf(readFrom(part, o.LogStart, o.HighWatermark))
-		maps.DeleteFunc(s.had, func(number string, _ bool) bool { return w.expired[number] && !copied[number] })
+		// A source that was failed over before it had caught up can lack both a compacted record and its newer value.
+		source := c.topic.rec.upstream
+		wasMirror := source.topic != nil && source.topic.rec != nil
+		maps.DeleteFunc(s.had, func(number string, _ bool) bool { return (w.expired[number] || wasMirror) && !copied[number] })
 	}
 }

@@ -126,6 +126,7 @@ func TestRareSchedules(t *testing.T) {
 		140933: "the stop point of the other cluster is from mirroring a third one",
 		318030: "the source is emptied while a topic is copied again",
 		320206: "an unclean election reaches a commit marker that the cleaner of the source has relied on",
+		402384: "a topic is copied again from a source that was failed over before it had caught up",
 		726812: "a source that is becoming a mirror writes a marker during a compaction",
 		728086: "an unclean election reaches such a commit marker while a topic is copied again",
 		798317: "a mirror that was away too long misses the marker that commits a tombstone",
