@@ -109,7 +109,7 @@ func withOtherPorts(t *testing.T, listeners string) string {
 	})
 }
 
-// waitForOthers waits until each broker tells clients about all brokers.
+// waitForOthers waits until each broker tells clients about all brokers, and about a leader for each partition.
 func (h *Hawser) waitForOthers() {
 	h.t.Helper()
 	if len(h.others) == 0 {
@@ -122,6 +122,11 @@ func (h *Hawser) waitForOthers() {
 			rs, err := kmsg.NewPtrMetadataRequest().RequestWith(testContext(h.t), client.SeedBrokers()[0])
 			if err != nil {
 				return false, err
+			}
+			for _, topic := range rs.Topics {
+				if slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
+					return false, topic
+				}
 			}
 			return len(rs.Brokers) == len(h.brokers()), rs.Brokers
 		})

@@ -318,13 +318,19 @@ func runJava(ctx context.Context, libs string, stdin []byte, args ...string) (st
 
 func freePorts(n int) ([]int, error) {
 	var ports []int
-	for range n {
+	for len(ports) < n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return nil, err
 		}
 		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+		port := l.Addr().(*net.TCPAddr).Port
+		if _, given := givenPorts.LoadOrStore(port, true); !given {
+			ports = append(ports, port)
+		}
 	}
 	return ports, nil
 }
+
+// givenPorts has the results of freePorts. The system offers a port again while its process has not started yet, or is being restarted.
+var givenPorts sync.Map

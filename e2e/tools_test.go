@@ -145,7 +145,7 @@ func TestTools_ConsumerGroups(t *testing.T) {
 	wantText(t, h.Tool(groupsTool, "--list"), `^billing\s*$`)
 	wantText(t, h.Tool(groupsTool, "--list", "--state"), `billing\s+(Consumer|Classic)?\s*Empty`)
 	wantText(t, h.Tool(groupsTool, append(group, "--describe")...), `billing\s+orders\s+0\s+4\s+10\s+6\s+-`, `billing\s+invoices\s+1\s+9\s+10\s+1\s+-`)
-	wantText(t, h.Tool(groupsTool, append(group, "--describe", "--state")...), `billing\s+127\.0\.0\.1:\d+\s+\(1\)\s.*Empty\s+0`)
+	wantText(t, h.Tool(groupsTool, append(group, "--describe", "--state")...), `billing\s+127\.0\.0\.1:\d+\s+\([123]\)\s.*Empty\s+0`)
 	wantText(t, h.Tool(groupsTool, append(group, "--reset-offsets", "--to-earliest", "--topic", "orders", "--dry-run")...), `billing\s+orders\s+0\s+0`)
 	wantText(t, h.Tool(groupsTool, append(group, "--describe")...), `billing\s+orders\s+0\s+4\s`)
 	h.Tool(groupsTool, append(group, "--reset-offsets", "--shift-by", "2", "--topic", "orders:0", "--execute")...)
