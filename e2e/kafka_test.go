@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/eventually"
 )
 
 // clusterStart limits the start of a stock Kafka, to five times its duration on an idle machine.
@@ -243,6 +245,16 @@ func (k *Kafka) Start(t *testing.T, id int) {
 	if err := k.start(k.nodes[id-1]); err != nil {
 		t.Fatal(err)
 	}
+	// The others still list a broker that was killed a moment ago, so ask the broker itself.
+	client, err := kgo.NewClient(kgo.SeedBrokers(fmt.Sprint("127.0.0.1:", k.nodes[id-1].port)))
+	fatal(t, err)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), clusterStart)
+	defer cancel()
+	eventually.Within(t, clusterStart, "the broker responds", func() (bool, error) {
+		err := client.Ping(ctx)
+		return err == nil, err
+	})
 	if err := k.waitForBrokers(k.running()); err != nil {
 		t.Fatal(err)
 	}
