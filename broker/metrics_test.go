@@ -199,7 +199,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 	checkAlerts(t, last)
 }
 
-// checkPage wants docs/metrics.md to list exactly the metrics that there are.
+// checkPage expects docs/metrics.md to list exactly the metrics that there are.
 func checkPage(t *testing.T, all map[string]family) {
 	t.Helper()
 	var page strings.Builder

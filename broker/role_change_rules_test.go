@@ -46,7 +46,7 @@ func unfinishedReversal(t *testing.T, verb string) (a, b *site) {
 	return a, b
 }
 
-// refuses wants producers to be refused.
+// refuses expects producers to be refused.
 func (s *site) refuses(topic string) {
 	s.t.Helper()
 	if err := s.put(topic, 1, 1, "refused"); !errors.Is(err, kerr.InvalidRequest) {

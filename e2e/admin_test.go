@@ -60,7 +60,7 @@ var adminDifferences = map[string]struct{ answer, why string }{
 	"expireDelegationToken":                             {"UnsupportedVersionException", "there are no delegation tokens"},
 }
 
-// TestAdmin_AsKafka calls the methods of the Java Admin, and wants Kafka's answers, or classes of error.
+// TestAdmin_AsKafka calls the methods of the Java Admin, and expects Kafka's answers, or classes of error.
 func TestAdmin_AsKafka(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(adminFile)

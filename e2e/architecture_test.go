@@ -307,7 +307,7 @@ func (w *pair) waitMirrored(topic string) {
 	})
 }
 
-// gone wants topics to stay away for three of auto-create's turns.
+// gone expects topics to stay away for three of auto-create's turns.
 func (w *pair) gone(topics ...string) {
 	w.t.Helper()
 	pause(testContext(w.t), 3500*time.Millisecond)

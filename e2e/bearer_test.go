@@ -177,7 +177,7 @@ func (w *bearerWorld) librdkafka(t *testing.T) {
 	wantText(t, out, `(?i)authorization failed`)
 }
 
-// refusedTokens wants bad tokens refused, and a good client to renew its login on the connection it has.
+// refusedTokens expects bad tokens refused, and a good client to renew its login on the connection it has.
 func (w *bearerWorld) refusedTokens(t *testing.T) {
 	t.Helper()
 	raw, err := os.ReadFile(w.stores.pem)

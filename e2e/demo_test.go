@@ -96,7 +96,7 @@ func (g *guided) find(pattern string) string {
 	}
 }
 
-// ends lets the rest run and wants exit code 1 and the words in its last line.
+// ends lets the rest run and expects exit code 1 and the words in its last line.
 func (g *guided) ends(words string) {
 	g.t.Helper()
 	fmt.Fprint(g.in, strings.Repeat("\n", 12))

@@ -142,7 +142,7 @@ func readCommitted(t *testing.T, bootstrap, topic string, partitions int32) []*k
 }
 
 // TestTransactions_StreamsExactlyOnce adds numbers up with Kafka Streams while the
-// broker is killed, and wants exact sums.
+// broker is killed, and expects exact sums.
 func TestTransactions_StreamsExactlyOnce(t *testing.T) {
 	t.Parallel()
 	const n, keys = 2000, 5

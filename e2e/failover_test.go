@@ -100,7 +100,7 @@ func openTransaction(t *testing.T, w *pair, topic string) batch.Batch {
 	return last
 }
 
-// transactionIsAborted wants nobody to wait for the transaction that was left open.
+// transactionIsAborted expects nobody to wait for the transaction that was left open.
 func transactionIsAborted(t *testing.T, w *pair, topic string, left batch.Batch) {
 	t.Helper()
 	_, end := Ends(t, w.mirror, topic, 0)
@@ -204,7 +204,7 @@ type stopReport struct {
 }
 
 // failOverAll orders the failover of all topics, starts fifty new idempotent
-// producers at that moment, and wants what they were promised. probed are tried until each takes a record.
+// producers at that moment, and expects what they were promised. probed are tried until each takes a record.
 func failOverAll(t *testing.T, w *pair, names, probed, flowing []string) stopReport {
 	t.Helper()
 	report := stopReport{producers: 50}

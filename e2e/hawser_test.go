@@ -204,7 +204,7 @@ func (h *Hawser) Signal(signal syscall.Signal) (err error) {
 	return err
 }
 
-// Kill ends it with SIGKILL; Stop asks it to end and wants exit code 0.
+// Kill ends it with SIGKILL; Stop asks it to end and expects exit code 0.
 func (h *Hawser) Kill() {
 	h.t.Helper()
 	fatal(h.t, h.end(syscall.SIGKILL))

@@ -22,7 +22,7 @@ var moments = []string{"fetch", "append", "roll", "index", "metadata"}
 
 // TestKillWhileMirroring kills hawser with SIGKILL again and again while
 // it copies at full speed and takes acks=all records beside, each time at the
-// moment of a chosen kind of write, and wants everything to be there at the end.
+// moment of a chosen kind of write, and expects everything to be there at the end.
 func TestKillWhileMirroring(t *testing.T) {
 	kills := envInt("HAWSER_KILLS", 15)
 	k := SharedKafka(t)

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestSourceTopicDeletedAndRecreated wants nothing of the new topic in the old one's mirror.
+// TestSourceTopicDeletedAndRecreated expects nothing of the new topic in the old one's mirror.
 func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), map[string]string{"cluster.link.retry.timeout.ms": "5000"})
 	topic, other := "c04", "c04-other"
@@ -283,7 +283,7 @@ func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
 	}
 }
 
-// TestResetToAnOlderOffsetComesOver wants idle groups to follow back and forth.
+// TestResetToAnOlderOffsetComesOver expects idle groups to follow back and forth.
 func TestResetToAnOlderOffsetComesOver(t *testing.T) {
 	w := newPairTo(t, SharedKafka(t), allGroups("c24-"))
 	const topic = "c24"

@@ -175,7 +175,7 @@ func migrateWithKills(t *testing.T, how, dir string, bucket []string) (kills int
 	}
 }
 
-// TestMigrate_Refuses wants clear errors for what cannot be migrated.
+// TestMigrate_Refuses expects clear errors for what cannot be migrated.
 func TestMigrate_Refuses(t *testing.T) {
 	t.Parallel()
 	h := newHawser(t, nil, onDisk...)

@@ -267,7 +267,7 @@ func TestReverseUnderLoad(t *testing.T) {
 	}
 }
 
-// checkTally wants both sides to hold the same committed records, and every value's fate to be what its producer was told.
+// checkTally expects both sides to hold the same committed records, and every value's fate to be what its producer was told.
 func checkTally(t *testing.T, w twins, topic string, partitions int32, sum *tally) {
 	t.Helper()
 	var found [2]map[string]string

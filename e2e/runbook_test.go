@@ -183,7 +183,7 @@ func (s *shop) flows(what string, count func() int) {
 	eventually.Within(s.t, 30*time.Second, what, func() (bool, string) { return locked() > before+5, fmt.Sprint(locked()) })
 }
 
-// settle waits until all that was written is read, and wants nothing read more than so many times.
+// settle waits until all that was written is read, and expects nothing read more than so many times.
 func (s *shop) settle(most int) {
 	s.t.Helper()
 	eventually.Within(s.t, 30*time.Second, "every acknowledged order is read", func() (bool, string) {

@@ -185,7 +185,7 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 	}
 }
 
-// rightsAndQuotas wants users, ACLs and quotas as leaveRelease made them.
+// rightsAndQuotas expects users, ACLs and quotas as leaveRelease made them.
 func rightsAndQuotas(t *testing.T, src, dst *Hawser) {
 	t.Helper()
 	ctx := testContext(t)

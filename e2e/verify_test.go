@@ -31,7 +31,7 @@ type report struct {
 	} `json:"partitions"`
 }
 
-// verified runs the command line's verify and check-report, and wants their exit code.
+// verified runs the command line's verify and check-report, and expects their exit code.
 func verified(t *testing.T, h *Hawser, topic string, wantCode int) (report, string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "report.jws")

@@ -160,7 +160,7 @@ func (p *fakePool) looked() int {
 	return p.looks
 }
 
-// noCopies wants nothing to be left of copies but what took its place.
+// noCopies expects nothing to be left of copies but what took its place.
 func (r *rig) noCopies() {
 	r.t.Helper()
 	r.eventually("nothing is left of the copy", func() bool {
@@ -224,7 +224,7 @@ func TestMirrorIsCopiedAgain(t *testing.T) {
 	}
 }
 
-// TestCopiedAgainAFewAtATime wants no more copies at once than the bound says.
+// TestCopiedAgainAFewAtATime expects no more copies at once than the bound says.
 func TestCopiedAgainAFewAtATime(t *testing.T) {
 	r := marked(t, recopy.AtOnce+2)
 	for p := range int32(recopy.AtOnce) {
@@ -310,7 +310,7 @@ func TestStoppedWhileItIsCopiedAgain(t *testing.T) {
 	r.noCopies()
 }
 
-// TestLinkDeletedWhileItIsCopiedAgain wants nothing of the copy to stay.
+// TestLinkDeletedWhileItIsCopiedAgain expects nothing of the copy to stay.
 func TestLinkDeletedWhileItIsCopiedAgain(t *testing.T) {
 	r := marked(t, 1)
 	r.copied(0)

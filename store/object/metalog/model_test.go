@@ -97,7 +97,7 @@ func TestTakeoversLoseNothing(t *testing.T) {
 	}
 }
 
-// check wants exactly the acknowledged records, and that the cleanup leaves little more than the seals.
+// check expects exactly the acknowledged records, and that the cleanup leaves little more than the seals.
 func (m *model) check() {
 	last := take(m.T, m.cloud, "last")
 	records := last.Records()
