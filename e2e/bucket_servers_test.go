@@ -24,6 +24,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
@@ -35,7 +37,7 @@ func onBucket(t *testing.T, store string, env ...string) {
 
 func keepsRecords(t *testing.T, h *Hawser) {
 	t.Helper()
-	client := Client(t, h.Kafka)
+	client := Client(t, h.Kafka, kgo.ProducerBatchCompression(kgo.NoCompression())) // large uploads have another checksum
 	CreateTopic(t, client, "kept", 2, 1, nil)
 	for p := range int32(2) {
 		write(t, client, "kept", p, 5000, strings.Repeat("kept ", 100))
