@@ -24,6 +24,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
+
+	"github.com/hawserio/hawser/link/plan"
 )
 
 const (
@@ -290,12 +292,25 @@ func (f *far) consumer(t *testing.T, k *kafkaBroker, topic string, all int64, mo
 	return steady(t, all, most, func() int64 { return read.Load() - greetings }).rate
 }
 
-// hawser is the rate of a mirror in a new hawser.
+// dirInMemory returns a directory without a disk, so that the disk does not limit hawser: the plain streams store nothing.
+func dirInMemory(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/dev/shm", "hawser-distance-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+// hawser is the rate of a mirror in a new hawser. The mirror keeps only its last segments, so that it uses the same memory again. A virtual
+// machine can take longer to provide new memory than the line takes to fill it.
 func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, partitions int32, all int64, most time.Duration) pace {
 	t.Helper()
-	dir := t.TempDir()
+	dir := dirInMemory(t)
 	h := &hawser{dir: dir}
-	args := append(f.mirror.command()[1:], binary, "serve", "--data", filepath.Join(dir, "data"), "--kafka", f.mirror.host+":0", "--http", f.mirror.host+":0")
+	args := append(f.mirror.command()[1:], binary, "serve", "--data", filepath.Join(dir, "data"), "--kafka", f.mirror.host+":0", "--http", f.mirror.host+":0",
+		"--set", "log.segment.bytes=16777216", "--set", "log.retention.bytes=16777216", "--set", "log.retention.check.interval.ms=100")
 	h.process = startProcess(t, filepath.Join(dir, "log"), "ip", args...)
 	defer h.remove()
 	h.ready(t)
@@ -311,7 +326,10 @@ func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, 
 			t.Fatalf("POST %s: %s", path, answer)
 		}
 	}
-	post("/links?link_name=east", map[string]any{"configs": []map[string]string{{"name": "bootstrap.servers", "value": k.bootstrap}}})
+	post("/links?link_name=east", map[string]any{"configs": []map[string]string{
+		{"name": "bootstrap.servers", "value": k.bootstrap},
+		{"name": "topic.config.sync.include", "value": strings.Join(plan.AlwaysSynced(), ",")},
+	}})
 	post(mirrorsPath, mirrorOf(topic))
 	c := client(t, h.kafka, kgo.Dialer(f.mirror.dial))
 	defer c.Close()
