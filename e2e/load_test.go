@@ -41,6 +41,7 @@ func usageOf(t *testing.T, h *Hawser, since time.Time) usage {
 // for a while. Afterwards there are as many goroutines and files as before, and over a long run (HAWSER_LOAD_SECONDS,
 // an hour in the nightly) memory does not grow.
 func TestLoadLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	length := time.Duration(envInt("HAWSER_LOAD_SECONDS", 15)) * time.Second
 	h := StartHawser(t, "--set", "log.segment.bytes=16777216", "--set", "log.retention.bytes=67108864", "--set", "log.retention.check.interval.ms=5000", "--set", "offsets.topic.num.partitions=5", "--set", "transaction.state.log.num.partitions=5")
 	steady := Client(t, h.Kafka)
