@@ -66,8 +66,9 @@ func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mir
 func (s *Stops) OpenLate(ctx context.Context, back []records.Mirror) {
 	ready, _ := s.clamp(ctx, back)
 	done, offline := s.open(ctx, ready)
+	read := byID(ready)
 	err := s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		if rec.State != mirror.Stopped.String() || rec.Error != string(mirror.StorageError) {
+		if !leaders.Unchanged(rec, read[rec.Topic]) || rec.Error != string(mirror.StorageError) {
 			return false
 		}
 		if rec.ErrorText = offline[rec.Topic]; rec.ErrorText == "" {

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
@@ -83,11 +84,12 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	c.Link.CheckOffsets(ctx, caughtUp)
 	c.checkRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(plan.PromoteObstacles(p.Facts)) > 0 }))
 	var done []kafka.TopicID
+	read := map[kafka.TopicID]*meta.Mirror{}
 	for _, p := range list {
 		obstacles := plan.PromoteObstacles(p.Facts)
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
 		if len(obstacles) == 0 {
-			done = append(done, p.Mirror.Topic.ID)
+			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p.Mirror.Rec
 		}
 	}
 	if len(done) == 0 || ctx.Err() != nil {
@@ -96,7 +98,7 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	now := c.Broker.Now().UnixMilli()
 	defer c.Link.Storing()()
 	err := c.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		return rec.State == mirror.PendingStopped.String() && records.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now)
+		return leaders.Unchanged(rec, read[rec.Topic]) && records.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now)
 	})
 	if err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)

@@ -62,9 +62,10 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 	if len(done) == 0 {
 		return
 	}
-	now := s.Broker.Now().UnixMilli()
+	now, read := s.Broker.Now().UnixMilli(), byID(ready)
 	err = s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		if rec.State != mirror.Stopping.String() || !records.Step(rec, mirror.Stopping, mirror.Fenced, now) {
+		if rec.State != mirror.Stopping.String() || !leaders.Unchanged(rec, read[rec.Topic]) ||
+			!records.Step(rec, mirror.Stopping, mirror.Fenced, now) {
 			return false
 		}
 		rec.RoleChangesStopped = rec.RoleChanges
@@ -92,6 +93,14 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 	s.Link.Report(slices.DeleteFunc(ready, func(m records.Mirror) bool { return !slices.Contains(done, m.Topic.ID) }), stops)
 	s.Broker.Logger.Info("mirrors stopped", "link", s.Name, "topics", len(done),
 		"clamp", clamped.Sub(begun), "fence", opened.Sub(clamped), "store", s.Broker.Now().Sub(opened))
+}
+
+func byID(mirrors []records.Mirror) map[kafka.TopicID]*meta.Mirror {
+	recs := make(map[kafka.TopicID]*meta.Mirror, len(mirrors))
+	for _, m := range mirrors {
+		recs[m.Topic.ID] = m.Rec
+	}
+	return recs
 }
 
 // clamp lowers group offsets above the ends of mirrors that are not open yet. Nothing is appended any more, so the end is what the stop point

@@ -33,6 +33,10 @@ func stageOf(rec *meta.Mirror) stage {
 	return s
 }
 
+// Unchanged reports whether a record is still in the state that a step has read. The name of the state is not enough: while this broker is
+// paused, others can take the topic through several role changes to a state of the same name.
+func Unchanged(rec, read *meta.Mirror) bool { return stageOf(rec) == stageOf(read) }
+
 // stages has the stage of each topic of a call.
 type stages map[kafka.TopicID]stage
 
