@@ -134,8 +134,8 @@ type execution struct {
 	ids      []kafka.TopicID // of the topics that accept the command
 
 	// What was found out about topics beforehand:
-	proven    map[kafka.TopicID]bool // FAILED, but the source is still the one that was mirrored
-	ended     map[kafka.TopicID]bool // handed over, but the mirror topic has ended the reversal for this failover
+	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
+	ended     map[kafka.TopicID]string // the reversal that the mirror topic has ended for this failover, after the hand-over
 	restores  map[kafka.TopicID]*rolechange.PlannedRestore
 	unrelated map[string]bool         // topics that the other cluster never mirrored, so a pattern does not select them
 	refusals  map[kafka.TopicID]error // why the other cluster, or its state, does not allow the command
@@ -145,7 +145,7 @@ type execution struct {
 func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *execution {
 	return &execution{
 		ls: ls, link: link, cmd: cmd, event: event, begun: ls.env.Now(), outcomes: map[string]*Outcome{}, proven: map[kafka.TopicID]bool{},
-		ended: map[kafka.TopicID]bool{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
+		ended: map[kafka.TopicID]string{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
 		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{},
 	}
 }
@@ -193,17 +193,19 @@ func (e *execution) already(m records.Mirror) bool {
 }
 
 // command is the command to one topic, with what was found out about the topic.
-func (e *execution) command(id kafka.TopicID) records.Command {
+func (e *execution) command(m records.Mirror) records.Command {
+	id, change := m.Topic.ID, m.Rec.RoleChange
 	return records.Command{
 		Event: e.event, Name: string(e.cmd.Verb), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused,
-		Proven: e.proven[id], Ended: e.ended[id], Refusal: e.refusals[id],
+		Proven: e.proven[id], Refusal: e.refusals[id],
+		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}
 }
 
 // allowed says why a topic refuses the command.
 func (e *execution) allowed(m records.Mirror) error {
-	return e.command(m.Topic.ID).Check(e.ls.env.Metadata.Image(), m)
+	return e.command(m).Check(e.ls.env.Metadata.Image(), m)
 }
 
 // prove finds the FAILED mirror topics that may be resumed. Their source topics have the same id as before, and at least as many partitions. The fetcher
@@ -279,7 +281,7 @@ func (e *execution) store(ctx context.Context) error {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			return false
 		}
-		return e.command(rec.Topic).Apply(rec, m.State, now)
+		return e.command(m).Apply(rec, m.State, now)
 	})
 	if err != nil {
 		var given *Error

@@ -79,7 +79,7 @@ func (e *execution) askRestoring(ctx context.Context, img *meta.Image, names []s
 	ctx, cancel := context.WithTimeout(ctx, restoringMax)
 	defer cancel()
 	var mu sync.Mutex // guards e.released
-	e.each(ctx, img, names, func(m records.Mirror) bool { return e.command(m.Topic.ID).Releases(m) },
+	e.each(ctx, img, names, func(m records.Mirror) bool { return e.command(m).Releases(m) },
 		func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
 			word, err := roles.AskRestore(ctx, m.Rec.Hold)
 			mu.Lock()

@@ -37,8 +37,8 @@ func (r *rig) plain(name string) kafka.TopicID {
 	return id
 }
 
-// disaster is a pair whose B was failed over: topic t of A was mirrored by B, and both are written to.
-func disaster(t *testing.T) (a, b *rig) {
+// mirrored is a pair with a bidirectional link, whose B mirrors topic t of A.
+func mirrored(t *testing.T) (a, b *rig) {
 	t.Helper()
 	a, b = newPair(t)
 	id := a.plain("t")
@@ -57,6 +57,13 @@ func disaster(t *testing.T) (a, b *rig) {
 		r.described("l", "both see both", func(i Info) bool { return i.State == "ACTIVE" && i.RemoteState == "ACTIVE" })
 	}
 	b.mirror("l", "t")
+	return a, b
+}
+
+// disaster is a pair whose B was failed over: topic t of A was mirrored by B, and both are written to.
+func disaster(t *testing.T) (a, b *rig) {
+	t.Helper()
+	a, b = mirrored(t)
 	b.obeyed("l", Failover, "t")
 	b.state("t", mirror.Stopped)
 	return a, b

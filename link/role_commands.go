@@ -70,9 +70,11 @@ func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string
 				err := roles.EndReversal(ctx, m)
 				mu.Lock()
 				defer mu.Unlock()
-				if e.ended[m.Topic.ID] = err == nil; err != nil {
+				if err != nil {
 					e.refusals[m.Topic.ID] = err
+					return
 				}
+				e.ended[m.Topic.ID] = m.Rec.RoleChange.ID
 			})
 	}
 }
@@ -188,7 +190,7 @@ func (e *execution) storeRestores(ctx context.Context, nowMs int64) error {
 			if err != nil {
 				return nil, &Error{Kind: WrongState, Text: err.Error()}
 			}
-			rec := e.command(id).Restore(img, m, found.Source, found.SourceID, nowMs)
+			rec := e.command(m).Restore(img, m, found.Source, found.SourceID, nowMs)
 			if rec == nil {
 				return nil, nil
 			}

@@ -1,0 +1,46 @@
+package link
+
+import (
+	"testing"
+
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// put stores a mirror record, as another broker of the cluster would.
+func (r *rig) put(rec meta.Mirror) {
+	r.t.Helper()
+	err := r.meta.Update(r.t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutMirror(&rec)}, nil })
+	if err != nil {
+		r.t.Error(err)
+	}
+}
+
+// Rule R2: the broker is paused after the other cluster has ended a reversal for a failover. The topic is handed over again meanwhile.
+func TestAFailoverDoesNotEndTheNextReversal(t *testing.T) {
+	a, b := mirrored(t)
+	theirs := *b.record("t")
+	theirs.RoleChanges = 1
+	b.put(theirs)
+	a.links.runner(theirs.Link).duty.leave() // another broker coordinates the link by now
+	handOver := func(n int64) {
+		a.put(meta.Mirror{Topic: theirs.SourceTopicID, Link: theirs.Link, SourceTopic: "t", SourceTopicID: theirs.Topic,
+			State: mirror.HandedOver.String(), RoleChange: &meta.RoleChange{ID: plan.RoleChangeID(theirs.Topic, n)}})
+	}
+	handOver(1)
+	a.source.change(func(s *fakeSource) {
+		s.asked = func(key peer.Key) error {
+			if key == peer.DescribeReverse {
+				handOver(2)
+			}
+			return nil
+		}
+	})
+	out := a.order("l", Failover, "t")[0]
+	if state := a.record("t").State; state != mirror.HandedOver.String() {
+		t.Errorf("the topic is %s, although the other cluster may accept writes", state)
+	}
+	told(t, "the failover", out.Text, "it was handed over")
+}
