@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/records"
 )
 
@@ -30,6 +32,9 @@ func (c linkCluster) Self() int32 { return c.b.cfg.NodeID }
 
 // Others implements link.Cluster.
 func (c linkCluster) Others() []int32 { return c.b.others() }
+
+// Alive implements link.Cluster.
+func (c linkCluster) Alive() bool { return c.b.meta.Registration().Alive() }
 
 // Leader implements link.Cluster.
 func (c linkCluster) Leader(id kafka.PartitionID) (node int32, ok bool) {
@@ -125,10 +130,7 @@ func (b *Broker) linkSteps() peers.Method {
 		}
 		result.Value, err = step(ctx, asked.Link, asked.Value)
 		result.Revision = b.meta.Image().Changed
-		if !b.meta.Registration().Alive() {
-			err = kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d has lost its registration in etcd.", b.cfg.NodeID)
-		}
-		return result, err
+		return result, cmp.Or(leaders.CheckAlive(linkCluster{b: b}), err)
 	})
 }
 

@@ -3,6 +3,7 @@
 package leaders
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,11 +29,24 @@ type Call[S Site, In, Out any] struct {
 // On runs the call on one broker.
 func (c Call[S, In, Out]) On(ctx context.Context, site S, node int32, in In) (out Out, err error) {
 	b, link := site.Site()
-	if b.Cluster == nil || node == b.Cluster.Self() {
+	if b.Cluster == nil {
 		return c.Here(ctx, site, in)
 	}
-	err = b.Cluster.Call(ctx, node, c.Name, link, in, &out)
-	return out, err
+	if node != b.Cluster.Self() {
+		err = b.Cluster.Call(ctx, node, c.Name, link, in, &out)
+		return out, err
+	}
+	out, err = c.Here(ctx, site, in)
+	return out, cmp.Or(CheckAlive(b.Cluster), err)
+}
+
+// CheckAlive returns an error if the results of this broker must not count. After a pause, it still has partitions open that others have
+// taken over. Their offsets and roles are outdated, or they look offline.
+func CheckAlive(c records.Cluster) error {
+	if c.Alive() {
+		return nil
+	}
+	return kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d has lost its registration in etcd.", c.Self())
 }
 
 // All runs the call on all live brokers at the same time. It returns the results of those that succeeded, and the errors of the others.

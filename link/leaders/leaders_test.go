@@ -30,6 +30,7 @@ type fakeBroker struct {
 	led    map[int32]*fakePart // of the mirror topic, and of the offsets topic
 	during func()              // happens during a step
 	steps  int
+	lost   bool // its registration
 }
 
 type fakePart struct{ records.MirrorPartition }
@@ -50,6 +51,7 @@ func (b *fakeBroker) site(kafka.TopicID) (*records.Broker, error) {
 }
 
 func (b *fakeBroker) Self() int32                 { return b.id }
+func (b *fakeBroker) Alive() bool                 { return !b.lost }
 func (b *fakeBroker) Others() []int32             { return []int32{1 - b.id} }
 func (b *fakeBroker) Image() *meta.Image          { return b.all.img }
 func (b *fakeBroker) Lock([]kafka.TopicID) func() { return func() {} }
@@ -124,6 +126,16 @@ func TestALateCallChangesNothing(t *testing.T) {
 			if err := step(); err == nil || c.brokers[0].steps+c.brokers[1].steps > 0 {
 				t.Errorf("a call for an earlier state was carried out in %+v: %v", now, err)
 			}
+		}
+	})
+}
+
+// The coordinator was paused for longer than its lease. It still has partitions open that belong to other brokers now.
+func TestAReplacedBrokerDoesNotAnswerItself(t *testing.T) {
+	eachStep(t, func(t *testing.T, c *fakeCluster, step func() error) {
+		c.brokers[0].lost = true
+		if err := step(); !Moving(err) {
+			t.Errorf("the step counts for a partition that has no leader: %v", err)
 		}
 	})
 }

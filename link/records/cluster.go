@@ -10,6 +10,8 @@ import (
 type Cluster interface {
 	Self() int32     // this broker's ID
 	Others() []int32 // the other live brokers
+	// Alive reports whether it is certain that no other broker has taken over the partitions of this one.
+	Alive() bool
 	// Leader returns the live broker that leads a partition.
 	Leader(id kafka.PartitionID) (node int32, ok bool)
 	// Coordinator returns the partition of __consumer_offsets that a group belongs to, and the broker that leads it: -1 while it is moving. A
