@@ -97,3 +97,15 @@ func TestALateResultDoesNotCountForTheNextCommand(t *testing.T) {
 		}
 	}
 }
+
+// The broker that has opened the last partition failed before it stored that.
+func TestTheErrorOfOfflinePartitionsEndsWhenAllAreOpen(t *testing.T) {
+	rec := record(mirror.Stopped, 1)
+	rec.Error, rec.ErrorText = string(mirror.StorageError), "1 of 1 partitions are offline"
+	f := newFake(rec)
+	s := &Stops{Broker: f.broker(), Link: f}
+	s.OpenLate(t.Context(), s.Back(t.Context(), f.img, f.mirrors()))
+	if rec := f.mirrors()[0].Rec; rec.Error != "" {
+		t.Errorf("the topic still shows %s: %s", rec.Error, rec.ErrorText)
+	}
+}

@@ -44,7 +44,8 @@ func OfflineOf(m records.Mirror, states leaders.Parts[leaders.State]) (list []Of
 	return list
 }
 
-// Back lists the topics that were stopped while partitions were offline that are back now.
+// Back lists the topics that were stopped while partitions were offline that are back now. They may be open already, if a broker failed before it
+// stored that.
 func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mirror) (back []records.Mirror) {
 	for _, m := range mirrors {
 		entries := img.Partitions[m.Topic.ID]
@@ -52,6 +53,10 @@ func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mir
 			continue
 		}
 		states, _ := leaders.States(ctx, s.Broker, leaders.Of(m)) // the link asks again for those that are missing
+		if states.Every(m.Topic, func(s leaders.State) bool { return s.Offline == "" }) {
+			back = append(back, m)
+			continue
+		}
 		for p, entry := range entries.List {
 			if now, known := states[m.Topic.ID][int32(p)]; entry.Role == meta.RoleMirror && known && now.Offline == "" {
 				back = append(back, m)
