@@ -72,7 +72,7 @@ func (c Command) Check(img *meta.Image, m Mirror) error {
 	if m.Rec.Hold != nil {
 		return errors.New(Facts(m).Bound())
 	}
-	return nil
+	return CheckOpened(m)
 }
 
 // Apply changes the record as the command says, and reports whether there was anything to change. Pause and resume of a reversal are a flag

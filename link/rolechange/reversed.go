@@ -143,6 +143,9 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirm
 		if err := plan.MayFreeze(records.Facts(m), rq.RoleChange); err != nil {
 			return nil, err
 		}
+		if err := records.CheckOpened(m); err != nil {
+			return nil, err
+		}
 		next, _, err := mirror.Step(m.State, mirror.FreezeAsked)
 		if err != nil {
 			return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s': %v.", topic.Name, err)

@@ -2,6 +2,7 @@ package rolechange
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -43,5 +44,35 @@ func TestAnOutdatedConfirmationFreezesNothing(t *testing.T) {
 	}
 	if err := r.storeFreeze(t.Context(), rq, "back"); err != nil || len(metadata.changes) == 0 {
 		t.Errorf("a current confirmation made %d changes: %v", len(metadata.changes), err)
+	}
+}
+
+// stopped is the metadata of a topic that was failed over, and that shows an error.
+func stopped(code mirror.Reason) (*fixedMetadata, records.Mirror) {
+	topic := &meta.Topic{ID: kafka.TopicID{1}, Name: "orders"}
+	rec := &meta.Mirror{Topic: topic.ID, Link: kafka.TopicID{2}, State: mirror.Stopped.String(), Error: string(code), ErrorText: "why"}
+	return &fixedMetadata{image: &meta.Image{
+		Topics:  map[kafka.TopicID]*meta.Topic{topic.ID: topic},
+		Links:   map[kafka.TopicID]*meta.Link{rec.Link: {ID: rec.Link}},
+		Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: rec},
+	}}, records.NewMirror(rec, topic)
+}
+
+func (m *fixedMetadata) runner(link Link, id kafka.TopicID) *Runner {
+	b := &records.Broker{Metadata: m, Now: time.Now, Events: event.Discard, Logger: slog.New(slog.DiscardHandler)}
+	return NewRunner(&Broker{Broker: b}, link, id, "ab")
+}
+
+// A partition that was offline at the stop is still a mirror when it comes back, for example on another broker. It cannot be frozen, and
+// nothing would open it after a role change has removed the error.
+func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
+	metadata, m := stopped(mirror.StorageError)
+	err := metadata.runner(nil, m.Rec.Link).storeFreeze(t.Context(), peer.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")
+	if err == nil || plan.Final(kafka.CodeOf(err)) {
+		t.Errorf("the reversal does not wait: %v", err)
+	}
+	restore := records.Command{Event: mirror.RestoreAsked, Link: metadata.image.Links[m.Rec.Link], TwoWay: true}
+	if err := restore.Check(metadata.image, m); err == nil {
+		t.Error("the restore is accepted")
 	}
 }
