@@ -44,3 +44,16 @@ func TestAFailoverDoesNotEndTheNextReversal(t *testing.T) {
 	}
 	told(t, "the failover", out.Text, "it was handed over")
 }
+
+// A paused broker stores a hold after its restore has ended. Nothing releases that one, so the next reversal must ask about it.
+func TestALateHoldDoesNotPreventAReversal(t *testing.T) {
+	a, b := disaster(t)
+	b.hold(a)
+	img, rec := a.meta.Image(), b.record("t")
+	rq := peer.FreezeRequest{RoleChange: plan.RoleChangeID(rec.SourceTopicID, 2), Topic: rec.Topic, Mirror: rec.SourceTopicID, MirrorName: "t",
+		Validate: true}
+	ask := peer.Ask{Key: peer.Freeze, Topics: []string{"t"}, Body: rq.Encode()}
+	if _, err := b.links.Answer(t.Context(), "User:x", &peer.Request{Ask: ask, Link: rec.Link, Caller: img.Cluster.ID}); err != nil {
+		t.Error(err)
+	}
+}

@@ -143,24 +143,32 @@ func (r *Runner) CheckHolds(ctx context.Context, img *meta.Image, names []string
 	var g errgroup.Group
 	g.SetLimit(AsksAtOnce)
 	for _, name := range names {
-		rec := img.Mirrors[img.TopicIDs[name]]
-		if rec == nil || rec.Hold == nil || rec.Link != r.id {
-			continue
+		if rec := img.Mirrors[img.TopicIDs[name]]; r.isHeld(rec) {
+			g.Go(func() error {
+				r.checkHold(ctx, name, rec)
+				return nil
+			})
 		}
-		g.Go(func() error {
-			word, _ := r.AskRestore(ctx, rec.Hold)
-			if word == plan.Live || word == plan.Silent {
-				return nil // it is under way, as far as is known here
-			}
-			if err := r.broker.endHold(ctx, rec.Topic, rec.Hold.ID); err != nil {
-				r.broker.Logger.Warn("cannot release a topic from a finished restore yet", "topic", name, "restore", rec.Hold.ID, "error", err)
-			}
-			return nil
-		})
 	}
 	// The functions return no error: each restore concerns its own topic.
 	_ = g.Wait()
 	return r.broker.Metadata.Image()
+}
+
+// isHeld reports whether a topic is held for a restore over this link.
+func (r *Runner) isHeld(rec *meta.Mirror) bool {
+	return rec != nil && rec.Hold != nil && rec.Link == r.id
+}
+
+// checkHold releases one topic if its restore has ended.
+func (r *Runner) checkHold(ctx context.Context, name string, rec *meta.Mirror) {
+	word, _ := r.AskRestore(ctx, rec.Hold)
+	if word == plan.Live || word == plan.Silent {
+		return // it is under way, as far as is known here
+	}
+	if err := r.broker.endHold(ctx, rec.Topic, rec.Hold.ID); err != nil {
+		r.broker.Logger.Warn("cannot release a topic from a finished restore yet", "topic", name, "restore", rec.Hold.ID, "error", err)
+	}
 }
 
 // AskRestore requests the state of the restore that uses a topic.

@@ -37,6 +37,11 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 	}
 	q.Image = r.broker.AwaitStops(ctx, q.Link, q.Topics)
 	m, err := r.asked(q, rq.Topic)
+	if err == nil && r.isHeld(m.Rec) { // the request for the hold may have arrived after the release
+		r.checkHold(ctx, m.Topic.Name, m.Rec)
+		q.Image = r.broker.Metadata.Image()
+		m, err = r.asked(q, rq.Topic)
+	}
 	if err != nil {
 		return nil, err
 	}
