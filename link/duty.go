@@ -130,7 +130,10 @@ func (ls Coordinator) Release(partition int32) {
 	ls.mu.Unlock()
 	var all sync.WaitGroup
 	for _, r := range list {
-		all.Go(r.duty.leave)
+		all.Go(func() {
+			r.duty.leave()
+			r.notes.forgetProblems() // the next coordinator finishes those steps, and the link may come back
+		})
 	}
 	all.Wait()
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/plan"
 )
 
 // places says where links are coordinated.
@@ -43,5 +44,18 @@ func TestDutyMoves(t *testing.T) {
 	at.node = 2
 	if node, here := ls.coordinator(id); here || node != 2 {
 		t.Errorf("broker %d coordinates the link (here: %v)", node, here)
+	}
+}
+
+// Another broker finishes the step that a topic waits for. If the link comes back, nothing would remove the note.
+func TestNotesEndWithTheDuty(t *testing.T) {
+	id, topic := kafka.TopicID{3}, kafka.TopicID{4}
+	ls := &Links{env: Env{Cluster: &places{}}, led: map[int32]bool{}, running: map[kafka.TopicID]*runner{}}
+	r := &runner{ls: ls, id: id, notes: newNotes()}
+	ls.running[id] = r
+	r.notes.Note(topic, []plan.Problem{{Text: "5 offsets are not mirrored yet"}})
+	Coordinator{ls}.Release(3)
+	if left := r.notes.Noted(topic); len(left) > 0 {
+		t.Errorf("the topic still shows %v", left)
 	}
 }

@@ -117,6 +117,12 @@ func (n *notes) Noted(topic kafka.TopicID) []plan.Problem {
 	return n.problems[topic]
 }
 
+func (n *notes) forgetProblems() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	clear(n.problems)
+}
+
 // Explain notes why a topic is not copied again. An empty text clears that.
 func (n *notes) Explain(topic kafka.TopicID, why string) {
 	n.mu.Lock()
