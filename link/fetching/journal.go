@@ -162,7 +162,7 @@ func (f *Partitions) recallPartition(img *meta.Image, m records.Mirror, p int32)
 	if part == nil || entries == nil || int(p) >= len(entries.List) {
 		return
 	}
-	f.recallTruncations(id, tp, entries.List[p].Cuts)
+	f.recallTruncations(id, tp, entries.List[p], img.Cluster.ID)
 	if f.journal != nil {
 		f.recallEnds(leaders.Led{ID: id, MirrorPartition: part}, tp.Topic)
 	}

@@ -61,3 +61,25 @@ func TestMergeKeepsWhatIsNewer(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// A restore has truncated the partition at 50. If it has accepted writes since, its groups have read new records above that offset.
+func TestAMoveLowersNoOffsetsThatWereCommittedAfterAStop(t *testing.T) {
+	topic := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 1}
+	restored := []meta.Lineage{{Cluster: "here"}, {Start: 50, Cluster: "there"}}
+	for _, c := range []struct {
+		lineage []meta.Lineage
+		lowered int
+	}{
+		{restored, 1},
+		{append(restored, meta.Lineage{Start: 50, Cluster: "here"}), 0},
+		{append(restored, meta.Lineage{Start: 80, Cluster: "here"}), 0},
+	} {
+		entry := meta.Partition{Cuts: []meta.Cut{{Offset: 50, AtMs: time.Now().UnixMilli()}}, Lineage: c.lineage}
+		img := &meta.Image{Cluster: meta.Cluster{ID: "here"}, Partitions: map[kafka.TopicID]*meta.Partitions{topic.ID: {List: []meta.Partition{entry}}}}
+		f := New(&records.Broker{Partitions: onePart{}, Now: time.Now}, fetches{}, kafka.TopicID{}, "l", nil, nil)
+		f.recallPartition(img, records.Mirror{Topic: topic}, 0)
+		if got := f.truncations.take(); len(got) != c.lowered {
+			t.Errorf("with the lineage %+v, offsets are lowered to %v", c.lineage, got)
+		}
+	}
+}

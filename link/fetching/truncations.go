@@ -47,10 +47,13 @@ func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset)
 // twice makes consumers read some records again, and never makes them skip any.
 const truncationsRecalled = 10 * time.Minute
 
-// recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart or a move.
-func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicPartition, cuts []meta.Cut) {
-	for _, cut := range cuts {
-		if f.lastRun(id).Sub(time.UnixMilli(cut.AtMs)) < truncationsRecalled {
+// recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart or a move. It skips those
+// after which the partition has accepted writes: groups may have continued for days since, and the journal does not show that time.
+func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicPartition, entry meta.Partition, cluster string) {
+	for _, cut := range entry.Cuts {
+		// A truncation removes the lineage from its offset on, so such an entry is newer.
+		stopped := slices.ContainsFunc(entry.Lineage, func(l meta.Lineage) bool { return l.Cluster == cluster && l.Start >= cut.Offset })
+		if !stopped && f.lastRun(id).Sub(time.UnixMilli(cut.AtMs)) < truncationsRecalled {
 			f.truncations.add(tp, cut.Offset)
 		}
 	}
