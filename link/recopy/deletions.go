@@ -66,7 +66,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 		// If the clock was set back, the stored time is in the future and must be replaced.
 		since := at.Sub(time.UnixMilli(m.Rec.CaughtUpMs))
 		if every := plan.CaughtUpStoredEvery(retention); missed || since >= every || since <= -every {
-			store[m.Topic.ID] = caughtUpFound{at, problem}
+			store[m.Topic.ID] = caughtUpFound{at, problem, last}
 			ids = append(ids, m.Topic.ID)
 		}
 	}
@@ -76,11 +76,16 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 	err := d.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		found := store[rec.Topic]
 		rec.CaughtUpMs = found.at.UnixMilli()
-		if p := found.problem; p.Code != "" && rec.Recopy == nil {
+		if p := found.problem; p.Code != "" && (rec.Recopy == nil || rec.Recopy.Damaged) { // a repair copies only some partitions
 			rec.Error, rec.ErrorText = p.Code, p.Text
 		}
 		return true
 	})
+	for id, found := range store {
+		if err != nil && found.problem.Code != "" {
+			d.caughtUp[id] = found.before // so that the next look finds it again
+		}
+	}
 	if err != nil && ctx.Err() == nil {
 		d.broker.Logger.Warn("cannot store when mirror topics were last caught up", "link", d.name, "error", err)
 		return false
@@ -115,8 +120,9 @@ func compacted(m records.Mirror) bool { return plan.Compacts(m.Topic.Configs["cl
 
 // caughtUpFound is what Watch stores of a mirror.
 type caughtUpFound struct {
-	at      time.Time    // when it was caught up: not later than its source's answer, for what was deleted since then is not here
-	problem plan.Problem // empty for one that is well
+	at      time.Time         // when it was caught up: not later than its source's answer, for what was deleted since then is not here
+	problem plan.Problem      // empty for one that is well
+	before  plan.LastCaughtUp // what the problem was found with
 }
 
 // Last is when the topic was caught up, as far as this process knows, or what is stored of it.

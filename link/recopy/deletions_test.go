@@ -1,11 +1,17 @@
 package recopy
 
 import (
+	"cmp"
+	"context"
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/meta"
 )
 
 // A mirror that is looked at every second, and stored as caught up once a minute, is not behind for that (rule T3).
@@ -39,5 +45,60 @@ func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 	}
 	if !missed(5*time.Minute, stored) || !missed(11*time.Second, seen) {
 		t.Error("a mirror that was away is not marked")
+	}
+}
+
+// behind is a mirror topic that has just caught up, after longer than its source keeps tombstones.
+type behind struct {
+	records.Metadata // these have the methods that the tests never call
+	records.Partitions
+	Lags
+	img *meta.Image
+	err error // of updates
+}
+
+type online struct{ ended }
+
+func (online) Err() error { return nil }
+
+func newBehind(copying *meta.Recopy) (*behind, *Deletions) {
+	topic := &meta.Topic{ID: kafka.NewTopicID(), Name: "keys", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
+	rec := &meta.Mirror{Topic: topic.ID, State: mirror.Active.String(), CaughtUpMs: time.Now().Add(-48 * time.Hour).UnixMilli(), Recopy: copying}
+	b := &behind{img: &meta.Image{Topics: map[kafka.TopicID]*meta.Topic{topic.ID: topic}, Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: rec}}}
+	return b, NewDeletions(&records.Broker{Metadata: b, Partitions: b, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}, b, "l")
+}
+
+func (b *behind) mirrors() []records.Mirror { return records.Mirrors(b.img, kafka.TopicID{}) }
+
+func (b *behind) Mirror(kafka.PartitionID) records.MirrorPartition { return online{} }
+
+func (b *behind) CaughtUpAt(_ context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time {
+	return map[kafka.TopicID]time.Time{mirrors[0].Topic.ID: time.Now()}
+}
+
+func (b *behind) Update(_ context.Context, decide func(*meta.Image) ([]meta.Change, error)) error {
+	changes, err := decide(b.img)
+	if err = cmp.Or(b.err, err); err == nil {
+		b.img, err = b.img.With(changes)
+	}
+	return err
+}
+
+func TestTheMarkIsStoredAfterAFailedAttempt(t *testing.T) {
+	b, d := newBehind(nil)
+	for _, b.err = range []error{meta.ErrConflict, nil} {
+		d.Watch(t.Context(), b.mirrors())
+	}
+	if got := b.mirrors()[0].Rec.Error; got != string(mirror.DeletionsMissed) {
+		t.Errorf("the topic shows %q", got)
+	}
+}
+
+// The partitions that are not damaged keep their logs.
+func TestTheMarkIsStoredDuringARepair(t *testing.T) {
+	b, d := newBehind(&meta.Recopy{Damaged: true})
+	d.Watch(t.Context(), b.mirrors())
+	if got := b.mirrors()[0].Rec.Error; got != string(mirror.DeletionsMissed) {
+		t.Errorf("the topic shows %q", got)
 	}
 }
