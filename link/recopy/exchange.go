@@ -161,7 +161,7 @@ func (c *Runner) finish(ctx context.Context, m records.Mirror) {
 			return nil, nil
 		}
 		rec := *old
-		rec.Recopy = nil
+		rec.Recopy, rec.Missed = nil, ""
 		switch {
 		case missed:
 			rec.Error, rec.ErrorText = problem.Code, problem.Text

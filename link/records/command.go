@@ -116,7 +116,8 @@ func (c Command) Restore(img *meta.Image, m Mirror, source string, id kafka.Topi
 	}
 	rec := *m.Rec
 	rec.Link, rec.SourceTopic, rec.SourceTopicID = c.Link.ID, source, id
-	rec.State, rec.StateMs, rec.Paused, rec.Error, rec.ErrorText = next.String(), nowMs, false, "", ""
+	rec.State, rec.StateMs, rec.Paused = next.String(), nowMs, false
+	ClearError(&rec)
 	rec.Ancestors = WithoutAncestor(Ancestors(img, m.Topic), c.Link.RemoteClusterID, id)
 	RememberCompleted(&rec, m.Rec)
 	rec.RoleChange = NewRoleChange(&rec, nowMs)

@@ -167,7 +167,8 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirm
 			rec = &copied
 		}
 		rec.Link, rec.SourceTopic, rec.SourceTopicID = r.id, rq.MirrorName, rq.Mirror
-		rec.State, rec.StateMs, rec.Paused, rec.Error, rec.ErrorText = next.String(), now, false, "", ""
+		rec.State, rec.StateMs, rec.Paused = next.String(), now, false
+		records.ClearError(rec)
 		rec.Ancestors = records.WithoutAncestor(records.Ancestors(img, topic), link.RemoteClusterID, rq.Mirror)
 		records.RememberCompleted(rec, old)
 		rec.CaughtUpMs = now // it has all records, and what is deleted on the other cluster comes later

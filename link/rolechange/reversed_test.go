@@ -76,3 +76,33 @@ func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
 		t.Error("the restore is accepted")
 	}
 }
+
+type quietLink struct{ Link }
+
+func (quietLink) Wake()                              {}
+func (quietLink) Note(kafka.TopicID, []plan.Problem) {}
+
+// Rule T3: the deleted keys stay in the log until it is copied again.
+func TestRoleChangesKeepTheMarkOfMissedDeletions(t *testing.T) {
+	metadata, m := stopped(mirror.DeletionsMissed)
+	r := metadata.runner(quietLink{}, m.Rec.Link)
+	stored := func(err error) *meta.Mirror {
+		t.Helper()
+		img, invalid := metadata.image.With(metadata.changes)
+		if err != nil || invalid != nil {
+			t.Fatal(err, invalid)
+		}
+		return img.Mirrors[m.Topic.ID]
+	}
+	after := map[string]*meta.Mirror{
+		"a freeze":  stored(r.storeFreeze(t.Context(), peer.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")),
+		"a restore": records.Command{Link: metadata.image.Links[m.Rec.Link]}.Restore(metadata.image, m, "orders", kafka.TopicID{3}, 1),
+	}
+	m.Rec.State, m.Rec.RoleChange = mirror.PendingSynchronize.String(), &meta.RoleChange{ID: "back"}
+	after["a refused reversal"] = stored(r.giveUp(t.Context(), records.NewMirror(m.Rec, m.Topic), kafka.InvalidRequest))
+	for what, rec := range after {
+		if records.ClearError(rec); rec.Error != string(mirror.DeletionsMissed) {
+			t.Errorf("after %s, the topic shows %q", what, rec.Error)
+		}
+	}
+}

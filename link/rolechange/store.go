@@ -163,7 +163,7 @@ func (r *Runner) giveUp(ctx context.Context, m records.Mirror, why error) error 
 	p := problemOf(why)
 	r.broker.Logger.Warn("the other cluster rejected the request", "link", r.name, "topic", m.Topic.Name, "id", m.Rec.RoleChange.ID, "error", why)
 	_, err := r.advance(ctx, m, mirror.PeerRefused, func(rec *meta.Mirror) {
-		rec.Error, rec.ErrorText = p.Code, p.Text
+		records.SetError(rec, p.Code, p.Text)
 	})
 	return err
 }
