@@ -552,6 +552,14 @@ func TestADryRunSaysWhatPromoteWouldWaitFor(t *testing.T) {
 	}
 }
 
+func TestADryRunShowsWarnings(t *testing.T) {
+	c, url := aCluster(t)
+	c.Links.Stays = []link.Coded{{Code: "DELETIONS_MAY_BE_MISSING", Text: "Deleted keys stay."}}
+	if got, want := ok(t, url, "mirror", "promote", "orders", "--dry-run"), "\nWarning: orders: Deleted keys stay.\n"; !strings.Contains(got, want) {
+		t.Errorf("%q is not in\n%s", want, got)
+	}
+}
+
 func TestAFailoverNamesThePartitionsThatItLeavesOffline(t *testing.T) {
 	c, url := aCluster(t)
 	c.Links.Offline = []link.Offline{{Partition: 3, Text: "the log is damaged"}}

@@ -203,6 +203,11 @@ func (a *app) printResult(v verb, done []api.AlteredMirror, withPartitions, dryR
 				return err
 			}
 		}
+		for _, w := range topic.Warnings {
+			if err := a.say("Warning: %s: %s", topic.MirrorTopicName, w.ErrorMessage); err != nil {
+				return err
+			}
+		}
 		for _, one := range topic.OfflinePartitions {
 			if err := a.say("%s: partition %d is offline and %s accept records: %s.", topic.MirrorTopicName, one.PartitionID,
 				would(dryRun, "does not", "would not"), strings.TrimSuffix(one.ErrorMessage, ".")); err != nil {

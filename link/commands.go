@@ -174,7 +174,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			e.showUnheard(m, out, unheard[m.Topic.ID], h)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
-		out.Missing = missing[m.Topic.ID]
+		out.Missing, out.Warnings = missing[m.Topic.ID], e.warnings(m)
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)
 		if err := e.allowed(m); err != nil {

@@ -24,6 +24,15 @@ func (e *execution) stops() bool {
 	return false
 }
 
+// warnings says that a topic may have missed deletions, if the command makes it writable. It is not copied again after that (rule T3).
+func (e *execution) warnings(m records.Mirror) []Coded {
+	if !e.stops() || !m.State.Live() || m.Rec.Error != string(mirror.DeletionsMissed) && m.Rec.Missed == "" {
+		return nil
+	}
+	return []Coded{{string(mirror.DeletionsMissed), "The topic may still have keys that were deleted on the source. They stay when it becomes " +
+		"writable. If you can, wait until the topic has been copied again and no longer shows DELETIONS_MAY_BE_MISSING."}}
+}
+
 // askEnds has a dry run of a command that ends mirroring ask the source what the mirrors lack, also while they or the link are paused.
 // It returns why that is unknown, by topic.
 func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*plan.Problem {

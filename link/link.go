@@ -246,6 +246,7 @@ type Outcome struct {
 	Released  *ReleasedTopic    // of a forced failover of a regular topic
 	Missing   []MissingACL      // of a dry run: missing permissions on the source cluster
 	Waits     []Coded           // of a dry run of promote: what it would wait for, beside what there is left to copy
+	Warnings  []Coded           // of a command that makes the topic writable: what stays wrong in it
 	Offline   []Offline         // of a failover: the partitions that it leaves offline
 	Unheard   *Coded            // of a dry run: why the source does not say what the mirror lacks; nil if it does
 	Already   bool              // refused only because the mirror topic is STOPPED already

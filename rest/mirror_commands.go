@@ -186,6 +186,9 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 	for _, w := range outcome.Waits {
 		out.WouldWaitFor = append(out.WouldWaitFor, api.CodedError{ErrorCode: w.Code, ErrorMessage: w.Text})
 	}
+	for _, w := range outcome.Warnings {
+		out.Warnings = append(out.Warnings, api.CodedError{ErrorCode: w.Code, ErrorMessage: w.Text})
+	}
 	for _, one := range outcome.Offline {
 		out.OfflinePartitions = append(out.OfflinePartitions, api.OfflinePartition{PartitionID: one.Partition, ErrorMessage: one.Text})
 	}

@@ -1668,6 +1668,7 @@ components:
         group_offsets_lowered: {type: array, items: {$ref: '#/components/schemas/GroupOffset'}}
         missing_acls: {type: array, items: {$ref: '#/components/schemas/MissingACL'}}
         would_wait_for: {type: array, items: {$ref: '#/components/schemas/CodedError'}, description: 'hawser only, for a dry run of promote. Errors that prevent requests to the source. The promotion would wait until they are solved'}
+        warnings: {type: array, items: {$ref: '#/components/schemas/CodedError'}, description: 'hawser only, for promote, failover and reverse. Errors that stay when the topic becomes writable'}
         offline_partitions: {type: array, items: {$ref: '#/components/schemas/OfflinePartition'}, description: 'hawser only, for a failover. Offline partitions, which do not become writable'}
         source_error: {allOf: [{$ref: '#/components/schemas/CodedError'}], description: 'hawser only, for a dry run. The error that prevents requests to the source, so the lag is unknown'}
         pledge_withdrawn: {$ref: '#/components/schemas/WithdrawnPledge'}

@@ -97,6 +97,7 @@ export function alsoLines(would) {
   const lines = some((would.group_offsets_lowered || []).map((g) => "The committed offset of group " + g.group_id + " in partition " + g.partition_id + " is lowered from " + count(g.offset) + " to " + count(g.lowered_to) + "."));
   if (would.open_transactions) lines.push(count(would.open_transactions.length) + (would.open_transactions.length === 1 ? " open transaction" : " open transactions") + " will be aborted.");
   for (const w of would.would_wait_for || []) lines.push("It would wait: " + w.error_message.replace(/\.$/, "") + ".");
+  for (const w of would.warnings || []) lines.push("Warning: " + w.error_message);
   for (const m of would.missing_acls || []) lines.push("The link's user has no " + m.operation + " permission on the source topic " + m.source_topic_name + ": " + m.need + ".");
   return lines;
 }

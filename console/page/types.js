@@ -15,7 +15,7 @@
  *   messages_truncated: number | null, partition_level_truncation_data: Truncation[],
  *   group_offsets_lowered?: {group_id: string, partition_id: number, offset: number, lowered_to: number}[],
  *   open_transactions?: {partition_id: number, producer_id: number, transactional_id?: string}[],
- *   missing_acls?: {operation: string, source_topic_name: string, need: string}[], would_wait_for?: CodedError[],
+ *   missing_acls?: {operation: string, source_topic_name: string, need: string}[], would_wait_for?: CodedError[], warnings?: CodedError[],
  *   offline_partitions?: {partition_id: number, error_message: string}[], source_error?: CodedError, already_stopped?: boolean}} Outcome
  * @typedef {{cluster: string, root: string, links: Link[], mirrors: Mirror[], events: Event[],
  *   trouble: string}} Seen what the page about links shows. trouble is what fails in the broker's bucket or etcd

@@ -83,6 +83,8 @@ type AlteredMirror struct {
 	MissingACLs      []MissingACL      `json:"missing_acls,omitempty"`          // of a dry run
 	// for a dry run of promote: errors that prevent requests to the source
 	WouldWaitFor []CodedError `json:"would_wait_for,omitempty"`
+	// for promote, failover and reverse: errors that stay when the topic becomes writable
+	Warnings []CodedError `json:"warnings,omitempty"`
 	// OfflinePartitions are offline, so the failover does not make them writable.
 	OfflinePartitions []OfflinePartition `json:"offline_partitions,omitempty"`
 	// for a dry run: the error that prevents requests to the source

@@ -35,6 +35,8 @@ type Links struct {
 	Open []link.OpenTransaction
 	// Waits is returned as the errors that each command would wait for.
 	Waits []link.Coded
+	// Stays is returned as the warnings of each command.
+	Stays []link.Coded
 	// Unheard is returned as the error that prevents requests to the source.
 	Unheard *link.Coded
 	// Missing is returned as the missing permissions of each command.
@@ -517,7 +519,7 @@ func (ls *Links) runCommand(name string, verb link.Verb, topic string, validateO
 			name), Lags: m.Lags, Already: already}
 	}
 	out := link.Outcome{Topic: topic, Lags: m.Lags, Waits: ls.Waits, Unheard: ls.Unheard, Open: ls.Open, Missing: ls.Missing, Offline: ls.Offline,
-		Released: ls.ReleasedHold}
+		Released: ls.ReleasedHold, Warnings: ls.Stays}
 	if verb == link.TruncateAndRestore {
 		total := int64(7)
 		out.Truncated = &total
