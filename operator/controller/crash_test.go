@@ -89,7 +89,7 @@ func TestACrashBetweenAnyTwoSteps(t *testing.T) {
 	k := start(t)
 	source, here := livetest.Start(t), livetest.Start(t, "--set", "hawser.http.hosts=crashing.streaming.svc")
 	source.Hawser("topic", "create", "orders")
-	k.put("crashing", here)
+	k.put(t, "crashing", here)
 	k.kubectl(t, hawserYAML("crashing", "hawser:1"), "apply", "-f", "-")
 	const many = 1 << 30
 	stride := 3

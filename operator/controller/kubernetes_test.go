@@ -206,8 +206,15 @@ func (k *kubernetes) broker(name string) *livetest.Broker {
 	return k.brokers[name]
 }
 
-// put makes a broker the one of a Hawser without a pod.
-func (k *kubernetes) put(name string, b *livetest.Broker) {
+// put makes a broker the one of a Hawser without a pod, and deletes the Hawser when the test ends. Otherwise, the operator of a later
+// test would create its pod, and runPod would restart a broker that nobody stops.
+func (k *kubernetes) put(t *testing.T, name string, b *livetest.Broker) {
+	t.Cleanup(func() {
+		k.kubectl(t, "", "delete", "hawser", name, "--ignore-not-found", "--timeout=60s")
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		delete(k.brokers, name)
+	})
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.brokers[name] = b

@@ -18,7 +18,7 @@ func TestMistakesInResources(t *testing.T) {
 	here := livetest.Start(t, "--set", "hawser.http.hosts=wrong.streaming.svc")
 	source.Hawser("topic", "create", "orders")
 	here.Hawser("topic", "create", "plain")
-	k.put("wrong", here)
+	k.put(t, "wrong", here)
 	head := func(kind, spec string) string {
 		return "apiVersion: hawser.io/v1alpha1\nkind: " + kind + "\nmetadata: {name: mistake}\nspec: " + spec + "\n"
 	}
