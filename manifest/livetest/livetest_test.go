@@ -1,0 +1,12 @@
+package livetest
+
+import "testing"
+
+// The kubelet of the operator's tests outlives a test, and can try to restart its broker. Nothing would stop that process.
+func TestNoBrokerStartsAfterItsTest(t *testing.T) {
+	var b *Broker
+	t.Run("owner", func(t *testing.T) { b = &Broker{tb: t} })
+	if b.Restart(); b.cmd != nil {
+		t.Error("a broker was started")
+	}
+}
