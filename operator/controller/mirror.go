@@ -141,6 +141,10 @@ func (r *mirrorReconciler) see(ctx context.Context, c *rest.Client, m *v1alpha1.
 
 // remove does to the topic what the deletion policy says.
 func (r *mirrorReconciler) remove(ctx context.Context, c *rest.Client, m *v1alpha1.MirrorTopic, want manifest.Mirror) (working string, err error) {
+	have, err := live.Mirror(ctx, c, want.Link, want.Topic)
+	if err != nil || have == nil {
+		return "", err // a topic of this name that the link has not mirrored belongs to somebody else
+	}
 	if m.Spec.DeletionPolicy == "Delete" {
 		if err := live.DeleteTopic(ctx, c, want.Topic); err != nil {
 			return "", err
@@ -148,10 +152,10 @@ func (r *mirrorReconciler) remove(ctx context.Context, c *rest.Client, m *v1alph
 		r.say(m, "Deleted", "deleted topic %q with its records", want.Topic)
 		return "", nil
 	}
-	have, err := live.Mirror(ctx, c, want.Link, want.Topic)
-	if err != nil || have == nil || have.Status == stopped {
-		return "", err
+	if have.Status == stopped {
+		return "", nil
 	}
-	want.Status, want.StopWith = manifest.Stopped, manifest.Failover
+	// The error about a wrong sourceTopic advises to delete the resource, so it must not block the deletion.
+	want.Status, want.StopWith, want.SourceTopic = manifest.Stopped, manifest.Failover, have.SourceTopic
 	return r.follow(ctx, c, m, want)
 }
