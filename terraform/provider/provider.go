@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/hawserio/hawser/internal/textfile"
 	"github.com/hawserio/hawser/rest/client"
 )
 
@@ -113,7 +114,7 @@ func or(value types.String, env string) string {
 func (s settings) transport() (*http.Client, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if name := s.CAFile.ValueString(); name != "" {
-		pem, err := os.ReadFile(name)
+		pem, err := textfile.Read(name)
 		if err != nil {
 			return nil, fmt.Errorf("read ca_file: %w", err)
 		}
@@ -123,7 +124,7 @@ func (s settings) transport() (*http.Client, error) {
 		}
 	}
 	if cert, key := s.CertFile.ValueString(), s.KeyFile.ValueString(); cert != "" || key != "" {
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := keyPair(cert, key)
 		if err != nil {
 			return nil, fmt.Errorf("read cert_file and key_file, which go together: %w", err)
 		}
@@ -132,6 +133,19 @@ func (s settings) transport() (*http.Client, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = config
 	return &http.Client{Timeout: requestTime, Transport: transport}, nil
+}
+
+// keyPair is tls.LoadX509KeyPair for files that can have a byte order mark.
+func keyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.Read(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // Resources implements provider.Provider.
