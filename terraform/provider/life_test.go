@@ -43,12 +43,16 @@ data "hawser_mirror_topic" "orders" {
   link = hawser_link.prod.name
   topic = hawser_mirror_topic.orders.topic
 }
+data "hawser_link" "prod" { name = hawser_mirror_topic.orders.link }
+data "hawser_topic" "local" { name = hawser_topic.local.name }
+output "source" { value = data.hawser_link.prod.cluster_id }
+output "local" { value = data.hawser_topic.local.partitions }
 output "id" { value = data.hawser_cluster.here.id }
 output "partitions" { value = data.hawser_mirror_topic.orders.partitions }
 `
 	}
 	w.apply(config("active", "1000", "first-secret"))
-	if got := w.outputs(); got["partitions"] != 2.0 || len(got["id"].(string)) != 22 {
+	if got := w.outputs(); got["partitions"] != 2.0 || len(got["id"].(string)) != 22 || got["local"] != 3.0 || len(got["source"].(string)) != 22 {
 		t.Errorf("the data sources answer %v", got)
 	}
 	if strings.Contains(w.state(), "first-secret") {
