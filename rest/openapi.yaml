@@ -1421,7 +1421,7 @@ components:
         cluster_id: {type: string}
         link_name: {type: string}
         name: {type: string}
-        value: {type: string, nullable: true}
+        value: {type: string, description: Empty for a secret and for a config without a value}
         is_default: {type: boolean}
         is_read_only: {type: boolean}
         is_sensitive: {type: boolean}
