@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/partition"
@@ -67,7 +68,7 @@ type appended struct {
 }
 
 // synced returns when the batch is stored.
-func (a appended) synced(ctx context.Context) error { return a.p.WaitSynced(ctx, a.Next) }
+func (a appended) synced(ctx context.Context) error { return cluster.WaitSynced(ctx, a.p, a.Next) }
 
 // stamp is the time of the records if the broker has set it, else zero.
 func (a appended) stamp() time.Time {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -198,5 +199,5 @@ func (s *Shard[E, X]) Synced(ctx context.Context, end kafka.Offset) error {
 	if err != nil {
 		return err
 	}
-	return log.WaitSynced(ctx, end)
+	return cluster.WaitSynced(ctx, log, end)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -272,7 +273,7 @@ func (w *producing) await(ctx context.Context, millis int32) {
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
 	for _, u := range w.waiting {
-		err := u.p.WaitSynced(ctx, u.next)
+		err := cluster.WaitSynced(ctx, u.p, u.next)
 		if err == nil {
 			continue
 		}
