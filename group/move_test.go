@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,4 +117,26 @@ func commitEverywhere(t *testing.T, coordinators []*Coordinator, group string, l
 			return
 		}
 	}
+}
+
+// The lease of a broker can expire while a marker waits for its locks, and the broker can register again. If the offsets of an aborted
+// transaction then stayed pending, the next transaction of the producer would commit them.
+func TestMarkerAppliesOrFailsWhenTheLeaseExpires(t *testing.T) {
+	b := newBroker(t, "t")
+	b.txnCommit(t, "g", 7, tp("t", 0), 40)
+	b.Close()
+	env, checks := b.env(), 0
+	env.Alive = func() bool { checks++; return checks != 2 }
+	b.Coordinator = newCoordinator(b.cfg, env, func(_ context.Context, n int32) (coordinator.Log, error) { return b.logOf(n), nil })
+	defer b.Close()
+	if err := b.Load(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.WriteMarker(t.Context(), kafka.PartitionFor("g", fakePartitions), 7, 0, batch.Abort, 0); err != nil {
+		b.mark(t, "g", 7, batch.Abort) // the transaction coordinator tries again
+	}
+	b.txnCommit(t, "g", 7, tp("t", 1), 50)
+	b.mark(t, "g", 7, batch.Commit)
+	b.wantOffset(t, "g", tp("t", 0), -1)
+	b.wantOffset(t, "g", tp("t", 1), 50)
 }

@@ -152,7 +152,11 @@ func (c *Coordinator) mark(s *shard, id kafka.ProducerID, marker batch.Marker, w
 	slices.Sort(names)
 	held := map[string]*group{}
 	for _, name := range names {
-		if g, _ := c.table.Find(name); g != nil {
+		g, code := c.table.Find(name)
+		if code != kafka.None {
+			return 0, code // its offsets would stay pending after the marker, and end with the producer's next transaction
+		}
+		if g != nil {
 			defer c.leave(g)
 			held[name] = g
 		}
