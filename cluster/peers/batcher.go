@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/hawserio/hawser/kafka"
@@ -29,6 +30,7 @@ type batcher[Q, A any] struct {
 type question[Q, A any] struct {
 	asked  Q
 	answer chan<- answer[A]
+	ended  func() error // returns an error if the caller has given up
 }
 
 type answer[A any] struct {
@@ -38,7 +40,7 @@ type answer[A any] struct {
 
 func (b *batcher[Q, A]) ask(ctx context.Context, q Q) (A, error) {
 	answers := make(chan answer[A], 1)
-	if err := b.add(question[Q, A]{q, answers}); err != nil {
+	if err := b.add(question[Q, A]{q, answers, ctx.Err}); err != nil {
 		var none A
 		return none, err
 	}
@@ -91,7 +93,11 @@ func (b *batcher[Q, A]) run() {
 		if n == 0 {
 			return
 		}
-		asked := make([]Q, n)
+		// The marker of a coordinator that has moved could arrive after that of the next one, and end the producer's next transaction.
+		if batch = slices.DeleteFunc(batch, func(q question[Q, A]) bool { return q.ended() != nil }); len(batch) == 0 {
+			continue
+		}
+		asked := make([]Q, len(batch))
 		for i, q := range batch {
 			asked[i] = q.asked
 		}

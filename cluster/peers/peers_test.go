@@ -23,6 +23,7 @@ type broker struct {
 	handler.Transactions
 	server   *handler.Server
 	requests atomic.Int32
+	markers  atomic.Int32
 	arrived  chan struct{} // gets a value for each request, if set
 	hold     chan struct{} // requests wait until it is closed, if set
 }
@@ -61,6 +62,7 @@ func (b *broker) begin(ctx context.Context) {
 // WriteTxnMarkers answers with the number of the partition as the error code.
 func (b *broker) WriteTxnMarkers(ctx context.Context, rq *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 	b.begin(ctx)
+	b.markers.Add(int32(len(rq.Markers)))
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	for _, m := range rq.Markers {
 		answer := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
@@ -178,5 +180,31 @@ func TestABrokerThatDoesNotAnswerTimesOut(t *testing.T) {
 	p.Close()
 	if _, err := p.WriteMarkers(t.Context(), 2, peers.Marker{}, partitions(0)); err == nil {
 		t.Error("no error after Close")
+	}
+}
+
+// A coordinator gives up when its partition moves. If its marker were sent later, it could end the producer's next transaction.
+func TestAMarkerIsNotSentAfterItsCallerHasGivenUp(t *testing.T) {
+	b := newBroker(t)
+	b.arrived, b.hold = make(chan struct{}, 100), make(chan struct{})
+	p := connect(t, func() string { return b.server.Addr("INTERNAL") }, 0)
+	write := func() {
+		if _, err := p.WriteMarkers(t.Context(), 2, peers.Marker{}, partitions(0)); err != nil {
+			t.Error(err)
+		}
+	}
+	var first sync.WaitGroup
+	first.Go(write)
+	<-b.arrived
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := p.WriteMarkers(ended, 2, peers.Marker{}, partitions(0)); !errors.Is(err, context.Canceled) {
+		t.Errorf("a caller that has given up got %v", err)
+	}
+	close(b.hold)
+	first.Wait()
+	write()
+	if n := b.markers.Load(); n != 2 {
+		t.Errorf("%d markers have arrived, want 2", n)
 	}
 }
