@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,8 +31,10 @@ type brokers struct {
 }
 
 type node struct {
-	all *brokers
-	id  int32
+	all     *brokers
+	id      int32
+	expired atomic.Bool // its lease has expired
+	cut     atomic.Bool // its markers reach no other broker
 	*Coordinator
 }
 
@@ -70,6 +73,7 @@ func (bs *brokers) start(t *testing.T, id int32) {
 	})
 	n.Coordinator = newCoordinator(Config{}, Env{StatePartitions: statePartitions, OffsetsPartitions: 5, IDs: ids, Peers: n,
 		TopicID:   func(string) (kafka.TopicID, bool) { return kafka.TopicID{1}, true },
+		Alive:     func() bool { return !n.expired.Load() },
 		Elsewhere: func(tp kafka.TopicPartition) (int32, bool) { l := bs.leaderOf(tp); return l, l != id },
 	}, backend{open: func(_ context.Context, p int32) (coordinator.Log, error) {
 		bs.w.mu.Lock()
@@ -133,7 +137,7 @@ func (n *node) mark(_ context.Context, at kafka.TopicPartition, m marking) (func
 
 // WriteMarkers implements Peers.
 func (n *node) WriteMarkers(ctx context.Context, to int32, m peers.Marker, partitions []kafka.TopicPartition) ([]kafka.ErrorCode, error) {
-	if n.all.lost() {
+	if n.all.lost() || n.cut.Load() {
 		return nil, errLost
 	}
 	rq := kmsg.NewPtrWriteTxnMarkersRequest()
@@ -387,5 +391,89 @@ func TestNextCoordinatorAbortsATransactionAfterItsTimeout(t *testing.T) {
 			t.Errorf("after its time-out, the transaction is %s", state)
 		}
 		bs.check(t, "x", who.producer, []bool{false})
+	})
+}
+
+// begin begins a transaction with one record in a partition that its coordinator does not lead.
+func (bs *brokers) begin(t *testing.T, id string) (who identity, at kafka.TopicPartition) {
+	t.Helper()
+	who, code := bs.client(id).init(t.Context(), id)
+	want(t, "init", code, kafka.None)
+	at = tp("a", (bs.coordinator(id).id+1)%3)
+	if err := bs.produce(t.Context(), id, who, 1, at); err != nil {
+		t.Fatal(err)
+	}
+	return who, at
+}
+
+// A broker that was paused beyond its lease does not know yet that it was replaced. A marker that it repeats then would end the producer's
+// next transaction.
+func TestReplacedCoordinatorSendsNoMarkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bs := newBrokers(t, 3, 1)
+		defer bs.close()
+		who, at := bs.begin(t, "x")
+		old := bs.coordinator("x")
+		old.cut.Store(true)
+		who, code := bs.client("x").endTo(t.Context(), "x", who, false, 5)
+		want(t, "abort", code, kafka.None)
+
+		old.expired.Store(true)
+		state := tp(kafka.TransactionStateTopic, old.table.PartitionOf("x"))
+		bs.mu.Lock()
+		bs.leader[state] = bs.leader[at]
+		bs.mu.Unlock()
+		if err := bs.coordinator("x").Take(t.Context(), state.Partition); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if err := bs.produce(t.Context(), "x", who, 2, at); err != nil {
+			t.Fatal(err)
+		}
+		old.cut.Store(false)
+		time.Sleep(2 * retryMax)
+		_, code = bs.client("x").endTo(t.Context(), "x", who, true, 5)
+		want(t, "commit", code, kafka.None)
+		bs.check(t, "x", who.producer, []bool{false, true})
+	})
+}
+
+// A broker whose lease has expired may not know the transaction, because the producer wrote to the next leader. It would report success
+// without a marker, and the transaction would stay open there.
+func TestReplacedLeaderAcceptsNoMarkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bs := newBrokers(t, 3, 1)
+		defer bs.close()
+		bs.node(1).expired.Store(true)
+		codes, err := bs.node(0).WriteMarkers(t.Context(), 1, peers.Marker{Producer: 7}, []kafka.TopicPartition{tp("a", 1)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want(t, "marker", codes[0], kafka.NotLeaderForPartition)
+	})
+}
+
+// When its time is over, a request writes no more markers. The coordinator repeats them, and the producer may be in its next transaction.
+func TestLateMarkersAreNotWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bs := newBrokers(t, 3, 1)
+		defer bs.close()
+		who, at := bs.begin(t, "x")
+		leader, slow := bs.node(bs.leaderOf(at)), tp("slow", 0)
+		leader.backend.mark = func(ctx context.Context, at kafka.TopicPartition, m marking) (func(context.Context) error, error) {
+			if at == slow {
+				time.Sleep(3 * markersTime)
+			}
+			return leader.mark(ctx, at, m)
+		}
+		codes, err := bs.coordinator("x").WriteMarkers(t.Context(), leader.id, peers.Marker{Producer: who.producer, Epoch: who.epoch},
+			[]kafka.TopicPartition{slow, at})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want(t, "marker", codes[1], kafka.RequestTimedOut)
+		if n := len(bs.logs[at]); n != 1 {
+			t.Errorf("%s has %d batches, want only the record", at, n)
+		}
 	})
 }

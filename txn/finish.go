@@ -76,6 +76,9 @@ func (w *ending) write(ctx context.Context) error {
 	if err := log.WaitSynced(ctx, w.decided); err != nil {
 		return fmt.Errorf("wait until the decision is durable: %w", err)
 	}
+	if err := w.c.mayMark(ctx); err != nil {
+		return err
+	}
 	m := marking{id: w.t.producer, epoch: w.t.epoch, marker: batch.Abort, coordinator: int32(log.Epoch())}
 	if w.t.state == PrepareCommit {
 		m.marker = batch.Commit
@@ -158,10 +161,25 @@ func (c *Coordinator) markAll(ctx context.Context, partitions []kafka.TopicParti
 func (c *Coordinator) mark(ctx context.Context, tp kafka.TopicPartition, m marking) (func(context.Context) error, error) {
 	if tp.Topic == kafka.ConsumerOffsetsTopic {
 		return func(ctx context.Context) error {
+			if err := c.mayMark(ctx); err != nil {
+				return err
+			}
 			return c.env.Offsets.WriteMarker(ctx, tp.Partition, m.id, m.epoch, m.marker, m.coordinator)
 		}, nil
 	}
+	if err := c.mayMark(ctx); err != nil {
+		return nil, err
+	}
 	return c.backend.mark(ctx, tp, m)
+}
+
+// mayMark returns an error if the time for a marker is over, or if other brokers may have replaced this one. A late marker would end the
+// producer's next transaction. A replaced leader would report success for a transaction that only the next leader has.
+func (c *Coordinator) mayMark(ctx context.Context) error {
+	if c.env.Alive != nil && !c.env.Alive() {
+		return kafka.Errorf(kafka.NotLeaderForPartition, "This broker has not renewed its registration in time.")
+	}
+	return ctx.Err()
 }
 
 func (c *Coordinator) complete(e *entry) error {
