@@ -190,3 +190,29 @@ func TestBrokersThatStopTogetherDoNotWaitForEachOther(t *testing.T) {
 		}
 	}
 }
+
+// A partition that no longer exists is not moving, so no marker waits for its leader.
+func TestTransactionEndsAfterItsTopicHasLostPartitions(t *testing.T) {
+	t.Parallel()
+	b := startSeveral(t, 1, nil).brokers[0]
+	c := client(t, b)
+	create(t, c, "t", 2)
+	producer := client(t, b, kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err := producer.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	if err := producer.ProduceSync(within(t), &kgo.Record{Topic: "t", Partition: 1}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := kadm.NewClient(c).DeleteTopic(within(t), "t"); err != nil {
+		t.Fatal(err)
+	}
+	create(t, c, "t", 1)
+	if err := producer.EndTransaction(within(t), kgo.TryCommit); err != nil {
+		t.Fatal(err)
+	}
+	found, err := kadm.NewClient(c).DescribeTransactions(within(t), "x")
+	if err != nil || found["x"].State != "CompleteCommit" {
+		t.Errorf("the transaction is %s: %v", found["x"].State, err)
+	}
+}

@@ -100,11 +100,11 @@ func (b *Broker) peerListener() (name, protocol string, err error) {
 
 // elsewhere returns the broker that leads a partition, if it is not this one: -1 if it is moving.
 func (t *topics) elsewhere(view cluster.View, tp kafka.TopicPartition) (node int32, elsewhere bool) {
-	id, ok := t.idOf(tp.Topic)
-	if !ok {
-		return 0, false
+	topic := t.ByName(tp.Topic)
+	if topic == nil || tp.Partition < 0 || tp.Partition >= topic.Partitions {
+		return 0, false // it does not exist, so it never gets a leader
 	}
-	node, _, ok = view.Leader(kafka.PartitionID{Topic: id, Partition: tp.Partition})
+	node, _, ok := view.Leader(kafka.PartitionID{Topic: topic.ID, Partition: tp.Partition})
 	if !ok {
 		node = -1
 	}
