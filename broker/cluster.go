@@ -232,7 +232,7 @@ func (b *Broker) place(img *meta.Image, states *meta.Partitions) *meta.Partition
 
 // follow puts into effect what any broker has changed.
 func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
-	if old == nil || !b.ready.Load() {
+	if old == nil {
 		return
 	}
 	if !sameConfigs(old, now, strconv.Itoa(int(b.cfg.NodeID))) {
@@ -246,6 +246,7 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 			b.owner.Configure(id, b.topicConfig(topic))
 		}
 	}
+	b.followCreated(old, now)
 	for id, topic := range old.Topics {
 		if now.Topics[id] != nil {
 			continue
@@ -255,6 +256,20 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 		}
 		b.groups.TopicDeleted(ctx, topic.Name)
 	}
+}
+
+// followCreated handles new topics that are open already, because this broker has created them while its loop was busy. Their configs may
+// have changed since, and the coordinators do not know their partitions.
+func (b *Broker) followCreated(old, now *meta.Image) {
+	opened := slices.DeleteFunc(b.owner.Opened(), func(id kafka.PartitionID) bool { return old.Topics[id.Topic] != nil || now.Topics[id.Topic] == nil })
+	configured := map[kafka.TopicID]bool{}
+	for _, id := range opened {
+		if !configured[id.Topic] {
+			configured[id.Topic] = true
+			b.owner.Configure(id.Topic, b.topicConfig(now.Topics[id.Topic]))
+		}
+	}
+	b.leads(opened)
 }
 
 func sameConfigs(old, now *meta.Image, node string) bool {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"sync"
+	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -47,3 +50,27 @@ func (b *Broker) Move(ctx context.Context, to map[kafka.PartitionID]int32) error
 
 // Left waits as a broker does that stops.
 func (b *Broker) Left(ctx context.Context) error { return b.mover.Left(ctx) }
+
+// SetReady changes what Ready returns.
+func (b *Broker) SetReady(ready bool) { b.ready.Store(ready) }
+
+// HoldMover keeps the loop that moves partitions busy with a new topic, until release is called.
+func (b *Broker) HoldMover(t *testing.T) (release func()) {
+	t.Helper()
+	topic, locks := &meta.Topic{ID: kafka.NewTopicID(), Name: "held", Partitions: 1, ReplicationFactor: 1}, &b.topics.opening
+	release = sync.OnceFunc(locks.lock(topic.ID))
+	t.Cleanup(release)
+	err := b.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) {
+		states := &meta.Partitions{Topic: topic.ID, List: []meta.Partition{{Role: meta.RoleOpen}}}
+		return []meta.Change{meta.PutTopic(topic), meta.PutPartitions(states)}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually.True(t, "the loop waits to open the topic", func() bool {
+		locks.mu.Lock()
+		defer locks.mu.Unlock()
+		return locks.locks[topic.ID].users > 1
+	})
+	return release
+}
