@@ -285,8 +285,7 @@ func (p *Partition) grown() {
 }
 
 // AppendMarker ends the transaction of the producer on this partition (WriteTxnMarkers, and the local coordinator). If the partition
-// does not accept writes, or the producer has no open transaction, it succeeds without writing (rule R5). Base and Next are then the
-// log end.
+// does not accept writes (rule R5), or the marker would change nothing, it succeeds without writing. Base and Next are then the log end.
 func (p *Partition) AppendMarker(ctx context.Context, id kafka.ProducerID, epoch int16, marker batch.Marker,
 	coordinatorEpoch int32) (Appended, error) {
 	if err := p.Err(); err != nil {
@@ -329,7 +328,10 @@ func (p *Partition) appendMarker(id kafka.ProducerID, epoch int16, marker batch.
 		return result, false, nil
 	}
 	s := p.derived.byID[id]
-	if s == nil && p.log.StartOffset() == 0 {
+	// With several brokers, the marker of a replaced coordinator can still be on its way. It would end the next transaction, unless the
+	// log has the epoch of the new coordinator.
+	fences := p.owner.cfg.Life != 0 && (s == nil || coordinatorEpoch > s.coordinatorEpoch)
+	if s == nil && p.log.StartOffset() == 0 && !fences {
 		return result, false, nil
 	}
 	if s == nil {
@@ -346,7 +348,7 @@ func (p *Partition) appendMarker(id kafka.ProducerID, epoch int16, marker batch.
 		return Appended{}, false, kafka.Errorf(kafka.TransactionCoordinatorFenced,
 			"Invalid coordinator epoch %d for producer %d. The last one was %d.", coordinatorEpoch, id, s.coordinatorEpoch)
 	}
-	if s.txnStart == kafka.NoOffset {
+	if s.txnStart == kafka.NoOffset && !fences {
 		// There is no transaction to end, but earlier epochs of the producer are rejected from now on.
 		p.derived.touch(id, epoch, p.now().UnixMilli())
 		return result, false, nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -57,5 +58,30 @@ func TestPartitionMovesBetweenBrokers(t *testing.T) {
 	b.open()
 	if end := b.p(0).Offsets().HighWatermark; end != done.Next {
 		t.Errorf("the next life has records up to %d, want %d", end, done.Next)
+	}
+}
+
+// TestLateMarkerOfAReplacedCoordinator has a new coordinator repeat the marker of the old one, which arrives during the next transaction.
+func TestLateMarkerOfAReplacedCoordinator(t *testing.T) {
+	for name, records := range map[string]int32{"after a transaction": 1, "without a record": 0} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t, meta.RoleOpen, 1)
+			b.must(b.Owner.Close())
+			b.stream.topics[b.topic.ID].List[0].Life, b.Life = 7, 7
+			b.open()
+			id := ownID(1)
+			abort := func(coordinatorEpoch int32) error {
+				_, err := b.p(0).AppendMarker(t.Context(), id, 0, batch.Abort, coordinatorEpoch)
+				return err
+			}
+			if records > 0 {
+				b.produce(0, made{id: id, txn: true, values: []string{"first"}})
+				b.must(abort(4))
+			}
+			b.must(abort(5))
+			b.produce(0, made{id: id, txn: true, sequence: records, values: []string{"next"}})
+			b.reopen()
+			wantCode(t, abort(4), kafka.TransactionCoordinatorFenced)
+		})
 	}
 }
