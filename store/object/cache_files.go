@@ -35,6 +35,32 @@ func writeBlock(path string, content []byte) error {
 	return errors.Join(err, f.Close())
 }
 
+// readWhole returns the content of a file with a block of this size, or nil if the file is damaged.
+func readWhole(path string, size int64) []byte {
+	content, err := os.ReadFile(path)
+	if err != nil || int64(len(content)) != size+sumBytes || crc32.Checksum(content[:size], castagnoli) != binary.BigEndian.Uint32(content[size:]) {
+		return nil
+	}
+	return content[:size]
+}
+
+// verify removes a block whose file is damaged, so that it is read from the bucket again.
+func (c *cache) verify(id blockID) {
+	c.mu.Lock()
+	b := c.blocks[id]
+	hasFile := b != nil && b.place != nil
+	c.mu.Unlock()
+	if !hasFile || readWhole(b.file, b.size-sumBytes) != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.blocks[id] == b { // otherwise it was evicted meanwhile
+		c.log.Warn("a file of the cache is damaged. Its records are read from the bucket again. Check the disk", "file", b.file)
+		c.drop(b)
+	}
+}
+
 // oldFiles are the files of an earlier run, the oldest first.
 type oldFiles struct {
 	names []string
@@ -90,12 +116,10 @@ func (c *cache) revive(b *block, want int64) []byte {
 		return nil
 	}
 	path := filepath.Join(c.dir, name)
-	content, err := os.ReadFile(path)
-	whole := err == nil && int64(len(content)) == want+sumBytes &&
-		crc32.Checksum(content[:want], castagnoli) == binary.BigEndian.Uint32(content[want:])
+	content := readWhole(path, want)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !whole {
+	if content == nil {
 		c.bytes -= size
 		_ = os.Remove(path) // the block is written again
 		return nil
@@ -104,5 +128,5 @@ func (c *cache) revive(b *block, want int64) []byte {
 	c.counts.Misses--
 	c.counts.Hits++
 	close(b.ready)
-	return content[:want]
+	return content
 }

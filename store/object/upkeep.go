@@ -169,6 +169,7 @@ func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	if size == 0 {
 		return nil
 	}
+	s.verifyCached(sources, moves)
 	body := make([]byte, size)
 	g, reading := errgroup.WithContext(ctx)
 	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce))
@@ -191,6 +192,19 @@ func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	}
 	layout.SortMoves(moves)
 	return s.recordMoves(key, size, moves)
+}
+
+// verifyCached checks the blocks in the cache that a merge reads. Its copy replaces the originals, so damage would be permanent.
+func (s *Store) verifyCached(sources map[layout.ObjectID]layout.Object, moves []layout.Move) {
+	blocks := map[blockID]bool{}
+	for _, m := range moves {
+		for n := m.At / blockBytes; n*blockBytes < m.At+m.Len; n++ {
+			blocks[blockID{sources[m.From].Key, n}] = true
+		}
+	}
+	for id := range blocks {
+		s.cache.verify(id)
+	}
 }
 
 // recordMoves adds to the journal that bytes are in a new object.
