@@ -154,3 +154,17 @@ func TestAThousandPartitionsAreTakenOverInSeconds(t *testing.T) {
 	cloud.SetFault(nil)
 	holds(t, b, ids[999], strings.Repeat("0123456789", rounds))
 }
+
+// An empty directory in the place of a missing one would let the next leader begin at offset 0, and not report the missing files.
+func TestAHandOverCreatesNoDirectory(t *testing.T) {
+	cloud := storetest.NewCloud()
+	a, b := openNode(t, cloud, "1"), openNode(t, cloud, "2")
+	write(t, a, partition(1), "one")
+	ids := []kafka.PartitionID{partition(1), partition(2)}
+	given, err := a.HandOver(t.Context(), ids)
+	check(t, err)
+	check(t, b.Adopt(t.Context(), given, ids))
+	if got, err := b.Partitions(); err != nil || len(got) != 1 {
+		t.Errorf("the directories are %v, %v, want only %v", got, err, ids[0])
+	}
+}

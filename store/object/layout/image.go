@@ -20,8 +20,9 @@ func (t *Tree) Encode() []byte {
 	return t.encode(t.Dirs(), used)
 }
 
-// EncodePart is the image of some directories.
+// EncodePart is the image of some directories. It leaves out those that do not exist.
 func (t *Tree) EncodePart(ids []kafka.PartitionID) []byte {
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id kafka.PartitionID) bool { return !t.HasDir(id) })
 	used := map[ObjectID]Object{}
 	part := Tree{NextNode: t.NextNode, NextObject: t.NextObject, dirs: t.dirs}
 	for _, id := range ids {
