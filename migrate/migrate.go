@@ -182,6 +182,10 @@ func (m *mover) fill(ctx context.Context, bucket object.Bucket, to *meta.Transfe
 	if err != nil {
 		return err
 	}
+	// The cache has what was sent, not what the bucket has stored.
+	if err := os.RemoveAll(cache); err != nil {
+		return fmt.Errorf("empty the cache: %w", err)
+	}
 	copied, err := object.OpenReader(ctx, object.Config{Stream: m.journal, CacheDir: cache, Logger: m.log}, bucket, journals.Streams[m.journal])
 	if err != nil {
 		return err

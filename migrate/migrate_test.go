@@ -135,3 +135,25 @@ func TestDamageInTheSourceIsNamed(t *testing.T) {
 		t.Errorf("damaged are %q", sum.Damaged)
 	}
 }
+
+// damagingBucket stores other record bytes than it was sent.
+type damagingBucket struct{ object.Bucket }
+
+func (b damagingBucket) Put(ctx context.Context, key string, body []byte) error {
+	if strings.HasPrefix(key, "wal/") && len(body) > 5000 {
+		body = slices.Clone(body)
+		body[5000] ^= 1
+	}
+	return b.Bucket.Put(ctx, key, body)
+}
+
+func TestTheCopyIsReadBackFromTheBucket(t *testing.T) {
+	w := newWorld(t, nil)
+	w.cfg.Cloud.Below = func(string) object.Bucket { return damagingBucket{w.cloud} }
+	if _, err := migrate.ToBucket(t.Context(), w.cfg); err == nil || !strings.Contains(err.Error(), "the copy differs") {
+		t.Errorf("a migration into a bucket that damages records returns %v", err)
+	}
+	w.cfg.Cloud.Below = func(string) object.Bucket { return w.cloud }
+	_, err := migrate.ToBucket(t.Context(), w.cfg)
+	must(t, err)
+}
