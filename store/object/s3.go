@@ -192,18 +192,17 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 		}
 		return nil, fmt.Errorf("get object %s: %w", key, err)
 	}
+	var content []byte
 	if head.Size >= 0 {
-		n = min(n, head.Size)
-	}
-	content := make([]byte, n)
-	read, err := io.ReadFull(body, content)
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		err = nil // the caller knows the length
+		content = make([]byte, min(n, head.Size))
+		_, err = io.ReadFull(body, content)
+	} else {
+		content, err = io.ReadAll(io.LimitReader(body, n))
 	}
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, fmt.Errorf("get object %s: %w", key, err)
 	}
-	return content[:read], nil
+	return content, nil
 }
 
 // List implements Bucket.
