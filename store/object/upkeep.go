@@ -24,6 +24,7 @@ type upkeep struct {
 	image      layout.Ref // the last one; used by one goroutine at a time
 	imageBytes int64
 	covered    uint64 // the last flush in it
+	merged     uint64 // the change of the last merge
 
 	mu      sync.Mutex // guards the following fields
 	waiting []dropped
@@ -154,6 +155,9 @@ func (s *Store) writeImage(ctx context.Context) error {
 
 // merge copies the used bytes of many objects into one. pick selects the objects.
 func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.ObjectID) error {
+	if _, durable := s.Changes(); durable < s.upkeep.merged {
+		return nil // kept does not have the last merge yet, so the same objects would be copied again
+	}
 	s.keptMu.Lock()
 	picked := pick(s.kept)
 	var moves []layout.Move
@@ -224,5 +228,7 @@ func (s *Store) recordMoves(key string, size int64, moves []layout.Move) error {
 		moves[i].To = id
 	}
 	s.filling.add(id, layout.Object{Key: key, Size: size})
-	return s.record(&layout.Entry{Op: layout.OpMove, Moves: moves}, nil)
+	err := s.record(&layout.Entry{Op: layout.OpMove, Moves: moves}, nil)
+	s.upkeep.merged = s.last
+	return err
 }

@@ -47,3 +47,27 @@ func TestAMergeCopiesNoDamageFromTheCache(t *testing.T) {
 	write(t, st, partition(1), "commits the merge")
 	holds(t, open(t, cloud), partition(1), text+"commits the merge")
 }
+
+// count returns how many objects have keys with this prefix.
+func count(cloud *storetest.Cloud, prefix string) (n int) {
+	for _, key := range cloud.Keys() {
+		if strings.HasPrefix(key, prefix) {
+			n++
+		}
+	}
+	return n
+}
+
+func TestAMergeIsNotRepeatedBeforeItsCommit(t *testing.T) {
+	cloud := storetest.NewCloud()
+	st := openSteps(t, cloud, "1", t.TempDir())
+	for want := 1; want <= 2; want++ {
+		writeMany(t, st)
+		for range 3 {
+			check(t, st.Merge(t.Context(), (*layout.Tree).PlanMerge))
+		}
+		if got := count(cloud, "run/"); got != want {
+			t.Fatalf("%d merged objects were uploaded, want %d", got, want)
+		}
+	}
+}
