@@ -199,7 +199,7 @@ func (s *Store) Drop(_ context.Context, ids []kafka.PartitionID) error {
 // partitions must name other lives. What was set aside for a person stays. before is as for Sealed.
 func (s *Store) Retire(ctx context.Context, stream string, before layout.Life) error {
 	at, tree, err := s.seal(ctx, stream, before)
-	if err == nil && len(tree.Dirs()) > 0 {
+	if err == nil && (len(tree.Dirs()) > 0 || len(at.Flushes) > 0) { // flushes keep the objects of dropped partitions
 		tree.OnlyAside()
 		var image layout.Ref
 		if image, err = s.putImage(ctx, at.Last(), tree.Encode()); err == nil {

@@ -14,8 +14,12 @@ import (
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
-// imageLeast is the minimum size of the entries, in bytes, before an image is written.
-const imageLeast = 1 << 20
+const (
+	// imageLeast is the minimum size of the entries, in bytes, before an image is written.
+	imageLeast = 1 << 20
+	// imageEvery is how often an image is written after few changes. Until then, the journal refers to the objects of deleted files.
+	imageEvery = 10 * time.Minute
+)
 
 // upkeep has the state of background work, and the objects that are not in the trees.
 type upkeep struct {
@@ -52,7 +56,7 @@ func (u *upkeep) drop(keys ...string) {
 func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
-	swept := time.Now()
+	swept, imaged := time.Now(), time.Now()
 	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
 	for {
 		select {
@@ -60,8 +64,13 @@ func (s *Store) keepUp(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if s.upkeep.flushes.Load() >= s.cfg.ImageFlushes || s.upkeep.entryBytes.Load() >= max(imageLeast, 2*s.upkeep.imageBytes) {
-			s.report(ctx, "write an image of the store", s.writeImage(ctx))
+		if s.upkeep.flushes.Load() >= s.cfg.ImageFlushes || s.upkeep.entryBytes.Load() >= max(imageLeast, 2*s.upkeep.imageBytes) ||
+			time.Since(imaged) >= imageEvery {
+			err := s.writeImage(ctx)
+			if err == nil {
+				imaged = time.Now()
+			}
+			s.report(ctx, "write an image of the store", err)
 		}
 		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
 		s.forgetUnused()

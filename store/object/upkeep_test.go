@@ -6,7 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
 	"github.com/hawserio/hawser/store/storetest"
@@ -70,4 +73,42 @@ func TestAMergeIsNotRepeatedBeforeItsCommit(t *testing.T) {
 			t.Fatalf("%d merged objects were uploaded, want %d", got, want)
 		}
 	}
+}
+
+func TestAQuietBrokerDeletesTheObjectsOfARemovedPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		write(t, openSteps(t, cloud, "1", t.TempDir()), partition(1), "of an earlier life")
+		st, err := object.Open(t.Context(), object.Config{Stream: "1", Life: layout.Life(lives.Add(1)), CacheDir: t.TempDir()}, cloud, cloud)
+		check(t, err)
+		defer st.Close()
+		write(t, st, partition(1), "of this life")
+		check(t, st.Remove(partition(1)))
+		time.Sleep(2 * time.Hour)
+		if count(cloud, "wal/") > 0 {
+			t.Errorf("after 2 hours, the bucket has %v", cloud.Keys())
+		}
+		uploads := st.Stats().Uploads
+		time.Sleep(time.Hour)
+		if more := st.Stats().Uploads - uploads; more > 0 {
+			t.Errorf("%d uploads without a change", more)
+		}
+	})
+}
+
+func TestARetiredJournalWithoutPartitionsKeepsNoObjects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		a, b := openSteps(t, cloud, "1", t.TempDir()), openSteps(t, cloud, "2", t.TempDir())
+		write(t, a, partition(1), "a record")
+		check(t, a.Drop(t.Context(), []kafka.PartitionID{partition(1)}))
+		a.Kill()
+		check(t, b.Retire(t.Context(), "1", layout.Life(lives.Add(1))))
+		check(t, b.Sweep(t.Context()))
+		time.Sleep(time.Hour)
+		check(t, b.Delete(t.Context()))
+		if count(cloud, "wal/") > 0 {
+			t.Errorf("the bucket has %v", cloud.Keys())
+		}
+	})
 }
