@@ -66,15 +66,15 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 		due++
 	}
 	s.upkeep.mu.Unlock()
-	if len(keys) == 0 {
-		return nil
+	// Each object counts alone. If a few requests fail, a long list would never succeed as a whole.
+	for _, key := range keys {
+		if err := s.bucket.Delete(ctx, key); err != nil {
+			return err
+		}
+		s.upkeep.mu.Lock()
+		s.upkeep.waiting = s.upkeep.waiting[1:]
+		s.upkeep.mu.Unlock()
 	}
-	if err := s.bucket.Delete(ctx, keys...); err != nil {
-		return err
-	}
-	s.upkeep.mu.Lock()
-	defer s.upkeep.mu.Unlock()
-	s.upkeep.waiting = s.upkeep.waiting[due:]
 	return nil
 }
 

@@ -129,6 +129,7 @@ func (s *Store) putImage(ctx context.Context, n uint64, image []byte) (layout.Re
 	key := layout.ImageKey(s.cfg.Life, n, s.cfg.random())
 	size := int64(len(image))
 	if err := s.put(ctx, key, image); err != nil {
+		s.upkeep.drop(key) // it may exist
 		return layout.Ref{}, err
 	}
 	return layout.Ref{Key: key, Size: size, Len: size, CRC: crc32.Checksum(image, castagnoli)}, nil

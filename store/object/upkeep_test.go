@@ -1,7 +1,9 @@
 package object_test
 
 import (
+	"context"
 	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -108,6 +110,58 @@ func TestARetiredJournalWithoutPartitionsKeepsNoObjects(t *testing.T) {
 		time.Sleep(time.Hour)
 		check(t, b.Delete(t.Context()))
 		if count(cloud, "wal/") > 0 {
+			t.Errorf("the bucket has %v", cloud.Keys())
+		}
+	})
+}
+
+// throttledBucket deletes objects one by one, as S3 does, and refuses every tenth request.
+type throttledBucket struct {
+	object.Bucket
+	requests int
+}
+
+func (b *throttledBucket) Delete(ctx context.Context, keys ...string) error {
+	for _, key := range keys {
+		if b.requests++; b.requests%10 == 0 {
+			return errors.New("503 slow down")
+		}
+		if err := b.Bucket.Delete(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestDeletionContinuesWhereItFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		st, err := object.Open(t.Context(), object.Config{Life: 1, CacheDir: t.TempDir(), ImageFlushes: 1}, &throttledBucket{Bucket: cloud}, cloud)
+		check(t, err)
+		defer st.Close()
+		writeMany(t, st)
+		check(t, st.Remove(partition(1)))
+		time.Sleep(time.Hour)
+		if n := count(cloud, "wal/"); n > 0 {
+			t.Errorf("%d objects are left", n)
+		}
+	})
+}
+
+func TestAnImageWhoseUploadSeemedToFailIsDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		st := openSteps(t, cloud, "1", t.TempDir())
+		write(t, st, partition(1), "a record")
+		cloud.SetFault(func(string, string) storetest.Fault { return storetest.AnswerLost })
+		if st.WriteImage(t.Context()) == nil {
+			t.Fatal("the upload did not fail")
+		}
+		cloud.SetFault(nil)
+		check(t, st.Sweep(t.Context()))
+		time.Sleep(time.Hour)
+		check(t, st.Delete(t.Context()))
+		if count(cloud, "image/") != 1 {
 			t.Errorf("the bucket has %v", cloud.Keys())
 		}
 	})
