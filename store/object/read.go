@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -58,7 +59,7 @@ func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error
 	g.SetLimit(s.cfg.atOnce)
 	for i, ref := range at.Flushes {
 		g.Go(func() error {
-			entries, err := readPart(ctx, s.bucket, ref)
+			entries, err := readEntries(ctx, s.bucket, ref)
 			if err != nil {
 				return err
 			}
@@ -77,6 +78,24 @@ func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error
 		}
 	}
 	return tree, nil
+}
+
+// entriesAttempts limits the reads of one flush.
+const entriesAttempts = 5
+
+// readEntries reads the entries of a flush. It repeats a failed read, because a journal needs hundreds of them to succeed.
+func readEntries(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
+	for attempt := 1; ; attempt++ {
+		entries, err := readPart(ctx, bucket, ref)
+		if err == nil || errors.Is(err, ErrNoObject) || attempt == entriesAttempts {
+			return entries, err
+		}
+		select {
+		case <-time.After(retryFirst << attempt):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
 }
 
 // readPart reads a part of an object.

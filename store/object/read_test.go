@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/store/object"
@@ -82,4 +83,22 @@ func TestAStartListsNoOldFlushes(t *testing.T) {
 	if bucket.listed > 2 {
 		t.Errorf("%d objects were listed", bucket.listed)
 	}
+}
+
+// A journal has up to 512 flushes. If a few requests fail, no attempt would read all of them.
+func TestAStartRepeatsFailedReadsOfFlushes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		text := writeMany(t, openSteps(t, cloud, "1", t.TempDir()))
+		gets := 0
+		cloud.SetFault(func(op, _ string) storetest.Fault {
+			if op == "get" {
+				if gets++; gets%10 == 0 {
+					return storetest.Refused
+				}
+			}
+			return storetest.NoFault
+		})
+		holds(t, openSteps(t, cloud, "1", t.TempDir()), partition(1), text)
+	})
 }
