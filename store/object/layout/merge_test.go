@@ -2,6 +2,7 @@ package layout
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -48,5 +49,34 @@ func TestOnlyObjectsThatAreCostlyToReadAreMerged(t *testing.T) {
 		if before, after := tree.PlanMerge() != nil, restarted.PlanMerge() != nil; before != c.merged || after != c.merged {
 			t.Errorf("%s: merged %v, and after a restart %v", name, before, after)
 		}
+	}
+}
+
+// All reads and writes of a broker wait while a merge is applied. Each small produce request can be an extent of its own.
+func TestAMergeOfManyExtentsIsAppliedQuickly(t *testing.T) {
+	const extents, size = 300_000, 100
+	tree := NewTree()
+	for _, e := range []Entry{{Op: OpMakeDir}, {Op: OpWrite, Name: "log", Node: 1}} {
+		if err := tree.Apply(&e, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := tree.Lookup(kafka.PartitionID{}, "log")
+	for id := range ObjectID(3) {
+		tree.AddObject(id+1, "object", extents*size)
+	}
+	for i := range int64(extents) {
+		tree.Grow(file, Extent{Object: ObjectID(2 - i%2), At: i * size, Len: size})
+	}
+	moves, _ := tree.Copies([]ObjectID{1, 2}, 3)
+	begun := time.Now()
+	if err := tree.Apply(&Entry{Op: OpMove, Moves: moves}, 0); err != nil {
+		t.Fatal(err)
+	}
+	if took := time.Since(begun); took > 10*time.Second {
+		t.Errorf("the merge took %v", took)
+	}
+	if want := (Extent{Object: 3, Len: extents * size}); len(file.Extents) != 1 || file.Extents[0] != want {
+		t.Errorf("the file has %d extents, the first is %+v", len(file.Extents), file.Extents[0])
 	}
 }

@@ -378,15 +378,19 @@ func (t *Tree) move(e *Entry) {
 }
 
 func (t *Tree) moveNode(n *Node, moves []Move) {
+	// A file can have many thousands of extents, and the whole store waits.
+	byPlace := func(a, b Move) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.At, b.At)) }
+	moves = slices.SortedFunc(slices.Values(moves), byPlace)
 	moved := make([]Extent, 0, len(n.Extents))
 	for _, x := range n.Extents {
-		for _, m := range moves {
-			if m.From == x.Object && m.At <= x.At && x.At+x.Len <= m.At+m.Len {
-				t.count(x, -1)
-				x.Object, x.At = m.To, m.ToAt+x.At-m.At
-				t.count(x, 1)
-				break
-			}
+		i, found := slices.BinarySearchFunc(moves, Move{From: x.Object, At: x.At}, byPlace)
+		if !found {
+			i = max(i-1, 0)
+		}
+		if m := moves[i]; m.From == x.Object && m.At <= x.At && x.At+x.Len <= m.At+m.Len {
+			t.count(x, -1)
+			x.Object, x.At = m.To, m.ToAt+x.At-m.At
+			t.count(x, 1)
 		}
 		moved = t.joinCounted(moved, x)
 	}
