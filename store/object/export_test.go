@@ -71,3 +71,6 @@ func (s *Store) Block() (unblock func()) {
 	s.mu.Lock()
 	return s.mu.Unlock
 }
+
+// Share notes that this life does not need an object any more, but others may.
+func (s *Store) Share(key string) { s.upkeep.share(key) }

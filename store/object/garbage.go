@@ -128,7 +128,7 @@ func (s *Store) sweep(ctx context.Context) error {
 			continue // nobody else checks it during this life
 		}
 		delete(s.upkeep.shared, key)
-		if !used[key] && !slices.Contains(unneeded, key) && layout.LifeOf(key) == s.cfg.Life {
+		if !used[key] && layout.LifeOf(key) == s.cfg.Life && refs.Alive[s.cfg.Life] { // those of ended lives are in the list already
 			unneeded = append(unneeded, key)
 		}
 	}

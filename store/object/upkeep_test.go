@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -165,4 +166,33 @@ func TestAnImageWhoseUploadSeemedToFailIsDeleted(t *testing.T) {
 			t.Errorf("the bucket has %v", cloud.Keys())
 		}
 	})
+}
+
+// fullBucket lists objects that it does not have.
+type fullBucket struct {
+	object.Bucket
+	listed []object.Info
+}
+
+func (b *fullBucket) List(context.Context, string, string) ([]object.Info, error) {
+	return b.listed, nil
+}
+
+// Each commit needs a lock that a sweep holds. A deleted topic of 1 TB has about this many objects.
+func TestASweepOfManyObjectsIsQuick(t *testing.T) {
+	cloud := storetest.NewCloud()
+	bucket := &fullBucket{Bucket: cloud}
+	st, err := object.OpenSteps(t.Context(), object.Config{Life: 2, CacheDir: t.TempDir()}, bucket, cloud, rand.Text)
+	check(t, err)
+	defer st.Kill()
+	for i := range 100_000 {
+		key := layout.RunKey(1, fmt.Sprintf("%026d", i))
+		bucket.listed = append(bucket.listed, object.Info{Key: key})
+		st.Share(key)
+	}
+	begun := time.Now()
+	check(t, st.Sweep(t.Context()))
+	if took := time.Since(begun); took > 10*time.Second {
+		t.Errorf("the sweep took %v", took)
+	}
 }
