@@ -2,6 +2,7 @@ package migrate_test
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -156,4 +157,20 @@ func TestTheCopyIsReadBackFromTheBucket(t *testing.T) {
 	w.cfg.Cloud.Below = func(string) object.Bucket { return w.cloud }
 	_, err := migrate.ToBucket(t.Context(), w.cfg)
 	must(t, err)
+}
+
+// The store repeats an upload without end, so only the stop signal ends the wait for it.
+func TestAMigrationCanBeStoppedWhileUploadsFail(t *testing.T) {
+	w := newWorld(t, nil)
+	ctx, stop := context.WithCancel(t.Context())
+	w.cloud.SetFault(func(op, key string) storetest.Fault {
+		if op == "put" && strings.HasPrefix(key, "wal/") {
+			stop()
+			return storetest.Refused
+		}
+		return storetest.NoFault
+	})
+	if _, err := migrate.ToBucket(ctx, w.cfg); !errors.Is(err, context.Canceled) {
+		t.Errorf("a stopped migration returns %v", err)
+	}
 }

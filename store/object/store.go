@@ -424,7 +424,7 @@ func (s *Store) Stopping() {
 	})
 }
 
-// Fence stops the store at once, because its ledger has stopped.
+// Fence stops the store at once, for example because its ledger has stopped.
 func (s *Store) Fence(why error) { s.fail(why) }
 
 // errOverdue ends a store that could not be closed in time.
