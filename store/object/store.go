@@ -202,6 +202,10 @@ func (s *Store) load(ctx context.Context) error {
 	if s.live, err = s.readJournal(ctx, s.cfg.Stream, before); err != nil {
 		return err
 	}
+	// The image leaves out unused objects, so forgetUnused would never find them, and sweep would keep them.
+	for _, id := range s.live.Unused() {
+		s.live.Forget(id)
+	}
 	image := s.live.Encode()
 	if s.kept, err = layout.DecodeTree(image); err != nil {
 		return err
