@@ -44,21 +44,27 @@ func readWhole(path string, size int64) []byte {
 	return content[:size]
 }
 
-// verify removes a block whose file is damaged, so that it is read from the bucket again.
-func (c *cache) verify(id blockID) {
-	c.mu.Lock()
-	b := c.blocks[id]
-	hasFile := b != nil && b.place != nil
-	c.mu.Unlock()
-	if !hasFile || readWhole(b.file, b.size-sumBytes) != nil {
-		return
+// readChecked returns a whole block of an object of this size. If its file is damaged, the block comes from the bucket. The caller must
+// not change it.
+func (c *cache) readChecked(id blockID, size int64) ([]byte, error) {
+	b, mine := c.find(id)
+	if mine {
+		return c.fetch(b, size)
+	}
+	<-b.ready
+	if b.file == "" {
+		return b.content, b.err
+	}
+	if content := readWhole(b.file, b.size-sumBytes); content != nil {
+		return content, nil
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.blocks[id] == b { // otherwise it was evicted meanwhile
-		c.log.Warn("a file of the cache is damaged. Its records are read from the bucket again. Check the disk", "file", b.file)
+		c.log.Warn("cannot read a file of the cache. Its records are read from the bucket again. Check the disk", "file", b.file)
 		c.drop(b)
 	}
+	c.mu.Unlock()
+	return c.get(id, size)
 }
 
 // oldFiles are the files of an earlier run, the oldest first.

@@ -183,20 +183,8 @@ func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	if size == 0 {
 		return nil
 	}
-	s.verifyCached(sources, moves)
 	body := make([]byte, size)
-	g, reading := errgroup.WithContext(ctx)
-	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce))
-	for _, m := range moves {
-		g.Go(func() error {
-			if reading.Err() != nil {
-				return reading.Err()
-			}
-			o := sources[m.From]
-			return s.cache.read(o.Key, o.Size, m.At, body[m.ToAt:m.ToAt+m.Len])
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := s.gather(ctx, sources, moves, body); err != nil {
 		return fmt.Errorf("read what is to be merged: %w", err)
 	}
 	key := layout.RunKey(s.cfg.Life, s.cfg.random())
@@ -208,17 +196,39 @@ func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	return s.recordMoves(key, size, moves)
 }
 
-// verifyCached checks the blocks in the cache that a merge reads. Its copy replaces the originals, so damage would be permanent.
-func (s *Store) verifyCached(sources map[layout.ObjectID]layout.Object, moves []layout.Move) {
-	blocks := map[blockID]bool{}
+// gather copies the bytes of moves into body. It reads each block once and checks it, because the copy replaces the originals.
+func (s *Store) gather(ctx context.Context, sources map[layout.ObjectID]layout.Object, moves []layout.Move, body []byte) error {
+	var blocks []blockID
+	parts := map[blockID][]layout.Move{}
 	for _, m := range moves {
 		for n := m.At / blockBytes; n*blockBytes < m.At+m.Len; n++ {
-			blocks[blockID{sources[m.From].Key, n}] = true
+			id := blockID{sources[m.From].Key, n}
+			if parts[id] == nil {
+				blocks = append(blocks, id)
+			}
+			parts[id] = append(parts[id], m)
 		}
 	}
-	for id := range blocks {
-		s.cache.verify(id)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce))
+	for _, id := range blocks {
+		g.Go(func() error {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			content, err := s.cache.readChecked(id, sources[parts[id][0].From].Size)
+			if err != nil {
+				return err
+			}
+			start := id.n * blockBytes
+			for _, m := range parts[id] {
+				from := max(m.At, start)
+				copy(body[m.ToAt+from-m.At:m.ToAt+m.Len], content[from-start:])
+			}
+			return nil
+		})
 	}
+	return g.Wait()
 }
 
 // recordMoves adds to the journal that bytes are in a new object.

@@ -40,7 +40,12 @@ func writeMany(t *testing.T, st *object.Store) string {
 func TestAMergeCopiesNoDamageFromTheCache(t *testing.T) {
 	cloud, cache := storetest.NewCloud(), t.TempDir()
 	st := openSteps(t, cloud, "1", cache)
-	text := writeMany(t, st)
+	large := strings.Repeat("in several blocks;", 150_000)
+	dir, err := st.Dir(partition(1))
+	check(t, err)
+	check(t, dir.WriteAtomic("before it in the object", make([]byte, 5000)))
+	write(t, st, partition(1), large)
+	text := large + writeMany(t, st)
 	files, err := filepath.Glob(filepath.Join(cache, "*"))
 	check(t, err)
 	for _, file := range files {
@@ -49,7 +54,12 @@ func TestAMergeCopiesNoDamageFromTheCache(t *testing.T) {
 		content[0] ^= 1
 		check(t, os.WriteFile(file, content, 0o600))
 	}
-	check(t, st.Merge(t.Context(), (*layout.Tree).PlanMerge))
+	check(t, st.Merge(t.Context(), func(tree *layout.Tree) (all []layout.ObjectID) {
+		for id := layout.ObjectID(1); id < tree.NextObject; id++ {
+			all = append(all, id)
+		}
+		return all
+	}))
 	write(t, st, partition(1), "commits the merge")
 	holds(t, open(t, cloud), partition(1), text+"commits the merge")
 }
