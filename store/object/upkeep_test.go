@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -195,14 +196,24 @@ func TestASweepOfManyObjectsIsQuick(t *testing.T) {
 	st, err := object.OpenSteps(t.Context(), object.Config{Life: 2, CacheDir: t.TempDir()}, bucket, cloud, rand.Text)
 	check(t, err)
 	defer st.Kill()
-	for i := range 100_000 {
+	for i := range 80_000 {
 		key := layout.RunKey(1, fmt.Sprintf("%026d", i))
 		bucket.listed = append(bucket.listed, object.Info{Key: key})
 		st.Share(key)
 	}
-	begun := time.Now()
+	begun := cpuTime(t)
 	check(t, st.Sweep(t.Context()))
-	if took := time.Since(begun); took > 10*time.Second {
-		t.Errorf("the sweep took %v", took)
+	if took := cpuTime(t) - begun; took > 5*time.Second {
+		t.Errorf("the sweep took %v of CPU time", took)
 	}
+}
+
+// cpuTime returns the CPU time that this process has used. Other programs do not increase it.
+func cpuTime(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano())
 }

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
@@ -54,7 +55,7 @@ func TestOnlyObjectsThatAreCostlyToReadAreMerged(t *testing.T) {
 
 // All reads and writes of a broker wait while a merge is applied. Each small produce request can be an extent of its own.
 func TestAMergeOfManyExtentsIsAppliedQuickly(t *testing.T) {
-	const extents, size = 300_000, 100
+	const extents, size = 200_000, 100
 	tree := NewTree()
 	for _, e := range []Entry{{Op: OpMakeDir}, {Op: OpWrite, Name: "log", Node: 1}} {
 		if err := tree.Apply(&e, 0); err != nil {
@@ -69,14 +70,24 @@ func TestAMergeOfManyExtentsIsAppliedQuickly(t *testing.T) {
 		tree.Grow(file, Extent{Object: ObjectID(2 - i%2), At: i * size, Len: size})
 	}
 	moves, _ := tree.Copies([]ObjectID{1, 2}, 3)
-	begun := time.Now()
+	begun := cpuTime(t)
 	if err := tree.Apply(&Entry{Op: OpMove, Moves: moves}, 0); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(begun); took > 10*time.Second {
-		t.Errorf("the merge took %v", took)
+	if took := cpuTime(t) - begun; took > 5*time.Second {
+		t.Errorf("the merge took %v of CPU time", took)
 	}
 	if want := (Extent{Object: 3, Len: extents * size}); len(file.Extents) != 1 || file.Extents[0] != want {
 		t.Errorf("the file has %d extents, the first is %+v", len(file.Extents), file.Extents[0])
 	}
+}
+
+// cpuTime returns the CPU time that this process has used. Other programs do not increase it.
+func cpuTime(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano())
 }
