@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object/metalog"
 )
 
@@ -48,18 +49,9 @@ func (f *ownerFile) check(latest metalog.Owner) error {
 // write durably records that this directory is about to replace an owner.
 func (f *ownerFile) write(previous metalog.Owner) error {
 	f.Life = previous.Life + 1
-	file, err := os.Create(f.path + ".tmp")
+	text, err := json.Marshal(f)
 	if err == nil {
-		err = errors.Join(json.NewEncoder(file).Encode(f), file.Sync(), file.Close())
-	}
-	if err == nil {
-		err = os.Rename(file.Name(), f.path)
-	}
-	if err == nil {
-		file, err = os.Open(filepath.Dir(f.path))
-	}
-	if err == nil {
-		err = errors.Join(file.Sync(), file.Close())
+		err = disk.WriteAtomic(f.path, text)
 	}
 	if err != nil {
 		return fmt.Errorf("record the owner of the bucket: %w", err)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store/disk"
 )
 
 // markerName is a file in a data directory into which a cluster is being moved.
@@ -38,9 +39,8 @@ func beginOnDisk(dir string, want meta.Migration) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
-	// It gets its name only when it is complete, because an incomplete one would block the next attempt.
-	part := filepath.Join(dir, markerName+".tmp")
-	if err := errors.Join(os.WriteFile(part, text, 0o600), os.Rename(part, filepath.Join(dir, markerName))); err != nil {
+	// If a power failure lost the marker, a broker would start with a part of the data.
+	if err := disk.WriteAtomic(filepath.Join(dir, markerName), text); err != nil {
 		return fmt.Errorf("begin the migration: %w", err)
 	}
 	return nil

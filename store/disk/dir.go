@@ -124,10 +124,11 @@ func (d *Dir) ReadFile(name string) ([]byte, error) {
 // WriteAtomic replaces the content of a small file.
 func (d *Dir) WriteAtomic(name string, content []byte) error {
 	path := d.join(name)
-	return errors.Join(writeAtomic(path, content), d.store.hints.part(path))
+	return errors.Join(WriteAtomic(path, content), d.store.hints.part(path))
 }
 
-func writeAtomic(path string, content []byte) error {
+// WriteAtomic durably replaces the content of a small file outside of partitions.
+func WriteAtomic(path string, content []byte) error {
 	err := writeTemp(path, func(f *os.File) error {
 		_, err := f.Write(content)
 		return err

@@ -86,7 +86,7 @@ func (s *Store) checkFormat() error {
 	path := filepath.Join(s.root, formatName)
 	content, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return writeAtomic(path, fmt.Appendf(nil, "%s%d\n", formatWords, formatVersion))
+		return WriteAtomic(path, fmt.Appendf(nil, "%s%d\n", formatWords, formatVersion))
 	}
 	if err != nil {
 		return fmt.Errorf("read format of data directory: %w", err)
