@@ -70,7 +70,11 @@ func TestBucket_TLSAndVirtualHosts(t *testing.T) {
 	names := nameProxy(t, strings.TrimPrefix(s3.URL, "http://"))
 	proxied := []string{"HTTPS_PROXY=" + names, "NO_PROXY=127.0.0.1"}
 	store := "s3://hawser/tls?path-style=false&endpoint=https://" + domain
-	onBucket(t, store+"&ca-file="+cert, proxied...)
+	text, err := os.ReadFile(cert)
+	fatal(t, err)
+	marked := filepath.Join(t.TempDir(), "ca.pem") // as Notepad saves it
+	fatal(t, os.WriteFile(marked, append([]byte("\ufeff"), text...), 0o600))
+	onBucket(t, store+"&ca-file="+marked, proxied...)
 
 	other, _ := certificateFor(t, domain)
 	for file, want := range map[string]string{other: "certificate signed by unknown authority", key: "has no PEM certificate"} {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/hawserio/hawser/internal/textfile"
 )
 
 // Location is the address of a bucket, from a URL: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION.
@@ -124,7 +126,7 @@ func Connect(ctx context.Context, at Location) (*S3, error) {
 }
 
 func trust(transport *http.Transport, file string) error {
-	pem, err := os.ReadFile(file)
+	pem, err := textfile.Read(file)
 	if err != nil {
 		return fmt.Errorf("read the ca-file: %w", err)
 	}
