@@ -82,6 +82,7 @@ func (a access) who(r *http.Request) (string, error) {
 	if strings.EqualFold(scheme, "bearer") {
 		user, err := a.b.token(r, strings.TrimSpace(token))
 		if err != nil {
+			a.b.log.Warn("login failed", "listener", httpListener, "error", err, "client", r.RemoteAddr)
 			return "", kafka.Errorf(kafka.SaslAuthenticationFailed, "Authentication failed: %s.", err)
 		}
 		return "User:" + user, nil

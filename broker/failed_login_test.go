@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,11 +25,21 @@ func TestFailedRESTLoginsAreLogged(t *testing.T) {
 	defer stop(t, b)
 	ask(t, b, "/kafka/v3/clusters", "bob", "bob-secret")
 	ask(t, b, "/kafka/v3/clusters", "bob", "mistyped")
+	rq, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+b.HTTPAddress()+"/kafka/v3/clusters", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rq.Header.Set("Authorization", "Bearer mistyped")
+	rs, err := http.DefaultClient.Do(rq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rs.Body.Close()
 	raw, err := os.ReadFile(log.Name())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := string(raw); strings.Count(text, "login failed") != 1 || !strings.Contains(text, "user=bob client=127.0.0.1:") || strings.Contains(text, "mistyped") {
-		t.Errorf("want one failed login with user and client, and without the password:\n%s", text)
+	if text := string(raw); strings.Count(text, "login failed") != 2 || !strings.Contains(text, "user=bob client=127.0.0.1:") || strings.Contains(text, "mistyped") {
+		t.Errorf("want two failed logins with user and client, and without password and token:\n%s", text)
 	}
 }
