@@ -12,16 +12,13 @@ import (
 )
 
 // TestBucket_OutageWithFewerAcks has no bucket for producers with acks=1 and acks=0. The first gets no acknowledgment, and the second
-// cannot fill the memory. Each has its own client, because a client replaces the acks of a request with its own.
+// cannot fill the memory.
 func TestBucket_OutageWithFewerAcks(t *testing.T) {
 	t.Parallel()
 	bucket := newFront(t, startS3(t))
 	h := StartHawser(t, bucketArgs(startEtcd(t), &s3Server{URL: bucket.URL})...)
-	with := func(acks kgo.Acks) *outage {
-		return &outage{t: t, plain: Client(t, h.Kafka, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(acks),
-			kgo.ProduceRequestTimeout(time.Second), kgo.RequestTimeoutOverhead(2*time.Second))}
-	}
-	one, none := with(kgo.LeaderAck()), with(kgo.NoAck())
+	o := &outage{t: t, h: h}
+	one, none := o.withAcks(kgo.LeaderAck()), o.withAcks(kgo.NoAck())
 	admin := Client(t, h.Kafka)
 	CreateTopic(t, admin, "probe", 1, 1, nil)
 	CreateTopic(t, admin, "flood", 1, 1, nil)

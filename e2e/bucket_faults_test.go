@@ -161,7 +161,7 @@ func (o *outage) breaks(name string, fails bool, cause string, lasts time.Durati
 		if err := o.probe(); !kerr.IsRetriable(err) {
 			o.t.Errorf("%s: a producer gets %v, which it will not retry", name, err)
 		}
-		o.flood()
+		o.withAcks(kgo.NoAck()).flood()
 	}
 	pause(testContext(o.t), lasts-time.Since(begun))
 	end()
@@ -205,6 +205,12 @@ func (o *outage) flood() {
 		}
 	}
 	o.t.Error("hawser accepted 360 MB that it cannot store")
+}
+
+// withAcks returns an outage with its own client, because a client replaces the acks of a request with its own.
+func (o *outage) withAcks(acks kgo.Acks) *outage {
+	return &outage{t: o.t, plain: Client(o.t, o.h.Kafka, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(acks),
+		kgo.ProduceRequestTimeout(time.Second), kgo.RequestTimeoutOverhead(2*time.Second))}
 }
 
 func (o *outage) send(topic string, acks int16, timeout int32, size int) error {
