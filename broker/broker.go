@@ -50,7 +50,11 @@ type Config struct {
 	HTTP      string // host:port of REST, console, metrics; empty: none
 	ClusterID string // wanted for a new directory; for an old one it must be empty or equal
 	NodeID    int32
-	// NewIdentity creates a new incarnation and producer prefix, for a directory that was copied.
+	// FromCopy creates a new incarnation and producer prefix, for a directory that was copied.
+	FromCopy bool
+	// StartEmpty allows a new cluster although there are records without metadata.
+	StartEmpty bool
+	// NewIdentity is FromCopy and StartEmpty together.
 	NewIdentity bool
 	// ForgetSecrets opens a directory whose key file is lost: links lose their credentials.
 	ForgetSecrets bool
@@ -258,6 +262,9 @@ func (b *Broker) openStore(ctx context.Context) error {
 // mayBegin rejects starting a new cluster in a directory that has partitions, unless this was requested. Lost or unmounted metadata
 // would otherwise look like a first start, and all topics would be gone.
 func (b *Broker) mayBegin() error {
+	if b.cfg.StartEmpty || b.cfg.NewIdentity {
+		return nil
+	}
 	if b.bucket != nil {
 		return b.bucketIsFree()
 	}
@@ -266,11 +273,11 @@ func (b *Broker) mayBegin() error {
 		return fmt.Errorf("list partitions: %w", err)
 	}
 	found = slices.DeleteFunc(found, func(id kafka.PartitionID) bool { return isEmpty(b.store, id) })
-	if len(found) == 0 || b.cfg.NewIdentity {
+	if len(found) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the metadata is empty, but %s has %d partitions. Restore the metadata in %s, mount its disk, or correct "+
-		"hawser.metadata.endpoints. To start an empty cluster and move the old partitions to %s, start once with --new-identity",
+		"hawser.metadata.endpoints. To start an empty cluster and move the old partitions to %s, start once with --start-empty",
 		filepath.Join(b.cfg.Dir, "data"), len(found), filepath.Join(b.cfg.Dir, "meta"), filepath.Join(b.cfg.Dir, "data", "set-aside"))
 }
 
@@ -288,7 +295,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		Dir:           filepath.Join(b.cfg.Dir, "meta"),
 		NodeID:        b.cfg.NodeID,
 		ClusterID:     b.cfg.ClusterID,
-		NewIdentity:   b.cfg.NewIdentity,
+		NewIdentity:   b.cfg.FromCopy || b.cfg.NewIdentity,
 		MayBegin:      b.mayBegin,
 		ForgetSecrets: b.cfg.ForgetSecrets,
 		QuotaBytes:    b.values.Int("hawser.metadata.quota.bytes"),

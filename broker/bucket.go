@@ -37,9 +37,6 @@ func (b *Broker) connectBucket(ctx context.Context) error {
 // bucketIsFree returns an error if a new cluster would use a bucket with the records of another one. Then the etcd address is wrong,
 // or the data of etcd is lost.
 func (b *Broker) bucketIsFree() error {
-	if b.cfg.NewIdentity {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
 	defer cancel()
 	key, err := b.bucket.FirstOutside(ctx, metalog.Dir)
@@ -47,7 +44,7 @@ func (b *Broker) bucketIsFree() error {
 		return err
 	}
 	return fmt.Errorf("the metadata is empty, but the store %s holds the records of another cluster (object %s). Restore etcd from a backup, correct "+
-		"hawser.metadata.endpoints, or use another prefix. To begin a new cluster beside the old records, start once with --new-identity",
+		"hawser.metadata.endpoints, or use another prefix. To begin a new cluster beside the old records, start once with --start-empty",
 		b.values.Text("hawser.store.url"), key)
 }
 

@@ -248,19 +248,19 @@ func TestCommittedOffsetsSurviveAPartitionOutOfService(t *testing.T) {
 // Metadata that is gone, with the partitions there, is no new cluster unless somebody says so: all topics would be gone (rule D7).
 func TestLostMetadataIsNoNewBeginning(t *testing.T) {
 	dir := t.TempDir()
-	path := ordersWith(t, dir)
+	ordersWith(t, dir)
 	lost := filepath.Join(dir, "meta")
 	kept := filepath.Join(t.TempDir(), "kept")
 	if err := os.Rename(lost, kept); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the first try must not make the second one pass
-		b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: "127.0.0.1:0", NodeID: 1})
+	for _, fromCopy := range []bool{false, true} { // the first try must not make the second one pass, and a copy can lack its metadata
+		b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: "127.0.0.1:0", NodeID: 1, FromCopy: fromCopy})
 		if err == nil {
 			stop(t, b)
 			t.Fatal("a broker without its metadata began again")
 		}
-		for _, word := range []string{"metadata is empty", lost, "--new-identity"} {
+		for _, word := range []string{"metadata is empty", lost, "--start-empty"} {
 			if !strings.Contains(err.Error(), word) {
 				t.Errorf("%v: lacks %q", err, word)
 			}
@@ -276,17 +276,39 @@ func TestLostMetadataIsNoNewBeginning(t *testing.T) {
 	if end, err := endOf(t, b, 0); end != 1 || err != nil {
 		t.Errorf("with the metadata back: end %d, %v", end, err)
 	}
-	stop(t, b)
-	if err := os.RemoveAll(lost); err != nil {
-		t.Fatal(err)
-	}
-	b, err := broker.Start(t.Context(), broker.Config{Dir: dir, Kafka: "127.0.0.1:0", NodeID: 1, NewIdentity: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop(t, b)
-	if _, err := os.Stat(filepath.Join(dir, "data", "set-aside", filepath.Base(path))); err != nil {
-		t.Errorf("begun again, the old partition is not set aside: %v", err)
+}
+
+// NewIdentity is FromCopy and StartEmpty together. Each of these does only its own part.
+func TestStartFromACopyOrEmpty(t *testing.T) {
+	t.Parallel()
+	for name, cfg := range map[string]broker.Config{"FromCopy": {FromCopy: true}, "StartEmpty": {StartEmpty: true}, "NewIdentity": {NewIdentity: true}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cfg.Dir, cfg.Kafka, cfg.NodeID = t.TempDir(), "127.0.0.1:0", 1
+			path := ordersWith(t, cfg.Dir)
+			prefix := func(cfg broker.Config) uint32 {
+				b, err := broker.Start(t.Context(), cfg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer stop(t, b)
+				return b.Metadata().Image().Cluster.ProducerPrefix
+			}
+			before := prefix(broker.Config{Dir: cfg.Dir, Kafka: cfg.Kafka, NodeID: 1})
+			if changed := prefix(cfg) != before; changed == cfg.StartEmpty {
+				t.Errorf("the prefix of producer ids has changed: %v", changed)
+			}
+			if cfg.FromCopy {
+				return // TestLostMetadataIsNoNewBeginning shows that it does not start
+			}
+			if err := os.RemoveAll(filepath.Join(cfg.Dir, "meta")); err != nil {
+				t.Fatal(err)
+			}
+			prefix(cfg)
+			if _, err := os.Stat(filepath.Join(cfg.Dir, "data", "set-aside", filepath.Base(path))); err != nil {
+				t.Errorf("begun again, the old partition is not set aside: %v", err)
+			}
+		})
 	}
 }
 

@@ -95,7 +95,7 @@ func (b *Broker) startAgain(ctx context.Context) (*Broker, error) {
 	if http := b.HTTPAddress(); http != "" {
 		cfg.HTTP = http
 	}
-	cfg.NewIdentity, cfg.ForgetSecrets = false, false
+	cfg.FromCopy, cfg.StartEmpty, cfg.NewIdentity, cfg.ForgetSecrets = false, false, false, false
 	ctx, cancel := context.WithTimeout(ctx, startAgainFor)
 	defer cancel()
 	for {

@@ -20,10 +20,13 @@ type ServeOptions struct {
 	HTTP      string // HOST:PORT to listen on for REST, console, metrics
 	ClusterID string // empty: that of the data directory, or a new one
 	NodeID    int32  // the broker's id
-	// NewIdentity and ForgetSecrets are for a data directory that was copied, and for one whose key file is lost.
-	NewIdentity   bool
-	ForgetSecrets bool
-	Settings      map[string]string // of --config and then --set, by the broker keys' names; not yet checked against the table
+
+	FromCopy      bool // the data was copied or restored
+	StartEmpty    bool // the metadata is lost
+	NewIdentity   bool // both of them
+	ForgetSecrets bool // the key file is lost
+
+	Settings map[string]string // of --config and then --set, by the broker keys' names; not yet checked against the table
 }
 
 // DemoOptions is what `hawser demo` was told.
@@ -75,9 +78,11 @@ func (a *app) serve() *cobra.Command {
 	flags.StringVar(&opts.HTTP, "http", "127.0.0.1:8090", "`HOST:PORT` for REST, console and metrics")
 	flags.StringVar(&opts.ClusterID, "cluster-id", "", "cluster id (default: the id stored in --data, or a new id)")
 	flags.Int32Var(&opts.NodeID, "node-id", 1, "broker id")
-	flags.BoolVar(&opts.NewIdentity, "new-identity", false,
-		"create a new incarnation id and producer id prefix. Use this flag once after you copy or restore a data directory. If the metadata is lost, "+
-			"it starts an empty cluster and moves the old partitions aside.")
+	flags.BoolVar(&opts.FromCopy, "from-copy", false,
+		"use once after you copy or restore the data, so that new producers do not get the ids of earlier ones")
+	flags.BoolVar(&opts.StartEmpty, "start-empty", false,
+		"use once if the metadata is lost. Starts a new cluster without topics, links and users. The old records are moved aside, not deleted.")
+	flags.BoolVar(&opts.NewIdentity, "new-identity", false, "same as --from-copy and --start-empty together")
 	flags.BoolVar(&opts.ForgetSecrets, "forget-secrets", false,
 		"start without the lost encryption key file. Links lose their stored credentials.")
 	flags.StringVar(&file, "config", "", "properties `file` with broker configs, like Kafka's server.properties")

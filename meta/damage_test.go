@@ -129,7 +129,7 @@ func checkDamaged(t *testing.T, dir string, want map[string]kafka.TopicID) {
 	if !errors.As(err, &damaged) {
 		t.Fatalf("error is %v", err)
 	}
-	for _, word := range []string{dir, "from a backup", "--new-identity"} {
+	for _, word := range []string{dir, "from a backup", "--start-empty"} {
 		if !strings.Contains(err.Error(), word) {
 			t.Errorf("%q says nothing of %s", err, word)
 		}

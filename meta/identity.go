@@ -243,7 +243,7 @@ func (m *Meta) moveOnce(ctx context.Context, path string, move func(int64) int64
 		return true, nil
 	}
 	if next > producerIDsPerPrefix {
-		return false, fmt.Errorf("%w: all producer ids of this cluster are used. Restart once with --new-identity", errRefused)
+		return false, fmt.Errorf("%w: all producer ids of this cluster are used. Restart once with --from-copy", errRefused)
 	}
 	r.Next = next
 	value, err := wrap(producersVersion, r)

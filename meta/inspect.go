@@ -32,7 +32,7 @@ type DamagedError struct {
 // Error returns the complete message.
 func (e *DamagedError) Error() string {
 	text := fmt.Sprintf("the metadata is damaged: %s: %v. Nothing was changed. Restore the directory %s from a backup and start again. "+
-		"Without a backup, move that directory away, keep it, and start once with --new-identity. This starts a new cluster "+
+		"Without a backup, move that directory away, keep it, and start once with --start-empty. This starts a new cluster "+
 		"without topics, links and users. The files of the old partitions are moved aside, not deleted",
 		e.File, e.Err, e.Dir)
 	if e.More != "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Cluster is the identity of this cluster. The incarnation and the producer prefix change after a restore and with --new-identity
+// Cluster is the identity of this cluster. The incarnation and the producer prefix change after a restore and with --from-copy
 // (rule P3).
 type Cluster struct {
 	ID             string `json:"id"`              // Kafka's cluster.id, 22 characters

@@ -67,7 +67,7 @@ func (l *Local) Hello(ctx context.Context, src records.Source, rec *meta.Link) (
 
 // distinct refuses a cluster that is a copy of this one (rule P3): it assigns the same producer ids.
 func distinct(own, other peer.Self, id string) error {
-	const remedy = "One of them is a copy of the other. Start the copy once with --new-identity."
+	const remedy = "One of them is a copy of the other. Start the copy once with --from-copy."
 	switch {
 	case own.Incarnation == other.Incarnation:
 		return &WrongClusterError{fmt.Sprintf("Cluster %s has the same incarnation id, %s, as this cluster. %s", id, own.Incarnation, remedy)}

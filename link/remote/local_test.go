@@ -14,7 +14,7 @@ func TestCopiesOfOneClusterAreRecognized(t *testing.T) {
 		t.Error(err)
 	}
 	for _, copied := range []peer.Self{{Incarnation: "i", ProducerPrefix: 8}, {Incarnation: "j", ProducerPrefix: 7}} {
-		if err := distinct(own, copied, "c"); err == nil || !strings.Contains(err.Error(), "--new-identity") {
+		if err := distinct(own, copied, "c"); err == nil || !strings.Contains(err.Error(), "--from-copy") {
 			t.Errorf("%+v: %v", copied, err)
 		}
 	}
