@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -566,6 +567,16 @@ func TestAFailoverNamesThePartitionsThatItLeavesOffline(t *testing.T) {
 	want := "\norders: partition 3 is offline and would not accept records: the log is damaged.\n"
 	if got := ok(t, url, "mirror", "failover", "orders", "--dry-run"); !strings.Contains(got, want) {
 		t.Errorf("%q is not in\n%s", want, got)
+	}
+}
+
+func TestEachFlagOfAFailoverReachesTheCluster(t *testing.T) {
+	for _, flag := range []string{"allow-two-writers", "release-from-restore", "force"} {
+		c, url := aCluster(t)
+		ok(t, url, "mirror", "failover", "orders", "--"+flag)
+		if want := "failover?" + strings.ReplaceAll(flag, "-", "_") + "=true my-link orders"; !slices.Contains(c.Links.Commands, want) {
+			t.Errorf("the cluster got %q, want %q", c.Links.Commands, want)
+		}
 	}
 }
 

@@ -69,7 +69,8 @@ type restorePartitionRow struct {
 
 func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
-	var dryRun, withPartitions, wait, force, paused bool
+	var dryRun, withPartitions, wait bool
+	command := client.MirrorCommand{Verb: v.name}
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
 		Example: fmt.Sprintf("  hawser mirror %s orders --dry-run\n  hawser mirror %s --pattern 'team-a\\..*' --link from-prod", v.use, v.use)}
 	linkFlag(cmd, &link)
@@ -78,11 +79,14 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what the command would do, without changing anything")
 	if v.name == "truncate-and-restore" {
 		cmd.Flags().BoolVar(&withPartitions, "include-partitions", false, "show one row for each partition")
-		cmd.Flags().BoolVar(&paused, "paused", false, "leave the restored mirror paused until it is resumed")
+		cmd.Flags().BoolVar(&command.Paused, "paused", false, "leave the restored mirror topic paused until it is resumed")
 	}
 	if v.name == "failover" {
-		cmd.Flags().BoolVar(&force, "force", false, "fail over even if the topic was handed over in a reversal and the other cluster may accept "+
-			"writes. On a STOPPED topic: release it from the restore of a cluster that is gone.")
+		cmd.Flags().BoolVar(&command.AllowTwoWriters, "allow-two-writers", false, "fail over a source topic at the end of a reversal, although the "+
+			"other cluster may accept writes too. Use it only if that cluster is gone.")
+		cmd.Flags().BoolVar(&command.ReleaseFromRestore, "release-from-restore", false, "end the restore that another cluster runs from a STOPPED "+
+			"topic. Use it only if that cluster is gone.")
+		cmd.Flags().BoolVar(&command.Force, "force", false, "same as --allow-two-writers and --release-from-restore together")
 	}
 	if v.changes() {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
@@ -101,7 +105,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			}
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
-		done, err := c.AlterMirrors(cmd.Context(), link, client.MirrorCommand{Verb: v.name, Force: force, Paused: paused}, topics, mode(dryRun))
+		done, err := c.AlterMirrors(cmd.Context(), link, command, topics, mode(dryRun))
 		if err != nil {
 			return err
 		}

@@ -186,7 +186,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 }
 
 // already reports whether a mirror topic is STOPPED already, as promote and failover would make it. This does not count for a topic that a restore uses:
-// a failover may be meant to release it, which needs force.
+// a failover may be meant to release it, which needs Release.
 func (e *execution) already(m records.Mirror) bool {
 	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced
 	return stops && m.State == mirror.Stopped && m.Rec.Hold == nil
@@ -197,7 +197,7 @@ func (e *execution) command(m records.Mirror) records.Command {
 	id, change := m.Topic.ID, m.Rec.RoleChange
 	return records.Command{
 		Event: e.event, Name: string(e.cmd.Verb), Link: e.link, TwoWay: settings.Bidirectional(e.link),
-		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused,
+		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
 		Proven: e.proven[id], Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}

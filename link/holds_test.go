@@ -115,6 +115,22 @@ func TestForcedFailoverReleasesATopic(t *testing.T) {
 	}
 }
 
+func TestOnlyReleaseReleasesATopic(t *testing.T) {
+	a, b := disaster(t)
+	b.hold(a)
+	b.gone()
+	for _, cmd := range []Command{{TwoWriters: true}, {Release: true}} {
+		cmd.Verb, cmd.Topics = Failover, []string{"t"}
+		list, err := b.links.Command(t.Context(), "l", cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if out := list[0]; (out.Code == 0) != cmd.Release || (out.Released != nil) != cmd.Release || (b.record("t").Hold == nil) != cmd.Release {
+			t.Errorf("%+v: %+v, and the hold is %+v", cmd, out, b.record("t").Hold)
+		}
+	}
+}
+
 // forced fails a topic over by force.
 func (r *rig) forced(topic string) Outcome {
 	r.t.Helper()

@@ -211,7 +211,11 @@ var verbEvents = map[Verb]mirror.Event{
 // Command is a command to mirror topics of one link.
 type Command struct {
 	Verb Verb
-	// Force is for a failover. It fails over a topic although the topic may be writable on the other cluster, and releases a topic that a restore uses.
+	// TwoWriters is for a failover. It fails over a topic that was handed over, although the topic may be writable on the other cluster.
+	TwoWriters bool
+	// Release is for a failover. It releases a topic that a restore uses.
+	Release bool
+	// Force is TwoWriters and Release together.
 	Force bool
 	// Paused is for a restore. The restored mirror topic begins paused.
 	Paused bool

@@ -65,7 +65,8 @@ func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string
 				}
 			})
 	case mirror.FailoverAsked:
-		e.each(ctx, img, names, func(m records.Mirror) bool { return m.State == mirror.HandedOver && !e.cmd.ValidateOnly },
+		asks := !e.cmd.ValidateOnly && !e.cmd.TwoWriters
+		e.each(ctx, img, names, func(m records.Mirror) bool { return asks && m.State == mirror.HandedOver },
 			func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
 				err := roles.EndReversal(ctx, m)
 				mu.Lock()

@@ -60,15 +60,25 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	return list(c, api.KindAlterMirrorsList, c.self("links", escape(c.linkName()), "mirrors"), out)
 }
 
-// readOptions reads the queries that only some commands have: force=true of a failover, and paused=true of a restore.
+// readOptions reads the queries that only some commands have. Other commands ignore them.
 func (c *call) readOptions(cmd *link.Command) error {
-	force, err := c.queryBool("force", false)
-	if err != nil {
-		return err
+	for _, option := range []struct {
+		name string
+		of   link.Verb
+		to   *bool
+	}{
+		{"allow_two_writers", link.Failover, &cmd.TwoWriters},
+		{"release_from_restore", link.Failover, &cmd.Release},
+		{"force", link.Failover, &cmd.Force},
+		{"paused", link.TruncateAndRestore, &cmd.Paused},
+	} {
+		set, err := c.queryBool(option.name, false)
+		if err != nil {
+			return err
+		}
+		*option.to = set && cmd.Verb == option.of
 	}
-	paused, err := c.queryBool("paused", false)
-	cmd.Force, cmd.Paused = force && cmd.Verb == link.Failover, paused && cmd.Verb == link.TruncateAndRestore
-	return err
+	return nil
 }
 
 // checkSelection requires names or a pattern, but not both. A failover must not guess which of them applies.

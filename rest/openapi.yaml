@@ -377,6 +377,8 @@ paths:
       summary: Stop mirroring now, and make the mirror topics writable
       parameters:
         - $ref: '#/components/parameters/validate_only'
+        - $ref: '#/components/parameters/allow_two_writers'
+        - $ref: '#/components/parameters/release_from_restore'
         - $ref: '#/components/parameters/force_failover'
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:
@@ -1188,7 +1190,9 @@ components:
       in: query
       schema: {$ref: '#/components/schemas/MirrorStatus'}
     include_state_transition_errors: {name: include_state_transition_errors, in: query, schema: {type: boolean, default: false}}
-    force_failover: {name: force, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
+    allow_two_writers: {name: allow_two_writers, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes', schema: {type: boolean, default: false}}
+    release_from_restore: {name: release_from_restore, in: query, description: 'hawser only. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
+    force_failover: {name: force, in: query, description: 'hawser only. Same as allow_two_writers and release_from_restore together', schema: {type: boolean, default: false}}
     paused: {name: paused, in: query, description: 'hawser only. Leave the restored mirror topic paused', schema: {type: boolean, default: false}}
     include_partition_level_truncation_data: {name: include_partition_level_truncation_data, in: query, schema: {type: boolean, default: false}}
   responses:

@@ -143,7 +143,7 @@ func (r *Refusal) Unwrap() error { return ErrWrongState }
 func (r *Refusal) hint() string {
 	switch {
 	case r.State == HandedOver && r.Event == FailoverAsked:
-		return "it was handed over, and the other cluster may accept writes already. Use force only if that cluster is gone"
+		return "it was handed over, and the other cluster may accept writes already. Use --allow-two-writers only if that cluster is gone"
 	case r.State == Failed && r.Event == ResumeAsked:
 		return "hawser has not confirmed that the source topic is the one that was mirrored"
 	case r.State == Failed:
@@ -159,7 +159,7 @@ func (r *Refusal) hint() string {
 	case r.State == PendingStopped:
 		return "it is stopping. To stop it immediately, use failover"
 	case r.State == HandedOver:
-		return "its reversal can no longer be canceled. Wait until it is a mirror topic, or force a failover if the other cluster is gone"
+		return "its reversal can no longer be canceled. Wait until it is a mirror topic, or use failover with --allow-two-writers if the other cluster is gone"
 	case strings.HasPrefix(r.State.String(), "PENDING_"):
 		return "wait until it is complete, or fail it over"
 	}

@@ -161,7 +161,7 @@ func TestRejectedCommandsExplainWhatToDo(t *testing.T) {
 		{Failed, PromoteAsked, "cannot promote a mirror topic that is FAILED: to keep it as a regular topic, fail it over"},
 		{Paused, ReverseAsked, "cannot reverse a mirror topic that is PAUSED: resume it first"},
 		{Stopping, PauseAsked, "cannot pause a mirror topic that is PENDING_STOPPED"},
-		{HandedOver, FailoverAsked, "Use force only if that cluster is gone"},
+		{HandedOver, FailoverAsked, "Use --allow-two-writers only if that cluster is gone"},
 		{PendingMirror, PauseAsked, "wait until it is complete, or fail it over"},
 		{PendingStopped, PauseAsked, "To stop it immediately, use failover"},
 		// Resume has no effect in this state, so the error must not recommend it.

@@ -135,7 +135,7 @@ var reasons = []Explained{
 	{RemoteMirrorNotFound, "The other cluster has no mirror of this topic.", "Create a mirror topic on the other cluster, or do not reverse this topic."},
 	{InUseByRestore, "The other cluster is restoring its topic from this topic. Until that is complete, this topic accepts writes, but you cannot restore, " +
 		"reverse or delete it.", "Wait until the restore is complete, or fail over the topic on the other cluster. If " +
-		"that cluster is gone for good, run failover with force here to release this topic."},
+		"that cluster is gone for good, run hawser mirror failover --release-from-restore on this cluster."},
 	{ReleasedFromRestore, "An operator of the other cluster ended this restore because this cluster seemed to be gone. No records were removed here.", "Fail over this topic. It is then writable again, with the same records as before. " +
 		"You can restore it again if the topic on the other cluster is still STOPPED."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},

@@ -206,7 +206,7 @@ type SideFacts struct {
 // Bound returns which restore uses the topic, and what to do.
 func (f SideFacts) Bound() string {
 	return fmt.Sprintf("Topic '%s' is in use by the restore %s of cluster %s. Wait until the restore is complete. If that "+
-		"cluster is gone for good, force a failover of the topic to release it.", f.Topic, f.HeldFor, f.To)
+		"cluster is gone for good, force a failover of the topic with --release-from-restore (release_from_restore=true in REST).", f.Topic, f.HeldFor, f.To)
 }
 
 // EndedMax is the maximum number of ended reversals that a topic remembers, one for each mirror topic.

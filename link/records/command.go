@@ -20,6 +20,8 @@ type Command struct {
 	Paused bool       // after a reversal or restore the new mirror topic begins paused
 	Proven bool       // the source of a FAILED mirror topic is still the one that was copied
 	Ended  bool       // the other cluster has ended the reversal of a topic that was handed over
+	// TwoWriters forces the failover of a topic that was handed over, and Release that of a regular topic that a restore uses.
+	TwoWriters, Release bool
 	// Refusal is what the other cluster, or its state, has against the command.
 	Refusal error
 }
@@ -31,13 +33,15 @@ func (c Command) event(state mirror.State) mirror.Event {
 		return mirror.ResumeProven
 	case c.Event == mirror.FailoverAsked && state == mirror.HandedOver && c.Ended:
 		return mirror.PeerDead
+	case c.Event == mirror.FailoverAsked && (state == mirror.HandedOver && c.TwoWriters || state == mirror.Stopped && c.Release):
+		return mirror.FailoverForced
 	}
 	return c.Event
 }
 
 // Releases reports whether the command only frees a regular topic that is in use by a restore: all that a forced failover does to one.
 func (c Command) Releases(m Mirror) bool {
-	return c.Event == mirror.FailoverForced && m.State == mirror.Stopped && m.Rec.Hold != nil
+	return c.event(m.State) == mirror.FailoverForced && m.State == mirror.Stopped && m.Rec.Hold != nil
 }
 
 // Check says why the command is refused. The topic has a record.

@@ -45,10 +45,10 @@ func (r *Runner) EndReversal(ctx context.Context, m records.Mirror) error {
 		return nil
 	case plan.Silent:
 		return fmt.Errorf("Topic '%s' was handed over, and it is unknown whether it is writable on cluster %s. If that cluster is gone, "+
-			"force the failover. The error was: %w", m.Topic.Name, remote, err)
+			"force the failover with --allow-two-writers (allow_two_writers=true in REST). The error was: %w", m.Topic.Name, remote, err)
 	default:
-		return fmt.Errorf("Topic '%s' was handed over, and may be writable on cluster %s, which reports the reversal as %v. Force the "+
-			"failover to accept writes on both clusters.", m.Topic.Name, remote, word)
+		return fmt.Errorf("Topic '%s' was handed over, and may be writable on cluster %s, which reports the reversal as %v. To accept "+
+			"writes on both clusters, force the failover with --allow-two-writers (allow_two_writers=true in REST).", m.Topic.Name, remote, word)
 	}
 }
 

@@ -147,15 +147,18 @@ func (c *Client) Mirror(ctx context.Context, link, topic string) (api.Mirror, er
 
 // MirrorCommand is a command for mirror topics.
 type MirrorCommand struct {
-	Verb   string // as in the REST path, such as "promote" or "reverse-and-start-mirror"
-	Force  bool   // for "failover": also if the other cluster may accept writes, or restores from the topic
-	Paused bool   // for "truncate-and-restore": leave the restored mirror topic paused
+	Verb               string // as in the REST path, such as "promote" or "reverse-and-start-mirror"
+	AllowTwoWriters    bool   // for "failover": also if the other cluster may accept writes after a reversal
+	ReleaseFromRestore bool   // for "failover": release a STOPPED topic that the other cluster restores from
+	Force              bool   // for "failover": both of them
+	Paused             bool   // for "truncate-and-restore": leave the restored mirror topic paused
 }
 
 // AlterMirrors runs a command on mirror topics of a link. If a topic fails, its error is in the result, and the returned error is nil.
 func (c *Client) AlterMirrors(ctx context.Context, link string, cmd MirrorCommand, topics api.AlterMirrorsRequest,
 	mode Mode) ([]api.AlteredMirror, error) {
-	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused})
+	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
+		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
 	return c.alterMirrors(ctx, link, cmd.Verb, query, topics)
 }
 

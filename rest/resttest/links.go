@@ -476,6 +476,10 @@ func shown(cmd link.Command) string {
 	switch {
 	case cmd.Force:
 		return string(cmd.Verb) + "?force=true"
+	case cmd.TwoWriters:
+		return string(cmd.Verb) + "?allow_two_writers=true"
+	case cmd.Release:
+		return string(cmd.Verb) + "?release_from_restore=true"
 	case cmd.Paused:
 		return string(cmd.Verb) + "?paused=true"
 	}
