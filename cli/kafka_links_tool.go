@@ -47,7 +47,7 @@ func (a *app) kafkaClusterLinks() *cobra.Command {
 	configFlags(cmd, &f.configs, &f.files)
 	for _, filter := range f.filters {
 		flags.StringVar(&filter.json, filter.flag, "", "with --create: filters as `JSON`")
-		flags.StringVar(&filter.file, filter.flag+"-file", "", "with --create: a `file` with them")
+		flags.StringVar(&filter.file, filter.flag+"-file", "", "with --create: `file` with the JSON of --"+filter.flag)
 	}
 	flags.BoolVar(&f.withTopics, "include-topics", false, "include the mirror topics of each link")
 	flags.BoolVar(&f.noValidate, "exclude-validate-link", false, "with --create: skip the connection test")

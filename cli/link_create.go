@@ -38,6 +38,10 @@ func (a *app) linkCreate() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use: "create <link>", Short: "Create a link", Args: exactArgs("<link>"),
+		Long: "Create a link to another cluster. Set its address with one of these flags:\n" +
+			"--source-bootstrap-server       this cluster mirrors topics of the other one, which can be any Kafka cluster\n" +
+			"--remote-bootstrap-server       two hawser clusters mirror, reverse and restore in both directions. Run the command on both.\n" +
+			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it",
 		Example: "  hawser link create my-link --source-bootstrap-server broker-1.example:9092\n" +
 			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --sync-groups '*' --auto-mirror 'orders,payments.*'\n" +
 			"  hawser link create my-link --source-bootstrap-server b:9094 --source-api-key user --source-api-secret secret --config " +
@@ -48,14 +52,14 @@ func (a *app) linkCreate() *cobra.Command {
 	for _, s := range []*side{&f.source, &f.destination, &f.remote} {
 		flags.StringVar(&s.cluster,
 			s.word+"-cluster", "", fmt.Sprintf("id of the %s cluster (mode %s). If not set, any cluster at the address is accepted.", s.word, s.mode))
-		flags.StringVar(&s.bootstrap, s.word+"-bootstrap-server", "", fmt.Sprintf("`HOST:PORT[,HOST:PORT]` of the %s cluster (mode %s)",
+		flags.StringVar(&s.bootstrap, s.word+"-bootstrap-server", "", fmt.Sprintf("`HOST:PORT` of the %s cluster, or several with commas (mode %s)",
 			s.word, s.mode))
 		flags.StringVar(&s.apiKey,
 			s.word+"-api-key", "", fmt.Sprintf("user on the %s cluster. The link uses SASL_SSL and PLAIN, unless --config sets other values.", s.word))
-		flags.StringVar(&s.apiSecret, s.word+"-api-secret", "", "password of this user")
+		flags.StringVar(&s.apiSecret, s.word+"-api-secret", "", "password of --"+s.word+"-api-key")
 	}
 	flags.StringVar(&f.localKey, "local-api-key", "", "user on this cluster for requests from the other cluster (reverse connections)")
-	flags.StringVar(&f.localSecret, "local-api-secret", "", "password of this user")
+	flags.StringVar(&f.localSecret, "local-api-secret", "", "password of --local-api-key")
 	configFlags(cmd, &f.configs, &f.files)
 	f.names.bind(cmd)
 	flags.BoolVar(&f.dryRun, "dry-run", false, "validate the link without creating it")

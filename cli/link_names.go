@@ -22,7 +22,8 @@ const nameWords = "a `name`, a prefix followed by *, or * for all. Use !name to 
 
 func (f *nameFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.groups, "sync-groups", nil, "sync the committed offsets of these consumer groups: "+nameWords)
-	cmd.Flags().StringSliceVar(&f.topics, "auto-mirror", nil, "create mirror topics automatically for these source topics, including new ones: "+nameWords)
+	cmd.Flags().StringSliceVar(&f.topics, "auto-mirror", nil, "create mirror topics automatically for these source topics: "+nameWords+
+		" New source topics are found within 5 minutes (auto.create.mirror.topics.interval.ms).")
 	cmd.Flags().BoolVar(&f.acls, "sync-acls", false, "sync all ACLs. To sync only some ACLs, set the config acl.filters instead.")
 }
 

@@ -46,7 +46,7 @@ type resultRow struct {
 type resultTopicRow struct {
 	Topic      string `human:"Mirror Topic"`
 	Partitions int    `human:"Partitions"`
-	Lag        lagSum `human:"Records Behind"`
+	Lag        lagSum `human:"Lag"`
 	RPO        string `human:"RPO"`
 	Message    string `human:"Error"`
 }

@@ -13,8 +13,8 @@ func (a *app) mirrorUpdate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "update <mirror-topic>", Short: "Override configs of a mirror topic", Args: exactArgs("<mirror-topic>"),
 		Long: "Override configs of a mirror topic. You cannot override configs that are synced from the source topic.\n" +
-			"The link config topic.config.sync.include lists the synced configs.",
-		Example: "  hawser mirror update orders --config retention.ms=604800000\n  hawser mirror update orders --remove retention.ms",
+			"The link config topic.config.sync.include lists the synced configs. By default, retention.ms and retention.bytes are synced.",
+		Example: "  hawser mirror update orders --config segment.ms=3600000\n  hawser mirror update orders --remove segment.ms",
 	}
 	linkFlag(cmd, &link)
 	configFlags(cmd, &configs, &files)

@@ -37,7 +37,7 @@ func (a *app) produce(use string) *cobra.Command {
 	flags.Int32Var(&f.partition, "partition", -1, "target `partition` (default: chosen by key, or by the client if there is no key)")
 	flags.StringArrayVar(&f.headers, "header", nil, "header `name=value` to add to every record. Can be repeated.")
 	flags.StringVar(&f.compression, "compression", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
-	flags.StringVar(&f.acks, "acks", "all", "acknowledgements to wait for: all, 1 or 0")
+	flags.StringVar(&f.acks, "acks", "all", "acknowledgments to wait for: all, 1 or 0")
 	flags.DurationVar(&f.timeout, "timeout", 30*time.Second, "time to wait for the acknowledgement of a record")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.runProduce(cmd.Context(), args[0], f) }
 	return cmd

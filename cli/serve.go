@@ -44,7 +44,7 @@ func (a *app) serve() *cobra.Command {
 		Use:   "serve",
 		Short: "Run a broker",
 		Long: "Run a broker. Kafka clients connect to --kafka. REST, the console and metrics are at --http.\n" +
-			"All data is stored in --data. To stop the broker, send SIGINT or SIGTERM.",
+			"Without --store, all data is in --data. To stop the broker, send SIGINT or SIGTERM.",
 		Example: "  hawser serve --data /var/lib/hawser\n" +
 			"  hawser serve --data ./b --kafka 127.0.0.1:9192 --http 127.0.0.1:8190 --set log.retention.hours=24",
 		Args: noArgs,

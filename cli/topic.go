@@ -115,8 +115,8 @@ func (a *app) topicDelete() *cobra.Command {
 	var quiet bool
 	cmd := &cobra.Command{Use: "delete <topic-1> [topic-2 …]", Short: "Delete topics, including mirror topics",
 		Args: atLeastOne("<topic>"),
-		Long: "Delete topics. If you delete a mirror topic, mirroring stops and the copy is deleted. In a terminal, the command asks first. In a " +
-			"script, it needs --force."}
+		Long: "Delete topics with their records. Regular topics are deleted without a question.\n" +
+			"For a mirror topic that is not STOPPED, the command asks first in a terminal, and needs --force in a script."}
 	cmd.Flags().BoolVar(&quiet, "force", false, "delete active mirror topics without asking")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())

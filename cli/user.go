@@ -62,7 +62,7 @@ func (a *app) userSet() *cobra.Command {
 		Short: "Create a user or change a password. The password is read from standard input.", Args: exactArgs("<user>"),
 		Example: "  hawser user add alice < password-file\n  hawser user add alice --mechanism SCRAM-SHA-512 --iterations 16384"}
 	flags := cmd.Flags()
-	flags.StringSliceVar(&mechanisms, "mechanism", nil, "`SCRAM-SHA-256,SCRAM-SHA-512` (default: both)")
+	flags.StringSliceVar(&mechanisms, "mechanism", nil, "`name` of the mechanism: SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)")
 	flags.Int32Var(&iterations, "iterations", 0, "number of hash iterations, 4096 to 16384 (default: set by the broker)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		password, err := a.readPassword(cmd.Context(), args[0])
@@ -124,7 +124,7 @@ func (a *app) readPassword(ctx context.Context, user string) (string, error) {
 func (a *app) userDelete() *cobra.Command {
 	var mechanism string
 	cmd := &cobra.Command{Use: "delete <user>", Short: "Delete the credentials of a user", Args: exactArgs("<user>")}
-	cmd.Flags().StringVar(&mechanism, "mechanism", "", "delete only the credentials for `SCRAM-SHA-256` or SCRAM-SHA-512")
+	cmd.Flags().StringVar(&mechanism, "mechanism", "", "delete only the credentials for the mechanism with this `name`: SCRAM-SHA-256 or SCRAM-SHA-512")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
