@@ -196,7 +196,7 @@ func (e *execution) already(m records.Mirror) bool {
 func (e *execution) command(m records.Mirror) records.Command {
 	id, change := m.Topic.ID, m.Rec.RoleChange
 	return records.Command{
-		Event: e.event, Name: string(e.cmd.Verb), Link: e.link, TwoWay: settings.Bidirectional(e.link),
+		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
 		Proven: e.proven[id], Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)

@@ -181,9 +181,13 @@ func (ls *Links) CheckConfigChange(topic string, names []string) error {
 	if len(hit) == 0 {
 		return nil
 	}
+	hint := "Change them on the source topic."
+	if optional := plan.Optional(hit); len(optional) > 0 {
+		hint += fmt.Sprintf(" To stop syncing %s, change %s on the link.", strings.Join(optional, " and "), settings.KeyConfigInclude)
+	}
 	return &Error{
 		Kind: BadRequest, Code: string(mirror.InvalidRequest),
 		Text: fmt.Sprintf("Cannot modify mirror topic %s because '%s' are set to always sync.", topic, strings.Join(hit, ",")),
-		Hint: "Change them on the source topic. To stop syncing an optional config, remove it from " + settings.KeyConfigInclude + " on the link.",
+		Hint: hint,
 	}
 }

@@ -20,7 +20,7 @@ func TestReverseAndRestoreNeedABidirectionalLink(t *testing.T) {
 	r.mirror("l", "t")
 	for _, verb := range []Verb{ReverseAndStart, ReverseAndPause, TruncateAndRestore} {
 		got := r.order("l", verb, "t")[0]
-		if got.Code != 400 || !strings.Contains(got.Text, "BIDIRECTIONAL") {
+		if got.Code != 400 || !strings.Contains(got.Text, "BIDIRECTIONAL") || strings.Contains(got.Text, "-mirror") {
 			t.Errorf("%s on a link in one direction: %d %s", verb, got.Code, got.Text)
 		}
 	}

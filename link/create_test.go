@@ -303,6 +303,12 @@ func TestSyncedConfigsCannotBeSetOnTheMirror(t *testing.T) {
 	if err := r.links.CheckConfigChange("t", []string{"retention.ms", "min.insync.replicas"}); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "'retention.ms' are set to always sync") {
 		t.Errorf("alter: %v", err)
 	}
+	for name, optional := range map[string]bool{"retention.ms": true, "cleanup.policy": false} {
+		var refused *Error
+		if err := r.links.CheckConfigChange("t", []string{name}); !errors.As(err, &refused) || strings.Contains(refused.Hint, settings.KeyConfigInclude) != optional {
+			t.Errorf("the advice for %s: %+v", name, refused)
+		}
+	}
 	if err := r.links.CheckConfigChange("t", []string{"min.insync.replicas"}); err != nil {
 		t.Errorf("alter of an unsynced config: %v", err)
 	}

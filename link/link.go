@@ -3,6 +3,7 @@
 package link
 
 import (
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/event"
@@ -196,6 +197,9 @@ const (
 	ReverseAndPause    Verb = "reverse-and-pause-mirror"
 	TruncateAndRestore Verb = "truncate-and-restore"
 )
+
+// name is the verb in texts for users. Only the path in REST has the suffix.
+func (v Verb) name() string { return strings.TrimSuffix(string(v), "-mirror") }
 
 // verbEvents has the event of the state table for each verb.
 var verbEvents = map[Verb]mirror.Event{

@@ -56,7 +56,7 @@ func (e *execution) listMissing(ctx context.Context, img *meta.Image, names []st
 	missing := map[kafka.TopicID][]MissingACL{}
 	for id, topic := range sources {
 		for _, right := range rights[topic].Missing(wanted...) {
-			missing[id] = append(missing[id], MissingACL{string(right), topic, fmt.Sprintf("%s cannot complete without it", e.cmd.Verb)})
+			missing[id] = append(missing[id], MissingACL{string(right), topic, fmt.Sprintf("%s cannot complete without it", e.cmd.Verb.name())})
 		}
 		if r.remote.Settings().Offsets.Wanted() && len(rights[kafka.ConsumerOffsetsTopic].Missing(source.Read)) > 0 {
 			missing[id] = append(missing[id], MissingACL{string(source.Read), kafka.ConsumerOffsetsTopic,

@@ -134,11 +134,14 @@ func SyncedAmong(names, include []string) []string {
 	return slices.Compact(hit)
 }
 
+// Optional returns which of the synced configs topic.config.sync.include can leave out.
+func Optional(synced []string) []string {
+	return slices.DeleteFunc(slices.Clone(synced), func(name string) bool { return slices.Contains(alwaysSynced, name) || name == timestampDifference })
+}
+
 func leaveOutHint(names []string) string {
-	for _, name := range names {
-		if !slices.Contains(alwaysSynced, name) && name != timestampDifference {
-			return ". To set it on this cluster, remove it from topic.config.sync.include on the link"
-		}
+	if len(Optional(names)) > 0 {
+		return ". To set it on this cluster, remove it from topic.config.sync.include on the link"
 	}
 	return ""
 }
