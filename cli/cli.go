@@ -177,7 +177,8 @@ func (a *app) explain(err error) string {
 		if errors.Is(err, context.Canceled) {
 			return "interrupted."
 		}
-		return fmt.Sprintf("cannot connect to %s: %v.\nIs a broker running there? Start one with 'hawser serve', or set the address with --url or %s.",
+		return fmt.Sprintf("cannot connect to %s: %v.\nIs a broker running there? Start one with 'hawser serve', or set the address with --url or %s. "+
+			"For the address of a Kafka listener, use --bootstrap-server.",
 			gone.URL, clean(gone.Err.Error()), envURL)
 	}
 	var refused *client.Error

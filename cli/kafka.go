@@ -222,6 +222,8 @@ func (d *endpoint) unanswered(err error) error {
 	case strings.Contains(text, "is TLS missing"):
 		text, hint = "the broker closed the connection at the first request. The listener probably requires TLS",
 			"Set security.protocol=SSL in --command-config, or SASL_SSL if the listener requires authentication."
+	case strings.Contains(text, "HTTP response"):
+		text, hint = "an HTTP server responds at this address", "Use the port of a Kafka listener, or set this address with --url."
 	case strings.Contains(upper, "SASL"):
 		hint = "Check security.protocol, sasl.mechanism and sasl.jaas.config in --command-config."
 	case strings.Contains(upper, "TLS") || strings.Contains(upper, "X509"):

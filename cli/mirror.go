@@ -42,6 +42,8 @@ func linkOf(cmd *cobra.Command, c *client.Client, topics []string) (string, erro
 			}
 		}
 		switch {
+		case len(links) == 0 && cmd.Name() == "truncate-and-restore": // an old source topic belongs to no link
+			return "", fmt.Errorf("--link is missing. Set the link to the cluster that mirrored %q. To list the links, run 'hawser link list'", topic)
 		case len(links) == 0:
 			return "", fmt.Errorf("mirror topic %q does not exist. To list the mirror topics, run 'hawser mirror list'", topic)
 		case len(links) > 1 || found != "" && links[0] != found:

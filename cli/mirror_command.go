@@ -78,6 +78,8 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		"of topic names.")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what the command would do, without changing anything")
 	if v.name == "truncate-and-restore" {
+		cmd.Example = strings.Replace(cmd.Example, "--dry-run", "--link from-prod --dry-run", 1)
+		cmd.Flags().Lookup("link").Usage = "bidirectional `link` to the cluster that mirrored the topics"
 		cmd.Flags().BoolVar(&withPartitions, "include-partitions", false, "show one row for each partition")
 		cmd.Flags().BoolVar(&command.Paused, "paused", false, "leave the restored mirror topic paused until it is resumed")
 	}

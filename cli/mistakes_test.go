@@ -23,7 +23,7 @@ func TestNoAnswerSaysWhichURLAndHowToSetIt(t *testing.T) {
 	url := "http://" + l.Addr().String()
 	l.Close()
 	r := hawser(t, url, "link", "list")
-	for _, words := range []string{url, "connection refused", "hawser serve", "--url", "HAWSER_REST_URL"} {
+	for _, words := range []string{url, "connection refused", "hawser serve", "--url", "HAWSER_REST_URL", "--bootstrap-server"} {
 		if r.code != 1 || !strings.Contains(r.err, words) {
 			t.Errorf("%q is not in %q", words, r.err)
 		}

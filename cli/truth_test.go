@@ -113,3 +113,22 @@ func TestAnEmptyListNamesTheMissingLogin(t *testing.T) {
 		t.Errorf("exit %d, %s", r.code, r.err)
 	}
 }
+
+// TestARestoreAsksForItsLink: the old source topic is a regular topic, so no link lists it.
+func TestARestoreAsksForItsLink(t *testing.T) {
+	_, url := aCluster(t)
+	ok(t, url, "topic", "create", "old-source")
+	if r := hawser(t, url, "mirror", "truncate-and-restore", "old-source"); r.code != 1 || !strings.Contains(r.err, "--link is missing") {
+		t.Errorf("exit %d, %s", r.code, r.err)
+	}
+}
+
+func TestTheHTTPPortIsNoBootstrapServer(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	var stderr bytes.Buffer
+	code := cli.Main(t.Context(), []string{"mirror", "list", "--bootstrap-server", server.Listener.Addr().String()}, &bytes.Buffer{}, &stderr, cli.Hooks{})
+	if code != 1 || !strings.Contains(stderr.String(), "an HTTP server responds") || !strings.Contains(stderr.String(), "--url") {
+		t.Errorf("exit %d, %s", code, stderr.String())
+	}
+}
