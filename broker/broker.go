@@ -312,7 +312,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		Events:        b.events,
 	}))
 	if err != nil {
-		return fmt.Errorf("open metadata: %w", err)
+		return err
 	}
 	b.meta = m
 	b.onClose(m.Close)
