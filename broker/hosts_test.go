@@ -111,6 +111,26 @@ func TestAuditNamesUsersAndACLs(t *testing.T) {
 	}
 }
 
+func TestTheAuditLogShowsForcedFailovers(t *testing.T) {
+	dir := t.TempDir()
+	b := start(t, dir, nil)
+	for _, query := range []string{"", "?force=true", "?allow_two_writers=true", "?release_from_restore=true"} {
+		url := "http://" + b.HTTPAddress() + "/kafka/v3/clusters/" + b.ClusterID() + "/links/east/mirrors:failover" + query
+		rs, err := http.Post(url, "application/json", strings.NewReader(`{"mirror_topic_names":["orders"]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		rs.Body.Close()
+	}
+	raw, err := os.ReadFile(filepath.Join(dir, "audit.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first, rest, _ := strings.Cut(string(raw), "\n"); strings.Contains(first, "forced") || strings.Count(rest, `"forced":true`) != 3 {
+		t.Errorf("want all entries but the first to be forced:\n%s", raw)
+	}
+}
+
 // TestRESTSlowsDownGuesses: a wrong password costs a guesser time, also over many connections.
 func TestRESTSlowsDownGuesses(t *testing.T) {
 	b := start(t, t.TempDir(), map[string]string{"listeners": saslListener, "sasl.jaas.config": plainUsers})

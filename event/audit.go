@@ -25,6 +25,7 @@ type AuditEntry struct {
 	ACLs      []string  `json:"acls,omitempty"`    // in the format of ACLText
 	Groups    []string  `json:"groups,omitempty"`
 	DryRun    bool      `json:"dry_run,omitempty"`
+	Forced    bool      `json:"forced,omitempty"` // a failover that may leave two writable topics, or end a restore
 	Err       string    `json:"error,omitempty"`
 	// Stopped is what a mirror topic was missing when a command stopped it. It belongs to the verb mirror-stopped.
 	Stopped []StoppedPartition `json:"stopped,omitempty"`

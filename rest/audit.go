@@ -70,7 +70,7 @@ func (c *call) audit(rt route, failed error) {
 	o := event.AuditEntry{
 		At: time.Now(), Principal: principal, Client: c.r.RemoteAddr, Interface: "rest", Verb: auditName(rt.method, rt.path),
 		Link: c.r.PathValue("link_name"), Topics: c.audited.topics, Configs: c.audited.configs, Users: c.audited.users,
-		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Err: c.audited.failed,
+		ACLs: c.audited.acls, DryRun: c.audited.dryRun, Forced: c.audited.forced, Err: c.audited.failed,
 	}
 	if c.r.Header.Get(consoleHeader) != "" {
 		o.Interface = "console"
@@ -110,7 +110,7 @@ const consoleHeader = "X-Hawser-Console"
 type audited struct {
 	topics, configs []string
 	users, acls     []string
-	dryRun          bool
+	dryRun, forced  bool
 	failed          string
 }
 

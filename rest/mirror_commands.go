@@ -28,6 +28,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	if err := c.readOptions(&cmd); err != nil {
 		return err
 	}
+	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release
 	var rq api.AlterMirrorsRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return err
