@@ -82,6 +82,23 @@ func (c Call[S, In, Out]) each(ctx context.Context, site S, nodes []int32, in In
 	return list, errors.Join(errs...)
 }
 
+var informCall = Call[*records.Broker, None, None]{"metadata.inform",
+	func(context.Context, *records.Broker, None) (None, error) { return None{}, nil }}
+
+// informTime limits the wait for a broker that has failed, but is still registered.
+const informTime = 500 * time.Millisecond
+
+// Inform returns when the other brokers have the metadata that this one has. Each call does that, so this one does nothing else.
+func Inform(ctx context.Context, b *records.Broker) error {
+	if b.Cluster == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, informTime)
+	defer cancel()
+	_, err := informCall.Others(ctx, b, None{})
+	return err
+}
+
 // Method is a Call or a Query, on the broker that is called.
 type Method[S Site] interface {
 	name() string
@@ -117,7 +134,7 @@ func Serve[S Site](t Table, find func(link kafka.TopicID) (S, error), methods ..
 // Methods lists the calls of this package.
 func Methods() []Method[*records.Broker] {
 	return []Method[*records.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
-		clampCall, committedCall, commitCall, transactionsCall, abortCall}
+		informCall, clampCall, committedCall, commitCall, transactionsCall, abortCall}
 }
 
 const (

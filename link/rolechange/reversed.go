@@ -317,6 +317,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	ends := records.FrozenEnds(q.Image, m.Topic, rq.RoleChange)
 	switch {
 	case m.State == mirror.HandedOver:
+		r.endCommits(ctx, m)
 		return nil, nil
 	case ends == nil:
 		return nil, kafka.Errorf(kafka.ReassignmentInProgress, "Topic '%s' is not frozen yet.", m.Topic.Name)
@@ -342,7 +343,17 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 		}
 	}
 	r.Wake()
+	r.endCommits(ctx, m)
 	return nil, nil
+}
+
+// endCommits waits until all group coordinators know of the hand-over, because the other cluster reads the last offsets next (rule R8). Both
+// topics are read-only, so the reversal continues if that fails.
+func (r *Runner) endCommits(ctx context.Context, m records.Mirror) {
+	if err := leaders.Inform(ctx, r.broker.Broker); err != nil {
+		r.broker.Logger.Warn("a broker may still accept commits for a reversed topic. Consumer groups may read some records again",
+			"link", r.name, "topic", m.Topic.Name, "error", err)
+	}
 }
 
 // reopen makes a frozen topic writable again: nothing came of the role change.

@@ -106,3 +106,44 @@ func TestRoleChangesKeepTheMarkOfMissedDeletions(t *testing.T) {
 		}
 	}
 }
+
+func (m *fixedMetadata) Image() *meta.Image { return m.image }
+
+// otherBroker is a cluster with a second broker, which gets the caller's metadata with each call.
+type otherBroker struct {
+	records.Cluster
+	called func()
+}
+
+func (otherBroker) Self() int32     { return 0 }
+func (otherBroker) Others() []int32 { return []int32{1} }
+
+func (b otherBroker) Call(context.Context, int32, string, kafka.TopicID, any, any) error {
+	b.called()
+	return nil
+}
+
+// reversing is the metadata of a topic with one empty, frozen partition.
+func reversing(state mirror.State) (*fixedMetadata, records.Mirror) {
+	metadata, m := stopped("")
+	m.Topic.Partitions = 1
+	m.Rec.State, m.Rec.RoleChange = state.String(), &meta.RoleChange{ID: "there", Ends: []kafka.Offset{0}}
+	metadata.image.Partitions = map[kafka.TopicID]*meta.Partitions{
+		m.Topic.ID: {List: []meta.Partition{{Role: meta.RoleFrozen, Frozen: &meta.Freeze{Reversal: "there"}}}},
+	}
+	return metadata, records.NewMirror(m.Rec, m.Topic)
+}
+
+// Rule R8: the other cluster reads the offsets right after the response. A group coordinator with older metadata would accept commits after that.
+func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
+	for _, state := range []mirror.State{mirror.PendingMirror, mirror.HandedOver} {
+		metadata, m := reversing(state)
+		r, known := metadata.runner(quietLink{}, m.Rec.Link), false
+		r.broker.Cluster = otherBroker{called: func() { known = state == mirror.HandedOver || len(metadata.changes) > 0 }}
+		body := peer.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
+		rq := &peer.Request{Ask: peer.Ask{Key: peer.HandOver, Topics: []string{"orders"}, Body: body}}
+		if _, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true}); err != nil || !known {
+			t.Errorf("asked in %v: the other broker knows of the hand-over: %v, error: %v", state, known, err)
+		}
+	}
+}
