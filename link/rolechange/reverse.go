@@ -123,8 +123,8 @@ func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Durati
 	if r.lacksRecords(ctx, m) {
 		return restShort, nil
 	}
-	if r.aheadOf(m) == nil { // after a restart
-		if problems := r.lastMetadata(ctx, m); len(problems) > 0 {
+	if r.aheadOf(m) == nil { // after a restart or a move. The offsets of all groups are read after the hand-over then
+		if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
 			r.link.Note(m.Topic.ID, problems)
 			return restLong, nil
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // fixedMetadata keeps the changes of the last update without applying them.
@@ -145,5 +146,39 @@ func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
 		if _, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true}); err != nil || !known {
 			t.Errorf("asked in %v: the other broker knows of the hand-over: %v, error: %v", state, known, err)
 		}
+	}
+}
+
+// groupInUse is a link that cannot sync a group, and a cluster whose partitions are empty.
+type groupInUse struct {
+	quietLink
+	records.Partitions
+}
+
+func (groupInUse) Call(context.Context, peer.Ask) ([]byte, error)             { return nil, nil }
+func (groupInUse) SyncConfigs(context.Context, records.Mirror) []plan.Problem { return nil }
+func (groupInUse) Mirror(kafka.PartitionID) records.MirrorPartition           { return emptyPart{} }
+
+func (groupInUse) SyncOffsets(context.Context, records.Mirror) []plan.Problem {
+	return []plan.Problem{{Code: string(mirror.ConsumerGroupInUse)}}
+}
+
+type emptyPart struct{ records.MirrorPartition }
+
+func (emptyPart) Offsets() partition.Offsets { return partition.Offsets{Role: meta.RoleMirror} }
+func (emptyPart) Err() error                 { return nil }
+
+// Consumers have moved to this cluster during the reversal, and then the link has moved to this broker. Both topics are read-only.
+func TestAGroupInUseDoesNotDelayTheHandOver(t *testing.T) {
+	metadata, m := reversing(mirror.PendingHandOver)
+	r := metadata.runner(groupInUse{}, m.Rec.Link)
+	r.broker.Partitions = groupInUse{}
+	r.Step(t.Context(), m.Topic.ID)
+	img, err := metadata.image.With(metadata.changes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if state := img.Mirrors[m.Topic.ID].State; state != mirror.Stopping.String() {
+		t.Errorf("the topic is %s", state)
 	}
 }
