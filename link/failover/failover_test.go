@@ -109,3 +109,47 @@ func TestTheErrorOfOfflinePartitionsEndsWhenAllAreOpen(t *testing.T) {
 		t.Errorf("the topic still shows %s: %s", rec.Error, rec.ErrorText)
 	}
 }
+
+// returning is a mirror partition that is offline until group offsets are lowered for the first time, and a group on it.
+type returning struct {
+	records.MirrorPartition
+	records.Partitions
+	records.Groups
+	back      bool
+	role      meta.Role
+	committed kafka.Offset
+}
+
+func (r *returning) Mirror(kafka.PartitionID) records.MirrorPartition { return r }
+func (r *returning) Offsets() partition.Offsets                       { return partition.Offsets{Role: r.role, LogEnd: 90} }
+
+func (r *returning) Err() error {
+	if r.back {
+		return nil
+	}
+	return kafka.KafkaStorageError
+}
+
+func (r *returning) Clamp(_ context.Context, _ string, ends []kafka.Offset) (int, error) {
+	r.back, r.committed = true, min(r.committed, ends[0])
+	return 0, nil
+}
+
+func (r *returning) StopMirrors(context.Context, []kafka.TopicID, string) error {
+	r.role = meta.RoleOpen
+	return nil
+}
+
+// Rule G1: the group would skip the next 5 records. An offline partition comes back when it moves to another broker.
+func TestAPartitionThatComesBackDuringAStopOpensWithLoweredOffsets(t *testing.T) {
+	f, part := newFake(record(mirror.Stopping, 1)), &returning{role: meta.RoleMirror, committed: 95}
+	f.img.Partitions[topicID].List[0].Role = meta.RoleMirror
+	s := &Stops{Broker: f.broker(), Link: f}
+	s.Broker.Partitions, s.Broker.Groups = part, part
+	for try := 0; try < 2 && f.mirrors()[0].State == mirror.Stopping; try++ {
+		s.Finish(t.Context(), f.mirrors())
+	}
+	if state := f.mirrors()[0].State; state != mirror.Stopped || part.role != meta.RoleOpen || part.committed != 90 {
+		t.Errorf("the topic is %v, its partition is %v and ends at 90, and the group is at %d", state, part.role, part.committed)
+	}
+}

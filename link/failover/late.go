@@ -69,8 +69,8 @@ func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mir
 
 // OpenLate makes the partitions of these topics writable.
 func (s *Stops) OpenLate(ctx context.Context, back []records.Mirror) {
-	ready, _ := s.clamp(ctx, back)
-	done, offline := s.open(ctx, ready)
+	ready, _, skipped := s.clamp(ctx, back)
+	done, offline := s.open(ctx, ready, skipped)
 	read := byID(ready)
 	err := s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if !leaders.Unchanged(rec, read[rec.Topic]) || rec.Error != string(mirror.StorageError) {

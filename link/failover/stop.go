@@ -52,12 +52,12 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 	begun := s.Broker.Now()
 	stops, err := s.Link.Halt(ctx, stopping)
 	stopping = s.only(stopping, "stop fetching", err, func(m records.Mirror) bool { return stops[m.Topic.ID] != nil })
-	ready, lasts := s.clamp(ctx, stopping)
+	ready, lasts, skipped := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
 	if err := s.Link.MarkMissed(ctx, ready); err != nil {
 		return // tried again
 	}
-	done, offline := s.open(ctx, ready)
+	done, offline := s.open(ctx, ready, skipped)
 	opened := s.Broker.Now()
 	if len(done) == 0 {
 		return
@@ -104,11 +104,13 @@ func byID(mirrors []records.Mirror) map[kafka.TopicID]*meta.Mirror {
 }
 
 // clamp lowers group offsets above the ends of mirrors that are not open yet. Nothing is appended any more, so the end is what the stop point
-// will be. It returns the topics that may be opened, and the last offset that each partition has of its source.
-func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) ([]records.Mirror, map[kafka.TopicID][]kafka.Offset) {
+// will be. It returns the topics that may be opened, the last offset that each partition has of its source, and the partitions that it has
+// skipped because they are offline.
+func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) (
+	ready []records.Mirror, lasts map[kafka.TopicID][]kafka.Offset, skipped []kafka.PartitionID) {
 	states, err := leaders.States(ctx, s.Broker, leaders.Of(stopping...))
 	stopping = s.only(stopping, "read the end offsets", err, func(m records.Mirror) bool { return states.Complete(m.Topic) })
-	lasts := make(map[kafka.TopicID][]kafka.Offset, len(stopping))
+	lasts = make(map[kafka.TopicID][]kafka.Offset, len(stopping))
 	ok := make([]bool, len(stopping))
 	img := s.Broker.Metadata.Image()
 	var g errgroup.Group
@@ -116,6 +118,9 @@ func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) ([]records
 	for i, m := range stopping {
 		ends, last := Ends(img, m, states[m.Topic.ID])
 		lasts[m.Topic.ID] = last
+		for _, one := range OfflineOf(m, states) {
+			skipped = append(skipped, kafka.PartitionID{Topic: m.Topic.ID, Partition: one.Partition})
+		}
 		if ends == nil || plant.On("clamp-skipped") {
 			ok[i] = true
 			continue
@@ -135,13 +140,12 @@ func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) ([]records
 	}
 	// The functions return no error: each failure concerns its own topic.
 	_ = g.Wait()
-	var ready []records.Mirror
 	for i, m := range stopping {
 		if ok[i] {
 			ready = append(ready, m)
 		}
 	}
-	return ready, lasts
+	return ready, lasts, skipped
 }
 
 // Ends are the offsets that each partition's group offsets are lowered to. They are nil if all partitions are open already: then a crash came
@@ -178,8 +182,9 @@ func Ends(img *meta.Image, m records.Mirror, parts map[int32]leaders.State) (end
 // open stores the stop points of all topics at once and lets them accept writes. If that fails, each topic is tried alone. It returns the topics
 // that are open, and a text for those with offline partitions. An offline partition blocks neither its topic nor the others: OpenLate stops it
 // once it is back.
-func (s *Stops) open(ctx context.Context, ready []records.Mirror) (done []kafka.TopicID, offline map[kafka.TopicID]string) {
-	err := leaders.Stop(ctx, s.Broker, s.ID, ready...)
+func (s *Stops) open(ctx context.Context, ready []records.Mirror, skipped []kafka.PartitionID) (
+	done []kafka.TopicID, offline map[kafka.TopicID]string) {
+	err := leaders.Stop(ctx, s.Broker, s.ID, skipped, ready...)
 	if err != nil && ctx.Err() != nil {
 		return nil, nil // the link ends. What was not stored is not open, and the next start finishes the stop
 	}
@@ -191,7 +196,7 @@ func (s *Stops) open(ctx context.Context, ready []records.Mirror) (done []kafka.
 	for _, m := range ready {
 		states, err := states, err
 		if err != nil && !leaders.Moving(err) && !states.Every(m.Topic, openOrOffline) {
-			err = leaders.Stop(ctx, s.Broker, s.ID, m)
+			err = leaders.Stop(ctx, s.Broker, s.ID, skipped, m)
 			states, _ = leaders.States(ctx, s.Broker, leaders.Of(m))
 		}
 		if err != nil && !states.Every(m.Topic, openOrOffline) {

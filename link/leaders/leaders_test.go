@@ -92,7 +92,7 @@ func eachStep(t *testing.T, test func(t *testing.T, c *fakeCluster, step func() 
 			b, _ := c.brokers[0].site(kafka.TopicID{})
 			test(t, c, func() error {
 				if name == "stop" {
-					return Stop(t.Context(), b, kafka.NewTopicID(), c.mirror)
+					return Stop(t.Context(), b, kafka.NewTopicID(), nil, c.mirror)
 				}
 				_, err := Clamp(t.Context(), b, c.mirror, []kafka.Offset{1, 1})
 				return err

@@ -70,13 +70,14 @@ const (
 )
 
 type roleChange struct {
-	Step   step
-	Topics []kafka.TopicID // several only in a stop
-	Stages stages
-	Link   string         `json:",omitempty"` // stop
-	From   string         `json:",omitempty"` // refreeze
-	Source string         `json:",omitempty"` // follow
-	Cuts   []kafka.Offset `json:",omitempty"` // follow
+	Step    step
+	Topics  []kafka.TopicID // several only in a stop
+	Stages  stages
+	Link    string              `json:",omitempty"` // stop
+	Offline []kafka.PartitionID `json:",omitempty"` // stop
+	From    string              `json:",omitempty"` // refreeze
+	Source  string              `json:",omitempty"` // follow
+	Cuts    []kafka.Offset      `json:",omitempty"` // follow
 }
 
 var roleQuery = Query[*records.Broker, roleChange, None]{"partitions.change-roles",
@@ -86,6 +87,11 @@ var roleQuery = Query[*records.Broker, roleChange, None]{"partitions.change-role
 			return nil, err
 		}
 		defer leave()
+		for _, l := range led {
+			if slices.Contains(in.Offline, l.ID) && l.Err() == nil {
+				return nil, kafka.Errorf(kafka.LeaderNotAvailable, "Partition %d was offline when group offsets were lowered.", l.ID.Partition)
+			}
+		}
 		return make([]None, len(led)), in.apply(ctx, b.Partitions)
 	}}
 
@@ -128,9 +134,10 @@ func (c roleChange) run(ctx context.Context, b *records.Broker, mirrors ...recor
 	return err
 }
 
-// Stop makes the partitions of mirror topics writable; see partition.Owner.StopMirrors.
-func Stop(ctx context.Context, b *records.Broker, link kafka.TopicID, mirrors ...records.Mirror) error {
-	return roleChange{Step: stop, Link: link.String()}.run(ctx, b, mirrors...)
+// Stop makes the partitions of mirror topics writable; see partition.Owner.StopMirrors. offline has those whose group offsets were not lowered,
+// because they were offline. It fails if one of them is back (rule G1).
+func Stop(ctx context.Context, b *records.Broker, link kafka.TopicID, offline []kafka.PartitionID, mirrors ...records.Mirror) error {
+	return roleChange{Step: stop, Link: link.String(), Offline: offline}.run(ctx, b, mirrors...)
 }
 
 // Freeze makes the partitions of a topic read-only for its reversal or restore.
