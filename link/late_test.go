@@ -1,6 +1,8 @@
 package link
 
 import (
+	"context"
+	"sync"
 	"testing"
 
 	"github.com/hawserio/hawser/link/mirror"
@@ -56,4 +58,31 @@ func TestALateHoldDoesNotPreventAReversal(t *testing.T) {
 	if _, err := b.links.Answer(t.Context(), "User:x", &peer.Request{Ask: ask, Link: rec.Link, Caller: img.Cluster.ID}); err != nil {
 		t.Error(err)
 	}
+}
+
+// overtaken lets something happen between the first decision about a change and its transaction.
+type overtaken struct {
+	*meta.Meta
+	meanwhile func()
+}
+
+func (m overtaken) Update(ctx context.Context, decide func(*meta.Image) ([]meta.Change, error)) error {
+	return m.Meta.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		defer m.meanwhile()
+		return decide(img)
+	})
+}
+
+// The mirror topic would be read-only for ever: without its link, nothing can fail it over.
+func TestALinkIsNotDeletedWhileItGetsAMirrorTopic(t *testing.T) {
+	r := newRig(t)
+	r.source.topic("t", 1)
+	r.link("l")
+	env := r.env()
+	env.Metadata = overtaken{r.meta, sync.OnceFunc(func() { r.mirror("l", "t") })}
+	err := New(env).Delete(t.Context(), "l", false, false)
+	if err == nil || len(r.meta.Image().Links) != 1 {
+		t.Fatalf("the link of a mirror topic was deleted: %v", err)
+	}
+	told(t, "the deletion", err.Error(), "not STOPPED: t")
 }

@@ -44,7 +44,8 @@ func PutLink(l *Link) Change {
 	return Change{key: idKey(kindLink, l.ID), name: recordKey{kindLinkName, l.Name}, owner: l.ID, value: l}
 }
 
-// DeleteLink deletes the link, so that its name can be used again.
+// DeleteLink deletes the link, so that its name can be used again. It is only deleted if no mirror record is newer than the image, because
+// that record could belong to the link.
 func DeleteLink(id kafka.TopicID, name string) Change {
 	return Change{key: idKey(kindLink, id), name: recordKey{kindLinkName, name}, owner: id}
 }
@@ -94,6 +95,8 @@ type write struct {
 	size     int  // the total size of all values in bytes
 	ordinary bool // rejected when space is low
 	fenced   bool // made only while this life of the broker is registered
+	// mirrorsAt is the revision after which no mirror record may have been written; 0 for any.
+	mirrorsAt int64
 }
 
 // txnBytes is the target size for the values of a transaction. By default, etcd rejects requests above 1.5 MiB.
@@ -150,6 +153,9 @@ func (m *Meta) planRecord(img *Image, w *write, c Change) error {
 			return err
 		}
 		o.value = value
+	}
+	if c.key.kind == kindLink && c.value == nil && !c.keep {
+		w.mirrorsAt = img.Revision
 	}
 	w.put(c.key, o)
 	w.ordinary = w.ordinary || isOrdinary(c, o)

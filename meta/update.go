@@ -165,6 +165,10 @@ func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if len(writes) == 0 {
 		return 0, nil
 	}
+	if mirrors := (recordKey{kind: kindMirror}).path(); w.mirrorsAt > 0 {
+		compares = append(compares, clientv3.Compare(clientv3.ModRevision(mirrors), "<", w.mirrorsAt+1).WithPrefix())
+		looks = append(looks, clientv3.OpGet(mirrors, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithMinModRev(w.mirrorsAt+1)))
+	}
 	resp, err := m.client.Txn(ctx).If(compares...).Then(writes...).Else(looks...).Commit()
 	if err != nil {
 		return 0, m.storeError(err)
@@ -191,6 +195,11 @@ func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 func (img *Image) covers(w *write, found map[recordKey]int64, revision int64) bool {
 	if img.Revision >= revision {
 		return true
+	}
+	for k, rev := range found {
+		if k.kind == kindMirror && w.mirrorsAt > 0 && img.Revision < rev {
+			return false
+		}
 	}
 	for k := range w.ops {
 		if rev := img.rev(k); rev != found[k] && rev <= revision {
