@@ -91,7 +91,9 @@ func (c *Comparison) open(s Side) error {
 		return nil
 	}
 	return each(b, func(r record) error {
-		at.records = append(at.records, r)
+		if r.offset >= c.result.From {
+			at.records = append(at.records, r)
+		}
 		return nil
 	})
 }

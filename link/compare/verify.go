@@ -151,11 +151,12 @@ func (c *Comparison) Add(s Side, read batch.Batches) error {
 	return c.advance()
 }
 
-// Jump skips the records below an offset, because a side has deleted them meanwhile.
+// Jump skips the records below an offset, because a side has deleted them meanwhile. A batch with records on both sides of the offset stays,
+// because that side still has all of it. Records that wait for a later one are forgotten, because that one may be skipped.
 func (c *Comparison) Jump(to kafka.Offset) {
 	for s := range c.sides {
 		at := &c.sides[s]
-		for len(at.batches) > 0 && at.batches[0].BaseOffset() < to {
+		for len(at.batches) > 0 && at.batches[0].NextOffset() <= to {
 			at.batches = at.batches[1:]
 		}
 		for len(at.records) > 0 && at.records[0].offset < to {
@@ -163,7 +164,10 @@ func (c *Comparison) Jump(to kafka.Offset) {
 		}
 		at.next = max(at.next, to)
 		at.ended = at.ended || at.next >= c.spec.To
+		clear(at.open)
 	}
+	clear(c.transactions)
+	c.waiting = 0
 	c.result.From = max(c.result.From, to)
 }
 
@@ -176,6 +180,11 @@ func (c *Comparison) Extend(to kafka.Offset) {
 	for s := range c.sides {
 		c.sides[s].ended = false
 	}
+}
+
+// MirrorCleaned raises Spec.MirrorCleaned, because the mirror's cleaner continues during the comparison.
+func (c *Comparison) MirrorCleaned(to kafka.Offset) {
+	c.spec.MirrorCleaned = max(c.spec.MirrorCleaned, to)
 }
 
 // Waiting is how many records still wait for a later one of their key.

@@ -318,3 +318,35 @@ func FuzzAdd(f *testing.F) {
 		c.Result()
 	})
 }
+
+// TestAJumpMakesNoDifference has the source delete records during the comparison, often up to the middle of a batch.
+func TestAJumpMakesNoDifference(t *testing.T) {
+	for seed := range uint64(500) {
+		rng := rand.New(rand.NewPCG(seed, 5))
+		log := write(rng, 20)
+		end := log[len(log)-1].last + 1
+		sides, start := [2][]made{log, log}, kafka.Offset(rng.IntN(int(end)))
+		if seed%2 == 0 {
+			sides[Source] = clean(log, end, false)
+		}
+		c := New(Spec{To: end, Compacted: seed%2 == 0})
+		for s, from, done := c.Next(); !done; s, from, done = c.Next() {
+			if s == Source && from > start/2 && from < start {
+				c.Jump(start)
+				continue
+			}
+			var read []byte
+			for _, m := range sides[s] {
+				if m.last >= from && (s == Mirror || len(read) == 0) {
+					read = append(read, m.bytes(t)...)
+				}
+			}
+			if err := c.Add(s, read); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if r := c.Result(); r.Differences != 0 {
+			t.Fatalf("seed %d: a false alarm after a jump to %d: %v", seed, start, r.First)
+		}
+	}
+}
