@@ -36,6 +36,7 @@ type verifying struct {
 	comparison *compare.Comparison
 	reader     *fetcher.Reader // of the source; nil for none
 	to         kafka.Offset    // exclusive
+	sourceEnd  kafka.Offset
 }
 
 func (j *verifying) run(ctx context.Context) error {
@@ -48,6 +49,7 @@ func (j *verifying) run(ctx context.Context) error {
 	if err := j.part.Err(); err != nil {
 		return err
 	}
+	had := j.mirrored() // before the source is asked, because both grow
 	from, to, err := j.bounds(ctx)
 	if err != nil {
 		return err
@@ -65,6 +67,8 @@ func (j *verifying) run(ctx context.Context) error {
 				return err
 			}
 			continue
+		case done && j.sourceEnd < had && j.comparison.Result().Differences == 0:
+			return fmt.Errorf("the source ends at offset %d, but was mirrored up to offset %d. It has lost records", j.sourceEnd, had)
 		case done:
 			return nil
 		}
@@ -77,27 +81,34 @@ func (j *verifying) run(ctx context.Context) error {
 
 // bounds returns the offsets that both sides have. For a stopped mirror, they end where it stopped.
 func (j *verifying) bounds(ctx context.Context) (from, to kafka.Offset, err error) {
-	var start, end kafka.Offset
+	var start kafka.Offset
 	err = j.patiently(ctx, func(src fetcher.Source) error {
+		if _, err := j.leaders(ctx, src); err != nil {
+			return err
+		}
 		if start, err = src.ListOffset(ctx, j.source, -2); err == nil {
-			end, err = src.ListOffset(ctx, j.source, -1)
+			j.sourceEnd, err = src.ListOffset(ctx, j.source, -1)
 		}
 		return err
 	})
 	if err != nil {
 		return 0, 0, fmt.Errorf("ask the source for its offsets: %w", err)
 	}
-	own := j.part.Offsets()
-	to = min(end, own.HighWatermark)
+	from = max(start, j.part.Offsets().LogStart)
+	j.to = max(from, min(j.sourceEnd, j.mirrored()))
+	return from, j.to, nil
+}
+
+// mirrored returns the end of the records that came from the source.
+func (j *verifying) mirrored() kafka.Offset {
+	to := j.part.Offsets().HighWatermark
 	states := j.broker.Metadata.Image().Partitions[j.m.Topic.ID]
 	if states != nil && int(j.partition) < len(states.List) {
 		if e := states.List[j.partition]; e.Role == meta.RoleOpen && e.Stop != nil {
 			to = min(to, e.Stop.Offset)
 		}
 	}
-	from = max(start, own.LogStart)
-	j.to = max(from, to)
-	return from, j.to, nil
+	return to
 }
 
 // extend moves the end to where both sides are now.
@@ -122,6 +133,7 @@ func (j *verifying) feed(ctx context.Context, side compare.Side, at kafka.Offset
 		if err != nil {
 			return fmt.Errorf("read the mirror at offset %d: %w", at, err)
 		}
+		j.comparison.MirrorCleaned(j.part.CleanedTo())
 		return j.comparison.Add(side, read)
 	}
 	var got batch.Batches
@@ -189,13 +201,9 @@ func (j *verifying) hangUp() {
 
 // connect starts to read from the partition's leader, over its own connections. Mirroring continues meanwhile.
 func (j *verifying) connect(ctx context.Context, src fetcher.Source, at kafka.Offset) error {
-	leaders, err := src.Leaders(ctx, j.source.Topic, true)
+	leaders, err := j.leaders(ctx, src)
 	if err != nil {
 		return err
-	}
-	if known := j.m.Rec.SourceTopicID; !known.IsZero() && !leaders.TopicID.IsZero() && leaders.TopicID != known {
-		return kafka.Errorf(kafka.InconsistentTopicID, "The source topic '%s' is not the topic that was mirrored. It was deleted and created "+
-			"again.", j.source.Topic)
 	}
 	if int(j.partition) >= len(leaders.List) || leaders.List[j.partition].Broker < 0 {
 		return kafka.Errorf(kafka.LeaderNotAvailable, "Partition %s currently has no leader on the source cluster.", j.source)
@@ -204,6 +212,16 @@ func (j *verifying) connect(ctx context.Context, src fetcher.Source, at kafka.Of
 	want := fetcher.Want{TopicPartition: j.source, TopicID: leaders.TopicID, Offset: at, CurrentEpoch: leader.Epoch}
 	j.reader = fetcher.NewReader(ctx, src, leader.Broker, want, max(j.to, at+1), verifyBytes)
 	return nil
+}
+
+// leaders returns the leaders of the source topic, or an error if it is another topic with the same name.
+func (j *verifying) leaders(ctx context.Context, src fetcher.Source) (fetcher.Leaders, error) {
+	leaders, err := src.Leaders(ctx, j.source.Topic, true)
+	if known := j.m.Rec.SourceTopicID; err == nil && !known.IsZero() && !leaders.TopicID.IsZero() && leaders.TopicID != known {
+		err = kafka.Errorf(kafka.InconsistentTopicID, "The source topic '%s' is not the topic that was mirrored. It was deleted and created "+
+			"again.", j.source.Topic)
+	}
+	return leaders, err
 }
 
 // patiently retries for a while, because leaders move, brokers restart and credentials change.
