@@ -90,6 +90,7 @@ func New(broker *records.Broker, link Link, topics Topics, roles func() Roles, i
 		Crosses: func() func(string) bool { return t.remoteFilters().MatchRemote },
 		Prefix:  func() string { return link.Settings().Offsets.GroupPrefix },
 		Count:   t.count,
+		Hurried: func() bool { return roles().Busy() },
 	}
 	t.remoteOffsets = &task.Offsets{
 		Source: src, Here: writable{here},

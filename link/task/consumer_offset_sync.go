@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -30,6 +31,8 @@ type Offsets struct {
 	Crosses func() func(group string) bool
 	Prefix  func() string // prefix of group names: that of the link, or ""
 	Count   func(OffsetCounts)
+	// Hurried reports whether producers may be waiting for a sync, as in a reversal. It then sends no request that it can do without. nil for never.
+	Hurried func() bool
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -129,9 +132,44 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 				writes = append(writes, write{group: g, plan: o.copies(round, g, answer)})
 			}
 		}
+		if err := o.dropRecreated(ctx, src, round, writes, answers); err != nil {
+			return problems, counts, fmt.Errorf("list the topics of the source cluster: %w", err)
+		}
 		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
 	}
 	return problems, counts, round.unknown
+}
+
+// dropRecreated plans writes again without the source topics that were deleted and created again. Their offsets are positions in other records.
+// TopicConfigsSync reports these topics.
+func (o *Offsets) dropRecreated(ctx context.Context, src Source, r *round, writes []write, answers map[string]source.GroupOffsets) error {
+	changing := map[string]kafka.TopicID{} // by source topic
+	for _, w := range writes {
+		for _, c := range w.plan.Copies {
+			if m := r.topics[c.TopicPartition.Topic]; !m.SourceID.IsZero() {
+				changing[m.Source] = m.SourceID
+			}
+		}
+	}
+	if len(changing) == 0 || o.Hurried != nil && o.Hurried() {
+		return nil
+	}
+	topics, err := src.Topics(ctx, slices.Sorted(maps.Keys(changing)))
+	if err != nil {
+		return err
+	}
+	before := len(r.mirror)
+	for _, t := range topics {
+		if !t.ID.IsZero() && t.ID != changing[t.Name] {
+			delete(r.mirror, t.Name)
+		}
+	}
+	if len(r.mirror) < before {
+		for i, w := range writes {
+			writes[i].plan = o.copies(r, w.group, answers[w.group])
+		}
+	}
+	return nil
 }
 
 // crossing rejects a group that the link on the other cluster syncs in the opposite direction, because each cluster would overwrite the offsets
@@ -149,6 +187,7 @@ func (o *Offsets) crossing(r *round, group string, answer source.GroupOffsets) G
 type round struct {
 	sources []string
 	mirror  map[string]string // by source topic
+	topics  map[string]Mirror // by mirror topic
 	bounds  Bounds
 	unknown error                                           // why bounds are missing
 	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the topics in read
@@ -159,12 +198,13 @@ type round struct {
 func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 	r := &round{
 		mirror: make(map[string]string, len(mirrors)),
+		topics: make(map[string]Mirror, len(mirrors)),
 		here:   map[string]map[kafka.TopicPartition]plan.Commit{},
 		read:   map[string]bool{},
 	}
 	for _, m := range mirrors {
 		r.sources = append(r.sources, m.Source)
-		r.mirror[m.Source] = m.Topic
+		r.mirror[m.Source], r.topics[m.Topic] = m.Topic, m
 	}
 	r.bounds, r.unknown = o.Here.Bounds(ctx, mirrors)
 	return r

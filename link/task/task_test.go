@@ -515,3 +515,27 @@ func TestACLSync(t *testing.T) {
 		t.Errorf("half are removed: %d changed, %d here, %v", res.Changed, len(h.copied), res.Problems)
 	}
 }
+
+// The mirror topic is paused, or its fetchers have not noticed yet. After a failover, the group would skip the records from 20 to 80.
+func TestOffsetsOfARecreatedSourceTopicAreNotCopied(t *testing.T) {
+	id := kafka.NewTopicID()
+	h := &fakeHere{end: 90, mirrors: []Mirror{
+		{Topic: "anew", Source: "anew", SourceID: id, Partitions: 1}, {Topic: "kept", Source: "kept", SourceID: id, Partitions: 1},
+	}}
+	s := &fakeSource{
+		topics: []source.Topic{{Name: "anew", ID: id}, {Name: "kept", ID: id}},
+		groups: []string{"a", "b"}, offsets: map[string]source.GroupOffsets{"a": commitAt("anew", 20)},
+	}
+	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	o.Run(t.Context())
+	s.topics[0].ID = kafka.NewTopicID()
+	s.offsets["a"], s.offsets["b"] = commitAt("anew", 80), commitAt("kept", 5)
+	o.Run(t.Context())
+	if h.commits["a"][kafka.TopicPartition{Topic: "anew"}].Offset != 20 || h.commits["b"][kafka.TopicPartition{Topic: "kept"}].Offset != 5 {
+		t.Errorf("commits %v", h.commits)
+	}
+	s.nextTopics, s.offsets["b"], o.Hurried = [][]source.Topic{nil}, commitAt("kept", 6), func() bool { return true }
+	if o.Run(t.Context()); len(s.nextTopics) == 0 {
+		t.Error("a reversal waits for one more round trip")
+	}
+}
