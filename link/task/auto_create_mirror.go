@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -44,14 +45,15 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	if facts.Prefix != "" {
 		doubtful = append(doubtful, create...)
 	}
+	var unread map[string]error
 	if len(doubtful) > 0 {
-		if err := a.markMirrors(ctx, src, doubtful, facts.Source); err != nil {
+		if unread, err = a.markMirrors(ctx, src, doubtful, facts.Source); err != nil {
 			return a.failed(fmt.Errorf("read which topics of the source cluster are mirror topics: %w", err))
 		}
 		create, problems = plan.AutoCreate(facts)
 	}
 	res := Result{Problems: problems}
-	for i, err := range a.createAll(ctx, create) {
+	for i, err := range a.createAll(ctx, create, unread) {
 		switch {
 		case ctx.Err() != nil:
 			return a.failed(ctx.Err())
@@ -70,14 +72,14 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 // createsAtOnce is how many mirror topics are created at the same time.
 const createsAtOnce = 8
 
-// createAll creates all of them, and returns an error for each.
-func (a *AutoCreate) createAll(ctx context.Context, names []string) []error {
+// createAll creates all of them, and returns an error for each. It skips topics whose configs are unread, because they may be mirror topics.
+func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[string]error) []error {
 	errs := make([]error, len(names))
 	var g errgroup.Group
 	g.SetLimit(max(createsAtOnce, a.AtOnce))
 	for i, name := range names {
 		g.Go(func() error {
-			if errs[i] = ctx.Err(); errs[i] == nil {
+			if errs[i] = cmp.Or(ctx.Err(), unread[name]); errs[i] == nil {
 				errs[i] = a.Here.CreateMirror(ctx, name)
 			}
 			return nil
@@ -102,23 +104,24 @@ func takenNames(facts plan.AutoCreateFacts) []string {
 	return names
 }
 
-// markMirrors marks the names that are mirror topics on the source. A hawser reports that in the topic configs.
-func (a *AutoCreate) markMirrors(ctx context.Context, src Source, names []string, topics []plan.SourceTopic) error {
-	mirrors, fromHere := map[string]bool{}, map[string]bool{}
+// markMirrors marks the names that are mirror topics on the source. A hawser reports that in the topic configs. It returns the error of each
+// topic whose configs it could not read.
+func (a *AutoCreate) markMirrors(ctx context.Context, src Source, names []string, topics []plan.SourceTopic) (map[string]error, error) {
+	mirrors, fromHere, unread := map[string]bool{}, map[string]bool{}, map[string]error{}
 	for chunk := range slices.Chunk(names, topicsAtOnce) {
 		configs, err := src.TopicConfigs(ctx, chunk)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for name, one := range configs {
-			mirrors[name] = plan.IsMirror(one.Values)
+			mirrors[name], unread[name] = plan.IsMirror(one.Values), one.Err
 			fromHere[name] = mirrors[name] && one.Values[plan.ConfigMirrorSourceCluster] == a.Cluster
 		}
 	}
 	for i := range topics {
 		topics[i].IsMirror, topics[i].FromHere = mirrors[topics[i].Name], fromHere[topics[i].Name]
 	}
-	return nil
+	return unread, nil
 }
 
 func (a *AutoCreate) failed(err error) Result {

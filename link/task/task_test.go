@@ -539,3 +539,20 @@ func TestOffsetsOfARecreatedSourceTopicAreNotCopied(t *testing.T) {
 		t.Error("a reversal waits for one more round trip")
 	}
 }
+
+// Without its configs, nothing shows that a topic is a mirror of one of this cluster.
+func TestAutoCreateWithAPrefixWaitsForTheConfigsOfATopic(t *testing.T) {
+	filters, err := plan.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &fakeHere{}
+	s := &fakeSource{
+		topics:  []source.Topic{{Name: "a"}, {Name: "denied"}, {Name: "e_t"}},
+		configs: map[string]source.TopicConfigs{"denied": {Err: kafka.TopicAuthorizationFailed}, "e_t": {Err: kafka.UnknownTopicOrPartition}},
+	}
+	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() plan.Filters { return filters }}
+	if res := a.Run(t.Context()); !slices.Equal(h.created, []string{"a"}) || len(res.Problems) != 1 {
+		t.Errorf("created %v: %+v", h.created, res)
+	}
+}
