@@ -141,8 +141,12 @@ func (q *part) handleError(err error) verdict {
 	case kafka.NotLeaderForPartition, kafka.FencedLeaderEpoch, kafka.UnknownLeaderEpoch, kafka.LeaderNotAvailable,
 		kafka.ReplicaNotAvailable, kafka.BrokerNotAvailable, kafka.KafkaStorageError, kafka.OffsetNotAvailable,
 		kafka.UnknownTopicOrPartition, kafka.UnknownTopicID, kafka.InconsistentTopicID:
-		// This is common while leaders move. findLeaders shows a fault if it lasts. A topic that was missing for a moment can be another one
-		// with the same leader and epoch. If it has no id, only its batches show that (rule E6).
+		// This is common while leaders move. If it lasts, findLeaders may not notice, because metadata can still name this leader.
+		if fault := q.patient(plan.SourceUnreachable); fault != plan.NoFault {
+			q.show(fault, fmt.Errorf("fetch from source broker %d: %w", q.leader.Load().Broker, err))
+		}
+		// A topic that was missing for a moment can be another one with the same leader and epoch. If it has no id, only its batches show that
+		// (rule E6).
 		q.unproven.Store(true)
 		q.aligned = false
 		q.wait(backoff)
