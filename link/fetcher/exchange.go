@@ -136,7 +136,7 @@ func (l *loop) ask(x *exchange) {
 
 // learn updates the loop from a response.
 func (l *loop) learn(x *exchange) {
-	l.before.Store(l.contact.Swap(time.Now().UnixNano()))
+	x.noteUnchanged(time.Now())
 	if l.failures > 0 {
 		l.failures = 0
 		l.connected()
@@ -146,6 +146,22 @@ func (l *loop) learn(x *exchange) {
 		l.pool.times.Observe(x.elapsed)
 	}
 	slices.SortFunc(x.answers, func(a, b Fetched) int { return cmp.Compare(len(a.Batches), len(b.Batches)) })
+}
+
+// noteUnchanged counts a response for the requested partitions that it omits, because a session does not report unchanged ones. It says
+// nothing about partitions that were not requested (rule X3).
+func (x *exchange) noteUnchanged(now time.Time) {
+	reported := make([]bool, len(x.wants))
+	for i := range x.answers {
+		if e, ok := x.index[x.answers[i].TopicPartition]; ok {
+			reported[e.at] = true
+		}
+	}
+	for _, e := range x.index {
+		if !reported[e.at] {
+			e.q.omitted.Store(now.UnixNano())
+		}
+	}
 }
 
 // fetchAhead sends the next fetch before the response is appended, so that network and disk work at the same time.

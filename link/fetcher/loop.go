@@ -31,8 +31,6 @@ type loop struct {
 	pool    *Pool
 	at      slot
 	wake    chan struct{} // buffered
-	contact atomic.Int64  // Unix ns of the last response
-	before  atomic.Int64  // Unix ns of the response before it
 	waiting atomic.Pointer[waiting]
 	frame   frame
 

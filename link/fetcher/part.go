@@ -20,7 +20,9 @@ type part struct {
 	cancel context.CancelFunc
 	leader atomic.Pointer[Leader] // written by the owner
 	hint   atomic.Pointer[Leader] // newer metadata, from findLeaders to the owner
-	line   atomic.Pointer[loop]   // the loop that fetches it, for LastContact
+	line   atomic.Pointer[loop]   // the loop that fetches it
+
+	omitted atomic.Int64 // Unix ns of the last response that omitted the partition as unchanged
 
 	work     sync.Mutex  // held while Target is called
 	starting sync.Mutex  // held instead of work while the log start is moved
@@ -114,15 +116,9 @@ func (q *part) target(f func() error) error {
 func (q *part) statusNow() Status {
 	q.mu.Lock()
 	s := q.status
+	s.LastContact = q.lastHeard()
 	q.mu.Unlock()
-	l := q.line.Load()
-	s.Compared = l != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
-	if l != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 {
-		// A session does not report unchanged partitions, so each response counts for all of them.
-		if at := l.contact.Load(); at > s.LastContact.UnixNano() {
-			s.LastContact = time.Unix(0, at)
-		}
-	}
+	s.Compared = q.line.Load() != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
 	heard := s.LastContact
 	if heard.IsZero() {
 		heard = q.begun
@@ -253,13 +249,11 @@ func (q *part) isBehind() bool {
 	return end > q.Target.Offsets().LogEnd
 }
 
-// lastHeard returns the time of the last response. It needs mu.
+// lastHeard returns the time of the last response that showed the end of the source. It needs mu.
 func (q *part) lastHeard() time.Time {
 	at := q.status.LastContact
-	if l := q.line.Load(); l != nil && !at.IsZero() {
-		if before := l.before.Load(); before > at.UnixNano() {
-			at = time.Unix(0, before)
-		}
+	if omitted := q.omitted.Load(); !at.IsZero() && omitted > at.UnixNano() {
+		at = time.Unix(0, omitted)
 	}
 	return at
 }
