@@ -95,7 +95,7 @@ func (p *Pool) behind(ctx context.Context, broker int32, parts []*part, leaders 
 		return fmt.Sprintf("the response of source broker %d does not include %s", broker, tp), nil
 	}
 	for _, q := range parts {
-		if text := q.uncompared(); text != "" {
+		if text := q.uncompared(leaders.List[q.Source.Partition].Epoch); text != "" {
 			return text, nil
 		}
 	}
@@ -103,15 +103,15 @@ func (p *Pool) behind(ctx context.Context, broker int32, parts []*part, leaders 
 }
 
 // uncompared returns the reason if it is unknown whether the mirror has the same records as the source below its end. A source that lost
-// records and accepted others can have the same end (rule E6).
-func (q *part) uncompared() string {
+// records and accepted others can have the same end (rule E6). epoch is the current leader epoch of the source. The loop may not know it yet.
+func (q *part) uncompared(epoch kafka.LeaderEpoch) string {
 	q.mu.Lock()
 	fault, err := q.status.Fault, q.status.Err
 	q.mu.Unlock()
 	switch {
 	case fault != plan.NoFault:
 		return fmt.Sprintf("%s is not mirrored now: %v", q.Mirror, err)
-	case q.line.Load() == nil || q.unproven.Load():
+	case q.line.Load() == nil || q.leader.Load().Epoch < epoch || q.unproven.Load():
 		return fmt.Sprintf("%s is still being compared with its source", q.Mirror)
 	}
 	return ""

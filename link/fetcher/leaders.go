@@ -188,8 +188,8 @@ func (q *part) patient(fault plan.Fault) plan.Fault {
 // take sets the leader. After a change of the broker or epoch, the last batch must be compared.
 func (q *part) take(leader Leader, id kafka.TopicID) {
 	if known := q.leader.Load(); known == nil || *known != leader {
+		q.unproven.Store(true) // first, so that uncompared never sees the new leader with the old proof
 		q.leader.Store(&leader)
-		q.unproven.Store(true)
 		q.aligned = false
 	}
 	if !id.IsZero() {
