@@ -175,25 +175,22 @@ func (l *loop) fetchAhead(x *exchange) {
 	if bytes < aheadLeast || l.slowFor(bytes, x.elapsed) {
 		return
 	}
-	defer func() {
-		for _, e := range x.index {
-			e.q.ahead = nil
-		}
-	}()
+	l.ahead = make(map[*part]position)
+	defer func() { l.ahead = nil }()
 	for i := range x.answers {
 		f := &x.answers[i]
 		e := x.index[f.TopicPartition]
 		if f.Err != nil || f.Diverging || e.asked.unproven || f.HighWatermark < f.Offset {
 			return
 		}
-		if len(f.Batches) == 0 {
-			continue
+		if len(f.Batches) == 0 || !l.current(e) {
+			continue // nothing is appended, so its next fetch begins at the end of the mirror
 		}
 		c := f.parse()
 		if c.err != nil || c.last == nil || c.last.NextOffset() <= f.Offset {
 			return
 		}
-		e.q.ahead = &position{offset: c.last.NextOffset(), epoch: c.last.LeaderEpoch()}
+		l.ahead[e.q] = position{offset: c.last.NextOffset(), epoch: c.last.LeaderEpoch()}
 	}
 	next := l.build(time.Now())
 	if len(next.wants) == 0 {

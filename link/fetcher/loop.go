@@ -46,6 +46,8 @@ type loop struct {
 	answered bool
 	inFlight *exchange // a fetch that was sent while the response before it is appended
 	memory   []*Memory // for the next responses; at most two, like the exchanges
+
+	ahead map[*part]position // set while a fetch is built beside an append
 }
 
 func newLoop(p *Pool, at slot) *loop {

@@ -43,7 +43,6 @@ type part struct {
 	// the owner's
 	turn       int           // rises each time a loop gets the partition
 	served     int           // number of responses
-	ahead      *position     // set while a fetch is built beside an append
 	topicID    kafka.TopicID // topic id of the source, zero if it has none
 	notBefore  time.Time     // no request before this time
 	tries      int           // failures in a row, for the next wait

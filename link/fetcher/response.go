@@ -41,7 +41,8 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	if !q.follow(o, cfg) {
 		return Want{}, false
 	}
-	if q.ahead != nil && q.unproven.Load() {
+	next, ahead := l.ahead[q]
+	if ahead && q.unproven.Load() {
 		return Want{}, false // the running append must end first
 	}
 	leader := q.leader.Load()
@@ -70,10 +71,10 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	if !unproven && !q.noEpoch {
 		w.LastEpoch = q.lastEpoch(o)
 	}
-	if q.ahead != nil {
-		w.Offset, w.LastEpoch = q.ahead.offset, q.ahead.epoch
+	if ahead {
+		w.Offset, w.LastEpoch = next.offset, next.epoch
 	}
-	q.asked = asked{generation: o.Generation, offset: w.Offset, epoch: leader.Epoch, unproven: unproven, ahead: q.ahead != nil}
+	q.asked = asked{generation: o.Generation, offset: w.Offset, epoch: leader.Epoch, unproven: unproven, ahead: ahead}
 	return w, true
 }
 
