@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,7 @@ type session struct {
 
 	byName bool // the client uses only versions with topic names
 	incremental
+	served kafka.TopicPartition // the first partition with records in the last response that had any
 
 	writing chan struct{} // has a value from the start of a fetch until its request is written
 	broken  atomic.Bool   // a pipelined fetch has failed
@@ -143,7 +145,7 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 		return s.pipelined(ctx, client, wanted, ask)
 	}
 	for try := 0; ; try++ {
-		req := s.request(wanted, ask)
+		req := s.request(s.inTurn(wanted), ask)
 		answer, err := s.send(ctx, client, req, ask, len(wanted))
 		if err != nil {
 			s.reset()
@@ -151,7 +153,11 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 		}
 		if answer.ErrorCode == 0 {
 			s.took(answer)
-			return s.read(answer), nil
+			list := s.read(answer)
+			if i := slices.IndexFunc(list, func(f fetcher.Fetched) bool { return len(f.Batches) > 0 }); i >= 0 {
+				s.served = list[i].TopicPartition
+			}
+			return list, nil
 		}
 		s.reset()
 		switch code := kafka.ErrorCode(answer.ErrorCode); {
@@ -159,6 +165,16 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 			return nil, answered(answer.ErrorCode, "a fetch from broker %d", s.broker)
 		}
 	}
+}
+
+// inTurn lets partitions take turns at the front of the request if the broker has given no fetch session. A broker fills its response in the order
+// of the request, and exceeds the limits only for the first batch. Only in a session does it change the order itself (KIP-74, KIP-227).
+func (s *session) inTurn(wanted []fetcher.Want) []fetcher.Want {
+	if s.id != 0 {
+		return wanted
+	}
+	next := 1 + slices.IndexFunc(wanted, func(w fetcher.Want) bool { return w.TopicPartition == s.served })
+	return slices.Concat(wanted[next:], wanted[:next])
 }
 
 // pipelined sends a request without a fetch session, because each request of a session needs the response before it.
