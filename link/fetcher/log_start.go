@@ -18,7 +18,9 @@ func (q *part) follow(o partition.Offsets, cfg *Config) bool {
 	if q.moving != nil {
 		select {
 		case err := <-q.moving:
-			if q.moving = nil; q.targetFailed(err, fmt.Sprint("move the log start to ", q.followedTo)) {
+			if q.moving = nil; errors.Is(err, partition.ErrStale) {
+				q.followed = -1 // the generation changed while the move waited
+			} else if q.targetFailed(err, fmt.Sprint("move the log start to ", q.followedTo)) {
 				q.followed = -1
 				return false
 			}
@@ -57,10 +59,7 @@ func (q *part) moveStart(generation int64, start kafka.Offset) error {
 	if q.ctx.Err() != nil {
 		return nil
 	}
-	if err := q.Target.FollowLogStart(q.ctx, generation, start); !errors.Is(err, partition.ErrStale) {
-		return err
-	}
-	return nil
+	return q.Target.FollowLogStart(q.ctx, generation, start)
 }
 
 // confirm asks the source for its log start over another connection, beside the loop. A single response never makes a mirror delete records.
