@@ -263,10 +263,7 @@ func (l *loop) connected() {
 		if q.broken > 1 && q.isBehind() {
 			continue
 		}
-		q.mu.Lock()
-		fault := q.status.Fault
-		q.mu.Unlock()
-		if fault == plan.SourceUnreachable || fault == plan.SourceAuth {
+		if fault := q.fault(); fault == plan.SourceUnreachable || fault == plan.SourceAuth {
 			q.noteSuccess()
 		}
 	}

@@ -206,6 +206,12 @@ func (q *part) show(fault plan.Fault, err error) {
 	}
 }
 
+func (q *part) fault() plan.Fault {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.status.Fault
+}
+
 // noteSuccess clears the fault, and sends an event if there was one.
 func (q *part) noteSuccess() {
 	q.tries, q.backwards = 0, 0

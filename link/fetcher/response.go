@@ -120,7 +120,9 @@ func (q *part) handleResponse(f *Fetched) verdict {
 			return q.needsRepair(plan.DoubtOpen)
 		}
 		q.broken = 0
-		q.noteSuccess()
+		if f.HighWatermark <= f.Offset || q.fault() != plan.NoProgress { // only records end a standstill
+			q.noteSuccess()
+		}
 		return keepFetching
 	}
 	return q.store(f)

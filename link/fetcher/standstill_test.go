@@ -44,3 +44,19 @@ func TestMirrorWithoutProgressIsDetected(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyResponseEndsNoStandstill(t *testing.T) {
+	p := New(nil, Config{}, nil)
+	defer p.Close()
+	q := p.newPart(Assignment{Target: ending{end: 5}})
+	q.asked.offset, q.status.Fault = 5, plan.NoProgress
+	for _, c := range []struct {
+		source kafka.Offset
+		want   plan.Fault
+	}{{9, plan.NoProgress}, {5, plan.NoFault}} {
+		q.handleResponse(&Fetched{Offset: 5, HighWatermark: c.source, LastStable: -1})
+		if got := q.statusNow().Fault; got != c.want {
+			t.Errorf("the source ends at %d: fault %q, want %q", c.source, got, c.want)
+		}
+	}
+}
