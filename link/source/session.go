@@ -48,6 +48,7 @@ type session struct {
 
 	writing chan struct{} // has a value from the start of a fetch until its request is written
 	broken  atomic.Bool   // a pipelined fetch has failed
+	inUse   atomic.Bool   // the last fetch got a response, and was not pipelined
 
 	roundTrip atomic.Int64              // ns, the smallest measured value; 0 for none
 	limited   atomic.Int64              // Unix ns until which the broker counts as throttling this client
@@ -123,7 +124,12 @@ func (s *session) RoundTrip() time.Duration {
 	return time.Duration(s.roundTrip.Load())
 }
 
+// dial replaces a connection only after the caller has got an error. The library would replace an idle one silently, but the caller must compare
+// the last batches of its mirrors on each new connection (rule E6).
 func (s *session) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.inUse.Load() {
+		return nil, &Error{Class: Refused, Address: address, Err: errors.New("the connection has ended"), Hint: hints[Refused]}
+	}
 	conn, err := s.cluster.open(ctx, network, address)
 	if err != nil {
 		return nil, err
@@ -147,6 +153,7 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 	for try := 0; ; try++ {
 		req := s.request(s.inTurn(wanted), ask)
 		answer, err := s.send(ctx, client, req, ask, len(wanted))
+		s.inUse.Store(err == nil)
 		if err != nil {
 			s.reset()
 			return nil, s.explain(s.cluster.classify(err, s.address))
@@ -302,6 +309,7 @@ func (s *session) prepare(wanted []fetcher.Want) (*kgo.Client, error) {
 	}
 	s.client.Close()
 	s.client, s.byName, s.id = client, true, 0
+	s.inUse.Store(false)
 	s.reset()
 	return client, nil
 }
