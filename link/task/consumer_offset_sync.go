@@ -91,7 +91,7 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 }
 
 // SyncGroups syncs some groups of the source for some mirror topics, if the filters match them. behind are the groups whose offsets are above
-// the mirrored records. They should be synced again soon.
+// the mirrored records. They should be synced again soon. An error about one group does not stop the others.
 func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []string) (behind []string, counts OffsetCounts, err error) {
 	if len(mirrors) == 0 {
 		return nil, OffsetCounts{}, nil
@@ -101,7 +101,12 @@ func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []str
 		return groups, OffsetCounts{}, err
 	}
 	round := o.newRound(ctx, mirrors)
-	_, counts, err = o.syncFrom(ctx, src, round, groups)
+	problems, counts, err := o.syncFrom(ctx, src, round, groups)
+	for _, p := range problems {
+		if err == nil && (p.Topics == nil || len(p.Topics) > 0) {
+			err = errors.New(p.Problem.Text)
+		}
+	}
 	return round.behind, counts, err
 }
 

@@ -540,6 +540,17 @@ func TestOffsetsOfARecreatedSourceTopicAreNotCopied(t *testing.T) {
 	}
 }
 
+// A reversal warns with this error that groups will read some records again.
+func TestSyncGroupsReportsAGroupThatItCouldNotRead(t *testing.T) {
+	h := &fakeHere{end: 90, mirrors: []Mirror{{Topic: "t", Source: "t", Partitions: 1}}}
+	s := &fakeSource{offsets: map[string]source.GroupOffsets{"moving": {Err: kafka.NotCoordinator}, "other": commitAt("t", 20)}}
+	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	_, counts, err := o.SyncGroups(t.Context(), h.mirrors, []string{"moving", "other"})
+	if err == nil || !strings.Contains(err.Error(), "moving") || counts.Written != 1 {
+		t.Errorf("%d offsets were written: %v", counts.Written, err)
+	}
+}
+
 // Without its configs, nothing shows that a topic is a mirror of one of this cluster.
 func TestAutoCreateWithAPrefixWaitsForTheConfigsOfATopic(t *testing.T) {
 	filters, err := plan.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
