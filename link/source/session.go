@@ -79,11 +79,15 @@ func (c *Cluster) Session(ctx context.Context, broker int32) (fetcher.Session, e
 	}
 	s := &session{cluster: c, broker: broker, address: address, writing: make(chan struct{}, 1)}
 	s.expected.Store(batchUsual)
-	if s.client, err = c.newClient([]string{address}, kgo.WithHooks(s), kgo.Dialer(s.dial),
-		kgo.RequestTimeoutOverhead(min(max(c.cfg.FetchTimeout, 100*time.Millisecond), 15*time.Minute))); err != nil {
+	if s.client, err = s.newClient(); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *session) newClient(more ...kgo.Opt) (*kgo.Client, error) {
+	timeout := min(max(s.cluster.cfg.FetchTimeout, 100*time.Millisecond), 15*time.Minute)
+	return s.cluster.newClient([]string{s.address}, append(more, kgo.WithHooks(s), kgo.Dialer(s.dial), kgo.RequestTimeoutOverhead(timeout))...)
 }
 
 // Close closes the connection. A running Fetch returns. It can be called repeatedly.
@@ -303,7 +307,7 @@ func (s *session) prepare(wanted []fetcher.Want) (*kgo.Client, error) {
 	}
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(fetchKey, lastByName)
-	client, err := s.cluster.newClient([]string{s.address}, kgo.WithHooks(s), kgo.Dialer(s.dial), kgo.MaxVersions(versions))
+	client, err := s.newClient(kgo.MaxVersions(versions))
 	if err != nil {
 		return nil, err
 	}
