@@ -67,10 +67,14 @@ func (b *Broker) marksHere(ctx context.Context, asked marksAsked) ([]marks, erro
 
 func (b *Broker) markHere(id kafka.PartitionID, asked marksAsked) marks {
 	p := b.served(id)
+	var err error = kafka.NotLeaderForPartition
+	if p != nil {
+		err = p.Err() // the same code while it is being closed for a move
+	}
 	switch {
-	case p == nil && b.view != nil:
+	case b.view != nil && kafka.CodeOf(err) == kafka.NotLeaderForPartition:
 		return marks{Problem: "It is moving to another broker", Moving: true}
-	case p == nil || p.Err() != nil:
+	case err != nil:
 		return marks{Problem: "It is offline"}
 	}
 	now := p.Offsets()
