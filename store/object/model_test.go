@@ -573,7 +573,7 @@ func (m *model) finish() {
 
 // TestSeveralJournals runs the model under many seeds.
 func TestSeveralJournals(t *testing.T) {
-	seeds := 25
+	seeds := 50
 	if testing.Short() {
 		seeds = 10
 	}

@@ -217,3 +217,32 @@ func cpuTime(t *testing.T) time.Duration {
 	}
 	return time.Duration(usage.Utime.Nano())
 }
+
+// lateBucket runs a function before it lists objects.
+type lateBucket struct {
+	object.Bucket
+	before func()
+}
+
+func (b *lateBucket) List(ctx context.Context, prefix, after string) ([]object.Info, error) {
+	if b.before != nil {
+		b.before()
+	}
+	return b.Bucket.List(ctx, prefix, after)
+}
+
+func TestASweepKeepsTheObjectsOfABrokerThatStartsMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		bucket := &lateBucket{Bucket: cloud}
+		cfg := object.Config{Stream: "1", Life: layout.Life(lives.Add(1)), CacheDir: t.TempDir()}
+		st, err := object.OpenSteps(t.Context(), cfg, bucket, cloud, rand.Text)
+		check(t, err)
+		defer st.Kill()
+		bucket.before = func() { write(t, openSteps(t, cloud, "2", t.TempDir()), partition(1), "a record") }
+		check(t, st.Sweep(t.Context()))
+		time.Sleep(time.Hour)
+		check(t, st.Delete(t.Context()))
+		holds(t, openSteps(t, cloud, "2", t.TempDir()), partition(1), "a record")
+	})
+}
