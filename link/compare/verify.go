@@ -182,6 +182,40 @@ func (c *Comparison) Extend(to kafka.Offset) {
 	}
 }
 
+// WaitsFor reports whether a side lacks records that a later one of their key would explain, and from which offset it has not been read.
+func (c *Comparison) WaitsFor(s Side) (from kafka.Offset, waits bool) {
+	return c.sides[s].next, len(c.sides[s].open) > 0
+}
+
+// AddLater accepts batches above the end of a finished comparison, which only this side has. They are not compared, but its cleaner may have
+// removed earlier records because of them.
+func (c *Comparison) AddLater(s Side, read batch.Batches) error {
+	at := &c.sides[s]
+	before := at.next
+	for b, err := range read.All() {
+		if errors.Is(err, batch.ErrShort) && at.next > before {
+			break
+		}
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err != nil {
+			return fmt.Errorf("decode the batch of the %s at offset %d: %w", s, at.next, err)
+		}
+		if b.NextOffset() <= at.next {
+			continue
+		}
+		at.next = b.NextOffset()
+		if err := each(b, func(r record) error { c.seen(s, r); return nil }); err != nil {
+			return err
+		}
+	}
+	if at.next == before {
+		return fmt.Errorf("the %s answers a read from offset %d with earlier batches only", s, before)
+	}
+	return nil
+}
+
 // MirrorCleaned raises Spec.MirrorCleaned, because the mirror's cleaner continues during the comparison.
 func (c *Comparison) MirrorCleaned(to kafka.Offset) {
 	c.spec.MirrorCleaned = max(c.spec.MirrorCleaned, to)

@@ -56,7 +56,28 @@ func (j *verifying) run(ctx context.Context) error {
 	}
 	j.comparison = compare.New(compare.Spec{From: from, To: to, MirrorCleaned: j.part.CleanedTo(),
 		Compacted: strings.Contains(j.m.Topic.Configs["cleanup.policy"], "compact")})
-	j.tell(progress{Part: j.result(nil)})
+	j.report()
+	if err := j.compare(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(j.readLater(ctx, compare.Source, j.sourceEnd), j.readLater(ctx, compare.Mirror, j.part.Offsets().HighWatermark)); err != nil {
+		return err
+	}
+	if j.sourceEnd < had && j.comparison.Result().Differences == 0 {
+		return fmt.Errorf("the source ends at offset %d, but was mirrored up to offset %d. It has lost records", j.sourceEnd, had)
+	}
+	return nil
+}
+
+// report tells how far the comparison is. Its verdict is not known before run returns.
+func (j *verifying) report() {
+	if _, _, done := j.comparison.Next(); !done {
+		j.tell(progress{Part: j.result(nil)})
+	}
+}
+
+// compare reads the offsets that both sides have.
+func (j *verifying) compare(ctx context.Context) error {
 	for extended := 0; ; {
 		side, at, done := j.comparison.Next()
 		switch {
@@ -67,15 +88,31 @@ func (j *verifying) run(ctx context.Context) error {
 				return err
 			}
 			continue
-		case done && j.sourceEnd < had && j.comparison.Result().Differences == 0:
-			return fmt.Errorf("the source ends at offset %d, but was mirrored up to offset %d. It has lost records", j.sourceEnd, had)
 		case done:
 			return nil
 		}
 		if err := j.feed(ctx, side, at); err != nil {
 			return err
 		}
-		j.tell(progress{Part: j.result(nil)})
+		j.report()
+	}
+}
+
+// readLater reads what only one side has, while that side lacks records. A mirror can lag, be paused or take its own writes after a failover.
+func (j *verifying) readLater(ctx context.Context, side compare.Side, end kafka.Offset) error {
+	j.to = max(j.to, end)
+	for {
+		at, waits := j.comparison.WaitsFor(side)
+		if !waits || at >= end {
+			return nil
+		}
+		read, err := j.batches(ctx, side, at)
+		if err != nil || len(read) == 0 {
+			return err
+		}
+		if err := j.comparison.AddLater(side, read); err != nil {
+			return err
+		}
 	}
 }
 
@@ -122,32 +159,37 @@ func (j *verifying) extend(ctx context.Context) error {
 
 // feed reads the side that the comparison needs next, and adds its batches.
 func (j *verifying) feed(ctx context.Context, side compare.Side, at kafka.Offset) error {
-	if side == compare.Mirror {
-		read, err := j.part.Batches(at)
-		if kafka.CodeOf(err) == kafka.OffsetOutOfRange {
-			if start := j.part.Offsets().LogStart; start > at {
-				j.comparison.Jump(start)
-				return nil
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("read the mirror at offset %d: %w", at, err)
-		}
-		j.comparison.MirrorCleaned(j.part.CleanedTo())
-		return j.comparison.Add(side, read)
-	}
-	var got batch.Batches
-	err := j.patiently(ctx, func(src fetcher.Source) (err error) {
-		got, err = j.read(ctx, src, at)
-		return err
-	})
-	switch {
-	case kafka.CodeOf(err) == kafka.OffsetOutOfRange:
+	read, err := j.batches(ctx, side, at)
+	gone := kafka.CodeOf(err) == kafka.OffsetOutOfRange
+	switch start := j.part.Offsets().LogStart; {
+	case gone && side == compare.Source:
 		return j.jump(ctx, at)
+	case gone && start > at:
+		j.comparison.Jump(start)
+		return nil
 	case err != nil:
-		return fmt.Errorf("read the source at offset %d: %w", at, err)
+		return err
 	}
-	return j.comparison.Add(side, got)
+	if side == compare.Mirror {
+		j.comparison.MirrorCleaned(j.part.CleanedTo())
+	}
+	return j.comparison.Add(side, read)
+}
+
+// batches returns the next batches of a side.
+func (j *verifying) batches(ctx context.Context, side compare.Side, at kafka.Offset) (read batch.Batches, err error) {
+	if side == compare.Mirror {
+		read, err = j.part.Batches(at)
+	} else {
+		err = j.patiently(ctx, func(src fetcher.Source) (err error) {
+			read, err = j.read(ctx, src, at)
+			return err
+		})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the %s at offset %d: %w", side, at, err)
+	}
+	return read, nil
 }
 
 // jump goes past what the source has removed meanwhile.

@@ -17,16 +17,21 @@ import (
 // log has the batch of each offset; nil if it was compacted.
 type log []batch.Batch
 
+func recordAt(t *testing.T, at kafka.Offset, key string) batch.Batch {
+	t.Helper()
+	spec := batch.Spec{BaseOffset: at, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}
+	b, err := batch.Build(spec, []batch.Record{{Offset: at, Key: []byte(key), Value: []byte("v")}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
 // logOf has n records with the same key.
 func logOf(t *testing.T, n kafka.Offset) (l log) {
 	t.Helper()
 	for at := range n {
-		spec := batch.Spec{BaseOffset: at, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}
-		b, err := batch.Build(spec, []batch.Record{{Offset: at, Key: []byte("k"), Value: []byte("v")}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		l = append(l, b)
+		l = append(l, recordAt(t, at, "k"))
 	}
 	return l
 }
@@ -71,9 +76,17 @@ type fakeMirror struct {
 	records.MirrorPartition
 	log     log
 	cleaned kafka.Offset
+	stop    kafka.Offset // where it was failed over; 0 for never
 }
 
-func (m *fakeMirror) Image() *meta.Image                               { return &meta.Image{} }
+func (m *fakeMirror) Image() *meta.Image {
+	if m.stop == 0 {
+		return &meta.Image{}
+	}
+	state := meta.Partition{Role: meta.RoleOpen, Stop: &meta.StopPoint{Offset: m.stop}}
+	return &meta.Image{Partitions: map[kafka.TopicID]*meta.Partitions{{}: {List: []meta.Partition{state}}}}
+}
+
 func (m *fakeMirror) Mirror(kafka.PartitionID) records.MirrorPartition { return m }
 func (m *fakeMirror) Err() error                                       { return nil }
 func (m *fakeMirror) CleanedTo() kafka.Offset                          { return m.cleaned }
@@ -97,11 +110,27 @@ func TestVerdicts(t *testing.T) {
 		{"the mirror is compacted meanwhile", func(s *fakeSource, m *fakeMirror) {
 			s.fetched = func() { m.log[0], m.log[1], m.cleaned = nil, nil, 3 }
 		}, Equivalent},
+		{"the mirror lags behind what the source has compacted", func(s *fakeSource, _ *fakeMirror) {
+			s.log = logOf(t, 5)
+			clear(s.log[:4])
+		}, Equivalent},
+		{"the source lacks the last record of a key", func(s *fakeSource, _ *fakeMirror) {
+			s.log = append(make(log, 3), recordAt(t, 3, "other"))
+		}, Different},
+		{"the stopped mirror has compacted its own writes", func(_ *fakeSource, m *fakeMirror) {
+			m.log, m.stop, m.cleaned = logOf(t, 5), 3, 5
+			clear(m.log[:4])
+		}, Equivalent},
 	} {
 		s, m := &fakeSource{id: kafka.TopicID{1}, log: logOf(t, 3), asked: func() {}, fetched: func() {}}, &fakeMirror{log: logOf(t, 3)}
 		work := verifying{
-			broker: &records.Broker{Metadata: m, Partitions: m}, tell: func(progress) {}, from: func() (fetcher.Source, error) { return s, nil },
+			broker: &records.Broker{Metadata: m, Partitions: m}, from: func() (fetcher.Source, error) { return s, nil },
 			m: records.Mirror{Rec: &meta.Mirror{SourceTopicID: s.id}, Topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}},
+		}
+		work.tell = func(p progress) {
+			if p.Part.Verdict != newPart(0).Verdict {
+				t.Errorf("%s: %s before the end", c.name, p.Part.Verdict)
+			}
 		}
 		c.change(s, m)
 		if got := work.result(work.run(t.Context())); got.Verdict != c.want {
