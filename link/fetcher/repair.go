@@ -71,6 +71,10 @@ func (q *part) align() {
 		q.aligned, q.short = !v.Prove, 0
 		q.noEpoch, q.reread = v.Unnamed, v.Reread
 		q.wait(q.pool.cfg.Load().Backoff) // if the same happens again soon, wait longer each time
+		if fault := q.patient(plan.SourceUnreachable); f.Doubt == plan.DoubtRange && fault != plan.NoFault {
+			q.show(fault, fmt.Errorf("the source answers fetches of %s with OFFSET_OUT_OF_RANGE, although its log starts at offset %d and ends "+
+				"at %d, and the mirror ends at %d. Check the log of its leader", q.Source, f.SourceStart, f.SourceEnd, f.MirrorEnd))
+		}
 	case plan.CompareAgain:
 		q.unproven.Store(q.unproven.Load() || v.Prove)
 		q.wait(q.pool.cfg.Load().Backoff)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/plan"
@@ -241,4 +242,22 @@ func TestInconsistentTopicIDNeedsConfirmation(t *testing.T) {
 	if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Fault == plan.TopicIDChanged }) {
 		t.Errorf("the topic is called another one: %v", b.events)
 	}
+}
+
+// The source rejects each fetch, but its offsets and epochs say that nothing is wrong.
+func TestEndlessOffsetOutOfRangeIsShown(t *testing.T) {
+	b := newBench(t, 1, nil)
+	b.stub.Create("t", topicID, 1)
+	b.stub.Partition(zero).Produce(10, "v")
+	b.stub.Lie(func(resp kmsg.Response) {
+		fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool {
+			p.ErrorCode, p.RecordBatches = int16(kafka.OffsetOutOfRange), nil
+			return true
+		})
+	})
+	target := b.mirror(topicID, zero)[0]
+	eventually.True(t, "a fault is shown", func() bool { return b.pool.Status(zero).Fault == plan.SourceUnreachable })
+	b.stub.Lie(nil)
+	b.reach(target, 10)
+	eventually.True(t, "the fault ends", func() bool { return b.pool.Status(zero).Fault == plan.NoFault })
 }
