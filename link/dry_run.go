@@ -26,7 +26,7 @@ func (e *execution) stops() bool {
 
 // warnings says that a topic may have missed deletions, if the command makes it writable. It is not copied again after that (rule T3).
 func (e *execution) warnings(m records.Mirror) []Coded {
-	if !e.stops() || !m.State.Live() || m.Rec.Error != string(mirror.DeletionsMissed) && m.Rec.Missed == "" {
+	if !e.stops() || !m.State.Live() || !records.MayLackDeletions(m.Rec) {
 		return nil
 	}
 	return []Coded{{string(mirror.DeletionsMissed), "The topic may still have keys that were deleted on the source. They stay when it becomes " +

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -347,4 +348,25 @@ func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
 	r.links.runner(r.meta.Image().LinkIDs["l"]).Wake()
 	r.eventually("the mark is back", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == string(mirror.DeletionsMissed) })
 	wantMark("stopped")
+}
+
+// A topic stays ACTIVE after a refused reversal, and shows the refusal until the next command.
+func TestAMirrorThatShowsAnotherErrorIsCopiedAgain(t *testing.T) {
+	r := marked(t, 1, settings.KeyRecopy, "false")
+	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
+		rec, link := *img.Mirrors[img.TopicIDs["keys"]], *img.Links[img.LinkIDs["l"]]
+		records.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
+		link.Configs = maps.Clone(link.Configs)
+		delete(link.Configs, settings.KeyRecopy)
+		return []meta.Change{meta.PutMirror(&rec), meta.PutLink(&link)}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.copied(0).grow(10)
+	r.eventually("the mark is gone", func() bool {
+		img := r.meta.Image()
+		rec := img.Mirrors[img.TopicIDs["keys"]]
+		return rec.Recopy == nil && rec.Missed == "" && rec.Error == "REMOTE_LINK_NOT_FOUND"
+	})
 }

@@ -25,7 +25,7 @@ const (
 type RecopyFacts struct {
 	State   mirror.State
 	Paused  bool // by a command, or the link is paused or cannot fetch
-	Marked  bool // it shows DELETIONS_MAY_BE_MISSING
+	Marked  bool // it has the mark DELETIONS_MAY_BE_MISSING
 	Begun   bool // a copy is stored in metadata
 	Allowed bool // by the configs of the link
 	Damaged bool // a partition has a damaged log

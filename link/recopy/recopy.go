@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/meta"
@@ -94,7 +93,7 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 	want := map[kafka.TopicPartition]target{}
 	var going []records.Mirror
 	for _, m := range records.Mirrors(c.broker.Metadata.Image(), c.id) {
-		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Marked: m.Rec.Error == string(mirror.DeletionsMissed),
+		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Marked: records.MayLackDeletions(m.Rec),
 			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		switch plan.Recopy(f) {
 		case plan.RecopyBegin:
@@ -161,7 +160,7 @@ func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
 	err := c.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old, states := img.Mirrors[m.Topic.ID], img.Partitions[m.Topic.ID]
 		if old == nil || states == nil || img.Links[c.id] == nil || old.Recopy != nil || old.State != m.Rec.State ||
-			!damaged && old.Error != string(mirror.DeletionsMissed) {
+			!damaged && !records.MayLackDeletions(old) {
 			return nil, nil
 		}
 		rec := *old

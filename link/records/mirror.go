@@ -81,6 +81,11 @@ func Update(ctx context.Context, metadata Metadata, events event.Sink, ids []kaf
 	return nil
 }
 
+// MayLackDeletions reports whether a mirror topic has the mark DELETIONS_MAY_BE_MISSING, also while it shows another error.
+func MayLackDeletions(rec *meta.Mirror) bool {
+	return rec.Error == string(mirror.DeletionsMissed) || rec.Missed != ""
+}
+
 // SetError shows an error of a mirror topic. The mark that deletions may be missing comes back after that error.
 func SetError(rec *meta.Mirror, code, text string) {
 	if rec.Error == string(mirror.DeletionsMissed) {
