@@ -149,10 +149,10 @@ func (c *conn) one(ctx context.Context) error {
 	if err := c.rest(); err != nil {
 		return err
 	}
+	defer c.release()
 	if c.login.raw() {
 		return c.rawToken()
 	}
-	defer c.release()
 	c.held.reading = true
 	frame, err := c.frames.Next()
 	c.held.reading = false

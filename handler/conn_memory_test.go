@@ -39,6 +39,22 @@ func TestLargeRequestsTakeWhatIsReserved(t *testing.T) {
 	}
 }
 
+// After version 0 of the handshake, tokens have no request header. Large ones reserve memory like requests.
+func TestATokenReturnsItsMemory(t *testing.T) {
+	w := saslWorld(t, plainUsers{password: "secret"})
+	c := dial(t, w.Addr("SASL"))
+	handshake(c, 0, "PLAIN")
+	const size = 200 << 10
+	if _, err := c.nc.Write(append(binary.BigEndian.AppendUint32(nil, size), make([]byte, size)...)); err != nil {
+		t.Fatal(err)
+	}
+	c.closed("a wrong token")
+	w.emptied(10 * time.Second)
+	if !w.memory.TryAcquire(w.Settings.QueuedMaxBytes) {
+		t.Error("memory is still reserved after the connection has ended")
+	}
+}
+
 // TestStalledRequestsDoNotBlockOthers: ten clients announce 100 MB, send a part of it and stop. Others get their memory.
 func TestStalledRequestsDoNotBlockOthers(t *testing.T) {
 	w := newFullWorld(t, func(_ *world, d *Deps) { d.Settings.RequestMaxBytes, d.Settings.QueuedMaxBytes = 2<<20, 8<<20 }).serve()
