@@ -364,3 +364,38 @@ func TestBatchAcrossAGapIsNotInTheEndedTransaction(t *testing.T) {
 		t.Errorf("a batch whose last record was committed became %d bytes, %v", len(out), err)
 	}
 }
+
+// Users set delete.retention.ms to the largest number to keep tombstones forever.
+func TestLargestDeleteRetentionKeepsTombstones(t *testing.T) {
+	const now = 1_700_000_000_000
+	clean := func(b batch.Batch, retentionMs int64) batch.Batch {
+		t.Helper()
+		if b == nil {
+			return nil
+		}
+		f := retain.NewFilter(retain.Facts{NowMs: now, DeleteRetentionMs: retentionMs, KeyBytes: 1 << 20, PlainMax: 1 << 20}, 0)
+		f.Learn(b)
+		out, err := f.Batch(b, retain.Inside)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	records := []batch.Record{{Key: []byte("k"), Timestamp: now}}
+	tombstone, err := batch.Build(batch.Spec{ProducerID: -1, BaseSequence: -1}, records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	overflowed, err := tombstone.Rebuild(records, math.MinInt64+now-1) // as earlier versions wrote it
+	if err != nil {
+		t.Fatal(err)
+	}
+	marker := batch.BuildMarker(batch.Spec{ProducerID: 5}, batch.Commit, 1, now)
+	for name, b := range map[string]batch.Batch{"tombstone": tombstone, "negative horizon": overflowed, "marker": marker} {
+		if b = clean(clean(b, math.MaxInt64), math.MaxInt64); b == nil {
+			t.Errorf("%s: it was removed", name)
+		} else if horizon := clean(b, 10).DeleteHorizon(); horizon != now+10 {
+			t.Errorf("%s: with a shorter retention, the horizon is %d", name, horizon)
+		}
+	}
+}

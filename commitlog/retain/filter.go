@@ -178,19 +178,29 @@ func (f *Filter) Batch(b batch.Batch, place Place) (batch.Batch, error) {
 		return b, nil
 	}
 	kept, tombstones := f.keep(b, records)
-	switch horizon := b.DeleteHorizon(); {
-	case len(kept) == 0:
+	if len(kept) == 0 {
 		return f.emptied(b, place)
-	case tombstones && horizon == batch.NoHorizon:
-		f.count(b, len(kept))
-		return b.Rebuild(kept, f.facts.NowMs+f.facts.DeleteRetentionMs)
-	case len(kept) == int(b.Count()):
-		f.count(b, len(kept))
-		return b, nil
-	default:
-		f.count(b, len(kept))
-		return b.Rebuild(kept, horizon)
 	}
+	f.count(b, len(kept))
+	horizon := b.DeleteHorizon()
+	if tombstones && horizon == batch.NoHorizon {
+		horizon = f.horizon()
+	}
+	if len(kept) == int(b.Count()) && horizon == b.DeleteHorizon() {
+		return b, nil
+	}
+	return b.Rebuild(kept, horizon)
+}
+
+// horizon returns the delete horizon for a batch that has none. If delete.retention.ms is so large that the sum overflows, the batch
+// gets none, as in Kafka.
+func (f *Filter) horizon() int64 {
+	return max(f.facts.NowMs+f.facts.DeleteRetentionMs, batch.NoHorizon)
+}
+
+// expired reports whether the delete horizon of the batch has passed.
+func (f *Filter) expired(b batch.Batch) bool {
+	return b.DeleteHorizon() != batch.NoHorizon && b.DeleteHorizon() <= f.facts.NowMs
 }
 
 func (f *Filter) count(b batch.Batch, kept int) {
@@ -200,7 +210,7 @@ func (f *Filter) count(b batch.Batch, kept int) {
 
 // keep returns the remaining records, in the memory of records, and whether one of them is a tombstone.
 func (f *Filter) keep(b batch.Batch, records []batch.Record) (kept []batch.Record, tombstones bool) {
-	expired := b.HasDeleteHorizon() && b.DeleteHorizon() <= f.facts.NowMs
+	expired := f.expired(b)
 	kept = records[:0]
 	for _, r := range records {
 		switch {
@@ -227,9 +237,9 @@ func (f *Filter) marker(b batch.Batch, place Place) (batch.Batch, error) {
 		return f.emptied(b, place)
 	case open || f.markers[b.BaseOffset()]:
 		return b, nil
-	case b.HasDeleteHorizon() && b.DeleteHorizon() <= f.facts.NowMs:
+	case f.expired(b):
 		return f.emptied(b, place)
-	case b.HasDeleteHorizon():
+	case b.DeleteHorizon() != batch.NoHorizon:
 		return b, nil
 	}
 	records, ok := f.records(b)
@@ -237,7 +247,7 @@ func (f *Filter) marker(b batch.Batch, place Place) (batch.Batch, error) {
 		f.Unreadable++
 		return b, nil
 	}
-	return b.Rebuild(records, f.facts.NowMs+f.facts.DeleteRetentionMs)
+	return b.Rebuild(records, f.horizon())
 }
 
 // emptied returns a batch without its records. It returns nil unless the batch must stay for its producer or as the end of a

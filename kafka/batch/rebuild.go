@@ -6,12 +6,12 @@ import "encoding/binary"
 const NoHorizon int64 = -1
 
 // DeleteHorizon returns when the tombstones and marker of the batch can be removed (KIP-534), in Unix milliseconds. It is NoHorizon
-// if that was not decided yet.
+// if that was not decided yet, or if the time has overflowed.
 func (b Batch) DeleteHorizon() int64 {
 	if !b.HasDeleteHorizon() {
 		return NoHorizon
 	}
-	return b.BaseTimestamp()
+	return max(b.BaseTimestamp(), NoHorizon)
 }
 
 // Rebuild encodes the batch again with only these records and, unless it is NoHorizon, with a delete horizon. As in Kafka's cleaner,
