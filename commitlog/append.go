@@ -14,9 +14,9 @@ const writebackEvery = 4 << 20
 
 // Append writes batches unchanged. Offsets must rise, and epochs must not fall. Gaps between offsets are legal. The first base
 // offset must be at least EndOffset. Only in an empty log can it be lower, if the batch ends above EndOffset, because the first
-// batch of a mirror can begin below its log start. Append does not check CRCs, and uses now only for SegmentAge. The caller owns bs
-// again afterwards. If a batch is rejected, nothing is written. After a failed write, which wraps store.ErrFailed, the log is
-// read-only.
+// batch of a mirror can begin below its log start. Append does not check CRCs, and uses now only for the age of segments. The caller
+// owns bs again afterwards. If a batch is rejected, nothing is written. After a failed write, which wraps store.ErrFailed, the log
+// is read-only.
 func (l *Log) Append(bs batch.Batches, now time.Time) error {
 	if err := l.check(bs); err != nil {
 		return fmt.Errorf("append to log: %w", err)
@@ -25,7 +25,7 @@ func (l *Log) Append(bs batch.Batches, now time.Time) error {
 	for len(bs) > 0 {
 		g, err := l.writable(bs, cfg, now)
 		if err == nil {
-			bs, err = l.appendRun(g, bs, cfg)
+			bs, err = l.appendRun(g, bs, cfg, now)
 		}
 		if err != nil {
 			return fmt.Errorf("append to log: %w", l.fail(err))
@@ -166,7 +166,7 @@ func (l *Log) sealActive(g *segment) error {
 }
 
 // appendRun writes as many of bs as the segment has room for, in one write, and returns the rest.
-func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config) (batch.Batches, error) {
+func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config, now time.Time) (batch.Batches, error) {
 	st := g.state
 	x := &l.scratch
 	x.offsets, x.times = x.offsets[:0], x.times[:0]
@@ -192,7 +192,7 @@ func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config) (batch.Batches
 	if err := g.file.Append(run); err != nil {
 		return nil, err
 	}
-	l.publish(g, st, int64(len(run)))
+	l.publish(g, st, int64(len(run)), now)
 	if st.size-l.writeback >= writebackEvery {
 		g.file.StartWriteback(l.writeback, st.size)
 		l.writeback = st.size
@@ -201,7 +201,7 @@ func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config) (batch.Batches
 }
 
 // publish shows the written batches to readers.
-func (l *Log) publish(g *segment, st state, bytes int64) {
+func (l *Log) publish(g *segment, st state, bytes int64, now time.Time) {
 	change, _ := l.changes()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,7 +209,7 @@ func (l *Log) publish(g *segment, st state, bytes int64) {
 	g.idx.offsets = append(g.idx.offsets, l.scratch.offsets...)
 	g.idx.times = append(g.idx.times, l.scratch.times...)
 	g.mu.Unlock()
-	g.state = st
+	g.state, g.appended = st, now.UnixMilli()
 	l.end = st.next
 	for _, e := range l.newEpochs {
 		e.Start = max(e.Start, l.start)

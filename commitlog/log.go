@@ -145,10 +145,28 @@ func (l *Log) Segments() []SegmentInfo {
 	defer l.mu.RUnlock()
 	infos := make([]SegmentInfo, len(l.segs))
 	for i, g := range l.segs {
-		infos[i] = SegmentInfo{Base: g.base, Next: g.next, Bytes: g.size, MaxTimestamp: g.maxTime, Created: g.created,
+		infos[i] = SegmentInfo{Base: g.base, Next: g.next, Bytes: g.size, MaxTimestamp: l.newest(i), Created: g.created,
 			Active: i == len(l.segs)-1}
 	}
 	return infos
+}
+
+// newest returns the largest timestamp of a segment or, as in Kafka, the time of its last append if it has none. That time is not
+// stored. For an append before Open, newest returns the latest possible time, so that retention removes no record too early. It
+// needs mu.
+func (l *Log) newest(i int) int64 {
+	g := l.segs[i]
+	switch {
+	case g.maxTime >= 0 || g.created == 0:
+		return g.maxTime
+	case g.appended > 0:
+		return g.appended
+	}
+	latest := g.created + l.cfg.Load().SegmentAge.Milliseconds()
+	if i+1 < len(l.segs) && l.segs[i+1].created >= g.created {
+		latest = min(latest, l.segs[i+1].created)
+	}
+	return latest
 }
 
 // SegmentInfo describes a segment.
@@ -156,7 +174,7 @@ type SegmentInfo struct {
 	Base         kafka.Offset // first offset that it can have
 	Next         kafka.Offset // exclusive end
 	Bytes        int64
-	MaxTimestamp int64 // Unix ms, -1 if it has no record
+	MaxTimestamp int64 // Unix ms; the time of the last append if no batch has one; -1 if unknown
 	Created      int64 // Unix ms of the first append; after a recovery the first batch's time, 0 if it had none
 	Active       bool
 }

@@ -73,6 +73,7 @@ type segment struct {
 	dir  store.Dir // a log that took over another one has files in another directory
 
 	state            // guarded by Log.mu
+	appended   int64 // Unix ms of the last append since the log was opened, 0 if none; guarded by Log.mu
 	syncedSize int64 // bytes that survive a crash; guarded by Log.syncMu
 	uncached   int64 // bytes that KeepCached has processed; guarded by Log.syncMu
 

@@ -23,7 +23,7 @@ type Segment struct {
 	Base         kafka.Offset // first offset that it can have
 	Next         kafka.Offset // exclusive end
 	Bytes        int64
-	MaxTimestamp int64 // Unix ms; -1 if no batch has one
+	MaxTimestamp int64 // Unix ms; the time of the last append if no batch has one; -1 if unknown
 	Created      int64 // Unix ms of its first append; 0 if unknown
 }
 
