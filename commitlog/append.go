@@ -102,12 +102,17 @@ func (l *Log) writable(bs batch.Batches, cfg Config, now time.Time) (*segment, e
 	l.writeback = 0
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// The first segment of a log needs no checkpoint: recovery can keep all of its valid batches, and the mark says how far it was
-	// synced. So the first record of a partition waits for two fewer files.
-	l.stale = l.stale || len(l.segs) > 0 || base > l.start
 	l.segs = append(l.segs, g)
+	l.noteNew(g)
 	l.newNames, l.changed = true, true
 	return g, nil
+}
+
+// noteNew makes the next sync write a checkpoint for a new segment. The first segment of a log needs none: recovery can keep all of
+// its valid batches, and the mark says how far it was synced. So the first record of a partition waits for two fewer files. It needs
+// mu.
+func (l *Log) noteNew(g *segment) {
+	l.stale = l.stale || len(l.segs) > 1 || g.base > l.start
 }
 
 // notFromTheFuture corrects the creation time of a segment. Recovery takes it from the first record, and the clock may have been set
@@ -209,6 +214,9 @@ func (l *Log) publish(g *segment, st state, bytes int64, now time.Time) {
 	g.idx.offsets = append(g.idx.offsets, l.scratch.offsets...)
 	g.idx.times = append(g.idx.times, l.scratch.times...)
 	g.mu.Unlock()
+	if g.size == 0 {
+		l.noteNew(g) // again, because a sync since its creation has left the empty segment out of the checkpoint
+	}
 	g.state, g.appended = st, now.UnixMilli()
 	l.end = st.next
 	for _, e := range l.newEpochs {

@@ -527,3 +527,24 @@ func TestLostCheckpointRemovesNoRecords(t *testing.T) {
 		})
 	}
 }
+
+// A sync can run after a segment was created and before its first batch is written. The checkpoint of that sync does not have it.
+func TestSyncBeforeTheFirstBatchOfASegment(t *testing.T) {
+	f, st := inMemory(t)
+	f.open(small)
+	f.fill(1, 1)
+	f.sync()
+	st.Hook(func(op storetest.Op) error {
+		if op.Kind == "append" && strings.HasSuffix(op.Name, ".log") {
+			_, _, err := f.log.SyncBytes()
+			f.ok(err)
+		}
+		return nil
+	})
+	f.append(build(f, 1<<33, 3, 1, now.UnixMilli(), 60)) // after such a gap, only the checkpoint shows that the segment belongs to the log
+	st.Hook(nil)
+	f.sync()
+	f.dir = dirOf(t, crash(st, false))
+	f.open(small)
+	f.holds(0, f.held...)
+}
