@@ -125,6 +125,5 @@ func (o *opening) readCleaned() error {
 	default:
 		o.cleaned = cleaned{kafka.Offset(binary.BigEndian.Uint64(body)), kafka.Offset(binary.BigEndian.Uint64(body[8:]))}
 	}
-	o.cleaned = o.cleaned.below(o.start, o.end)
-	return nil
+	return o.truncateCleaned() // also in the file, which would otherwise apply to the next records with these offsets
 }
