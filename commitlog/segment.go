@@ -214,7 +214,7 @@ func (l *Log) loadIndex(g *segment, f store.File, st state) error {
 	if g.idx != nil {
 		return nil
 	}
-	if x, err := readIndex(g.dir, g.base, st.sums); err == nil {
+	if x, err := readIndex(g.dir, g.base, g.flushed.sums); err == nil {
 		g.idx = x
 		return nil
 	}
