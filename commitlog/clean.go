@@ -107,6 +107,7 @@ func (r *Rewrite) copy(g *segment, st state, lastSegment bool, edit Edit) error 
 		return err
 	}
 	defer f.release()
+	r.log.opened.touch(g) // so that it is closed again if it is not replaced
 	s := scanner{file: f, end: st.size, chunk: walkChunk}
 	for {
 		at := s.pos

@@ -279,6 +279,7 @@ func (o *opening) trust(st state, sealed bool) error {
 		return nil
 	}
 	again.addTime(x)
+	defer o.opened.touch(g)
 	return o.flushIndex(g, again, *x, durable)
 }
 
