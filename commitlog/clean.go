@@ -115,6 +115,10 @@ func (r *Rewrite) copy(g *segment, st state, lastSegment bool, edit Edit) error 
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
+		var failed *readError
+		if errors.As(err, &failed) {
+			return fmt.Errorf("rewrite segment %s: %w", logName(g.base), err)
+		}
 		if err == nil {
 			err = b.CheckCRC()
 		}

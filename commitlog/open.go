@@ -270,6 +270,10 @@ func (o *opening) trust(st state, sealed bool) error {
 	}
 	defer f.release()
 	again, x, err := o.rescan(f, st)
+	var failed *readError
+	if errors.As(err, &failed) {
+		return fmt.Errorf("rebuild index: %w", err)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: rebuild index: %w", ErrCorrupt, err)
 	}

@@ -1,6 +1,7 @@
 package commitlog_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -109,4 +110,23 @@ func TestFewSealedSegmentsStayOpen(t *testing.T) {
 		}
 		f.holds(0, f.held...)
 	})
+}
+
+// For a corrupt log, the user is told to restore or replace the directory, and a mirror is copied again.
+func TestStoreThatDoesNotRespondIsNotCorrupt(t *testing.T) {
+	f, dir := watched(t)
+	wantAway := func(err error) {
+		t.Helper()
+		if !errors.Is(err, store.ErrAway) || errors.Is(err, commitlog.ErrCorrupt) {
+			t.Errorf("got error %v", err)
+		}
+	}
+	f.open(small)
+	dir.readErr = store.ErrAway
+	_, err := f.log.Rewrite([]kafka.Offset{0}, unchanged)
+	wantAway(err)
+	f.ok(f.log.Close())
+	f.removeIndexes()
+	_, _, err = commitlog.Open(dir, small)
+	wantAway(err)
 }
