@@ -173,14 +173,17 @@ func (l *Log) latestIn(spot spot, in bounds) (TimedOffset, error) {
 			return found, err
 		}
 	}
-	from := in.start
 	if in.start <= v.base {
 		// No batch before a time entry is later than it, and the entry names the first batch with its time.
 		if i := sort.Search(len(v.times), func(i int) bool { return v.base+kafka.Offset(v.times[i].last) >= in.upTo }); i > 0 {
-			from = v.base + kafka.Offset(v.times[i-1].last)
+			entry := v.times[i-1]
+			found, err := v.latestFrom(v.base+kafka.Offset(entry.last), in)
+			if err != nil || found.Timestamp >= entry.ms { // otherwise compaction has emptied that batch
+				return found, err
+			}
 		}
 	}
-	return v.latestFrom(from, in)
+	return v.latestFrom(in.start, in)
 }
 
 // latestFrom finds the largest timestamp from the batch with this offset on.

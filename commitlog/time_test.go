@@ -121,3 +121,15 @@ func TestTimeLookupReadsLittle(t *testing.T) {
 		}
 	}
 }
+
+// A batch that compaction has emptied keeps its timestamp, and the time index has it.
+func TestMaxTimestampIsFoundBeforeAnEmptyBatch(t *testing.T) {
+	f, _ := inMemory(t)
+	f.open(small)
+	f.fill(5, 1)
+	emptied, err := build(f, 15, 1, 1, now.UnixMilli()+1000, 60).Rebuild(nil, batch.NoHorizon)
+	f.ok(err)
+	f.append(emptied)
+	f.append(build(f, 16, 1, 1, now.UnixMilli(), 1900)) // in the next segment
+	f.holds(0, f.held...)
+}
