@@ -157,6 +157,12 @@ func (r *Rewrite) write(b batch.Batch) error {
 }
 
 func (r *Rewrite) flush() error {
+	// On a full volume, the writes of other partitions and of the metadata would fail too.
+	if dir, is := r.log.dir.(store.CopyRoomer); is {
+		if err := dir.RoomForCopy(int64(len(r.buf))); err != nil {
+			return err
+		}
+	}
 	err := r.file.Append(r.buf)
 	r.file.StartWriteback(r.file.Size()-int64(len(r.buf)), r.file.Size())
 	r.buf = r.buf[:0]

@@ -1,8 +1,11 @@
 package commitlog_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/store"
 )
 
 // If new records counted as compacted, their keys would never be read. A tombstone among them would expire, and the older value of
@@ -38,4 +41,28 @@ func TestNewRecordsDoNotCountAsCompacted(t *testing.T) {
 			}
 		})
 	}
+}
+
+// fullDir is on a volume without space for a copy.
+type fullDir struct{ store.Dir }
+
+func (fullDir) RoomForCopy(int64) error { return store.ErrNoRoom }
+
+func TestCompactionDoesNotFillTheVolume(t *testing.T) {
+	f, _ := inMemory(t)
+	f.dir = fullDir{f.dir}
+	f.open(small)
+	f.fill(20, 1)
+	f.sync()
+	_, err := f.log.Rewrite([]kafka.Offset{0}, unchanged)
+	f.wantErr(err, store.ErrNoRoom)
+	infos, err := f.dir.List()
+	f.ok(err)
+	for _, i := range infos {
+		if strings.HasSuffix(i.Name, ".cleaned") {
+			t.Errorf("%s is left", i.Name)
+		}
+	}
+	f.fill(1, 1)
+	f.holds(0, f.held...)
 }

@@ -50,6 +50,13 @@ type Roomer interface {
 	Room(n int64) error
 }
 
+// CopyRoomer is a Dir that knows how much free space its volume has.
+type CopyRoomer interface {
+	// RoomForCopy returns ErrNoRoom if there is no space for n more bytes of a file that will replace others. Such a file can use a
+	// part of the reserved space, because it frees space afterwards.
+	RoomForCopy(n int64) error
+}
+
 // Filer is a Store that knows how many more files this process can open.
 type Filer interface {
 	// OneMoreFile returns ErrNoRoom if another long-lived file would use the descriptors that are reserved for syncs, new segments

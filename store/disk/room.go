@@ -19,8 +19,9 @@ const (
 )
 
 var (
-	_ store.Roomer = (*Store)(nil)
-	_ store.Filer  = (*Store)(nil)
+	_ store.Roomer     = (*Store)(nil)
+	_ store.Filer      = (*Store)(nil)
+	_ store.CopyRoomer = (*Dir)(nil)
 )
 
 // OneMoreFile checks how many descriptors the process has left, and how many more files the volume can hold.
@@ -66,5 +67,17 @@ func (s *Store) Room(n int64) error {
 		return err
 	}
 	s.room.Store(min(free-kept-n, roomAsked))
+	return nil
+}
+
+// RoomForCopy grants half of the reserved space too.
+func (d *Dir) RoomForCopy(n int64) error {
+	total, free, err := d.store.space(d.store.root)
+	if err != nil {
+		return nil //nolint:nilerr // unknown: the write itself will fail
+	}
+	if free-min(roomKept, total/8)/2 < n {
+		return fmt.Errorf("%w: the volume of %s is too full for a copy of a segment. Free or add disk space", store.ErrNoRoom, d.store.root)
+	}
 	return nil
 }

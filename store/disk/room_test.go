@@ -41,6 +41,17 @@ func TestRoomReservesSpaceForMetadata(t *testing.T) {
 	}
 }
 
+func TestCopyLeavesHalfOfTheReservedSpace(t *testing.T) {
+	full := func(string) (int64, int64, error) { return 1 << 40, roomKept, nil }
+	dir := &Dir{store: &Store{space: full}}
+	if err := dir.RoomForCopy(roomKept / 2); err != nil {
+		t.Error(err)
+	}
+	if err := dir.RoomForCopy(roomKept/2 + 1); !errors.Is(err, store.ErrNoRoom) {
+		t.Errorf("a byte more: %v", err)
+	}
+}
+
 func TestRoomReservesInodes(t *testing.T) {
 	s, err := Open(t.TempDir())
 	if err != nil {
