@@ -205,7 +205,7 @@ func (d *Dir) CopyPrefix(from, to string, size int64) error {
 	return nil
 }
 
-// Cut truncates a file: in place if nobody has it open, otherwise by replacing it with a shorter copy.
+// Cut truncates a file: in place if nobody uses it, otherwise by replacing it with a shorter copy.
 func (d *Dir) Cut(name string, size int64) error {
 	path := d.join(name)
 	info, err := os.Stat(path)
@@ -230,26 +230,30 @@ func (d *Dir) Cut(name string, size int64) error {
 	return nil
 }
 
-// truncateUnused truncates a file in place, unless somebody has it open.
+// truncateUnused truncates a file in place, unless somebody has it open or a socket refers to its bytes.
 func (d *Dir) truncateUnused(path string, size int64) (done bool, err error) {
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock() // so that nobody opens it between the check and the truncation
 	if d.store.nodes[path] != nil {
 		return false, nil
 	}
-	return true, truncateInPlace(path, size)
-}
-
-func truncateInPlace(path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return err
+		return false, err
+	}
+	if err := dataSync(f); err != nil { // for pageInUse
+		return false, errors.Join(err, f.Close())
+	}
+	// After sendfile, a socket refers to the pages of the file until the bytes are delivered. A truncation writes zeros into the page
+	// where it cuts, and the consumer would get them (rule T9). That is still better than a full volume.
+	if pageInUse(f, size) && d.RoomForCopy(size) == nil {
+		return false, f.Close()
 	}
 	err = f.Truncate(size)
 	if err == nil {
 		err = f.Sync()
 	}
-	return errors.Join(err, f.Close())
+	return true, errors.Join(err, f.Close())
 }
 
 func truncateByCopy(path string, size int64) error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"os"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -45,6 +46,22 @@ func uncache(f *os.File, from, to int64) {
 	_ = conn.Control(func(fd uintptr) {
 		_ = unix.Fadvise(int(fd), from, to-from, unix.FADV_DONTNEED)
 	})
+}
+
+// pageInUse reports whether the system refuses to release the page at this position of a synced file, as it does while a socket
+// refers to the page.
+func pageInUse(f *os.File, at int64) bool {
+	const blockMax = 4 << 20 // the system releases a block of pages only as a whole
+	uncache(f, max(at-blockMax, 0), at+blockMax)
+	size := os.Getpagesize()
+	page, err := unix.Mmap(int(f.Fd()), at-at%int64(size), size, unix.PROT_READ, unix.MAP_SHARED)
+	if err != nil {
+		return true
+	}
+	defer func() { _ = unix.Munmap(page) }()
+	var cached byte
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&page[0])), uintptr(size), uintptr(unsafe.Pointer(&cached)))
+	return errno != 0 || cached&1 != 0
 }
 
 // lockFile locks a file for this process. The kernel releases the lock when the process ends.
