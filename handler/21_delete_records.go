@@ -3,7 +3,6 @@ package handler
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -45,7 +44,10 @@ func (c *call) trimmable(t *meta.Topic) error {
 	if err := c.readOnly(t); err != nil {
 		return err
 	}
-	if !slices.Contains(strings.Split(c.topicConfig(t, "cleanup.policy"), ","), "delete") {
+	if kafka.IsInternal(t.Name) {
+		return kafka.Errorf(kafka.InvalidTopicException, "Cannot delete records of internal topic %s", t.Name)
+	}
+	if !slices.Contains(elements(c.topicConfig(t, "cleanup.policy")), "delete") {
 		return kafka.Errorf(kafka.PolicyViolation, "Records can be deleted only in topics with cleanup.policy=delete.")
 	}
 	return nil

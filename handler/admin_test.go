@@ -403,3 +403,29 @@ func TestConfigsOfGroupsAndClientMetrics(t *testing.T) {
 		}
 	}
 }
+
+func deleteRecordsRequest(topic string) *kmsg.DeleteRecordsRequest {
+	rq := kmsg.NewPtrDeleteRecordsRequest()
+	rq.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}
+	return rq
+}
+
+func TestWhichTopicsAllowDeleteRecords(t *testing.T) {
+	w := newFullWorld(t).serve()
+	c := w.dial()
+	for _, tc := range []struct {
+		topic, policy string
+		want          kafka.ErrorCode
+	}{
+		{"both", "compact,delete", kafka.None},
+		{"spaces", "compact, delete", kafka.None},
+		{"compacted", "compact", kafka.PolicyViolation},
+		{kafka.TransactionStateTopic, "compact,delete", kafka.InvalidTopicException},
+	} {
+		w.make(tc.topic, 1, map[string]string{"cleanup.policy": tc.policy})
+		resp := ask[*kmsg.DeleteRecordsResponse](c, 2, deleteRecordsRequest(tc.topic))
+		if got := kafka.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode); got != tc.want {
+			t.Errorf("%s: %v, want %v", tc.topic, got, tc.want)
+		}
+	}
+}
