@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -57,5 +58,15 @@ func TestCutDoesNotChangeBytesInASocket(t *testing.T) {
 	ok(t, err)
 	if !bytes.Equal(got, old) {
 		t.Errorf("the consumer got %d new bytes and %d zeros", bytes.Count(got, []byte("n")), bytes.Count(got, []byte{0}))
+	}
+}
+
+// The copy can be as large as a segment, and nothing else would remove it.
+func TestCutRemovesTheCopyOfAnInterruptedCut(t *testing.T) {
+	dir, path := withFile(t, []byte("abcdef"))
+	ok(t, os.WriteFile(path+".tmp", []byte("ab"), 0o644))
+	ok(t, dir.Cut("a.log", 3))
+	if _, err := os.Stat(path + ".tmp"); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the copy is left: %v", err)
 	}
 }

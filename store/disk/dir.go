@@ -215,6 +215,10 @@ func (d *Dir) Cut(name string, size int64) error {
 	if info.Size() < size {
 		return fmt.Errorf("truncate file: %s has %d bytes, not %d", name, info.Size(), size)
 	}
+	// A crash can have left the copy of an earlier Cut, which can be as large as a segment.
+	if err := os.Remove(path + tempSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("truncate file: %w", err)
+	}
 	done, err := d.truncateUnused(path, size)
 	if err == nil && !done {
 		if err = truncateByCopy(path, size); err == nil {
