@@ -85,6 +85,10 @@ func (c *call) createTopic(ctx context.Context, in *kmsg.CreateTopicsRequestTopi
 	if err != nil {
 		return nil, err
 	}
+	// As in Kafka, this comes before the settings and the quota. Applications that create their topics at each start ignore only this error.
+	if len(mirror) == 0 && c.Topics.ByName(in.Topic) != nil {
+		return nil, kafka.Errorf(kafka.TopicAlreadyExists, "Topic '%s' already exists.", in.Topic)
+	}
 	if err := invalidConfigs(config.Topic.Check(configs)); err != nil {
 		return nil, err
 	}

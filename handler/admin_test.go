@@ -429,3 +429,22 @@ func TestWhichTopicsAllowDeleteRecords(t *testing.T) {
 		}
 	}
 }
+
+// Applications create their topics at each start, and ignore only TOPIC_ALREADY_EXISTS. After a failover, they send the settings for
+// the source cluster.
+func TestAnExistingTopicIsReportedBeforeItsSettings(t *testing.T) {
+	q := &fakeQuotas{strict: true}
+	w := newFullWorld(t, func(_ *world, d *Deps) { d.Quotas = q }).serve()
+	w.make("t", 1, nil)
+	c := w.dial()
+	for name, topic := range map[string]kmsg.CreateTopicsRequestTopic{
+		"more replicas than brokers": newTopic("t", 1, 3),
+		"unknown broker":             assigned("t", map[int32][]int32{0: {7}}),
+		"unknown config":             configured(newTopic("t", 1, 1), "nope", "1"),
+		"over the quota":             newTopic("t", 1, 1),
+	} {
+		if got := kafka.ErrorCode(create(c, 7, false, topic)[0].ErrorCode); got != kafka.TopicAlreadyExists {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
