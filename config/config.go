@@ -173,7 +173,21 @@ func (t *Table) unknown(name string) string {
 
 // Check returns all errors in the values: unknown names with the most similar known one, wrong types and values that are not
 // allowed. The error has the type Faults and one line for each error. It is nil if there are none.
-func (t *Table) Check(set map[string]string) error {
+func (t *Table) Check(set map[string]string) error { return t.check(set, t.Values(set), nil) }
+
+// CheckChange is Check for one of several layers. before and after have all layers, with the old and the new values of this one. A
+// conflict between values that exists already is not an error, because it would prevent changes of all other configs.
+func (t *Table) CheckChange(set map[string]string, before, after Values) error {
+	var existing []string
+	for _, r := range t.rules {
+		_, text := r(before)
+		existing = append(existing, text)
+	}
+	return t.check(set, after, existing)
+}
+
+// check checks each value of set, and then the rules with v. It leaves out the errors of rules that are in ignored.
+func (t *Table) check(set map[string]string, v Values, ignored []string) error {
 	var faults Faults
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		if f := t.checkOne(name, set[name]); f != nil {
@@ -181,9 +195,8 @@ func (t *Table) Check(set map[string]string) error {
 		}
 	}
 	if len(faults) == 0 {
-		v := t.Values(set)
 		for _, r := range t.rules {
-			if key, text := r(v); text != "" {
+			if key, text := r(v); text != "" && !slices.Contains(ignored, text) {
 				faults = append(faults, Fault{Key: key, Text: text})
 			}
 		}

@@ -152,12 +152,19 @@ func (s *Server) changeBroker(ctx context.Context, name string, validateOnly boo
 	if err := s.brokerResource(name); err != nil {
 		return err
 	}
+	node, cluster, static := s.Configs.Broker()
+	with := func(set map[string]string) config.Values {
+		if name == "" {
+			return config.Broker.Values(node, set, static)
+		}
+		return config.Broker.Values(set, cluster, static)
+	}
 	return s.Configs.UpdateBroker(ctx, name, func(old map[string]string) (map[string]string, error) {
 		wanted, err := change(maps.Clone(old))
 		if err != nil {
 			return nil, err
 		}
-		if err := invalidConfigs(config.Broker.Check(wanted)); err != nil {
+		if err := invalidConfigs(config.Broker.CheckChange(wanted, with(old), with(wanted))); err != nil {
 			return nil, err
 		}
 		changed := differing(old, wanted)

@@ -448,3 +448,34 @@ func TestAnExistingTopicIsReportedBeforeItsSettings(t *testing.T) {
 		}
 	}
 }
+
+// A rule about several configs uses their effective values, wherever they were set.
+func TestRulesUseTheConfigsOfTheBroker(t *testing.T) {
+	w := newFullWorld(t)
+	w.static = map[string]string{
+		"group.consumer.min.session.timeout.ms": "1000", "group.consumer.min.heartbeat.interval.ms": "100",
+		"group.consumer.heartbeat.interval.ms": "500", "log.cleaner.max.compaction.lag.ms": "1000",
+	}
+	w.node = map[string]string{"log.cleaner.min.compaction.lag.ms": "2000"} // stored before the file was changed
+	c := w.serve().dial()
+	const group = kmsg.ConfigResourceTypeGroupConfig
+	for _, row := range []struct {
+		kind             kmsg.ConfigResourceType
+		name, key, value string
+		want             kafka.ErrorCode
+	}{
+		{brokerKind, "1", "hawser.broker.drain", "true", kafka.None},
+		{brokerKind, "1", "log.cleaner.min.compaction.lag.ms", "3000", kafka.InvalidConfig},
+		{brokerKind, "1", "log.cleaner.min.compaction.lag.ms", "1000", kafka.None},
+		{brokerKind, "", "log.cleaner.max.compaction.lag.ms", "500", kafka.InvalidConfig},
+		{brokerKind, "", "group.consumer.session.timeout.ms", "10000", kafka.None},
+		{brokerKind, "1", "group.consumer.session.timeout.ms", "9000", kafka.None},
+		{brokerKind, "1", "group.consumer.session.timeout.ms", "900", kafka.InvalidConfig},
+		{group, "g", "consumer.session.timeout.ms", "3000", kafka.None},
+		{group, "h", "consumer.heartbeat.interval.ms", "12000", kafka.InvalidConfig},
+	} {
+		if got := kafka.ErrorCode(alter(c, row.kind, row.name, 0, row.key, row.value).ErrorCode); got != row.want {
+			t.Errorf("%v %q %s=%s: %v, want %v", row.kind, row.name, row.key, row.value, got, row.want)
+		}
+	}
+}

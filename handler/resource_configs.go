@@ -97,7 +97,7 @@ func (c *call) alterNamed(ctx context.Context, r resource, validateOnly bool, ch
 		if err != nil {
 			return nil, err
 		}
-		if err := c.checkNamed(r.kind, wanted); err != nil {
+		if err := c.checkNamed(r.kind, old, wanted); err != nil {
 			return nil, err
 		}
 		if validateOnly {
@@ -107,8 +107,12 @@ func (c *call) alterNamed(ctx context.Context, r resource, validateOnly bool, ch
 	})
 }
 
-func (c *call) checkNamed(kind kmsg.ConfigResourceType, wanted map[string]string) error {
-	err := invalidConfigs(tableOf(kind).Check(wanted))
+func (c *call) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string]string) error {
+	configs, defaults := tableOf(kind), map[string]string{}
+	for _, key := range configs.Keys() {
+		defaults[key.Name] = c.brokerDefault(key)
+	}
+	err := invalidConfigs(configs.CheckChange(wanted, configs.Values(old, defaults), configs.Values(wanted, defaults)))
 	if err != nil && kind == kmsg.ConfigResourceTypeClientMetrics && !strings.Contains(err.Error(), "matching pattern") {
 		return kafka.Errorf(kafka.InvalidRequest, "%s", *kafka.MessageOf(err))
 	}

@@ -32,6 +32,7 @@ type world struct {
 	topics  map[string]*meta.Topic
 	node    map[string]string
 	cluster map[string]string
+	static  map[string]string
 	named   map[resource]map[string]string // of groups and client metrics
 	lastID  kafka.ProducerID
 	open    func(*meta.Topic) error // opens a topic's partitions; nil: none are ever open
@@ -180,7 +181,7 @@ type worldConfigs struct{ w *world }
 func (cs worldConfigs) Broker() (node, cluster, static map[string]string) {
 	cs.w.mu.Lock()
 	defer cs.w.mu.Unlock()
-	return cs.w.node, cs.w.cluster, map[string]string{}
+	return cs.w.node, cs.w.cluster, cs.w.static
 }
 
 func (cs worldConfigs) CheckBroker(string, map[string]string) error { return nil }
