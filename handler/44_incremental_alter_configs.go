@@ -122,6 +122,9 @@ func applyOps(set map[string]string, ops []configOp, table *config.Table, inEffe
 			if !ok {
 				now = inEffect(op.Name)
 			}
+			if !ok && now == "" {
+				now = inEffect(key.Name) // a listener without its own value has that of the broker
+			}
 			set[op.Name] = changeList(now, *op.Value, op.Op)
 		default:
 			return nil, kafka.Errorf(kafka.InvalidRequest, "Unknown operation %d on config %s.", op.Op, op.Name)

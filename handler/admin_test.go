@@ -479,3 +479,19 @@ func TestRulesUseTheConfigsOfTheBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestDynamicConfigsOfAListener(t *testing.T) {
+	w := newWorld(t, nil)
+	w.static = map[string]string{"sasl.enabled.mechanisms": "PLAIN"}
+	c := w.serve().dial()
+	const mechanisms, limit = "listener.name.plaintext.sasl.enabled.mechanisms", "listener.name.plaintext.max.connections"
+	alter(c, brokerKind, "1", kmsg.IncrementalAlterConfigOpAppend, mechanisms, "SCRAM-SHA-512")
+	if got := *only(t, describe(c, brokerKind, "1", mechanisms)).Value; got != "PLAIN,SCRAM-SHA-512" {
+		t.Errorf("the listener has the mechanisms %s", got)
+	}
+	// kafka-configs deletes only the configs that it finds in this response.
+	alter(c, brokerKind, "", kmsg.IncrementalAlterConfigOpSet, limit, "100")
+	if got := only(t, describe(c, brokerKind, "")); got.Name != limit || *got.Value != "100" {
+		t.Errorf("the default of all brokers: %+v", got)
+	}
+}

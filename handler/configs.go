@@ -112,7 +112,7 @@ func (s *Server) brokerEntries() []entry {
 func (s *Server) clusterEntries() []entry {
 	_, cluster, _ := s.Configs.Broker()
 	var list []entry
-	for _, key := range config.Broker.Keys() {
+	for _, key := range config.Broker.KeysOf(cluster) {
 		if value, ok := cluster[key.Name]; ok {
 			list = append(list, entryOf(key, []synonym{{key.Name, &value, kmsg.ConfigSourceDynamicDefaultBrokerConfig}}))
 		}

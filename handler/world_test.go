@@ -187,14 +187,15 @@ func (cs worldConfigs) Broker() (node, cluster, static map[string]string) {
 func (cs worldConfigs) CheckBroker(string, map[string]string) error { return nil }
 
 func (cs worldConfigs) UpdateBroker(_ context.Context, entity string, change func(map[string]string) (map[string]string, error)) error {
-	cs.w.mu.Lock()
-	defer cs.w.mu.Unlock()
+	old, cluster, _ := cs.Broker()
 	layer := &cs.w.node
 	if entity == "" {
-		layer = &cs.w.cluster
+		old, layer = cluster, &cs.w.cluster
 	}
-	wanted, err := change(*layer)
+	wanted, err := change(old) // it may read the configs
 	if err == nil {
+		cs.w.mu.Lock()
+		defer cs.w.mu.Unlock()
 		*layer = wanted
 	}
 	return err
