@@ -109,6 +109,7 @@ func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 			o.Users = append(o.Users, u.Name)
 		}
 	case *kmsg.AlterClientQuotasRequest:
+		o.DryRun = rq.ValidateOnly
 		for _, entry := range rq.Entries {
 			for _, part := range entry.Entity {
 				o.Users = append(o.Users, part.Type+" "+textOr(part.Name))
@@ -217,6 +218,39 @@ func failuresOf(resp kmsg.Response, o *event.AuditEntry) []failedName {
 		for _, e := range resp.Entries {
 			note("", e.ErrorCode, e.ErrorMessage)
 		}
+	default:
+		notePartitions(resp, note)
 	}
 	return fails
+}
+
+// notePartitions passes on the error codes of a response that has a result for each partition.
+func notePartitions(resp kmsg.Response, note func(name string, code int16, text *string)) {
+	name := func(topic string, number int32) string {
+		return kafka.TopicPartition{Topic: topic, Partition: number}.String()
+	}
+	switch resp := resp.(type) {
+	case *kmsg.DeleteRecordsResponse:
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				note(name(t.Topic, p.Partition), p.ErrorCode, nil)
+			}
+		}
+	case *kmsg.OffsetDeleteResponse:
+		note("", resp.ErrorCode, nil)
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				note(name(t.Topic, p.Partition), p.ErrorCode, nil)
+			}
+		}
+	case *kmsg.AlterPartitionAssignmentsResponse:
+		note("", resp.ErrorCode, resp.ErrorMessage)
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				note(name(t.Topic, p.Partition), p.ErrorCode, p.ErrorMessage)
+			}
+		}
+	case *kmsg.ElectLeadersResponse: // partitions that the request names are never changed
+		note("", resp.ErrorCode, nil)
+	}
 }
