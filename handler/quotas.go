@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/quota"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,13 +23,20 @@ func waits(key int16) bool {
 		kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterClientQuotas, kmsg.AlterUserSCRAMCredentials:
 		return true
 	}
-	return false
+	return key > kmsg.MaxKey // the private APIs wait for metadata, for other clusters, or until a connection is needed
+}
+
+// fromBroker reports whether another broker of the cluster has sent the request. It is not throttled, because all
+// clients of that broker would wait.
+func (c *call) fromBroker(key int16) bool {
+	between := key == peers.CallKey || key == kmsg.WriteTxnMarkers.Int16() || key == kmsg.AddPartitionsToTxn.Int16() && c.version >= 4
+	return between && c.clusterAllowed(kmsg.ACLOperationClusterAction)
 }
 
 // charge counts a request for the quotas. It returns how long the client must wait, and writes this into the response. If several
 // quotas are exceeded, the longest time applies. resp is nil if there is no response.
 func (c *call) charge(row *api, resp kmsg.Response) time.Duration {
-	if c.Quotas == nil || c.from.Principal == "" {
+	if c.Quotas == nil || c.from.Principal == "" || c.fromBroker(row.key) {
 		return 0
 	}
 	rest := c.resting

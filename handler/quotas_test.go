@@ -1,12 +1,17 @@
 package handler
 
 import (
+	"context"
+	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/quota"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -214,5 +219,53 @@ func TestAcceptingIsPaced(t *testing.T) {
 	}
 	if got := time.Since(begun); got < 150*time.Millisecond {
 		t.Errorf("8 connections at 20 a second were taken in %v", got)
+	}
+}
+
+// workedQuotas passes on the time that is counted for each request.
+type workedQuotas struct {
+	fakeQuotas
+	busy chan time.Duration
+}
+
+func (q *workedQuotas) Worked(_, _ string, busy time.Duration) time.Duration {
+	q.busy <- busy
+	return 0
+}
+
+// slowPeers responds after a wait.
+type slowPeers struct{ echo }
+
+func (*slowPeers) Connect(context.Context, string, *peer.Request) ([]byte, func(net.Conn, error), error) {
+	<-time.After(5 * waitingMax)
+	return nil, nil, nil
+}
+
+// emptyTxn responds to the requests that brokers send to each other for transactions.
+type emptyTxn struct{ Transactions }
+
+func (emptyTxn) WriteTxnMarkers(context.Context, *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
+	return kmsg.NewPtrWriteTxnMarkersResponse()
+}
+
+func (emptyTxn) AddPartitionsToTxn(context.Context, group.Client, *kmsg.AddPartitionsToTxnRequest) *kmsg.AddPartitionsToTxnResponse {
+	return kmsg.NewPtrAddPartitionsToTxnResponse()
+}
+
+// A default request_percentage also matches the users of brokers and links, whose requests can wait for a long time.
+func TestRequestsOfBrokersAndLinksDoNotUseUpTheRequestQuota(t *testing.T) {
+	q := &workedQuotas{busy: make(chan time.Duration, 4)}
+	c := newWorld(t, func(_ *world, d *Deps) {
+		d.Quotas, d.Peers, d.Calls, d.Transactions = q, &slowPeers{}, peers.Methods{}, emptyTxn{}
+	}).serve().dial()
+	ask[kmsg.Response](c, 0, connectRequest(peer.Offer))
+	if busy := <-q.busy; busy > waitingMax {
+		t.Errorf("the wait of a link counts as %v of work", busy)
+	}
+	ask[kmsg.Response](c, 0, &peers.Request{Cluster: testCluster, Node: testNode, Method: "any"})
+	ask[kmsg.Response](c, 1, kmsg.NewPtrWriteTxnMarkersRequest())
+	ask[kmsg.Response](c, 4, kmsg.NewPtrAddPartitionsToTxnRequest())
+	if n := len(q.busy); n > 0 {
+		t.Errorf("%d requests of another broker count for the quota", n)
 	}
 }
