@@ -57,6 +57,8 @@ func (c *call) growTopic(ctx context.Context, in *kmsg.CreatePartitionsRequestTo
 			t.Name, t.Partitions, in.Count)
 	case more > createPartitionsMax:
 		return kafka.Errorf(kafka.InvalidPartitions, "At most %d partitions can be added at once.", createPartitionsMax)
+	case in.Count > createPartitionsMax: // Grow checks this too, but validate_only does not call it
+		return kafka.Errorf(kafka.InvalidPartitions, "A topic can have at most %d partitions, not %d. Use several topics.", createPartitionsMax, in.Count)
 	case in.Assignment != nil && int64(len(in.Assignment)) != more:
 		return kafka.Errorf(kafka.InvalidReplicaAssignment,
 			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", more, len(in.Assignment))

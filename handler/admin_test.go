@@ -177,6 +177,8 @@ func TestCreatePartitions(t *testing.T) {
 		{"t", 2, false, kafka.InvalidPartitions, 3},
 		{"t", -5, false, kafka.InvalidPartitions, 3},
 		{"t", 1 << 30, false, kafka.InvalidPartitions, 3},
+		{"t", 10_001, true, kafka.InvalidPartitions, 3},
+		{"t", 10_000, true, kafka.None, 3},
 		{"t", 5, true, kafka.None, 3},
 		{"t", 5, false, kafka.None, 5},
 	} {
