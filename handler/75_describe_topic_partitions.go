@@ -37,6 +37,7 @@ func describeTopicPartitions(_ context.Context, c *call, rq *kmsg.DescribeTopicP
 	room := max(1, min(rq.ResponsePartitionLimit, c.Settings.MetadataPage)) // with a limit of 0 the cursor would never move
 	for _, name := range names {
 		if all && !c.topicAllowed(kmsg.ACLOperationDescribe, name) {
+			from = 0
 			continue
 		}
 		if room <= 0 {

@@ -269,3 +269,15 @@ func TestEndsHoldWhatWasAcknowledged(t *testing.T) {
 		}
 	}
 }
+
+// The client can lose the permission for the topic of its cursor between two pages.
+func TestACursorAppliesOnlyToItsOwnTopic(t *testing.T) {
+	w := newFullWorld(t, func(_ *world, d *Deps) { d.Authorizer = rights{"DESCRIBE b"} }).serve()
+	w.make("a", 2, nil)
+	w.make("b", 2, nil)
+	rq := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	rq.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: "a", Partition: 1}
+	if resp := ask[*kmsg.DescribeTopicPartitionsResponse](w.dial(), 0, rq); len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 2 {
+		t.Errorf("%+v", resp.Topics)
+	}
+}
