@@ -315,6 +315,14 @@ func TestBrokerListeners(t *testing.T) {
 	}
 }
 
+func TestAListenerCanTurnOffTheCheckOfHostNames(t *testing.T) {
+	const name = "ssl.endpoint.identification.algorithm"
+	v := config.Broker.Values(map[string]string{"listener.name.internal." + name: ""})
+	if own, other := v.ListenerText("INTERNAL", "", name), v.ListenerText("EXTERNAL", "", name); own != "" || other != "https" {
+		t.Errorf("the listener has %q, and another one %q", own, other)
+	}
+}
+
 func TestACLFilters(t *testing.T) {
 	acl := config.ACL{ResourceType: "TOPIC", PatternType: "PREFIXED", Name: "pay", Operation: "READ", Permission: "ALLOW", Principal: "User:a", Host: "*"}
 	for _, c := range []struct {

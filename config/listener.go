@@ -44,7 +44,8 @@ func (v Values) ListenerText(listener, mechanism, name string) string {
 			return text
 		}
 	}
-	if text := v.layered(of + name); text != "" {
+	// An empty value counts as unset, except where it turns the check of host names off.
+	if text, set := v.OfListener(listener, name); text != "" || set && name == "ssl.endpoint.identification.algorithm" {
 		return text
 	}
 	return v.Text(name)
