@@ -185,9 +185,14 @@ func TestGroupsOfEveryKind(t *testing.T) {
 	if kinds := groupKinds(t, w.source); kinds[topic+"-classic"] != "classic Stable" || kinds[topic+"-consumer"] != "consumer Stable" || !strings.HasSuffix(kinds[topic+"-empty"], "Empty") {
 		t.Errorf("at the source the groups are %v", kinds)
 	}
-	for i, group := range []string{topic + "-classic", topic + "-consumer", topic + "-assigned", topic + "-empty"} {
+	groups := []string{topic + "-classic", topic + "-consumer", topic + "-assigned", topic + "-empty"}
+	for i, group := range groups {
+		waitCommitted(t, w.mirror, group, topic, int64(10*(i+1)))
+	}
+	// Otherwise, the link replaces the offsets of a group between two members.
+	w.h.alter("east", map[string]string{"consumer.offset.sync.enable": "false"})
+	for i, group := range groups {
 		at := int64(10 * (i + 1))
-		waitCommitted(t, w.mirror, group, topic, at)
 		for _, options := range [][]kgo.Opt{nil, {kgo.ServerSideBalancer()}, nil} {
 			m := member(w.h.Kafka, group, options...)
 			takes(m, at, 5)
