@@ -316,7 +316,8 @@ func (c *cleaning) rewrite(f *retain.Filter, group []retain.Segment) error {
 }
 
 // finish stores how far the log was compacted. Aborted transactions below to have no records left, so readers need not know them.
-// This must be on disk before a later compaction removes their markers (Facts.Aborted). It needs the transition lock.
+// This must be on disk before a later compaction removes their markers (Facts.Aborted). Older snapshots must also go if nothing was
+// aborted: a transaction that is open in one of them would never end without its marker. It needs the transition lock.
 func (c *cleaning) finish(to kafka.Offset) error {
 	p := c.p
 	p.syncing.Lock()
@@ -335,11 +336,9 @@ func (c *cleaning) finish(to kafka.Offset) error {
 	p.marks.mu.Unlock()
 	end, content := p.derived.end, p.derived.encode()
 	p.mu.Unlock()
-	if dropped > 0 {
-		c.done.AbortedDropped += dropped
-		if err := p.replaceSnapshots(end, content); err != nil {
-			return err
-		}
+	c.done.AbortedDropped += dropped
+	if err := p.replaceSnapshots(end, content); err != nil {
+		return err
 	}
 	return p.log.EndCleaning(to)
 }

@@ -654,3 +654,22 @@ func (b *bed) newestAre(seed uint64, truth map[string]record) {
 		}
 	}
 }
+
+// TestCompactionReplacesOlderSnapshots has a snapshot with an open transaction. Compaction then removes the marker that committed it.
+func TestCompactionReplacesOlderSnapshots(t *testing.T) {
+	b := newBedOver(t, meta.RoleOpen, 1, storetest.NewMemory())
+	b.compacting(150)
+	id := ownID(1)
+	b.put(batch.Spec{ProducerID: id, Transactional: true}, kv{"a", "first"})
+	b.p(0).wantSnapshot()
+	b.reopen()
+	b.must(errOf(b.p(0).AppendMarker(t.Context(), id, 1, batch.Commit, 0))) // with the next epoch, as in KIP-890
+	for i := range 3 {
+		for range 3 {
+			b.put(batch.Spec{}, kv{"a", fmt.Sprint(i)})
+		}
+		b.compact()
+	}
+	b.reopen()
+	wantOffsets(t, b.p(0), 0, 11, 11, 11)
+}
