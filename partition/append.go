@@ -218,6 +218,9 @@ func (p *Partition) appendOwn(b batch.Batch, g *guard) (Appended, error) {
 	if err != nil {
 		return Appended{}, err
 	}
+	if err := p.checkFirstBatch(b); err != nil {
+		return Appended{}, err
+	}
 	if repeated != nil {
 		result.Base, result.Next, result.Duplicate = repeated.base, repeated.lastOffset+1, true
 		if b.IsLogAppendTime() { // as it would be stored now
@@ -238,6 +241,28 @@ func (p *Partition) appendOwn(b batch.Batch, g *guard) (Appended, error) {
 	p.grown()
 	result.Base, result.Next = b.BaseOffset(), b.NextOffset()
 	return result, nil
+}
+
+// checkFirstBatch rejects the batch of an unknown producer once, unless its sequence number is 0. An earlier batch may just have been
+// rejected, for example while the partition was opened, and could never be appended after this one. Producers retry in order, so the
+// earlier batch then comes first. If there is none, because the partition has forgotten the producer, the retry is accepted. Producers
+// of another cluster continue immediately (rule P1). It needs mu.
+func (p *Partition) checkFirstBatch(b batch.Batch) error {
+	id, first := b.ProducerID(), b.BaseSequence()
+	if isForeign(id, p.owner.cfg.ProducerPrefix) {
+		return nil
+	}
+	if first <= p.sentBack[id] || p.derived.byID[id] != nil {
+		delete(p.sentBack, id)
+		return nil
+	}
+	if p.sentBack == nil || len(p.sentBack) >= producersMax {
+		p.sentBack = map[kafka.ProducerID]int32{}
+	}
+	p.sentBack[id] = first
+	// Not OUT_OF_ORDER_SEQUENCE_NUMBER, which is fatal for some clients if there is no earlier batch.
+	return kafka.Errorf(kafka.NotEnoughReplicas,
+		"Partition %s has no batch of producer %d before sequence number %d. Send all unacknowledged batches again, in order.", p.name, id, first)
 }
 
 // write appends to the log. It needs mu. After a failed write, the log accepts nothing until it is opened again.

@@ -374,7 +374,9 @@ func TestSnapshotBelowTheLogStartIsNotUsed(t *testing.T) {
 	b.store = crashed
 	b.open()
 	wantOffsets(t, b.p(0), 5, 5, 5, 5)
-	b.produce(0, made{id: y, sequence: 3})
+	next := made{id: y, sequence: 3}
+	wantCode(t, errOf(b.p(0).Append(t.Context(), batch.Batches(next.build(t)), nil)), kafka.NotEnoughReplicas) // y is unknown
+	b.produce(0, next)
 	wantOffsets(t, b.p(0), 5, 6, 6, 6)
 }
 

@@ -61,6 +61,8 @@ type Partition struct {
 	newEpoch bool
 	// guards has the producers whose transaction is being confirmed. A marker breaks the guard.
 	guards map[kafka.ProducerID]*guard
+	// sentBack has the highest sequence number that checkFirstBatch has rejected, for producers that are still unknown.
+	sentBack map[kafka.ProducerID]int32
 	// unsaved is the number of bytes appended since the last snapshot.
 	unsaved int64
 	// snapshotDue is the number of these bytes at which the next snapshot is written.
