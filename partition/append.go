@@ -369,7 +369,7 @@ func (p *Partition) appendMarker(id kafka.ProducerID, epoch int16, marker batch.
 			"Epoch of producer %d is %d, which is smaller than the last seen epoch %d.", id, epoch, s.epoch)
 	}
 	// Coordinator epochs can be compared only within one cluster (rule P4).
-	if coordinatorEpoch < s.coordinatorEpoch && !isForeign(id, p.owner.cfg.ProducerPrefix) && p.Entry().Stop == nil {
+	if coordinatorEpoch < s.coordinatorEpoch && !isForeign(id, p.owner.cfg.ProducerPrefix) {
 		return Appended{}, false, kafka.Errorf(kafka.TransactionCoordinatorFenced,
 			"Invalid coordinator epoch %d for producer %d. The last one was %d.", coordinatorEpoch, id, s.coordinatorEpoch)
 	}

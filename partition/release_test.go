@@ -85,3 +85,15 @@ func TestLateMarkerOfAReplacedCoordinator(t *testing.T) {
 		})
 	}
 }
+
+// TestLateMarkerAfterAFailover checks that a topic that was a mirror also rejects the marker of a replaced coordinator.
+func TestLateMarkerAfterAFailover(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	b.must(b.stop())
+	id := ownID(1)
+	b.produce(0, made{id: id, txn: true})
+	b.must(errOf(b.p(0).AppendMarker(t.Context(), id, 0, batch.Commit, 5)))
+	b.produce(0, made{id: id, txn: true, sequence: 1})
+	wantCode(t, errOf(b.p(0).AppendMarker(t.Context(), id, 0, batch.Commit, 4)), kafka.TransactionCoordinatorFenced)
+	wantOffsets(t, b.p(0), 0, 2, 3, 3)
+}
