@@ -126,8 +126,8 @@ func storeTransitions(s *storer, transitions []*transition) {
 // stopAppends stops appends of producers and fetchers. Appends that were running are in the log when it returns.
 func (p *Partition) stopAppends() {
 	p.mu.Lock()
+	defer p.mu.Unlock() // producers check frozen with mu, so none of them is between its check and its write
 	p.shut = true
-	p.mu.Unlock()
 	p.marks.mu.Lock()
 	p.marks.frozen = true
 	p.marks.mu.Unlock()
