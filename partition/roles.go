@@ -107,6 +107,7 @@ type truncation struct {
 	visible bool         // consumers may have read the removed records
 	whole   bool         // the cleaner has used the removed records, so the partition is emptied
 	last    kafka.LeaderEpoch
+	epoch   kafka.LeaderEpoch // published when it was planned
 	entry   meta.Cut
 }
 
@@ -119,7 +120,7 @@ func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
 	if offset < 0 {
 		return truncation{}, kafka.Errorf(kafka.InvalidRequest, "Partition %s cannot be truncated to offset %d.", p.name, offset)
 	}
-	c := truncation{at: offset, logEnd: marks.LogEnd, visible: offset < marks.HighWatermark, last: p.log.LastEpoch()}
+	c := truncation{at: offset, logEnd: marks.LogEnd, visible: offset < marks.HighWatermark, last: p.log.LastEpoch(), epoch: marks.Epoch}
 	if c.at > marks.LogStart {
 		var err error
 		if c.at, err = p.endBelow(c.at); err != nil {
@@ -167,10 +168,12 @@ func (c truncation) apply(now meta.Partition) meta.Partition {
 	now.Generation++
 	at := c.at
 	now.Cutting = &at
-	if c.visible && !plantEpochNotRaised {
+	// The reconciler may have published an epoch since the plan, and so shown more records.
+	visible := c.visible || now.Epoch > c.epoch
+	if visible && !plantEpochNotRaised {
 		now.Epoch = max(now.Epoch, c.last) + 1
 	}
-	if c.visible {
+	if visible {
 		now.Truncations++
 		now.Cuts = addCut(now.Cuts, c.entry)
 	}

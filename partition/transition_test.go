@@ -32,3 +32,31 @@ func hasWriter(mu *sync.RWMutex) bool {
 	mu.RUnlock()
 	return false
 }
+
+// TestEpochIsPublishedDuringATruncation shows records to consumers after their truncation was planned (rule E2).
+func TestEpochIsPublishedDuringATruncation(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	p := b.p(0)
+	b.mustMirror(0, made{epoch: 12}.build(t))
+	storing, slow := make(chan struct{}), make(chan struct{})
+	b.stream.mu.Lock()
+	b.stream.before = sync.OnceFunc(func() {
+		close(storing)
+		<-slow
+	})
+	b.stream.mu.Unlock()
+	b.must(b.mirror(0, made{base: 1, epoch: 13}.build(t)))
+	<-storing
+	done := make(chan error)
+	go func() { done <- errOf(p.TruncateMirror(t.Context(), 1, 1, "test")) }()
+	eventually.True(t, "the truncation waits for the stream", func() bool {
+		b.storer.mu.Lock()
+		defer b.storer.mu.Unlock()
+		return len(b.storer.queue) > 0
+	})
+	close(slow)
+	b.must(<-done)
+	if entry := p.Entry(); entry.Epoch != 14 || len(entry.Cuts) != 1 {
+		t.Errorf("consumers cannot notice the truncation: epoch %d, truncations %v", entry.Epoch, entry.Cuts)
+	}
+}
