@@ -299,6 +299,7 @@ func (o *Owner) DropCopy(ctx context.Context, topic, copied kafka.TopicID, parti
 
 func (o *Owner) dropCopy(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID) error {
 	at := kafka.PartitionID{Topic: copied, Partition: id.Partition}
+	defer o.changing(copied)() // before the transition lock, as in Close and Delete
 	if p := o.Get(id); p != nil {
 		if err := p.lockTransition(ctx); err != nil {
 			return err
@@ -313,7 +314,6 @@ func (o *Owner) dropCopy(ctx context.Context, id kafka.PartitionID, copied kafka
 	} else if o.cfg.Life != 0 && o.Get(at) == nil {
 		return nil // the directory may be the log of a partition that is moving between brokers
 	}
-	defer o.changing(copied)()
 	o.mu.Lock()
 	c := o.partitions[at]
 	delete(o.partitions, at)

@@ -1,10 +1,12 @@
 package partition
 
 import (
+	"context"
 	"sync"
 	"testing"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -58,5 +60,35 @@ func TestEpochIsPublishedDuringATruncation(t *testing.T) {
 	b.must(<-done)
 	if entry := p.Entry(); entry.Epoch != 14 || len(entry.Cuts) != 1 {
 		t.Errorf("consumers cannot notice the truncation: epoch %d, truncations %v", entry.Epoch, entry.Cuts)
+	}
+}
+
+// waitedFor is a context that reports when a caller begins to wait.
+type waitedFor struct {
+	context.Context
+	waits func()
+}
+
+func (c waitedFor) Done() <-chan struct{} {
+	c.waits()
+	return c.Context.Done()
+}
+
+// TestCopyIsDroppedWhileTheOwnerCloses lets both calls wait for the same transition.
+func TestCopyIsDroppedWhileTheOwnerCloses(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	b.beginCopy(copyID)
+	p, waits, done := b.p(0), make(chan struct{}), make(chan error, 2)
+	b.must(p.lockTransition(t.Context()))
+	ctx := waitedFor{t.Context(), sync.OnceFunc(func() { close(waits) })}
+	go func() { done <- b.DropCopy(ctx, b.topic.ID, copyID, 1) }()
+	<-waits
+	go func() { done <- b.Owner.Close() }()
+	eventually.True(t, "Close has begun", func() bool { return hasWriter(&b.busy) })
+	p.unlockTransition()
+	b.must(<-done)
+	b.must(<-done)
+	if b.Get(kafka.PartitionID{Topic: copyID}) != nil {
+		t.Error("the copy is still there")
 	}
 }
