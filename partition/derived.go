@@ -58,7 +58,7 @@ func (d *derived) jump(to kafka.Offset) (ended int) {
 
 // replay applies a batch while the log is read again, and before it the gaps that come first.
 func (d *derived) replay(b batch.Batch, jumps []meta.Jump, nowMs int64) {
-	d.replayJumps(jumps, b.BaseOffset())
+	d.replayJumps(jumps, b.LastOffset()) // the first batch after a gap can begin below it
 	d.take(b, nowMs)
 }
 
