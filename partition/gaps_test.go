@@ -3,6 +3,8 @@ package partition
 import (
 	"testing"
 
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -16,5 +18,22 @@ func TestGapDoesNotAbortTheBatchAfterIt(t *testing.T) {
 	for range 2 {
 		wantOffsets(t, b.p(0), 6, 6, 9, 9)
 		b.reopen()
+	}
+}
+
+// TestEmptyBatchHasTheEpochOfItsOffset has a gap before a batch whose epoch is not published yet (rule E4).
+func TestEmptyBatchHasTheEpochOfItsOffset(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	b.mustMirror(0, made{epoch: 2}.build(t))
+	b.stream.setFail(errDown)
+	b.must(b.mirror(0, made{base: 20, epoch: 5}.build(t)))
+	b.p(0).syncOnce()
+	a, err := b.p(0).Read(Read{From: 1, MaxBytes: 1000, CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch, ToEnd: true})
+	b.must(err)
+	defer a.Slice.Close()
+	bytes, err := a.Slice.Bytes()
+	b.must(err)
+	if empty := batch.Batch(bytes); empty.NextOffset() != 20 || empty.LeaderEpoch() != 2 {
+		t.Errorf("the batch ends at %d with epoch %d, want 20 and 2", empty.NextOffset(), empty.LeaderEpoch())
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // lastOffset returns a response with an empty batch for the offset before end.
 func (p *Partition) lastOffset(end kafka.Offset) (commitlog.Slice, error) {
-	b, err := batch.Build(batch.Spec{BaseOffset: end - 1, LeaderEpoch: max(p.log.LastEpoch(), 0),
+	b, err := batch.Build(batch.Spec{BaseOffset: end - 1, LeaderEpoch: max(p.log.EpochAt(end-1), 0),
 		ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}, nil)
 	if err != nil {
 		return commitlog.Slice{}, err
