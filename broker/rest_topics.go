@@ -120,6 +120,9 @@ func (t *restTopics) DeleteTopic(ctx context.Context, name string) error {
 	if !t.b.values.Bool("delete.topic.enable") {
 		return kafka.Errorf(kafka.TopicDeletionDisabled, "Topic deletion is disabled; set delete.topic.enable=true to allow it.")
 	}
+	if kafka.IsInternal(name) {
+		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is internal and cannot be deleted.", name)
+	}
 	return t.b.topics.Delete(ctx, topic.ID)
 }
 
@@ -131,6 +134,9 @@ func (t *restTopics) AddPartitions(ctx context.Context, name string, total int32
 	}
 	if err := (&mirrors{t.b}).ReadOnly(topic.ID); err != nil {
 		return err
+	}
+	if kafka.IsInternal(name) { // the number of partitions decides where the entries of a group or transaction are
+		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is internal. Its number of partitions cannot be changed.", name)
 	}
 	return t.b.topics.Grow(ctx, topic.ID, total, nil)
 }

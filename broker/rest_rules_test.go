@@ -1,0 +1,68 @@
+package broker_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// restRequest returns a request for a path below the cluster.
+func restRequest(t *testing.T, b *broker.Broker, method, path string, body io.Reader) *http.Request {
+	t.Helper()
+	rq, err := http.NewRequestWithContext(within(t), method, "http://"+b.HTTPAddress()+"/v3/clusters/"+b.ClusterID()+path, body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rq
+}
+
+// wantStatus sends a request, checks the status, and returns the body.
+func wantStatus(t *testing.T, want int, rq *http.Request) string {
+	t.Helper()
+	rs, err := http.DefaultClient.Do(rq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	raw, err := io.ReadAll(rs.Body)
+	if err != nil || rs.StatusCode != want {
+		t.Errorf("%s %s: %d %s, %v, want %d", rq.Method, rq.URL, rs.StatusCode, raw, err, want)
+	}
+	return string(raw)
+}
+
+func wantREST(t *testing.T, b *broker.Broker, want int, method, path, body string) string {
+	t.Helper()
+	return wantStatus(t, want, restRequest(t, b, method, path, strings.NewReader(body)))
+}
+
+// startOpenWithACLs starts a broker on which all users can use the resources without an ACL.
+func startOpenWithACLs(t *testing.T) *broker.Broker {
+	t.Helper()
+	return start(t, t.TempDir(), map[string]string{"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": "true"})
+}
+
+func topicACL(permission, host, operation, topic string) string {
+	return fmt.Sprintf(`{"resource_type":"TOPIC","resource_name":%q,"pattern_type":"LITERAL","principal":"User:*","host":%q,"operation":%q,"permission":%q}`,
+		topic, host, operation, permission)
+}
+
+func TestRESTKeepsInternalTopics(t *testing.T) {
+	b := start(t, t.TempDir(), map[string]string{"offsets.topic.num.partitions": "1"})
+	c := client(t, b)
+	create(t, c, "t", 1)
+	admin := kadm.NewClient(c)
+	commitOffset(t, admin, "g", "t", 0, 4)
+	wantREST(t, b, 400, "PATCH", "/topics/"+kafka.ConsumerOffsetsTopic, `{"partitions_count":2}`)
+	wantREST(t, b, 400, "DELETE", "/topics/"+kafka.ConsumerOffsetsTopic, "")
+	if body := wantREST(t, b, 200, "GET", "/topics/"+kafka.ConsumerOffsetsTopic, ""); !strings.Contains(body, `"partitions_count":1,`) {
+		t.Errorf("the topic has changed: %s", body)
+	}
+}
