@@ -3,6 +3,7 @@
 package auth
 
 import (
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -105,7 +106,7 @@ func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind 
 	allowed, spoken := false, false
 	for acl := range a.current().about(kind, name) {
 		spoken = true
-		if acl.Principal != principal && acl.Principal != anyPrincipal || acl.Host != host && acl.Host != Wildcard {
+		if acl.Principal != principal && acl.Principal != anyPrincipal || !coversHost(acl.Host, host) {
 			continue
 		}
 		granted, err := parseOperation(acl.Operation)
@@ -122,6 +123,17 @@ func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind 
 		}
 	}
 	return allowed || !spoken && a.rules.AllowUnlisted
+}
+
+// coversHost reports whether the host of an ACL applies to a client. The Kafka listener writes a slash before the address of a client,
+// and Java writes IPv6 addresses without "::".
+func coversHost(ofACL, client string) bool {
+	if ofACL == Wildcard || ofACL == client {
+		return true
+	}
+	want, err1 := netip.ParseAddr(ofACL)
+	have, err2 := netip.ParseAddr(strings.TrimPrefix(client, "/"))
+	return err1 == nil && err2 == nil && want == have
 }
 
 func grants(granted, op kmsg.ACLOperation) bool {
@@ -167,7 +179,7 @@ func (a *Authorizer) AllowedSomewhere(principal, host string, op kmsg.ACLOperati
 	mine := func(acl *meta.ACL) bool {
 		granted, err := parseOperation(acl.Operation)
 		return err == nil && acl.Permission == kmsg.ACLPermissionTypeAllow.String() && grants(granted, op) &&
-			(acl.Principal == principal || acl.Principal == anyPrincipal) && (acl.Host == host || acl.Host == Wildcard)
+			(acl.Principal == principal || acl.Principal == anyPrincipal) && coversHost(acl.Host, host)
 	}
 	for key, acls := range index.literal {
 		for _, acl := range acls {

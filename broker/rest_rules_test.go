@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // restRequest returns a request for a path below the cluster.
@@ -64,5 +65,28 @@ func TestRESTKeepsInternalTopics(t *testing.T) {
 	wantREST(t, b, 400, "DELETE", "/topics/"+kafka.ConsumerOffsetsTopic, "")
 	if body := wantREST(t, b, 200, "GET", "/topics/"+kafka.ConsumerOffsetsTopic, ""); !strings.Contains(body, `"partitions_count":1,`) {
 		t.Errorf("the topic has changed: %s", body)
+	}
+}
+
+func TestACLsForOneHostApplyToKafkaClients(t *testing.T) {
+	b := startOpenWithACLs(t)
+	c := client(t, b)
+	create(t, c, "allowed", 1)
+	create(t, c, "denied", 1)
+	for _, acl := range []string{
+		topicACL("ALLOW", "127.0.0.1", "ALL", "allowed"), topicACL("ALLOW", "*", "ALL", "denied"), topicACL("DENY", "127.0.0.1", "ALL", "denied"),
+	} {
+		wantREST(t, b, 201, "POST", "/acls", acl)
+	}
+	for topic, want := range map[string]kafka.ErrorCode{"allowed": kafka.None, "denied": kafka.TopicAuthorizationFailed} {
+		rq := kmsg.NewPtrMetadataRequest()
+		rq.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		rs, err := rq.RequestWith(within(t), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := kafka.ErrorCode(rs.Topics[0].ErrorCode); got != want {
+			t.Errorf("%s: %v, want %v", topic, got, want)
+		}
 	}
 }
