@@ -172,7 +172,8 @@ func (x *aclIndex) about(kind kmsg.ACLResourceType, name string) func(yield func
 // AllowedSomewhere reports whether the principal may do op on any resource of the type. InitProducerId without a transactional id
 // needs this (KIP-679).
 func (a *Authorizer) AllowedSomewhere(principal, host string, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
-	if a.rules.SuperUsers[principal] {
+	// No ACL has the empty name, so only super.users, wildcards and allow.everyone.if.no.acl.found decide about it.
+	if a.Allowed(principal, host, op, kind, "") {
 		return true
 	}
 	index := a.current()
@@ -183,13 +184,14 @@ func (a *Authorizer) AllowedSomewhere(principal, host string, op kmsg.ACLOperati
 	}
 	for key, acls := range index.literal {
 		for _, acl := range acls {
-			if key.kind == kind && mine(acl) && (key.name == Wildcard || a.Allowed(principal, host, op, kind, key.name)) {
-				return a.Allowed(principal, host, op, kind, key.name)
+			if key.kind == kind && mine(acl) && a.Allowed(principal, host, op, kind, key.name) {
+				return true
 			}
 		}
 	}
 	for _, acl := range index.prefixed[kind] {
-		if mine(acl) && a.Allowed(principal, host, op, kind, acl.Resource) {
+		// A DENY for the one name that equals the prefix leaves the longer names allowed.
+		if mine(acl) && a.Allowed(principal, host, op, kind, acl.Resource+"\x00") {
 			return true
 		}
 	}

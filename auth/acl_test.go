@@ -28,3 +28,30 @@ func TestHostsOfACLsAreComparedAsAddresses(t *testing.T) {
 		}
 	}
 }
+
+// The results are those of Kafka's Authorizer.authorizeByResourceType.
+func TestAllowedSomewhereDecidesAsInKafka(t *testing.T) {
+	for _, c := range []struct {
+		rules          []string
+		unlisted, want bool
+	}{
+		{nil, false, false},
+		{nil, true, true},
+		{[]string{"ALLOW User:bob WRITE TOPIC LITERAL a"}, true, true},
+		{[]string{"ALLOW User:bob WRITE TOPIC LITERAL *"}, true, false},
+		{[]string{"ALLOW User:alice WRITE TOPIC LITERAL *", "DENY User:alice WRITE TOPIC PREFIXED a"}, false, true},
+		{[]string{"ALLOW User:alice WRITE TOPIC LITERAL a", "DENY User:alice WRITE TOPIC LITERAL *"}, false, false},
+		{[]string{"ALLOW User:alice WRITE TOPIC LITERAL a", "DENY User:alice WRITE TOPIC LITERAL a"}, false, false},
+		{[]string{"ALLOW User:alice WRITE TOPIC PREFIXED a", "DENY User:alice WRITE TOPIC LITERAL a"}, false, true},
+		{[]string{"ALLOW User:alice WRITE TOPIC PREFIXED ab", "DENY User:alice WRITE TOPIC PREFIXED a"}, false, false},
+	} {
+		img := image()
+		for _, text := range c.rules {
+			img.ACLs[rule(text).Key()] = rule(text)
+		}
+		a := auth.NewAuthorizer(func() *meta.Image { return img }, auth.Rules{AllowUnlisted: c.unlisted})
+		if got := a.AllowedSomewhere("User:alice", "h", kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic); got != c.want {
+			t.Errorf("%q, allow.everyone.if.no.acl.found=%t: %t, want %t", c.rules, c.unlisted, got, c.want)
+		}
+	}
+}
