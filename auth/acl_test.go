@@ -55,3 +55,22 @@ func TestAllowedSomewhereDecidesAsInKafka(t *testing.T) {
 		}
 	}
 }
+
+// In Kafka's protocol, only null matches everything.
+func TestAnEmptyNameInAFilterMatchesNoACL(t *testing.T) {
+	k, m := keeper(t)
+	if err := k.Add(t.Context(), []*meta.ACL{rule("ALLOW User:alice READ TOPIC LITERAL orders")}); err != nil {
+		t.Fatal(err)
+	}
+	empty := ""
+	for _, f := range []kmsg.DeleteACLsRequestFilter{{ResourceName: &empty}, {Principal: &empty}, {Host: &empty}} {
+		f.ResourceType, f.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+		f.Operation, f.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+		described := k.DescribeACLs(t.Context(), &kmsg.DescribeACLsRequest{ResourceType: f.ResourceType, ResourceName: f.ResourceName,
+			ResourcePatternType: f.ResourcePatternType, Principal: f.Principal, Host: f.Host, Operation: f.Operation, PermissionType: f.PermissionType})
+		deleted := k.DeleteACLs(t.Context(), &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{f}})
+		if described.ErrorCode != 0 || len(described.Resources) != 0 || deleted.Results[0].ErrorCode != 0 || len(m.Image().ACLs) != 1 {
+			t.Fatalf("described %+v, deleted %+v", described, deleted)
+		}
+	}
+}

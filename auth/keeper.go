@@ -118,6 +118,11 @@ func text(p *string) string {
 	return *p
 }
 
+// hasEmpty reports whether one of the names in the filter of a request is empty. Unlike null, this matches no ACL.
+func hasEmpty(names ...*string) bool {
+	return slices.ContainsFunc(names, func(name *string) bool { return name != nil && *name == "" })
+}
+
 // DescribeACLs implements handler.Security.
 func (k *Keeper) DescribeACLs(_ context.Context, rq *kmsg.DescribeACLsRequest) *kmsg.DescribeACLsResponse {
 	resp := rq.ResponseKind().(*kmsg.DescribeACLsResponse)
@@ -130,7 +135,7 @@ func (k *Keeper) DescribeACLs(_ context.Context, rq *kmsg.DescribeACLsRequest) *
 	if k.disabled {
 		err = errDisabled
 	}
-	if err != nil {
+	if err != nil || hasEmpty(rq.ResourceName, rq.Principal, rq.Host) {
 		resp.ErrorCode, resp.ErrorMessage = int16(kafka.CodeOf(err)), kafka.MessageOf(err)
 		return resp
 	}
@@ -281,7 +286,7 @@ func (k *Keeper) DeleteACLs(ctx context.Context, rq *kmsg.DeleteACLsRequest) *km
 			err = errDisabled
 		}
 		var removed []*meta.ACL
-		if err == nil {
+		if err == nil && !hasEmpty(in.ResourceName, in.Principal, in.Host) {
 			removed, err = k.Remove(ctx, f)
 			before := slices.DeleteFunc(slices.Clone(gone), func(acl *meta.ACL) bool { return !f.Matches(acl) })
 			gone = append(gone, removed...)
