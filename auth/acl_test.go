@@ -74,3 +74,13 @@ func TestAnEmptyNameInAFilterMatchesNoACL(t *testing.T) {
 		}
 	}
 }
+
+// REST stores such an ACL, and it grants its permission. So it must be possible to find and delete it by Kafka's names.
+func TestFiltersFindOtherSpellings(t *testing.T) {
+	img := image(rule("ALLOW User:a DESCRIBE-CONFIGS TOPIC LITERAL t"), rule("ALLOW User:a WRITE TRANSACTIONALID LITERAL t"))
+	for _, f := range []auth.Filter{{Operation: "DESCRIBE_CONFIGS"}, {Operation: "DESCRIBE-CONFIGS"}, {ResourceType: "TRANSACTIONAL_ID"}} {
+		if got := len(auth.List(img, f)); got != 1 {
+			t.Errorf("%+v finds %d, want 1", f, got)
+		}
+	}
+}

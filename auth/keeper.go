@@ -67,10 +67,23 @@ func (f Filter) Check() error {
 
 // Matches reports whether the filter selects an ACL.
 func (f Filter) Matches(acl *meta.ACL) bool {
-	is := func(wanted, have string) bool { return wanted == "" || wanted == anyWord || wanted == have }
+	is := func(wanted, have string) bool {
+		return wanted == "" || wanted == anyWord || letters(wanted) == letters(have)
+	}
 	return is(f.ResourceType, acl.ResourceType) && f.covers(acl) &&
 		(f.Principal == "" || f.Principal == acl.Principal) && (f.Host == "" || f.Host == acl.Host) &&
 		is(f.Operation, acl.Operation) && is(f.Permission, acl.Permission)
+}
+
+// letters removes the separators from a type or operation. REST also stores spellings such as DESCRIBE-CONFIGS, which the authorizer
+// applies.
+func letters(word string) string {
+	return strings.Map(func(c rune) rune {
+		if c < 'A' || c > 'Z' {
+			return -1
+		}
+		return c
+	}, word)
 }
 
 func (f Filter) covers(acl *meta.ACL) bool {
