@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -197,7 +198,7 @@ func (k *Keeper) CreateACLs(ctx context.Context, rq *kmsg.CreateACLsRequest) *km
 	}
 	var mu sync.Mutex
 	inParts(good, func(part []*meta.ACL) {
-		err := k.Add(ctx, part)
+		err := k.addPart(ctx, part)
 		mu.Lock()
 		defer mu.Unlock()
 		for _, acl := range part {
@@ -214,8 +215,21 @@ func (k *Keeper) CreateACLs(ctx context.Context, rq *kmsg.CreateACLsRequest) *km
 	return resp
 }
 
-// Add creates at most updateMax ACLs. If one is not valid, none is created. Existing ones stay unchanged.
+// Add creates ACLs that the caller has checked. Existing ones stay unchanged, so it can be repeated after an error.
 func (k *Keeper) Add(ctx context.Context, acls []*meta.ACL) error {
+	var mu sync.Mutex
+	var failed error
+	inParts(acls, func(part []*meta.ACL) {
+		err := k.addPart(ctx, part)
+		mu.Lock()
+		defer mu.Unlock()
+		failed = cmp.Or(failed, err)
+	})
+	return failed
+}
+
+// addPart creates at most updateMax ACLs in one transaction.
+func (k *Keeper) addPart(ctx context.Context, acls []*meta.ACL) error {
 	return k.records.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		var changes []meta.Change
 		seen := map[kafka.TopicID]bool{}

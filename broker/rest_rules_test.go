@@ -90,3 +90,15 @@ func TestACLsForOneHostApplyToKafkaClients(t *testing.T) {
 		}
 	}
 }
+
+func TestRESTCreatesMoreACLsThanFitIntoATransaction(t *testing.T) {
+	b := startOpenWithACLs(t)
+	var acls []string
+	for i := range 120 {
+		acls = append(acls, topicACL("ALLOW", "*", "READ", fmt.Sprint("t", i)))
+	}
+	wantREST(t, b, 201, "POST", "/acls:batch", `{"data":[`+strings.Join(acls, ",")+`]}`)
+	if n := strings.Count(wantREST(t, b, 200, "GET", "/acls", ""), `"KafkaAcl"`); n != len(acls) {
+		t.Errorf("%d ACLs exist, want %d", n, len(acls))
+	}
+}
