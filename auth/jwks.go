@@ -131,7 +131,8 @@ func (k *keySet) candidates(ctx context.Context, id, algorithm string) ([]jose.J
 	if found := fitting(k.keys, id, algorithm); len(found) > 0 {
 		return found, nil
 	}
-	if k.keys != nil && now.Sub(k.tried) >= unknownKeyPause {
+	// A fetch that is already running can bring the key too.
+	if k.keys != nil && (k.flight != nil || now.Sub(k.tried) >= unknownKeyPause) {
 		k.begin(now)
 		k.wait(ctx)
 		if found := fitting(k.keys, id, algorithm); len(found) > 0 {

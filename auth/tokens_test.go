@@ -323,3 +323,16 @@ func TestLongTokensAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestATokenWithANewKeyWaitsForTheRunningFetch(t *testing.T) {
+	i := newIssuer(t)
+	tokens := makeTokens(t, i)
+	if _, err := tokens.Check(t.Context(), i.Sign(jose.ES256, "ec", i.Claims())); err != nil {
+		t.Fatal(err)
+	}
+	i.AddEC("new", elliptic.P256())
+	i.Pass(2 * time.Hour) // the next token starts the periodic fetch
+	if _, err := tokens.Check(t.Context(), i.Sign(jose.ES256, "new", i.Claims())); err != nil {
+		t.Error(err)
+	}
+}
