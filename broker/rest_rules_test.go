@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -100,5 +102,18 @@ func TestRESTCreatesMoreACLsThanFitIntoATransaction(t *testing.T) {
 	wantREST(t, b, 201, "POST", "/acls:batch", `{"data":[`+strings.Join(acls, ",")+`]}`)
 	if n := strings.Count(wantREST(t, b, 200, "GET", "/acls", ""), `"KafkaAcl"`); n != len(acls) {
 		t.Errorf("%d ACLs exist, want %d", n, len(acls))
+	}
+}
+
+func TestRESTShowsDefaultsThatAreSetInAnotherUnit(t *testing.T) {
+	b := start(t, t.TempDir(), map[string]string{"log.retention.hours": "2"})
+	wantREST(t, b, 201, "POST", "/topics", `{"topic_name":"default"}`)
+	wantREST(t, b, 201, "POST", "/topics", `{"topic_name":"own","configs":[{"name":"retention.ms","value":"5"}]}`)
+	for topic, want := range map[string]string{"default": "7200000", "own": "5"} {
+		body := wantREST(t, b, 200, "GET", "/topics/"+topic+"/configs/retention.ms", "")
+		var got api.TopicConfig
+		if err := json.Unmarshal([]byte(body), &got); err != nil || got.Value == nil || *got.Value != want || strings.Contains(body, "604800000") {
+			t.Errorf("%s: %s, %v, want only %s", topic, body, err, want)
+		}
 	}
 }

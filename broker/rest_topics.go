@@ -178,7 +178,12 @@ func (t *restTopics) entries(set map[string]string) []rest.TopicConfig {
 		if key.BrokerKey != "" {
 			addBrokerLayers(&entry, key.BrokerKey, node, cluster, static)
 		}
-		addLayer(&entry, cmp.Or(key.BrokerKey, key.Name), "DEFAULT_CONFIG", key.Default, !key.Unset)
+		// The default can come from a broker config in another unit, such as log.retention.hours.
+		otherwise, ofBroker := config.TopicDefault(key.Name, node, cluster, static)
+		if !ofBroker || slices.ContainsFunc(entry.Synonyms, func(s rest.Synonym) bool { return s.Source != "DYNAMIC_TOPIC_CONFIG" }) {
+			otherwise = key.Default
+		}
+		addLayer(&entry, cmp.Or(key.BrokerKey, key.Name), "DEFAULT_CONFIG", otherwise, !key.Unset)
 		list = append(list, settled(entry))
 	}
 	return list
