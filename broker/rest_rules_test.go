@@ -117,3 +117,29 @@ func TestRESTShowsDefaultsThatAreSetInAnotherUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOpenProduceRequestLosesItsPermission(t *testing.T) {
+	b := startOpenWithACLs(t)
+	wantREST(t, b, 201, "POST", "/topics", `{"topic_name":"orders"}`)
+	const record = `{"value":{"type":"STRING","data":"x"}}`
+	body, in := io.Pipe()
+	defer in.Close()
+	go func() { _, _ = io.WriteString(in, record) }()
+	rs, err := http.DefaultClient.Do(restRequest(t, b, "POST", "/topics/orders/records", body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rs.Body.Close()
+	results := json.NewDecoder(rs.Body)
+	var result api.ProduceResponse
+	if err := results.Decode(&result); err != nil || result.ErrorCode != 200 {
+		t.Fatalf("with the permission: %+v, %v", result, err)
+	}
+	wantREST(t, b, 201, "POST", "/acls", topicACL("DENY", "*", "WRITE", "orders"))
+	if _, err := io.WriteString(in, record); err != nil {
+		t.Fatal(err)
+	}
+	if err := results.Decode(&result); err != nil || result.ErrorCode != 40301 {
+		t.Errorf("without the permission: %+v, %v", result, err)
+	}
+}

@@ -130,6 +130,10 @@ func (c *call) answerRecords(results <-chan outcome) {
 }
 
 func (c *call) appendRecord(topic string, rq api.ProduceRequest) outcome {
+	// A request can stay open for longer than its ACL exists.
+	if err := c.allow(Write, topicResource(topic)); err != nil {
+		return outcome{ProduceResponse: failedRecord(err)}
+	}
 	r := Record{Partition: rq.PartitionID, Headers: rq.Headers, Timestamp: time.Now()}
 	if rq.Timestamp != nil {
 		r.Timestamp = *rq.Timestamp
