@@ -143,3 +143,19 @@ func TestAnOpenProduceRequestLosesItsPermission(t *testing.T) {
 		t.Errorf("without the permission: %+v, %v", result, err)
 	}
 }
+
+func TestRejectedRecordsAndUsersAreNoInternalErrors(t *testing.T) {
+	b := start(t, t.TempDir(), nil)
+	wantREST(t, b, 201, "POST", "/topics",
+		`{"topic_name":"t","configs":[{"name":"cleanup.policy","value":"compact"},{"name":"max.message.bytes","value":"200"}]}`)
+	for record, want := range map[string]int{
+		`{"value":{"type":"STRING","data":"no key"}}`:                             40002,
+		`{"key":{"type":"STRING","data":"k"},"timestamp":"2999-01-01T00:00:00Z"}`: 40002,
+		`{"key":{"type":"STRING","data":"` + strings.Repeat("k", 300) + `"}}`:     413,
+	} {
+		if _, results := produceByREST(t, b, "t", strings.NewReader(record)); len(results) != 1 || results[0].ErrorCode != want {
+			t.Errorf("%.80s: %+v, want %d", record, results, want)
+		}
+	}
+	wantREST(t, b, 400, "POST", "/users", `{"user_name":"u","password":"p","mechanisms":["SCRAM-SHA-256","scram-sha-256"]}`)
+}

@@ -146,8 +146,10 @@ func kafkaFailure(err error) *failure {
 	case kafka.InvalidRequest, kafka.InvalidConfig, kafka.PolicyViolation, kafka.TopicAlreadyExists, kafka.InvalidReplicationFactor,
 		kafka.InvalidPartitions, kafka.InvalidReplicaAssignment, kafka.InvalidTopicException, kafka.SecurityDisabled, kafka.TopicDeletionDisabled,
 		kafka.InvalidGroupID, kafka.NonEmptyGroup, kafka.GroupSubscribedToTopic, kafka.ReassignmentInProgress,
-		kafka.UnsupportedSaslMechanism, kafka.UnacceptableCredential:
+		kafka.UnsupportedSaslMechanism, kafka.UnacceptableCredential, kafka.DuplicateResource, kafka.InvalidRecord, kafka.InvalidTimestamp:
 		f.status, f.code = 400, codeInvalid
+	case kafka.MessageTooLarge, kafka.RecordListTooLarge:
+		f.status, f.code = 413, 413
 	case kafka.UnsupportedVersion:
 		f.status, f.code = 400, codeUnsupported
 	case kafka.UnknownTopicOrPartition, kafka.UnknownTopicID:
