@@ -159,3 +159,14 @@ func TestRejectedRecordsAndUsersAreNoInternalErrors(t *testing.T) {
 	}
 	wantREST(t, b, 400, "POST", "/users", `{"user_name":"u","password":"p","mechanisms":["SCRAM-SHA-256","scram-sha-256"]}`)
 }
+
+// Any web page can send an Authorization header. One that is no login would leave the client anonymous.
+func TestOnlyALoginAllowsAForeignHostName(t *testing.T) {
+	b := startOpenWithACLs(t)
+	for header, want := range map[string]int{"Other x": 403, "Basic": 403, "Bearer x": 401} {
+		rq := restRequest(t, b, "GET", "/topics", nil)
+		rq.Host = "foreign.example.net"
+		rq.Header.Set("Authorization", header)
+		wantStatus(t, want, rq)
+	}
+}
