@@ -77,6 +77,9 @@ func NewSASL(c SASLConfig) (*SASL, error) {
 // Mechanisms returns the available mechanisms.
 func (s *SASL) Mechanisms() []string { return slices.Clone(s.mechanisms) }
 
+// HasUsers reports whether the configs let users log in, with PLAIN or with tokens. SCRAM users are in metadata.
+func (s *SASL) HasUsers() bool { return len(s.plain) > 0 || s.tokens != nil }
+
 // Exchange is a running authentication.
 type Exchange struct {
 	step    func(token []byte) ([]byte, error)

@@ -63,13 +63,18 @@ func (a access) Login(r *http.Request) (string, error) {
 	return principal, err
 }
 
+const sendPassword = "Send the user name and password of a SASL user of this cluster with HTTP Basic authentication."
+
 // howToLogIn describes which login a request is missing. If every Kafka client needs a certificate, there are no passwords to ask
 // for.
 func (b *Broker) howToLogIn() string {
-	passwords := slices.ContainsFunc(b.guards, func(g *guard) bool { return g != b.httpGuard && g.logins.Load() != nil })
+	passwords := slices.ContainsFunc(b.guards, func(g *guard) bool {
+		logins := g.logins.Load()
+		return logins != nil && (g != b.httpGuard || logins.HasUsers())
+	})
 	switch {
 	case passwords || len(b.meta.Image().Scrams) > 0:
-		return "Authentication required (hawser.http.authentication)."
+		return "Authentication required (hawser.http.authentication). " + sendPassword
 	case b.httpGuard.secured:
 		return "Authentication required: send a client certificate. No user of this cluster has a password."
 	}
@@ -98,7 +103,7 @@ func (a access) who(r *http.Request) (string, error) {
 	}
 	if !known {
 		a.b.log.Warn("login failed", "listener", httpListener, "user", user[:min(len(user), 100)], "client", r.RemoteAddr)
-		return "", kafka.Errorf(kafka.SaslAuthenticationFailed, "Authentication failed: Invalid username or password.")
+		return "", kafka.Errorf(kafka.SaslAuthenticationFailed, "Authentication failed: Invalid username or password. %s", sendPassword)
 	}
 	return "User:" + user, nil
 }

@@ -170,3 +170,14 @@ func TestOnlyALoginAllowsAForeignHostName(t *testing.T) {
 		wantStatus(t, want, rq)
 	}
 }
+
+func TestRESTSaysWhyALoginFailed(t *testing.T) {
+	b := start(t, t.TempDir(), map[string]string{"hawser.http.authentication": "required"})
+	for header, want := range map[string]string{"": "client certificate", "Bearer x": "bearer tokens are not enabled"} {
+		rq := restRequest(t, b, "GET", "/topics", nil)
+		rq.Header.Set("Authorization", header)
+		if body := wantStatus(t, 401, rq); !strings.Contains(body, want) {
+			t.Errorf("Authorization %q: %s, want %q", header, body, want)
+		}
+	}
+}

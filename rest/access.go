@@ -4,7 +4,8 @@ import "net/http"
 
 // Access authenticates clients and checks their permissions, with the same ACLs as for Kafka clients.
 type Access interface {
-	// Login returns the principal that sent the request. An error with the code SaslAuthenticationFailed becomes status 401.
+	// Login returns the principal that sent the request. An error with the code SaslAuthenticationFailed becomes status 401,
+	// and the client gets its message.
 	Login(r *http.Request) (principal string, err error)
 	// Allowed reports whether the principal may do op on the resource.
 	Allowed(r *http.Request, principal string, op Operation, res Resource) bool

@@ -65,8 +65,7 @@ func unauthenticated(err error) error {
 	if !errors.Is(err, kafka.SaslAuthenticationFailed) {
 		return err
 	}
-	return &failure{status: 401, code: codeNoLogin, text: "Authentication failed. Send the user name and password of a SASL user of this cluster with " +
-		"HTTP Basic authentication."}
+	return &failure{status: 401, code: codeNoLogin, text: textOf(err)}
 }
 
 // subject is what a request is about, for errors with two possible statuses.
