@@ -127,7 +127,6 @@ func (o *audited) note(raw []byte) {
 		Topic   string           `json:"topic_name"`
 		Configs []api.ConfigData `json:"configs"`
 		User    string           `json:"user_name"`
-		DryRun  bool             `json:"validate_only"`
 		Data    []struct {
 			Name string `json:"name"`
 		} `json:"data"`
@@ -164,7 +163,6 @@ func (o *audited) note(raw []byte) {
 		}
 	}
 	o.topics, o.configs = o.topics[:min(len(o.topics), auditedMax)], o.configs[:min(len(o.configs), auditedMax)]
-	o.dryRun = o.dryRun || body.DryRun
 }
 
 // noteFailures sums up the errors of a command for many topics.

@@ -59,10 +59,15 @@ func resetOffsets(c *call) error {
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return err
 	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
+		return err
+	}
 	reset, err := c.offsetReset(rq)
 	if err != nil {
 		return err
 	}
+	reset.ValidateOnly = validateOnly
 	changes, err := c.Groups.ResetOffsets(c.r.Context(), reset)
 	if err != nil {
 		return err
@@ -71,7 +76,7 @@ func resetOffsets(c *call) error {
 }
 
 func (c *call) offsetReset(rq api.ResetOffsetsRequest) (OffsetReset, error) {
-	reset := OffsetReset{Group: c.groupID(), To: strings.ToUpper(rq.To), ValidateOnly: rq.ValidateOnly}
+	reset := OffsetReset{Group: c.groupID(), To: strings.ToUpper(rq.To)}
 	needs := reset.To == api.ToOffset || reset.To == api.ToShift || reset.To == api.ToTimestamp
 	switch {
 	case rq.To == "" && len(rq.Offsets) == 0:
@@ -161,6 +166,10 @@ func deleteOffsets(c *call) error {
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return err
 	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
+		return err
+	}
 	if len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is missing. To delete all offsets of a group, delete the group.")
 	}
@@ -168,7 +177,7 @@ func deleteOffsets(c *call) error {
 	if err != nil {
 		return err
 	}
-	changes, err := c.Groups.DeleteOffsets(c.r.Context(), c.groupID(), scope, rq.ValidateOnly)
+	changes, err := c.Groups.DeleteOffsets(c.r.Context(), c.groupID(), scope, validateOnly)
 	if err != nil {
 		return err
 	}

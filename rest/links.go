@@ -32,12 +32,12 @@ func createLink(c *call) error {
 	if err != nil {
 		return err
 	}
-	validateOnly, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return err
-	}
 	var rq api.CreateLinkRequest
 	if err := c.body(&rq, bodyOptional); err != nil {
+		return err
+	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
 		return err
 	}
 	remote, err := remoteID(rq)
@@ -100,7 +100,7 @@ func deleteLink(c *call) error {
 	if err != nil {
 		return err
 	}
-	validateOnly, err := c.queryBool("validate_only", false)
+	validateOnly, err := c.validateOnly()
 	if err != nil {
 		return err
 	}

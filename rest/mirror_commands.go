@@ -16,21 +16,20 @@ func mirrorCommand(verb link.Verb) func(*call) error {
 }
 
 func alterMirrorTopics(c *call, verb link.Verb) error {
-	validateOnly, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return err
-	}
 	withPartitions, err := c.queryBool("include_partition_level_truncation_data", false)
 	if err != nil {
 		return err
 	}
-	cmd := link.Command{Verb: verb, ValidateOnly: validateOnly}
+	cmd := link.Command{Verb: verb}
 	if err := c.readOptions(&cmd); err != nil {
 		return err
 	}
 	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release
 	var rq api.AlterMirrorsRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 		return err
 	}
 	if err := checkSelection(rq); err != nil {

@@ -50,12 +50,12 @@ func (c *call) mirrorStatus() (string, error) {
 }
 
 func createMirror(c *call) error {
-	validateOnly, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return err
-	}
 	var rq api.CreateMirrorRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
 		return err
 	}
 	spec, err := mirrorSpec(rq)

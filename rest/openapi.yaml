@@ -1108,6 +1108,8 @@ paths:
     post:
       operationId: resetOffsets
       summary: Change the committed offsets of a group without members (an addition of hawser)
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/ResetOffsetsRequest'}}}
@@ -1123,6 +1125,8 @@ paths:
     post:
       operationId: deleteOffsets
       summary: Delete the committed offsets of a group on topics that no member subscribes to (an addition of hawser)
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: '#/components/schemas/DeleteOffsetsRequest'}}}
@@ -1182,7 +1186,7 @@ components:
     link_name_query: {name: link_name, in: query, required: true, schema: {type: string}, description: 'Name of the new link: 1 to 200 ASCII letters, digits, ".", "_" and "-"'}
     validate_link: {name: validate_link, in: query, schema: {type: boolean, default: true}, description: Test the connection to the other cluster first}
     try_link: {name: validate_link, in: query, schema: {type: boolean, default: false}, description: 'hawser only. If a change affects the connection to the other cluster, test the new connection first. If the test fails, nothing is changed'}
-    validate_only: {name: validate_only, in: query, schema: {type: boolean, default: false}, description: Check the request without changing anything}
+    validate_only: {name: validate_only, in: query, schema: {type: boolean, default: false}, description: Check the request without changing anything. A field of this name in the body has the same effect}
     include_tasks: {name: include_tasks, in: query, schema: {type: boolean, default: false}}
     force: {name: force, in: query, schema: {type: boolean, default: false}, description: 'Delete the link even if it has mirror topics that are not STOPPED. These topics are failed over'}
     mirror_status:

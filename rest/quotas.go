@@ -29,12 +29,12 @@ func alterQuotas(c *call) error {
 	if c.Quotas == nil {
 		return errNoQuotas
 	}
-	validateOnly, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return err
-	}
 	var rq api.AlterClientQuotasRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
 		return err
 	}
 	if len(rq.Data) == 0 {
@@ -47,7 +47,7 @@ func alterQuotas(c *call) error {
 		}
 		changes = append(changes, QuotaChange{User: q.User, ClientID: q.ClientID, IP: q.IP, Limits: q.Limits})
 	}
-	if err := c.Quotas.AlterQuotas(c.r.Context(), changes, validateOnly || rq.ValidateOnly); err != nil {
+	if err := c.Quotas.AlterQuotas(c.r.Context(), changes, validateOnly); err != nil {
 		return err
 	}
 	return c.noContent()

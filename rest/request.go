@@ -85,12 +85,30 @@ func (c *call) queryBool(name string, otherwise bool) (bool, error) {
 	}
 	switch strings.ToLower(values[0]) {
 	case "true":
-		c.audited.dryRun = c.audited.dryRun || name == "validate_only"
 		return true, nil
 	case "false":
 		return false, nil
 	}
 	return false, badRequest("The query parameter %s must be true or false, not '%s'.", name, values[0])
+}
+
+// validateOnly reports whether a command is a dry run. Call it after body. Some routes of Kafka REST have the flag in the query and others
+// in the body. Both count everywhere, so that a command never runs because a client chose the other place.
+func (c *call) validateOnly() (bool, error) {
+	inQuery, err := c.queryBool("validate_only", false)
+	if err != nil {
+		return false, err
+	}
+	var body struct {
+		ValidateOnly bool `json:"validate_only"`
+	}
+	if c.rawBody != nil {
+		if err := json.Unmarshal(c.rawBody, &body); err != nil {
+			return false, badJSON(err)
+		}
+	}
+	c.audited.dryRun = inQuery || body.ValidateOnly
+	return c.audited.dryRun, nil
 }
 
 // emptyBody says whether a request can have no body.
@@ -124,6 +142,7 @@ func (c *call) body(out any, empty emptyBody) error {
 	if raw, err = textfile.Text(raw); err != nil {
 		return badRequest("The request body cannot be read: %v.", err)
 	}
+	c.rawBody = raw
 	c.audited.note(raw)
 	if err := json.Unmarshal(raw, out); err != nil {
 		return badJSON(err)
@@ -253,14 +272,14 @@ func changeValue(i int, change api.AlterConfig) (*string, error) {
 // alterRequest reads the body and query of …/configs:alter.
 func (c *call) alterRequest() (list []ConfigChange, validateOnly bool, err error) {
 	var rq api.AlterConfigsRequest
-	if validateOnly, err = c.queryBool("validate_only", false); err != nil {
-		return nil, false, err
-	}
 	if err = c.body(&rq, bodyRequired); err != nil {
 		return nil, false, err
 	}
+	if validateOnly, err = c.validateOnly(); err != nil {
+		return nil, false, err
+	}
 	list, err = changes(rq.Data)
-	return list, validateOnly || rq.ValidateOnly, err
+	return list, validateOnly, err
 }
 
 // list wraps resources in a list response. A nil slice becomes an empty array.

@@ -32,6 +32,7 @@ type call struct {
 	r         *http.Request
 	prefix    string // the prefix in the request
 	principal string
+	rawBody   []byte // the JSON, after body has read it
 	audited   audited
 }
 

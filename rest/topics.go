@@ -28,19 +28,19 @@ func listTopics(c *call) error {
 }
 
 func createTopic(c *call) error {
-	queryOnly, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return err
-	}
 	var rq api.CreateTopicRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
 		return err
 	}
 	spec, err := topicSpec(rq)
 	if err != nil {
 		return err
 	}
-	spec.ValidateOnly = queryOnly || rq.ValidateOnly
+	spec.ValidateOnly = validateOnly
 	if err := c.mayCreate(spec.Name); err != nil {
 		return err
 	}

@@ -1,0 +1,53 @@
+package rest_test
+
+import (
+	"testing"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/rest/resttest"
+)
+
+// withAudit returns a cluster with a mirror topic and a group, and its last audit entry.
+func withAudit(t *testing.T) (*resttest.Cluster, *event.AuditEntry) {
+	t.Helper()
+	last := &event.AuditEntry{}
+	c := resttest.New(t, func(d *rest.Deps) { d.Audit = func(e event.AuditEntry) { *last = e } })
+	newLink(t, c, "l")
+	newMirror(t, c, "l", "m")
+	c.Groups.List = []rest.Group{{ID: "g", State: "Empty"}}
+	c.Groups.LagsOf = map[string][]rest.GroupLag{"g": {{Topic: "t", Committed: 4, End: 10}}}
+	return c, last
+}
+
+// Some clients ask for a dry run in the query and others in the body. A command must not run because it expects the other place.
+func TestADryRunCanBeInTheQueryOrTheBody(t *testing.T) {
+	for path, fields := range map[string]string{
+		"/links?link_name=new&":              `"configs":[{"name":"bootstrap.servers","value":"a:1"}]`,
+		"/links/l/mirrors?":                  `"source_topic_name":"new"`,
+		"/links/l/mirrors:failover?":         `"mirror_topic_names":["m"]`,
+		"/consumer-groups/g/offsets:reset?":  `"to":"LATEST"`,
+		"/consumer-groups/g/offsets:delete?": `"topics":[{"topic_name":"t"}]`,
+	} {
+		for query, more := range map[string]string{"validate_only=true": "", "": `,"validate_only":true`} {
+			c, last := withAudit(t)
+			state := func() string {
+				return ask(t, c, "GET", base+"/links", "").body + ask(t, c, "GET", base+"/links/-/mirrors", "").body +
+					ask(t, c, "GET", base+"/consumer-groups/g/lags", "").body
+			}
+			before := state()
+			got := ask(t, c, "POST", base+path+query, "{"+fields+more+"}")
+			if changed := state() != before; got.status >= 300 || changed || !last.DryRun {
+				t.Errorf("%s%s %s: status %d, changed %t, audited as a dry run %t", path, query, more, got.status, changed, last.DryRun)
+			}
+		}
+	}
+}
+
+func TestOnlyDryRunsAreAuditedAsDryRuns(t *testing.T) {
+	c, last := withAudit(t)
+	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","validate_only":true}`)
+	if last.DryRun {
+		t.Errorf("a user was created: %+v", last)
+	}
+}
