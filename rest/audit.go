@@ -3,6 +3,7 @@ package rest
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -131,9 +132,7 @@ func (o *audited) note(raw []byte) {
 			Name string `json:"name"`
 		} `json:"data"`
 	}
-	if json.Unmarshal(raw, &body) != nil {
-		return // an invalid body is rejected, and the error says so
-	}
+	_ = json.Unmarshal(raw, &body) // a route ignores fields of other routes, so one with a wrong type must not hide the names
 	var acls struct {
 		api.CreateACLRequest
 		Data []api.CreateACLRequest `json:"data"`
@@ -163,6 +162,17 @@ func (o *audited) note(raw []byte) {
 		}
 	}
 	o.topics, o.configs = o.topics[:min(len(o.topics), auditedMax)], o.configs[:min(len(o.configs), auditedMax)]
+}
+
+// noteQuota records whose limits are changed, in the same words as for Kafka clients.
+func (o *audited) noteQuota(q api.AlterClientQuota) {
+	for _, part := range [][2]string{{"user", q.User}, {"client-id", q.ClientID}, {"ip", q.IP}} {
+		if part[1] != "" && len(o.users) < auditedMax {
+			o.users = append(o.users, part[0]+" "+part[1])
+		}
+	}
+	o.configs = append(o.configs, slices.Sorted(maps.Keys(q.Limits))...)
+	o.configs = o.configs[:min(len(o.configs), auditedMax)]
 }
 
 // noteFailures sums up the errors of a command for many topics.

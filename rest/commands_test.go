@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/hawserio/hawser/event"
@@ -49,5 +50,17 @@ func TestOnlyDryRunsAreAuditedAsDryRuns(t *testing.T) {
 	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","validate_only":true}`)
 	if last.DryRun {
 		t.Errorf("a user was created: %+v", last)
+	}
+}
+
+func TestAuditHasTheNamesOfACommand(t *testing.T) {
+	c, last := withAudit(t)
+	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","configs":{}}`)
+	if !slices.Equal(last.Users, []string{"eve"}) {
+		t.Errorf("with an unknown field: %+v", last)
+	}
+	mustDo(t, c, 204, "POST", base+"/client-quotas:alter", `{"data":[{"user":"eve","client_id":"app","limits":{"producer_byte_rate":1}}]}`)
+	if !slices.Equal(last.Users, []string{"user eve", "client-id app"}) || !slices.Equal(last.Configs, []string{"producer_byte_rate"}) {
+		t.Errorf("a quota: %+v", last)
 	}
 }

@@ -45,6 +45,7 @@ func alterQuotas(c *call) error {
 		if len(q.Limits) == 0 {
 			return badRequest("A quota in 'data' has no 'limits'. Set limits such as producer_byte_rate. Use null to remove a limit.")
 		}
+		c.audited.noteQuota(q)
 		changes = append(changes, QuotaChange{User: q.User, ClientID: q.ClientID, IP: q.IP, Limits: q.Limits})
 	}
 	if err := c.Quotas.AlterQuotas(c.r.Context(), changes, validateOnly); err != nil {
