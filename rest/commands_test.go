@@ -2,6 +2,7 @@ package rest_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/event"
@@ -62,5 +63,16 @@ func TestAuditHasTheNamesOfACommand(t *testing.T) {
 	mustDo(t, c, 204, "POST", base+"/client-quotas:alter", `{"data":[{"user":"eve","client_id":"app","limits":{"producer_byte_rate":1}}]}`)
 	if !slices.Equal(last.Users, []string{"user eve", "client-id app"}) || !slices.Equal(last.Configs, []string{"producer_byte_rate"}) {
 		t.Errorf("a quota: %+v", last)
+	}
+}
+
+// Go leaves out parameters that it cannot read. Without them, a filter matches more, and a dry run is carried out.
+func TestAnUnreadableQueryIsRejected(t *testing.T) {
+	c, _ := withAudit(t)
+	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p"}`)
+	for _, path := range []string{"/users/eve?mechanism=SCRAM-SHA-256%", "/links/l?force=true&validate_only=true;"} {
+		if got := ask(t, c, "DELETE", base+path, ""); got.status != 400 || !strings.Contains(got.body, "query") {
+			t.Errorf("%s: %d %s", path, got.status, got.body)
+		}
 	}
 }

@@ -45,6 +45,14 @@ func (c *call) checkPath() error {
 	return nil
 }
 
+// checkQuery rejects a query with a parameter that URL.Query would leave out. Without it, a command could delete more than was meant.
+func (c *call) checkQuery() error {
+	if _, err := url.ParseQuery(c.r.URL.RawQuery); err != nil {
+		return badRequest("The query cannot be read: %v. Write ; as %%3B, and %% as %%25.", err)
+	}
+	return nil
+}
+
 // pathHas returns a path parameter, and whether the route has it.
 func (c *call) pathHas(key string) (string, bool) {
 	return c.r.PathValue(key), strings.Contains(c.r.Pattern, "{"+key+"}")

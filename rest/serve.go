@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func (s *server) dispatch(c *call, methods map[string]route) {
 	begun := time.Now()
 	err := c.login(rt.needs)
 	if err == nil {
-		err = c.checkPath()
+		err = cmp.Or(c.checkPath(), c.checkQuery())
 	}
 	if err == nil {
 		err = rt.do(c)
