@@ -76,3 +76,13 @@ func TestAnUnreadableQueryIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestAMissingOffsetOrPartitionIsNotZero(t *testing.T) {
+	c, _ := withAudit(t)
+	for _, entry := range []string{`"partition_id":0`, `"partition_id":0,"offset":null`, `"partition":1,"offset":7`} {
+		got := ask(t, c, "POST", base+"/consumer-groups/g/offsets:reset", `{"offsets":[{"topic_name":"t",`+entry+`}]}`)
+		if got.status != 400 || c.Groups.LagsOf["g"][0].Committed != 4 {
+			t.Errorf("%s: %d %s", entry, got.status, got.body)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -63,6 +64,9 @@ func resetOffsets(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := checkOffsetsGiven(c.rawBody); err != nil {
+		return err
+	}
 	reset, err := c.offsetReset(rq)
 	if err != nil {
 		return err
@@ -73,6 +77,25 @@ func resetOffsets(c *call) error {
 		return err
 	}
 	return c.offsetChanges(changes)
+}
+
+// checkOffsetsGiven rejects an entry without a partition or offset. It would be read as 0, and the group would consume all records again.
+func checkOffsetsGiven(raw []byte) error {
+	var body struct {
+		Offsets []struct {
+			Partition *int32 `json:"partition_id"`
+			Offset    *int64 `json:"offset"`
+		} `json:"offsets"`
+	}
+	if err := json.Unmarshal(raw, &body); err != nil {
+		return badJSON(err)
+	}
+	for i, o := range body.Offsets {
+		if o.Partition == nil || o.Offset == nil {
+			return badRequest("The entry 'offsets[%d]' is incomplete. Set 'topic_name', 'partition_id' and 'offset'.", i)
+		}
+	}
+	return nil
 }
 
 func (c *call) offsetReset(rq api.ResetOffsetsRequest) (OffsetReset, error) {
