@@ -91,13 +91,14 @@ func (c *call) brokerJSON(b Broker) api.Broker {
 		Metadata:          c.metadata(c.self(at...), "/broker="+itoa(b.ID)),
 		ClusterID:         c.Cluster.ID(),
 		BrokerID:          b.ID,
-		Host:              &b.Host,
-		Port:              &b.Port,
 		Configs:           api.Related{Related: c.self(append(at, "configs")...)},
 		PartitionReplicas: api.Related{Related: c.self(append(at, "partition-replicas")...)},
 		State:             b.State,
 		Version:           b.Version,
 		Partitions:        &b.Partitions,
+	}
+	if b.Port != 0 { // a starting broker has no address yet
+		out.Host, out.Port = &b.Host, &b.Port
 	}
 	if b.Rack != "" {
 		out.Rack = &b.Rack

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
@@ -84,5 +85,17 @@ func TestAMissingOffsetOrPartitionIsNotZero(t *testing.T) {
 		if got.status != 400 || c.Groups.LagsOf["g"][0].Committed != 4 {
 			t.Errorf("%s: %d %s", entry, got.status, got.body)
 		}
+	}
+}
+
+// startingCluster has a broker whose listeners are not open yet.
+type startingCluster struct{ resttest.Identity }
+
+func (startingCluster) Brokers() []rest.Broker { return []rest.Broker{{ID: 1, State: "STARTING"}} }
+
+func TestAnUnknownAddressIsNull(t *testing.T) {
+	c := resttest.New(t, func(d *rest.Deps) { d.Cluster = startingCluster{} })
+	if b := must[api.Broker](t, c, 200, "GET", base+"/brokers/1", ""); b.Host != nil || b.Port != nil {
+		t.Errorf("got %q and %d", *b.Host, *b.Port)
 	}
 }
