@@ -99,3 +99,13 @@ func TestAnUnknownAddressIsNull(t *testing.T) {
 		t.Errorf("got %q and %d", *b.Host, *b.Port)
 	}
 }
+
+func TestCreateOnTheClusterAllowsMirrorTopics(t *testing.T) {
+	c := resttest.New(t, func(d *rest.Deps) {
+		d.Access = access{"maker": {"ALTER CLUSTER", "ALTER_CONFIGS CLUSTER", "CREATE CLUSTER"}}
+	})
+	as(t, c, "maker", "POST", base+"/links?link_name=l", `{"configs":[{"name":"bootstrap.servers","value":"a:1"}]}`)
+	if got := as(t, c, "maker", "POST", base+"/links/l/mirrors", `{"source_topic_name":"m"}`); got.status != 201 {
+		t.Errorf("got %d %s", got.status, got.body)
+	}
+}

@@ -62,7 +62,7 @@ func createMirror(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.allow(Create, topicResource(cmp.Or(rq.MirrorTopicName, rq.SourceTopicName))); err != nil {
+	if err := c.mayCreate(cmp.Or(rq.MirrorTopicName, rq.SourceTopicName)); err != nil {
 		return err
 	}
 	spec.ValidateOnly = validateOnly
