@@ -163,7 +163,7 @@ func (c *cleaning) pass(from, to kafka.Offset) error {
 	}
 	segments := p.segments()
 	n := slices.IndexFunc(segments, func(s retain.Segment) bool { return s.Base >= f.To() })
-	if n < 0 || segments[n-1].Next > to {
+	if n <= 0 || segments[n-1].Next > to {
 		return fmt.Errorf("%w: the log was truncated", ErrCleanAborted)
 	}
 	bounds := retain.Bounds{Bytes: p.cfg.Load().Log.SegmentBytes, Offsets: math.MaxInt32}

@@ -673,3 +673,19 @@ func TestCompactionReplacesOlderSnapshots(t *testing.T) {
 	b.reopen()
 	wantOffsets(t, b.p(0), 0, 11, 11, 11)
 }
+
+func TestLogStartPassesARunningCompaction(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	b.compacting(200)
+	for i := range 3 {
+		b.put(batch.Spec{}, kv{"k", fmt.Sprint(i)}, kv{fmt.Sprint("k", i), "x"})
+	}
+	p := b.p(0)
+	segments := p.segments()
+	_, err := p.Compact(t.Context(), time.UnixMilli(b.nowMs), Compaction{KeyBytes: 1 << 20, Pace: func(int) {
+		b.must(p.FollowLogStart(t.Context(), p.Offsets().Generation, segments[len(segments)-1].Base))
+	}})
+	if !errors.Is(err, ErrCleanAborted) {
+		t.Fatalf("got %v", err)
+	}
+}
