@@ -228,3 +228,22 @@ func TestDisabledProtocolIsRejected(t *testing.T) {
 		t.Errorf("%d groups", len(groups))
 	}
 }
+
+// A cooperative member keeps its partitions during a rebalance, so an upgrade at this time must not give them to the new member.
+func TestUpgradeDuringARebalanceKeepsTheOwnersOfPartitions(t *testing.T) {
+	for _, again := range []bool{false, true} {
+		b := newBroker(t, "t")
+		old := &member{b: b, group: "g", topics: []string{"t"}}
+		old.settleFor(t, 0, 1, 2, 3)
+		old.join(t.Context()) // the group now waits for its assignment
+		if again {
+			old.topics = []string{"t", "u"}
+			old.join(t.Context())
+		}
+		fresh := &consumer{b: b, group: "g", id: "m1"}
+		need(t, "join", fresh.join(t, "t"), kafka.None)
+		if n := fresh.partitions(); n != 0 {
+			t.Errorf("it is given %d partitions that the other has not revoked", n)
+		}
+	}
+}

@@ -18,7 +18,7 @@ type Member struct {
 	Rebalance  time.Duration // rebalance timeout
 	Session    time.Duration // session timeout
 	Protocols  []Protocol    // in the member's order of preference
-	Assignment []byte        // of the current generation
+	Assignment []byte        // the last one from a leader; a cooperative member keeps these partitions during a rebalance
 
 	seq      uint64    // order of arrival
 	isNew    bool      // has not received its first JoinGroup response
@@ -368,7 +368,6 @@ func (g *Classic) complete(now time.Time, out *Out) {
 	g.syncBy = now.Add(g.rebalanceTimeout())
 	for _, m := range g.Members() {
 		g.unsynced[m.ID] = struct{}{}
-		m.Assignment = nil
 		g.answerJoin(m, now, out)
 	}
 }
@@ -395,9 +394,6 @@ func (g *Classic) joinMembers() []JoinMember {
 // spread responds to all members that wait for an assignment, with the assignment or with code.
 func (g *Classic) spread(code kafka.ErrorCode, now time.Time, out *Out) {
 	for _, m := range g.Members() {
-		if code != kafka.None {
-			m.Assignment = nil
-		}
 		if !m.syncing {
 			continue
 		}

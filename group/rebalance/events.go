@@ -289,6 +289,9 @@ func (g *Classic) Stored(now time.Time) (out Out) {
 func (g *Classic) StoreFailed(code kafka.ErrorCode, now time.Time) (out Out) {
 	if g.state == CompletingRebalance && g.assignments {
 		g.assignments = false
+		for _, m := range g.members {
+			m.Assignment = nil
+		}
 		g.spread(code, now, &out)
 		g.prepare(now, &out)
 	}
