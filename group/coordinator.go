@@ -137,7 +137,11 @@ func (c *Coordinator) start(g *group) {
 		g.arm(c, g.consumer.Next())
 	case g.loaded != nil:
 		g.core = rebalance.Restore(c.limits(), snapshotOf(g.loaded), now)
-		g.arm(c, g.core.Next())
+		var out rebalance.Out
+		if g.loaded.Leader == nil { // a downgrade was stored, but not its rebalance
+			out = g.core.Rebalance(now)
+		}
+		c.carryOut(g, out)
 	}
 	g.loaded = nil
 	c.forgetEmpty(g)

@@ -247,3 +247,18 @@ func TestUpgradeDuringARebalanceKeepsTheOwnersOfPartitions(t *testing.T) {
 		}
 	}
 }
+
+// Nobody has the partitions of the member that left, and no session timeout would start another rebalance.
+func TestRebalanceAfterADowngradeSurvivesAMove(t *testing.T) {
+	b := newBroker(t, "t")
+	fresh := &consumer{b: b, group: "g", id: "m1"}
+	need(t, "join", fresh.join(t, "t"), kafka.None)
+	old := &member{b: b, group: "g", topics: []string{"t"}}
+	old.settleFor(t)
+	fresh.leave(t)
+	b.move(t)
+	need(t, "heartbeat", old.heartbeat(t), kafka.RebalanceInProgress)
+	old.settleFor(t, 0, 1, 2, 3)
+	b.move(t)
+	need(t, "heartbeat after the rebalance", old.heartbeat(t), kafka.None)
+}

@@ -243,16 +243,14 @@ func (g *Consumer) AllClassic() bool {
 }
 
 // Downgrade returns the classic group with the same members, which replaces this one. assignment encodes the partitions of a member
-// for the classic protocol. The members must rebalance, because nobody has assigned partitions for this generation.
+// for the classic protocol. The members must rebalance, because nobody has assigned partitions for this generation. The snapshot
+// has no leader, so that a coordinator that reads it knows that too.
 func (g *Consumer) Downgrade(assignment func(*ConsumerMember) []byte, now time.Time) Snapshot {
 	// Members that are up to date have the epoch of the target assignment. As the generation, it does not fence them.
 	s := Snapshot{ProtocolType: consumerType, Generation: g.target, Since: now}
 	for _, m := range g.Members() {
 		s.Members = append(s.Members, &Member{ID: m.ID, InstanceID: m.InstanceID, Client: m.Client, Rebalance: m.Rebalance,
 			Session: m.Classic.Session, Protocols: m.Classic.Protocols, Assignment: assignment(m)})
-	}
-	if len(s.Members) > 0 {
-		s.Leader = s.Members[0].ID
 	}
 	restored := Restore(Limits{}, s, now)
 	s.Protocol = restored.choose()

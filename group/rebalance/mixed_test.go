@@ -99,7 +99,7 @@ func TestMixedGroupSharesPartitionsBetweenProtocols(t *testing.T) {
 			t.Error("all are classic")
 		}
 		s := c.g.Downgrade(func(*ConsumerMember) []byte { return []byte("a") }, c.now)
-		if s.Generation != c.g.target || s.Protocol != "range" || s.Leader != "c" || len(s.Members) != 1 || s.Members[0].Session != 30*time.Second {
+		if s.Generation != c.g.target || s.Protocol != "range" || s.Leader != "" || len(s.Members) != 1 || s.Members[0].Session != 30*time.Second {
 			t.Errorf("downgraded to %+v", s)
 		}
 	}
