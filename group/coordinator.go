@@ -138,7 +138,8 @@ func (c *Coordinator) start(g *group) {
 	case g.loaded != nil:
 		g.core = rebalance.Restore(c.limits(), snapshotOf(g.loaded), now)
 		var out rebalance.Out
-		if g.loaded.Leader == nil { // a downgrade was stored, but not its rebalance
+		// Without a leader, a downgrade was stored, but not its rebalance.
+		if g.loaded.Leader == nil || len(g.loaded.Members) > c.cfg.MaxSize {
 			out = g.core.Rebalance(now)
 		}
 		c.carryOut(g, out)

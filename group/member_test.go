@@ -333,3 +333,28 @@ func TestAssignmentThatCannotBeStoredIsDropped(t *testing.T) {
 		t.Errorf("join: %v, want COORDINATOR_NOT_AVAILABLE", code)
 	}
 }
+
+func TestLowerMaxSizeRemovesMembersWithoutDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBroker(t, "t")
+		one, two := b.member(t, "g"), &member{b: b, group: "g", topics: []string{"t"}}
+		go two.settle(t)
+		synctest.Wait()
+		one.settle(t)
+		synctest.Wait()
+		b.cfg.MaxSize = 1
+		b.restart(t)
+		if code := one.heartbeat(t); code != kafka.RebalanceInProgress {
+			t.Errorf("heartbeat in a group that is too large: %v", code)
+		}
+		go one.settle(t)
+		synctest.Wait()
+		need(t, "join of the second", kafka.ErrorCode(two.join(t.Context()).ErrorCode), kafka.GroupMaxSizeReached)
+		synctest.Wait()
+		if d := b.state(t, "g"); d.State != "Stable" || len(d.Members) != 1 {
+			t.Errorf("the group is %s with %d members", d.State, len(d.Members))
+		}
+		time.Sleep(time.Hour) // no request waits after this
+		b.Close()
+	})
+}

@@ -35,6 +35,7 @@ func (g *Classic) Join(j Join, now time.Time) (out Out) {
 		}
 		delete(g.pending, j.MemberID)
 		out.join(j.Ticket, JoinAnswer{Code: kafka.GroupMaxSizeReached, Generation: -1})
+		g.advance(now, &out) // the others may have waited only for this member
 	case !g.accepts(j.ProtocolType, j.Protocols):
 		refuse(kafka.InconsistentGroupProtocol)
 	case j.MemberID == "":
