@@ -358,3 +358,25 @@ func TestLowerMaxSizeRemovesMembersWithoutDelay(t *testing.T) {
 		b.Close()
 	})
 }
+
+// A member that waits for its JoinGroup response cannot send heartbeats.
+func TestStaticMemberThatRepeatsItsFirstJoinCanWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBroker(t, "t")
+		slow := b.member(t, "g")
+		codes := make(chan kafka.ErrorCode, 2)
+		for range 2 {
+			m := &member{b: b, group: "g", topics: []string{"t"}, instance: new("one")}
+			go func() { codes <- kafka.ErrorCode(m.join(t.Context()).ErrorCode) }()
+			synctest.Wait()
+		}
+		need(t, "the first join", <-codes, kafka.FencedInstanceID)
+		for range 3 {
+			time.Sleep(5 * time.Second)
+			need(t, "heartbeat", slow.heartbeat(t), kafka.RebalanceInProgress)
+		}
+		slow.settle(t)
+		need(t, "the second join", <-codes, kafka.None)
+		b.Close()
+	})
+}

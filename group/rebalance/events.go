@@ -194,7 +194,7 @@ func (g *Classic) replace(old *Member, j Join, now time.Time, out *Out) {
 		g.leader = m.ID
 	}
 	g.update(m, j)
-	m.deadline = now.Add(m.Session)
+	m.deadline, m.isNew = now.Add(m.Session), false // a new member would lose this session while it waits
 	if g.state != Stable {
 		if g.state == CompletingRebalance {
 			g.prepare(now, out)
@@ -207,7 +207,7 @@ func (g *Classic) replace(old *Member, j Join, now time.Time, out *Out) {
 		g.prepare(now, out)
 		return
 	}
-	m.join, m.joined, m.isNew = 0, false, false
+	m.join, m.joined = 0, false
 	answer := JoinAnswer{MemberID: m.ID, Generation: g.generation, ProtocolType: g.protocolType, Protocol: g.protocol, Leader: g.leader}
 	if j.CanSkip {
 		if g.leader == m.ID {
