@@ -219,15 +219,16 @@ func (d *draft) resolve(b Beat, regex string, revision int64, now time.Time) (bo
 		return false, BeatAnswer{}
 	}
 	had, ok := d.regexes[regex]
-	if last := d.matched[regex]; ok && (last.revision == revision || now.Sub(last.at) < regexEvery) {
+	last := d.matched[regex]
+	if ok && (last.revision == revision && slices.Equal(last.topics, had.Topics) || now.Sub(last.at) < regexEvery) {
 		return false, BeatAnswer{}
 	}
 	names, err := b.Resolve(regex)
 	if err != nil {
 		return false, refuse(kafka.InvalidRegularExpression, "SubscribedTopicRegex `%s` is not a valid regular expression: %v.", regex, err)
 	}
-	d.matched[regex] = match{revision, now}
 	slices.Sort(names)
+	d.matched[regex] = match{revision, now, names}
 	if ok && slices.Equal(had.Topics, names) {
 		return false, BeatAnswer{}
 	}

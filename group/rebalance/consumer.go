@@ -166,6 +166,7 @@ type Consumer struct {
 type match struct {
 	revision int64
 	at       time.Time
+	topics   []string // differ from those of the group if they could not be stored
 }
 
 type revoke struct {

@@ -463,3 +463,16 @@ func movedFrom(before, after map[string]Assignment) int {
 	}
 	return moved
 }
+
+func TestKIP848_MatchThatCannotBeStoredIsRepeated(t *testing.T) {
+	c := newClients(t, map[string]int32{"t-1": 2})
+	c.joinWith(Beat{MemberID: "a", Regex: new("t-")})
+	c.topics.set("t-2", 4)
+	c.now = c.now.Add(regexEvery)
+	c.g.Beat(Beat{MemberID: "a", Epoch: c.epochs["a"], Rebalance: -1, Resolve: c.topics.prefixed}, c.topics, c.now) // not stored
+	c.now = c.now.Add(regexEvery)
+	c.settle()
+	if got := c.counts(); !slices.Equal(got, []int{6}) {
+		t.Errorf("partitions %v", got)
+	}
+}
