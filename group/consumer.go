@@ -329,11 +329,11 @@ func (c *Coordinator) describeConsumer(id string) kmsg.ConsumerGroupDescribeResp
 func shown(a rebalance.Assignment, image *meta.Image) kmsg.Assignment {
 	out := kmsg.NewAssignment()
 	for _, topic := range a.Topics() {
-		t := kmsg.NewAssignmentTopicPartition()
-		t.TopicID, t.Partitions = topic, a[topic]
-		if image != nil && image.Topics[topic] != nil {
-			t.Topic = image.Topics[topic].Name
+		if image == nil || image.Topics[topic] == nil {
+			continue // deleted
 		}
+		t := kmsg.NewAssignmentTopicPartition()
+		t.TopicID, t.Topic, t.Partitions = topic, image.Topics[topic].Name, a[topic]
 		out.TopicPartitions = append(out.TopicPartitions, t)
 	}
 	return out

@@ -327,3 +327,15 @@ func TestChangesCanBeReadBack(t *testing.T) {
 		}
 	}
 }
+
+func TestKIP848_DeletedTopicsAreNotDescribed(t *testing.T) {
+	b := newBroker(t, "t", "u")
+	need(t, "join", (&consumer{b: b, group: "g", id: "m1"}).join(t, "t", "u"), kafka.None)
+	b.deleteTopic("u")
+	m := b.describeConsumer(t, "g").Members[0]
+	for _, a := range []kmsg.Assignment{m.Assignment, m.TargetAssignment} {
+		if len(a.TopicPartitions) != 1 || a.TopicPartitions[0].Topic != "t" {
+			t.Errorf("described as %+v", a.TopicPartitions)
+		}
+	}
+}
