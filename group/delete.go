@@ -166,19 +166,21 @@ func (g *group) subscription() subscription {
 }
 
 // TopicDeleted deletes the commits of all groups on the topic, if their log can be written. A remaining commit does not apply
-// either, because it has the id of the deleted topic.
+// either, if it has the id of the deleted topic.
 func (c *Coordinator) TopicDeleted(ctx context.Context, name string) {
+	// A commit without an id would apply to a new topic with this name, which can exist already.
+	stale := func(found commit) bool { return found.topic.IsZero() || !c.current(name, found) }
 	for _, g := range c.table.All() {
 		g.Lock()
 		var records []batch.Record
 		for p, found := range g.offsets[name] {
-			if !c.current(name, found) {
+			if stale(found) {
 				records = append(records, offsetTombstone(g.ID, kafka.TopicPartition{Topic: name, Partition: p}))
 			}
 		}
 		for _, held := range g.pending {
 			for tp, found := range held {
-				if tp.Topic == name && !c.current(name, found) {
+				if tp.Topic == name && stale(found) {
 					records = append(records, offsetTombstone(g.ID, tp))
 				}
 			}

@@ -516,3 +516,17 @@ func TestPendingOffsetsOfAConsumerGroupAreChecked(t *testing.T) {
 		need(t, c.member, kafka.ErrorCode(b.TxnOffsetCommit(t.Context(), rq).Topics[0].Partitions[0].ErrorCode), c.want)
 	}
 }
+
+// A commit with a retention time is stored without a topic id. A broker can learn of the deletion and of the new topic at once.
+func TestCommitsWithoutATopicIDAreDeletedWithTheirTopic(t *testing.T) {
+	b := newBroker(t, "t")
+	rq := commitOf("g", tp("t", 0), 7)
+	rq.Version, rq.RetentionTimeMillis = 4, 3_600_000
+	need(t, "commit", kafka.ErrorCode(b.OffsetCommit(t.Context(), someone, rq).Topics[0].Partitions[0].ErrorCode), kafka.None)
+	b.deleteTopic("t")
+	b.makeTopic("t")
+	b.commit(t, "g", tp("t", 1), 2, nil)
+	b.TopicDeleted(t.Context(), "t")
+	b.wantOffset(t, "g", tp("t", 0), -1)
+	b.wantOffset(t, "g", tp("t", 1), 2)
+}
