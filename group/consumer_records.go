@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -220,7 +221,7 @@ func readSubscription(r *kbin.Reader) *rebalance.Subscription {
 	s.Assignor = deref(r.CompactNullableString())
 	tags(r, func(number uint32, value []byte) {
 		if number == 0 {
-			inner := kbin.Reader{Src: value}
+			inner := kbin.Reader{Src: bytes.Clone(value)} // the member would keep the whole batch or read buffer in memory
 			if s.Classic = readClassic(&inner); inner.Complete() != nil || s.Classic != nil && len(s.Classic.Protocols) == 0 {
 				s.Classic = nil // not a valid member, so it must join again
 			}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -172,7 +173,7 @@ func (g *group) replayGroup(r batch.Record) error {
 		return nil
 	}
 	var value kmsg.GroupMetadataValue
-	if err := value.ReadFrom(r.Value); err != nil {
+	if err := value.ReadFrom(bytes.Clone(r.Value)); err != nil { // members would keep the whole read buffer in memory
 		return fmt.Errorf("read the metadata of group %q: %w", g.ID, err)
 	}
 	g.loaded = &value
