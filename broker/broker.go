@@ -379,7 +379,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 	}, group.Env{
 		Alive:             b.alive(),
 		OffsetsPartition:  b.topics.offsetsPartition,
-		OffsetsPartitions: b.topics.offsetsPartitions(),
+		OffsetsPartitions: b.topics.offsetsPartitions,
 		Bounds:            b.topics.bounds,
 		Mirrored:          b.topics.mirrored,
 		TopicID:           b.topics.idOf,

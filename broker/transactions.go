@@ -16,11 +16,11 @@ import (
 func (b *Broker) openTransactions(ctx context.Context) error {
 	env := txn.Env{
 		StatePartition:    b.topics.statePartition,
-		StatePartitions:   b.topics.statePartitions(),
+		StatePartitions:   b.topics.statePartitions,
 		TopicID:           b.topics.idOf,
 		Partition:         b.topics.partition,
 		Offsets:           b.groups,
-		OffsetsPartitions: b.topics.offsetsPartitions(),
+		OffsetsPartitions: b.topics.offsetsPartitions,
 		IDs:               b.ids,
 		Alive:             b.alive(),
 		RaiseIDs:          b.meta.RaiseProducerIDs,

@@ -38,8 +38,10 @@ type Item interface {
 
 // Config describes a coordinator. E is the type of its entries. X is its data for each shard, whose zero value must be usable.
 type Config[E Item, X any] struct {
-	Topic      string // the internal topic
-	Partitions int32
+	Topic string // the internal topic
+	// Partitions returns the number of partitions of the topic. It can change until the topic exists, because a broker with another config
+	// can create it.
+	Partitions func() int32
 	// Exists reports whether the topic exists. If it does not, there is nothing to read, and the first write creates it.
 	Exists func() bool
 	// Open returns partition n. It creates the topic if needed.
@@ -58,8 +60,8 @@ type Config[E Item, X any] struct {
 
 // Table has the entries of all shards that this broker serves.
 type Table[E Item, X any] struct {
-	cfg   Config[E, X]
-	slots []slot[E, X]
+	cfg  Config[E, X]
+	made atomic.Pointer[[]*slot[E, X]] // see slots
 	// Life ends with Close. It bounds work that belongs to no request and to no shard.
 	Life context.Context
 	end  context.CancelFunc
@@ -74,22 +76,48 @@ type slot[E Item, X any] struct {
 
 // New returns a table that serves no partitions yet.
 func New[E Item, X any](cfg Config[E, X]) *Table[E, X] {
-	t := &Table[E, X]{cfg: cfg, slots: make([]slot[E, X], max(cfg.Partitions, 1))}
+	t := &Table[E, X]{cfg: cfg}
+	t.made.Store(new([]*slot[E, X]))
 	t.Life, t.end = context.WithCancel(context.Background())
 	return t
 }
 
+// slots returns a slot for each partition of the topic. A partition always has the same one.
+func (t *Table[E, X]) slots() []*slot[E, X] {
+	n := int(t.cfg.Partitions())
+	for {
+		made := t.made.Load()
+		if len(*made) >= n {
+			return (*made)[:n]
+		}
+		more := slices.Clone(*made)
+		for len(more) < n {
+			more = append(more, &slot[E, X]{})
+		}
+		t.made.CompareAndSwap(made, &more)
+	}
+}
+
+// slot returns nil if the topic has no partition n.
+func (t *Table[E, X]) slot(n int32) *slot[E, X] {
+	if slots := t.slots(); n >= 0 && int(n) < len(slots) {
+		return slots[n]
+	}
+	return nil
+}
+
 // PartitionOf returns the partition of the topic that stores the id.
 func (t *Table[E, X]) PartitionOf(id string) int32 {
-	return kafka.PartitionFor(id, int32(len(t.slots)))
+	return kafka.PartitionFor(id, t.cfg.Partitions())
 }
 
 // Shard returns partition n of the topic, or why this broker does not serve it now.
 func (t *Table[E, X]) Shard(n int32) (*Shard[E, X], kafka.ErrorCode) {
-	if n < 0 || int(n) >= len(t.slots) {
+	at := t.slot(n)
+	if at == nil {
 		return nil, kafka.UnknownTopicOrPartition
 	}
-	s := t.slots[n].shard.Load()
+	s := at.shard.Load()
 	if s == nil || t.cfg.Alive != nil && !t.cfg.Alive() {
 		return nil, kafka.NotCoordinator
 	}
@@ -130,8 +158,8 @@ func (t *Table[E, X]) find(id string, create bool) (E, kafka.ErrorCode) {
 // All lists the entries that this broker serves, by ID. They are not locked.
 func (t *Table[E, X]) All() []E {
 	var list []E
-	for i := range t.slots {
-		if s := t.slots[i].shard.Load(); s != nil && s.phase.Load() == ready {
+	for _, at := range t.slots() {
+		if s := at.shard.Load(); s != nil && s.phase.Load() == ready {
 			list = append(list, s.all()...)
 		}
 	}
@@ -144,8 +172,8 @@ func (t *Table[E, X]) Listable() kafka.ErrorCode {
 	if t.Life.Err() != nil {
 		return kafka.NotCoordinator
 	}
-	for i := range t.slots {
-		if s := t.slots[i].shard.Load(); s != nil && s.phase.Load() == loading {
+	for _, at := range t.slots() {
+		if s := at.shard.Load(); s != nil && s.phase.Load() == loading {
 			return kafka.CoordinatorLoadInProgress
 		}
 	}
@@ -155,7 +183,7 @@ func (t *Table[E, X]) Listable() kafka.ErrorCode {
 // Served lists the partitions whose entries this broker serves.
 func (t *Table[E, X]) Served() []int32 {
 	var list []int32
-	for n := range t.slots {
+	for n := range t.slots() {
 		if _, code := t.Shard(int32(n)); code == kafka.None {
 			list = append(list, int32(n))
 		}

@@ -39,12 +39,12 @@ func (r *Reading[E, X]) Entry(id string) E {
 // Load takes all partitions. It fails only if ctx ends. Requests for a partition that cannot be read get COORDINATOR_NOT_AVAILABLE until
 // Retry has read it.
 func (t *Table[E, X]) Load(ctx context.Context) error {
-	for i := range t.slots {
-		t.slots[i].shard.CompareAndSwap(nil, t.newShard(int32(i), nil, loading))
+	for i, at := range t.slots() {
+		at.shard.CompareAndSwap(nil, t.newShard(int32(i), nil, loading))
 	}
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(loadAtOnce)
-	for i := range t.slots {
+	for i := range t.slots() {
 		reads.Go(func() error {
 			err := t.Take(ctx, int32(i))
 			if ctx.Err() != nil || t.Life.Err() != nil {
@@ -58,10 +58,10 @@ func (t *Table[E, X]) Load(ctx context.Context) error {
 
 // Take reads partition n and serves its entries. If they are served already, it does nothing. After an error, call it again.
 func (t *Table[E, X]) Take(ctx context.Context, n int32) error {
-	if n < 0 || int(n) >= len(t.slots) {
+	at := t.slot(n)
+	if at == nil {
 		return fmt.Errorf("serve %s-%d: %w", t.cfg.Topic, n, kafka.UnknownTopicOrPartition)
 	}
-	at := &t.slots[n]
 	at.moving.Lock()
 	defer at.moving.Unlock()
 	if err := t.Life.Err(); err != nil {
@@ -82,8 +82,8 @@ func (t *Table[E, X]) Take(ctx context.Context, n int32) error {
 
 // Retry reads the partitions again that could not be read, if another log has replaced the old one. It fails only if ctx ends.
 func (t *Table[E, X]) Retry(ctx context.Context) error {
-	for i := range t.slots {
-		if s := t.slots[i].shard.Load(); s == nil || s.phase.Load() != failed {
+	for i, at := range t.slots() {
+		if s := at.shard.Load(); s == nil || s.phase.Load() != failed {
 			continue
 		}
 		if err := t.Take(ctx, int32(i)); ctx.Err() != nil {
@@ -172,10 +172,10 @@ func (r *Reading[E, X]) all(ctx context.Context) error {
 // Release stops serving the entries of partition n. Later requests get NOT_COORDINATOR. When it returns, nothing more is written to the
 // partition. Requests that have written before still get their response when the records are durable.
 func (t *Table[E, X]) Release(n int32) {
-	if n < 0 || int(n) >= len(t.slots) {
+	at := t.slot(n)
+	if at == nil {
 		return
 	}
-	at := &t.slots[n]
 	if s := at.shard.Load(); s != nil {
 		s.end() // ends a Take that is still reading
 	}
@@ -207,7 +207,7 @@ func (s *Shard[E, X]) release() {
 // Close releases all partitions for good.
 func (t *Table[E, X]) Close() {
 	t.end()
-	for n := range t.slots {
+	for n := range t.slots() {
 		t.Release(int32(n))
 	}
 }

@@ -211,7 +211,7 @@ func (b *broker) groupLog(group string) *fakeLog {
 }
 
 func (b *broker) env() Env {
-	return Env{OffsetsPartitions: fakePartitions,
+	return Env{OffsetsPartitions: func() int32 { return fakePartitions },
 		Bounds: func(tp kafka.TopicPartition) (start, end kafka.Offset, ok bool) {
 			b.mu.Lock()
 			defer b.mu.Unlock()

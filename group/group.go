@@ -33,8 +33,9 @@ type Env struct {
 	// Alive is as in package coordinator.
 	Alive func() bool
 	// OffsetsPartition returns partition n of the offsets topic, and creates it if necessary.
-	OffsetsPartition  func(ctx context.Context, n int32) (*partition.Partition, error)
-	OffsetsPartitions int32
+	OffsetsPartition func(ctx context.Context, n int32) (*partition.Partition, error)
+	// OffsetsPartitions returns the current or future number of partitions of the offsets topic.
+	OffsetsPartitions func() int32
 	// Bounds returns the log start and high watermark of a partition, false if it does not exist. The end is NoOffset if the
 	// partition is offline or on another broker. Its committed offsets then stay unchanged.
 	Bounds func(tp kafka.TopicPartition) (start, end kafka.Offset, ok bool)

@@ -380,7 +380,7 @@ func (w *world) groups() *group.Coordinator {
 		SessionMin: time.Millisecond, SessionMax: time.Minute, MaxSize: 1000, OffsetsRetention: time.Hour, MetadataMaxBytes: 4096,
 		Logger: slog.New(slog.DiscardHandler),
 	}, group.Env{
-		OffsetsPartitions: 1,
+		OffsetsPartitions: func() int32 { return 1 },
 		OffsetsPartition: func(ctx context.Context, n int32) (*partition.Partition, error) {
 			t := topics.ByName(kafka.ConsumerOffsetsTopic)
 			if t == nil {

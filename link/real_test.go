@@ -69,7 +69,7 @@ func newReal(t *testing.T) *real {
 	img := r.meta.Image()
 	r.owner = partition.NewOwner(partition.Config{ClusterID: img.Cluster.ID, ProducerPrefix: img.Cluster.ProducerPrefix, Logger: log}, st, r.meta)
 	r.group = group.New(group.Config{Logger: log, MetadataMaxBytes: 4096, SessionMax: time.Minute}, group.Env{
-		OffsetsPartitions: 4, OffsetsPartition: r.offsetsPartition,
+		OffsetsPartitions: func() int32 { return 4 }, OffsetsPartition: r.offsetsPartition,
 		Bounds: func(tp kafka.TopicPartition) (kafka.Offset, kafka.Offset, bool) {
 			p := r.owner.Get(kafka.PartitionID{Topic: r.meta.Image().TopicIDs[tp.Topic], Partition: tp.Partition})
 			if p == nil {

@@ -8,7 +8,7 @@ import (
 )
 
 func (c *Coordinator) offsetsPartition(group string) kafka.TopicPartition {
-	return kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(group, max(c.env.OffsetsPartitions, 1))}
+	return kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(group, c.env.OffsetsPartitions())}
 }
 
 // AddOffsetsToTxn adds a group's partition of the offsets topic to the transaction.

@@ -116,7 +116,7 @@ func (h *house) start(t testing.TB) {
 		}
 	}
 	h.groups = group.New(group.Config{SessionMin: time.Second, SessionMax: time.Minute, MetadataMaxBytes: 4096}, group.Env{
-		OffsetsPartition: open(kafka.ConsumerOffsetsTopic), OffsetsPartitions: 5, TopicID: topicID,
+		OffsetsPartition: open(kafka.ConsumerOffsetsTopic), OffsetsPartitions: func() int32 { return 5 }, TopicID: topicID,
 		Bounds: func(tp kafka.TopicPartition) (start, end kafka.Offset, ok bool) {
 			if p := h.find(tp); p != nil {
 				at := p.Offsets()
@@ -128,8 +128,8 @@ func (h *house) start(t testing.TB) {
 			return h.txns.ConfirmOffsets(ctx, transactionalID, tp, id, epoch)
 		},
 	})
-	h.txns = txn.New(txn.Config{}, txn.Env{StatePartition: open(kafka.TransactionStateTopic), StatePartitions: 3, TopicID: topicID, Partition: h.open,
-		Offsets: h.groups, OffsetsPartitions: 5, IDs: txn.NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
+	h.txns = txn.New(txn.Config{}, txn.Env{StatePartition: open(kafka.TransactionStateTopic), StatePartitions: func() int32 { return 3 }, TopicID: topicID, Partition: h.open,
+		Offsets: h.groups, OffsetsPartitions: func() int32 { return 5 }, IDs: txn.NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
 			h.next += kafka.ProducerID(n)
 			return h.next - kafka.ProducerID(n), nil
 		})})

@@ -47,16 +47,17 @@ type Peers interface {
 // Env is what the coordinator needs from the broker.
 type Env struct {
 	// StatePartition returns partition n of the transaction state topic, and creates it if necessary.
-	StatePartition  func(ctx context.Context, n int32) (*partition.Partition, error)
-	StatePartitions int32
+	StatePartition func(ctx context.Context, n int32) (*partition.Partition, error)
+	// StatePartitions returns the current or future number of partitions of the transaction state topic.
+	StatePartitions func() int32
 	// TopicID returns the id of a topic, false if it does not exist.
 	TopicID func(name string) (kafka.TopicID, bool)
 	// Partition finds a partition by its topic's name. The error is UnknownTopicOrPartition only if the cluster has no such partition, and
 	// retriable if it is not open on this broker. It must be able to find all of them before Load is called.
 	Partition func(tp kafka.TopicPartition) (*partition.Partition, error)
 	Offsets   Offsets
-	// OffsetsPartitions is the number of partitions of the offsets topic.
-	OffsetsPartitions int32
+	// OffsetsPartitions returns the number of partitions of the offsets topic.
+	OffsetsPartitions func() int32
 	IDs               *IDs
 	// RaiseIDs makes sure that producer ids up to seen are not used again (rule P3). It is called after the state was read, with the
 	// highest id that begins with IDPrefix. nil: not needed.

@@ -126,7 +126,7 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) start(t *testing.T) {
 	t.Helper()
-	env := Env{StatePartitions: statePartitions, OffsetsPartitions: 5, Offsets: w, IDs: NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
+	env := Env{StatePartitions: func() int32 { return statePartitions }, OffsetsPartitions: func() int32 { return 5 }, Offsets: w, IDs: NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		first := w.nextID
