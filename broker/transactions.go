@@ -15,17 +15,17 @@ import (
 
 func (b *Broker) openTransactions(ctx context.Context) error {
 	env := txn.Env{
-		StatePartition:    b.topics.statePartition,
-		StatePartitions:   b.topics.statePartitions,
-		TopicID:           b.topics.idOf,
-		Partition:         b.topics.partition,
-		Offsets:           b.groups,
-		OffsetsPartitions: b.topics.offsetsPartitions,
-		IDs:               b.ids,
-		Alive:             b.alive(),
-		RaiseIDs:          b.meta.RaiseProducerIDs,
-		IDPrefix:          b.meta.Image().Cluster.ProducerPrefix,
-		Refuse:            b.topics.refuseTransaction,
+		StatePartition:   b.topics.statePartition,
+		StatePartitions:  b.topics.statePartitions,
+		TopicID:          b.topics.idOf,
+		Partition:        b.topics.partition,
+		Offsets:          b.groups,
+		OffsetsPartition: b.groupPartition,
+		IDs:              b.ids,
+		Alive:            b.alive(),
+		RaiseIDs:         b.meta.RaiseProducerIDs,
+		IDPrefix:         b.meta.Image().Cluster.ProducerPrefix,
+		Refuse:           b.topics.refuseTransaction,
 	}
 	if b.view != nil {
 		b.peers, b.calls = b.newPeers(b.view), peers.Methods{}
@@ -47,6 +47,15 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 		return fmt.Errorf("load transactions: %w", err)
 	}
 	return nil
+}
+
+// groupPartition returns the partition of the offsets topic for a group. A single broker creates the topic when it first writes to it.
+func (b *Broker) groupPartition(ctx context.Context, id string) (int32, error) {
+	if b.view == nil {
+		return kafka.PartitionFor(id, b.topics.offsetsPartitions()), nil
+	}
+	at, err := b.Group(ctx, id)
+	return at.Partition, err
 }
 
 // confirmTxn is called by the group coordinator, which starts before the transactions are loaded.

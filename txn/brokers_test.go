@@ -71,7 +71,7 @@ func (bs *brokers) start(t *testing.T, id int32) {
 		bs.w.nextID += kafka.ProducerID(count)
 		return first, nil
 	})
-	n.Coordinator = newCoordinator(Config{}, Env{StatePartitions: func() int32 { return statePartitions }, OffsetsPartitions: func() int32 { return 5 }, IDs: ids, Peers: n,
+	n.Coordinator = newCoordinator(Config{}, Env{StatePartitions: func() int32 { return statePartitions }, OffsetsPartition: groupPartition, IDs: ids, Peers: n,
 		TopicID:   func(string) (kafka.TopicID, bool) { return kafka.TopicID{1}, true },
 		Alive:     func() bool { return !n.expired.Load() },
 		Elsewhere: func(tp kafka.TopicPartition) (int32, bool) { l := bs.leaderOf(tp); return l, l != id },

@@ -7,15 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (c *Coordinator) offsetsPartition(group string) kafka.TopicPartition {
-	return kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(group, c.env.OffsetsPartitions())}
+func (c *Coordinator) offsetsPartition(ctx context.Context, group string) (kafka.TopicPartition, kafka.ErrorCode) {
+	n, err := c.env.OffsetsPartition(ctx, group)
+	return kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: n}, code(err)
 }
 
 // AddOffsetsToTxn adds a group's partition of the offsets topic to the transaction.
 func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, rq *kmsg.AddOffsetsToTxnRequest) *kmsg.AddOffsetsToTxnResponse {
 	resp := rq.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
-	code := c.addAll(ctx, addition{rq.TransactionalID, identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch},
-		[]kafka.TopicPartition{c.offsetsPartition(rq.Group)}, 1})
+	tp, code := c.offsetsPartition(ctx, rq.Group)
+	if code == kafka.None {
+		who := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
+		code = c.addAll(ctx, addition{rq.TransactionalID, who, []kafka.TopicPartition{tp}, 1})
+	}
 	if code == kafka.ProducerFenced && rq.Version < 2 {
 		code = kafka.InvalidProducerEpoch
 	}
@@ -27,9 +31,11 @@ func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, rq *kmsg.AddOffsetsTo
 // (KIP-890).
 func (c *Coordinator) TxnOffsetCommit(ctx context.Context, rq *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOffsetCommitResponse {
 	if rq.Version >= 5 {
-		tp := c.offsetsPartition(rq.Group)
-		who := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
-		code := c.include(ctx, addition{rq.TransactionalID, who, []kafka.TopicPartition{tp}, 2}, EnlistImplicit)[tp]
+		tp, code := c.offsetsPartition(ctx, rq.Group)
+		if code == kafka.None {
+			who := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
+			code = c.include(ctx, addition{rq.TransactionalID, who, []kafka.TopicPartition{tp}, 2}, EnlistImplicit)[tp]
+		}
 		if code != kafka.None {
 			return refuseOffsets(rq, code)
 		}

@@ -129,7 +129,8 @@ func (h *house) start(t testing.TB) {
 		},
 	})
 	h.txns = txn.New(txn.Config{}, txn.Env{StatePartition: open(kafka.TransactionStateTopic), StatePartitions: func() int32 { return 3 }, TopicID: topicID, Partition: h.open,
-		Offsets: h.groups, OffsetsPartitions: func() int32 { return 5 }, IDs: txn.NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
+		Offsets: h.groups, OffsetsPartition: func(_ context.Context, id string) (int32, error) { return kafka.PartitionFor(id, 5), nil },
+		IDs: txn.NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
 			h.next += kafka.ProducerID(n)
 			return h.next - kafka.ProducerID(n), nil
 		})})

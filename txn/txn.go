@@ -56,9 +56,10 @@ type Env struct {
 	// retriable if it is not open on this broker. It must be able to find all of them before Load is called.
 	Partition func(tp kafka.TopicPartition) (*partition.Partition, error)
 	Offsets   Offsets
-	// OffsetsPartitions returns the number of partitions of the offsets topic.
-	OffsetsPartitions func() int32
-	IDs               *IDs
+	// OffsetsPartition returns the partition of the offsets topic for a group. In a cluster, it creates the topic if necessary, because no
+	// broker could write a marker to it otherwise.
+	OffsetsPartition func(ctx context.Context, group string) (int32, error)
+	IDs              *IDs
 	// RaiseIDs makes sure that producer ids up to seen are not used again (rule P3). It is called after the state was read, with the
 	// highest id that begins with IDPrefix. nil: not needed.
 	RaiseIDs func(ctx context.Context, seen kafka.ProducerID) error

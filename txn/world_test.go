@@ -116,6 +116,10 @@ func (l *stateFake) Batches(from kafka.Offset) (batch.Batches, error) {
 
 const statePartitions = 3
 
+func groupPartition(_ context.Context, group string) (int32, error) {
+	return kafka.PartitionFor(group, 5), nil
+}
+
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	w := &world{states: map[int32]*stateFake{}, markers: map[kafka.TopicPartition][]marking{}, budget: -1, nextID: 1 << 40,
@@ -126,7 +130,7 @@ func newWorld(t *testing.T) *world {
 
 func (w *world) start(t *testing.T) {
 	t.Helper()
-	env := Env{StatePartitions: func() int32 { return statePartitions }, OffsetsPartitions: func() int32 { return 5 }, Offsets: w, IDs: NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
+	env := Env{StatePartitions: func() int32 { return statePartitions }, OffsetsPartition: groupPartition, Offsets: w, IDs: NewIDs(func(_ context.Context, n int64) (kafka.ProducerID, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		first := w.nextID
