@@ -99,6 +99,7 @@ func (o *Owner) SalvageInto(ctx context.Context, id kafka.PartitionID, copied ka
 	if err != nil {
 		return 0, p.storageError("open the directory", err)
 	}
+	jumps := p.Entry().Jumps
 	err = commitlog.Salvage(dir, func(b batch.Batch) error {
 		if b.NextOffset() > below {
 			return errNothingToDo
@@ -106,6 +107,14 @@ func (o *Owner) SalvageInto(ctx context.Context, id kafka.PartitionID, copied ka
 		if batches == 0 && b.BaseOffset() > 0 {
 			if err := c.BecomeMirror(ctx, b.BaseOffset()); err != nil {
 				return err
+			}
+		}
+		// A gap aborts the transactions that are open before it (rule D5).
+		for ; len(jumps) > 0 && jumps[0].From <= b.LastOffset(); jumps = jumps[1:] {
+			if at := c.Offsets(); batches > 0 {
+				if _, err := c.JumpTo(ctx, at.Generation, max(jumps[0].To, at.LogEnd), true); err != nil {
+					return err
+				}
 			}
 		}
 		at := c.Offsets()

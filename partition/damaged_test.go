@@ -73,3 +73,18 @@ func TestCopyReplacesADamagedMirrorPartition(t *testing.T) {
 	}
 	b.mustMirror(0, made{base: 100, epoch: 3}.build(t))
 }
+
+// A transaction that a gap has aborted must not be open again in the copy, where the next marker of its producer would commit it.
+func TestSalvageKeepsTheGaps(t *testing.T) {
+	root := t.TempDir()
+	b := newBedOver(t, meta.RoleMirror, 1, openDisk(t, root))
+	b.mustMirror(0, made{id: foreignID(1), txn: true}.build(t))
+	b.must(errOf(b.p(0).JumpTo(t.Context(), 1, 10, true)))
+	b.mustMirror(0, made{base: 10}.build(t), made{base: 11}.build(t))
+	b.damage(root, 1)
+	b.beginCopy(copyID)
+	b.must(errOf(b.SalvageInto(t.Context(), kafka.PartitionID{Topic: b.topic.ID}, copyID, 11)))
+	b.copyTo(copyID, made{base: 11}.build(t))
+	b.must(b.swap(copyID))
+	wantOffsets(t, b.p(0), 0, 12, 12, 12)
+}
