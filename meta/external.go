@@ -75,14 +75,13 @@ func (m *Meta) compactExternal(ctx context.Context) {
 // compaction is the state of these removals in one broker.
 type compaction struct {
 	seen    int64 // the modification revision of compactionKey at the last time
-	horizon int64 // the revision of the metadata at the last time
+	horizon int64 // the revision of etcd at the last time
 }
 
 func (c *compaction) take(ctx context.Context, m *Meta) error {
 	ctx, cancel := context.WithTimeout(ctx, compactionTimeout)
 	defer cancel()
 	upTo := c.horizon
-	c.horizon = m.Image().Revision
 	answer, err := m.client.Txn(ctx).
 		If(clientv3.Compare(clientv3.ModRevision(compactionKey), "=", c.seen)).
 		Then(clientv3.OpPut(compactionKey, strconv.FormatInt(upTo, 10))).
@@ -90,6 +89,7 @@ func (c *compaction) take(ctx context.Context, m *Meta) error {
 	if err != nil {
 		return fmt.Errorf("agree on who removes it: %w", err)
 	}
+	c.horizon = answer.Header.Revision // not that of the image, which the commits of journals do not raise
 	if !answer.Succeeded {
 		c.seen = 0
 		for _, kv := range answer.Responses[0].GetResponseRange().Kvs {

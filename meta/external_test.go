@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -144,4 +145,19 @@ func TestOneBrokerRemovesTheHistoryOfAnExternalEtcd(t *testing.T) {
 	if err := m.Err(); err != nil {
 		t.Errorf("the history that was removed stopped a broker: %v", err)
 	}
+}
+
+// The journals of a bucket write to etcd several times a second, but not to the image.
+func TestHistoryIsRemovedWhileTheImageDoesNotChange(t *testing.T) {
+	etcd := metatest.StartEtcd(t, metatest.EtcdConfig{})
+	metatest.Open(t, meta.Config{Dir: t.TempDir(), Endpoints: []string{etcd.Endpoint}, CompactEvery: 50 * time.Millisecond})
+	c := rawClient(t, etcd)
+	put, err := c.Put(t.Context(), "/hawser/store/head/1/1", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually.True(t, "the revision of the commit is removed", func() bool {
+		_, err := c.Get(t.Context(), "/hawser/store/head/1/1", clientv3.WithRev(put.Header.Revision))
+		return errors.Is(err, rpctypes.ErrCompacted)
+	})
 }
