@@ -39,9 +39,9 @@ func (b *Broker) openMoves(ctx context.Context) error {
 		View:       b.view,
 		Life:       b.life(),
 		Metadata:   b.meta,
-		Partitions: b.owner,
+		Partitions: moving{b.owner, b.topics},
 		Journal:    b.store.(*object.Store),
-		Open:       b.topics.open,
+		Open:       b.topics.openReleased,
 		Changed:    b.follow,
 		Leads:      b.leads,
 		Leaves:     b.leaves,
@@ -251,6 +251,7 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 		if now.Topics[id] != nil {
 			continue
 		}
+		b.topics.released.forget(id)
 		if err := b.owner.Delete(id, topic.Partitions); err != nil {
 			b.log.Error("the files of a deleted topic are not removed yet", "topic", topic.Name, "error", err)
 		}

@@ -48,6 +48,9 @@ func (b *Broker) Move(ctx context.Context, to map[kafka.PartitionID]int32) error
 	return b.mover.Move(ctx, to)
 }
 
+// IsOpen reports whether a partition is open on this broker.
+func (b *Broker) IsOpen(id kafka.PartitionID) bool { return b.owner.Get(id) != nil }
+
 // Left waits as a broker does that stops.
 func (b *Broker) Left(ctx context.Context) error { return b.mover.Left(ctx) }
 

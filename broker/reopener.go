@@ -72,7 +72,7 @@ func (t *topics) reopenOne(id kafka.TopicID) {
 	if topic == nil || states == nil {
 		return
 	}
-	if err := t.b.owner.Reopen(topic, states, t.b.topicConfig(topic)); err != nil {
+	if err := t.b.owner.Reopen(topic, t.released.hide(states), t.b.topicConfig(topic)); err != nil {
 		t.b.log.Warn("cannot open partitions again", "topic", topic.Name, "error", err)
 	}
 }

@@ -29,7 +29,8 @@ type topics struct {
 	b *Broker
 	// opening prevents two commands from opening the logs of a topic at the same time. Other topics do not wait, because each change
 	// takes as long as an upload if the data is in a bucket.
-	opening topicLocks
+	opening  topicLocks
+	released released
 }
 
 func newTopics(b *Broker) *topics { return &topics{b: b} }
@@ -163,7 +164,7 @@ func (t *topics) openFrom(img *meta.Image, id kafka.TopicID) error {
 	if topic == nil || states == nil {
 		return errNoTopic
 	}
-	if err := t.b.owner.Open(topic, states, t.b.topicConfig(topic)); err != nil {
+	if err := t.b.owner.Open(topic, t.released.hide(states), t.b.topicConfig(topic)); err != nil {
 		return fmt.Errorf("open topic %s: %w", topic.Name, err)
 	}
 	return nil
