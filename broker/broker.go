@@ -129,7 +129,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	b := &Broker{given: cfg, cfg: cfg, values: config.Broker.Values(cfg.Settings), log: cfg.Logger, started: time.Now(),
-		failed: make(chan error, 4), timeline: event.NewRing(timelineLength, nil)}
+		failed: make(chan error, 5), timeline: event.NewRing(timelineLength, nil)}
 	b.events = event.All(event.Log(b.log), b.timeline)
 	b.showFlags()
 	defer func() {
@@ -318,6 +318,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 	b.onClose(m.Close)
 	b.setLogLevel((&configs{b}).values())
 	b.watchRegistration()
+	b.watchMetadata()
 	b.ids = txn.NewIDs(m.ProducerIDs)
 	return nil
 }

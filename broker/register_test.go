@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -44,5 +46,28 @@ func TestASecondBrokerOnOneEtcdIsRefused(t *testing.T) {
 	}
 	if err := b.Close(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+// With an image that no longer changes, the broker would go on with old ACLs, users and leaders.
+func TestABrokerStopsAtMetadataThatItCannotRead(t *testing.T) {
+	t.Parallel()
+	etcd := metatest.StartEtcd(t, metatest.EtcdConfig{})
+	b := start(t, t.TempDir(), map[string]string{"hawser.metadata.endpoints": etcd.Endpoint})
+	newer, err := clientv3.New(clientv3.Config{Endpoints: []string{etcd.Endpoint}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer newer.Close()
+	if _, err := newer.Put(within(t), "/hawser/1/newer/1", "{}"); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case err := <-b.Failed():
+		if !strings.Contains(err.Error(), "Start the newer hawser version") {
+			t.Errorf("the broker stops with %v", err)
+		}
+	case <-within(t).Done():
+		t.Error("the broker does not stop")
 	}
 }
