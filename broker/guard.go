@@ -2,7 +2,6 @@ package broker
 
 import (
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -15,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/meta"
 )
 
 // guard has the TLS and login settings of one listener or of the HTTP port. A config change replaces them for new connections. It
@@ -136,11 +134,6 @@ func (b *Broker) openConfigs(entity string, set map[string]string) (map[string]s
 			continue
 		}
 		text, err := b.meta.OpenConfig(entity, name, sealed)
-		if errors.Is(err, meta.ErrForgotten) {
-			b.log.Warn("a sensitive config of a listener was removed because its encryption key is lost. Set the config again", "config", name)
-			delete(opened, name)
-			continue
-		}
 		if err != nil {
 			return nil, err
 		}

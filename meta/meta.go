@@ -237,11 +237,14 @@ func (m *Meta) damagedBy(err error) error {
 	return f.damaged(f.db, err)
 }
 
-// forgetSecrets writes the links without the secrets that could not be decrypted, and deletes the users. So the next start does not
-// need ForgetSecrets.
+// forgetSecrets writes the links without the secrets that could not be decrypted, and deletes such users and sensitive configs. So the
+// next start does not need ForgetSecrets.
 func (m *Meta) forgetSecrets(ctx context.Context) error {
+	if !m.sealer.forget {
+		return nil
+	}
 	m.sealer.forget = false
-	var changes []Change
+	changes := m.sealer.forgetConfigs(m.Image())
 	for id := range m.sealer.forgot {
 		changes = append(changes, PutLink(m.Image().Links[id]))
 	}

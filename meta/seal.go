@@ -15,6 +15,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -217,21 +218,35 @@ func (m *Meta) SealConfig(entity, name, text string) (string, error) {
 	return m.sealer.seal(text, name, configOwner(entity))
 }
 
-// OpenConfig is the text of what SealConfig sealed. ErrForgotten says that its key is lost and was given up with
-// Config.ForgetSecrets.
+// OpenConfig is the text of what SealConfig sealed.
 func (m *Meta) OpenConfig(entity, name, sealed string) (string, error) {
 	text, err := m.sealer.open(sealed, name, configOwner(entity))
-	if errors.Is(err, errOtherKey) && m.cfg.ForgetSecrets {
-		return "", fmt.Errorf("%w: %s", ErrForgotten, name)
-	}
 	if err != nil {
 		return "", fmt.Errorf("decrypt %s of broker %s: %w", name, entity, err)
 	}
 	return text, nil
 }
 
-// ErrForgotten says that a secret is lost with the key that sealed it; matched with errors.Is.
-var ErrForgotten = errors.New("the secret was removed because its encryption key is lost")
+// sealedText matches an encrypted value, which has at least a nonce and a tag. Its group is the id of the key.
+var sealedText = regexp.MustCompile(`^` + sealVersion + `:([0-9a-f]{12}):[A-Za-z0-9+/]{38,}$`)
+
+// forgetConfigs returns the changes that remove all dynamic configs that were encrypted with another key.
+func (s *sealer) forgetConfigs(img *Image) (changes []Change) {
+	for entity, set := range img.Configs {
+		kept := maps.Clone(set)
+		for name, value := range set {
+			if found := sealedText.FindStringSubmatch(value); found != nil && found[1] != s.keyID {
+				s.log.Warn("a sensitive config of a listener was removed because its encryption key is lost. Set the config again",
+					"broker", entity, "config", name)
+				delete(kept, name)
+			}
+		}
+		if len(kept) < len(set) {
+			changes = append(changes, PutConfigs(entity, kept))
+		}
+	}
+	return changes
+}
 
 // configOwner is what a broker's sealed configs are bound to, in place of a link's id.
 func configOwner(entity string) kafka.TopicID {

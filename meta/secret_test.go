@@ -3,6 +3,7 @@ package meta_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -142,5 +143,24 @@ func update(t *testing.T, m *meta.Meta, changes ...meta.Change) {
 	t.Helper()
 	if err := m.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return changes, nil }); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestSensitiveConfigsAreForgottenWithTheirKey(t *testing.T) {
+	dir := t.TempDir()
+	m := metatest.Open(t, meta.Config{Dir: dir, UnsafeNoFsync: true})
+	const name = "listener.name.ssl.ssl.key.password"
+	sealed, err := m.SealConfig("1", name, password)
+	if err != nil {
+		t.Fatal(err)
+	}
+	update(t, m, meta.PutConfigs("1", map[string]string{name: sealed, "plain": "1:2:3"}))
+	if err := errors.Join(m.Close(), os.Remove(filepath.Join(dir, "secret.key"))); err != nil {
+		t.Fatal(err)
+	}
+	m = metatest.Open(t, meta.Config{Dir: dir, UnsafeNoFsync: true, ForgetSecrets: true})
+	if got := m.Image().Configs["1"]; len(got) != 1 || got["plain"] != "1:2:3" {
+		_, err := m.OpenConfig("1", name, got[name])
+		t.Errorf("the configs are %v, and a broker starts with %v", got, err)
 	}
 }
