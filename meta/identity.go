@@ -126,11 +126,6 @@ func (m *Meta) openKey(cluster, known string) (string, error) {
 			return "", err
 		}
 	}
-	if m.cfg.KeyCopy != nil {
-		if err := m.cfg.KeyCopy.Save(cluster, hex.EncodeToString(key)); err != nil {
-			return "", fmt.Errorf("keep a copy of %s: %w", keyFile, err)
-		}
-	}
 	if m.sealer, err = newSealer(key, m.log); err != nil {
 		return "", err
 	}
@@ -138,6 +133,12 @@ func (m *Meta) openKey(cluster, known string) (string, error) {
 	if known != "" && known != m.sealer.keyID && !m.cfg.ForgetSecrets {
 		return "", fmt.Errorf("%s in %s is not the key of this cluster. Copy the key from another broker of the cluster "+
 			"or from a backup. Or start once with --forget-secrets, and then set the passwords of the links again", keyFile, m.cfg.Dir)
+	}
+	// Only after the check, because the copy may be the last one of the right key.
+	if m.cfg.KeyCopy != nil {
+		if err := m.cfg.KeyCopy.Save(cluster, hex.EncodeToString(key)); err != nil {
+			return "", fmt.Errorf("keep a copy of %s: %w", keyFile, err)
+		}
 	}
 	return m.sealer.keyID, nil
 }

@@ -164,3 +164,24 @@ func TestSensitiveConfigsAreForgottenWithTheirKey(t *testing.T) {
 		t.Errorf("the configs are %v, and a broker starts with %v", got, err)
 	}
 }
+
+type keyCopy struct{ key string }
+
+func (k *keyCopy) Load(string) (string, error) { return k.key, nil }
+func (k *keyCopy) Save(_, key string) error    { k.key = key; return nil }
+
+func TestAWrongKeyFileDoesNotReplaceTheCopy(t *testing.T) {
+	etcd, copied := metatest.StartEtcd(t, metatest.EtcdConfig{}), &keyCopy{}
+	config := func() meta.Config {
+		return meta.Config{Dir: t.TempDir(), Endpoints: []string{etcd.Endpoint}, KeyCopy: copied}
+	}
+	metatest.Open(t, config())
+	wrong := config()
+	if err := os.WriteFile(filepath.Join(wrong.Dir, "secret.key"), []byte(strings.Repeat("ab", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := meta.Open(t.Context(), wrong); err == nil || !strings.Contains(err.Error(), "is not the key") {
+		t.Fatalf("a start with a wrong key returns %v", err)
+	}
+	metatest.Open(t, config()) // a new broker gets the key from the copy
+}
