@@ -231,7 +231,7 @@ func (m *Meta) storeError(err error) error {
 	return fmt.Errorf("write metadata: %w", err)
 }
 
-// landed finds out whether a write whose answer was lost was made: its revision, or 0.
+// landed finds out whether a write whose answer was lost was made: a revision of the image that has it, or 0.
 // A write that arrives after this look finds its compare failed once another one was made.
 func (m *Meta) landed(ctx context.Context, w *write) (int64, error) {
 	var looks []clientv3.Op
@@ -262,15 +262,16 @@ func (m *Meta) landed(ctx context.Context, w *write) (int64, error) {
 		}
 	}
 	if rev == 0 { // deletes alone: the image must have seen them go
-		rev = resp.Header.Revision
-		return rev, m.waitFor(ctx, func(now *Image) bool {
-			for k := range w.ops {
-				if now.rev(k) != 0 && now.Revision < rev {
+		err := m.waitFor(ctx, func(now *Image) bool {
+			for k, o := range w.ops {
+				if !o.keep && now.rev(k) != 0 && now.Revision < resp.Header.Revision {
 					return false
 				}
 			}
 			return true
 		})
+		// The revision of the response can belong to a key outside the image, which then does not reach it.
+		return m.Image().Revision, err
 	}
 	return rev, nil
 }

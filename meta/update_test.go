@@ -1,0 +1,73 @@
+package meta
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+func openEmbedded(t *testing.T) (*Meta, context.Context) {
+	t.Helper()
+	m, err := Open(t.Context(), Config{Dir: t.TempDir(), UnsafeNoFsync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = m.Close() })
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	return m, ctx
+}
+
+func mustUpdate(ctx context.Context, t *testing.T, m *Meta, changes ...Change) {
+	t.Helper()
+	if err := m.Update(ctx, func(*Image) ([]Change, error) { return changes, nil }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// lossyKV loses the response to its first transaction. Meanwhile, a journal commits a flush.
+type lossyKV struct {
+	clientv3.KV
+	lost bool
+}
+
+type lossyTxn struct {
+	clientv3.Txn
+	after func() error
+}
+
+func (kv *lossyKV) Txn(ctx context.Context) clientv3.Txn {
+	if kv.lost {
+		return kv.KV.Txn(ctx)
+	}
+	kv.lost = true
+	return lossyTxn{kv.KV.Txn(ctx), func() error {
+		_, err := kv.Put(ctx, ledgerHead+"1", "")
+		return err
+	}}
+}
+
+func (x lossyTxn) If(cs ...clientv3.Cmp) clientv3.Txn   { x.Txn.If(cs...); return x }
+func (x lossyTxn) Then(ops ...clientv3.Op) clientv3.Txn { x.Txn.Then(ops...); return x }
+func (x lossyTxn) Else(ops ...clientv3.Op) clientv3.Txn { x.Txn.Else(ops...); return x }
+
+func (x lossyTxn) Commit() (*clientv3.TxnResponse, error) {
+	_, err := x.Txn.Commit()
+	return nil, errors.Join(errors.New("connection reset"), err, x.after())
+}
+
+func TestADeletionReturnsAfterItsResponseWasLost(t *testing.T) {
+	m, ctx := openEmbedded(t)
+	link, topic := &Link{ID: kafka.NewTopicID(), Name: "l"}, kafka.NewTopicID()
+	mustUpdate(ctx, t, m, PutLink(link), PutMirror(&Mirror{Topic: topic}))
+	m.client.KV = &lossyKV{KV: m.client.KV}
+	mustUpdate(ctx, t, m, DeleteMirror(topic), KeepLink(link.ID))
+	if m.Image().Mirrors[topic] != nil {
+		t.Error("the image still has the record")
+	}
+}
