@@ -33,7 +33,7 @@ func (m *Meta) load(ctx context.Context) (*Image, error) {
 		}
 		for _, kv := range resp.Kvs {
 			if err := d.apply(record{string(kv.Key), kv.Value, kv.ModRevision}); err != nil {
-				return nil, err
+				return nil, fmt.Errorf("%w: %w", errUnreadable, err)
 			}
 		}
 		if !resp.More || len(resp.Kvs) == 0 {
@@ -53,6 +53,9 @@ func (m *Meta) follow(ctx context.Context) {
 		if m.Image().Revision > before {
 			attempt = 0
 		}
+		if errors.Is(err, rpctypes.ErrCompacted) {
+			err = m.reload(ctx)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -60,10 +63,7 @@ func (m *Meta) follow(ctx context.Context) {
 			m.log.Error("cannot read the metadata", "err", err)
 			m.fail(err)
 			return
-		case errors.Is(err, rpctypes.ErrCompacted):
-			err = m.reload(ctx)
-		}
-		if err != nil {
+		case err != nil:
 			m.log.Warn("the metadata watch was interrupted and is started again", "err", err)
 		}
 		if m.pause(ctx, attempt) != nil {

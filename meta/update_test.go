@@ -3,6 +3,7 @@ package meta
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,5 +70,24 @@ func TestADeletionReturnsAfterItsResponseWasLost(t *testing.T) {
 	mustUpdate(ctx, t, m, DeleteMirror(topic), KeepLink(link.ID))
 	if m.Image().Mirrors[topic] != nil {
 		t.Error("the image still has the record")
+	}
+}
+
+func TestAnUnknownRecordStopsAStoreWhoseWatchWasCompacted(t *testing.T) {
+	m, ctx := openEmbedded(t)
+	m.cancel()
+	m.tasks.Wait()
+	for range 2 {
+		put, err := m.client.Put(ctx, prefix+"newer/1", "{}")
+		if err == nil {
+			_, err = m.client.Compact(ctx, put.Header.Revision)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.follow(ctx)
+	if err := m.Err(); err == nil || !strings.Contains(err.Error(), "this version does not know") {
+		t.Errorf("the store has stopped with %v", err)
 	}
 }
