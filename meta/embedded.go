@@ -123,6 +123,7 @@ func etcdConfig(cfg Config, opts ...zap.Option) *embed.Config {
 	c.QuotaBackendBytes = cfg.QuotaBytes
 	c.MaxTxnOps = maxTxnOps
 	c.MaxRequestBytes = recordBytes + txnBytes
+	c.SnapshotCatchUpEntries = 1 // by default, 5,000 writes stay in memory for other members, and each can have megabytes
 	c.AutoCompactionMode = embed.CompactorModePeriodic
 	c.AutoCompactionRetention = "5m"
 	c.UnsafeNoFsync = cfg.UnsafeNoFsync

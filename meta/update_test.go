@@ -3,6 +3,8 @@ package meta
 import (
 	"context"
 	"errors"
+	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -89,5 +91,31 @@ func TestAnUnknownRecordStopsAStoreWhoseWatchWasCompacted(t *testing.T) {
 	m.follow(ctx)
 	if err := m.Err(); err == nil || !strings.Contains(err.Error(), "this version does not know") {
 		t.Errorf("the store has stopped with %v", err)
+	}
+}
+
+// Each change of one partition writes the states of all partitions of its topic.
+func TestOldWritesDoNotStayInMemory(t *testing.T) {
+	m, ctx := openEmbedded(t)
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	const writes, size = 64, 256 << 10
+	before := heap()
+	for n := range writes + 250 {
+		value := strconv.Itoa(n)
+		if n < writes {
+			value += strings.Repeat("x", size)
+		}
+		if _, err := m.client.Put(ctx, "/test", value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.embedded.server.Server.Backend().ForceCommit()
+	if grown := heap() - before; grown > writes*size*3/4 {
+		t.Errorf("%d bytes stay in memory after %d were written", grown, writes*size)
 	}
 }
