@@ -57,6 +57,7 @@ func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
 	swept, imaged := time.Now(), time.Now()
+	first := true     // the first search does not wait for an hour, because the broker may never run that long
 	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
 	for {
 		select {
@@ -75,9 +76,9 @@ func (s *Store) keepUp(ctx context.Context) {
 		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
 		s.forgetUnused()
 		s.report(ctx, "delete objects", s.deleteWaiting(ctx))
-		if since := time.Since(swept); since >= s.cfg.DeleteDelay && s.sweepIsDue(since) || unswept != nil && since >= sweepAgain {
+		if since := time.Since(swept); since >= s.cfg.DeleteDelay && (first || s.sweepIsDue(since)) || unswept != nil && since >= sweepAgain {
 			unswept = s.sweep(ctx)
-			swept = time.Now()
+			swept, first = time.Now(), false
 			s.report(ctx, "look for unused objects", unswept)
 		}
 	}

@@ -246,3 +246,22 @@ func TestASweepKeepsTheObjectsOfABrokerThatStartsMeanwhile(t *testing.T) {
 		holds(t, openSteps(t, cloud, "2", t.TempDir()), partition(1), "a record")
 	})
 }
+
+func TestABrokerThatRestartsOftenDeletesUnusedObjects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		for run := range 2 {
+			st, err := object.Open(t.Context(), object.Config{Stream: "1", Life: layout.Life(lives.Add(1)), CacheDir: t.TempDir()}, cloud, cloud)
+			check(t, err)
+			time.Sleep(25 * time.Minute)
+			if run == 0 {
+				write(t, st, partition(1), "a record")
+				check(t, st.Remove(partition(1)))
+			}
+			check(t, st.Close())
+		}
+		if count(cloud, "wal/") > 0 {
+			t.Errorf("the bucket has %v", cloud.Keys())
+		}
+	})
+}
