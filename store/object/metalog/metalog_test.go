@@ -1,8 +1,10 @@
 package metalog_test
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -90,5 +92,40 @@ func TestDamageIsNeverAnEmptyLog(t *testing.T) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
+	}
+}
+
+// throttledBucket refuses every tenth deletion. Like S3, it sends no request after the context has ended.
+type throttledBucket struct {
+	*storetest.Cloud
+	requests atomic.Int64
+}
+
+func (b *throttledBucket) Delete(ctx context.Context, keys ...string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if b.requests.Add(1)%10 == 0 {
+		return errors.New("503 slow down")
+	}
+	return b.Cloud.Delete(ctx, keys...)
+}
+
+func TestTheCleanupKeepsUpIfSomeDeletionsFail(t *testing.T) {
+	const entries = 200
+	bucket := &throttledBucket{Cloud: storetest.NewCloud()}
+	l, err := metalog.Open(t.Context(), metalog.Config{SnapshotEntries: entries}, bucket)
+	must(t, err)
+	must(t, l.Take(t.Context(), "first", ""))
+	for range 10 {
+		for range entries {
+			must(t, l.Append(t.Context(), map[string][]byte{"churn": {1}}))
+		}
+		err = l.Compact(t.Context())
+	}
+	snapshots, failed := bucket.List(t.Context(), metalog.Dir+"snapshot/", "")
+	must(t, failed)
+	if n := len(bucket.Keys()); err == nil || n > 2*entries || len(snapshots) > 6 {
+		t.Errorf("%d objects with %d snapshots are left, and the error is %v", n, len(snapshots), err)
 	}
 }

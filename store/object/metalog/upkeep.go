@@ -70,13 +70,14 @@ func (l *Log) compact(ctx context.Context) error {
 // deleteBefore deletes entries and snapshots with numbers below n. Seals stay: a broker can be paused for any time, and would then write
 // its next entry in the place of the deleted seal and acknowledge it.
 func (l *Log) deleteBefore(ctx context.Context, n uint64, seals []uint64) error {
+	// A failure does not stop the other deletions. Otherwise, a bucket that refuses a few requests would get entries faster than it loses them.
+	var g errgroup.Group
+	g.SetLimit(deletesAtOnce)
 	for _, dir := range []string{entriesDir, snapshotsDir} {
 		found, err := l.bucket.List(ctx, dir, "")
 		if err != nil {
-			return err
+			return errors.Join(err, g.Wait())
 		}
-		g, ctx := errgroup.WithContext(ctx)
-		g.SetLimit(deletesAtOnce)
 		for _, o := range found {
 			number := numberOf(o.Key)
 			_, sealed := slices.BinarySearch(seals, number)
@@ -85,9 +86,6 @@ func (l *Log) deleteBefore(ctx context.Context, n uint64, seals []uint64) error 
 			}
 			g.Go(func() error { return l.bucket.Delete(ctx, o.Key) })
 		}
-		if err := g.Wait(); err != nil {
-			return err
-		}
 	}
-	return nil
+	return g.Wait()
 }
