@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"syscall"
 
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/disk"
@@ -59,10 +60,33 @@ type Config struct {
 	Node   int32  // node ID of the broker
 	Cloud  Cloud
 	Logger *slog.Logger
+
+	freeBytes func(dir string) int64 // replaces the file system's answer in tests
+}
+
+// cacheRoom limits a cache to half of the free space in a directory. The temporary directory is often in memory, and has metadata too.
+func (c Config) cacheRoom(dir string) func() int64 {
+	free := freeBytes
+	if c.freeBytes != nil {
+		free = c.freeBytes
+	}
+	return func() int64 { return free(dir) / 2 }
+}
+
+// freeBytes returns the free space in a directory, or 0 if it is unknown.
+func freeBytes(dir string) int64 {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(dir, &s); err != nil {
+		return 0
+	}
+	return int64(s.Bavail * uint64(s.Bsize))
 }
 
 // flushBytes is how large the objects of a migration are. Four are uploaded at a time.
 const flushBytes = 16 << 20
+
+// compareBytes is the size of the cache for comparing a bucket that was just filled. It is read once, in the order of the writes.
+const compareBytes = 256 << 20
 
 // work makes a directory for files that are needed while the migration runs.
 func work() (dir string, remove func(), err error) {
@@ -107,7 +131,7 @@ func ToBucket(ctx context.Context, cfg Config) (sum Summary, err error) {
 		return sum, err
 	}
 	m := &mover{from: from, sum: &sum, log: cfg.Logger, journal: strconv.Itoa(int(cfg.Node))}
-	if err := m.fill(ctx, cfg.Cloud.Below(sum.Cluster), to, filepath.Join(dir, "cache")); err != nil {
+	if err := m.fill(ctx, cfg.Cloud.Below(sum.Cluster), to, filepath.Join(dir, "cache"), cfg.cacheRoom(dir)); err != nil {
 		return sum, err
 	}
 	sum.Aside = countAside(cfg.Dir)
@@ -168,7 +192,7 @@ func beginInCloud(ctx context.Context, cloud Cloud, cluster string, to *meta.Tra
 }
 
 // fill copies the files into the bucket, and compares them with what the bucket returns.
-func (m *mover) fill(ctx context.Context, bucket object.Bucket, to *meta.Transfer, cache string) error {
+func (m *mover) fill(ctx context.Context, bucket object.Bucket, to *meta.Transfer, cache string, room func() int64) error {
 	st, err := object.Open(ctx, object.Config{Stream: m.journal, Life: layout.Life(to.Epoch()), Bytes: flushBytes, CacheDir: cache, CacheMax: flushBytes,
 		Logger: m.log}, bucket, to.Ledger())
 	if err != nil {
@@ -187,7 +211,8 @@ func (m *mover) fill(ctx context.Context, bucket object.Bucket, to *meta.Transfe
 	if err := os.RemoveAll(cache); err != nil {
 		return fmt.Errorf("empty the cache: %w", err)
 	}
-	copied, err := object.OpenReader(ctx, object.Config{Stream: m.journal, CacheDir: cache, Logger: m.log}, bucket, journals.Streams[m.journal])
+	copied, err := object.OpenReader(ctx, object.Config{Stream: m.journal, CacheDir: cache, CacheMax: compareBytes, CacheRoom: room, Logger: m.log},
+		bucket, journals.Streams[m.journal])
 	if err != nil {
 		return err
 	}
@@ -259,8 +284,9 @@ func openJournal(ctx context.Context, cfg Config, records *meta.Transfer, cluste
 	var found *object.Reader
 	var owner string
 	for _, name := range journals.Names() {
-		from, err := object.OpenReader(ctx, object.Config{Stream: name, CacheDir: filepath.Join(cache, name), Logger: cfg.Logger}, cfg.Cloud.Below(cluster),
-			journals.Streams[name])
+		// An object has parts of many partitions. A small cache would download it again for each of them.
+		reading := object.Config{Stream: name, CacheDir: filepath.Join(cache, name), CacheRoom: cfg.cacheRoom(cache), Logger: cfg.Logger}
+		from, err := object.OpenReader(ctx, reading, cfg.Cloud.Below(cluster), journals.Streams[name])
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
@@ -172,5 +173,48 @@ func TestAMigrationCanBeStoppedWhileUploadsFail(t *testing.T) {
 	})
 	if _, err := migrate.ToBucket(ctx, w.cfg); !errors.Is(err, context.Canceled) {
 		t.Errorf("a stopped migration returns %v", err)
+	}
+}
+
+// watchedBucket calls a function before each read.
+type watchedBucket struct {
+	object.Bucket
+	before func()
+}
+
+func (b watchedBucket) Get(ctx context.Context, key string, from, n int64) ([]byte, error) {
+	b.before()
+	return b.Bucket.Get(ctx, key, from, n)
+}
+
+// The temporary directory is often in memory, and the migration keeps metadata there too.
+func TestTheCacheLeavesRoomInTheTemporaryDirectory(t *testing.T) {
+	const free = 24 << 20
+	w := newWorld(t, nil)
+	st, err := disk.Open(filepath.Join(w.cfg.Dir, "data"))
+	must(t, err)
+	d, err := st.Dir(w.id)
+	must(t, err)
+	must(t, errors.Join(d.WriteAtomic("large", make([]byte, free+12<<20)), st.Close()))
+	back, tmp := t.TempDir(), t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	var full atomic.Bool
+	w.cfg.SetFreeBytes(free)
+	w.cfg.Cloud.Below = func(string) object.Bucket {
+		return watchedBucket{w.cloud, func() {
+			one, _ := filepath.Glob(filepath.Join(tmp, "*", "cache", "*"))
+			several, _ := filepath.Glob(filepath.Join(tmp, "*", "cache", "*", "*"))
+			if blocks := len(one) + len(several); blocks<<20 >= free {
+				full.Store(true)
+			}
+		}}
+	}
+	for _, move := range []func(context.Context, migrate.Config) (migrate.Summary, error){migrate.ToBucket, migrate.ToDisk} {
+		_, err := move(t.Context(), w.cfg)
+		must(t, err)
+		if full.Swap(false) {
+			t.Errorf("the migration of %s has filled the temporary directory", w.cfg.Dir)
+		}
+		w.cfg.Dir = back
 	}
 }

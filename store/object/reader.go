@@ -28,7 +28,7 @@ var (
 // errReadOnly means that a reader cannot change files.
 var errReadOnly = errors.New("the store was opened for reading only")
 
-// OpenReader reads the committed state of a journal. It uses only the journal name, the directory and size of the cache, and the
+// OpenReader reads the committed state of a journal. It uses only the journal name, the directory and limits of the cache, and the
 // logger from the config.
 func OpenReader(ctx context.Context, cfg Config, bucket Bucket, at Committed) (*Reader, error) {
 	cfg = cfg.withDefaults()
