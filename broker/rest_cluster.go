@@ -92,8 +92,12 @@ func (c *restCluster) DrainBroker(ctx context.Context, id int32, on bool) error 
 
 // RemoveBroker implements rest.Cluster.
 func (c *restCluster) RemoveBroker(ctx context.Context, id int32) error {
-	if c.b.mover == nil {
-		return errAlone
+	switch {
+	case c.b.mover == nil && id == c.b.cfg.NodeID:
+		return kafka.Errorf(kafka.InvalidRequest, "Broker %d is the only broker of this cluster, so it cannot be removed.", id)
+	case c.b.mover == nil:
+		return kafka.Errorf(kafka.InvalidRequest, "Broker %d is not part of this cluster, so there is nothing to remove. The only broker is %d.",
+			id, c.b.cfg.NodeID)
 	}
 	if err := c.b.mover.Remove(ctx, id); err != nil {
 		return err
