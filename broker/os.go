@@ -26,7 +26,7 @@ func volumeSpace(dir string) func() (total, usable int64) {
 		if err := syscall.Statfs(dir, &s); err != nil {
 			return -1, -1
 		}
-		return int64(s.Blocks) * s.Bsize, int64(s.Bavail) * s.Bsize
+		return int64(s.Blocks * uint64(s.Bsize)), int64(s.Bavail * uint64(s.Bsize)) // the type of Bsize differs between systems
 	}
 }
 
