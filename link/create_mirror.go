@@ -121,6 +121,9 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 	if err != nil {
 		return nil, nil, refused(err)
 	}
+	if kafka.IsInternal(name) { // the name can be free, because the topic is created when it is first needed
+		return nil, nil, badRequest("Topic '%s' is internal and cannot be a mirror topic.", name)
+	}
 	if err := nameFree(img, name); err != nil {
 		return nil, nil, err
 	}
