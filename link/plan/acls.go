@@ -59,8 +59,9 @@ type ACLChange struct {
 // SyncACLs returns the changes in a safe order: no ALLOW is in effect without its DENY. First it deletes ALLOWs, then creates DENYs, then
 // creates ALLOWs, and deletes DENYs last. It deletes only entries that this link copied, while the filters match them. All other entries
 // on this cluster stay. Entries that the source copied from this cluster are not copied back. Otherwise, two links in opposite directions
-// would keep an entry that was deleted where it was created. With a prefix, names are changed. Entries for all resources (`*`) are then
-// reported and not copied, because they would also apply to regular topics of this cluster. Entries with unknown values are reported too.
+// would keep an entry that was deleted where it was created. With a prefix, names are changed. An ALLOW for all resources (`*`) is then
+// reported and not copied, because it would also apply to regular topics of this cluster. A DENY for all becomes one for the prefix, because
+// the copied ALLOWs need it. Entries with unknown values are reported too.
 func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 	want := map[ACL]bool{}
 	for _, a := range f.Source {
@@ -85,7 +86,7 @@ func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 	}
 	for _, a := range f.Copied {
 		have[a] = true
-		if source, ours := f.unname(a); ours && !want[a] && f.Match(source) {
+		if !want[a] && f.Match(f.unname(a)) {
 			changes = append(changes, ACLChange{a, true})
 		}
 	}
@@ -159,6 +160,10 @@ func (f ACLFacts) rename(a ACL) (ACL, bool) {
 	if prefix == "" {
 		return a, true
 	}
+	if a.Resource == aclEvery && a.PatternType == aclLiteral && a.Permission == aclDeny {
+		a.Resource, a.PatternType = prefix, aclPrefixed
+		return a, true
+	}
 	if a.Resource == aclEvery || a.PatternType != aclLiteral && a.PatternType != aclPrefixed {
 		return a, false
 	}
@@ -166,9 +171,11 @@ func (f ACLFacts) rename(a ACL) (ACL, bool) {
 	return a, true
 }
 
-// unname is the inverse of rename.
-func (f ACLFacts) unname(a ACL) (ACL, bool) {
-	name, is := strings.CutPrefix(a.Resource, f.prefixFor(a))
-	a.Resource = name
-	return a, is
+// unname is the inverse of rename. An entry that was copied before groups got the prefix already has its name on the source.
+func (f ACLFacts) unname(a ACL) ACL {
+	a.Resource = strings.TrimPrefix(a.Resource, f.prefixFor(a))
+	if a.Resource == "" {
+		a.Resource, a.PatternType = aclEvery, aclLiteral
+	}
+	return a
 }
