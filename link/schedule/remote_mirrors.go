@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
@@ -23,9 +24,6 @@ func (t *Tasks) syncOffsets(ctx context.Context) task.Result {
 		res.Problems = append(res.Problems, plan.Problem{Code: records.CodeOf(err), Text: err.Error()})
 		return res
 	}
-	t.mu.Lock()
-	t.remoteMirrors = mirrors
-	t.mu.Unlock()
 	back := t.remoteOffsets.Over(ctx, mirrors)
 	res.Problems = append(res.Problems, back.Problems...)
 	res.Changed += back.Changed
@@ -37,16 +35,18 @@ func (t *Tasks) syncsRemote() bool {
 	return set.Mode == peer.Bidirectional && set.Offsets.Filters.NamesRemote()
 }
 
-// syncRemoteGroups copies the offsets of some of the other cluster's groups to the topics here that it mirrored at the last full run.
+// syncRemoteGroups copies the offsets of some of the other cluster's groups to the topics here that it mirrors. It asks for these each time,
+// because after a failover there, offsets are positions in other records.
 func (t *Tasks) syncRemoteGroups(ctx context.Context, groups []string) {
-	if !t.syncsRemote() {
+	if !t.syncsRemote() || !slices.ContainsFunc(groups, t.remoteOffsets.Matches()) {
 		return
 	}
-	t.mu.Lock()
-	mirrors := t.remoteMirrors
-	t.mu.Unlock()
-	_, counts, err := t.remoteOffsets.SyncGroups(ctx, mirrors, groups)
-	t.count(counts)
+	mirrors, err := t.readRemoteMirrors(ctx)
+	if err == nil {
+		var counts task.OffsetCounts
+		_, counts, err = t.remoteOffsets.SyncGroups(ctx, mirrors, groups)
+		t.count(counts)
+	}
 	if err != nil {
 		t.broker.Logger.Debug("cannot sync offsets from the other cluster's mirror topics yet", "link", t.name, "error", err)
 	}

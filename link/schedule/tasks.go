@@ -64,10 +64,9 @@ type Tasks struct {
 	last          lastSyncs
 	first         firstSyncs
 
-	mu            sync.Mutex // guards the fields below
-	counts        task.OffsetCounts
-	remoteMirrors []task.Mirror        // the other cluster's mirror topics, as of the last run
-	told          map[string]time.Time // when ReplacedOffsets last told of a group and topic
+	mu     sync.Mutex // guards the fields below
+	counts task.OffsetCounts
+	told   map[string]time.Time // when ReplacedOffsets last told of a group and topic
 }
 
 // runners has a runner for each task.
