@@ -110,6 +110,8 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 			"' is not running yet.", Hint: "Try again."}
 	}
 	set := r.remote.Settings()
+	// The link may not have noticed yet that these were changed, and a wrong start cannot be corrected later.
+	set.StartSpec, set.Configs.Include = settings.Value(rec.Configs, settings.KeyStartSpec), settings.SyncedConfigs(rec)
 	if set.Mode == peer.Source {
 		return nil, nil, badRequest("Cluster link '%s' has the mode SOURCE, so it has no mirror topics. Create them with the link on cluster %s.",
 			link, rec.RemoteClusterID)

@@ -82,7 +82,7 @@ func New(broker *records.Broker, link Link, topics Topics, roles func() Roles, i
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := local{t}
 	src := func() (task.Source, error) { return link.KnownSource() }
-	t.configs = &task.Configs{Source: src, Here: here, Include: func() []string { return link.Settings().Configs.Include }}
+	t.configs = &task.Configs{Source: src, Here: here, Include: t.include}
 	t.offsets = &task.Offsets{
 		Source: src, Here: here,
 		Matches: func() func(string) bool { return link.Settings().Offsets.Filters.MatchLocal },
@@ -209,6 +209,14 @@ func missing(empty bool, feature, filters string) string {
 		return ""
 	}
 	return feature + " is true, but " + filters + " matches nothing. Set filters"
+}
+
+// include is topic.config.sync.include as it is stored. Users can set a config as soon as it is not in there, which is before the link notices it.
+func (t *Tasks) include() []string {
+	if rec := t.broker.Metadata.Image().Links[t.id]; rec != nil {
+		return settings.SyncedConfigs(rec)
+	}
+	return nil
 }
 
 // aclMatch is acl.filters as they are now.

@@ -115,14 +115,15 @@ func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	for _, t := range topics {
 		found[t.Name] = t
 	}
+	include := c.Include()
 	for _, m := range mirrors {
-		results[m.Topic], sets[m.Topic] = c.compare(m, found[m.Source], configs[m.Source])
+		results[m.Topic], sets[m.Topic] = c.compare(m, found[m.Source], configs[m.Source], include)
 	}
 	return results, sets, nil
 }
 
 // compare compares one mirror topic with its source, and returns the configs to set.
-func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs) (r TopicResult, set map[string]string) {
+func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, include []string) (r TopicResult, set map[string]string) {
 	switch {
 	case t.Name == "":
 		t.Err = kafka.UnknownTopicError(m.Source)
@@ -138,7 +139,7 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs) (r
 		r.Partitions = t.Partitions
 		return r, nil
 	}
-	set, skipped := plan.Reconfigure(plan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: c.Include(), Check: c.Here.CheckConfig})
+	set, skipped := plan.Reconfigure(plan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
 	r.Partitions = t.Partitions
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
 	return r, set
