@@ -101,7 +101,7 @@ func New(broker *records.Broker, link Link, topics Topics, roles func() Roles, i
 	create := &task.AutoCreate{
 		Source: src, Here: here, AtOnce: broker.CreatesAtOnce,
 		Prefix:  func() string { return link.Settings().Prefix },
-		Filters: func() plan.Filters { return link.Settings().AutoCreate.Filters },
+		Filters: t.createFilters,
 		Cluster: broker.Metadata.Image().Cluster.ID,
 	}
 	acls := &task.ACLs{
@@ -217,6 +217,14 @@ func (t *Tasks) include() []string {
 		return settings.SyncedConfigs(rec)
 	}
 	return nil
+}
+
+// createFilters matches nothing while the link is paused, so that a pause also ends the present run.
+func (t *Tasks) createFilters() plan.Filters {
+	if set := t.link.Settings(); !set.Paused {
+		return set.AutoCreate.Filters
+	}
+	return plan.Filters{}
 }
 
 // aclMatch is acl.filters as they are now.

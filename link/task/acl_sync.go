@@ -30,7 +30,7 @@ func (a *ACLs) Run(ctx context.Context) Result {
 	if err != nil {
 		return a.failed(err)
 	}
-	facts := plan.ACLFacts{Match: a.Match(), TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
+	facts := plan.ACLFacts{TopicPrefix: a.TopicPrefix(), GroupPrefix: a.GroupPrefix()}
 	facts.Copied, facts.Others = a.Here.ACLs()
 	changes, problems, err := a.compare(ctx, src, facts)
 	if err != nil {
@@ -74,6 +74,7 @@ func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]
 		return nil, nil, err
 	}
 	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) }
+	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
 	changes, problems := plan.SyncACLs(facts)
 	return changes, problems, nil
 }

@@ -3,6 +3,7 @@ package task
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -61,6 +62,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 			res.Changed++
 		case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
 			// The link has no permission to read it, so it is not mirrored.
+		case errors.Is(err, errExcluded):
 		default:
 			res.Problems = append(res.Problems, plan.Problem{Code: records.CodeOf(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
 		}
@@ -72,6 +74,9 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 // createsAtOnce is how many mirror topics are created at the same time.
 const createsAtOnce = 8
 
+// errExcluded is for a topic that the filters have stopped matching during a run, which can take minutes.
+var errExcluded = errors.New("the filters have changed")
+
 // createAll creates all of them, and returns an error for each. It skips topics whose configs are unread, because they may be mirror topics.
 func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[string]error) []error {
 	errs := make([]error, len(names))
@@ -79,7 +84,9 @@ func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[s
 	g.SetLimit(max(createsAtOnce, a.AtOnce))
 	for i, name := range names {
 		g.Go(func() error {
-			if errs[i] = cmp.Or(ctx.Err(), unread[name]); errs[i] == nil {
+			if !a.Filters().Match(name) {
+				errs[i] = errExcluded
+			} else if errs[i] = cmp.Or(ctx.Err(), unread[name]); errs[i] == nil {
 				errs[i] = a.Here.CreateMirror(ctx, name)
 			}
 			return nil

@@ -24,7 +24,7 @@ const groupsAtOnce = 100
 type Offsets struct {
 	Source func() (Source, error)
 	Here   Here
-	// Matches returns a function that reports whether a group is synced, for one run.
+	// Matches returns a function that reports whether a group is synced, with the present filters.
 	Matches func() func(group string) bool
 	// Crosses returns a function that reports whether the link on the other cluster syncs a group in the opposite direction. These groups are
 	// not synced, and are reported. nil for none.
@@ -124,10 +124,12 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			return problems, counts, fmt.Errorf("read the committed offsets of the source cluster: %w", err)
 		}
 		var writes []write
+		matches = o.Matches() // a group may have been excluded meanwhile, to move it to this cluster
 		for _, g := range chunk {
 			answer, is := answers[g]
 			round.readHere(ctx, o.Here, answer.List)
 			switch {
+			case !matches(g):
 			case crosses(g):
 				problems = append(problems, o.crossing(round, g, answer))
 			case !is || errors.Is(answer.Err, kafka.GroupIDNotFound): // deleted meanwhile
