@@ -194,6 +194,9 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	if err != nil {
 		return nil, err
 	}
+	if err := checkRead(ctx, src, spec.SourceTopic); err != nil {
+		return nil, err
+	}
 	if err := c.refuseLoop(ctx, name, spec.SourceTopic, configs); err != nil {
 		return nil, err
 	}
@@ -266,6 +269,19 @@ func readTopic(ctx context.Context, src Source, name string) (source.Topic, map[
 		return topic, nil, topicError(name, "DESCRIBE_CONFIGS of it", answer.Err)
 	}
 	return topic, answer.Values, nil
+}
+
+// checkRead returns an error if the link has no permission to read a source topic. No other request of a creation needs READ. The configs were
+// just read, so a source that does not report DESCRIBE_CONFIGS either does not report permissions correctly.
+func checkRead(ctx context.Context, src Source, name string) error {
+	all, err := src.Permissions(ctx, []string{name})
+	if err != nil {
+		return unreachable("read the permissions for the source topic", err)
+	}
+	if slices.Equal(all[name].Missing(source.Read, source.DescribeConfigs), []source.Permission{source.Read}) {
+		return topicError(name, "READ it", kafka.TopicAuthorizationFailed)
+	}
+	return nil
 }
 
 // topicError words what the source says of a topic.

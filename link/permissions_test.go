@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
+	"github.com/hawserio/hawser/link/task"
 )
 
 // A dry run lists the rights that the order needs at the source, also those that only make it better.
@@ -45,5 +46,27 @@ func TestDryRunsListMissingRights(t *testing.T) {
 	}
 	if out := r.order("l", Pause, "t"); out[0].Missing != nil {
 		t.Errorf("a command that is carried out lists %v", out[0].Missing)
+	}
+}
+
+// Kafka returns the configs and offsets of a topic without READ.
+func TestTopicWithoutREADIsNotMirrored(t *testing.T) {
+	r := newRig(t)
+	for _, name := range []string{"denied", "allowed", "unreported"} {
+		r.source.topic(name, 1)
+	}
+	r.source.change(func(s *fakeSource) {
+		s.rights = map[string]source.Permissions{
+			"denied": source.OnlyPermissions(source.DescribeConfigs), "allowed": source.OnlyPermissions(source.Read, source.DescribeConfigs),
+			"unreported": source.OnlyPermissions(),
+		}
+	})
+	r.link("l", settings.KeyAutoCreate, "true", settings.KeyTopicFilters, `{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	r.eventually("a run has ended", func() bool { return r.taskState(task.AutoCreateMirror) == task.StateActive })
+	if info, _ := r.links.Describe("l"); !slices.Equal(info.Topics, []string{"allowed", "unreported"}) {
+		t.Errorf("mirror topics %v, want allowed and unreported", info.Topics)
+	}
+	if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "denied"}); kindOf(err) != Forbidden {
+		t.Errorf("by hand: %v", err)
 	}
 }
