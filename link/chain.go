@@ -80,12 +80,14 @@ func chainOf(ctx context.Context, ls *Links, link *meta.Link, topic string, dept
 // such a topic anywhere. configs are the source topic's. They name at least its direct source.
 func (r *runner) refuseLoop(ctx context.Context, name, source string, configs map[string]string) error {
 	img := r.ls.env.Metadata.Image()
-	own := img.Cluster.ID
-	if plan.IsMirror(configs) && configs[plan.ConfigMirrorSourceCluster] == own && configs[plan.ConfigMirrorSourceTopic] == name {
-		return loop([]peer.Hop{{Cluster: img.Links[r.id].RemoteClusterID, Topic: source}, {Cluster: own, Topic: name}}, own, name)
+	own, link := img.Cluster.ID, img.Links[r.id]
+	if link == nil {
+		return noLink(r.name)
 	}
-	link := img.Links[r.id]
-	if link == nil || r.remote.IsForeign() { // an Apache Kafka mirrors nothing by itself
+	if plan.IsMirror(configs) && configs[plan.ConfigMirrorSourceCluster] == own && configs[plan.ConfigMirrorSourceTopic] == name {
+		return loop([]peer.Hop{{Cluster: link.RemoteClusterID, Topic: source}, {Cluster: own, Topic: name}}, own, name)
+	}
+	if r.remote.IsForeign() { // an Apache Kafka mirrors nothing by itself
 		return nil
 	}
 	chain := chainOf(ctx, r.ls, link, source, peer.ChainMax)

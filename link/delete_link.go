@@ -67,7 +67,7 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 	name := d.link.Name
 	err = d.ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		more = false
-		rec := img.Links[img.LinkIDs[name]]
+		rec := img.Links[d.link.ID]
 		if rec == nil {
 			return nil, nil
 		}
