@@ -194,8 +194,10 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	if err != nil {
 		return nil, err
 	}
-	if err := checkRead(ctx, src, spec.SourceTopic); err != nil {
-		return nil, err
+	if spec.Auto { // a user can create the mirror topic first and grant READ afterwards
+		if err := checkRead(ctx, src, spec.SourceTopic); err != nil {
+			return nil, err
+		}
 	}
 	if err := c.refuseLoop(ctx, name, spec.SourceTopic, configs); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func TestDryRunsListMissingRights(t *testing.T) {
 }
 
 // Kafka returns the configs and offsets of a topic without READ.
-func TestTopicWithoutREADIsNotMirrored(t *testing.T) {
+func TestAutoCreateSkipsTopicsWithoutREAD(t *testing.T) {
 	r := newRig(t)
 	for _, name := range []string{"denied", "allowed", "unreported"} {
 		r.source.topic(name, 1)
@@ -66,7 +66,7 @@ func TestTopicWithoutREADIsNotMirrored(t *testing.T) {
 	if info, _ := r.links.Describe("l"); !slices.Equal(info.Topics, []string{"allowed", "unreported"}) {
 		t.Errorf("mirror topics %v, want allowed and unreported", info.Topics)
 	}
-	if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "denied"}); kindOf(err) != Forbidden {
+	if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "denied"}); err != nil {
 		t.Errorf("by hand: %v", err)
 	}
 }
