@@ -1,6 +1,10 @@
 package manifest
 
-import "github.com/hawserio/hawser/rest/api"
+import (
+	"strings"
+
+	"github.com/hawserio/hawser/rest/api"
+)
 
 // Cluster is the current state of a cluster. It needs only the sections that the manifest manages.
 type Cluster struct {
@@ -33,4 +37,7 @@ type MirrorState struct {
 	Configs           map[string]Config
 }
 
-func (s LinkState) on(name string) bool { return s.Configs[name].Value == "true" }
+func (s LinkState) on(name string) bool { return isTrue(s.Configs[name].Value) }
+
+// isTrue reads a boolean config as a cluster does, which also accepts True and TRUE.
+func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }

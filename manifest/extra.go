@@ -29,7 +29,7 @@ func (p *Plan) extraMirrors(want Manifest, have Cluster) {
 	}
 	for _, l := range want.Links {
 		if set, is := l.Configs["auto.create.mirror.topics.enable"]; is {
-			automatic[l.Name] = set == "true"
+			automatic[l.Name] = isTrue(set)
 		}
 	}
 	kept := map[string]int{}

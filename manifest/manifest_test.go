@@ -180,3 +180,37 @@ func FuzzRead(f *testing.F) {
 		_, _ = manifest.Compare(m, manifest.Cluster{})
 	})
 }
+
+// pruned lists what --prune would do.
+func pruned(t *testing.T, text string, have manifest.Cluster) string {
+	t.Helper()
+	m, err := manifest.Read([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := manifest.Compare(m, have)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, step := range plan.Extra {
+		got = append(got, step.String())
+	}
+	return strings.Join(got, "; ")
+}
+
+// A cluster reads True and TRUE as true, and keeps them as they were written.
+func TestPruneKeepsWhatALinkCreatesInEverySpelling(t *testing.T) {
+	have := manifest.Cluster{
+		Links: map[string]manifest.LinkState{"l": {Configs: map[string]manifest.Config{
+			"auto.create.mirror.topics.enable": config("True"), "acl.sync.enable": config("TRUE ")}}},
+		Mirrors: map[string]manifest.MirrorState{"made": {Link: "l", Status: "ACTIVE"}},
+		ACLs:    []api.CreateACLRequest{{Principal: "User:a", Operation: "READ"}},
+	}
+	for _, text := range []string{"mirrors: []", "acls: []",
+		"mirrors: []\nlinks: [{name: l, configs: {auto.create.mirror.topics.enable: True, acl.sync.enable: true}}]"} {
+		if got := pruned(t, text, have); got != "" {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
