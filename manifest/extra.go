@@ -16,13 +16,8 @@ func named[T any](list []T, name func(T) string) map[string]bool {
 	return set
 }
 
-// extraMirrors plans the deletion of mirror topics that are not in the manifest. Those that a link creates automatically stay,
-// because the link would create them again with all their records.
-func (p *Plan) extraMirrors(want Manifest, have Cluster) {
-	if want.Mirrors == nil {
-		return
-	}
-	wanted := named(want.Mirrors, func(m Mirror) string { return m.Topic })
+// automaticLinks says for each link whether it creates mirror topics automatically.
+func automaticLinks(want Manifest, have Cluster) map[string]bool {
 	automatic := map[string]bool{}
 	for name, l := range have.Links {
 		automatic[name] = l.on("auto.create.mirror.topics.enable")
@@ -32,6 +27,17 @@ func (p *Plan) extraMirrors(want Manifest, have Cluster) {
 			automatic[l.Name] = isTrue(set)
 		}
 	}
+	return automatic
+}
+
+// extraMirrors plans the deletion of mirror topics that are not in the manifest. Those that a link creates automatically stay,
+// because the link would create them again with all their records.
+func (p *Plan) extraMirrors(want Manifest, have Cluster) {
+	if want.Mirrors == nil {
+		return
+	}
+	wanted := named(want.Mirrors, func(m Mirror) string { return m.Topic })
+	automatic := automaticLinks(want, have)
 	kept := map[string]int{}
 	for _, topic := range sorted(have.Mirrors) {
 		m := have.Mirrors[topic]
@@ -80,6 +86,8 @@ func (p *Plan) extraLinks(want Manifest, have Cluster) {
 	}
 }
 
+// extraTopics plans the deletion of topics that are not in the manifest. Those that a link has created automatically also stay after a
+// failover: no manifest lists them, and they have the only copy of new records.
 func (p *Plan) extraTopics(want Manifest, have Cluster) {
 	if want.Topics == nil {
 		return
@@ -88,9 +96,18 @@ func (p *Plan) extraTopics(want Manifest, have Cluster) {
 	for _, m := range want.Mirrors {
 		wanted[m.Topic] = true
 	}
+	automatic, kept := automaticLinks(want, have), map[string]int{}
 	for _, name := range sorted(have.Topics) {
-		if !wanted[name] && !have.Topics[name].Internal {
+		switch link := have.Mirrors[name].Link; {
+		case wanted[name] || have.Topics[name].Internal:
+		case automatic[link]:
+			kept[link]++
+		default:
 			p.Extra = append(p.Extra, Step{Action: DeleteIt, Kind: KindTopic, Name: name, Note: "its records are deleted"})
 		}
+	}
+	for _, link := range sorted(kept) {
+		p.Notes = append(p.Notes, fmt.Sprintf("%d stopped mirror topics are not deleted, because link %q creates mirror topics automatically.",
+			kept[link], link))
 	}
 }

@@ -214,3 +214,17 @@ func TestPruneKeepsWhatALinkCreatesInEverySpelling(t *testing.T) {
 		}
 	}
 }
+
+// No file lists the mirror topics that a link creates automatically. After a failover, they have the only copy of new records.
+func TestPruneKeepsAutomaticMirrorTopicsAfterAFailover(t *testing.T) {
+	have := manifest.Cluster{
+		Topics:  map[string]manifest.TopicState{"made": {}, "old": {}},
+		Links:   map[string]manifest.LinkState{"l": {}, "auto": {Configs: map[string]manifest.Config{"auto.create.mirror.topics.enable": config("true")}}},
+		Mirrors: map[string]manifest.MirrorState{"made": {Link: "auto", Status: "STOPPED"}, "old": {Link: "l", Status: "STOPPED"}},
+	}
+	for _, text := range []string{"topics: []", "{topics: [], mirrors: []}"} {
+		if got := pruned(t, text, have); got != `delete topic "old"` {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}
