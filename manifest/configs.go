@@ -24,6 +24,9 @@ func (c *Configs) UnmarshalYAML(node *yaml.Node) error {
 	}
 	*c = Configs{}
 	for name, value := range raw {
+		if value.Kind == yaml.AliasNode {
+			value = *value.Alias
+		}
 		switch value.Kind {
 		case yaml.ScalarNode:
 			if value.Tag == "!!null" {

@@ -3,6 +3,7 @@ package manifest_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -226,5 +227,14 @@ func TestPruneKeepsAutomaticMirrorTopicsAfterAFailover(t *testing.T) {
 		if got := pruned(t, text, have); got != `delete topic "old"` {
 			t.Errorf("%s: %s", text, got)
 		}
+	}
+}
+
+func TestAnAliasIsTheValueOfItsAnchor(t *testing.T) {
+	m, err := manifest.Read([]byte(`links:
+  - {name: a, configs: {password: &p secret, time: &t 010, filters: &f {b: c}}}
+  - {name: b, configs: {password: *p, time: *t, filters: *f}}`))
+	if err != nil || !maps.Equal(m.Links[0].Configs, m.Links[1].Configs) {
+		t.Errorf("read %+v, %v", m.Links, err)
 	}
 }
