@@ -105,6 +105,26 @@ func MirrorsOf(ctx context.Context, c *client.Client, link string) (map[string]m
 	return states, err
 }
 
+// stopTime limits the wait for failovers before their link is deleted.
+const stopTime = 30 * time.Second
+
+// awaitStops waits while mirror topics of a link are stopping, because a failover continues after its command has returned. If they do
+// not stop, the cluster refuses to delete the link and names them.
+func awaitStops(ctx context.Context, c *client.Client, link string) {
+	ctx, cancel := context.WithTimeout(ctx, stopTime)
+	defer cancel()
+	for {
+		if stopping, err := c.Mirrors(ctx, link, "PENDING_STOPPED"); err != nil || len(stopping) == 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(lookAgain):
+		}
+	}
+}
+
 // DeleteLink deletes a link. Each of its mirror topics that is not stopped fails over first, and stays as a regular topic.
 func DeleteLink(ctx context.Context, c *client.Client, name string) error {
 	for {

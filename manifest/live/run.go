@@ -96,6 +96,7 @@ func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 		if mode == client.ValidateOnly {
 			return nil // its mirror topics go first
 		}
+		awaitStops(ctx, c, step.Name)
 		_, err := absent(ctx, c, c.DeleteLink(ctx, step.Name, client.DeleteOptions{}))
 		return err
 	}

@@ -1,0 +1,61 @@
+package live_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/hawserio/hawser/manifest"
+	"github.com/hawserio/hawser/manifest/live"
+	"github.com/hawserio/hawser/rest/client"
+)
+
+// plan compares a manifest with the cluster, and has the cluster check the steps, as `hawser apply --dry-run` does.
+func (s side) plan(text string) (manifest.Plan, error) {
+	s.t.Helper()
+	m, err := manifest.Read([]byte(text))
+	if err != nil {
+		return manifest.Plan{}, err
+	}
+	have, err := live.Read(s.t.Context(), s.Client, m)
+	if err != nil {
+		return manifest.Plan{}, err
+	}
+	plan, err := manifest.Compare(m, have)
+	for _, step := range plan.Steps {
+		if err == nil {
+			err = live.Run(s.t.Context(), s.Client, step, client.ValidateOnly)
+		}
+	}
+	return plan, err
+}
+
+// prune takes the steps to a manifest once, as `hawser apply --prune` does. No difference may be left.
+func (s side) prune(text string) {
+	s.t.Helper()
+	plan, err := s.plan(text)
+	if err != nil {
+		s.t.Fatalf("%s: %v", text, err)
+	}
+	for _, step := range slices.Concat(plan.Steps, plan.Extra) {
+		if err := live.Run(s.t.Context(), s.Client, step, client.Do); err != nil {
+			s.t.Fatalf("%s: %v", step, err)
+		}
+	}
+	if plan, err = s.plan(text); err != nil || len(plan.Steps)+len(plan.Extra) > 0 {
+		s.t.Fatalf("%s: the second plan has %v and %v, %v", text, plan.Steps, plan.Extra, err)
+	}
+}
+
+func linkTo(source side, configs string) string {
+	return "links: [{name: l, configs: {bootstrap.servers: '" + source.kafka + "', " + configs + "}}]\n"
+}
+
+func TestPruneWaitsForTheFailoversOfALink(t *testing.T) {
+	source, c := start(t), start(t)
+	source.apply("topics: [{name: orders, partitions: 8}]")
+	c.prune(linkTo(source, "") + "mirrors: [{topic: orders, link: l}]")
+	c.prune("links: []")
+	if topic, err := live.Topic(t.Context(), c.Client, "orders"); err != nil || topic == nil {
+		t.Errorf("the topic did not survive its link: %v", err)
+	}
+}
