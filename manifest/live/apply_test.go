@@ -2,6 +2,7 @@ package live_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/manifest"
@@ -57,5 +58,14 @@ func TestPruneWaitsForTheFailoversOfALink(t *testing.T) {
 	c.prune("links: []")
 	if topic, err := live.Topic(t.Context(), c.Client, "orders"); err != nil || topic == nil {
 		t.Errorf("the topic did not survive its link: %v", err)
+	}
+}
+
+func TestThePrefixUnderItsOtherName(t *testing.T) {
+	source, c := start(t), start(t)
+	source.apply("topics: [{name: orders}]")
+	c.prune(linkTo(source, "link.prefix: eu.") + "mirrors: [{topic: eu.orders, link: l}]")
+	if _, err := c.plan(linkTo(source, "link.prefix: us.")); err == nil || !strings.Contains(err.Error(), `link.prefix is "eu.", not "us."`) {
+		t.Errorf("with another prefix: %v", err)
 	}
 }

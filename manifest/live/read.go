@@ -147,6 +147,10 @@ func linkState(ctx context.Context, c *client.Client, l api.Link) (manifest.Link
 	for _, cfg := range configs {
 		state.Configs[cfg.Name] = config(cfg.Value, !cfg.IsDefault, cfg.IsReadOnly, cfg.IsSensitive)
 	}
+	// A cluster stores link.prefix under its other name. It is not Set, so that an export has the prefix once.
+	prefix := state.Configs["cluster.link.prefix"]
+	prefix.Set = false
+	state.Configs["link.prefix"] = prefix
 	return state, err
 }
 
