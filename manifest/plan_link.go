@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -29,17 +30,22 @@ func PlanLink(want Link, have *LinkState) ([]Step, error) {
 	}
 	var fixed []string
 	var now, later []Change
-	for _, change := range changesOf(want.Configs, have.Configs) {
+	changes := changesOf(want.Configs, have.Configs)
+	cleared := clearedBy(changes)
+	for _, change := range changes {
 		if have.Configs[change.Name].Fixed {
 			fixed = append(fixed, fmt.Sprintf("%s is %q, not %q", change.Name, change.From, change.To))
 			continue
 		}
 		change.Secret = change.Secret || want.hides(change.Name)
-		if feature := filters[change.Name]; feature != "" && want.Configs[feature] == "false" && have.on(feature) {
-			later = append(later, change)
-			continue
+		if !cleared[change.Name] {
+			now = append(now, change)
 		}
-		now = append(now, change)
+	}
+	for _, name := range sorted(cleared) {
+		if want.Configs[name] != "" {
+			later = append(later, Change{Name: name, From: have.Configs[name].Value, To: want.Configs[name], Secret: want.hides(name)})
+		}
 	}
 	if len(fixed) > 0 {
 		return nil, refuse("link %q cannot be changed in this way: %s. Correct the manifest, or delete the link and create it again",
@@ -52,6 +58,17 @@ func PlanLink(want Link, have *LinkState) ([]Step, error) {
 		}
 	}
 	return steps, nil
+}
+
+// clearedBy returns the filters that a cluster removes when it makes the changes.
+func clearedBy(changes []Change) map[string]bool {
+	cleared := map[string]bool{}
+	for name, feature := range filters {
+		if slices.ContainsFunc(changes, func(c Change) bool { return c.Name == feature && !isTrue(c.To) }) {
+			cleared[name] = true
+		}
+	}
+	return cleared
 }
 
 func (l Link) hides(name string) bool { return l.hidden[name] || SecretLinkConfig(name) }

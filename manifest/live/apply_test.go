@@ -69,3 +69,11 @@ func TestThePrefixUnderItsOtherName(t *testing.T) {
 		t.Errorf("with another prefix: %v", err)
 	}
 }
+
+func TestFiltersStayWhenTheirFeatureIsTurnedOff(t *testing.T) {
+	source, c := start(t), start(t)
+	const filters = "consumer.offset.group.filters: {groupFilters: [{name: a, patternType: LITERAL, filterType: INCLUDE}]}"
+	for _, enable := range []string{"true", "false", "False"} {
+		c.prune(linkTo(source, filters+", consumer.offset.sync.enable: "+enable))
+	}
+}
