@@ -1,9 +1,16 @@
 package live_test
 
 import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
@@ -75,5 +82,34 @@ func TestFiltersStayWhenTheirFeatureIsTurnedOff(t *testing.T) {
 	const filters = "consumer.offset.group.filters: {groupFilters: [{name: a, patternType: LITERAL, filterType: INCLUDE}]}"
 	for _, enable := range []string{"true", "false", "False"} {
 		c.prune(linkTo(source, filters+", consumer.offset.sync.enable: "+enable))
+	}
+}
+
+// The new password does not open the old store, so the cluster refuses to compare it.
+func TestANewStoreWithANewPassword(t *testing.T) {
+	source, c := start(t), start(t)
+	raw, err := os.ReadFile("../../auth/stores/testdata/cert.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block, _ := pem.Decode(raw)
+	certificates, err := x509.ParseCertificates(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file string
+	for _, password := range []string{"first", "second"} {
+		store, err := pkcs12.Modern.EncodeTrustStore(certificates, password)
+		if err != nil {
+			t.Fatal(err)
+		}
+		file = filepath.Join(t.TempDir(), "trust.p12")
+		if err := os.WriteFile(file, store, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.prune(linkTo(source, fmt.Sprintf("ssl.truststore.location: %q, ssl.truststore.password: %s", file, password)))
+	}
+	if _, err := c.plan(linkTo(source, "ssl.truststore.password: wrong")); err == nil || !strings.Contains(err.Error(), "read ssl.truststore") {
+		t.Errorf("with a wrong password: %v", err)
 	}
 }

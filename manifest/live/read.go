@@ -183,6 +183,13 @@ func compareSecrets(ctx context.Context, c *client.Client, want manifest.Link, h
 		return nil
 	}
 	differing, err := c.CompareLinkConfigs(ctx, want.Name, changes)
+	if refusedAsWrong(err) {
+		// The secrets do not fit the other configs, which may change too, as with a new key store. The change itself is checked as a whole.
+		differing, err = nil, nil
+		for _, change := range changes {
+			differing = append(differing, change.Name)
+		}
+	}
 	for _, name := range differing {
 		state := have.Configs[name]
 		state.Differs = true
