@@ -80,6 +80,8 @@ func (a ACL) check(number int, faults *Faults) {
 	of := fmt.Sprintf("ACL %d", number)
 	if a.Principal == "" {
 		faults.add("%s has no principal. Add one, such as User:alice", of)
+	} else if !strings.Contains(a.Principal, ":") {
+		faults.add("%s: the principal %q has no type. Add one, such as User:alice", of, a.Principal)
 	}
 	if a.ResourceType == "" {
 		faults.add("%s has no resource_type. Use TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN or USER", of)

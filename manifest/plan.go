@@ -83,10 +83,15 @@ func (p *Plan) links(want Manifest, have Cluster, faults *Faults) {
 }
 
 func (p *Plan) mirrors(want Manifest, have Cluster, faults *Faults) {
+	listed := named(want.Links, func(l Link) string { return l.Name })
 	for _, m := range want.Mirrors {
 		_, isTopic := have.Topics[m.Topic]
 		now := lookup(have.Mirrors, m.Topic)
 		steps, err := PlanMirror(m, now, isTopic)
+		if _, exists := have.Links[m.Link]; len(steps) > 0 && !exists && !listed[m.Link] {
+			faults.add("mirror topic %q needs link %q, which does not exist. Correct the link, or list it under links", m.Topic, m.Link)
+			continue
+		}
 		p.add(steps, err, faults)
 	}
 }

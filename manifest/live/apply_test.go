@@ -113,3 +113,17 @@ func TestANewStoreWithANewPassword(t *testing.T) {
 		t.Errorf("with a wrong password: %v", err)
 	}
 }
+
+func TestMistakesAreFoundBeforeTheFirstChange(t *testing.T) {
+	c := start(t)
+	for text, says := range map[string]string{
+		"mirrors: [{topic: a, link: typo}]":                                                         `link "typo"`,
+		"mirrors: [{topic: a, link: typo, start_with: reverse}]":                                    `link "typo"`,
+		"acls: [{principal: 'User:a', resource_type: TOPIC, resource_name: a, operations: [REED]}]": "REED",
+		"acls: [{principal: alice, resource_type: TOPIC, resource_name: a, operations: [READ]}]":    "such as User:alice",
+	} {
+		if _, err := c.plan(text); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

@@ -165,7 +165,8 @@ func commandMirror(ctx context.Context, c *client.Client, step manifest.Step, mo
 
 func runACL(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
 	if mode == client.ValidateOnly {
-		return nil
+		_, err := c.ACLs(ctx, step.ACL) // ACLs have no dry run, but a search refuses unknown words
+		return err
 	}
 	if step.Action == manifest.CreateIt {
 		return c.CreateACLs(ctx, []api.CreateACLRequest{step.ACL})
