@@ -1,0 +1,45 @@
+package provider_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hawserio/hawser/manifest/livetest"
+)
+
+// linkTo is a link to a source, with more attributes.
+func linkTo(source *livetest.Broker, more string) string {
+	return `resource "hawser_link" "l" {
+  name = "l"
+  configs = { "bootstrap.servers" = "` + source.Kafka + `" }
+  ` + more + "\n}\n"
+}
+
+// later is a value that a plan does not know whenever it changes.
+func later(value string) string {
+	return "resource \"terraform_data\" \"later\" {\n  input = \"" + value + "\"\n}\n"
+}
+
+// TestDestroyingALink destroys a link with a mirror topic that Terraform does not manage, while the source is lost.
+func TestDestroyingALink(t *testing.T) {
+	w := newWorkspace(t)
+	source, here := livetest.Start(t), livetest.Start(t)
+	source.Hawser("topic", "create", "orders")
+	w.apply(provider("", here) + linkTo(source, ""))
+	here.Hawser("mirror", "create", "orders", "--link", "l")
+	source.Kill()
+
+	if code, out := w.tofu("destroy", "-auto-approve"); code == 0 || !strings.Contains(out, "still has active mirror topics") || !strings.Contains(out, "They are orders.") {
+		t.Fatalf("without failover_on_destroy: code %d: %s", code, out)
+	}
+	if got := here.Hawser("mirror", "list"); !strings.Contains(got, "orders") || strings.Contains(got, "STOPPED") {
+		t.Fatalf("the refused destroy changed the mirror topic: %s", got)
+	}
+	w.apply(provider("", here) + linkTo(source, "failover_on_destroy = true"))
+	w.must("destroy", "-auto-approve")
+	if links, err := here.Client().Links(t.Context()); err != nil || len(links) > 0 {
+		t.Errorf("the links are %v, %v", links, err)
+	}
+	here.Hawser("topic", "describe", "orders")
+	here.Produce("orders", "it accepts writes")
+}
