@@ -43,3 +43,27 @@ func TestDestroyingALink(t *testing.T) {
 	here.Hawser("topic", "describe", "orders")
 	here.Produce("orders", "it accepts writes")
 }
+
+func TestOtherConfigsAreLeftAlone(t *testing.T) {
+	for name, configs := range map[string]string{"no configs": "", "a null value": `configs = { "retention.ms" = null }`} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorkspace(t)
+			here := livetest.Start(t)
+			w.write(provider("", here) + "resource \"hawser_topic\" \"a\" {\n  name = \"a\"\n  " + configs + "\n}\n")
+			w.must("apply", "-auto-approve")
+			here.Hawser("topic", "update", "a", "--config", "retention.ms=-1")
+			w.same()
+		})
+	}
+}
+
+func TestAnImportReadsTheConfigs(t *testing.T) {
+	w := newWorkspace(t)
+	source, here := livetest.Start(t), livetest.Start(t)
+	here.Hawser("topic", "create", "a", "--config", "retention.ms=-1")
+	here.Hawser("link", "create", "l", "--source-bootstrap-server", source.Kafka)
+	w.write(provider("", here) + linkTo(source, "") + "resource \"hawser_topic\" \"a\" {\n  name = \"a\"\n  configs = { \"retention.ms\" = \"-1\" }\n}\n")
+	w.must("import", "hawser_topic.a", "a")
+	w.must("import", "hawser_link.l", "l")
+	w.same()
+}

@@ -80,20 +80,25 @@ func configsOf(ctx context.Context, value types.Map, diags *diag.Diagnostics) ma
 	return configs
 }
 
-// refreshed is a map attribute with the cluster's values for the names that it has. After an import, when it has none, it is all
-// configs that were set.
-func refreshed(ctx context.Context, old types.Map, have map[string]manifest.Config, diags *diag.Diagnostics) types.Map {
+// refreshed is a map attribute with the cluster's values for the names that it has. After an import, it is all configs that were set.
+// Otherwise it gets no new names, because the next apply would reset those configs.
+func refreshed(ctx context.Context, old types.Map, have map[string]manifest.Config, imported bool, diags *diag.Diagnostics) types.Map {
 	before := configsOf(ctx, old, diags)
-	now := map[string]string{}
+	now := map[string]types.String{}
+	for name, element := range old.Elements() {
+		if element.IsNull() { // not managed, but a plan would add it again
+			now[name] = types.StringNull()
+		}
+	}
 	for name, c := range have {
 		was, managed := before[name]
 		switch {
-		case c.Secret, !managed && (!old.IsNull() || !c.Set || c.Fixed && !identity[name]):
+		case c.Secret, !managed && (!imported || !c.Set || c.Fixed && !identity[name]):
 		case managed && manifest.SameValue(was, c.Value):
-			now[name] = was
+			now[name] = types.StringValue(was)
 		case !c.HasValue: // it was removed, and has no default
 		default:
-			now[name] = c.Value
+			now[name] = types.StringValue(c.Value)
 		}
 	}
 	if len(now) == 0 && old.IsNull() {

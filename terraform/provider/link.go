@@ -178,8 +178,9 @@ func (r *linkResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 		return
 	}
 	state.ClusterID = types.StringValue(have.ClusterID)
-	state.Configs = refreshed(ctx, state.Configs, have.Configs, &resp.Diagnostics)
-	if state.SecretsRevision.IsNull() {
+	imported := state.SecretsRevision.IsNull()
+	state.Configs = refreshed(ctx, state.Configs, have.Configs, imported, &resp.Diagnostics)
+	if imported {
 		state.SecretsRevision = types.Int64Value(1)
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, state)...)

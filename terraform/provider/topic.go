@@ -135,8 +135,9 @@ func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp
 		resp.State.RemoveResource(ctx)
 		return
 	}
+	imported := state.Partitions.IsNull()
 	state.Partitions, state.ReplicationFactor = types.Int32Value(have.Partitions), types.Int32Value(have.ReplicationFactor)
-	state.Configs = refreshed(ctx, state.Configs, have.Configs, &resp.Diagnostics)
+	state.Configs = refreshed(ctx, state.Configs, have.Configs, imported, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
 }
 
