@@ -67,3 +67,24 @@ func TestAnImportReadsTheConfigs(t *testing.T) {
 	w.must("import", "hawser_link.l", "l")
 	w.same()
 }
+
+func TestChangedSecretsReachTheLink(t *testing.T) {
+	for name, secrets := range map[string]func(value string) string{
+		"not known in the plan": func(string) string { return `"ssl.truststore.password" = terraform_data.later.output` },
+		"not hidden by the cluster": func(value string) string {
+			return `"sasl.oauthbearer.client.credentials.client.id" = "` + value + `"`
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorkspace(t)
+			source, here := livetest.Start(t), livetest.Start(t)
+			config := func(value string) string {
+				return provider("", here) + later(value) + linkTo(source, "secrets = { "+secrets(value)+" }")
+			}
+			w.apply(config("first"))
+			if out := w.apply(config("second")); !strings.Contains(out, "hawser_link.l: Modifications complete") {
+				t.Errorf("the link was not changed: %s", out)
+			}
+		})
+	}
+}

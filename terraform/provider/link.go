@@ -97,18 +97,30 @@ func (r *linkResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		failed(&resp.Diagnostics, "compare the link "+want.Name, err)
 		return
 	}
-	revision := state.SecretsRevision.ValueInt64()
-	for name := range configsOf(ctx, config.Secrets, &resp.Diagnostics) {
-		if c := have.Configs[name]; c.Secret && (!c.Set || c.Differs) {
-			revision++
-			break
-		}
-	}
+	revision := nextRevision(ctx, state.SecretsRevision, config.Secrets, have.Configs, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.Plan.SetAttribute(ctx, path.Root("secrets_revision"), revision)...)
 	if state.ClusterID.ValueString() == want.ClusterID && len(resp.RequiresReplace) == 0 {
 		_, err = manifest.PlanLink(want, have)
 		failed(&resp.Diagnostics, "change the link "+want.Name, err)
 	}
+}
+
+// nextRevision is secrets_revision after an apply. It is the only difference that a plan has if a secret changes.
+func nextRevision(ctx context.Context, now types.Int64, secrets types.Map, have map[string]manifest.Config, diags *diag.Diagnostics) types.Int64 {
+	if secrets.IsUnknown() {
+		return types.Int64Unknown()
+	}
+	for _, value := range secrets.Elements() {
+		if value.IsUnknown() {
+			return types.Int64Unknown()
+		}
+	}
+	for name, value := range configsOf(ctx, secrets, diags) {
+		if c := have[name]; c.Secret && (!c.Set || c.Differs) || !c.Secret && !manifest.SameValue(c.Value, value) {
+			return types.Int64Value(now.ValueInt64() + 1)
+		}
+	}
+	return now
 }
 
 // Create implements resource.Resource.
