@@ -135,6 +135,9 @@ func (r *aclResource) Create(ctx context.Context, req resource.CreateRequest, re
 
 // Read implements resource.Resource.
 func (r *aclResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	if r.c == nil {
+		return // the plan continues with the stored state
+	}
 	var state aclModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return

@@ -88,3 +88,41 @@ func TestChangedSecretsReachTheLink(t *testing.T) {
 		})
 	}
 }
+
+// The settings of a provider can come from a resource that the same apply changes.
+func TestAPlanWithoutTheURL(t *testing.T) {
+	w := newWorkspace(t)
+	source := livetest.Start(t)
+	here := livetest.Start(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
+	source.Hawser("topic", "create", "orders")
+	resources := linkTo(source, "") + `
+provider "hawser" { url = terraform_data.later.output }
+resource "hawser_topic" "a" { name = "a" }
+resource "hawser_mirror_topic" "a" {
+  topic = "orders"
+  link = hawser_link.l.name
+}
+resource "hawser_acl" "a" {
+  principal = "User:a"
+  resource_type = "TOPIC"
+  resource_name = "a"
+  operations = ["READ"]
+}
+`
+	w.apply(later(here.URL) + resources)
+	w.write(later(here.URL+"/") + resources)
+	if out := w.must("plan"); !strings.Contains(out, "0 to add, 1 to change, 0 to destroy") {
+		t.Errorf("the plan is %s", out)
+	}
+	w.write(later(here.URL+"/") + resources + `
+data "hawser_cluster" "a" {}
+data "hawser_link" "a" { name = "l" }
+data "hawser_topic" "a" { name = "a" }
+data "hawser_mirror_topic" "a" {
+  link = "l"
+  topic = "orders"
+}`)
+	if code, out := w.tofu("plan"); code == 0 || !strings.Contains(out, "Add depends_on") || strings.Contains(out, "panic") {
+		t.Errorf("with data sources: code %d: %s", code, out)
+	}
+}

@@ -44,6 +44,15 @@ func (r *dataCluster) Configure(_ context.Context, req datasource.ConfigureReque
 	r.take(req.ProviderData, &resp.Diagnostics)
 }
 
+// connected reports whether a data source can be read. If not, it adds an error.
+func (r *dataCluster) connected(diags *diag.Diagnostics) bool {
+	if r.c == nil {
+		diags.AddError("The settings of the provider are not known yet",
+			"They come from a resource that this plan changes. Add depends_on with that resource to this data source.")
+	}
+	return r.c != nil
+}
+
 // failed reports an error, and says what to do about those that every request can have.
 func failed(diags *diag.Diagnostics, doing string, err error) {
 	if err == nil {

@@ -73,6 +73,9 @@ type clusterModel struct {
 
 // Read implements datasource.DataSource.
 func (d *clusterData) Read(ctx context.Context, _ datasource.ReadRequest, resp *datasource.ReadResponse) {
+	if !d.connected(&resp.Diagnostics) {
+		return
+	}
 	id, err := d.c.ClusterID(ctx)
 	if err != nil {
 		failed(&resp.Diagnostics, "read the cluster", err)
@@ -111,6 +114,9 @@ type linkDataModel struct {
 
 // Read implements datasource.DataSource.
 func (d *linkData) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	if !d.connected(&resp.Diagnostics) {
+		return
+	}
 	var m linkDataModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return
@@ -162,6 +168,9 @@ type mirrorDataModel struct {
 
 // Read implements datasource.DataSource.
 func (d *mirrorData) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	if !d.connected(&resp.Diagnostics) {
+		return
+	}
 	var m mirrorDataModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return
@@ -201,6 +210,9 @@ type topicDataModel struct {
 
 // Read implements datasource.DataSource.
 func (d *topicData) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	if !d.connected(&resp.Diagnostics) {
+		return
+	}
 	var m topicDataModel
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &m)...); resp.Diagnostics.HasError() {
 		return

@@ -176,6 +176,9 @@ func (r *linkResource) store(ctx context.Context, m *linkModel, diags *diag.Diag
 
 // Read implements resource.Resource.
 func (r *linkResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	if r.c == nil {
+		return // the plan continues with the stored state
+	}
 	var state linkModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return

@@ -190,6 +190,9 @@ func (r *mirrorResource) Update(ctx context.Context, req resource.UpdateRequest,
 
 // Read implements resource.Resource.
 func (r *mirrorResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	if r.c == nil {
+		return // the plan continues with the stored state
+	}
 	var state mirrorModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return

@@ -122,6 +122,9 @@ func (r *topicResource) Create(ctx context.Context, req resource.CreateRequest, 
 
 // Read implements resource.Resource.
 func (r *topicResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	if r.c == nil {
+		return // the plan continues with the stored state
+	}
 	var state topicModel
 	if resp.Diagnostics.Append(req.State.Get(ctx, &state)...); resp.Diagnostics.HasError() {
 		return
