@@ -18,8 +18,10 @@ func StatusOf(status string, wanted Status) Status {
 	switch {
 	case status == statusPaused:
 		return Paused
-	case status == statusStopped, slices.Contains(stopping, status):
+	case status == statusStopped:
 		return Stopped
+	case slices.Contains(stopping, status):
+		return "stopping" // it accepts no writes yet, so an apply has to wait for it
 	case status == statusFailed:
 		return "failed"
 	case slices.Contains(starting, status) && wanted == Paused:

@@ -126,3 +126,22 @@ data "hawser_mirror_topic" "a" {
 		t.Errorf("with data sources: code %d: %s", code, out)
 	}
 }
+
+// Other resources wait for a stopped mirror topic because it accepts writes.
+func TestAPromotionThatWaitsIsNotDone(t *testing.T) {
+	w := newWorkspace(t)
+	source, here := livetest.Start(t), livetest.Start(t)
+	source.Hawser("topic", "create", "orders")
+	config := func(more string) string {
+		return provider("", here) + linkTo(source, "") + "resource \"hawser_mirror_topic\" \"a\" {\n  topic = \"orders\"\n  link = hawser_link.l.name\n" + more + "\n}\n"
+	}
+	w.apply(config(""))
+	source.Kill()
+	here.Hawser("mirror", "promote", "orders")
+	w.write(config(`status = "stopped"`))
+	if code, out := w.tofu("plan", "-detailed-exitcode"); code != 2 {
+		t.Errorf("while the promotion waits: code %d: %s", code, out)
+	}
+	w.apply(config("status = \"stopped\"\nstop_with = \"failover\""))
+	here.Produce("orders", "it accepts writes")
+}
