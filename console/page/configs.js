@@ -1,6 +1,6 @@
 // A list of configs that can be edited.
 import { ask, send } from "./api.js";
-import { make } from "./dom.js";
+import { make, refocus } from "./dom.js";
 import { button, card, input, message } from "./form.js";
 import { listed, words } from "./list.js";
 
@@ -24,6 +24,7 @@ export async function configsCard(title, path) {
       try {
         await send(method, path + "/configs/" + encodeURIComponent(c.name), body);
         list.update(await load());
+        refocus("edit " + c.name);
         said.say(body ? c.name + " is now " + (c.is_sensitive ? "changed" : body.value) + "." : c.name + " has its default value again.", "good");
       } catch (e) {
         said.say(e.message, "bad");
@@ -34,7 +35,10 @@ export async function configsCard(title, path) {
       if (e.key === "Enter") save();
       if (e.key === "Escape") cancel();
     });
-    const cancel = () => cell.replaceChildren(...view(c, cell));
+    const cancel = () => {
+      cell.replaceChildren(...view(c, cell));
+      refocus("edit " + c.name);
+    };
     cell.replaceChildren(value, make("span", "buttons", button("Save", save, "main"), c.is_default ? null : button("Reset to default", () => change("DELETE", undefined)), button("Cancel", cancel)));
     value.select();
   };
@@ -43,6 +47,7 @@ export async function configsCard(title, path) {
     if (c.is_read_only) return [shown(c)];
     const start = button("Edit", () => edit(c, cell));
     start.setAttribute("aria-label", "Edit " + c.name);
+    start.dataset.id = "edit " + c.name;
     return [make("span", "value", shown(c)), start];
   };
   const list = listed({ title, columns: ["Config", "Value", "Source"], items: await load(), name: (/** @type {Config} */ c) => c.name, row: (/** @type {Config} */ c) => {

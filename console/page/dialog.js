@@ -1,6 +1,6 @@
 // The dialog that asks before a command.
 import { grave, names, records, some } from "./commands.js";
-import { $, make } from "./dom.js";
+import { $, focused, make, refocus } from "./dom.js";
 import { count } from "./figures.js";
 
 // confirmed asks the person; Escape and the first button mean no.
@@ -34,11 +34,14 @@ export async function picked(link, all) {
 // answer shows the dialog, and is the value of the button that closed it.
 /** @param {string} title @param {Node[]} nodes @param {boolean} yes */
 export function answer(title, nodes, yes) {
-  const dialog = $("ask");
+  const dialog = $("ask"), opener = focused().id;
   $("ask-title").textContent = title;
   $("ask-words").replaceChildren(...nodes);
   $("ask-yes").hidden = !yes;
   dialog.returnValue = "no";
   dialog.showModal();
-  return new Promise((done) => dialog.addEventListener("close", () => done(dialog.returnValue), { once: true }));
+  return new Promise((done) => dialog.addEventListener("close", () => {
+    refocus(opener); // the browser cannot return to a button that a refresh has replaced
+    done(dialog.returnValue);
+  }, { once: true }));
 }

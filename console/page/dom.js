@@ -14,6 +14,18 @@ export function make(tag, classes, ...children) {
   return node;
 }
 
+// focused is the data of the element that has the focus. Its id stays the same when a refresh replaces the element.
+/** @returns {DOMStringMap} */
+export const focused = () => /** @type {HTMLElement} */ (document.activeElement)?.dataset || {};
+
+// refocus gives the focus to the element with a data-id, and reports whether there is one. The page stays where the person scrolled it.
+/** @param {string | undefined} id */
+export function refocus(id) {
+  const node = id && [.../** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-id]"))].find((one) => one.dataset.id === id);
+  if (node) node.focus({ preventScroll: true });
+  return Boolean(node);
+}
+
 /** @param {string} tag @param {Record<string, any>} attributes @param {string} [text] */
 export const svgNode = (tag, attributes, text) => {
   const node = document.createElementNS("http://www.w3.org/2000/svg", tag);

@@ -1,5 +1,5 @@
 // The cards of the links.
-import { $, make } from "./dom.js";
+import { $, focused, make, refocus } from "./dom.js";
 import { drawEvents } from "./events.js";
 import { byLink, count, seconds } from "./figures.js";
 import { past, plot } from "./history.js";
@@ -60,8 +60,8 @@ export function drawLink(l, mirrors) {
     if (!l.destination_cluster_id) card.append(make("p", "quiet first", "No mirror topics yet: ", make("code", "", "hawser mirror create TOPIC --link " + l.link_name)));
     return card;
   }
-  const titles = make("tr", "", title("Mirror topic", "name", ""), title("Status", "trouble", ""), make("th", "n wide", "Since"), make("th", "n wide", "Partitions"),
-    make("th", "n wide", "Max partition lag"), title("Lag", "lag", "n"), title("RPO", "rpo", "n"));
+  const titles = make("tr", "", title(l.link_name, "Mirror topic", "name", ""), title(l.link_name, "Status", "trouble", ""), make("th", "n wide", "Since"), make("th", "n wide", "Partitions"),
+    make("th", "n wide", "Max partition lag"), title(l.link_name, "Lag", "lag", "n"), title(l.link_name, "RPO", "rpo", "n"));
   const body = make("tbody");
   const shown = mirrors.slice(0, unfolded.get(l.link_name) || rowsMax);
   for (const m of shown) body.append(...drawMirror(m, l.link_error !== "NO_ERROR" ? l.link_error_message || "" : ""));
@@ -93,7 +93,7 @@ export function draw() {
   $("cluster").textContent = "cluster " + state.seen.cluster;
   drawTiles(state.seen);
   const filtering = $("words").value.trim() !== "" || $("status").value !== "";
-  const active = /** @type {HTMLElement} */ (document.activeElement), focus = active && active.dataset ? active.dataset.id : undefined;
+  const focus = focused();
   const cards = [];
   $("filter").hidden = state.seen.mirrors.length === 0;
   const links = [...state.seen.links].sort((a, b) => Number(mood(b.link_state) === "bad") - Number(mood(a.link_state) === "bad"));
@@ -115,7 +115,5 @@ export function draw() {
   const read = document.querySelector(".events"), scrolled = read ? read.scrollTop : 0;
   $("links").replaceChildren(...cards);
   if (scrolled) document.querySelector(".events").scrollTop = scrolled;
-  if (focus) {
-    for (const b of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-id]"))) if (b.dataset.id === focus) b.focus();
-  }
+  if (!refocus(focus.id) && focus.of) refocus("mirror " + focus.of); // a command can remove its own button
 }

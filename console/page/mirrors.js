@@ -77,12 +77,12 @@ export const ageWeight = (m) => !live(m) ? -1 : age(m) === null ? Number.MAX_VAL
 export const weight = (m) => mood(m.mirror_status) === "bad" ? 2 : mood(m.mirror_status) === "wait" ? 1 : 0;
 
 // title is a column's, which sorts by it when clicked.
-/** @param {string} words @param {string} by @param {string} classes */
-export function title(words, by, classes) {
+/** @param {string} link @param {string} words @param {string} by @param {string} classes */
+export function title(link, words, by, classes) {
   const button = make("button", "sort", words);
   button.type = "button";
   button.dataset.sort = by;
-  button.dataset.id = "sort " + by;
+  button.dataset.id = "sort " + by + " " + link;
   const cell = make("th", classes + (state.sorting === by ? " by" : ""), button);
   if (state.sorting === by) cell.setAttribute("aria-sort", by === "name" ? "ascending" : "descending");
   return cell;
