@@ -8,6 +8,12 @@ import { showPage } from "./pages.js";
 import { state } from "./state.js";
 import { loadSteps } from "./steps.js";
 
+// announce writes a text only if it has changed, because a screen reader reads it aloud each time.
+/** @param {string} id @param {string} text */
+function announce(id, text) {
+  if ($(id).textContent !== text) $(id).textContent = text;
+}
+
 export async function once() {
   try {
     const first = state.seen === null;
@@ -19,10 +25,10 @@ export async function once() {
     remember(state.seen);
     state.answered = Date.now();
     $("pulse").className = "pulse";
-    $("pulse").textContent = "live";
+    announce("pulse", "live");
     $("login").hidden = true;
     $("trouble").hidden = state.seen.trouble === "";
-    $("trouble").textContent = "The bucket or etcd of this broker does not work. Producers and mirror topics wait. " + state.seen.trouble;
+    announce("trouble", "The bucket or etcd of this broker does not work. Producers and mirror topics wait. " + state.seen.trouble);
     document.body.classList.remove("stale");
     const looks = JSON.stringify(state.seen) + JSON.stringify([...past.values()]);
     const marking = getSelection() && !getSelection().isCollapsed; // somebody copies a name: do not take it away
