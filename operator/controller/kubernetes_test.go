@@ -172,6 +172,9 @@ func (k *kubernetes) runPod(ctx context.Context, t *testing.T, pod *corev1.Pod) 
 		if arg == "--set" {
 			args = append(args, arg, pod.Spec.Containers[0].Args[i+1])
 		}
+		if arg == "--config" {
+			args = append(args, arg, k.mounted(ctx, t, pod, pod.Spec.Containers[0].Args[i+1]))
+		}
 	}
 	if b := k.brokers[name]; b != nil {
 		b.Stop()
@@ -186,6 +189,26 @@ func (k *kubernetes) runPod(ctx context.Context, t *testing.T, pod *corev1.Pod) 
 	if err := k.Status().Update(ctx, pod); err != nil {
 		k.pods[name] = "" // it changed meanwhile: look again
 	}
+}
+
+// mounted writes the file that a pod has from a Secret, and returns its name on this machine.
+func (k *kubernetes) mounted(ctx context.Context, t *testing.T, pod *corev1.Pod, file string) string {
+	var secret corev1.Secret
+	for _, mount := range pod.Spec.Containers[0].VolumeMounts {
+		for _, volume := range pod.Spec.Volumes {
+			if mount.MountPath != filepath.Dir(file) || volume.Name != mount.Name || volume.Secret == nil {
+				continue
+			}
+			if err := k.Get(ctx, client.ObjectKey{Namespace: namespace, Name: volume.Secret.SecretName}, &secret); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	name := filepath.Join(t.TempDir(), filepath.Base(file))
+	if err := os.WriteFile(name, secret.Data[filepath.Base(file)], 0o600); err != nil {
+		t.Error(err)
+	}
+	return name
 }
 
 // transport is the network of the test: the name of a Service leads to the broker of its Hawser.

@@ -288,7 +288,7 @@ spec:
               credentialsSecret:
                 description: |-
                   CredentialsSecret names a Secret with the keys username and password: a SASL user that the operator logs in with. It needs ALTER and
-                  DESCRIBE on the cluster.
+                  ALTER_CONFIGS on the cluster, and CREATE, DELETE, ALTER and ALTER_CONFIGS on the mirror topics.
                 type: string
               image:
                 description: Image is the container image. A change restarts the broker.

@@ -41,7 +41,7 @@ type HawserSpec struct {
 	// +optional
 	ConfigSecret string `json:"configSecret,omitempty"`
 	// CredentialsSecret names a Secret with the keys username and password: a SASL user that the operator logs in with. It needs ALTER and
-	// DESCRIBE on the cluster.
+	// ALTER_CONFIGS on the cluster, and CREATE, DELETE, ALTER and ALTER_CONFIGS on the mirror topics.
 	// +optional
 	CredentialsSecret string `json:"credentialsSecret,omitempty"`
 	// Advertise is the HOST:PORT that Kafka clients connect to. Default: the name of the Service.
