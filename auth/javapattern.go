@@ -167,7 +167,7 @@ func (p *javaPattern) escape() error {
 
 // named reads \d, \p{Alpha} and the like.
 func (p *javaPattern) named() (set string, negated, is bool, err error) {
-	if len(p.rest) < 2 {
+	if len(p.rest) < 2 || p.rest[0] != '\\' {
 		return "", false, false, nil
 	}
 	switch c := p.rest[1]; c {
@@ -254,7 +254,9 @@ func (p *javaPattern) class() error {
 
 // negatedClasses are \D, \W and \S as content of a character class.
 var negatedClasses = map[string]string{
-	classes["d"]: `\x00-/:-\uffff`, classes["w"]: `\x00-/:-@\[-\^` + "`" + `\{-\uffff`, classes["s"]: `\x00-\x08\x0E-\x1F!-\uffff`,
+	classes["d"]: `\x00-/:-` + string(utf8.MaxRune),
+	classes["w"]: `\x00-/:-@\[-\^` + "`" + `\{-` + string(utf8.MaxRune),
+	classes["s"]: `\x00-\x08\x0E-\x1F!-` + string(utf8.MaxRune),
 }
 
 // span translates one character of a class, or a range of them.

@@ -74,3 +74,29 @@ func TestMappingRulesGiveTheSameNamesAsKafka(t *testing.T) {
 		}
 	}
 }
+
+func TestCharacterClassesMatchAsInJava(t *testing.T) {
+	for _, c := range []struct {
+		pattern, name string
+		matches       bool
+	}{
+		{`[Ss]ervice`, "Service", true},
+		{`[Ss]ervice`, " ervice", false},
+		{`[Dd][Pp][wW]`, "dPw", true},
+		{`[sS]`, "x", false},
+		{`[^,d]+`, "a,d", false},
+		{`[a-z\d]+`, "a1", true},
+		{`[\S]`, "\U00020BB7", true},
+		{`[\D][\W]`, "\U00020BB7\U00020BB7", true},
+		{`[^\S]`, "\U00020BB7", false},
+	} {
+		m, err := ParseMapping("RULE:" + c.pattern + "/user/")
+		if err != nil {
+			t.Errorf("%s is refused: %v", c.pattern, err)
+			continue
+		}
+		if _, err := m.Apply(c.name); (err == nil) != c.matches {
+			t.Errorf("%s matches %q: %t", c.pattern, c.name, err == nil)
+		}
+	}
+}
