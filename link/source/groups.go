@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,12 +122,14 @@ func (c *Cluster) GroupOffsets(ctx context.Context, groups []string, topics []st
 			var g GroupOffsets
 			g.Err = c.classify(fetched.Err, "coordinator of "+id)
 			for topic, partitions := range fetched.Fetched {
-				if topics != nil && !wanted[topic] {
+				// A topic has no name if the library could not find it by its id. It may be a wanted one, so its errors count.
+				if topics != nil && topic != "" && !wanted[topic] {
 					continue
 				}
 				for partition, commit := range partitions {
 					if commit.Err != nil {
-						g.Err = errors.Join(g.Err, answered(int16(codeOf(commit.Err)), "offset of group %s for %s-%d", id, topic, partition))
+						name := cmp.Or(topic, kafka.TopicID(commit.TopicID).String())
+						g.Err = errors.Join(g.Err, answered(int16(codeOf(commit.Err)), "offset of group %s for %s-%d", id, name, partition))
 					} else if commit.At >= 0 {
 						g.List = append(g.List, plan.Commit{
 							TopicPartition: kafka.TopicPartition{Topic: topic, Partition: partition},
