@@ -164,6 +164,17 @@ func (c *heldConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// SetDeadline implements net.Conn. It does nothing after the connection was taken. The library sets a passed deadline when its client is
+// closed, in a goroutine that can run after Take has returned.
+func (c *heldConn) SetDeadline(t time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended {
+		return nil
+	}
+	return c.Conn.SetDeadline(t)
+}
+
 // Close implements net.Conn. It does nothing after the connection was taken.
 func (c *heldConn) Close() error {
 	c.mu.Lock()
