@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/youmark/pkcs8"
@@ -89,6 +90,9 @@ func readKey(block *pem.Block, password string) (crypto.PrivateKey, error) {
 	return nil, fmt.Errorf("private keys of type %q are not supported", block.Type)
 }
 
+// label matches the type of a PEM block. After a damaged BEGIN line, the whole key is read as the type, and no error may show it.
+var label = regexp.MustCompile(`^[A-Z0-9 ]{1,40}$`)
+
 // readPEM reads PEM text. Like Java's reader it takes any white space between the
 // base64 lines, also the two characters \n that configs on one line carry.
 func readPEM(text string) ([]*pem.Block, error) {
@@ -107,6 +111,9 @@ func readPEM(text string) ([]*pem.Block, error) {
 			return nil, errors.New("a BEGIN line is incomplete")
 		}
 		body, rest, ok := strings.Cut(rest, "-----END "+kind+"-----")
+		if !ok && !label.MatchString(kind) {
+			return nil, errors.New("a BEGIN line is incomplete")
+		}
 		if !ok {
 			return nil, fmt.Errorf("the END line for %q is missing", kind)
 		}

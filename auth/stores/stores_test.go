@@ -31,7 +31,7 @@ func TestStoresOfJava(t *testing.T) {
 		"a PEM file without a key":  {stores.Store{Location: file("cert.pem")}, "no private key"},
 		"no file":                   {stores.Store{Location: file("none")}, "no such file"},
 		"a directory":               {stores.Store{Location: "testdata"}, "directory"},
-		"something else":            {stores.Store{Location: "stores_test.go"}, "not a PEM"},
+		"something else":            {stores.Store{Location: "reload.go"}, "not a PEM"},
 	} {
 		pair, err := c.store.KeyPair()
 		switch {
@@ -60,6 +60,16 @@ func TestStoresOfJava(t *testing.T) {
 		}
 		if err == nil && len(pool.Subjects()) != c.want { //nolint:staticcheck // no system pool is among them
 			t.Errorf("%s: %d authorities, want %d", name, len(pool.Subjects()), c.want) //nolint:staticcheck // the same
+		}
+	}
+}
+
+func TestErrorsAboutPEMDoNotShowTheKey(t *testing.T) {
+	const secret = "c2VjcmV0"
+	for _, begin := range []string{"-----BEGIN PRIVATE KEY----\n", "-----BEGIN PRIVATE KEY ", "-----BEGIN "} {
+		_, err := stores.Store{Key: begin + secret + "\n-----END PRIVATE KEY-----\n"}.KeyPair()
+		if err == nil || strings.Contains(err.Error(), secret) {
+			t.Errorf("%q: %v", begin, err)
 		}
 	}
 }
