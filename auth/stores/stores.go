@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
@@ -152,14 +153,19 @@ func (s Store) explain(err error) error {
 }
 
 func (s Store) pairOfPKCS12(raw []byte) (tls.Certificate, error) {
-	key, leaf, above, err := pkcs12.DecodeChain(raw, s.Password)
+	key, first, others, err := pkcs12.DecodeChain(raw, s.Password)
 	if err != nil {
 		return tls.Certificate{}, s.explain(err)
 	}
-	pair := tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: key}
-	for _, cert := range above {
-		pair.Certificate = append(pair.Certificate, cert.Raw)
+	all := [][]byte{first.Raw}
+	for _, cert := range others {
+		all = append(all, cert.Raw)
 	}
+	// The trusted certificates of the store can come before the certificate of the key.
+	leaf := max(0, slices.IndexFunc(all, func(cert []byte) bool {
+		return fits(tls.Certificate{Certificate: [][]byte{cert}, PrivateKey: key}) == nil
+	}))
+	pair := tls.Certificate{Certificate: slices.Concat(all[leaf:], all[:leaf]), PrivateKey: key}
 	return pair, fits(pair)
 }
 

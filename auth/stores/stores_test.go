@@ -64,6 +64,19 @@ func TestStoresOfJava(t *testing.T) {
 	}
 }
 
+// keytool writes the certificates of a PKCS12 file in the order of its entries. In ca-first.p12, a trusted certificate was imported before the
+// key.
+func TestPKCS12WithATrustedCertificateBeforeTheKey(t *testing.T) {
+	want, err := stores.Store{Location: filepath.Join("testdata", "key.p12"), Password: storePassword}.KeyPair()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := stores.Store{Location: filepath.Join("testdata", "ca-first.p12"), Password: storePassword}.KeyPair()
+	if err != nil || !bytes.Equal(got.Certificate[0], want.Certificate[0]) {
+		t.Errorf("the certificate of the key is not the first: %v", err)
+	}
+}
+
 func TestErrorsAboutPEMDoNotShowTheKey(t *testing.T) {
 	const secret = "c2VjcmV0"
 	for _, begin := range []string{"-----BEGIN PRIVATE KEY----\n", "-----BEGIN PRIVATE KEY ", "-----BEGIN "} {
