@@ -13,6 +13,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -215,10 +216,10 @@ func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Tim
 		return "", time.Time{}, fmt.Errorf("read the response of %s: %w", o.Endpoint, err)
 	}
 	var body struct {
-		Token     string  `json:"access_token"`
-		ExpiresIn float64 `json:"expires_in"`
-		Error     string  `json:"error"`
-		Text      string  `json:"error_description"`
+		Token     string          `json:"access_token"`
+		ExpiresIn json.RawMessage `json:"expires_in"` // seconds; some issuers send a string
+		Error     string          `json:"error"`
+		Text      string          `json:"error_description"`
 	}
 	badJSON := json.Unmarshal(raw, &body)
 	switch {
@@ -228,8 +229,9 @@ func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Tim
 		return "", time.Time{}, fmt.Errorf("the response of %s has no access_token", o.Endpoint)
 	}
 	until := endOf(body.Token)
-	if until.IsZero() && body.ExpiresIn > 0 && body.ExpiresIn < 1e9 {
-		until = time.Now().Add(time.Duration(body.ExpiresIn * float64(time.Second)))
+	seconds, err := strconv.ParseFloat(strings.Trim(string(body.ExpiresIn), `"`), 64)
+	if until.IsZero() && err == nil && seconds > 0 && seconds < 1e9 {
+		until = time.Now().Add(time.Duration(seconds * float64(time.Second)))
 	}
 	return body.Token, until, nil
 }

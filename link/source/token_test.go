@@ -4,6 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -59,6 +62,20 @@ func TestTokensByClientCredentials(t *testing.T) {
 		var known *Error
 		if !errors.As(err, &known) || known.Class != Auth || strings.Contains(err.Error(), "wrong-one") {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// Some issuers, such as Microsoft Entra ID with its v1 endpoint, send expires_in as a string. Kafka's clients accept their tokens.
+func TestTokenLifetimeCanBeAString(t *testing.T) {
+	for lifetime, known := range map[string]bool{`3599`: true, `"3599"`: true, `"soon"`: false, `null`: false} {
+		issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, `{"expires_in":`+lifetime+`,"access_token":"opaque"}`)
+		}))
+		token, until, err := OAuth{Endpoint: issuer.URL}.grant(t.Context(), issuer.Client())
+		issuer.Close()
+		if err != nil || token != "opaque" || until.IsZero() == known {
+			t.Errorf("%s: %q until %v, %v", lifetime, token, until, err)
 		}
 	}
 }
