@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -25,10 +26,16 @@ func iamMechanism(options map[string]string) (sasl.Mechanism, error) {
 		providers = providers[1:2]
 	}
 	chain := credentials.NewChainCredentials(providers)
-	return aws.ManagedStreamingIAM(func(context.Context) (aws.Auth, error) {
-		found, err := chain.GetWithContext(nil)
+	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
+		// All connections wait for this request, and the library has no timeout for it.
+		ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
+		defer cancel()
+		found, err := chain.GetWithContext(&credentials.CredContext{Client: http.DefaultClient, Context: ctx})
 		if err == nil && found.AccessKeyID == "" {
 			err = errors.New("no credentials were found")
+			if ctx.Err() != nil { // the chain drops the errors of its providers
+				err = fmt.Errorf("%w: %w", err, ctx.Err())
+			}
 		}
 		if err != nil {
 			return aws.Auth{}, &Error{Class: Auth, Err: fmt.Errorf("get AWS credentials: %w", err),
