@@ -31,6 +31,7 @@ type Cluster struct {
 	rec       *meta.Link // what set was read from
 	set       settings.Settings
 	err       error          // why the configs cannot be used
+	retry     time.Time      // when they are tried again
 	src       records.Source // nil while err is set
 	contact   plan.Contact
 	recovered time.Time // when the link last became healthy again; zero for not since the start
@@ -61,11 +62,13 @@ type Change struct {
 	Before, Now settings.Settings
 }
 
-// Configure applies the stored configs and the link's share of the memory. It reports whether they are new.
+// Configure applies the stored configs and the link's share of the memory. It reports whether they are new. Configs that cannot be used count as
+// new after each availability.check.ms, because a file that they name may have arrived.
 func (c *Cluster) Configure(rec *meta.Link, memory int64) (Change, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if rec == nil || rec == c.rec && memory == c.set.Fetch.MemoryMax {
+	again := c.err != nil && !c.local.Now().Before(c.retry)
+	if rec == nil || rec == c.rec && memory == c.set.Fetch.MemoryMax && !again {
 		return Change{}, false
 	}
 	set, err := settings.Read(rec.Name, settings.All(rec))
@@ -100,9 +103,11 @@ func (c *Cluster) Connect() records.Source {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err != nil {
-		c.err = err
+		if c.contact.Problem.Text != err.Error() {
+			c.local.Logger.Error("cannot use the link's configs", "link", c.name, "error", err)
+		}
+		c.err, c.retry = err, c.local.Now().Add(set.Health.Period)
 		c.contact = plan.Contact{Reach: plan.Misconfigured, Problem: plan.Problem{Code: string(mirror.Misconfiguration), Text: err.Error()}}
-		c.local.Logger.Error("cannot use the link's configs", "link", c.name, "error", err)
 		return nil
 	}
 	c.src = src
