@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
@@ -52,5 +53,20 @@ func TestLinkConnectsWhenItsTrustStoreArrives(t *testing.T) {
 	}
 	if tried, _ := connects(time.Minute); tried {
 		t.Error("it replaces a working connection")
+	}
+}
+
+func TestErrorOfReverseConnectionsEndsWhenNoneAreNeeded(t *testing.T) {
+	rec := &meta.Link{Name: "l", Configs: map[string]string{"bootstrap.servers": "127.0.0.1:1", "link.mode": peer.Bidirectional}}
+	now := time.Now()
+	c := unconnected(t, rec, &now)
+	c.Configure(rec, 1)
+	c.Connect()
+	for _, other := range []string{peer.Inbound, peer.Outbound} {
+		c.link.info = &peer.LinkInfo{Mode: peer.Bidirectional, Connection: other}
+		c.OpenConnections(t.Context()) // this cluster has no listener for them
+		if _, problem := c.Link(); (problem.Code != "") != (other == peer.Inbound) {
+			t.Errorf("the other link is %s: %+v", other, problem)
+		}
 	}
 }

@@ -191,6 +191,9 @@ func (c *Cluster) OpenConnections(ctx context.Context) {
 	c.mu.Lock()
 	old, src, set, rec := c.opener, c.src, c.set, c.rec
 	opens := src != nil && !set.Paused && (peer.LinkInfo{Mode: set.Mode, Connection: set.Connection}).OpensFor(c.link.info)
+	if !opens {
+		c.openerErr = nil
+	}
 	c.mu.Unlock()
 	if opens == (old != nil) && (old == nil || old.For(src)) {
 		return
