@@ -163,6 +163,9 @@ func (a *app) aclDelete() *cobra.Command {
 		Example: "  hawser acl delete --principal User:alice --topic orders"}
 	f.bind(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := checkNotEmpty(cmd, "principal", "host", "operations", "topic", "consumer-group", "transactional-id"); err != nil {
+			return err
+		}
 		if f.rule() == (api.CreateACLRequest{}) && len(f.operations) == 0 {
 			return errors.New("no ACLs selected. Set --principal, --topic, --operations …. To preview the selection, run 'hawser acl list' with the same flags")
 		}

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -40,4 +42,20 @@ func removeFlag(cmd *cobra.Command, remove *[]string) {
 	cmd.Flags().StringSliceVar(remove, "remove", nil, "`CONFIGS` to reset to their defaults")
 	cmd.Flags().Var(cmd.Flags().Lookup("remove").Value, "delete", "same as --remove")
 	_ = cmd.Flags().MarkHidden("delete") // the flag is defined above
+}
+
+// checkNotEmpty rejects flags that limit what a command changes if they are set, but empty. An unset shell variable would otherwise
+// select everything.
+func checkNotEmpty(cmd *cobra.Command, names ...string) error {
+	for _, name := range names {
+		flag := cmd.Flags().Lookup(name)
+		values := []string{flag.Value.String()}
+		if list, is := flag.Value.(interface{ GetSlice() []string }); is {
+			values = list.GetSlice()
+		}
+		if flag.Changed && (len(values) == 0 || slices.ContainsFunc(values, func(v string) bool { return strings.TrimSpace(v) == "" })) {
+			return fmt.Errorf("--%s has an empty value. Nothing was changed. Check that its shell variable is set", name)
+		}
+	}
+	return nil
 }

@@ -77,7 +77,7 @@ func (a *app) kafkaMirrors() *cobra.Command {
 	}
 	for _, v := range toolVerbs {
 		actions = append(actions,
-			action{v.use, v.short, func(cmd *cobra.Command, c *client.Client) error { return a.toolCommand(cmd.Context(), c, v, f) }})
+			action{v.use, v.short, func(cmd *cobra.Command, c *client.Client) error { return a.toolCommand(cmd, c, v, f) }})
 	}
 	cmd := a.tool(mirrorsTool, "Manage mirror topics with the flags of the kafka-mirrors tool",
 		"  kafka-mirrors --create --mirror-topic orders --link my-link --bootstrap-server localhost:9092\n"+
@@ -89,7 +89,7 @@ func (a *app) kafkaMirrors() *cobra.Command {
 	flags.StringVar(&f.link, "link-name", "", "same as --link")
 	flags.StringVar(&f.links, "links", "", "with --describe: cluster `links`, separated by commas")
 	flags.StringSliceVar(&f.topics, "topics", nil, "mirror `topics`, separated by commas")
-	flags.StringSliceVar(&f.topics, "topic", nil, "same as --topics")
+	flags.Var(flags.Lookup("topics").Value, "topic", "same as --topics")
 	configFlags(cmd, &f.configs, &f.files)
 	flags.Int32Var(&f.replication, "replication-factor", 0, "with --create: replication factor (default: set by the broker)")
 	flags.BoolVar(&f.pendingOnly, "pending-stopped-only", false, "with --describe: show only mirror topics that are being stopped")
@@ -247,14 +247,26 @@ var toolVerbs = []verb{
 	verbs[4], verbs[5], verbs[6],
 }
 
-func (a *app) toolCommand(ctx context.Context, c *client.Client, v verb, f *mirrorsFlags) error {
-	reverse := strings.HasPrefix(v.name, "reverse-")
+// checkSelection makes sure that a command applies to a whole link only if no flag seems to select some of its topics.
+func (f *mirrorsFlags) checkSelection(cmd *cobra.Command, v verb) error {
 	switch {
-	case reverse && len(f.topics) > 0 && f.link != "":
+	case v.reverses() && len(f.topics) > 0 && f.link != "":
 		return errors.New("Cannot specify both --topics and --link")
-	case len(f.topics) == 0 && f.link == "":
+	case len(f.topics) > 0:
+		return nil
+	case f.link == "":
 		return fmt.Errorf("--%s needs --topics, or --link for all mirror topics of a link", v.use)
+	case f.mirrorTopic != "" || f.source != "" || f.pendingOnly:
+		return fmt.Errorf("--mirror-topic, --source-topic and --pending-stopped-only do not select topics for --%s. Use --topics", v.use)
 	}
+	return checkNotEmpty(cmd, "topics", "topic")
+}
+
+func (a *app) toolCommand(cmd *cobra.Command, c *client.Client, v verb, f *mirrorsFlags) error {
+	if err := f.checkSelection(cmd, v); err != nil {
+		return err
+	}
+	ctx := cmd.Context()
 	if v.name == "truncate-and-restore" && f.link != "" {
 		return a.toolRestore(ctx, c, v, f)
 	}

@@ -152,6 +152,9 @@ func (a *app) aclRevokeRole() *cobra.Command {
 	cmd := &cobra.Command{Use: "revoke-role <role>", Short: "Delete the ACLs of a role, even if another role also needs them", Args: exactArgs("<role>")}
 	f.bind(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkNotEmpty(cmd, "principal", "host"); err != nil {
+			return err
+		}
 		rules, err := f.rules(args[0])
 		if err != nil {
 			return err

@@ -126,6 +126,9 @@ func (a *app) userDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete <user>", Short: "Delete the credentials of a user", Args: exactArgs("<user>")}
 	cmd.Flags().StringVar(&mechanism, "mechanism", "", "delete only the credentials for the mechanism with this `name`: SCRAM-SHA-256 or SCRAM-SHA-512")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkNotEmpty(cmd, "mechanism"); err != nil {
+			return err
+		}
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err
