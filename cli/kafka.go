@@ -258,7 +258,28 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 		c.Close()
 		return nil, (&endpoint{bootstrap: bootstrap}).unanswered(err)
 	}
+	if err := a.endpoint.checkCluster(ask, c); err != nil {
+		c.Close()
+		return nil, err
+	}
 	return c, nil
+}
+
+// checkCluster compares the id of a cluster with --cluster. Unlike REST requests, Kafka requests do not name the cluster.
+func (d *endpoint) checkCluster(ctx context.Context, c *kgo.Client) error {
+	if d.cluster == "" {
+		return nil
+	}
+	ask := kmsg.NewPtrMetadataRequest()
+	ask.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
+	meta, err := ask.RequestWith(ctx, c)
+	if err != nil {
+		return fmt.Errorf("read the cluster id: %w", err)
+	}
+	if id := text(meta.ClusterID); id != d.cluster {
+		return fmt.Errorf("the id of this cluster is %q, but --cluster is %q. Use this id, or the address of the other cluster", id, d.cluster)
+	}
+	return nil
 }
 
 func (a *app) brokersByREST(ctx context.Context) (string, error) {

@@ -50,8 +50,9 @@ func (f *produceFlags) options() ([]kgo.Opt, error) {
 	if !ok {
 		return nil, fmt.Errorf("--compression %q is not valid. Use none, gzip, snappy, lz4 or zstd", f.compression)
 	}
+	// Without the cancellation, a record that was sent once and got no response would be retried forever.
 	opts := []kgo.Opt{kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(5 * time.Millisecond),
-		kgo.RecordDeliveryTimeout(f.timeout)}
+		kgo.RecordDeliveryTimeout(f.timeout), kgo.AllowIdempotentProduceCancellation()}
 	switch f.acks {
 	case "all", "-1":
 	case "1":
@@ -81,10 +82,10 @@ func (a *app) runProduce(ctx context.Context, topic string, f *produceFlags) err
 		return err
 	}
 	defer sender.close()
-	in := bufio.NewScanner(a.in())
+	in := bufio.NewScanner(interruptible{ctx, a.in()})
 	in.Buffer(make([]byte, 0, 64<<10), lineMax)
 	n := 0
-	for in.Scan() && sender.failed() == nil {
+	for in.Scan() && in.Err() == nil && sender.failed() == nil { // after a read error, Scan returns the incomplete line too
 		record, err := f.record(topic, in.Text(), headers)
 		if err != nil {
 			return errors.Join(fmt.Errorf("line %d: %w. The %s before this line were produced", n+1, err, numbered(n, "record")), sender.finish(ctx))
@@ -98,6 +99,9 @@ func (a *app) runProduce(ctx context.Context, topic string, f *produceFlags) err
 		err = fmt.Errorf("read standard input after line %d: %w", n, in.Err())
 	}
 	if err := errors.Join(err, sender.finish(ctx)); err != nil {
+		if errors.Is(err, context.Canceled) {
+			return fmt.Errorf("interrupted after %s. The last records may not have been produced", numbered(n, "line"))
+		}
 		return err
 	}
 	fmt.Fprintf(a.err, "Produced %s to topic \"%s\".\n", numbered(n, "record"), clean(topic))

@@ -128,7 +128,7 @@ func (a *app) topicDelete() *cobra.Command {
 			return err
 		}
 		if len(live) > 0 && !quiet {
-			if err := a.confirmMirrors(live); err != nil {
+			if err := a.confirmMirrors(cmd.Context(), live); err != nil {
 				return err
 			}
 		}
@@ -187,7 +187,7 @@ func liveMirrors(ctx context.Context, c *client.Client, topics []string) (map[st
 }
 
 // confirmMirrors asks the user for confirmation. Scripts must use --force.
-func (a *app) confirmMirrors(live map[string]api.Mirror) error {
+func (a *app) confirmMirrors(ctx context.Context, live map[string]api.Mirror) error {
 	if !isTerminal(a.in()) {
 		return fmt.Errorf("nothing was deleted. Deleting %s would stop mirroring and delete the copy. To keep the topic and stop mirroring, use "+
 			"'hawser mirror promote' or 'failover'. To delete it, use --force", someOf(slices.Sorted(maps.Keys(live))))
@@ -196,7 +196,7 @@ func (a *app) confirmMirrors(live map[string]api.Mirror) error {
 		fmt.Fprintf(a.err, `Topic "%s" is a mirror topic of link "%s" (%s). Deleting it stops mirroring and deletes the copy. To confirm, type the `+
 			"topic name: ", clean(name), clean(live[name].LinkName), live[name].MirrorStatus)
 		var answer string
-		_, _ = fmt.Fscanln(a.in(), &answer)
+		_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer)
 		if answer != name {
 			return errors.New("nothing was deleted. To keep the topic and stop mirroring, use 'hawser mirror promote' or 'failover'. To delete it " +
 				"without a question, use --force")
