@@ -38,7 +38,7 @@ func (a *app) consume(use string) *cobra.Command {
 			"  hawser consume orders --since 2026-12-24T08:00:00+01:00 --exit-at-end\n" +
 			"  hawser consume orders --group billing -o json"}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.fromBeginning, "from-beginning", false, "start at the first record. A group with committed offsets continues from them.")
+	flags.BoolVarP(&f.fromBeginning, "from-beginning", "b", false, "start at the first record. A group with committed offsets continues from them.")
 	flags.BoolVar(&f.fromBeginning, "b", false, "same as --from-beginning")
 	_ = flags.MarkHidden("b")
 	flags.BoolVarP(&f.atEnd, "exit-at-end", "e", false, "read from the first record (or --offset) to the current end of the partitions, then exit")
@@ -146,13 +146,13 @@ func (a *app) runConsume(ctx context.Context, topic string, f *consumeFlags) err
 		}
 	}
 	err = reader.run(ctx)
+	if flush := reader.flush(); err == nil {
+		err = flush
+	}
 	if f.group != "" {
 		if commit := c.CommitMarkedOffsets(context.WithoutCancel(ctx)); err == nil {
 			err = commit
 		}
-	}
-	if flush := reader.out.Flush(); err == nil {
-		err = flush
 	}
 	if errors.Is(err, context.Canceled) {
 		return nil // interrupted: everything that was read is printed
@@ -172,6 +172,18 @@ type consuming struct {
 	next   map[int32]int64 // the next offset to read in these partitions
 	read   map[int32]bool  // the partitions that returned a record
 	shown  int64
+
+	buffered []*kgo.Record // printed to out since the last flush
+}
+
+// flush writes the printed records. Only then can their offsets be committed, or the group would skip records that nobody got.
+func (r *consuming) flush() error {
+	if err := r.out.Flush(); err != nil {
+		return err
+	}
+	r.client.MarkCommitRecords(r.buffered...)
+	r.buffered = nil
+	return nil
 }
 
 func (r *consuming) run(ctx context.Context) error {
@@ -200,7 +212,7 @@ func (r *consuming) run(ctx context.Context) error {
 		if done, err := r.take(fetches); done || err != nil {
 			return err
 		}
-		if err := r.out.Flush(); err != nil {
+		if err := r.flush(); err != nil {
 			return err
 		}
 	}
@@ -222,7 +234,7 @@ func (r *consuming) take(fetches kgo.Fetches) (done bool, err error) {
 		if err := r.print(record); err != nil {
 			return true, err
 		}
-		r.client.MarkCommitRecords(record)
+		r.buffered = append(r.buffered, record)
 		if r.shown++; r.shown == r.flags.most {
 			return true, nil
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -82,24 +83,34 @@ func (r *consuming) skipEmpty(ctx context.Context, leader int32, id [16]byte, pa
 	if len(p.RecordBatches) == 0 && visible >= end {
 		return end, nil
 	}
-	return behindEmpty(p.RecordBatches, from, r.read[partition]), nil
+	return behindEmpty(p.RecordBatches, p.AbortedTransactions, from, r.read[partition]), nil
 }
 
-// behindEmpty returns the offset after the batches that have no records at or after from. read means that the consumer got the
-// record before from, and so all other records of the same batch.
-func behindEmpty(batches []byte, from int64, read bool) int64 {
+// behindEmpty returns the offset after the batches that have no records at or after from, or only aborted ones. read means that the
+// consumer got the record before from, and so all other records of the same batch.
+func behindEmpty(batches []byte, aborted []abortedTransaction, from int64, read bool) int64 {
 	for len(batches) >= batchHeader {
 		var b kmsg.RecordBatch
 		size := 12 + int(int32(binary.BigEndian.Uint32(batches[8:])))
 		if size < batchHeader || size > len(batches) || b.ReadFrom(batches[:size]) != nil {
 			return from
 		}
-		if b.NumRecords > 0 && !(read && b.FirstOffset < from) {
+		if b.NumRecords > 0 && !(read && b.FirstOffset < from) && !isAborted(b, aborted) {
 			return from
 		}
 		from, read, batches = max(from, b.FirstOffset+int64(b.LastOffsetDelta)+1), false, batches[size:]
 	}
 	return from
+}
+
+type abortedTransaction = kmsg.FetchResponseTopicPartitionAbortedTransaction
+
+// isAborted reports whether a batch has records of an aborted transaction. No marker may be between the fetch offset and the batch.
+func isAborted(b kmsg.RecordBatch, aborted []abortedTransaction) bool {
+	const transactional, control = 0x10, 0x20 // bits of the attributes
+	return b.Attributes&(transactional|control) == transactional && slices.ContainsFunc(aborted, func(t abortedTransaction) bool {
+		return t.ProducerID == b.ProducerID && t.FirstOffset <= b.FirstOffset
+	})
 }
 
 // batchHeader is the minimum size of a record batch in bytes.

@@ -29,7 +29,7 @@ func TestEmptyBatchesLeadToTheEnd(t *testing.T) {
 		{"half a batch", two[:80], 100, true, 150},
 		{"no batch", make([]byte, 100), 100, true, 100},
 	} {
-		if got := behindEmpty(c.batches, c.from, c.read); got != c.want {
+		if got := behindEmpty(c.batches, nil, c.from, c.read); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}

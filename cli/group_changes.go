@@ -135,7 +135,10 @@ func (a *app) groupDeleteOffsets() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if len(changes) == 0 && a.format == "human" {
+		if len(changes) == 0 && a.format != "human" {
+			return printRows(a, []offsetRow{})
+		}
+		if len(changes) == 0 {
 			return a.say("Consumer group \"%s\" has no committed offsets there.", args[0])
 		}
 		return a.printOffsets(offsetRows(changes), &resetFlags{dryRun: dryRun}, false)
