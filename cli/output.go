@@ -207,7 +207,8 @@ func escapedForYAML(text []byte) []byte {
 
 func blockStyle(node *yaml.Node) {
 	node.Style &^= yaml.FlowStyle
-	if node.Kind == yaml.ScalarNode && node.Tag == "!!str" {
+	// The encoder would write several lines that start with a tab as a block, which is not valid.
+	if node.Kind == yaml.ScalarNode && node.Tag == "!!str" && !strings.HasPrefix(node.Value, "\t") {
 		node.Style = 0 // the encoder adds quotes where they are needed
 	}
 	for _, child := range node.Content {

@@ -59,7 +59,7 @@ func TestConsumedRecordsKeepTheirBytes(t *testing.T) {
 }
 
 func TestConsumedRecordsAsYAML(t *testing.T) {
-	values := []string{"plain", "del \x7f and \u0085 and \ufeff", "a: b\n- c", "\x1b[31m"}
+	values := []string{"plain", "del \x7f and \u0085 and \ufeff", "a: b\n- c", "\x1b[31m", "\n", "\na", "\ta\nb", " a\nb", "a\n ", "a\n\n", "a\r\nb", "\u2028a\nb", "a\n\tb", "<<", "null", "~", "", "\n a", "\n\n"}
 	var records []*kgo.Record
 	for _, v := range values {
 		records = append(records, &kgo.Record{Topic: "t", Value: []byte(v)})
