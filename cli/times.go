@@ -15,7 +15,7 @@ var timeForms = []string{"2006-01-02T15:04:05.999999999Z07:00", "2006-01-02T15:0
 // pointInTime reads a date and time, milliseconds since 1970, or how long ago it was.
 func pointInTime(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) >= 10 { // a shorter number is probably a mistake, not a time in 1970
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) >= 12 { // a shorter number is probably seconds, not a time before 1973
 		return time.UnixMilli(ms), nil
 	}
 	for _, form := range timeForms {

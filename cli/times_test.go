@@ -21,6 +21,7 @@ func TestTimesAsPeopleWriteThem(t *testing.T) {
 		"PT1H30M":                       "2026-12-24T10:30:00Z",
 		"P1DT0.5S":                      "2026-12-23T11:59:59.5Z",
 		"":                              "", "yesterday": "", "-5m": "", "1500": "", "P": "", "PT": "", "99999999d": "", "2026-13-01": "",
+		"1766563200": "", // seconds, as from date +%s
 	} {
 		got, err := pointInTime(text, now)
 		if (err != nil) != (want == "") || err == nil && got.UTC().Format(time.RFC3339Nano) != want {
