@@ -55,6 +55,9 @@ func (a *app) groupResetOffsets() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive(places...)
 	cmd.MarkFlagsMutuallyExclusive("topic", "all-topics", "from-file")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if f.export && cmd.Flags().Changed("execute") { // kafka-consumer-groups.sh would change the offsets
+			return errors.New("--export and --execute cannot be used together. To change the offsets, run the command without --export")
+		}
 		body, err := f.request(cmd.Flags().Changed)
 		if err != nil {
 			return err

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -65,7 +66,7 @@ func (a *app) linkCreate() *cobra.Command {
 	flags.BoolVar(&f.dryRun, "dry-run", false, "validate the link without creating it")
 	flags.BoolVar(&f.noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body, err := f.body()
+		body, err := f.body(a.err)
 		if err != nil {
 			return err
 		}
@@ -86,8 +87,8 @@ func (a *app) linkCreate() *cobra.Command {
 	return cmd
 }
 
-// body returns the request for the flags.
-func (f *linkCreateFlags) body() (api.CreateLinkRequest, error) {
+// body returns the request for the flags, and warns about credentials that it does not use.
+func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error) {
 	var rq api.CreateLinkRequest
 	set, err := readConfigs(f.files, f.configs)
 	if err != nil {
@@ -116,6 +117,12 @@ func (f *linkCreateFlags) body() (api.CreateLinkRequest, error) {
 	localKey, localSecret, localFlag := f.local(other)
 	if err := credentials(set, "local.", localFlag, localKey, localSecret); err != nil {
 		return rq, err
+	}
+	for _, s := range []*side{&f.source, &f.destination, &f.remote} {
+		if s != other && s.apiKey != "" && localFlag != s.word+"-api" {
+			fmt.Fprintf(warnings, "Warning: --%s-api-key has no effect in link mode %s. Use --%s-api-key and --%[3]s-api-secret.\n", s.word, other.mode,
+				other.word)
+		}
 	}
 	switch other.word {
 	case "source":

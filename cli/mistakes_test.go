@@ -190,3 +190,26 @@ func configsOf(t *testing.T, c *resttest.Cluster, name string) map[string]string
 	}
 	return out
 }
+
+func TestCredentialsForAnotherModeAreReported(t *testing.T) {
+	url := resttest.New(t).Serve(t)
+	for args, unused := range map[string]string{
+		"--remote-bootstrap-server a:1 --source-api-key k --source-api-secret s":      "--source-api-key",
+		"--config bootstrap.servers=a:1 --remote-api-key k --remote-api-secret s":     "--remote-api-key",
+		"--source-bootstrap-server a:1 --source-api-key k --source-api-secret s":      "",
+		"--destination-bootstrap-server a:1 --source-api-key k --source-api-secret s": "",
+	} {
+		r := hawser(t, url, append([]string{"link", "create", "l", "--dry-run"}, strings.Fields(args)...)...)
+		if r.code != 0 || strings.Contains(r.err, unused+" has no effect") != (unused != "") {
+			t.Errorf("%s: %+v", args, r)
+		}
+	}
+}
+
+// kafka-consumer-groups.sh changes the offsets with --export --execute. A script must not believe that this happened.
+func TestAnExportOfOffsetsDoesNotPretendToExecute(t *testing.T) {
+	r := hawser(t, resttest.New(t).Serve(t), "group", "reset-offsets", "g", "--topic", "t", "--to-latest", "--export", "--execute")
+	if r.code != 1 || !strings.Contains(r.err, "--export and --execute cannot be used together") {
+		t.Errorf("%+v", r)
+	}
+}
