@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -153,6 +154,13 @@ func (a *app) waitManyStopped(ctx context.Context, c *client.Client, link string
 			return err
 		}
 		mirrors = slices.DeleteFunc(mirrors, func(m api.Mirror) bool { return !of[m.MirrorTopicName] })
+		if len(mirrors) < len(of) {
+			for _, m := range mirrors {
+				delete(of, m.MirrorTopicName)
+			}
+			return fmt.Errorf("stopped waiting, because mirror topic %q was deleted. To see the others, run 'hawser mirror list --link %s'",
+				slices.Min(slices.Collect(maps.Keys(of))), link)
+		}
 		left := slices.IndexFunc(mirrors, func(m api.Mirror) bool { return m.MirrorStatus != "STOPPED" })
 		if line := fmt.Sprintf("%d mirror topics: %s", len(mirrors), countStates(mirrors)); line != last {
 			fmt.Fprintln(a.err, line)

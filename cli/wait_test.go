@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
@@ -142,5 +144,28 @@ func TestWaitUntilManyAreStopped(t *testing.T) {
 	want := "30 mirror topics: 1 PENDING_STOPPED, 29 STOPPED\n30 mirror topics: 30 STOPPED\n"
 	if code != 0 || stderr.String() != want || !strings.HasSuffix(out.String(), "\n30 mirror topics: 30 STOPPED.\n") {
 		t.Errorf("exit %d\n%swant\n%s%s", code, stderr.String(), want, out.String())
+	}
+}
+
+// withoutFirst lists mirror topics as if t-00 was deleted.
+type withoutFirst struct{ *resttest.Links }
+
+func (w withoutFirst) Mirrors(name, status string) ([]link.MirrorInfo, error) {
+	all, err := w.Links.Mirrors(name, status)
+	return slices.DeleteFunc(all, func(m link.MirrorInfo) bool { return m.Topic == "t-00" }), err
+}
+
+func TestWaitFailsIfOneOfManyTopicsIsDeleted(t *testing.T) {
+	links := resttest.NewLinks()
+	url := resttest.New(t, func(d *rest.Deps) { d.Links = withoutFirst{links} }).Serve(t)
+	ok(t, url, "link", "create", "l", "--source-bootstrap-server", "a:1")
+	args := []string{"mirror", "promote", "--link", "l", "--wait"}
+	for i := range 30 {
+		topic := fmt.Sprintf("t-%02d", i)
+		links.PutMirror(link.MirrorInfo{Link: "l", Topic: topic, SourceTopic: topic, Partitions: 1, Status: "ACTIVE"})
+		args = append(args, topic)
+	}
+	if r := hawser(t, url, args...); r.code != 1 || !strings.Contains(r.err, `"t-00" was deleted`) {
+		t.Errorf("exit %d, %s", r.code, r.err)
 	}
 }
