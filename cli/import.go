@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -99,7 +100,7 @@ func readImport(file, target string) ([]imported, error) {
 		return nil, err
 	}
 	switch {
-	case set["clusters"] != "":
+	case len(splitList(set["clusters"])) > 0:
 		return importMM2(set, target)
 	case set["source.cluster.alias"] != "" || strings.HasSuffix(set["connector.class"], "MirrorSourceConnector"):
 		return importConnector(set, target)
@@ -123,17 +124,14 @@ func readImported(file string) (map[string]string, error) {
 	if !strings.HasPrefix(strings.TrimSpace(string(raw)), "{") {
 		return set, readProperties(file, set)
 	}
-	var connector struct {
-		Config map[string]any `json:"config"`
-	}
 	var config map[string]any
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.UseNumber()
-	if err := errors.Join(json.Unmarshal(raw, &connector), d.Decode(&config)); err != nil {
+	if err := cmp.Or(json.Unmarshal(raw, new(json.RawMessage)), d.Decode(&config)); err != nil { // Decode ignores text after the object
 		return nil, fmt.Errorf("read %s: it is neither a properties file nor the JSON of a connector: %w", file, err)
 	}
-	if connector.Config != nil {
-		config = connector.Config
+	if inner, is := config["config"].(map[string]any); is {
+		config = inner
 	}
 	for key, value := range config {
 		if value != nil {
@@ -249,8 +247,11 @@ func secretKey(key string) bool {
 			return true
 		}
 	}
-	return strings.Contains(key, "password") || strings.Contains(key, "secret")
+	return otherSecrets.MatchString(key)
 }
+
+// otherSecrets matches the secrets of other programs that read the same file, such as the client of a schema registry or librdkafka.
+var otherSecrets = regexp.MustCompile(`password|secret|(?:user\.info|auth\.token|ssl\.key\.pem)$`)
 
 func (a *app) applyImport(cmd *cobra.Command, links []imported, noValidate bool) error {
 	c, err := a.client(cmd.Context())

@@ -87,6 +87,7 @@ func TestLinkImportRefusesWhatItCannotRead(t *testing.T) {
 	url := resttest.New(t).Serve(t)
 	for _, row := range []struct{ text, flags, words string }{
 		{"x=1\n", "", "is not a MirrorMaker configuration"},
+		{"clusters=,\n", "", "is not a MirrorMaker configuration"},
 		{"clusters=a,b\na.bootstrap.servers=a:1\n", "", "no direction is enabled"},
 		{"clusters=a,b\na->b.enabled=true\nb->a.enabled=true\n", "", "Set the alias of this cluster with --target"},
 		{"clusters=a,b\na->b.enabled=true\n", "--target a", `no enabled direction to target cluster "a". Its target clusters: b`},
@@ -126,5 +127,31 @@ func TestLinkImportKeepsExclusions(t *testing.T) {
 				t.Errorf("%s: %s is mirrored: %v", file, name, !want)
 			}
 		}
+	}
+}
+
+// imports runs `link import` on a file with this text.
+func imports(t *testing.T, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "imported")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return ok(t, resttest.New(t).Serve(t), "link", "import", file)
+}
+
+// The configuration files of clients often have the credentials of a schema registry too.
+func TestLinkImportHidesTheSecretsOfOtherClients(t *testing.T) {
+	for _, key := range []string{"basic.auth.user.info", "schema.registry.basic.auth.user.info", "bearer.auth.token", "ssl.key.pem"} {
+		if got := imports(t, "bootstrap.servers=a:1\n"+key+"=key:s3cret\n"); strings.Contains(got, "s3cret") {
+			t.Errorf("a secret is printed:\n%s", got)
+		}
+	}
+}
+
+func TestLinkImportKeepsTheNumbersOfAConnector(t *testing.T) {
+	got := imports(t, `{"name": "c", "config": {"source.cluster.alias": "a", "source.cluster.request.timeout.ms": 1200000}}`)
+	if !strings.Contains(got, "request.timeout.ms=1200000\n") {
+		t.Errorf("printed\n%s", got)
 	}
 }
