@@ -22,7 +22,7 @@ type Options struct {
 	Out     io.Writer
 }
 
-// tourTime limits a demo with Once.
+// tourTime limits a demo with Once, unless it waits for the user.
 const tourTime = 60 * time.Second
 
 // step is a step of the demo. An error ends the demo and is shown to the user.
@@ -38,7 +38,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer t.close()
-	if o.Once {
+	if o.Once && !o.Step {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, tourTime)
 		defer cancel()
@@ -58,7 +58,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	lines := bufio.NewScanner(readerOr(o.In))
 	for i, s := range steps {
-		if o.Step && !lines.Scan() {
+		if o.Step && !entered(ctx, lines) {
 			return fmt.Errorf("the demo was stopped before step %d", i+1)
 		}
 		fmt.Fprintf(t.out, "\n%d. %s\n", i+1, s.title)
@@ -70,6 +70,18 @@ func Run(ctx context.Context, o Options) error {
 		fmt.Fprintf(t.out, "\nAll steps were checked. The demo took %.1f s.\n", time.Since(t.began).Seconds())
 	}
 	return nil
+}
+
+// entered waits for a line. The program catches SIGINT and SIGTERM, so they do not end a plain read.
+func entered(ctx context.Context, lines *bufio.Scanner) bool {
+	read := make(chan bool, 1)
+	go func() { read <- lines.Scan() }() // the goroutine stays until the process ends if nobody types
+	select {
+	case <-ctx.Done():
+		return false
+	case is := <-read:
+		return is
+	}
 }
 
 func readerOr(in io.Reader) io.Reader {
