@@ -47,12 +47,40 @@ func TestADryRunCanBeInTheQueryOrTheBody(t *testing.T) {
 	}
 }
 
-func TestOnlyDryRunsAreAuditedAsDryRuns(t *testing.T) {
+// A client that asks for a dry run expects that nothing changes, whatever the route is.
+func TestACommandWithoutADryRunRejectsOne(t *testing.T) {
 	c, last := withAudit(t)
-	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","validate_only":true}`)
-	if last.DryRun {
-		t.Errorf("a user was created: %+v", last)
+	names := strings.NewReplacer("/clusters/{cluster_id}", base, "{", "", "}", "")
+	for _, route := range rest.RoutesForTest() {
+		method, path, _ := strings.Cut(route, " ")
+		if method == "GET" || strings.HasSuffix(path, ":compare") {
+			continue
+		}
+		for query, body := range map[string]string{"?validate_only=true": "{}", "": `{"validate_only":true}`} {
+			if query == "" && strings.HasSuffix(path, "/records") {
+				continue // its body has only records
+			}
+			got := ask(t, c, method, names.Replace(path)+query, body)
+			rejected := got.status == 400 && strings.Contains(got.body, "has no dry run")
+			if has := hasDryRun(t, method, path); rejected == has || got.status < 300 && !last.DryRun {
+				t.Errorf("%s%s %s: documented with a dry run %t, got %d %s", route, query, body, has, got.status, got.body)
+			}
+		}
 	}
+	mustDo(t, c, 201, "POST", base+"/users?validate_only=false", `{"user_name":"eve","password":"p","validate_only":false}`)
+	mustDo(t, c, 204, "DELETE", base+"/users/eve", "a body that is ignored")
+}
+
+// hasDryRun reports whether openapi.yaml has the parameter validate_only for a route.
+func hasDryRun(t *testing.T, method, path string) bool {
+	t.Helper()
+	return resttest.NewChecker(t).Doc().Paths.Find(path).GetOperation(method).Parameters.GetByInAndName("query", "validate_only") != nil
+}
+
+func TestALinkIsNotDeletedWithADryRunInTheBody(t *testing.T) {
+	c, _ := withAudit(t)
+	mustDo(t, c, 204, "DELETE", base+"/links/l?force=true", `{"validate_only":true}`)
+	mustDo(t, c, 200, "GET", base+"/links/l", "")
 }
 
 func TestAuditHasTheNamesOfACommand(t *testing.T) {

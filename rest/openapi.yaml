@@ -5,6 +5,7 @@ info:
   description: >-
     Kafka REST v3 API with cluster links and mirror topics. Lists are complete (next is always null) and sorted.
     A command on mirror topics returns 200, with an error for each topic that failed.
+    A command without the parameter validate_only has no dry run, and returns 400 for validate_only=true.
 servers:
   - url: /kafka/v3
     description: Path of Confluent Server and Confluent Cloud

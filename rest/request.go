@@ -100,25 +100,6 @@ func (c *call) queryBool(name string, otherwise bool) (bool, error) {
 	return false, badRequest("The query parameter %s must be true or false, not '%s'.", name, values[0])
 }
 
-// validateOnly reports whether a command is a dry run. Call it after body. Some routes of Kafka REST have the flag in the query and others
-// in the body. Both count everywhere, so that a command never runs because a client chose the other place.
-func (c *call) validateOnly() (bool, error) {
-	inQuery, err := c.queryBool("validate_only", false)
-	if err != nil {
-		return false, err
-	}
-	var body struct {
-		ValidateOnly bool `json:"validate_only"`
-	}
-	if c.rawBody != nil {
-		if err := json.Unmarshal(c.rawBody, &body); err != nil {
-			return false, badJSON(err)
-		}
-	}
-	c.audited.dryRun = inQuery || body.ValidateOnly
-	return c.audited.dryRun, nil
-}
-
 // emptyBody says whether a request can have no body.
 type emptyBody int
 
@@ -133,13 +114,9 @@ func (c *call) body(out any, empty emptyBody) error {
 	if err := checkContentType(c.r); err != nil {
 		return err
 	}
-	raw, err := c.readBody()
+	raw, err := c.wholeBody()
 	if err != nil {
-		var tooBig *http.MaxBytesError
-		if errors.As(err, &tooBig) {
-			return err
-		}
-		return badRequest("The request body is incomplete: %v. Send the whole body within %v.", err, bodyTime)
+		return err
 	}
 	if len(strings.TrimSpace(string(raw))) == 0 {
 		if empty == bodyOptional {
@@ -156,6 +133,23 @@ func (c *call) body(out any, empty emptyBody) error {
 		return badJSON(err)
 	}
 	return nil
+}
+
+// wholeBody returns the bytes of the body. It can be called several times.
+func (c *call) wholeBody() ([]byte, error) {
+	if c.sentBody != nil {
+		return c.sentBody, nil
+	}
+	raw, err := c.readBody()
+	if err != nil {
+		var tooBig *http.MaxBytesError
+		if errors.As(err, &tooBig) {
+			return nil, err
+		}
+		return nil, badRequest("The request body is incomplete: %v. Send the whole body within %v.", err, bodyTime)
+	}
+	c.sentBody = raw
+	return raw, nil
 }
 
 // bodyTime limits how long a body can take to arrive. It is a variable for tests.

@@ -33,6 +33,7 @@ type call struct {
 	r         *http.Request
 	prefix    string // the prefix in the request
 	principal string
+	sentBody  []byte // as the client sent it, after wholeBody has read it
 	rawBody   []byte // the JSON, after body has read it
 	audited   audited
 }
@@ -76,6 +77,9 @@ func (s *server) dispatch(c *call, methods map[string]route) {
 	err := c.login(rt.needs)
 	if err == nil {
 		err = cmp.Or(c.checkPath(), c.checkQuery())
+	}
+	if err == nil {
+		err = c.checkDryRun(rt)
 	}
 	if err == nil {
 		err = rt.do(c)
