@@ -24,7 +24,7 @@ func (c *call) audit(api string, rq kmsg.Request, resp kmsg.Response) {
 	if fails := failuresOf(resp, &o); len(fails) > 0 {
 		o.Err = fmt.Sprintf("%d refused: %s", len(fails), fails[0])
 	}
-	for _, names := range []*[]string{&o.Topics, &o.Configs, &o.Users, &o.ACLs, &o.Groups} {
+	for _, names := range []*[]string{&o.Topics, &o.Configs, &o.Users, &o.ACLs, &o.Groups, &o.Brokers} {
 		*names = (*names)[:min(len(*names), auditedMax)]
 	}
 	c.Audit(o)
@@ -140,8 +140,13 @@ func textOr(text *string) string {
 }
 
 func noteResource(o *event.AuditEntry, kind kmsg.ConfigResourceType, name string) {
-	if kind == kmsg.ConfigResourceTypeTopic {
+	switch {
+	case kind == kmsg.ConfigResourceTypeTopic:
 		o.Topics = append(o.Topics, name)
+	case kind == kmsg.ConfigResourceTypeGroupConfig:
+		o.Groups = append(o.Groups, name)
+	case name != "" && (kind == kmsg.ConfigResourceTypeBroker || kind == kmsg.ConfigResourceTypeBrokerLogger):
+		o.Brokers = append(o.Brokers, name)
 	}
 }
 

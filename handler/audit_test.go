@@ -34,3 +34,16 @@ func TestTheAuditLogShowsThatQuotasWereOnlyValidated(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+func TestTheAuditLogShowsWhoseConfigsWereChanged(t *testing.T) {
+	var e event.AuditEntry
+	aboutConfigs(&e, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"},
+		{ResourceType: kmsg.ConfigResourceTypeBroker}, // the defaults of all brokers
+		{ResourceType: kmsg.ConfigResourceTypeBrokerLogger, ResourceName: "2"},
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g"},
+	}})
+	if strings.Join(e.Brokers, ",") != "1,2" || strings.Join(e.Groups, ",") != "g" {
+		t.Errorf("%+v", e)
+	}
+}

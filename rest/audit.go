@@ -87,6 +87,9 @@ func (c *call) audit(rt route, failed error) {
 	if name := c.groupID(); name != "" {
 		o.Groups = []string{name}
 	}
+	if id := c.r.PathValue("broker_id"); id != "" {
+		o.Brokers = []string{id}
+	}
 	if name := c.r.PathValue("user_name"); name != "" {
 		o.Users = append(o.Users, name)
 	}

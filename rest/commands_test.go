@@ -83,6 +83,16 @@ func TestALinkIsNotDeletedWithADryRunInTheBody(t *testing.T) {
 	mustDo(t, c, 200, "GET", base+"/links/l", "")
 }
 
+func TestAuditHasTheBrokerOfACommand(t *testing.T) {
+	c, last := withAudit(t)
+	for _, route := range []string{"POST /brokers/2/drain", "DELETE /brokers/2/drain", "DELETE /brokers/2", "DELETE /brokers/2/configs/max.connections"} {
+		method, path, _ := strings.Cut(route, " ")
+		if ask(t, c, method, base+path, ""); !slices.Equal(last.Brokers, []string{"2"}) {
+			t.Errorf("%s: %+v", route, last)
+		}
+	}
+}
+
 func TestAuditHasTheNamesOfACommand(t *testing.T) {
 	c, last := withAudit(t)
 	mustDo(t, c, 201, "POST", base+"/users", `{"user_name":"eve","password":"p","configs":{}}`)
