@@ -70,6 +70,17 @@ func TestRESTKeepsInternalTopics(t *testing.T) {
 	}
 }
 
+func TestNoTopicIsNamedLikeKafkasMetadataLog(t *testing.T) {
+	b := start(t, t.TempDir(), nil)
+	rq := kmsg.NewPtrMetadataRequest()
+	rq.AllowAutoTopicCreation, rq.Topics = true, []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("__cluster_metadata")}}
+	if _, err := rq.RequestWith(within(t), client(t, b)); err != nil {
+		t.Fatal(err)
+	}
+	wantREST(t, b, 404, "DELETE", "/topics/__cluster_metadata", "")
+	wantREST(t, b, 400, "POST", "/topics", `{"topic_name":"__cluster_metadata"}`)
+}
+
 func TestACLsForOneHostApplyToKafkaClients(t *testing.T) {
 	b := startOpenWithACLs(t)
 	c := client(t, b)

@@ -83,7 +83,7 @@ func (t *restTopics) describe(topic *meta.Topic) rest.Topic {
 
 // CreateTopic implements rest.Topics.
 func (t *restTopics) CreateTopic(ctx context.Context, spec rest.TopicSpec) (rest.Topic, error) {
-	if err := kafka.CheckTopicName(spec.Name); err != nil {
+	if err := handler.CheckNewTopicName(spec.Name); err != nil {
 		return rest.Topic{}, err
 	}
 	if err := config.Topic.Check(spec.Configs); err != nil {

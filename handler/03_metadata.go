@@ -107,7 +107,7 @@ func (m *describing) find(ctx context.Context, in *kmsg.MetadataRequestTopic) (*
 }
 
 func (m *describing) create(ctx context.Context, name string) (*meta.Topic, error) {
-	if err := kafka.CheckTopicName(name); err != nil {
+	if err := CheckNewTopicName(name); err != nil {
 		return nil, err
 	}
 	if !m.clusterAllowed(kmsg.ACLOperationCreate) && !m.topicAllowed(kmsg.ACLOperationCreate, name) {

@@ -75,11 +75,8 @@ func (c *call) createTopic(ctx context.Context, in *kmsg.CreateTopicsRequestTopi
 	if !c.clusterAllowed(kmsg.ACLOperationCreate) && !c.topicAllowed(kmsg.ACLOperationCreate, in.Topic) {
 		return nil, topicDenied(in.Topic)
 	}
-	if err := kafka.CheckTopicName(in.Topic); err != nil {
+	if err := CheckNewTopicName(in.Topic); err != nil {
 		return nil, err
-	}
-	if in.Topic == clusterMetadataTopic {
-		return nil, kafka.Errorf(kafka.InvalidRequest, "Creation of internal topic %s is prohibited.", in.Topic)
 	}
 	configs, mirror, err := splitConfigs(in.Configs)
 	if err != nil {
@@ -107,6 +104,14 @@ func (c *call) createTopic(ctx context.Context, in *kmsg.CreateTopicsRequestTopi
 		create = c.Topics.Validate
 	}
 	return create(ctx, NewTopic{Name: in.Topic, Partitions: count, ReplicationFactor: factor, Configs: configs, Leaders: leaders})
+}
+
+// CheckNewTopicName returns an error if no topic can be created with this name.
+func CheckNewTopicName(name string) error {
+	if name == clusterMetadataTopic {
+		return kafka.Errorf(kafka.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
+	}
+	return kafka.CheckTopicName(name)
 }
 
 // splitConfigs separates topic configs from the configs that create a mirror topic.
