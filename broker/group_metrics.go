@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -34,7 +35,8 @@ func (b *Broker) collectGroups(text metricsText) {
 	lags, omitted := largestLags(lags)
 	text.add(metricGroupLagMore, float64(omitted))
 	for _, lag := range lags {
-		text.add(metricGroupLag, float64(lag.records), lag.group, lag.topic)
+		// A client can send any bytes as a group ID, and Prometheus rejects a scrape with a label that is not UTF-8.
+		text.add(metricGroupLag, float64(lag.records), strings.ToValidUTF8(lag.group, "\uFFFD"), lag.topic)
 	}
 }
 

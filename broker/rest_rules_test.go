@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
@@ -79,6 +80,19 @@ func TestNoTopicIsNamedLikeKafkasMetadataLog(t *testing.T) {
 	}
 	wantREST(t, b, 404, "DELETE", "/topics/__cluster_metadata", "")
 	wantREST(t, b, 400, "POST", "/topics", `{"topic_name":"__cluster_metadata"}`)
+}
+
+// Prometheus rejects the whole scrape if one label is not UTF-8.
+func TestMetricsAreUTF8WithAnyGroupID(t *testing.T) {
+	b := start(t, t.TempDir(), map[string]string{"offsets.topic.num.partitions": "1"})
+	c := client(t, b)
+	create(t, c, "t", 1)
+	commitOffset(t, kadm.NewClient(c), "caf\xe9", "t", 0, 0)
+	rq := restRequest(t, b, "GET", "", nil)
+	rq.URL.Path = "/metrics"
+	if text := wantStatus(t, 200, rq); !utf8.ValidString(text) || !strings.Contains(text, `{group="caf`) {
+		t.Errorf("the metrics are UTF-8: %t, and have the group: %t", utf8.ValidString(text), strings.Contains(text, `{group="caf`))
+	}
 }
 
 func TestACLsForOneHostApplyToKafkaClients(t *testing.T) {
