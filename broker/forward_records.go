@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -91,6 +92,11 @@ func (f *forwards) run(tp kafka.TopicPartition, id kafka.PartitionID) {
 	}
 }
 
+// invalidCodes are the errors of a batch that the leader has not appended because of its records. After others, such as a timeout, the
+// batch can be in the log.
+var invalidCodes = []kafka.ErrorCode{kafka.MessageTooLarge, kafka.RecordListTooLarge, kafka.InvalidRecord, kafka.InvalidTimestamp,
+	kafka.CorruptMessage}
+
 // send stores records as one batch. If the leader refuses it, a single record may be the reason, so each is sent alone.
 func (f *forwards) send(tp kafka.TopicPartition, id kafka.PartitionID, list []forwarded) {
 	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout+moveTime)
@@ -136,14 +142,14 @@ func (f *forwards) store(ctx context.Context, tp kafka.TopicPartition, id kafka.
 			}
 			return err
 		}
-		first, refused, err = f.produce(ctx, node, tp, id, built)
+		first, err = f.produce(ctx, node, tp, id, built)
 		return err
 	})
-	return first, refused && !isMoving(err), err
+	return first, slices.Contains(invalidCodes, kafka.CodeOf(err)), err
 }
 
 func (f *forwards) produce(ctx context.Context, node int32, tp kafka.TopicPartition, id kafka.PartitionID, records []byte) (first rest.Stored,
-	refused bool, err error) {
+	err error) {
 	rq := kmsg.NewPtrProduceRequest()
 	rq.Acks, rq.TimeoutMillis = -1, int32(forwardTimeout.Milliseconds())
 	part := kmsg.NewProduceRequestTopicPartition()
@@ -151,10 +157,10 @@ func (f *forwards) produce(ctx context.Context, node int32, tp kafka.TopicPartit
 	rq.Topics = []kmsg.ProduceRequestTopic{{Topic: tp.Topic, TopicID: id.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{part}}}
 	resp, err := asked[*kmsg.ProduceResponse](ctx, f.b, node, rq)
 	if err != nil {
-		return first, false, err
+		return first, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return first, false, kafka.Errorf(kafka.UnknownServerError, "Broker %d did not say what became of the record.", node)
+		return first, kafka.Errorf(kafka.UnknownServerError, "Broker %d did not say what became of the record.", node)
 	}
 	done := resp.Topics[0].Partitions[0]
 	if code := kafka.ErrorCode(done.ErrorCode); code != kafka.None {
@@ -162,11 +168,11 @@ func (f *forwards) produce(ctx context.Context, node int32, tp kafka.TopicPartit
 		if done.ErrorMessage != nil {
 			text = *done.ErrorMessage
 		}
-		return first, true, kafka.Errorf(code, "%s", text)
+		return first, kafka.Errorf(code, "%s", text)
 	}
 	first.Offset = done.BaseOffset
 	if done.LogAppendTime >= 0 {
 		first.Timestamp = time.UnixMilli(done.LogAppendTime)
 	}
-	return first, false, nil
+	return first, nil
 }
