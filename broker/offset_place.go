@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest/api"
@@ -30,7 +31,7 @@ func (p offsetPlace) target(to string, value int64) (offset int64, note string, 
 		if p.old < 0 {
 			return 0, "", kafka.Errorf(kafka.InvalidRequest, "The offset cannot be shifted, because none is committed. Set an offset first.")
 		}
-		value += p.old
+		value = p.old + min(value, math.MaxInt64-p.old) // an overflow would move the group to the first offset
 	case api.ToTimestamp:
 		if p.since < 0 {
 			return p.end, "no record is that new, so it is the end", nil

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"math"
 	"strings"
 	"testing"
 
@@ -26,6 +27,8 @@ func TestWhereOffsetsMove(t *testing.T) {
 		{api.ToShift, -2, 12, 10, ""},
 		{api.ToShift, -3, 12, 10, "9 is below"},
 		{api.ToShift, 1 << 62, 12, 20, "is above"},
+		{api.ToShift, math.MaxInt64, 12, 20, "is above"},
+		{api.ToShift, math.MinInt64, 12, 10, "is below"},
 		{api.ToTimestamp, 1000, 12, 15, ""},
 		{api.ToTimestamp, 1001, 12, 20, "no record is that new"},
 	} {
