@@ -82,7 +82,7 @@ func encode(s Sample) []byte {
 	out := make([]byte, headBytes, slotBytes)
 	for _, e := range s.Entries {
 		one := appendEntry(nil, e)
-		if len(out)+len(one) > slotBytes {
+		if len(out)+len(one) > slotBytes || max(len(e.Link), len(e.Name)) > nameMax { // decode would reject the whole sample
 			continue
 		}
 		out = append(out, one...)

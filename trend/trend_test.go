@@ -66,6 +66,15 @@ func TestRing_KeepsADayInAFixedSize(t *testing.T) {
 	}
 }
 
+// TestRing_LeavesOutALongName uses a group ID, which can have 32767 bytes.
+func TestRing_LeavesOutALongName(t *testing.T) {
+	r, _ := open(t)
+	add(t, r, noon, lag(strings.Repeat("g", 601), 1), lag(strings.Repeat("g", 600), 2))
+	if samples := read(t, r, noon); len(samples) != 1 || len(samples[0].Entries) != 1 || samples[0].Entries[0].Lag != 2 {
+		t.Errorf("got %+v", samples)
+	}
+}
+
 // TestRing_SurvivesDamage opens a file with a damaged slot and an incomplete last one.
 func TestRing_SurvivesDamage(t *testing.T) {
 	r, path := open(t)
