@@ -183,7 +183,7 @@ func (l *Limiter) Connected(ip string) time.Duration {
 	if len(quotas) == 0 {
 		return 0
 	}
-	limit, ok := valueOf(quotas[meta.QuotaEntity{IP: ip}], quota.ConnectionCreationRate)
+	limit, ok := valueOf(quotaOfAddress(quotas, ip), quota.ConnectionCreationRate)
 	if !ok {
 		limit, ok = valueOf(quotas[meta.QuotaEntity{IP: meta.DefaultEntity}], quota.ConnectionCreationRate)
 	}
@@ -196,6 +196,21 @@ func (l *Limiter) Connected(ip string) time.Duration {
 		l.spend(quota.ConnectionCreationRate, limit, -1, owner)
 	}
 	return rest
+}
+
+// quotaOfAddress returns the quota of a client address, or nil. Quotas keep their addresses as they were written, and an IPv6 address
+// has several forms. If there are quotas for several of them, the same one always applies.
+func quotaOfAddress(quotas map[meta.QuotaEntity]*meta.Quota, ip string) *meta.Quota {
+	found := quotas[meta.QuotaEntity{IP: ip}]
+	if found != nil || !strings.Contains(ip, ":") {
+		return found
+	}
+	for entity, q := range quotas {
+		if strings.Contains(entity.IP, ":") && coversHost(entity.IP, ip) && (found == nil || entity.IP < found.Entity.IP) {
+			found = q
+		}
+	}
+	return found
 }
 
 // Meters returns the number of meters in memory.

@@ -134,6 +134,22 @@ func TestLimiterOfConnections(t *testing.T) {
 	}
 }
 
+// Java writes IPv6 addresses without "::", and Go with it.
+func TestAConnectionQuotaAppliesToAnyFormOfItsAddress(t *testing.T) {
+	for written, client := range map[string]string{"2001:db8:0:0:0:0:0:1": "2001:db8::1", "2001:DB8::A": "2001:db8::a"} {
+		q := newQuotas()
+		q.set(meta.QuotaEntity{IP: written}, quota.ConnectionCreationRate, 1)
+		for address, want := range map[string]bool{client: true, "2001:db8::2": false} {
+			for range 30 {
+				q.Connected(address)
+			}
+			if got := q.Connected(address) > 0; got != want {
+				t.Errorf("with a quota for %s, %s is throttled: %t", written, address, got)
+			}
+		}
+	}
+}
+
 // TestLimiterForgetsIdleClients, because clients can send any client id.
 func TestLimiterForgetsIdleClients(t *testing.T) {
 	q := newQuotas()

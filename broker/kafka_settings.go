@@ -2,6 +2,7 @@ package broker
 
 import (
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -80,8 +81,9 @@ func perIP(overrides string) map[string]int {
 	for _, item := range strings.Split(overrides, ",") {
 		host, text, err := net.SplitHostPort(strings.TrimSpace(item))
 		n, badNumber := strconv.Atoi(text)
-		if err == nil && badNumber == nil {
-			limits[host] = n
+		address, badAddress := netip.ParseAddr(host)
+		if err == nil && badNumber == nil && badAddress == nil {
+			limits[address.Unmap().String()] = n // the form in which the listener has the address of a client
 		}
 	}
 	return limits

@@ -58,7 +58,7 @@ func brokerSocketKeys() []Key {
 		Key{Name: "max.connections.per.ip", Type: Int, Default: "2147483647",
 			Doc: "Maximum number of open connections from one IP address."}.with(atLeast(0)),
 		{Name: "max.connections.per.ip.overrides", Type: String, Default: "", Check: checkOverrides, Allowed: "host:number, comma separated",
-			Doc: "Limits for single hosts that override max.connections.per.ip."},
+			Doc: "Limits for single IP addresses that override max.connections.per.ip. Host names have no effect."},
 		Key{Name: "max.connection.creation.rate", Type: Int, Default: "2147483647",
 			Doc: "Maximum number of new connections per second."}.with(atLeast(0)),
 		{Name: "queued.max.request.bytes", Type: Long, Default: "-1", Fixed: true, Check: atLeast(1).orMinusOne().check,
