@@ -98,6 +98,12 @@ func (b *Broker) peerListener() (name, protocol string, err error) {
 	return wanted, protocols[wanted], nil
 }
 
+// isPeerListener reports whether other brokers connect to this listener.
+func (b *Broker) isPeerListener(listener string) bool {
+	name, _, err := b.peerListener()
+	return b.view != nil && err == nil && name == listener
+}
+
 // elsewhere returns the broker that leads a partition, if it is not this one: -1 if it is moving.
 func (t *topics) elsewhere(view cluster.View, tp kafka.TopicPartition) (node int32, elsewhere bool) {
 	topic := t.ByName(tp.Topic)

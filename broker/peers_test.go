@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // TestBrokersLogInToEachOther checks Kafka's configs for connections between brokers. An authenticated super user may ask about transactions.
@@ -50,5 +51,23 @@ func TestBrokersLogInToEachOther(t *testing.T) {
 				t.Errorf("error %v, want one about %s", err, c.wrong)
 			}
 		})
+	}
+}
+
+// Clients that use up max.connections must not keep the brokers from reaching each other.
+func TestMaxConnectionsDoesNotApplyBetweenBrokers(t *testing.T) {
+	settings := map[string]string{
+		"listeners":                      "CLIENTS://127.0.0.1:0,BROKERS://127.0.0.1:0",
+		"listener.security.protocol.map": "CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT",
+		"inter.broker.listener.name":     "BROKERS",
+		"max.connections":                "0",
+	}
+	shared, alone := startSeveral(t, 1, settings).brokers[0], start(t, t.TempDir(), settings)
+	for address, want := range map[string]bool{
+		shared.ListenerAddress("BROKERS"): true, shared.ListenerAddress("CLIENTS"): false, alone.ListenerAddress("BROKERS"): false,
+	} {
+		if err := exchange(t, address, kmsg.NewPtrApiVersionsRequest()); (err == nil) != want {
+			t.Errorf("a connection should be served: %t, got %v", want, err)
+		}
 	}
 }

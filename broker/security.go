@@ -99,6 +99,8 @@ func (b *Broker) listeners() ([]handler.Listener, error) {
 		if err := b.secure(&all[i], protocol); err != nil {
 			return nil, fmt.Errorf("listener %s: %w", all[i].Name, err)
 		}
+		// As in Kafka, the only listener is not exempt from max.connections, because it is also that of the clients.
+		all[i].InterBroker = len(all) > 1 && b.isPeerListener(all[i].Name)
 	}
 	return all, nil
 }

@@ -54,7 +54,8 @@ func brokerSocketKeys() []Key {
 		{Name: "connections.max.reauth.ms", Type: Long, Default: "0",
 			Doc: "Maximum time in ms before a client must authenticate again with SASL. 0 means never on the same connection."},
 		Key{Name: "max.connections", Type: Int, Default: "2147483647",
-			Doc: "Maximum number of open connections. Further connections are closed immediately."}.with(atLeast(0)),
+			Doc: "Maximum number of open connections. Further connections are closed immediately. If brokers share a bucket and have several " +
+				"listeners, the inter-broker listener still accepts connections."}.with(atLeast(0)),
 		Key{Name: "max.connections.per.ip", Type: Int, Default: "2147483647",
 			Doc: "Maximum number of open connections from one IP address."}.with(atLeast(0)),
 		{Name: "max.connections.per.ip.overrides", Type: String, Default: "", Check: checkOverrides, Allowed: "host:number, comma separated",

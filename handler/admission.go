@@ -129,7 +129,7 @@ func (s *Server) admit(c *conn) error {
 	switch {
 	case s.draining:
 		return errDrained
-	case len(s.conns) >= s.Settings.MaxConnections:
+	case len(s.conns) >= s.Settings.MaxConnections && !c.listener.InterBroker:
 		return fmt.Errorf("%d connections are open (max.connections)", len(s.conns))
 	case own != 0 && c.listener.connections >= max(own, 0):
 		return fmt.Errorf("%d connections of this listener are open (max.connections of the listener)", c.listener.connections)
