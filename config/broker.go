@@ -23,7 +23,7 @@ func brokerServerKeys() []Key {
 	return []Key{
 		{Name: "advertised.listeners", Type: String, Unset: true, Fixed: true, Check: checkListeners,
 			Allowed: "NAME://host:port, comma separated",
-			Doc: "Addresses that clients connect to, by listener name. Unset: the addresses in listeners, with the host name of this machine for " +
+			Doc: "Addresses that clients connect to, by listener name. Unset: the IP addresses that the listeners are bound to, with localhost for " +
 				"listeners on all addresses."},
 		{Name: "broker.rack", Type: String, Unset: true, Fixed: true,
 			Doc: "Rack or zone of this broker. Consumers use it to fetch from the nearest replica."},
