@@ -21,10 +21,10 @@ const connectTimeout = 5 * time.Second
 
 // newPeers prepares connections to the other brokers of the cluster. A broker with wrong settings for them can still run alone.
 func (b *Broker) newPeers(view cluster.View) *peers.Peers {
-	listener, options, failed := b.peerOptions()
-	if failed != nil {
-		b.log.Warn("this broker cannot connect to other brokers of its cluster", "error", failed)
+	if _, err := b.peerOptions(); err != nil {
+		b.log.Warn("this broker cannot connect to other brokers of its cluster", "error", err)
 	}
+	listener, _, failed := b.peerListener()
 	return peers.New(peers.Config{
 		Address: func(node int32) (string, error) {
 			if failed != nil {
@@ -42,21 +42,25 @@ func (b *Broker) newPeers(view cluster.View) *peers.Peers {
 			return net.JoinHostPort(host, strconv.Itoa(int(port))), nil
 		},
 		ClusterID: b.ClusterID(),
-		Options:   options,
+		Options:   b.peerOptions,
 		Logger:    b.log,
 	})
 }
 
-// peerOptions returns the listener through which brokers connect to each other, and its TLS and authentication.
-func (b *Broker) peerOptions() (listener string, options []peers.Option, err error) {
+// peerOptions returns the TLS and authentication for a new connection to another broker. Keys and passwords can change while it runs.
+func (b *Broker) peerOptions() ([]peers.Option, error) {
 	listener, protocol, err := b.peerListener()
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
-	mechanism := strings.ToUpper(b.values.Text("sasl.mechanism.inter.broker.protocol"))
-	text := func(name string) string { return b.values.ListenerText(listener, "", name) }
-	options, err = source.Security{
-		Protocol: protocol, Mechanism: mechanism, JAAS: b.values.ListenerText(listener, mechanism, "sasl.jaas.config"),
+	v, err := b.secrets()
+	if err != nil {
+		return nil, err
+	}
+	mechanism := strings.ToUpper(v.Text("sasl.mechanism.inter.broker.protocol"))
+	text := func(name string) string { return v.ListenerText(listener, "", name) }
+	options, err := source.Security{
+		Protocol: protocol, Mechanism: mechanism, JAAS: v.ListenerText(listener, mechanism, "sasl.jaas.config"),
 		KeyStore: stores.Store{
 			Certificates: text("ssl.keystore.certificate.chain"), Key: text("ssl.keystore.key"), Location: text("ssl.keystore.location"),
 			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password"),
@@ -65,10 +69,10 @@ func (b *Broker) peerOptions() (listener string, options []peers.Option, err err
 		NoHostCheck: text("ssl.endpoint.identification.algorithm") == "",
 	}.Options(connectTimeout)
 	if err != nil {
-		return "", nil, fmt.Errorf("connect to other brokers through listener %s (inter.broker.listener.name, "+
+		return nil, fmt.Errorf("connect to other brokers through listener %s (inter.broker.listener.name, "+
 			"sasl.mechanism.inter.broker.protocol): %w", listener, err)
 	}
-	return listener, options, nil
+	return options, nil
 }
 
 func (b *Broker) peerListener() (name, protocol string, err error) {

@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -69,5 +70,28 @@ func TestMaxConnectionsDoesNotApplyBetweenBrokers(t *testing.T) {
 		if err := exchange(t, address, kmsg.NewPtrApiVersionsRequest()); (err == nil) != want {
 			t.Errorf("a connection should be served: %t, got %v", want, err)
 		}
+	}
+}
+
+// The listener accepts only the new password, so the broker must also log in with it.
+func TestBrokersUseAChangedPassword(t *testing.T) {
+	const key = "listener.name.brokers.plain.sasl.jaas.config"
+	jaas := func(password string) string {
+		return fmt.Sprintf(`org.apache.kafka.common.security.plain.PlainLoginModule required user_broker=%q username="broker" password=%[1]q;`, password)
+	}
+	b := start(t, t.TempDir(), map[string]string{
+		"listeners":                            "CLIENTS://127.0.0.1:0,BROKERS://127.0.0.1:0",
+		"listener.security.protocol.map":       "CLIENTS:PLAINTEXT,BROKERS:SASL_PLAINTEXT",
+		"inter.broker.listener.name":           "BROKERS",
+		"sasl.mechanism.inter.broker.protocol": "PLAIN",
+		key:                                    jaas("old"),
+	})
+	p := b.PeersOfItself()
+	defer p.Close()
+	if err := alterBroker(t, client(t, b), "1", false, key, jaas("new")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Ask(t.Context(), 1, kmsg.NewPtrMetadataRequest()); err != nil {
+		t.Error(err)
 	}
 }

@@ -37,9 +37,10 @@ type Config struct {
 	// Address returns the host:port of a broker, or why this broker cannot connect to it.
 	Address   func(node int32) (string, error)
 	ClusterID string
-	Options   []Option      // for TLS and authentication
-	Timeout   time.Duration // of a request, 10 s if zero
-	Logger    *slog.Logger
+	// Options returns the present settings for TLS and authentication. nil means none.
+	Options func() ([]Option, error)
+	Timeout time.Duration // of a request, 10 s if zero
+	Logger  *slog.Logger
 }
 
 // Peers sends requests to the other brokers. Many goroutines may use it.
@@ -78,6 +79,9 @@ func New(cfg Config) *Peers {
 	cfg.Timeout = cmp.Or(max(cfg.Timeout, 0), defaultTimeout)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if cfg.Options == nil {
+		cfg.Options = func() ([]Option, error) { return nil, nil }
 	}
 	p := &Peers{cfg: cfg, links: map[line]*kgo.Client{}, busy: map[line]struct{}{}, turns: map[string]chan struct{}{}, markers: map[int32]*batcher[markers, []kafka.ErrorCode]{},
 		adds: map[int32]*batcher[Addition, []kafka.ErrorCode]{}}
@@ -192,7 +196,18 @@ func offered() *kversion.Versions {
 	return versions
 }
 
+// client returns the connection of a line. Only the options are read without the lock, because they can come from files.
 func (p *Peers) client(at line) (*kgo.Client, error) {
+	p.mu.Lock()
+	client := p.links[at]
+	p.mu.Unlock()
+	if client != nil {
+		return client, nil
+	}
+	options, err := p.cfg.Options()
+	if err != nil {
+		return nil, err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.links == nil || p.life.Err() != nil {
@@ -201,11 +216,11 @@ func (p *Peers) client(at line) (*kgo.Client, error) {
 	if client := p.links[at]; client != nil {
 		return client, nil
 	}
-	client, err := kgo.NewClient(append([]kgo.Opt{
+	client, err = kgo.NewClient(append([]kgo.Opt{
 		kgo.ClientID("hawser-broker"), kgo.SeedBrokers(at.address), kgo.RequestTimeoutOverhead(p.cfg.Timeout), kgo.RequestRetries(0),
 		kgo.RetryTimeout(p.cfg.Timeout), kgo.ConnIdleTimeout(idle), kgo.BrokerMaxReadBytes(answerMost), kgo.MetadataMaxAge(time.Hour),
 		kgo.DisableClientMetrics(), kgo.MaxVersions(offered()),
-	}, p.cfg.Options...)...)
+	}, options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to the other brokers: %w", err)
 	}
