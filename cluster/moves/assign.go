@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/cluster/placement"
@@ -41,7 +42,7 @@ const DrainConfig = "hawser.broker.drain"
 
 // Drained reports whether a broker is to lead nothing.
 func Drained(img *meta.Image, broker int32) bool {
-	return img.Configs[fmt.Sprint(broker)][DrainConfig] == "true"
+	return strings.EqualFold(strings.TrimSpace(img.Configs[fmt.Sprint(broker)][DrainConfig]), "true")
 }
 
 // Leaders lists all partitions with the brokers that lead them, or are about to.

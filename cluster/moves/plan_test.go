@@ -64,3 +64,11 @@ func TestAPartitionStaysOpenWhileItsTargetIsBusy(t *testing.T) {
 		t.Errorf("released %v, want %v", got, want)
 	}
 }
+
+func TestDrainIsReadLikeOtherBooleans(t *testing.T) {
+	for value, want := range map[string]bool{"true": true, "TRUE": true, "false": false, "": false} {
+		if got := Drained(&meta.Image{Configs: map[string]map[string]string{"1": {DrainConfig: value}}}, 1); got != want {
+			t.Errorf("%q: %t, want %t", value, got, want)
+		}
+	}
+}
