@@ -25,9 +25,9 @@ type access struct {
 // restAccess returns nil if everybody may do everything.
 func (b *Broker) restAccess(listeners []handler.Listener) rest.Access {
 	asked := b.values.Text("hawser.http.authentication")
-	guarded := false
+	guarded, now := false, (&configs{b}).values()
 	for _, l := range listeners {
-		guarded = guarded || l.SASL != nil || l.TLS != nil && b.values.ListenerText(l.Name, "", "ssl.client.auth") == "required"
+		guarded = guarded || l.SASL != nil || l.TLS != nil && now.ListenerText(l.Name, "", "ssl.client.auth") == "required"
 	}
 	login := asked == "required" || asked == "auto" && b.acls == nil && guarded
 	if b.acls != nil || login {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/handler"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -241,6 +242,18 @@ func TestConfigsShowWhatFlagsSaid(t *testing.T) {
 	} {
 		if got[name] != want+" STATIC_BROKER_CONFIG" {
 			t.Errorf("%s is %s, want %s", name, got[name], want)
+		}
+	}
+}
+
+func TestRESTNeedsALoginIfADynamicConfigRequiresCertificates(t *testing.T) {
+	b, listener := start(t, t.TempDir(), nil), handler.Listener{Name: "PLAINTEXT", TLS: &tls.Config{MinVersion: tls.VersionTLS12}}
+	for _, asked := range []string{"requested", "required"} {
+		if err := alterBroker(t, client(t, b), "1", false, "listener.name.plaintext.ssl.client.auth", asked); err != nil {
+			t.Fatal(err)
+		}
+		if got := b.WouldGuardREST(listener); got != (asked == "required") {
+			t.Errorf("certificates are %s, and REST needs a login: %t", asked, got)
 		}
 	}
 }

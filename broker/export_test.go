@@ -10,6 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -76,4 +77,9 @@ func (b *Broker) HoldMover(t *testing.T) (release func()) {
 		return locks.locks[topic.ID].users > 1
 	})
 	return release
+}
+
+// WouldGuardREST reports whether REST would need a login if the broker started now with this listener.
+func (b *Broker) WouldGuardREST(l handler.Listener) bool {
+	return b.restAccess([]handler.Listener{l}) != nil
 }

@@ -189,9 +189,9 @@ func brokerOwnKeys() []Key {
 				"machine."},
 		Key{Name: "hawser.http.authentication", Type: String, Default: "auto", Fixed: true,
 			Doc: "Authentication for REST and the console. auto: with an authorizer, requests without credentials are User:ANONYMOUS and need ACLs. " +
-				"Without an authorizer, authentication is required if any Kafka listener requires it (SASL, or ssl.client.auth=required). required: always " +
-				"required. none: never required. Health, metrics and the API description need no authentication. Without an authorizer, each authenticated " +
-				"user has all permissions, as on the Kafka listeners."}.with(oneOf("auto", "required", "none")),
+				"Without an authorizer, authentication is required if any Kafka listener requires it when the broker starts (SASL, or " +
+				"ssl.client.auth=required). required: always required. none: never required. Health, metrics and the API description need no " +
+				"authentication. Without an authorizer, each authenticated user has all permissions, as on the Kafka listeners."}.with(oneOf("auto", "required", "none")),
 		{Name: "hawser.http.hosts", Type: List, Default: "", Fixed: true,
 			Doc: "Additional host names that clients without authentication can use for the HTTP port, such as the name of a proxy. * allows all " +
 				"names. IP addresses, the host names of this machine and its advertised names are always allowed. Other names are rejected, because a web " +
