@@ -637,9 +637,9 @@ func TestRPOIsKnownAfterARestartWithADeadSource(t *testing.T) {
 	})
 	a.kgo.Close()
 	stop(t, a.b)
-	dead := time.Now().UnixMilli()
-	b.again()
-	if after := caughtUp(); after < before || after > dead {
-		t.Errorf("after the restart it was caught up at %d, want %d at least, and not after its source died at %d", after, before, dead)
+	var down int64 // the last response of the source can arrive after it has stopped
+	b.again(func() { down = time.Now().UnixMilli() })
+	if after := caughtUp(); after < before || after > down {
+		t.Errorf("after the restart it was caught up at %d, want %d at least, and not after the restart at %d", after, before, down)
 	}
 }
