@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"syscall"
 
@@ -28,7 +29,7 @@ type Cloud struct {
 	First func(context.Context) (string, error)
 	// Etcd has the endpoints, the process that registers, and the copy of the key file. Its Dir is not used.
 	Etcd meta.Config
-	// Unchanged returns an error if a broker has written since the migration began. It is nil with an external etcd, which prevents that.
+	// Unchanged returns an error if a broker has written since the migration began. It is nil with an external etcd, whose ledger shows that.
 	Unchanged func(context.Context) error
 }
 
@@ -256,7 +257,11 @@ func toDisk(ctx context.Context, cfg Config) (sum Summary, err error) {
 		return sum, fmt.Errorf("read the metadata in %s: %w", cfg.Cloud.metadata(), err)
 	}
 	sum.Cluster, sum.Topics = image.Cluster.ID, len(image.Topics)
-	from, err := openJournal(ctx, cfg, records, sum.Cluster, filepath.Join(dir, "cache"))
+	journals, err := records.Ledger().References(ctx)
+	if err != nil {
+		return sum, err
+	}
+	from, err := openJournal(ctx, cfg, journals, sum.Cluster, filepath.Join(dir, "cache"))
 	if err != nil {
 		return sum, err
 	}
@@ -272,15 +277,24 @@ func toDisk(ctx context.Context, cfg Config) (sum Summary, err error) {
 	if err != nil {
 		return sum, err
 	}
-	return sum, errors.Join(records.CopyTo(ctx, to), to.Close())
+	if err := errors.Join(records.CopyTo(ctx, to), to.Close()); err != nil {
+		return sum, err
+	}
+	return sum, sameJournals(ctx, records, journals)
+}
+
+// sameJournals returns an error if a broker has written since the ledger was read. The registration of the migration only prevents a broker
+// from starting. One that was cut off from etcd when the migration began registers again and continues.
+func sameJournals(ctx context.Context, records *meta.Transfer, before layout.References) error {
+	now, err := records.Ledger().References(ctx)
+	if err == nil && !reflect.DeepEqual(now.Streams, before.Streams) {
+		return errors.New("a broker has changed the bucket during the copy. Stop all brokers, and run the command again")
+	}
+	return err
 }
 
 // openJournal opens the files of the only broker that has any.
-func openJournal(ctx context.Context, cfg Config, records *meta.Transfer, cluster, cache string) (*object.Reader, error) {
-	journals, err := records.Ledger().References(ctx)
-	if err != nil {
-		return nil, err
-	}
+func openJournal(ctx context.Context, cfg Config, journals layout.References, cluster, cache string) (*object.Reader, error) {
 	var found *object.Reader
 	var owner string
 	for _, name := range journals.Names() {

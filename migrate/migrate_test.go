@@ -218,3 +218,31 @@ func TestTheCacheLeavesRoomInTheTemporaryDirectory(t *testing.T) {
 		w.cfg.Dir = back
 	}
 }
+
+// A broker that was cut off from etcd has no registration, so a migration can begin. When it is back, it continues to write.
+func TestRecordsThatArriveDuringTheCopyAreNotMissed(t *testing.T) {
+	w := newWorld(t, nil)
+	_, err := migrate.ToBucket(t.Context(), w.cfg)
+	must(t, err)
+	unregistered := w.cfg.Cloud.Etcd
+	unregistered.Dir, unregistered.Process = t.TempDir(), meta.Process{}
+	st, err := object.Open(t.Context(), object.Config{Stream: "0", Life: 1 << 40, CacheDir: t.TempDir()}, w.cloud, metatest.Open(t, unregistered).Ledger())
+	must(t, err)
+	w.cfg.Dir = filepath.Join(t.TempDir(), "back")
+	w.cfg.Cloud.Below = func(string) object.Bucket { // the migration has read the ledger
+		d, err := st.Dir(w.id)
+		must(t, err)
+		must(t, errors.Join(d.WriteAtomic("00000000000000000020.log", segment(t, 20)), st.Close()))
+		return w.cloud
+	}
+	if _, err := migrate.ToDisk(t.Context(), w.cfg); err == nil || !strings.Contains(err.Error(), "during the copy") {
+		t.Fatalf("a migration that has missed records returns %v", err)
+	}
+	if migrate.CheckFinished(w.cfg.Dir) == nil {
+		t.Error("a broker can start on the incomplete copy")
+	}
+	w.cfg.Cloud.Below = func(string) object.Bucket { return w.cloud }
+	if sum, err := migrate.ToDisk(t.Context(), w.cfg); err != nil || sum.Batches != 3 {
+		t.Errorf("the second migration copied %+v, %v", sum, err)
+	}
+}
