@@ -145,3 +145,31 @@ func TestAPromotionThatWaitsIsNotDone(t *testing.T) {
 	w.apply(config("status = \"stopped\"\nstop_with = \"failover\""))
 	here.Produce("orders", "it accepts writes")
 }
+
+func TestAMirrorTopicOfAnotherLinkIsReplaced(t *testing.T) {
+	w := newWorkspace(t)
+	source, here := livetest.Start(t), livetest.Start(t)
+	source.Hawser("topic", "create", "orders")
+	for _, link := range []string{"one", "two"} {
+		here.Hawser("link", "create", link, "--source-bootstrap-server", source.Kafka)
+	}
+	config := func(link, more string) string {
+		return provider("", here) + "resource \"hawser_mirror_topic\" \"a\" {\n  topic = \"orders\"\n  link = \"" + link + "\"\n" + more + "\n}\n"
+	}
+	refused := func(text, says string) {
+		t.Helper()
+		w.write(text)
+		if code, out := w.tofu("plan"); code == 0 || !strings.Contains(out, says) {
+			t.Errorf("%s: code %d: %s", text, code, out)
+		}
+	}
+	// The creation would fail after the old mirror topic is gone.
+	w.apply(config("one", `on_destroy = "failover"`))
+	refused(config("two", `on_destroy = "failover"`), "exists and is not a mirror topic")
+	w.apply(config("one", `on_destroy = "delete"`))
+	refused(config("two", "on_destroy = \"delete\"\nstatus = \"stopped\""), "cannot be stopped")
+
+	if out := w.apply(config("two", `on_destroy = "delete"`)); !strings.Contains(out, "1 added, 0 changed, 1 destroyed") {
+		t.Errorf("it was not replaced: %s", out)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -61,7 +62,8 @@ func (r *mirrorResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 			"topic": schema.StringAttribute{Required: true, PlanModifiers: replace,
 				MarkdownDescription: "Name of the mirror topic. With a prefix on the link, it begins with the prefix. A change creates a new mirror topic."},
 			"link": schema.StringAttribute{Required: true, PlanModifiers: replace,
-				MarkdownDescription: "Name of the link that the topic is copied over. A change creates a new mirror topic."},
+				MarkdownDescription: "Name of the link that the topic is copied over. A change creates a new mirror topic. The old one has the same name, " +
+					"so apply `on_destroy = \"delete\"` first."},
 			"source_topic": schema.StringAttribute{Optional: true, Computed: true,
 				PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown(), stringplanmodifier.RequiresReplaceIfConfigured()},
 				MarkdownDescription: "Name of the topic on the source cluster. Default: `topic` without the prefix of the link."},
@@ -116,7 +118,7 @@ func (m mirrorModel) wanted() manifest.Mirror {
 
 // ModifyPlan says before an apply what cannot be done, and what is lost.
 func (r *mirrorResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if req.Plan.Raw.IsNull() || r.c == nil || len(resp.RequiresReplace) > 0 {
+	if req.Plan.Raw.IsNull() || r.c == nil {
 		return
 	}
 	var plan mirrorModel
@@ -128,7 +130,14 @@ func (r *mirrorResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 			return
 		}
 	}
-	steps, err := live.PlanMirror(ctx, r.c, plan.wanted())
+	var steps []manifest.Step
+	var err error
+	switch left := leftByReplacement(ctx, plan, req, resp); left {
+	case deleteTopic, failoverTopic: // the old mirror topic is gone before the new one is created
+		steps, err = manifest.PlanMirror(plan.wanted(), nil, left == failoverTopic)
+	default:
+		steps, err = live.PlanMirror(ctx, r.c, plan.wanted())
+	}
 	if err != nil {
 		failed(&resp.Diagnostics, "bring the mirror topic "+plan.Topic.ValueString()+" to this status", err)
 		return
@@ -138,6 +147,24 @@ func (r *mirrorResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 			resp.Diagnostics.AddWarning("Topic "+step.Name+" becomes a mirror topic again", "Its "+step.Note+".")
 		}
 	}
+}
+
+// leftByReplacement returns on_destroy of the mirror topic with the same name that a plan replaces, or "". Terraform plans a replacement
+// twice. The second time it passes no state, only the private data of the first plan.
+func leftByReplacement(ctx context.Context, plan mirrorModel, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) string {
+	const key = "replaces"
+	if req.State.Raw.IsNull() {
+		quoted, diags := req.Private.GetKey(ctx, key)
+		resp.Diagnostics.Append(diags...)
+		return strings.Trim(string(quoted), `"`)
+	}
+	var state mirrorModel
+	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
+	if !plan.Topic.Equal(state.Topic) || plan.Link.Equal(state.Link) && plan.SourceTopic.Equal(state.SourceTopic) {
+		return ""
+	}
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, key, []byte(strconv.Quote(state.OnDestroy.ValueString())))...)
+	return state.OnDestroy.ValueString()
 }
 
 // settle takes the steps to the planned status, and completes the model.
