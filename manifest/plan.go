@@ -33,6 +33,22 @@ func Compare(want Manifest, have Cluster) (Plan, error) {
 	return plan, faults.orNil()
 }
 
+// Pruning returns the plan for a caller that also does the extra steps. It sets and resets the configs of a link in one step, because a cluster
+// tries each change first, and a new address may only work without the old security.protocol.
+func (p Plan) Pruning() Plan {
+	changesLink := func(s Step) bool { return s.Action == ChangeIt && s.Kind == KindLink }
+	joined := Plan{Steps: slices.Clone(p.Steps), Notes: p.Notes}
+	for _, extra := range p.Extra {
+		i := slices.IndexFunc(joined.Steps, func(s Step) bool { return changesLink(s) && s.Name == extra.Name })
+		if changesLink(extra) && i >= 0 {
+			joined.Steps[i].Changes = slices.Concat(joined.Steps[i].Changes, extra.Changes)
+		} else {
+			joined.Extra = append(joined.Extra, extra)
+		}
+	}
+	return joined
+}
+
 func sorted[T any](set map[string]T) []string { return slices.Sorted(maps.Keys(set)) }
 
 // lookup returns a pointer to a copy of an entry, or nil.

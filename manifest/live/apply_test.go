@@ -127,3 +127,29 @@ func TestMistakesAreFoundBeforeTheFirstChange(t *testing.T) {
 		}
 	}
 }
+
+// The cluster tries new configs first, and the new address only works without the old security.protocol.
+func TestPruneMovesALinkToPlaintext(t *testing.T) {
+	source, c := start(t), start(t)
+	c.prune(linkTo(source, ""))
+	_, port, _ := strings.Cut(source.kafka, ":")
+	secured := []manifest.Change{{Name: "security.protocol", To: "SSL"}, {Name: "bootstrap.servers", To: "localhost:" + port}}
+	if err := c.AlterLinkConfigs(t.Context(), "l", manifest.Alterations(secured), client.Do); err != nil {
+		t.Fatal(err)
+	}
+	m, err := manifest.Read([]byte(linkTo(source, "")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	have, err := live.Read(t.Context(), c.Client, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := manifest.Compare(m, have)
+	if plan = plan.Pruning(); err != nil || len(plan.Steps) != 1 || len(plan.Extra) != 0 {
+		t.Fatalf("%v and %v, %v", plan.Steps, plan.Extra, err)
+	}
+	if err := live.Run(t.Context(), c.Client, plan.Steps[0], client.Do); err != nil {
+		t.Error(err)
+	}
+}

@@ -173,3 +173,22 @@ func TestAMirrorTopicOfAnotherLinkIsReplaced(t *testing.T) {
 		t.Errorf("it was not replaced: %s", out)
 	}
 }
+
+// The cluster tries new configs first, and the new address only works without the old security.protocol.
+func TestALinkMovesFromSASLToPlaintext(t *testing.T) {
+	w := newWorkspace(t)
+	here := livetest.Start(t)
+	const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username='a' password='secret'`
+	source := livetest.Start(t, "--set", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "--set", "sasl.enabled.mechanisms=PLAIN",
+		"--set", "listener.name.plaintext.plain.sasl.jaas.config="+login+" user_a='secret';")
+	w.apply(provider("", here) + `resource "hawser_link" "l" {
+  name = "l"
+  configs = { "bootstrap.servers" = "` + source.Kafka + `", "security.protocol" = "SASL_PLAINTEXT", "sasl.mechanism" = "PLAIN" }
+  secrets = { "sasl.jaas.config" = "` + login + `;" }
+}`)
+	source.Stop()
+	source.Kafka = livetest.FreeAddress(t)
+	source.SetArgs()
+	source.Restart()
+	w.apply(provider("", here) + linkTo(source, ""))
+}

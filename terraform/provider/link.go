@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -137,7 +138,7 @@ func (r *linkResource) Create(ctx context.Context, req resource.CreateRequest, r
 		err = fmt.Errorf("it exists. To manage it with Terraform, run: terraform import hawser_link.NAME %s", want.Name)
 	}
 	if err == nil {
-		err = r.run(ctx, manifest.PlanLink, want, nil)
+		err = r.run(ctx, want, nil, nil)
 	}
 	if failed(&resp.Diagnostics, "create the link "+want.Name, err); err != nil {
 		return
@@ -146,12 +147,16 @@ func (r *linkResource) Create(ctx context.Context, req resource.CreateRequest, r
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
 }
 
-// run takes the steps to a link.
-func (r *linkResource) run(ctx context.Context, plan func(manifest.Link, *manifest.LinkState) ([]manifest.Step, error), want manifest.Link,
-	have *manifest.LinkState) error {
-	steps, err := plan(want, have)
+// run takes the steps to a link. removed are the configs that go back to their defaults.
+func (r *linkResource) run(ctx context.Context, want manifest.Link, have *manifest.LinkState, removed []manifest.Change) error {
+	steps, err := manifest.PlanLink(want, have)
 	if err != nil {
 		return err
+	}
+	if len(removed) > 0 {
+		reset := manifest.Step{Action: manifest.ChangeIt, Kind: manifest.KindLink, Name: want.Name, Link: want, Changes: removed}
+		plan := manifest.Plan{Steps: steps, Extra: []manifest.Step{reset}}.Pruning()
+		steps = slices.Concat(plan.Steps, plan.Extra)
 	}
 	for _, step := range steps {
 		if err := live.Run(ctx, r.c, step, client.Do); err != nil {
@@ -214,10 +219,7 @@ func (r *linkResource) Update(ctx context.Context, req resource.UpdateRequest, r
 	}
 	have, err := live.Link(ctx, r.c, want)
 	if err == nil {
-		err = r.run(ctx, manifest.PlanLink, want, have)
-	}
-	if err == nil && len(removed) > 0 {
-		err = r.c.AlterLinkConfigs(ctx, want.Name, manifest.Alterations(removed), client.Do)
+		err = r.run(ctx, want, have, removed)
 	}
 	if failed(&resp.Diagnostics, "change the link "+want.Name, err); err != nil {
 		return
