@@ -389,14 +389,17 @@ type StartSpec struct {
 
 // ParseStartSpec reads mirror.start.offset.spec: earliest, latest, or an ISO 8601 time. A time without a zone is in UTC.
 func ParseStartSpec(text string) (StartSpec, error) {
-	switch text = strings.TrimSpace(text); text {
+	switch text = strings.TrimSpace(text); strings.ToLower(text) {
 	case "earliest":
 		return StartSpec{}, nil
 	case "latest":
 		return StartSpec{Latest: true}, nil
 	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02T15:04", "2006-01-02"} {
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02"} {
 		if at, err := time.Parse(layout, text); err == nil {
+			if at.UnixMilli() < 0 { // such numbers have other meanings in ListOffsets
+				return StartSpec{}, errorf("the time lies before 1970")
+			}
 			return StartSpec{At: at}, nil
 		}
 	}

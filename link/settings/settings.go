@@ -251,19 +251,17 @@ const (
 
 // ParseStart reads mirror.start.offset.spec into a ListOffsets spec: -2 for earliest, -1 for latest, or Unix ms.
 func ParseStart(spec string) (int64, error) {
-	switch strings.ToLower(strings.TrimSpace(spec)) {
-	case "", "earliest":
+	if strings.TrimSpace(spec) == "" {
 		return StartEarliest, nil
-	case "latest":
+	}
+	start, err := config.ParseStartSpec(spec)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("%s cannot be %q: %w", KeyStartSpec, spec, err)
+	case start.Latest:
 		return StartLatest, nil
+	case start.At.IsZero():
+		return StartEarliest, nil
 	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02T15:04:05.999999999Z0700", "2006-01-02"} {
-		if t, err := time.Parse(layout, strings.TrimSpace(spec)); err == nil {
-			if ms := t.UnixMilli(); ms >= 0 {
-				return ms, nil
-			}
-			return 0, fmt.Errorf("%s: %q lies before 1970", KeyStartSpec, spec)
-		}
-	}
-	return 0, fmt.Errorf("%s: %q is neither earliest, latest nor an ISO-8601 time like 2026-01-31T00:00:00Z", KeyStartSpec, spec)
+	return start.At.UnixMilli(), nil
 }

@@ -63,3 +63,19 @@ func TestLocalConfigsAreReadApart(t *testing.T) {
 		t.Errorf("inbound: %+v, %v", s.Source, err)
 	}
 }
+
+func TestTimesToStartAt(t *testing.T) {
+	noon := time.Date(2024, 5, 1, 12, 0, 0, 0, time.UTC).UnixMilli()
+	for _, text := range []string{"2024-05-01T12:00", "2024-05-01T12:00:00", "2024-05-01T12:00:00Z", "2024-05-01T14:00:00+02:00", "2024-05-01T14:00:00+0200"} {
+		_, refused := CheckNew("l", map[string]string{KeyBootstrap: "a:1", KeyStartSpec: text})
+		if got, err := ParseStart(text); got != noon || err != nil || refused != nil {
+			t.Errorf("%s: %d, %v, %v", text, got, err, refused)
+		}
+	}
+	// In ListOffsets, negative times have other meanings.
+	for _, text := range []string{"1969-12-31T23:59:59.999Z", "0001-01-01", "noon"} {
+		if _, err := ParseStart(text); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
