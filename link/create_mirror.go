@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,8 @@ type creation struct {
 	*runner
 	mu       sync.Mutex
 	creating map[kafka.TopicID]bool // guarded by mu: topics that a call is working on
+
+	missing map[kafka.TopicID]time.Time // used by finish alone: since when the source topics of unfinished mirror topics are missing
 }
 
 func newCreation(r *runner) *creation {
@@ -419,6 +422,8 @@ func (c *creation) unfinished(img *meta.Image, m records.Mirror) bool {
 
 // finish finishes what was interrupted.
 func (c *creation) finish(ctx context.Context) {
+	missing := c.missing
+	c.missing = map[kafka.TopicID]time.Time{}
 	if _, is := c.remote.Blocked(); is {
 		return
 	}
@@ -427,10 +432,48 @@ func (c *creation) finish(ctx context.Context) {
 		if !c.unfinished(img, m) {
 			continue
 		}
-		if err := c.setUp(ctx, m.Topic.ID); err != nil {
+		var err error
+		if c.sourceIsGone(ctx, m.Rec.SourceTopic) {
+			err = c.awaitSource(ctx, m, cmp.Or(missing[m.Topic.ID], c.ls.env.Now()))
+		} else {
+			err = c.setUp(ctx, m.Topic.ID)
+		}
+		if err != nil {
 			c.ls.env.Logger.Warn("new mirror partitions are not open yet", "link", c.name, "topic", m.Topic.Name, "error", err)
 		}
 	}
+}
+
+// sourceIsGone reports whether the source says that it has no such topic. setUp would wait for its leaders, and promotions with it.
+func (c *creation) sourceIsGone(ctx context.Context, name string) bool {
+	src, err := c.remote.Source()
+	if err != nil {
+		return false
+	}
+	list, err := src.Topics(ctx, []string{name})
+	return err == nil && len(list) == 1 && kafka.CodeOf(list[0].Err) == kafka.UnknownTopicOrPartition
+}
+
+// awaitSource stores FAILED if the source topic has been missing for too long. No fetcher does that for partitions that are not open.
+func (c *creation) awaitSource(ctx context.Context, m records.Mirror, since time.Time) error {
+	if !m.State.Fetches() || m.Rec.Paused {
+		return nil
+	}
+	now := c.ls.env.Now()
+	fault := plan.PartitionFault{Fault: plan.TopicMissing, Since: since, Text: "the source topic " + m.Rec.SourceTopic + " does not exist"}
+	judged := plan.JudgeFault(fault, now, c.partitions.Limits())
+	if judged.Judgement != plan.Fail {
+		c.missing[m.Topic.ID] = since
+		return nil
+	}
+	defer c.Wake()
+	return c.ls.broker.UpdateMirrors(ctx, []kafka.TopicID{m.Topic.ID}, func(_ *meta.Image, rec *meta.Mirror) bool {
+		if state, err := mirror.ParseState(rec.State); err != nil || !records.Step(rec, state, mirror.SourceFailed, now.UnixMilli()) {
+			return false
+		}
+		records.SetError(rec, judged.Problem.Code, judged.Problem.Text)
+		return true
+	})
 }
 
 // setUp opens the partitions that have no start offset yet. The first partitions of a topic start where its spec says, later ones at the source's first

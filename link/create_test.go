@@ -623,3 +623,32 @@ func TestCreateWarnsOfASourceWithoutEpochs(t *testing.T) {
 		t.Errorf("%q %v", info.Warnings, err)
 	}
 }
+
+func TestInterruptedCreationFailsIfTheSourceTopicIsGone(t *testing.T) {
+	r := newRig(t)
+	r.link("l", settings.KeyRetryTimeout, "100")
+	rec, id := r.meta.Image().LinkByName("l"), kafka.NewTopicID()
+	r.source.change(func(s *fakeSource) { s.moving = 1 << 30 }) // ListOffsets fails
+	made := &newMirror{
+		topic:  &meta.Topic{ID: id, Name: "t", Partitions: 2},
+		mirror: &meta.Mirror{Topic: id, Link: rec.ID, SourceTopic: "t", SourceTopicID: kafka.NewTopicID(), State: mirror.Active.String()},
+	}
+	if err := r.links.runner(rec.ID).creation.store(t.Context(), made); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.parts.open(t.Context(), id); err != nil { // as a broker does when it starts
+		t.Fatal(err)
+	}
+	r.restart()
+	r.state("t", mirror.Failed)
+	if info, _, _ := r.links.MirrorOf("t"); !strings.Contains(fmt.Sprint(info), string(mirror.SourceTopicMayBeDeleted)) {
+		t.Errorf("it is shown as %+v", info)
+	}
+	r.source.change(func(s *fakeSource) {
+		if s.moving != 1<<30 {
+			t.Error("promotions had to wait for the offsets of a topic that does not exist")
+		}
+	})
+	r.obeyed("l", Failover, "t")
+	r.state("t", mirror.Stopped)
+}
