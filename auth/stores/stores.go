@@ -65,8 +65,7 @@ func (s Store) Roots() (*x509.CertPool, error) {
 	case jks:
 		certs, err = s.rootsOfJKS(raw)
 	case pkcs12Format:
-		certs, err = pkcs12.DecodeTrustStore(raw, s.Password)
-		err = s.explain(err)
+		certs, err = s.rootsOfPKCS12(raw)
 	default:
 		text := s.Certificates
 		if raw != nil {
@@ -167,6 +166,19 @@ func (s Store) pairOfPKCS12(raw []byte) (tls.Certificate, error) {
 	}))
 	pair := tls.Certificate{Certificate: slices.Concat(all[leaf:], all[:leaf]), PrivateKey: key}
 	return pair, fits(pair)
+}
+
+// rootsOfPKCS12 refuses a file with a key. Java trusts the marked certificates in it, but not those that only belong to the chain of the key, and
+// the library does not tell them apart.
+func (s Store) rootsOfPKCS12(raw []byte) ([]*x509.Certificate, error) {
+	certs, err := pkcs12.DecodeTrustStore(raw, s.Password)
+	if err != nil {
+		if _, _, _, other := pkcs12.DecodeChain(raw, s.Password); other == nil {
+			return nil, fmt.Errorf("%s has a private key, and a PKCS12 trust store can only have certificates. Export the trusted "+
+				"certificates to a PEM file with keytool -exportcert -rfc", s.Location)
+		}
+	}
+	return certs, s.explain(err)
 }
 
 func (s Store) loadJKS(raw []byte) (keystore.KeyStore, error) {

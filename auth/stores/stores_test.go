@@ -187,3 +187,10 @@ func TestChangedStoresAreReadAgain(t *testing.T) {
 		t.Error("a broken file took the certificate away")
 	}
 }
+
+func TestAPKCS12TrustStoreWithAKeyIsExplained(t *testing.T) {
+	_, err := stores.Store{Location: filepath.Join("testdata", "ca-first.p12"), Password: storePassword}.Roots()
+	if err == nil || !strings.Contains(err.Error(), "has a private key") {
+		t.Error(err)
+	}
+}
