@@ -152,20 +152,38 @@ func (o OAuth) fetcher(options map[string]string) (func(context.Context) (string
 		return nil, errors.New("the client id or secret is missing. Set sasl.oauthbearer.client.credentials.client.id and .secret, or clientId " +
 			"and clientSecret in sasl.jaas.config")
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	trust := stores.Store{Certificates: options["ssl.truststore.certificates"], Location: options["ssl.truststore.location"],
-		Password: options["ssl.truststore.password"]}
-	if trust.Given() {
-		roots, err := trust.Roots()
-		if err != nil {
-			return nil, fmt.Errorf("read ssl.truststore of sasl.jaas.config: %w", err)
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	secured, err := endpointTLS(options)
+	if err != nil {
+		return nil, err
 	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: secured}
 	client := &http.Client{Timeout: tokenTimeout, Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // send the secret only to the configured address
 	}}
 	return func(ctx context.Context) (string, time.Time, error) { return o.grant(ctx, client) }, nil
+}
+
+// endpointTLS reads the stores for the token endpoint. As in Kafka, they are options of the login module.
+func endpointTLS(options map[string]string) (*tls.Config, error) {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
+	trust := stores.Store{Certificates: options["ssl.truststore.certificates"], Location: options["ssl.truststore.location"],
+		Password: options["ssl.truststore.password"]}
+	if trust.Given() {
+		var err error
+		if cfg.RootCAs, err = trust.Roots(); err != nil {
+			return nil, fmt.Errorf("read ssl.truststore of sasl.jaas.config: %w", err)
+		}
+	}
+	own := stores.Store{Certificates: options["ssl.keystore.certificate.chain"], Key: options["ssl.keystore.key"],
+		Location: options["ssl.keystore.location"], Password: options["ssl.keystore.password"], KeyPassword: options["ssl.key.password"]}
+	if own.Given() {
+		pair, err := own.LiveKeyPair()
+		if err != nil {
+			return nil, fmt.Errorf("read ssl.keystore of sasl.jaas.config: %w", err)
+		}
+		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair.Current(time.Now()) }
+	}
+	return cfg, nil
 }
 
 func tokenFromFile(path string) (string, time.Time, error) {

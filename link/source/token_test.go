@@ -2,7 +2,9 @@ package source
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"io"
 	"net/http"
@@ -229,5 +231,30 @@ func TestRequestForAWSCredentialsHasALimit(t *testing.T) {
 		}
 	case <-time.After(tokenTimeout):
 		t.Error("it still waits for the response")
+	}
+}
+
+func TestTheTokenEndpointGetsTheClientCertificate(t *testing.T) {
+	issuer := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"access_token":"opaque"}`)
+	}))
+	issuer.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	issuer.StartTLS()
+	defer issuer.Close()
+	o := OAuth{Endpoint: issuer.URL, ClientID: "link", ClientSecret: "s3cret"}
+	options := map[string]string{
+		"ssl.truststore.certificates": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw})),
+		"ssl.keystore.location":       "../../auth/stores/testdata/key.jks", "ssl.keystore.password": "store-secret", "ssl.key.password": "key-secret",
+	}
+	fetch, err := o.fetcher(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if token, _, err := fetch(t.Context()); err != nil || token != "opaque" {
+		t.Errorf("%q, %v", token, err)
+	}
+	options["ssl.keystore.password"] = "wrong"
+	if _, err := o.fetcher(options); err == nil || !strings.Contains(err.Error(), "ssl.keystore of sasl.jaas.config") {
+		t.Errorf("with a wrong password: %v", err)
 	}
 }
