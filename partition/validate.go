@@ -76,6 +76,9 @@ func single(bs batch.Batches, name kafka.TopicPartition, cfg *TopicConfig) (batc
 	if err := b.CheckCRC(); err != nil {
 		return nil, kafka.Errorf(kafka.CorruptMessage, "Partition %s: %v.", name, err)
 	}
+	if err := b.CheckFraming(); err != nil {
+		return nil, invalid(name, err.Error())
+	}
 	return b, checkHeader(b, name)
 }
 

@@ -241,3 +241,21 @@ func FuzzValidate(f *testing.F) {
 		}
 	})
 }
+
+// Kafka rejects such a batch, because Java consumers cannot read it.
+func TestLZ4WithLinkedBlocksIsRejected(t *testing.T) {
+	plain := made{values: []string{"a"}}.build(t)
+	// An LZ4 frame as liblz4 writes it by default, with one block that is stored as it is.
+	b := append(slices.Clone(plain[:batch.HeaderSize]), 0x04, 0x22, 0x4d, 0x18, 0x40, 0x40, 0xc0)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(plain.Payload()))|1<<31)
+	b = append(append(b, plain.Payload()...), 0, 0, 0, 0)
+	binary.BigEndian.PutUint32(b[8:], uint32(len(b)-12))
+	binary.BigEndian.PutUint16(b[21:], uint16(batch.CodecLZ4))
+	b.SetCRC()
+	if _, err := b.Decompress(1 << 10); err != nil {
+		t.Fatalf("a batch that is already stored cannot be read: %v", err)
+	}
+	cfg := testTopicConfig()
+	_, err := validate(batch.Batches(b), kafka.TopicPartition{Topic: "t"}, &cfg, 10_000)
+	wantCode(t, err, kafka.InvalidRecord)
+}

@@ -28,6 +28,25 @@ func (b Batch) Decompress(maxBytes int) ([]byte, error) {
 	return plain, nil
 }
 
+// lz4Magic is the start of an LZ4 frame. A byte with flags follows.
+var lz4Magic = []byte{0x04, 0x22, 0x4d, 0x18}
+
+// lz4Independent is the flag for blocks that do not refer to earlier ones.
+const lz4Independent = 0x20
+
+// CheckFraming returns an error for LZ4 frames that Decompress reads, but Java clients do not. It is for batches of producers. Those that
+// are stored or mirrored stay readable.
+func (b Batch) CheckFraming() error {
+	if b.Codec() != CodecLZ4 {
+		return nil
+	}
+	rest, is := bytes.CutPrefix(b.Payload(), lz4Magic)
+	if !is || len(rest) == 0 || rest[0]&lz4Independent == 0 {
+		return errors.New("the records are not an LZ4 frame with independent blocks")
+	}
+	return nil
+}
+
 func decompress(codec Codec, payload []byte, maxBytes int) ([]byte, error) {
 	switch codec {
 	case CodecNone:
