@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,7 +66,8 @@ func (a *app) runApply(ctx context.Context, f applyFlags) error {
 	}
 	steps := plan.Steps
 	if f.prune {
-		steps = append(steps, plan.Extra...)
+		plan = plan.Pruning()
+		steps = slices.Concat(plan.Steps, plan.Extra)
 	}
 	if err := check(ctx, c, steps); err != nil {
 		return err
