@@ -48,7 +48,7 @@ func (a *app) apply() *cobra.Command {
 }
 
 func (a *app) runApply(ctx context.Context, f applyFlags) error {
-	want, err := a.readManifest(f.file)
+	want, err := a.readManifest(ctx, f.file)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (a *app) runApply(ctx context.Context, f applyFlags) error {
 }
 
 // readManifest reads the file and all files that it refers to.
-func (a *app) readManifest(name string) (manifest.Manifest, error) {
+func (a *app) readManifest(ctx context.Context, name string) (manifest.Manifest, error) {
 	var none manifest.Manifest
 	if name == "" {
 		return none, errors.New("no file is given. Use -f FILE, or -f - for standard input")
@@ -93,7 +93,7 @@ func (a *app) readManifest(name string) (manifest.Manifest, error) {
 	var text []byte
 	var err error
 	if name == "-" {
-		text, err = readBounded(a.in())
+		text, err = readBounded(interruptible{ctx, a.in()})
 	} else {
 		text, err = readFileBounded(name)
 	}
