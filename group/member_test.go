@@ -338,7 +338,12 @@ func TestLowerMaxSizeRemovesMembersWithoutDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBroker(t, "t")
 		one, two := b.member(t, "g"), &member{b: b, group: "g", topics: []string{"t"}}
-		go two.settle(t)
+		settle := func(m *member) { // the state at the end shows whether it has succeeded
+			if joined := m.join(t.Context()); joined.ErrorCode == 0 {
+				m.sync(t.Context(), joined)
+			}
+		}
+		go settle(two)
 		synctest.Wait()
 		one.settle(t)
 		synctest.Wait()
@@ -347,7 +352,7 @@ func TestLowerMaxSizeRemovesMembersWithoutDelay(t *testing.T) {
 		if code := one.heartbeat(t); code != kafka.RebalanceInProgress {
 			t.Errorf("heartbeat in a group that is too large: %v", code)
 		}
-		go one.settle(t)
+		go settle(one)
 		synctest.Wait()
 		need(t, "join of the second", kafka.ErrorCode(two.join(t.Context()).ErrorCode), kafka.GroupMaxSizeReached)
 		synctest.Wait()
