@@ -54,6 +54,7 @@ func schemathesis(t *testing.T, h *Hawser, config string, seconds int, more ...s
 	}
 	args := append([]string{"--config-file", file, "run", h.HTTP + "/openapi.yaml", "--url", h.HTTP + "/kafka/v3", "--max-time", fmt.Sprint(seconds), "--no-color", "--continue-on-failure",
 		"--phases", "examples,coverage,fuzzing", "--exclude-path-regex", "^/health", "--request-timeout", "40", "--generation-database", "none",
+		"--suppress-health-check", "filter_too_much,too_slow", // these depend on its random inputs and on the machine, not on the API
 		"--checks", "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,unsupported_method,allow_header_conformance"}, more...)
 	cmd := exec.CommandContext(testContext(t), tool(t, "HAWSER_SCHEMATHESIS"), args...)
 	cmd.Dir = dir
