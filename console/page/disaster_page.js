@@ -55,9 +55,10 @@ export function disasterPage(box) {
   const check = button("Check what would happen", async () => {
     said.say("Checking with both clusters. Nothing is changed …");
     try {
-      const would = await sendCommand(action.verb, choice.value, { mirror_topic_name_pattern: ".*" }, trying);
+      const link = choice.value, checked = action;
+      const would = await sendCommand(checked.verb, link, { mirror_topic_name_pattern: ".*" }, trying);
       said.say("");
-      dryRun(result, choice.value, action, would);
+      if (link === choice.value && checked === action) dryRun(result, link, action, would); // otherwise it would look like a check of the new choice
     } catch (e) {
       said.say(e.message, "bad");
     }
