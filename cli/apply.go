@@ -191,19 +191,13 @@ func (a *app) agree(ctx context.Context, f applyFlags, steps []manifest.Step) er
 		}
 	}
 	fmt.Fprint(a.err, "Apply these changes? Type yes to continue: ")
-	answer := make(chan string, 1)
-	go func() { // the goroutine stays until the process ends if nobody types
-		var text string
-		_, _ = fmt.Fscanln(a.in(), &text)
-		answer <- text
-	}()
-	select {
-	case <-ctx.Done():
+	var answer string
+	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer)
+	switch {
+	case ctx.Err() != nil:
 		return errors.New("interrupted: nothing was changed")
-	case text := <-answer:
-		if text != "yes" {
-			return errors.New("nothing was changed")
-		}
+	case answer != "yes":
+		return errors.New("nothing was changed")
 	}
 	return nil
 }

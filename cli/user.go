@@ -93,25 +93,14 @@ func (a *app) readPassword(ctx context.Context, user string) (string, error) {
 		defer fmt.Fprintln(a.err)
 		defer withoutEcho(file)()
 	}
-	type answer struct {
-		line string
-		err  error
-	}
-	read := make(chan answer, 1)
-	go func() { // the goroutine stays until the process ends if nobody types
-		line, err := bufio.NewReader(io.LimitReader(a.in(), passwordMax+2)).ReadString('\n')
-		read <- answer{line, err}
-	}()
-	var got answer
-	select {
-	case <-ctx.Done():
+	line, err := bufio.NewReader(io.LimitReader(interruptible{ctx, a.in()}, passwordMax+2)).ReadString('\n')
+	switch {
+	case ctx.Err() != nil:
 		return "", errors.New("interrupted: nothing was changed")
-	case got = <-read:
+	case err != nil && !errors.Is(err, io.EOF):
+		return "", fmt.Errorf("read the password: %w", err)
 	}
-	if got.err != nil && !errors.Is(got.err, io.EOF) {
-		return "", fmt.Errorf("read the password: %w", got.err)
-	}
-	line := strings.TrimRight(got.line, "\r\n")
+	line = strings.TrimRight(line, "\r\n")
 	if line == "" {
 		return "", errors.New("standard input has no password; write it as the first line")
 	}
