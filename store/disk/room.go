@@ -70,13 +70,10 @@ func (s *Store) Room(n int64) error {
 	return nil
 }
 
-// RoomForCopy grants half of the reserved space too.
+// RoomForCopy grants half of the reserved space too. If the free space is unknown, the write itself will show whether it fits.
 func (d *Dir) RoomForCopy(n int64) error {
 	total, free, err := d.store.space(d.store.root)
-	if err != nil {
-		return nil //nolint:nilerr // unknown: the write itself will fail
-	}
-	if free-min(roomKept, total/8)/2 < n {
+	if err == nil && free-min(roomKept, total/8)/2 < n {
 		return fmt.Errorf("%w: the volume of %s is too full for a copy of a segment. Free or add disk space", store.ErrNoRoom, d.store.root)
 	}
 	return nil
