@@ -57,8 +57,9 @@ export function disasterPage(box) {
     try {
       const link = choice.value, checked = action;
       const would = await sendCommand(checked.verb, link, { mirror_topic_name_pattern: ".*" }, trying);
+      const groups = checked.ends.includes("STOPPED") ? await groupsLine(link) : null; // a line that came later would move the button
       said.say("");
-      if (link === choice.value && checked === action) dryRun(result, link, action, would); // otherwise it would look like a check of the new choice
+      if (link === choice.value && checked === action) dryRun(result, link, action, would, groups); // otherwise it would look like a check of the new choice
     } catch (e) {
       said.say(e.message, "bad");
     }
@@ -87,9 +88,9 @@ function sums(list, restores) {
 }
 
 /** groupsLine says where consumer groups continue once the topics accept writes. @param {string} link */
-function groupsLine(link) {
+async function groupsLine(link) {
   const said = message();
-  ask(state.seen.root + "/" + encodeURIComponent(link) + "?include_tasks=true").then((/** @type {import("./types.js").Link} */ l) => {
+  await ask(state.seen.root + "/" + encodeURIComponent(link) + "?include_tasks=true").then((/** @type {import("./types.js").Link} */ l) => {
     const sync = l.tasks.find((task) => task.task_name === "ConsumerOffsetSync").state;
     if (sync === "ACTIVE") said.say("Consumer groups that the link syncs continue at their synced offsets.");
     else if (sync === "NOT_CONFIGURED") said.say("Consumer groups are not synced by this link. Without committed offsets on this cluster, they start as configured by auto.offset.reset.", "bad");
@@ -98,8 +99,8 @@ function groupsLine(link) {
   return said.node;
 }
 
-/** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would */
-function dryRun(result, link, action, would) {
+/** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would @param {Node | null} groups */
+function dryRun(result, link, action, would, groups) {
   const restores = action.verb === "truncate-and-restore";
   const can = would.filter((one) => !one.error_message), cannot = would.filter((one) => one.error_message && !one.already_stopped);
   const rows = can.map((one) => [one.mirror_topic_name, loss(one, restores), ...(restores ? [] : [seconds(age(one))]), make("span", "", ...alsoLines(one).map((line) => make("span", "line", line)))]);
@@ -107,7 +108,7 @@ function dryRun(result, link, action, would) {
   if (can.length > 0) {
     parts.push(make("div", "tiles three", ...sums(can, restores).map(([number, words]) => make("div", "tile", make("b", "", number), make("span", "quiet", words)))),
       table("Dry run", ["Topic", restores ? "#Records removed" : "#Lag", ...(restores ? [] : ["#RPO"]), "Notes"], rows));
-    if (action.ends.includes("STOPPED")) parts.push(groupsLine(link));
+    if (groups) parts.push(groups);
     parts.push(make("div", "buttons", button(action.name + " " + several(can.length, "topic"), () => run(result, link, action, would, can.map((one) => one.mirror_topic_name)), grave(action.verb) ? "grave main" : "main")));
   } else {
     parts.push(make("p", "message", "No topic of this link can be changed with this command now."));
