@@ -40,20 +40,35 @@ func (c *Cluster) peerLocked(address string) (*kgo.Client, error) {
 	return client, nil
 }
 
-// ask sends one request to one address.
+// ask sends one request to one address. Requests share a client, which is closed when one of them times out. The others then continue
+// with a new client until their own timeout.
 func (c *Cluster) ask(ctx context.Context, address string, req kmsg.Request) (kmsg.Response, error) {
-	if err := c.gate(); err != nil {
-		return nil, err
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.APITimeout)
+	defer cancel()
+	for {
+		if err := c.gate(); err != nil {
+			return nil, err
+		}
+		client, err := c.peer(address)
+		if err != nil {
+			return nil, err
+		}
+		resp, err := c.askOver(ctx, client, address, req)
+		if err != nil && ctx.Err() == nil && c.dropped(address, client) {
+			continue
+		}
+		if timedOut(err) {
+			c.drop(address, client)
+		}
+		return resp, err
 	}
-	client, err := c.peer(address)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.askOver(ctx, client, address, req)
-	if timedOut(err) {
-		c.drop(address, client)
-	}
-	return resp, err
+}
+
+// dropped reports whether a client is no longer the one for its address.
+func (c *Cluster) dropped(address string, client *kgo.Client) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peers[address] != client
 }
 
 // timedOut reports whether there was no response in time.

@@ -93,6 +93,9 @@ func (c *Cluster) classify(err error, address string) error {
 		c.noteDenied(known)
 		return known
 	}
+	if errors.Is(err, kgo.ErrClientClosed) {
+		return c.interrupted(address)
+	}
 	class, hint := classOf(err)
 	if c.greeted.Load() && hungUp(err) {
 		// A connection with these configs has worked before. So authentication is not the problem. A broker
@@ -111,6 +114,15 @@ func (c *Cluster) classify(err error, address string) error {
 	e := &Error{Class: class, Address: address, Err: err, Hint: hint}
 	c.noteDenied(e)
 	return e
+}
+
+// interrupted returns the error for a request whose client was closed while it ran.
+func (c *Cluster) interrupted(address string) *Error {
+	if c.ctx.Err() != nil {
+		return errClosed
+	}
+	return &Error{Class: Timeout, Address: address, Hint: hints[Timeout],
+		Err: errors.New("the connection was closed because another request timed out or the broker left the source cluster")}
 }
 
 // silent reports whether a broker closed the connection after the first request, as it does if it requires
