@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -19,20 +20,15 @@ import (
 //	v12 topics may be asked for by id. v13 a code for the whole response (KIP-1102), always 0.
 func metadata(ctx context.Context, c *call, rq *kmsg.MetadataRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrMetadataResponse()
-	for _, n := range c.nodes() {
-		broker := kmsg.NewMetadataResponseBroker()
-		broker.NodeID, broker.Host, broker.Port, broker.Rack = n.id, n.host, n.port, n.rack
-		resp.Brokers = append(resp.Brokers, broker)
-	}
 	resp.ClusterID = &c.ClusterID
-	resp.ControllerID = c.controller()
 	if rq.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = c.authorizedClusterOps()
 	}
-	m := &describing{call: c, rq: rq, places: c.places()}
+	m := &describing{call: c, rq: rq}
 	if rq.Topics == nil || c.version == 0 && len(rq.Topics) == 0 {
 		return &allTopics{resp, m}, nil
 	}
+	m.listBrokers(resp)
 	seen := map[string]bool{}
 	for i := range rq.Topics {
 		in := &rq.Topics[i]
@@ -52,6 +48,32 @@ type describing struct {
 	*call
 	rq     *kmsg.MetadataRequest
 	places *places
+	listed []node // the brokers in the response
+}
+
+// listBrokers adds the brokers and the controller to a response. It must run just before the topics are described.
+func (m *describing) listBrokers(resp *kmsg.MetadataResponse) {
+	m.listed, m.places = m.nodes(), m.call.places()
+	for _, n := range m.listed {
+		broker := kmsg.NewMetadataResponseBroker()
+		broker.NodeID, broker.Host, broker.Port, broker.Rack = n.id, n.host, n.port, n.rack
+		resp.Brokers = append(resp.Brokers, broker)
+	}
+	resp.ControllerID = m.controllerAmong(m.listed)
+}
+
+// locate returns where a partition is. Clients cannot reach a leader that the response does not list: it lacks the listener, or it has
+// just registered.
+func (m *describing) locate(t *meta.Topic, number int32) (placed, int16) {
+	at, code := m.places.of(t, number)
+	if code != 0 || hasNode(m.listed, at.leader) {
+		return at, code
+	}
+	why := kafka.LeaderNotAvailable
+	if m.version >= 6 && slices.Contains(m.places.live, at.leader) {
+		why = kafka.ListenerNotFound
+	}
+	return leaderless(at.leader), int16(why)
 }
 
 func (m *describing) topic(ctx context.Context, in *kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
@@ -142,7 +164,7 @@ func (m *describing) describe(t *meta.Topic) kmsg.MetadataResponseTopic {
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
 		*p = kmsg.NewMetadataResponseTopicPartition()
-		at, code := m.places.of(t, int32(i))
+		at, code := m.locate(t, int32(i))
 		p.Partition, p.ErrorCode, p.Leader, p.LeaderEpoch = int32(i), code, at.leader, at.epoch
 		p.Replicas, p.ISR, p.OfflineReplicas = at.replicas, at.isr, at.offline
 	}

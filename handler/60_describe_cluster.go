@@ -15,7 +15,8 @@ const endpointBrokers = 1
 //	v1 brokers or controllers (KIP-919): controllers are not separate here. v2 fenced brokers: there are none.
 func describeCluster(_ context.Context, c *call, rq *kmsg.DescribeClusterRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.ClusterID, resp.ControllerID, resp.EndpointType = c.ClusterID, c.controller(), rq.EndpointType
+	nodes := c.nodes()
+	resp.ClusterID, resp.ControllerID, resp.EndpointType = c.ClusterID, c.controllerAmong(nodes), rq.EndpointType
 	resp.ClusterAuthorizedOperations = noAuthorizedOps
 	if c.version >= 1 && rq.EndpointType != endpointBrokers {
 		err := kafka.Errorf(kafka.MismatchedEndpointType,
@@ -27,7 +28,7 @@ func describeCluster(_ context.Context, c *call, rq *kmsg.DescribeClusterRequest
 	if rq.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.authorizedClusterOps()
 	}
-	for _, n := range c.nodes() {
+	for _, n := range nodes {
 		broker := kmsg.NewDescribeClusterResponseBroker()
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = n.id, n.host, n.port, n.rack
 		resp.Brokers = append(resp.Brokers, broker)

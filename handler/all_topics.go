@@ -103,6 +103,7 @@ func (a *allTopics) build(s *Server, key listingKey, one *listing) {
 }
 
 func (a *allTopics) encode() []byte {
+	a.m.listBrokers(a.MetadataResponse)
 	topics := a.m.Topics.All()
 	a.Topics = make([]kmsg.MetadataResponseTopic, 0, len(topics))
 	for _, t := range topics {

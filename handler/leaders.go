@@ -84,12 +84,19 @@ func (c *call) node(id int32) (node, bool) {
 	return node{}, false
 }
 
-// controller is the broker that clients take for the controller.
-func (s *Server) controller() int32 {
-	if s.Cluster == nil {
-		return s.NodeID
+func hasNode(list []node, id int32) bool {
+	return slices.ContainsFunc(list, func(n node) bool { return n.id == id })
+}
+
+// controllerAmong returns the broker to which clients send admin requests. Every broker handles them, so another one stands in for a
+// controller that the client cannot reach. The list must not be empty.
+func (s *Server) controllerAmong(list []node) int32 {
+	if s.Cluster != nil {
+		if id := s.Cluster.Controller(); hasNode(list, id) {
+			return id
+		}
 	}
-	return s.Cluster.Controller()
+	return list[0].id
 }
 
 // leader returns the broker that leads a partition, for an answer that tells a client that it asked the wrong one.
@@ -151,8 +158,13 @@ func (pl *places) of(t *meta.Topic, number int32) (placed, int16) {
 		}
 		last = leader
 	}
+	return leaderless(last), int16(kafka.LeaderNotAvailable)
+}
+
+// leaderless is a partition whose last leader is unavailable.
+func leaderless(last int32) placed {
 	nodes := []int32{last}
-	return placed{leader: -1, epoch: -1, replicas: nodes, offline: nodes}, int16(kafka.LeaderNotAvailable)
+	return placed{leader: -1, epoch: -1, replicas: nodes, offline: nodes}
 }
 
 // replicas is the leader and as many others as the topic was created with. All brokers can read all records, so any of them can take over.
