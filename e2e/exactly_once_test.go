@@ -29,7 +29,7 @@ func startWatched(t *testing.T, cmd *exec.Cmd) *watched {
 	m := joinBy(t, func(m *groupMember, text string) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.said = text
+		m.said = []string{text}
 		lines = append(lines, text)
 	}, cmd)
 	return &watched{groupMember: m, said: func(prefix string) []string {

@@ -28,7 +28,7 @@ type groupMember struct {
 	mu    sync.Mutex
 	owned []int32
 	read  map[string]int // times each key was read
-	said  string         // the last line that was neither
+	said  []string       // the last lines that were neither
 	wrong string         // the first thing that was not as it must be
 }
 
@@ -54,8 +54,8 @@ func (m *groupMember) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	words := fmt.Sprintf("owns %v and has read %d", m.owned, len(m.read))
-	if m.said != "" {
-		words += ", said " + m.said
+	if len(m.said) > 0 {
+		words += ", said " + strings.Join(m.said, "\n")
 	}
 	if m.process != nil && m.process.ended() {
 		words += ", and has ended"
@@ -107,7 +107,8 @@ func (m *groupMember) line(text string) {
 	default:
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.said = text
+		const kept = 60 // enough for a stack trace with its causes
+		m.said = append(m.said[max(len(m.said)+1-kept, 0):], text)
 	}
 }
 
@@ -148,11 +149,11 @@ func joinBy(t *testing.T, line func(*groupMember, string), cmd *exec.Cmd) *group
 		case <-time.After(30 * time.Second):
 			t.Fatalf("%s does not stop", cmd.Path)
 		}
-		if p.err != nil {
-			t.Errorf("%s: %v", cmd.Path, p.err)
-		}
 		w.Close()
 		readers.Wait()
+		if p.err != nil {
+			t.Errorf("%s: %v; it %s", cmd.Path, p.err, m)
+		}
 		m.own(nil)
 	})
 	return m

@@ -25,17 +25,36 @@ async function produce(codec, prefix, n) {
   await producer.close()
 }
 
+function fail(error) {
+  console.error(error)
+  process.exit(1)
+}
+
+// The client repeats a failed fetch on the same broker, and ends the stream if the metadata no longer lists that broker. Metadata lists
+// only brokers that are alive, so an application has to start a new stream.
+function brokerLeft(error) {
+  return [error, ...error.errors ?? []].some(cause => cause.message.startsWith('Cannot find broker with node id'))
+}
+
 async function member(groupId) {
   const consumer = new Consumer({ ...common, groupId, deserializers: stringDeserializers, maxWaitTime: 200, sessionTimeout: 10000, heartbeatInterval: 500 })
   const own = () => console.log('own ' + (consumer.assignments || []).filter(a => a.topic === topic).flatMap(a => a.partitions).sort().join(','))
   consumer.on('consumer:group:join', own)
   consumer.on('consumer:group:rebalance', () => console.log('own '))
-  const stream = await consumer.consume({ topics: [topic], autocommit: 200, mode: MessagesStreamModes.COMMITTED, fallbackMode: MessagesStreamFallbackModes.EARLIEST })
-  stream.on('data', m => console.log(`got ${m.partition} ${m.offset} ${m.key} ${m.value}`))
-  stream.on('error', e => { console.error(e); process.exit(1) })
+  let stream
+  const consume = async () => {
+    stream = await consumer.consume({ topics: [topic], autocommit: 200, mode: MessagesStreamModes.COMMITTED, fallbackMode: MessagesStreamFallbackModes.EARLIEST })
+    stream.on('data', m => console.log(`got ${m.partition} ${m.offset} ${m.key} ${m.value}`))
+    stream.on('error', e => brokerLeft(e) ? again().catch(fail) : fail(e))
+  }
+  const again = async () => {
+    await consumer.metadata({ topics: [topic], forceUpdate: true })
+    await consume()
+  }
+  await consume()
   await new Promise(end => process.stdin.on('data', end))
   await stream.close()
   await consumer.close(true)
 }
 
-({ create, produce, member })[mode](...rest).then(() => { console.log('done'); process.exit(0) }, e => { console.error(e); process.exit(1) })
+({ create, produce, member })[mode](...rest).then(() => { console.log('done'); process.exit(0) }, fail)
