@@ -81,6 +81,16 @@ func (t *tally) accepted(site int, asked time.Time, values ...string) {
 	t.acks = append(t.acks, ack{asked, time.Now(), site})
 }
 
+// last returns the latest acknowledgement, or a zero one.
+func (t *tally) last() ack {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.acks) == 0 {
+		return ack{}
+	}
+	return t.acks[len(t.acks)-1]
+}
+
 // rider is a producer that nobody stops: where it is refused it goes to the other site.
 type rider struct {
 	*tally
@@ -251,6 +261,12 @@ func TestReverseUnderLoad(t *testing.T) {
 		w[1-source].WaitStatus("ab", topic, "STOPPED", 60*time.Second)
 		w[source].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
 		source = 1 - source
+		// Without a write in between, two reversals and a kill would count as one read-only time.
+		reversed := time.Now()
+		eventually.Within(t, 60*time.Second, "the new source accepts writes", func() (bool, string) {
+			last := sum.last()
+			return last.site == source && last.answered.After(reversed), fmt.Sprintf("the last write was to site %d at %v", last.site, last.answered)
+		})
 	}
 	pause(ctx, 200*time.Millisecond)
 	stop()
