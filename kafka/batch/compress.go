@@ -28,25 +28,6 @@ func (b Batch) Decompress(maxBytes int) ([]byte, error) {
 	return plain, nil
 }
 
-// lz4Magic is the start of an LZ4 frame. A byte with flags follows.
-var lz4Magic = []byte{0x04, 0x22, 0x4d, 0x18}
-
-// lz4Independent is the flag for blocks that do not refer to earlier ones.
-const lz4Independent = 0x20
-
-// CheckFraming returns an error for LZ4 frames that Decompress reads, but Java clients do not. It is for batches of producers. Those that
-// are stored or mirrored stay readable.
-func (b Batch) CheckFraming() error {
-	if b.Codec() != CodecLZ4 {
-		return nil
-	}
-	rest, is := bytes.CutPrefix(b.Payload(), lz4Magic)
-	if !is || len(rest) == 0 || rest[0]&lz4Independent == 0 {
-		return errors.New("the records are not an LZ4 frame with independent blocks")
-	}
-	return nil
-}
-
 func decompress(codec Codec, payload []byte, maxBytes int) ([]byte, error) {
 	switch codec {
 	case CodecNone:
@@ -58,10 +39,15 @@ func decompress(codec Codec, payload []byte, maxBytes int) ([]byte, error) {
 		}
 		return readCapped(r, maxBytes)
 	case CodecSnappy:
-		if bytes.HasPrefix(payload, xerialMagic) {
-			return unxerial(payload, maxBytes)
+		plain := []byte{}
+		err := snappyBlocks(payload, func(block []byte) (err error) {
+			plain, err = unsnap(plain, block, maxBytes)
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
-		return unsnap(nil, payload, maxBytes)
+		return plain, nil
 	case CodecLZ4:
 		return readCapped(lz4.NewReader(bytes.NewReader(payload)), maxBytes)
 	case CodecZstd:
@@ -141,36 +127,38 @@ func unsnap(plain, block []byte, maxBytes int) ([]byte, error) {
 // xerialHead is the size of the header: the magic value, its version, and the oldest compatible version, an int32 each.
 const xerialHead = 16
 
-// unxerial reads Java's snappy format: a header, then blocks with an int32 size each. Another header can follow instead of a block,
-// if two streams were joined. As in Java, version 0 is rejected, because it was never released.
-func unxerial(payload []byte, maxBytes int) ([]byte, error) {
-	rest, plain := payload, []byte{}
-	for len(rest) > 0 {
+// snappyBlocks calls each for the blocks of a payload. That is one plain block, or Java's format: a header, then blocks with an int32 size
+// each. Another header can follow instead of a block, if two streams were joined. As in Java, version 0 is rejected, because it was never
+// released.
+func snappyBlocks(payload []byte, each func(block []byte) error) error {
+	if !bytes.HasPrefix(payload, xerialMagic) {
+		return each(payload)
+	}
+	for rest := payload; len(rest) > 0; {
 		if bytes.HasPrefix(rest, xerialMagic) {
 			if len(rest) < xerialHead {
-				return nil, io.ErrUnexpectedEOF
+				return io.ErrUnexpectedEOF
 			}
 			if version := int32(binary.BigEndian.Uint32(rest[len(xerialMagic):])); version < 1 {
-				return nil, fmt.Errorf("snappy framing of version %d", version)
+				return fmt.Errorf("snappy framing of version %d", version)
 			}
 			rest = rest[xerialHead:]
 			continue
 		}
 		if len(rest) < 4 {
-			return nil, io.ErrUnexpectedEOF
+			return io.ErrUnexpectedEOF
 		}
 		size := binary.BigEndian.Uint32(rest)
 		rest = rest[4:]
 		if uint64(size) > uint64(len(rest)) {
-			return nil, io.ErrUnexpectedEOF
+			return io.ErrUnexpectedEOF
 		}
-		var err error
-		if plain, err = unsnap(plain, rest[:size], maxBytes); err != nil {
-			return nil, err
+		if err := each(rest[:size]); err != nil {
+			return err
 		}
 		rest = rest[size:]
 	}
-	return plain, nil
+	return nil
 }
 
 // zstdEncoder writes the length into the frame, so that readers know how much memory they need.
