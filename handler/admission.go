@@ -32,7 +32,10 @@ func (s *Server) SetLimits(set Settings) {
 // pace waits to keep the creation rates of the broker and the listener. Further connections wait in the backlog of the system.
 func (s *Server) pace(l *listener) {
 	s.mu.Lock()
-	rest := max(s.paceOf(&s.created, s.Settings.CreationRate), s.paceOf(&l.created, s.limitsOf(l).CreationRate))
+	rest := s.paceOf(&l.created, s.limitsOf(l).CreationRate)
+	if !l.InterBroker {
+		rest = max(rest, s.paceOf(&s.created, s.Settings.CreationRate))
+	}
 	s.mu.Unlock()
 	if rest == 0 {
 		return

@@ -285,6 +285,6 @@ type Listener struct {
 	// Principal returns the user of a client certificate, if the listener has no SASL. "" means Anonymous. An error closes the
 	// connection. nil: all clients are Anonymous.
 	Principal func(*tls.ConnectionState) (string, error)
-	// InterBroker lets the listener accept connections above max.connections of the broker. Its own limits still apply.
+	// InterBroker exempts the listener from max.connections and max.connection.creation.rate of the broker. Its own limits still apply.
 	InterBroker bool
 }

@@ -222,6 +222,21 @@ func TestAcceptingIsPaced(t *testing.T) {
 	}
 }
 
+// Many new clients must not delay the connections between brokers.
+func TestTheInterBrokerListenerIsNotPacedWithTheOthers(t *testing.T) {
+	w := newWorld(t, func(_ *world, d *Deps) {
+		d.Settings.CreationRate, d.Settings.Windows = 1, quota.Windows{Count: 2, Size: time.Hour}
+	})
+	w.pace(&listener{Listener: Listener{Name: "INTERNAL", InterBroker: true}})
+	if rate, _ := w.created.Measure(w.Settings.Windows, w.Now()); rate != 0 {
+		t.Errorf("a connection of another broker counts as %v a second", rate)
+	}
+	w.pace(&listener{Listener: Listener{Name: plain}})
+	if rate, _ := w.created.Measure(w.Settings.Windows, w.Now()); rate == 0 {
+		t.Error("a connection of a client does not count")
+	}
+}
+
 // workedQuotas passes on the time that is counted for each request.
 type workedQuotas struct {
 	fakeQuotas
