@@ -417,6 +417,8 @@ func expand(expression, kind string) ([]nameFilter, bool) {
 			filters = append(filters, nameFilter{"*", "LITERAL", kind})
 		case !plainName.MatchString(begin):
 			return nil, false
+		case kind == excludes && strings.Count(begin, ".") > strings.Count(begin, `\.`):
+			return nil, false // a bare dot matches any character, so a literal name would exclude less
 		case open:
 			filters = append(filters, nameFilter{strings.ReplaceAll(begin, `\.`, "."), "PREFIXED", kind})
 		default:

@@ -130,6 +130,13 @@ func TestLinkImportKeepsExclusions(t *testing.T) {
 	}
 }
 
+func TestLinkImportKeepsABareDotInAnExclusion(t *testing.T) {
+	got := imports(t, "clusters=a,b\na.bootstrap.servers=a:1\nb.bootstrap.servers=b:1\na->b.enabled=true\ntopics.exclude=hr.pay\n")
+	if !strings.Contains(got, `{"name":"hr.pay","patternType":"REGEXP","filterType":"EXCLUDE"}`) {
+		t.Errorf("MirrorMaker also excludes hr-pay, but the link does not:\n%s", got)
+	}
+}
+
 // imports runs `link import` on a file with this text.
 func imports(t *testing.T, text string) string {
 	t.Helper()
