@@ -145,10 +145,16 @@ func (l Location) credentials() *credentials.Credentials {
 		return credentials.New(file)
 	}
 	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.EnvMinio{}, file}
-	if l.Endpoint == "" {
+	if l.onAWS() {
 		sources = append(sources, &credentials.IAM{})
 	}
 	return credentials.NewChainCredentials(sources)
+}
+
+// onAWS reports whether the bucket is on AWS, which includes regional, FIPS and VPC endpoints.
+func (l Location) onAWS() bool {
+	host := strings.ToLower((&url.URL{Host: l.Endpoint}).Hostname())
+	return host == "" || strings.HasSuffix(host, ".amazonaws.com") || strings.HasSuffix(host, ".amazonaws.com.cn")
 }
 
 // check returns an error that explains what is wrong with the bucket or the credentials.

@@ -1,0 +1,47 @@
+package object
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestTheRoleOfAContainerIsUsedOnlyForAWS(t *testing.T) {
+	// Each response has new credentials, which have already expired.
+	var issued atomic.Int32
+	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"AccessKeyId":"key%d","SecretAccessKey":"secret","Token":"session","Expiration":%q}`, issued.Add(1),
+			time.Now().Add(-time.Minute).Format(time.RFC3339))
+	}))
+	defer agent.Close()
+	// The test's server must be the only source of credentials.
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY", "MINIO_ROOT_USER",
+		"MINIO_ROOT_PASSWORD", "MINIO_ACCESS_KEY", "MINIO_SECRET_KEY", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+		"AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"} {
+		t.Setenv(name, "")
+	}
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "none"))
+	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
+	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", agent.URL)
+
+	for endpoint, role := range map[string]bool{
+		"": true, "s3.eu-west-1.amazonaws.com": true, "bucket.vpce-1.s3.us-east-1.vpce.amazonaws.com:443": true,
+		"s3.cn-north-1.amazonaws.com.cn": true, "127.0.0.1:9000": false, "s3.amazonaws.com.example": false,
+	} {
+		source := Location{Endpoint: endpoint}.credentials()
+		for range 2 {
+			want := ""
+			if role {
+				want = fmt.Sprintf("key%d", issued.Load()+1)
+			}
+			got, err := source.GetWithContext(nil)
+			if err != nil || got.AccessKeyID != want || role && got.SessionToken != "session" {
+				t.Errorf("endpoint %q: key %q, token %q, error %v; want key %q", endpoint, got.AccessKeyID, got.SessionToken, err, want)
+			}
+		}
+	}
+}
