@@ -15,9 +15,10 @@ import (
 
 // Open opens the partitions of a topic, and creates new ones. It recovers their logs and finishes transitions that their entries
 // describe, such as the markers of a stop (rule D1). A partition that cannot be opened is offline and returns the reason for every
-// call. The others work. Another call opens added partitions, and retries those that could not be opened.
+// call. The others work. Another call opens added partitions, and retries those that could not be opened. After a failed write or
+// sync, it retries only in a cluster, where the local files do not decide what is durable.
 func (o *Owner) Open(topic *meta.Topic, states *meta.Partitions, cfg TopicConfig) error {
-	return o.open(topic, states, cfg, func(*Partition) bool { return true })
+	return o.open(topic, states, cfg, func(p *Partition) bool { return o.cfg.Life != 0 || !p.inDoubt.Load() })
 }
 
 // Reopen retries the partitions of a topic that could not be opened because of missing disk space or file descriptors. Their disk is

@@ -41,6 +41,8 @@ type Partition struct {
 	lacked atomic.Bool // it could not be opened because of missing disk space or file descriptors, and can be retried; set before others can see it
 	again  bool        // it is being retried; as lacked
 
+	inDoubt atomic.Bool // a write or sync has failed, so the page cache may show bytes that the disk does not have
+
 	// cleaning is held while the log is compacted.
 	cleaning sync.Mutex
 	// transition is the transition lock. It has a value from before appends stop until they are accepted again.
@@ -242,6 +244,7 @@ func (p *Partition) diskError(action string, err error) error {
 	if errors.Is(err, store.ErrFenced) {
 		return kafka.Errorf(kafka.NotLeaderForPartition, "Another broker has taken over partition %s.", p.name)
 	}
+	p.inDoubt.Store(true)
 	return p.storageError(action, fmt.Errorf("%w. Repair the disk, then restart the broker", err))
 }
 

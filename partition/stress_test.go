@@ -216,8 +216,11 @@ func TestFailedSyncTakesThePartitionOffline(t *testing.T) {
 	b.produce(1, made{})
 	b.syncerIdle()
 	mem.Hook(nil)
-	// Open retries it.
+	// Adding partitions calls Open again. A second sync would succeed, although the first one may have lost the bytes.
 	b.must(b.Owner.Open(b.topic, b.stream.get(b.topic.ID), b.cfg))
+	wantCode(t, b.p(0).Err(), kafka.KafkaStorageError)
+	_ = b.Owner.Close() // it may report the failed partition
+	b.open()
 	b.produce(0, made{})
 }
 
@@ -235,7 +238,8 @@ func TestFullDiskStoresNoPartialBatch(t *testing.T) {
 	wantCode(t, b.p(0).Err(), kafka.KafkaStorageError)
 	mem.Hook(nil)
 	b.syncerIdle()
-	b.must(b.Owner.Open(b.topic, b.stream.get(b.topic.ID), b.cfg))
+	_ = b.Owner.Close() // it may report the failed partition
+	b.open()
 	wantOffsets(t, b.p(0), 0, 1, 1, 1)
 	b.mustMirror(0, made{base: 1}.build(t))
 }
