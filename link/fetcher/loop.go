@@ -240,7 +240,9 @@ func (l *loop) failed(err error) {
 		}
 	}
 	l.sleepFull(wait)
-	for _, q := range slices.Clone(l.parts) {
+	lost := l.parts
+	l.parts = nil // at once, because remove searches the list
+	for _, q := range lost {
 		l.remove(q)
 		l.pool.lose(q)
 	}

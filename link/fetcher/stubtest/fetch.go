@@ -77,14 +77,13 @@ func (c *connection) open(req *kmsg.FetchRequest, noSessions bool) bool {
 			c.forget(cluster.nameOf(t.Topic, t.TopicID), p)
 		}
 	}
+	positions := c.positions()
 	for _, t := range req.Topics {
 		name := cluster.nameOf(t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
-			if req.SessionEpoch > 0 {
-				if old := c.find(name, t.TopicID, p.Partition); old != nil {
-					old.want = p
-					continue
-				}
+			if i, known := positions[sessionKey{name, t.TopicID, p.Partition}]; known {
+				c.parts[i].want = p
+				continue
 			}
 			c.parts = append(c.parts, sessionPart{topic: name, id: t.TopicID, want: p})
 		}
@@ -106,13 +105,19 @@ func (c *Cluster) nameOf(name string, id kafka.TopicID) string {
 	return name
 }
 
-func (c *connection) find(topic string, id kafka.TopicID, partition int32) *sessionPart {
-	for i := range c.parts {
-		if p := &c.parts[i]; p.topic == topic && p.id == id && p.want.Partition == partition {
-			return p
-		}
+type sessionKey struct {
+	topic     string
+	id        kafka.TopicID
+	partition int32
+}
+
+// positions returns where each partition is in the session.
+func (c *connection) positions() map[sessionKey]int {
+	at := make(map[sessionKey]int, len(c.parts))
+	for i, p := range c.parts {
+		at[sessionKey{p.topic, p.id, p.want.Partition}] = i
 	}
-	return nil
+	return at
 }
 
 func (c *connection) forget(topic string, partition int32) {
