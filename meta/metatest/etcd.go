@@ -43,6 +43,7 @@ func StartEtcd(t testing.TB, cfg EtcdConfig) *Etcd {
 		c.ClientTLSInfo = transport.TLSInfo{CertFile: cfg.CertFile, KeyFile: cfg.KeyFile, TrustedCAFile: cfg.CAFile, ClientCertAuth: true}
 	}
 	c.TickMs, c.ElectionMs = 25, 250
+	c.BcryptCost = 4 // the minimum. With the default, each login takes seconds under the race detector
 	c.QuotaBackendBytes = cfg.QuotaBytes
 	c.UnsafeNoFsync = true
 	c.LogLevel = "fatal"
