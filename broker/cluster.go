@@ -72,6 +72,10 @@ func (b *Broker) joinCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Otherwise, the first requests after "ready" could find no broker for a new topic.
+	if err := b.meta.AwaitListed(ctx); err != nil {
+		return err
+	}
 	running, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {

@@ -118,6 +118,23 @@ func (m *Meta) Notify(wake chan struct{}) (stop func()) {
 	}
 }
 
+// AwaitListed returns when Members has this broker with its listeners. Members follows Announce with a short delay.
+func (m *Meta) AwaitListed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, registrationWait)
+	defer cancel()
+	changed := make(chan struct{}, 1)
+	defer m.Notify(changed)()
+	listed := func(one Member) bool { return one.Life == m.registration.Epoch() && len(one.Listeners) > 0 }
+	for !slices.ContainsFunc(m.Members(), listed) {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("etcd does not list this broker: %w", ctx.Err())
+		}
+	}
+	return nil
+}
+
 // followMembers updates the list of members until ctx ends.
 func (m *Meta) followMembers(ctx context.Context) {
 	for attempt := 0; ctx.Err() == nil; attempt++ {

@@ -24,8 +24,13 @@ func TestBrokersShareAnEtcd(t *testing.T) {
 	if one.Registration().Epoch() >= two.Registration().Epoch() {
 		t.Error("the second broker has no later life")
 	}
-	if err := two.Registration().Announce(t.Context(), func(m *meta.Member) { m.Rack = "west" }); err != nil {
+	if err := two.Registration().Announce(t.Context(), func(m *meta.Member) {
+		m.Rack, m.Listeners = "west", []meta.Listener{{Name: "PLAINTEXT", Host: "two", Port: 9092}}
+	}); err != nil {
 		t.Fatal(err)
+	}
+	if err := two.AwaitListed(t.Context()); err != nil || two.Members()[1].Rack != "west" {
+		t.Fatalf("a broker does not see its own announcement: %v, %v", two.Members(), err)
 	}
 	changed := make(chan struct{}, 1)
 	defer one.Notify(changed)()
