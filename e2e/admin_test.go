@@ -79,8 +79,8 @@ func TestAdmin_AsKafka(t *testing.T) {
 		call, kafka, _ := strings.Cut(want[i], "\t")
 		asked, answer, _ := strings.Cut(got[i], "\t")
 		known, expected := adminDifferences[call]
-		if call == "describeProducers after an abort" && os.Getenv("HAWSER_E2E_STORE") == "cluster" {
-			expected = false // in a cluster, this marker is written, because it fences an older coordinator
+		if call == "describeProducers after an abort" && slices.Contains([]string{"bucket", "cluster"}, os.Getenv("HAWSER_E2E_STORE")) {
+			expected = false // with an external etcd, this marker is written, because it fences an older coordinator
 		}
 		switch {
 		case asked != call:
