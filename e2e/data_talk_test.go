@@ -83,11 +83,16 @@ func (c *rawTalk) idOf(name string) kafka.TopicID {
 	c.t.Helper()
 	metadata := kmsg.NewPtrMetadataRequest()
 	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	resp, err := c.send(metadata, 12)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return resp.(*kmsg.MetadataResponse).Topics[0].TopicID
+	var id kafka.TopicID
+	// Kafka responds to CreateTopics before its metadata has the topic.
+	eventually.Within(c.t, time.Minute, "the metadata has topic "+name, func() (bool, error) {
+		resp, err := c.send(metadata, 12)
+		if err == nil {
+			id = resp.(*kmsg.MetadataResponse).Topics[0].TopicID
+		}
+		return !id.IsZero(), err
+	})
+	return id
 }
 
 func sequencesTalk(c *rawTalk, id kafka.TopicID) {

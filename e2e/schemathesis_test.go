@@ -65,6 +65,10 @@ func schemathesis(t *testing.T, h *Hawser, config string, seconds int, more ...s
 		return
 	}
 	found := testCases.FindStringSubmatch(text)
+	if found != nil && len(found[1]) < 3 && seconds < 120 {
+		schemathesis(t, h, config, 3*seconds, more...) // the machine is busy
+		return
+	}
 	if found == nil || len(found[1]) < 3 {
 		t.Errorf("schemathesis tried next to nothing:\n%s", text)
 		return

@@ -143,7 +143,12 @@ const patience = 15 * time.Second
 // bounded runs a command with patience: some clients try a wrong password for ever.
 func bounded(t *testing.T, cmd *exec.Cmd) (string, error) {
 	t.Helper()
-	timer := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+	return runWithin(patience, cmd)
+}
+
+// runWithin kills a command that has not ended in time.
+func runWithin(limit time.Duration, cmd *exec.Cmd) (string, error) {
+	timer := time.AfterFunc(limit, func() { _ = cmd.Process.Kill() })
 	defer timer.Stop()
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -158,27 +163,28 @@ func javaLogin() loggingIn {
 		return []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=" + l.mechanism,
 			fmt.Sprintf(`sasl.jaas.config=%s required username="%s" password="%s";`, module, l.user, l.password)}
 	}
-	return programLogin(func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
+	// Java ends by itself, but a busy machine can take longer than patience to start it.
+	return programLogin(2*time.Minute, func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
 }
 
 func pythonLogin() loggingIn {
 	options := func(l login) []string {
 		return []string{"security_protocol=SASL_PLAINTEXT", "sasl_mechanism=" + l.mechanism, "sasl_plain_username=" + l.user, "sasl_plain_password=" + l.password}
 	}
-	c := programLogin(func(t *testing.T, args ...string) *exec.Cmd { return pythonProgram(t, "kafka_python.py", args...) }, options)
+	c := programLogin(patience, func(t *testing.T, args ...string) *exec.Cmd { return pythonProgram(t, "kafka_python.py", args...) }, options)
 	c.silent = true
 	return c
 }
 
-func programLogin(command func(t *testing.T, args ...string) *exec.Cmd, options func(login) []string) loggingIn {
+func programLogin(limit time.Duration, command func(t *testing.T, args ...string) *exec.Cmd, options func(login) []string) loggingIn {
 	return loggingIn{
 		produce: func(t *testing.T, l login, address, topic string, n int) (string, error) {
 			t.Helper()
-			return bounded(t, command(t, append([]string{"produce", address, topic, "none", "x", strconv.Itoa(n)}, options(l)...)...))
+			return runWithin(limit, command(t, append([]string{"produce", address, topic, "none", "x", strconv.Itoa(n)}, options(l)...)...))
 		},
 		read: func(t *testing.T, l login, address, topic, group string, n int) (string, error) {
 			t.Helper()
-			return bounded(t, command(t, append([]string{"read", address, topic, group, strconv.Itoa(n)}, options(l)...)...))
+			return runWithin(limit, command(t, append([]string{"read", address, topic, group, strconv.Itoa(n)}, options(l)...)...))
 		},
 	}
 }

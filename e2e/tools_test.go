@@ -211,8 +211,8 @@ func TestTools_RecordsAndOffsets(t *testing.T) {
 	CreateTopic(t, Client(t, h.Kafka), "orders", 1, 1, nil)
 	lines := "k1:one\nk2:two\nk3:three\nk4:four\n"
 	h.toolIn(lines, producerTool, "--topic", "orders", "--property", "parse.key=true", "--property", "key.separator=:", "--compression-codec", "zstd")
-	read := []string{"--topic", "orders", "--from-beginning", "--timeout-ms", "4000", "--property", "print.key=true", "--property", "print.offset=true", "--property", "print.partition=true"}
-	wantText(t, h.Tool(consumerTool, read...), `Partition:0\s+Offset:0\s+k1\s+one$`, `Partition:0\s+Offset:3\s+k4\s+four$`, `Processed a total of 4 messages`)
+	read := []string{"--topic", "orders", "--from-beginning", "--timeout-ms", "60000", "--property", "print.key=true", "--property", "print.offset=true", "--property", "print.partition=true"}
+	wantText(t, h.Tool(consumerTool, append(read, "--max-messages", "4")...), `Partition:0\s+Offset:0\s+k1\s+one$`, `Partition:0\s+Offset:3\s+k4\s+four$`, `Processed a total of 4 messages`)
 	wantText(t, h.Tool(offsetsTool, "--topic", "orders"), `^orders:0:4$`)
 	wantText(t, h.Tool(offsetsTool, "--topic", "orders", "--time", "earliest"), `^orders:0:0$`)
 	wantText(t, h.Tool(offsetsTool, "--topic", "orders", "--time", "max-timestamp"), `^orders:0:[0-3]$`)
@@ -224,7 +224,7 @@ func TestTools_RecordsAndOffsets(t *testing.T) {
 	}
 	wantText(t, h.Tool(deleteTool, "--offset-json-file", list), `partition: orders-0\s+low_watermark: 3`)
 	wantText(t, h.Tool(offsetsTool, "--topic", "orders", "--time", "earliest"), `^orders:0:3$`)
-	left := h.Tool(consumerTool, read...)
+	left := h.Tool(consumerTool, append(read, "--max-messages", "1")...)
 	wantText(t, left, `Offset:3\s+k4\s+four`, `Processed a total of 1 messages`)
 	wantNoText(t, left, `three`)
 	wantText(t, h.Tool(consumerTool, "--topic", "orders", "--from-beginning", "--max-messages", "1", "--group", "console"), `^four$`)
