@@ -64,6 +64,9 @@ func TestTools_ResetsAreThoseOfKafka(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "offsets.csv")
 	keep := func(out string) { // Java warns on the same stream
 		rows := strings.Join(regexp.MustCompile(`(?m)^"?\w+"?,\d+,\d+$`).FindAllString(out, -1), "\n") + "\n"
+		if rows == "\n" {
+			t.Fatalf("no offsets were exported:\n%s", out)
+		}
 		if err := os.WriteFile(file, []byte(rows), 0o600); err != nil {
 			t.Fatal(err)
 		}

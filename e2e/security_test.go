@@ -140,6 +140,9 @@ func allowed(t *testing.T, c loggingIn, l login, address string) {
 // patience is much longer than the slowest client needs on a busy machine to log in and to write or read a few records.
 const patience = 15 * time.Second
 
+// javaPatience is longer, because a busy machine needs long to start a JVM. The Java client ends by itself after an error.
+const javaPatience = 2 * time.Minute
+
 // bounded runs a command with patience: some clients try a wrong password for ever.
 func bounded(t *testing.T, cmd *exec.Cmd) (string, error) {
 	t.Helper()
@@ -163,8 +166,7 @@ func javaLogin() loggingIn {
 		return []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=" + l.mechanism,
 			fmt.Sprintf(`sasl.jaas.config=%s required username="%s" password="%s";`, module, l.user, l.password)}
 	}
-	// Java ends by itself, but a busy machine can take longer than patience to start it.
-	return programLogin(2*time.Minute, func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
+	return programLogin(javaPatience, func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
 }
 
 func pythonLogin() loggingIn {

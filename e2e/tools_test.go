@@ -43,6 +43,9 @@ func (h *Hawser) Tool(class string, args ...string) string {
 func (h *Hawser) toolIn(stdin, class string, args ...string) string {
 	h.t.Helper()
 	all := append([]string{class, "--bootstrap-server", h.Kafka}, args...)
+	if class == groupsTool {
+		all = append(all, "--timeout", "60000") // after its default of 5 s, it prints an error and exits with 0
+	}
 	out, err := runJava(testContext(h.t), tool(h.t, "HAWSER_KAFKA_LIBS"), []byte(stdin), all...)
 	if err != nil {
 		h.t.Fatal(err)
