@@ -2,7 +2,6 @@ package handler
 
 import (
 	"context"
-	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -48,32 +47,17 @@ type describing struct {
 	*call
 	rq     *kmsg.MetadataRequest
 	places *places
-	listed []node // the brokers in the response
 }
 
 // listBrokers adds the brokers and the controller to a response. It must run just before the topics are described.
 func (m *describing) listBrokers(resp *kmsg.MetadataResponse) {
-	m.listed, m.places = m.nodes(), m.call.places()
-	for _, n := range m.listed {
+	m.places = m.call.places()
+	for _, n := range m.places.listed {
 		broker := kmsg.NewMetadataResponseBroker()
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = n.id, n.host, n.port, n.rack
 		resp.Brokers = append(resp.Brokers, broker)
 	}
-	resp.ControllerID = m.controllerAmong(m.listed)
-}
-
-// locate returns where a partition is. Clients cannot reach a leader that the response does not list: it lacks the listener, or it has
-// just registered.
-func (m *describing) locate(t *meta.Topic, number int32) (placed, int16) {
-	at, code := m.places.of(t, number)
-	if code != 0 || hasNode(m.listed, at.leader) {
-		return at, code
-	}
-	why := kafka.LeaderNotAvailable
-	if m.version >= 6 && slices.Contains(m.places.live, at.leader) {
-		why = kafka.ListenerNotFound
-	}
-	return leaderless(at.leader), int16(why)
+	resp.ControllerID = m.controllerAmong(m.places.listed)
 }
 
 func (m *describing) topic(ctx context.Context, in *kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
@@ -164,7 +148,10 @@ func (m *describing) describe(t *meta.Topic) kmsg.MetadataResponseTopic {
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
 		*p = kmsg.NewMetadataResponseTopicPartition()
-		at, code := m.locate(t, int32(i))
+		at, code := m.places.of(t, int32(i))
+		if m.version < 6 && code == int16(kafka.ListenerNotFound) {
+			code = int16(kafka.LeaderNotAvailable) // older clients do not know the other code
+		}
 		p.Partition, p.ErrorCode, p.Leader, p.LeaderEpoch = int32(i), code, at.leader, at.epoch
 		p.Replicas, p.ISR, p.OfflineReplicas = at.replicas, at.isr, at.offline
 	}

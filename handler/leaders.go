@@ -124,13 +124,14 @@ type placed struct {
 // places finds where partitions are, for one request.
 type places struct {
 	*call
-	live  []int32 // the brokers that may be named as replicas
-	racks map[int32]string
-	lists map[[2]int32][]int32 // replicas, by leader and their number
+	listed []node  // the brokers that the client can reach
+	live   []int32 // the brokers that may be named as replicas
+	racks  map[int32]string
+	lists  map[[2]int32][]int32 // replicas, by leader and their number
 }
 
 func (c *call) places() *places {
-	pl := &places{call: c, lists: map[[2]int32][]int32{}}
+	pl := &places{call: c, listed: c.nodes(), lists: map[[2]int32][]int32{}}
 	if c.Cluster == nil {
 		pl.live = []int32{c.NodeID}
 		return pl
@@ -142,8 +143,20 @@ func (c *call) places() *places {
 	return pl
 }
 
-// of says where a partition is. Without a leader, the code is LEADER_NOT_AVAILABLE.
+// of says where a partition is. It names no leader that the client cannot reach: one that lacks the listener, or has just registered.
 func (pl *places) of(t *meta.Topic, number int32) (placed, int16) {
+	at, code := pl.find(t, number)
+	switch {
+	case code != 0 || hasNode(pl.listed, at.leader):
+		return at, code
+	case slices.Contains(pl.live, at.leader):
+		return leaderless(at.leader), int16(kafka.ListenerNotFound)
+	}
+	return leaderless(at.leader), int16(kafka.LeaderNotAvailable)
+}
+
+// find says where a partition is. Without a leader, the code is LEADER_NOT_AVAILABLE.
+func (pl *places) find(t *meta.Topic, number int32) (placed, int16) {
 	id := kafka.PartitionID{Topic: t.ID, Partition: number}
 	if open := pl.Partition(id); open != nil && open.Err() == nil {
 		nodes := pl.replicas(pl.NodeID, t)

@@ -50,3 +50,17 @@ func TestMetadataNamesOnlyListedBrokersAsLeaders(t *testing.T) {
 		}
 	}
 }
+
+func TestDescribeTopicPartitionsNamesOnlyReachableLeaders(t *testing.T) {
+	w := newWorld(t, func(_ *world, d *Deps) { d.Cluster = threeLeaders{} })
+	w.make("t", 3, nil)
+	resp := ask[*kmsg.DescribeTopicPartitionsResponse](w.serve().dial(), 0, &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 10})
+	for i, want := range []struct {
+		leader int32
+		code   kafka.ErrorCode
+	}{{100, kafka.None}, {-1, kafka.ListenerNotFound}, {-1, kafka.LeaderNotAvailable}} {
+		if p := resp.Topics[0].Partitions[i]; p.LeaderID != want.leader || kafka.ErrorCode(p.ErrorCode) != want.code {
+			t.Errorf("partition %d: leader %d with %v, want %v", i, p.LeaderID, kafka.ErrorCode(p.ErrorCode), want)
+		}
+	}
+}
