@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -290,6 +292,43 @@ func TestHistoryIsReclaimed(t *testing.T) {
 		}
 		<-time.After(50 * time.Millisecond)
 	}
+}
+
+// etcd takes a snapshot after 10,000 writes, and then deletes the oldest files of its log. Every broker gets there sooner or later.
+func TestOpenAfterTheLogWasShortened(t *testing.T) {
+	if os.Getenv("HAWSER_LONG") == "" {
+		t.Skip("it writes 100 MB. Set HAWSER_LONG to run it")
+	}
+	t.Parallel()
+	cfg := meta.Config{Dir: t.TempDir(), UnsafeNoFsync: true}
+	m := metatest.Open(t, cfg)
+	const writes = 10_100
+	padding := strings.Repeat("x", 10_000)
+	for i := 1; i <= writes; i++ {
+		err := m.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) {
+			return []meta.Change{meta.PutConfigs("", map[string]string{"i": strconv.Itoa(i), "x": padding})}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	reopen := func() {
+		if err := m.Close(); err != nil {
+			t.Fatal(err)
+		}
+		m = metatest.Open(t, cfg)
+		if got := m.Image().Configs[""]["i"]; got != strconv.Itoa(writes) {
+			t.Fatalf("the last write is %q, want %d", got, writes)
+		}
+	}
+	reopen() // etcd also deletes old files when it starts
+	first := filepath.Join(cfg.Dir, "etcd", "member", "wal", "0000000000000000-0000000000000000.wal")
+	eventually.Within(t, time.Minute, "the first file of the log is deleted", func() (bool, string) {
+		_, err := os.Stat(first)
+		left, _ := filepath.Glob(filepath.Join(filepath.Dir(first), "*.wal")) // the pattern is valid
+		return errors.Is(err, os.ErrNotExist) && len(left) > 0, fmt.Sprint(left)
+	})
+	reopen()
 }
 
 const crashDir = "HAWSER_TEST_CRASH_DIR"
