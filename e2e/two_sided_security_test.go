@@ -50,7 +50,7 @@ func selfSigned(t *testing.T) (file, certificate string) {
 }
 
 // startTwoListeners starts a hawser with an open listener, whose users may do everything, and one with TLS and logins.
-func startTwoListeners(t *testing.T) (h *Hawser, secured, certificate string) {
+func startTwoListeners(t *testing.T, args ...string) (h *Hawser, secured, certificate string) {
 	t.Helper()
 	ports, err := freePorts(2)
 	if err != nil {
@@ -70,7 +70,7 @@ super.users=User:ANONYMOUS
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return StartHawser(t, "--config", file), secured, certificate
+	return StartHawser(t, append([]string{"--config", file}, args...)...), secured, certificate
 }
 
 // loginAt is a user's configs for a SASL_SSL listener, each name with a prefix.
@@ -151,6 +151,41 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	write(t, ca, "orders", 0, 50, "x")
 	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
 	SameAll(t, ca, cb, "orders", 2)
+}
+
+// A reverse connection cannot log in again, so the broker closes it when its session ends. The link must replace it without an error.
+func TestTwoSided_SourceInitiatedWithShortSessions(t *testing.T) {
+	t.Parallel()
+	a, _, certA := startTwoListeners(t, "--set", "connections.max.reauth.ms=2000")
+	b, endpointB, certB := startTwoListeners(t, "--set", "connections.max.reauth.ms=2000")
+	ca, cb := byHand(t, a.Kafka), byHand(t, b.Kafka)
+	adminA, adminB := kadm.NewClient(ca), kadm.NewClient(cb)
+	scramUser(t, adminA, "local", "local-secret")
+	scramUser(t, adminB, "link", "link-secret")
+	CreateTopic(t, ca, "orders", 1, 1, nil)
+	acl(t, adminA, "add", may("local", "orders", kadm.OpRead, kadm.OpDescribeConfigs))
+	acl(t, adminB, "add", mayCluster("link", kadm.OpDescribe))
+	acl(t, adminB, "add", mayCluster("link", kadm.OpAlter))
+	out := map[string]string{"link.mode": "SOURCE", "bootstrap.servers": endpointB, "local.listener.name": "SECURED"}
+	maps.Copy(out, loginAt("", "link", "link-secret", certB))
+	maps.Copy(out, loginAt("local.", "local", "local-secret", certA))
+	b.mustCreateLink("l", a.Cluster, map[string]string{"connection.mode": "INBOUND"})
+	a.mustCreateLink("l", "", out)
+	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
+	b.CreateMirror("l", "orders")
+	for begun := time.Now(); time.Since(begun) < 6*time.Second; { // three sessions
+		write(t, ca, "orders", 0, 10, "x")
+		WaitCaughtUp(t, ca, cb, "orders", 1, 60*time.Second)
+		if m := b.Mirror("l", "orders"); m.Status != "ACTIVE" || m.Error != "NO_ERROR" {
+			t.Fatalf("after %v: %v", time.Since(begun), m.Raw)
+		}
+		for _, h := range []*Hawser{a, b} {
+			if link := h.Must("GET", h.path("/links/l"), nil); link["link_state"] != "ACTIVE" {
+				t.Fatalf("after %v: %v", time.Since(begun), link)
+			}
+		}
+	}
+	SameAll(t, ca, cb, "orders", 1)
 }
 
 // The last link of a ring of three clusters is refused.
