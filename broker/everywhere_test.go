@@ -344,6 +344,9 @@ func TestEveryBrokerAnswersEveryQuestion(t *testing.T) {
 		if !is || item.Get == nil || strings.Contains(path, "{link_name}") || strings.HasPrefix(path, "/acls") {
 			continue
 		}
+		if path == "/trends" {
+			continue // each broker has its own samples, which differ from the first full minute on
+		}
 		for n := range 3 {
 			group, config := fmt.Sprint("g", n), "retention.ms"
 			if strings.Contains(path, "broker") {
