@@ -60,8 +60,9 @@ export async function trendsPage(box, of) {
     minutes = choice.value;
     refresh().catch((e) => graphs.replaceChildren(make("p", "message bad", e.message)));
   });
-  await refresh();
-  box.replaceChildren(of ? back("trends", "All graphs") : "", card(title, range, graphs), others);
+  const [brokers] = await Promise.all([ask(root() + "/brokers"), refresh()]);
+  const scope = brokers.data.length > 1 ? make("p", "quiet", "These graphs cover only the partitions and consumer groups of this broker. The console of each other broker has its own.") : "";
+  box.replaceChildren(of ? back("trends", "All graphs") : "", card(title, scope, range, graphs), others);
   again(box, refreshEvery, refresh);
 }
 
