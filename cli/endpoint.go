@@ -62,7 +62,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	if err := d.readCommandConfig(); err != nil {
 		return nil, err
 	}
-	address, err := d.address(ctx)
+	address, cluster, err := d.address(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -77,20 +77,33 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w. Set it with --url or %s", err, envURL)
 	}
+	if cluster == "" {
+		return c, nil
+	}
+	// A broker on another machine can report 127.0.0.1, where the broker of this machine answers.
+	reached, err := c.ClusterID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if reached != cluster {
+		return nil, fmt.Errorf("cluster %s at %s reports the REST URL %s, but cluster %s answers there. Set --url, or give the broker an address "+
+			"that you can reach with --http or %s", cluster, d.bootstrap, address, reached, advertisedKey)
+	}
 	return c, nil
 }
 
-// address returns the REST address: from --url, otherwise from the bootstrap server, otherwise from the environment.
-func (d *endpoint) address(ctx context.Context) (string, error) {
+// address returns the REST address: from --url, otherwise from the bootstrap server, otherwise from the environment. cluster is the id
+// of the bootstrap server's cluster, or empty without one.
+func (d *endpoint) address(ctx context.Context) (address, cluster string, err error) {
 	switch {
 	case d.url != "" && d.bootstrap != "":
-		return "", errors.New("--url and --bootstrap-server cannot be used together. Set the REST URL or a Kafka listener")
+		return "", "", errors.New("--url and --bootstrap-server cannot be used together. Set the REST URL or a Kafka listener")
 	case d.url != "":
-		return d.url, nil
+		return d.url, "", nil
 	case d.bootstrap != "":
 		return d.askKafka(ctx)
 	}
-	return envOr(envURL, defaultURL), nil
+	return envOr(envURL, defaultURL), "", nil
 }
 
 // login returns the user from the flags, otherwise the SASL user of --command-config.

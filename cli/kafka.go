@@ -168,25 +168,28 @@ func listed(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// askKafka asks the bootstrap server for the REST address.
-func (d *endpoint) askKafka(ctx context.Context) (string, error) {
+// askKafka asks the bootstrap server for the REST address and the id of its cluster.
+func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err error) {
 	opts, err := d.kafkaOptions(d.bootstrap)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	c, err := kgo.NewClient(opts...)
 	if err != nil {
-		return "", fmt.Errorf("read the REST URL from %s: %w", d.bootstrap, err)
+		return "", "", fmt.Errorf("read the REST URL from %s: %w", d.bootstrap, err)
 	}
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	meta, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c)
+	meta, err := askBrokers(ctx, c)
 	if err != nil {
-		return "", d.unanswered(err)
+		return "", "", d.unanswered(err)
 	}
 	if len(meta.Brokers) == 0 {
-		return "", fmt.Errorf("read the REST URL from %s: the response lists no brokers", d.bootstrap)
+		return "", "", fmt.Errorf("read the REST URL from %s: the response lists no brokers", d.bootstrap)
+	}
+	if err := d.checkCluster(text(meta.ClusterID)); err != nil {
+		return "", "", err
 	}
 	ask := kmsg.NewPtrDescribeConfigsRequest()
 	resource := kmsg.NewDescribeConfigsRequestResource()
@@ -195,20 +198,20 @@ func (d *endpoint) askKafka(ctx context.Context) (string, error) {
 	ask.Resources = append(ask.Resources, resource)
 	answer, err := ask.RequestWith(ctx, c)
 	if err != nil {
-		return "", d.unanswered(err)
+		return "", "", d.unanswered(err)
 	}
 	for _, r := range answer.Resources {
 		if code := kafka.ErrorCode(r.ErrorCode); code != kafka.None {
-			return "", fmt.Errorf("read the REST URL from %s: %w. The user needs DESCRIBE_CONFIGS on the cluster. You can also set --url",
+			return "", "", fmt.Errorf("read the REST URL from %s: %w. The user needs DESCRIBE_CONFIGS on the cluster. You can also set --url",
 				d.bootstrap, code)
 		}
 		for _, entry := range r.Configs {
 			if entry.Name == advertisedKey && entry.Value != nil && *entry.Value != "" {
-				return *entry.Value, nil
+				return *entry.Value, text(meta.ClusterID), nil
 			}
 		}
 	}
-	return "", fmt.Errorf("the cluster at %s does not report a REST URL. It is not a hawser cluster, or its HTTP port is off. Set --url", d.bootstrap)
+	return "", "", fmt.Errorf("the cluster at %s does not report a REST URL. It is not a hawser cluster, or its HTTP port is off. Set --url", d.bootstrap)
 }
 
 // unanswered explains why a Kafka listener did not respond.
@@ -237,10 +240,10 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 	if err := a.endpoint.readCommandConfig(); err != nil {
 		return nil, err
 	}
-	bootstrap := a.endpoint.bootstrap
+	bootstrap, cluster := a.endpoint.bootstrap, ""
 	if bootstrap == "" {
 		var err error
-		if bootstrap, err = a.brokersByREST(ctx); err != nil {
+		if bootstrap, cluster, err = a.brokersByREST(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -258,38 +261,55 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 		c.Close()
 		return nil, (&endpoint{bootstrap: bootstrap}).unanswered(err)
 	}
-	if err := a.endpoint.checkCluster(ask, c); err != nil {
+	if err := a.endpoint.checkKafka(ask, c, bootstrap, cluster); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// checkCluster compares the id of a cluster with --cluster. Unlike REST requests, Kafka requests do not name the cluster.
-func (d *endpoint) checkCluster(ctx context.Context, c *kgo.Client) error {
-	if d.cluster == "" {
+// checkKafka checks that a client has reached the intended cluster, because Kafka requests do not name it. reported is the id of the
+// cluster whose REST API has reported the addresses in bootstrap, if any.
+func (d *endpoint) checkKafka(ctx context.Context, c *kgo.Client, bootstrap, reported string) error {
+	if d.cluster == "" && reported == "" {
 		return nil
 	}
-	ask := kmsg.NewPtrMetadataRequest()
-	ask.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
-	meta, err := ask.RequestWith(ctx, c)
+	meta, err := askBrokers(ctx, c)
 	if err != nil {
 		return fmt.Errorf("read the cluster id: %w", err)
 	}
-	if id := text(meta.ClusterID); id != d.cluster {
+	reached := text(meta.ClusterID)
+	if reported != "" && reached != reported {
+		return fmt.Errorf("cluster %s reports the Kafka address %s, but cluster %s answers there. Set advertised.listeners of the broker to an "+
+			"address that you can reach", reported, bootstrap, reached)
+	}
+	return d.checkCluster(reached)
+}
+
+// checkCluster compares the id of a cluster with --cluster.
+func (d *endpoint) checkCluster(id string) error {
+	if d.cluster != "" && id != d.cluster {
 		return fmt.Errorf("the id of this cluster is %q, but --cluster is %q. Use this id, or the address of the other cluster", id, d.cluster)
 	}
 	return nil
 }
 
-func (a *app) brokersByREST(ctx context.Context) (string, error) {
+// askBrokers requests metadata without topics.
+func askBrokers(ctx context.Context, c *kgo.Client) (*kmsg.MetadataResponse, error) {
+	ask := kmsg.NewPtrMetadataRequest()
+	ask.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
+	return ask.RequestWith(ctx, c)
+}
+
+// brokersByREST returns the Kafka addresses and the id of the cluster.
+func (a *app) brokersByREST(ctx context.Context) (bootstrap, cluster string, err error) {
 	c, err := a.client(ctx)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	brokers, err := c.Brokers(ctx)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	var addresses []string
 	for _, b := range brokers {
@@ -298,7 +318,8 @@ func (a *app) brokersByREST(ctx context.Context) (string, error) {
 		}
 	}
 	if len(addresses) == 0 {
-		return "", errors.New("the cluster reports no Kafka address. Set one with --bootstrap-server")
+		return "", "", errors.New("the cluster reports no Kafka address. Set one with --bootstrap-server")
 	}
-	return strings.Join(addresses, ","), nil
+	cluster, err = c.ClusterID(ctx)
+	return strings.Join(addresses, ","), cluster, err
 }

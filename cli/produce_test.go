@@ -101,6 +101,33 @@ func TestProduceAndConsumeCheckTheClusterID(t *testing.T) {
 	}
 }
 
+// A broker on another machine reports 127.0.0.1 by default, and the broker of this machine answers there.
+func TestAReportedAddressMustLeadToTheSameCluster(t *testing.T) {
+	local, url := aBroker(t, "")
+	far := func(advertise string) *broker.Broker {
+		b, err := broker.Start(t.Context(), broker.Config{Dir: t.TempDir(), Kafka: "127.0.0.1:0", HTTP: "127.0.0.1:0", Advertise: advertise,
+			NodeID: 1, ClusterID: "far", Settings: map[string]string{"hawser.http.advertised": url}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = b.Close(context.Background()) })
+		return b
+	}
+	farURL := "http://" + far(local.KafkaAddress()).HTTPAddress()
+	for _, args := range [][]string{
+		{"produce", "t", "--url", farURL},
+		{"consume", "t", "--exit-at-end", "--url", farURL},
+		{"topic", "delete", "t", "--force", "--bootstrap-server", far("").KafkaAddress()},
+	} {
+		if r := piped(t, t.Context(), strings.NewReader("wrong\n"), args...); r.code != 1 || !strings.Contains(r.err, "but cluster this-one answers there") {
+			t.Errorf("%v: %+v", args, r)
+		}
+	}
+	if got := ok(t, url, "consume", "t", "--exit-at-end"); got != "" {
+		t.Errorf("the topic has %q", got)
+	}
+}
+
 // forwardUntilProduce passes requests to a broker, and closes the connection at the first Produce request.
 func forwardUntilProduce(from net.Conn, address string) {
 	defer from.Close()
