@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/manifest"
@@ -15,6 +17,9 @@ func (a *app) export() *cobra.Command {
 		Example: "  hawser export > cluster.yaml",
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if a.format == "json" {
+			return errors.New("'hawser export' writes only YAML. Leave out -o json")
+		}
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err
