@@ -29,7 +29,7 @@ func (s StopPoint) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON unpacks the marks.
 func (s *StopPoint) UnmarshalJSON(data []byte) error {
 	var packed storedStop
-	if err := json.Unmarshal(data, &packed); err != nil {
+	if err := unmarshal(data, &packed); err != nil {
 		return err
 	}
 	marks, err := unpackMarks(packed.LastBatches)

@@ -65,6 +65,7 @@ func TestNewerFormatsAreRefusedWithWords(t *testing.T) {
 		"newer in link": {"/hawser/1/link/" + kafka.NewTopicID().String(), `{"v":1,"r":{"warp":9}}`, `this version does not know field "warp"`},
 		"newer in user": {"/hawser/1/scram/1/bob", `{"v":1,"r":{"warp":9}}`, `this version does not know field "warp"`},
 		"newer in self": {"/hawser/1/cluster/self", `{"v":1,"r":{"warp":9}}`, `this version does not know field "warp"`},
+		"newer in stop": {"/hawser/1/partitions/" + kafka.NewTopicID().String(), `{"v":1,"r":{"list":[{"stop":{"warp":9}}]}}`, `this version does not know field "warp"`},
 		"no record":     {"/hawser/1/topic/" + kafka.NewTopicID().String(), `hello`, "not a record"},
 		"bad id":        {"/hawser/1/topic/x", `{"v":1,"r":{}}`, `topic id "x" is not valid`},
 	} {
