@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store"
 )
 
 // ErrDamaged means that the log of a partition lacks synced bytes, or that they have changed. A mirror partition can then be copied
@@ -125,4 +126,13 @@ func (o *Owner) SalvageInto(ctx context.Context, id kafka.PartitionID, copied ka
 		return batches, fmt.Errorf("salvage partition %s: %w", p.name, err)
 	}
 	return batches, nil
+}
+
+// howToRepair tells an operator what to do about a corrupt log.
+func (p *Partition) howToRepair(dir store.Dir) string {
+	if _, inBucket := dir.(store.Distant); inBucket {
+		return "Restore the damaged objects of the bucket from a copy and restart the broker with an empty data directory, or delete the topic"
+	}
+	return fmt.Sprintf("Restore the directory data/%s from a copy and restart the broker, or replace it with an empty directory and restart to "+
+		"continue without its records", p.at)
 }

@@ -136,9 +136,7 @@ func (p *Partition) open() error {
 	if err != nil {
 		p.lacked.Store(store.Lacks(err))
 		if errors.Is(err, commitlog.ErrCorrupt) {
-			err = fmt.Errorf("%w. Restore the directory data/%s from a copy and restart the broker, or replace it with an empty directory "+
-				"and restart to continue without its records", err, p.at)
-			return damagedError{p.storageError("open the log", err)}
+			return damagedError{p.storageError("open the log", fmt.Errorf("%w. %s", err, p.howToRepair(dir)))}
 		}
 		return p.storageError("open the log", err)
 	}
