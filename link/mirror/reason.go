@@ -80,7 +80,7 @@ var reasons = []Explained{
 	{UnsupportedMirrorState, "The mirror topic is in a state that this version of hawser does not support.", "Run the newer version of hawser that stored this state."},
 	{Authentication, "The source cluster rejected the credentials of the link.",
 		"Change sasl.jaas.config (or the client certificate) on the link, or correct the user on the source cluster."},
-	{Authorization, "The link's principal needs READ and DESCRIBE_CONFIGS on the source topic, or READ on the consumer group.",
+	{Authorization, "The link's principal needs READ and DESCRIBE_CONFIGS on the source topic, or DESCRIBE on the consumer group.",
 		"Grant the permission on the source cluster. Mirroring then continues automatically. If the mirror topic is FAILED, resume it."},
 	{TLSError, "The TLS handshake with the source failed.", "Change ssl.truststore.certificates, the client certificate or the port in the link " +
 		"configs."},
