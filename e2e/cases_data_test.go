@@ -329,7 +329,8 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	last := written()
 	window := time.Duration(envInt("HAWSER_IDLE_SECONDS", 4)) * time.Second
 	var cpu float64
-	eventually.Within(t, 60*time.Second, "nothing is written for a while", func() (bool, string) {
+	// In a long run, etcd compacts its history after 5 and 10 minutes.
+	eventually.Within(t, time.Minute+3*window, "nothing is written for a while", func() (bool, string) {
 		if now := written(); now != last || quiet == 0 {
 			last, quiet, cpu = now, 0, cpuSeconds(t, h.Pid)
 		}
