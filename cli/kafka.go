@@ -286,10 +286,10 @@ func (d *endpoint) checkKafka(ctx context.Context, c *kgo.Client, bootstrap, rep
 	return d.checkCluster(reached)
 }
 
-// checkCluster compares the id of a cluster with --cluster.
+// checkCluster compares the id of a cluster with --cluster. Its error has the same words as that of the REST API.
 func (d *endpoint) checkCluster(id string) error {
 	if d.cluster != "" && id != d.cluster {
-		return fmt.Errorf("the id of this cluster is %q, but --cluster is %q. Use this id, or the address of the other cluster", id, d.cluster)
+		return fmt.Errorf("Cluster %s cannot be found. The id of this cluster is %s. Use this id, or the address of the other cluster.", d.cluster, id)
 	}
 	return nil
 }
