@@ -33,11 +33,12 @@ async function member(groupId) {
   await consumer.run({
     autoCommit: false,
     eachBatch: async ({ batch, resolveOffset, heartbeat }) => {
+      // The commit comes first. The test stops a member when it has seen all records, and kafkajs then gives up a commit that it must retry.
+      await consumer.commitOffsets([{ topic, partition: batch.partition, offset: String(BigInt(batch.lastOffset()) + 1n) }])
       for (const m of batch.messages) {
         console.log(`got ${batch.partition} ${m.offset} ${m.key} ${m.value}`)
         resolveOffset(m.offset)
       }
-      await consumer.commitOffsets([{ topic, partition: batch.partition, offset: String(BigInt(batch.lastOffset()) + 1n) }])
       await heartbeat()
     }
   })
