@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -40,7 +41,9 @@ func (r *rider) restless(ctx context.Context, t *testing.T, slowest *atomic.Int6
 // TestReverse100TopicsAtOnce reverses 100 topics with one command while producers keep restarting. Read-only topics refuse them
 // immediately, and no accepted record is lost.
 func TestReverse100TopicsAtOnce(t *testing.T) {
-	t.Parallel()
+	if os.Getenv("HAWSER_E2E_STORE") != "cluster" { // the producers, six brokers and their stores use two CPUs fully
+		t.Parallel()
+	}
 	const n = 100
 	w := startTwins(t)
 	var topics []string
