@@ -498,6 +498,8 @@ func handedOver(t *testing.T) (a, b *site) {
 			return peer.HandOverRequest{RoleChange: plan.RoleChangeID(mirror, 1), Topic: topic, Ends: []kafka.Offset{end, 8}}.Encode()
 		})
 	}
+	// A refused producer shows only that one partition is frozen.
+	eventually.True(t, "all partitions are frozen", func() bool { return kafka.CodeOf(hand(7)) != kafka.ReassignmentInProgress })
 	if err := hand(7); kafka.CodeOf(err) != kafka.InvalidRequest {
 		t.Errorf("R1: handed over at other ends than were frozen: %v", err)
 	}
