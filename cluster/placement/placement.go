@@ -110,6 +110,10 @@ func New(brokers []Broker, now []Partition, topic kafka.TopicID, count int32) []
 
 // Evacuate moves the partitions whose leader is not alive or is leaving, and no others. It returns nil if no broker may lead.
 func Evacuate(brokers []Broker, now []Partition) []Move {
+	// The controller asks after each change of the metadata, and usually nothing has to move.
+	if empty := newLoad(brokers, nil); !slices.ContainsFunc(now, func(p Partition) bool { return !empty.mayLead(p.Leader) }) {
+		return nil
+	}
 	l := newLoad(brokers, now)
 	if len(l.brokers) == 0 {
 		return nil
