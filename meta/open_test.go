@@ -297,9 +297,6 @@ func TestHistoryIsReclaimed(t *testing.T) {
 
 // etcd takes a snapshot after 10,000 writes, and then deletes the oldest files of its log. Every broker gets there sooner or later.
 func TestOpenAfterTheLogWasShortened(t *testing.T) {
-	if os.Getenv("HAWSER_LONG") == "" {
-		t.Skip("it writes 100 MB. Set HAWSER_LONG to run it")
-	}
 	t.Parallel()
 	cfg := meta.Config{Dir: t.TempDir(), UnsafeNoFsync: true}
 	m := metatest.Open(t, cfg)
