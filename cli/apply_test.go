@@ -143,3 +143,9 @@ func TestWrongManifests(t *testing.T) {
 		t.Errorf("a wrong manifest made a topic:\n%s", got)
 	}
 }
+
+func TestExportRefusesJSON(t *testing.T) {
+	if r := hawser(t, resttest.New(t).Serve(t), "export", "-o", "json"); r.code != 1 || r.out != "" || !strings.Contains(r.err, "only YAML") {
+		t.Errorf("%+v", r)
+	}
+}
