@@ -86,8 +86,8 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 		return nil, err
 	}
 	if reached != cluster {
-		return nil, fmt.Errorf("cluster %s at %s reports the REST URL %s, but cluster %s answers there. Set --url, or give the broker an address "+
-			"that you can reach with --http or %s", cluster, d.bootstrap, address, reached, advertisedKey)
+		return nil, fmt.Errorf("cluster %s at %s reports the REST URL %s, but cluster %s answers there. Use --url instead, or give the broker "+
+			"an address that you can reach with --http or %s", cluster, d.bootstrap, address, reached, advertisedKey)
 	}
 	return c, nil
 }

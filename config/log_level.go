@@ -41,8 +41,8 @@ func LogLevelName(level slog.Level) string {
 func brokerLoggingKeys() []Key {
 	return []Key{
 		{Name: "hawser.audit.log", Type: String, Unset: true, Fixed: true,
-			Doc: "File that logs each change of links, topics, configs, ACLs and users as a line of JSON. Unset: audit.log in the data directory. Empty: no audit " +
-				"log."},
+			Doc: "File that logs each change of links, mirror topics, topics, configs, ACLs and users as a line of JSON. Unset: audit.log in the data " +
+				"directory. Empty: no audit log."},
 		Key{Name: "hawser.audit.log.max.bytes", Type: Long, Default: "104857600", Fixed: true,
 			Doc: "Maximum size in bytes of the audit log. A full file is renamed to audit.log.1, the one before to audit.log.2, and so on. 0: the file " +
 				"grows without a limit."}.with(atLeast(0)),
