@@ -30,6 +30,8 @@ type Image struct {
 
 	// revs has the modification revision of every record, by type and id.
 	revs map[string]map[string]int64
+	// decoded has what the next version of a record in Partitions can reuse.
+	decoded map[kafka.TopicID]decodedEntries
 }
 
 // TopicByName returns the topic with this name, or nil.
@@ -67,6 +69,7 @@ func emptyImage() *Image {
 		Scrams:     map[ScramKey]*Scram{},
 		Quotas:     map[QuotaEntity]*Quota{},
 		revs:       map[string]map[string]int64{},
+		decoded:    map[kafka.TopicID]decodedEntries{},
 	}
 }
 

@@ -140,7 +140,7 @@ func newSchema(s *sealer) schema {
 		},
 		kindTopic:      mapped(func(i *Image) *map[kafka.TopicID]*Topic { return &i.Topics }, kafka.ParseTopicID, decode[Topic]),
 		kindTopicName:  mapped(func(i *Image) *map[string]kafka.TopicID { return &i.TopicIDs }, sameText, decodeValue[kafka.TopicID]),
-		kindPartitions: mapped(func(i *Image) *map[kafka.TopicID]*Partitions { return &i.Partitions }, kafka.ParseTopicID, decode[Partitions]),
+		kindPartitions: partitionsKind(),
 		kindLink:       mapped(func(i *Image) *map[kafka.TopicID]*Link { return &i.Links }, kafka.ParseTopicID, s.openLink),
 		kindLinkName:   mapped(func(i *Image) *map[string]kafka.TopicID { return &i.LinkIDs }, sameText, decodeValue[kafka.TopicID]),
 		kindMirror:     mapped(func(i *Image) *map[kafka.TopicID]*Mirror { return &i.Mirrors }, kafka.ParseTopicID, decode[Mirror]),
