@@ -13,7 +13,7 @@ import (
 
 const (
 	topicsPerWrite   = 60
-	concurrentWrites = 8
+	concurrentWrites = 5
 )
 
 // UpdatePartitions is Update for any number of partition states. It uses several transactions, and each topic changes atomically. It
@@ -27,9 +27,39 @@ func (m *Meta) UpdatePartitions(ctx context.Context, topics []kafka.TopicID, dec
 	todo := slices.Clone(topics)
 	slices.SortFunc(todo, func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
 	todo = slices.Compact(todo)
+	if err := known(m.Image(), todo); err != nil {
+		return err
+	}
+	// In a failover, all leaders of a topic write its record. Each begins with other topics, so that they have fewer conflicts.
+	members, _ := m.MembersAt()
+	if rank := slices.IndexFunc(members, func(b Member) bool { return b.NodeID == m.cfg.Process.NodeID }); rank > 0 {
+		first := len(todo) * rank / len(members)
+		todo = slices.Concat(todo[first:], todo[:first])
+	}
+	for some := range slices.Chunk(todo, concurrentWrites*topicsPerWrite) {
+		if err := m.updatePartitions(ctx, some, decide); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// known returns an error if a topic has no partition states.
+func known(img *Image, topics []kafka.TopicID) error {
+	for _, id := range topics {
+		if img.Partitions[id] == nil {
+			return fmt.Errorf("change partition states: topic %s has none: %w", id, kafka.Errorf(kafka.UnknownTopicID, "Topic id %s is unknown.", id))
+		}
+	}
+	return nil
+}
+
+// updatePartitions changes topics whose transactions are sent together.
+func (m *Meta) updatePartitions(ctx context.Context, todo []kafka.TopicID, decide func(*Partitions) (*Partitions, error)) error {
 	lane := lane{m: m}
 	defer lane.leave()
-	for attempt := range maxAttempts {
+	attempts := m.attempts()
+	for attempt := range attempts {
 		if err := lane.enter(ctx, attempt); err != nil {
 			return err
 		}
@@ -42,7 +72,7 @@ func (m *Meta) UpdatePartitions(ctx context.Context, topics []kafka.TopicID, dec
 			return err
 		}
 	}
-	return fmt.Errorf("change partition states of %d topics: gave up after %d attempts: %w", len(todo), maxAttempts, ErrConflict)
+	return fmt.Errorf("change partition states of %d topics: gave up after %d attempts: %w", len(todo), attempts, ErrConflict)
 }
 
 // partitionsWrite is one transaction over the states of some topics.
@@ -53,14 +83,12 @@ type partitionsWrite struct {
 
 func (m *Meta) planPartitions(img *Image, topics []kafka.TopicID,
 	decide func(*Partitions) (*Partitions, error)) ([]*partitionsWrite, error) {
+	if err := known(img, topics); err != nil {
+		return nil, err
+	}
 	var all []*partitionsWrite
 	for _, id := range topics {
-		now := img.Partitions[id]
-		if now == nil {
-			return nil, fmt.Errorf("change partition states: topic %s has none: %w",
-				id, kafka.Errorf(kafka.UnknownTopicID, "Topic id %s is unknown.", id))
-		}
-		next, err := decide(now.clone())
+		next, err := decide(img.Partitions[id].clone())
 		if err != nil {
 			return nil, err
 		}

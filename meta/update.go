@@ -20,7 +20,7 @@ const (
 // Update changes records. decide gets the newest image and returns the changes,
 // all or none of which are written, and only if no record of the image that they replace
 // has changed meanwhile (nor been made, where they create); else decide is called
-// again with a newer image, ten times at most: then ErrConflict. An error of decide ends it and is returned as it is. No
+// again with a newer image, ten times at most and once more for each other broker: then ErrConflict. An error of decide ends it and is returned as it is. No
 // changes: nothing is written. When Update returns nil, Image has the changes.
 // A topic's or link's name is taken at most once: a second PutTopic with the name of another id
 // makes decide run again. More than 60 changes are refused: 128 operations are etcd's limit.
@@ -56,7 +56,8 @@ func (m *Meta) write(ctx context.Context, plan func(*Image) (*write, error)) err
 	var unsure []*write // whose answers were lost: they may have been made
 	lane := lane{m: m}
 	defer lane.leave()
-	for attempt := range maxAttempts {
+	attempts := m.attempts()
+	for attempt := range attempts {
 		if err := lane.enter(ctx, attempt); err != nil {
 			return err
 		}
@@ -93,7 +94,13 @@ func (m *Meta) write(ctx context.Context, plan func(*Image) (*write, error)) err
 			}
 		}
 	}
-	return fmt.Errorf("change metadata: gave up after %d attempts: %w", maxAttempts, last)
+	return fmt.Errorf("change metadata: gave up after %d attempts: %w", attempts, last)
+}
+
+// attempts is how often a write is tried. If all brokers change a record at the same time, only one of them succeeds in each attempt.
+func (m *Meta) attempts() int {
+	members, _ := m.MembersAt()
+	return maxAttempts + max(len(members)-1, 0)
 }
 
 // lane runs writers one at a time after a conflict. While the current one keeps getting conflicts, new writers wait too.
