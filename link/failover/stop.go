@@ -8,8 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
@@ -38,9 +36,6 @@ type Stops struct {
 	Name   string        // the link's
 	ID     kafka.TopicID // the link's
 }
-
-// clampsAtOnce is how many topics' group offsets are lowered at once: they share syncs.
-const clampsAtOnce = 64
 
 // Finish makes STOPPING topics writable, all of them together. Fetching ends, group offsets are lowered, the partitions store their stop
 // points and open, and STOPPED is stored. After a restart the same call finishes what was begun: each part may run twice.
@@ -87,10 +82,12 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 		s.failed(done, "store that the mirrors are stopped", err)
 		return
 	}
+	stopped := make(map[kafka.TopicID]bool, len(done))
 	for _, id := range done {
 		s.Link.Note(id, nil)
+		stopped[id] = true
 	}
-	s.Link.Report(slices.DeleteFunc(ready, func(m records.Mirror) bool { return !slices.Contains(done, m.Topic.ID) }), stops)
+	s.Link.Report(slices.DeleteFunc(ready, func(m records.Mirror) bool { return !stopped[m.Topic.ID] }), stops)
 	s.Broker.Logger.Info("mirrors stopped", "link", s.Name, "topics", len(done),
 		"clamp", clamped.Sub(begun), "fence", opened.Sub(clamped), "store", s.Broker.Now().Sub(opened))
 }
@@ -111,41 +108,30 @@ func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) (
 	states, err := leaders.States(ctx, s.Broker, leaders.Of(stopping...))
 	stopping = s.only(stopping, "read the end offsets", err, func(m records.Mirror) bool { return states.Complete(m.Topic) })
 	lasts = make(map[kafka.TopicID][]kafka.Offset, len(stopping))
-	ok := make([]bool, len(stopping))
 	img := s.Broker.Metadata.Image()
-	var g errgroup.Group
-	g.SetLimit(clampsAtOnce)
-	for i, m := range stopping {
+	var todo []*leaders.Clamping
+	for _, m := range stopping {
 		ends, last := Ends(img, m, states[m.Topic.ID])
 		lasts[m.Topic.ID] = last
 		for _, one := range OfflineOf(m, states) {
 			skipped = append(skipped, kafka.PartitionID{Topic: m.Topic.ID, Partition: one.Partition})
 		}
-		if ends == nil || plant.On("clamp-skipped") {
-			ok[i] = true
-			continue
-		}
-		g.Go(func() error {
-			lowered, err := leaders.Clamp(ctx, s.Broker, m, ends)
-			if err != nil {
-				s.failed([]kafka.TopicID{m.Topic.ID}, "clamp group offsets of topic "+m.Topic.Name, err)
-				return nil
-			}
-			if lowered > 0 {
-				s.Broker.Logger.Info("group offsets clamped to the end of a stopped mirror", "link", s.Name, "topic", m.Topic.Name, "offsets", lowered)
-			}
-			ok[i] = true
-			return nil
-		})
-	}
-	// The functions return no error: each failure concerns its own topic.
-	_ = g.Wait()
-	for i, m := range stopping {
-		if ok[i] {
-			ready = append(ready, m)
+		if ends != nil && !plant.On("clamp-skipped") {
+			todo = append(todo, &leaders.Clamping{Mirror: m, Ends: ends})
 		}
 	}
-	return ready, lasts, skipped
+	leaders.ClampAll(ctx, s.Broker, todo)
+	failed := map[kafka.TopicID]bool{}
+	for _, c := range todo {
+		switch topic := c.Mirror.Topic; {
+		case c.Err != nil:
+			failed[topic.ID] = true
+			s.failed([]kafka.TopicID{topic.ID}, "clamp group offsets of topic "+topic.Name, c.Err)
+		case c.Lowered > 0:
+			s.Broker.Logger.Info("group offsets clamped to the end of a stopped mirror", "link", s.Name, "topic", topic.Name, "offsets", c.Lowered)
+		}
+	}
+	return slices.DeleteFunc(stopping, func(m records.Mirror) bool { return failed[m.Topic.ID] }), lasts, skipped
 }
 
 // Ends are the offsets that each partition's group offsets are lowered to. They are nil if all partitions are open already: then a crash came

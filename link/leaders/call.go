@@ -134,7 +134,7 @@ func Serve[S Site](t Table, find func(link kafka.TopicID) (S, error), methods ..
 // Methods lists the calls of this package.
 func Methods() []Method[*records.Broker] {
 	return []Method[*records.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
-		informCall, clampCall, committedCall, commitCall, transactionsCall, abortCall}
+		informCall, clampCall, clampManyCall, committedCall, commitCall, transactionsCall, abortCall}
 }
 
 const (

@@ -79,26 +79,6 @@ func sum(counts []int, err error) (total int, _ error) {
 	return total, err
 }
 
-type clamp struct {
-	Topic  string
-	Stages stages
-	Ends   []kafka.Offset
-}
-
-var clampCall = onCoordinators("groups.clamp", kafka.ConsumerOffsetsTopic, func(ctx context.Context, b *records.Broker, in clamp) (int, error) {
-	leave, err := in.Stages.enter(b)
-	if err != nil {
-		return 0, err
-	}
-	defer leave()
-	return b.Groups.Clamp(ctx, in.Topic, in.Ends)
-})
-
-// Clamp lowers the committed offsets of all groups on a topic to these ends; see group.Coordinator.Clamp.
-func Clamp(ctx context.Context, b *records.Broker, m records.Mirror, ends []kafka.Offset) (lowered int, err error) {
-	return sum(clampCall.ask(ctx, b, clamp{m.Topic.Name, stages{m.Topic.ID: stageOf(m.Rec)}, ends}))
-}
-
 var committedCall = onCoordinators("groups.committed", kafka.ConsumerOffsetsTopic,
 	func(_ context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
 		return b.Groups.Committed(topic), nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
@@ -31,6 +32,11 @@ type fakeBroker struct {
 	during func()              // happens during a step
 	steps  int
 	lost   bool // its registration
+
+	mu       sync.Mutex // guards steps and requests
+	requests int        // from other brokers
+	unknown  string     // a call that its version does not have
+	broken   string     // a topic whose offsets it cannot lower
 }
 
 type fakePart struct{ records.MirrorPartition }
@@ -58,8 +64,15 @@ func (b *fakeBroker) Lock([]kafka.TopicID) func() { return func() {} }
 func (b *fakeBroker) Served(string) []int32       { return slices.Collect(maps.Keys(b.led)) }
 
 func (b *fakeBroker) Call(ctx context.Context, node int32, name string, link kafka.TopicID, in, out any) error {
+	other := b.all.brokers[node]
+	other.mu.Lock()
+	other.requests++
+	other.mu.Unlock()
+	if name == other.unknown {
+		return kafka.BrokerNotAvailable
+	}
 	table := Table{}
-	Serve(table, b.all.brokers[node].site, Methods()...)
+	Serve(table, other.site, Methods()...)
 	request, _ := json.Marshal(in) // the other side reports an empty text
 	result, err := table[name](ctx, link, request)
 	response, _ := json.Marshal(result)
@@ -74,25 +87,37 @@ func (b *fakeBroker) Mirror(id kafka.PartitionID) records.MirrorPartition {
 }
 
 func (b *fakeBroker) StopMirrors(context.Context, []kafka.TopicID, string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.steps++
 	b.during()
 	return nil
 }
 
-func (b *fakeBroker) Clamp(ctx context.Context, _ string, _ []kafka.Offset) (int, error) {
+func (b *fakeBroker) Clamp(ctx context.Context, topic string, _ []kafka.Offset) (int, error) {
+	if topic == b.broken {
+		return 0, kafka.KafkaStorageError
+	}
 	return 1, b.StopMirrors(ctx, nil, "")
 }
 
 // eachStep runs a test with a step on partitions, and with one on groups.
 func eachStep(t *testing.T, test func(t *testing.T, c *fakeCluster, step func() error)) {
 	t.Helper()
-	for _, name := range []string{"stop", "clamp"} {
+	for _, name := range []string{"stop", "clamp", "clamp together"} {
 		t.Run(name, func(t *testing.T) {
 			c := newFakeCluster()
 			b, _ := c.brokers[0].site(kafka.TopicID{})
 			test(t, c, func() error {
 				if name == "stop" {
 					return Stop(t.Context(), b, kafka.NewTopicID(), nil, c.mirror)
+				}
+				if name == "clamp together" {
+					one := &Clamping{Mirror: c.mirror, Ends: []kafka.Offset{1, 1}}
+					if !clampTogether(t.Context(), b, []*Clamping{one}) {
+						return kafka.LeaderNotAvailable // ClampAll would ask again, to get the error
+					}
+					return nil
 				}
 				_, err := Clamp(t.Context(), b, c.mirror, []kafka.Offset{1, 1})
 				return err
