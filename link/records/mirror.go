@@ -7,6 +7,9 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
@@ -46,29 +49,21 @@ func Mirrors(img *meta.Image, link kafka.TopicID) []Mirror {
 // BatchMax is how many records one metadata transaction may change.
 const BatchMax = 60
 
-// Update changes mirror records in transactions of at most BatchMax. change gets a copy and reports whether to store it. It runs again if
-// another change was quicker. Records that do not exist any more are skipped. Each new state is emitted as an event once.
+// batchesAtOnce is how many transactions of one Update are sent together. etcd then syncs them together, and brokers see them in fewer images.
+const batchesAtOnce = 8
+
+// Update changes mirror records in transactions of at most BatchMax. change gets a copy and reports whether to store it. It runs in one goroutine
+// at a time, and again if another change was quicker. Records that do not exist any more are skipped. Each new state is emitted as an event once.
+// After an error, any of the transactions may have been stored.
 func Update(ctx context.Context, metadata Metadata, events event.Sink, ids []kafka.TopicID,
 	change func(img *meta.Image, rec *meta.Mirror) bool) error {
-	for chunk := range slices.Chunk(ids, BatchMax) {
+	var deciding sync.Mutex
+	store := func(batch []kafka.TopicID) error {
 		var changed []event.Event
-		err := metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-			var changes []meta.Change
-			changed = changed[:0]
-			for _, id := range chunk {
-				old := img.Mirrors[id]
-				if old == nil {
-					continue
-				}
-				rec := *old
-				if !change(img, &rec) {
-					continue
-				}
-				changes = append(changes, meta.PutMirror(&rec))
-				if rec.State != old.State {
-					changed = append(changed, StateChanged(img, old, &rec))
-				}
-			}
+		err := metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+			deciding.Lock()
+			defer deciding.Unlock()
+			changes, changed = decide(img, batch, change)
 			return changes, nil
 		})
 		if err != nil {
@@ -77,8 +72,40 @@ func Update(ctx context.Context, metadata Metadata, events event.Sink, ids []kaf
 		for _, e := range changed {
 			events.Emit(e)
 		}
+		return nil
+	}
+	if len(ids) > 0 && len(ids) <= BatchMax {
+		return store(ids) // in this goroutine, which the simulator controls
+	}
+	for some := range slices.Chunk(ids, batchesAtOnce*BatchMax) {
+		var g errgroup.Group
+		for batch := range slices.Chunk(some, BatchMax) {
+			g.Go(func() error { return store(batch) })
+		}
+		if err := g.Wait(); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// decide returns the changes of one transaction, and the events to emit once it is stored.
+func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta.Mirror) bool) (changes []meta.Change, events []event.Event) {
+	for _, id := range ids {
+		old := img.Mirrors[id]
+		if old == nil {
+			continue
+		}
+		rec := *old
+		if !change(img, &rec) {
+			continue
+		}
+		changes = append(changes, meta.PutMirror(&rec))
+		if rec.State != old.State {
+			events = append(events, StateChanged(img, old, &rec))
+		}
+	}
+	return changes, events
 }
 
 // MayLackDeletions reports whether a mirror topic has the mark DELETIONS_MAY_BE_MISSING, also while it shows another error.
