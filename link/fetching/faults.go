@@ -184,22 +184,30 @@ func (f *Partitions) StoreLost(ctx context.Context) {
 		}
 		byTopic[id][tp.Partition] += n
 	}
-	err := f.broker.UpdateMirrors(ctx, slices.Collect(maps.Keys(byTopic)), func(img *meta.Image, rec *meta.Mirror) bool {
-		topic := img.Topics[rec.Topic]
-		if topic == nil {
-			return false
+	// One transaction at a time, so that an error does not count the records of the others twice.
+	for topics := range slices.Chunk(slices.Collect(maps.Keys(byTopic)), records.BatchMax) {
+		if err := f.broker.UpdateMirrors(ctx, topics, func(img *meta.Image, rec *meta.Mirror) bool {
+			return addLost(rec, img.Topics[rec.Topic], byTopic[rec.Topic])
+		}); err != nil {
+			f.findings.addLost(lost)
+			return
 		}
-		sum := make([]int64, topic.Partitions)
-		copy(sum, rec.Lost)
-		for p, n := range byTopic[rec.Topic] {
-			if int(p) < len(sum) {
-				sum[p] += n
-			}
-		}
-		rec.Lost = sum
-		return true
-	})
-	if err != nil {
-		f.findings.addLost(lost)
+		maps.DeleteFunc(lost, func(tp kafka.TopicPartition, _ int64) bool { return slices.Contains(topics, img.TopicIDs[tp.Topic]) })
 	}
+}
+
+// addLost adds lost records, by partition, to the record of a topic. It returns false if the topic was deleted.
+func addLost(rec *meta.Mirror, topic *meta.Topic, lost map[int32]int64) bool {
+	if topic == nil {
+		return false
+	}
+	sum := make([]int64, topic.Partitions)
+	copy(sum, rec.Lost)
+	for p, n := range lost {
+		if int(p) < len(sum) {
+			sum[p] += n
+		}
+	}
+	rec.Lost = sum
+	return true
 }
