@@ -40,6 +40,17 @@ type ReportAsked struct {
 	Topic kafka.TopicID `json:",omitzero"`
 }
 
+// mirrors lists the selected mirror topics of one link.
+func (a ReportAsked) mirrors(img *meta.Image, link kafka.TopicID) []records.Mirror {
+	if a.Topic.IsZero() {
+		return records.Mirrors(img, link)
+	}
+	if rec, topic := img.Mirrors[a.Topic], img.Topics[a.Topic]; rec != nil && topic != nil && rec.Link == link {
+		return []records.Mirror{records.NewMirror(rec, topic)}
+	}
+	return nil
+}
+
 var reportCall = leaders.Call[Reporter, ReportAsked, Report]{Name: "mirrors.report",
 	Here: func(_ context.Context, ls Reporter, asked ReportAsked) (Report, error) { return ls.report(asked), nil }}
 
@@ -53,10 +64,7 @@ func (ls Reporter) report(asked ReportAsked) Report {
 			continue
 		}
 		health := r.remote.Health()
-		for _, m := range records.Mirrors(img, id) {
-			if !asked.Topic.IsZero() && asked.Topic != m.Topic.ID {
-				continue
-			}
+		for _, m := range asked.mirrors(img, id) {
 			for p, one := range r.partViews(img, m, nil) {
 				if one.elsewhere {
 					continue

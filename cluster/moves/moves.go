@@ -84,6 +84,8 @@ type Mover struct {
 	spare map[kafka.PartitionID][]kafka.PartitionID
 	// unsure repeats a write of entries that has failed and may still take effect; nil for none.
 	unsure action
+	// idle says that the last step had no partition to open, close or move.
+	idle bool
 }
 
 // action is a part of a step.
@@ -103,6 +105,8 @@ const (
 	retryLast    = 5 * time.Second
 	// lookAgain is when the controller looks again for brokers that have not returned.
 	lookAgain = time.Second
+	// restMax bounds the pause after a step that found nothing to do.
+	restMax = 50 * time.Millisecond
 	// actionTime bounds the requests of one action.
 	actionTime = 2 * time.Minute
 )
@@ -135,7 +139,15 @@ func (m *Mover) Run(ctx context.Context) {
 	defer m.env.Metadata.Notify(wake)()
 	retry := retryFirst
 	for ctx.Err() == nil {
+		begun := time.Now()
 		later, err := m.step(ctx, true)
+		if m.idle {
+			// A step reads all partitions, and most changes of the metadata move none. At most a fifth of the time is spent on finding that out.
+			select {
+			case <-time.After(min(4*time.Since(begun), restMax)):
+			case <-ctx.Done():
+			}
+		}
 		wait := time.Duration(1<<63 - 1)
 		switch {
 		case err != nil:
@@ -203,7 +215,9 @@ func (m *Mover) step(ctx context.Context, serving bool) (later bool, err error) 
 	}
 	do := plan(&situation{self: m.env.View.Self(), life: m.env.Life, img: img, live: live,
 		open: func(id kafka.PartitionID) bool { return opened[id] }})
-	if len(do.returns)+len(do.takeovers)+len(do.adopts)+len(do.releases) > 0 {
+	moving := len(do.returns)+len(do.takeovers)+len(do.adopts)+len(do.releases) > 0
+	m.idle = !moving && len(do.claims)+len(do.opens) == 0
+	if moving {
 		defer m.env.Journal.Hurry()() // clients wait for several flushes in a row
 	}
 	errs := []error{m.giveUp(ctx, img, opened)}

@@ -124,13 +124,17 @@ func (f *Partitions) Limits() plan.Limits {
 
 // judge returns what the faults of this broker's partitions mean for the topic.
 func (f *Partitions) judge(m records.Mirror) plan.Judged {
+	return f.judgeOnly(m, func(fault plan.Fault) bool { return fault != plan.NoFault })
+}
+
+func (f *Partitions) judgeOnly(m records.Mirror, counts func(plan.Fault) bool) plan.Judged {
 	pool := f.current()
 	var list []plan.PartitionFault
 	for _, tp := range f.findings.faultyOf(m.Topic) {
 		if pool == nil {
 			break
 		}
-		if s := pool.Status(tp); s.Fault != plan.NoFault {
+		if s := pool.Status(tp); counts(s.Fault) {
 			list = append(list, PartitionFault(tp.Partition, s))
 		}
 	}
@@ -147,7 +151,8 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []records.Mirror) 
 		if !m.State.Fetches() {
 			continue
 		}
-		if j := f.judge(m); j.Judgement == plan.Fail {
+		// Without its source, every partition has a fault that cannot fail it. Describing all of them would slow the failover down.
+		if j := f.judgeOnly(m, plan.CanFail); j.Judgement == plan.Fail {
 			failed[m.Topic.ID] = j.Problem
 		}
 	}

@@ -17,8 +17,8 @@ import (
 
 // followed is the metadata that fetching has followed.
 type followed struct {
-	away   map[kafka.PartitionID]bool // mirror partitions that were not open here at the last Assign, which alone uses it
-	leaves chan struct{}              // room for one: left has entries
+	away   map[kafka.TopicID][]bool // which mirror partitions were not open here at the last Assign, which alone uses it
+	leaves chan struct{}            // room for one: left has entries
 
 	mu       sync.Mutex // guards the fields below
 	revision int64
@@ -31,19 +31,27 @@ func (f *Partitions) noteMoves(img *meta.Image, mirrors []records.Mirror) {
 	if f.broker.Cluster == nil {
 		return
 	}
-	away := map[kafka.PartitionID]bool{}
+	away := make(map[kafka.TopicID][]bool, len(f.followed.away))
 	for _, m := range mirrors {
-		for p := int32(0); m.State.Live() && p < m.Topic.Partitions; p++ {
-			switch id := (kafka.PartitionID{Topic: m.Topic.ID, Partition: p}); {
-			case f.broker.Partitions.Mirror(id) == nil:
-				away[id] = true
-			case f.followed.away[id]:
+		if !m.State.Live() {
+			continue
+		}
+		was, is := f.followed.away[m.Topic.ID], make([]bool, m.Topic.Partitions)
+		for p := range m.Topic.Partitions {
+			is[p] = f.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p}) == nil
+			if !is[p] && int(p) < len(was) && was[p] {
 				f.ends.remove(kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}) // its log may have been truncated meanwhile
 				f.recallPartition(img, m, p)
 			}
 		}
+		away[m.Topic.ID] = is
 	}
 	f.followed.away = away
+}
+
+func (w *followed) isAway(id kafka.PartitionID) bool {
+	away := w.away[id.Topic]
+	return int(id.Partition) < len(away) && away[id.Partition]
 }
 
 func (w *followed) reach(revision int64) {
@@ -130,7 +138,7 @@ func (f *Partitions) passOn(img *meta.Image, pool Pool, before map[kafka.TopicPa
 	}
 	for tp, a := range before {
 		id := kafka.PartitionID{Topic: img.TopicIDs[tp.Topic], Partition: tp.Partition}
-		if !f.followed.away[id] {
+		if !f.followed.isAway(id) {
 			continue
 		}
 		if e, is := f.entryOf(pool, id, tp, a); is {

@@ -77,6 +77,9 @@ func ruleOf(f Fault) faultRule {
 	return faultRule{noLimit, codeInternal}
 }
 
+// CanFail reports whether a mirror topic fails if the fault lasts.
+func CanFail(f Fault) bool { return ruleOf(f).patience != noLimit }
+
 // CodeOf returns the error code of a fault.
 func CodeOf(f Fault) string { return ruleOf(f).code }
 
