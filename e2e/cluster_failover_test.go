@@ -49,14 +49,29 @@ func TestCluster_FailsOverManyPartitions(t *testing.T) {
 		ends.Each(func(end kadm.ListedOffset) { mirrored += int(max(end.Offset, 0)) })
 		return mirrored == len(topics)*partitions, mirrored
 	})
+	consumed := topics[:min(len(topics), 20)] // each by a group with its name, which is ahead of the mirror
+	for _, topic := range consumed {
+		var ahead kadm.Offsets
+		ahead.AddOffset(topic, 0, 5, -1)
+		fatal(t, admin.CommitAllOffsets(testContext(t), topic, ahead))
+	}
 	source.Kill()
 	begun := time.Now()
 	h.Command("l", "failover", topics...)
 	t.Logf("the command took %v", time.Since(begun))
-	h.WaitStatus("l", slices.Max(topics), "STOPPED", 2*time.Minute) // it is stored last
+	// Listing all topics is slow, so it begins when the last one is stopped.
+	h.WaitStatus("l", slices.Max(topics), "STOPPED", 2*time.Minute)
+	eventually.Within(t, time.Minute, "all topics are STOPPED", func() (bool, int) {
+		stopped, _ := h.Must("GET", h.path("/links/l/mirrors?mirror_status=STOPPED"), nil)["data"].([]any)
+		return len(stopped) == len(topics), len(stopped)
+	})
 	t.Logf("%d partitions are writable after %v", len(topics)*partitions, time.Since(begun))
-	for _, topic := range topics {
-		h.WaitStatus("l", topic, "STOPPED", time.Minute)
-	}
 	writeAll(c.all.Kafka, 1)
+	for _, topic := range consumed {
+		committed, err := admin.FetchOffsets(testContext(t), topic)
+		fatal(t, err)
+		if got, _ := committed.Lookup(topic, 0); got.At != 1 {
+			t.Errorf("group %s is at offset %d, want 1, where mirroring stopped", topic, got.At)
+		}
+	}
 }
