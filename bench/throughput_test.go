@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -50,6 +48,7 @@ func TestThroughput(t *testing.T) {
 		run  func(*testing.T) result
 	}{
 		{"disk, write and fdatasync", func(t *testing.T) result { return diskRun(t, size) }},
+		{"disk, synced in steps", func(t *testing.T) result { return diskInStepsRun(t, size) }},
 		{"plain consumer (kgo)", func(t *testing.T) result { return consumerRun(t, source, records) }},
 		{"hawser", func(t *testing.T) result { return hawserRun(t, source, bulk) }},
 		{"hawser without sync", func(t *testing.T) result { return hawserRun(t, source, bulk, unsynced) }},
@@ -59,7 +58,7 @@ func TestThroughput(t *testing.T) {
 			return mirrorMakerRun(t, source, destination, bulk, map[string]*string{"flush.messages": &one})
 		}},
 	}
-	ways[2].run(t) // the source's pages and the binary's are in memory from here on
+	hawserRun(t, source, bulk) // the source's pages and the binary's are in memory from here on
 	fmt.Printf("%d runs of %.0f MB in %d partitions, records of %d bytes, load average %.1f\n", runs, float64(size)/1e6, bulkPartitions, recordBytes, load())
 	results := make([][]result, len(ways))
 	for run := range runs {
@@ -75,9 +74,10 @@ func TestThroughput(t *testing.T) {
 		medians[i] = medianOf(results[i])
 		fmt.Printf("median %-32s %s\n", way.name, medians[i])
 	}
-	disk, plain, ours := medians[0], medians[1], medians[2]
-	fmt.Printf("hawser: %.0f %% of the disk, %.0f %% of the plain consumer, %.0f MB per core-second\n", 100*ours.mbs/disk.mbs, 100*ours.mbs/plain.mbs, 1000/ours.cpu)
-	for i := 4; i < len(ways); i++ {
+	disk, plain, ours := max(medians[0].mbs, medians[1].mbs), medians[2], medians[3]
+	fmt.Printf("the disk: %.0f %% of the plain consumer\n", 100*disk/plain.mbs)
+	fmt.Printf("hawser: %.0f %% of the disk, %.0f %% of the plain consumer, %.0f MB per core-second\n", 100*ours.mbs/disk, 100*ours.mbs/plain.mbs, 1000/ours.cpu)
+	for i := 5; i < len(ways); i++ {
 		theirs := medians[i]
 		fmt.Printf("hawser beside %s: %.1f times the rate, 1/%.1f of the CPU seconds per GB, 1/%.1f of the memory\n",
 			ways[i].name, ours.mbs/theirs.mbs, theirs.cpu/ours.cpu, (theirs.peak+theirs.broker)/ours.peak)
@@ -202,46 +202,6 @@ func produceAll(t *testing.T, c *kgo.Client, n int64, record func(i int64) *kgo.
 		t.Fatalf("produce %d records: %v", n, err)
 	default:
 	}
-}
-
-// syncDisk lets no way pay for the writes of the one before.
-func syncDisk(t *testing.T) {
-	t.Helper()
-	dir, err := os.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dir.Close()
-	if err := unix.Syncfs(int(dir.Fd())); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// diskRun writes as many bytes one after the other and syncs them once.
-func diskRun(t *testing.T, size int64) result {
-	t.Helper()
-	chunk := make([]byte, 1<<20)
-	random := rand.New(rand.NewPCG(3, 4))
-	for i := range chunk {
-		chunk[i] = byte(random.Uint32())
-	}
-	path := filepath.Join(t.TempDir(), "disk")
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.Remove(path)
-	defer f.Close()
-	w := startWatch(t, nil, os.Getpid())
-	for n := int64(0); n < size; n += int64(len(chunk)) {
-		if _, err := f.Write(chunk); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := unix.Fdatasync(int(f.Fd())); err != nil {
-		t.Fatal(err)
-	}
-	return w.stop(t, size/recordBytes)
 }
 
 // consumerRun reads the topic to its end and drops what it reads.
