@@ -49,6 +49,8 @@ type group struct {
 	// pending holds the offsets that open transactions have committed.
 	pending map[kafka.ProducerID]map[kafka.TopicPartition]commit
 	epochs  map[kafka.ProducerID]int16 // of the producers in pending
+	// clamped has the end of the log after Clamp has lowered offsets of a topic, until that is known to be durable.
+	clamped map[string]kafka.Offset
 
 	timer *time.Timer
 	armed time.Time // when the timer fires; zero if it does not

@@ -67,6 +67,26 @@ func TestClampedOffsetsSurviveARestart(t *testing.T) {
 	b.wantOffset(t, "high", tp("t", 1), 95)
 }
 
+// A failover repeats Clamp after a timeout. It must not open the partitions while a crash could bring the higher offset back.
+func TestARepeatedClampWaitsForTheSyncOfTheFirst(t *testing.T) {
+	b := newBroker(t, "t")
+	b.commit(t, "g", tp("t", 0), 95, nil)
+	log := b.groupLog("g")
+	log.hold = true
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for want := 1; want >= 0; want-- {
+		if lowered, err := b.Clamp(ended, "t", []kafka.Offset{90}); lowered != want || err == nil {
+			t.Fatalf("before the sync: %d offsets were lowered, want %d and an error: %v", lowered, want, err)
+		}
+	}
+	log.release()
+	if _, err := b.Clamp(t.Context(), "t", []kafka.Offset{90}); err != nil {
+		t.Fatalf("after the sync: %v", err)
+	}
+	b.wantOffset(t, "g", tp("t", 0), 90)
+}
+
 func TestOffsetZeroIsAValidCommit(t *testing.T) {
 	b := newBroker(t, "t")
 	if n, err := b.CommitSynced(t.Context(), "g", synced(tp("t", 0), 0), always); n != 1 || err != nil {

@@ -98,36 +98,62 @@ func (c *Coordinator) Clamp(ctx context.Context, topic string, ends []kafka.Offs
 	if code := c.table.Listable(); code != kafka.None {
 		return 0, code
 	}
-	var touched []*group
+	var unsynced []*group
 	for _, g := range c.table.All() {
-		n, err := c.clampGroup(ctx, g, topic, ends)
+		n, wait, err := c.clampGroup(ctx, g, topic, ends)
 		if err != nil {
 			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)
 		}
-		if n > 0 {
-			lowered += n
-			touched = append(touched, g)
+		lowered += n
+		if wait {
+			unsynced = append(unsynced, g)
 		}
 	}
-	for _, g := range touched {
-		g.Lock()
-		end := g.End
-		g.Unlock()
-		if err := g.shard.Synced(ctx, end); err != nil {
+	for _, g := range unsynced {
+		if err := g.awaitClamped(ctx, topic); err != nil {
 			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)
 		}
 	}
 	return lowered, nil
 }
 
-func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, err error) {
+// awaitClamped waits until the lowered offsets of a topic are durable. If the caller gives up, the next one waits again, although it finds
+// nothing to lower. A log that has failed delays only one caller, so that it cannot prevent a failover.
+func (g *group) awaitClamped(ctx context.Context, topic string) error {
+	g.Lock()
+	end := g.clamped[topic]
+	g.Unlock()
+	err := g.shard.Synced(ctx, end)
+	g.Lock()
+	defer g.Unlock()
+	if (err == nil || ctx.Err() == nil) && g.clamped[topic] == end {
+		delete(g.clamped, topic)
+	}
+	return err
+}
+
+// clampGroup lowers the offsets of one group. It reports whether awaitClamped must follow.
+func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, wait bool, err error) {
 	g.shard.X.deciding.RLock()
 	defer g.shard.X.deciding.RUnlock()
 	g.Lock()
 	defer c.leave(g)
 	if g.Gone || len(g.offsets[topic]) == 0 && len(g.pending) == 0 {
-		return 0, nil
+		return 0, false, nil
 	}
+	lowered, err = c.lower(ctx, g, topic, ends)
+	if lowered > 0 {
+		if g.clamped == nil {
+			g.clamped = map[string]kafka.Offset{}
+		}
+		g.clamped[topic] = g.End
+	}
+	_, wait = g.clamped[topic]
+	return lowered, wait, err
+}
+
+// lower writes the offsets of a locked group again that are above the ends.
+func (c *Coordinator) lower(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, err error) {
 	var plain []batch.Record
 	for p, end := range ends {
 		tp := kafka.TopicPartition{Topic: topic, Partition: int32(p)}
