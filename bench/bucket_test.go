@@ -27,7 +27,8 @@ type cloud struct {
 	servers  []*process
 }
 
-func startCloud(t *testing.T) cloud {
+// startCloud starts an etcd with this many members, and an S3 server.
+func startCloud(t *testing.T, members int) cloud {
 	t.Helper()
 	for _, name := range []string{"HAWSER_ETCD", "HAWSER_S3"} {
 		if os.Getenv(name) == "" {
@@ -40,15 +41,25 @@ func startCloud(t *testing.T) cloud {
 	if err := os.MkdirAll(filepath.Join(dir, "s3", "hawser"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	c := cloud{etcd: freeAddress(t), s3: freeAddress(t)}
-	peer := "http://" + freeAddress(t)
-	etcd := startProcess(t, filepath.Join(dir, "etcd.log"), os.Getenv("HAWSER_ETCD"), "--data-dir", filepath.Join(dir, "etcd"), "--listen-client-urls", "http://"+c.etcd,
-		"--advertise-client-urls", "http://"+c.etcd, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
-		"--log-level", "error")
-	s3 := startProcess(t, filepath.Join(dir, "s3.log"), os.Getenv("HAWSER_S3"), "--port", c.s3, "--access", "hawser", "--secret", "hawser-secret", "--keep-alive",
-		"--quiet", "posix", filepath.Join(dir, "s3"))
-	c.servers = []*process{etcd, s3}
-	for _, url := range []string{"http://" + c.etcd + "/health", "http://" + c.s3} {
+	ports := freePorts(t, 2*members+1)
+	c := cloud{s3: fmt.Sprint("127.0.0.1:", ports[2*members])}
+	var clients, peers, initial []string
+	for i := range members {
+		clients, peers = append(clients, fmt.Sprint("127.0.0.1:", ports[i])), append(peers, fmt.Sprint("http://127.0.0.1:", ports[members+i]))
+		initial = append(initial, fmt.Sprintf("etcd%d=%s", i, peers[i]))
+	}
+	c.etcd = strings.Join(clients, ",")
+	urls := []string{"http://" + c.s3}
+	for i := range members {
+		name, client := fmt.Sprint("etcd", i), "http://"+clients[i]
+		c.servers = append(c.servers, startProcess(t, filepath.Join(dir, name+".log"), os.Getenv("HAWSER_ETCD"), "--name", name,
+			"--data-dir", filepath.Join(dir, name), "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peers[i],
+			"--initial-advertise-peer-urls", peers[i], "--initial-cluster", strings.Join(initial, ","), "--log-level", "error"))
+		urls = append(urls, client+"/health")
+	}
+	c.servers = append(c.servers, startProcess(t, filepath.Join(dir, "s3.log"), os.Getenv("HAWSER_S3"), "--port", c.s3, "--access", "hawser",
+		"--secret", "hawser-secret", "--keep-alive", "--quiet", "posix", filepath.Join(dir, "s3")))
+	for _, url := range urls {
 		eventuallyAsked(t, time.Minute, url+" answers", func(context.Context) (bool, string) {
 			rs, err := http.Get(url)
 			if err != nil {
@@ -84,7 +95,7 @@ func TestBucket(t *testing.T) {
 		source := startKafka(t, "source")
 		createTopic(t, source.client, "bulk", 4, nil)
 		writeAll(t, broker{name: "source", address: source.bootstrap}, shape{1024, 4}, mb<<10, "bulk")
-		for name, settings := range map[string][]string{"disk": nil, "bucket": startCloud(t).settings(250)} {
+		for name, settings := range map[string][]string{"disk": nil, "bucket": startCloud(t, 1).settings(250)} {
 			h := startHawser(t, source.bootstrap, settings...)
 			begun := time.Now()
 			h.mirror(t, "bulk")
@@ -98,7 +109,7 @@ func TestBucket(t *testing.T) {
 	})
 	for _, interval := range []int{10, 100, 250} {
 		t.Run(fmt.Sprint(interval, " ms"), func(t *testing.T) {
-			h := startHawser(t, "", startCloud(t).settings(interval)...)
+			h := startHawser(t, "", startCloud(t, 1).settings(interval)...)
 			createTopic(t, h.client, "latency", 1, nil)
 			half, most := latencies(t, h.kafka, "latency", 10*time.Millisecond)
 			say(fmt.Sprint("flush every ", interval, " ms: p50, ms"), half)
@@ -144,7 +155,7 @@ func latencies(t *testing.T, address, topic string, every time.Duration) (half, 
 
 // measurePartitions writes over many partitions, and starts the broker again without its disk.
 func measurePartitions(t *testing.T, partitions int32, mb int, say func(string, float64)) {
-	h := startHawser(t, "", startCloud(t).settings(250)...)
+	h := startHawser(t, "", startCloud(t, 1).settings(250)...)
 	createTopic(t, h.client, "many", partitions, nil)
 	before := h.metric(t, "hawser_store_uploads_total")
 	took := writeAll(t, broker{name: "hawser", address: h.kafka}, shape{1024, partitions}, mb<<10, "many")

@@ -24,7 +24,7 @@ type three struct {
 
 func startThreeHawsers(t *testing.T, interval int) *three {
 	t.Helper()
-	cloud := startCloud(t)
+	cloud := startCloud(t, 3)
 	c := &three{services: cloud.servers}
 	for id := 1; id <= 3; id++ {
 		dir, address := t.TempDir(), freeAddress(t)

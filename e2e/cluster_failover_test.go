@@ -15,9 +15,10 @@ import (
 )
 
 // TestCluster_FailsOverManyPartitions fails over HAWSER_FAILOVER_TOPICS mirror topics of 10 partitions on three brokers, after their source is gone.
+// It measures time, so it does not run in parallel with other tests.
 func TestCluster_FailsOverManyPartitions(t *testing.T) {
-	const partitions = 10
-	source, c := StartHawser(t, onDisk...), startCluster(t, 3)
+	const partitions, goal = 10, 5 * time.Second
+	source, c := StartHawser(t, onDisk...), startProductionCluster(t)
 	h, topics := c.brokers[0], make([]string, envInt("HAWSER_FAILOVER_TOPICS", 20))
 	for i := range topics {
 		topics[i] = fmt.Sprint("t", i)
@@ -65,7 +66,11 @@ func TestCluster_FailsOverManyPartitions(t *testing.T) {
 		stopped, _ := h.Must("GET", h.path("/links/l/mirrors?mirror_status=STOPPED"), nil)["data"].([]any)
 		return len(stopped) == len(topics), len(stopped)
 	})
-	t.Logf("%d partitions are writable after %v", len(topics)*partitions, time.Since(begun))
+	took := time.Since(begun)
+	t.Logf("%d partitions are writable after %v", len(topics)*partitions, took)
+	if took >= goal {
+		t.Errorf("the failover took %v, want less than %v", took, goal)
+	}
 	writeAll(c.all.Kafka, 1)
 	for _, topic := range consumed {
 		committed, err := admin.FetchOffsets(testContext(t), topic)

@@ -38,8 +38,22 @@ func startCluster(t *testing.T, n int, args ...string) *cluster {
 // newCluster is a cluster whose brokers have not been started.
 func newCluster(t *testing.T, n int, args ...string) *cluster {
 	t.Helper()
+	return newBrokers(t, n, append(args, bucketArgs(startEtcd(t), startS3(t))...))
+}
+
+// startProductionCluster starts three brokers with three etcd members and the default flush interval, for tests that measure time.
+func startProductionCluster(t *testing.T) *cluster {
+	t.Helper()
+	etcd, _ := startEtcds(t, 3)
+	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + etcd, "--store", "s3://hawser/production?endpoint=" + startS3(t).URL})
+	c.start()
+	return c
+}
+
+// newBrokers prepares n brokers. The arguments name their etcd and their bucket.
+func newBrokers(t *testing.T, n int, args []string) *cluster {
+	t.Helper()
 	c := &cluster{t: t, all: &Hawser{t: t}}
-	args = append(args, bucketArgs(startEtcd(t), startS3(t))...)
 	for id := range n {
 		h := newHawser(t, nil, append([]string{"--node-id", fmt.Sprint(id + 1), "--set", "broker.rack=" + string(rune('a'+id)),
 			"--set", "offsets.topic.num.partitions=9", "--set", "transaction.state.log.num.partitions=9"}, args...)...)
