@@ -49,8 +49,8 @@ type group struct {
 	// pending holds the offsets that open transactions have committed.
 	pending map[kafka.ProducerID]map[kafka.TopicPartition]commit
 	epochs  map[kafka.ProducerID]int16 // of the producers in pending
-	// clamped has the end of the log after Clamp has lowered offsets of a topic, until that is known to be durable.
-	clamped map[string]kafka.Offset
+	// lowered has the end of the log after an offset of a topic was lowered, until Clamp has seen that this is durable.
+	lowered map[string]kafka.Offset
 
 	timer *time.Timer
 	armed time.Time // when the timer fires; zero if it does not
@@ -308,6 +308,7 @@ func (g *group) drop(tp kafka.TopicPartition) {
 	delete(g.offsets[tp.Topic], tp.Partition)
 	if len(g.offsets[tp.Topic]) == 0 {
 		delete(g.offsets, tp.Topic)
+		delete(g.lowered, tp.Topic)
 	}
 	for id, held := range g.pending {
 		delete(held, tp)

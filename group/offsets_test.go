@@ -87,6 +87,32 @@ func TestARepeatedClampWaitsForTheSyncOfTheFirst(t *testing.T) {
 	b.wantOffset(t, "g", tp("t", 0), 90)
 }
 
+// A lower commit hides the higher one from Clamp, but a crash before its sync would bring the higher one back.
+func TestClampWaitsForTheSyncOfALowerCommit(t *testing.T) {
+	b := newBroker(t, "t", "other")
+	b.commit(t, "g", tp("t", 0), 95, nil)
+	b.commit(t, "g", tp("other", 0), 5, nil)
+	log := b.groupLog("g")
+	log.hold = true
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	unsynced := append(synced(tp("t", 0), 80), synced(tp("other", 0), 6)...)
+	if _, err := b.CommitSynced(ended, "g", unsynced, always); err == nil {
+		t.Fatal("the commit did not wait for its sync")
+	}
+	if lowered, err := b.Clamp(ended, "t", []kafka.Offset{90}); lowered != 0 || err == nil {
+		t.Fatalf("before the sync: %d offsets were lowered, want 0 and an error: %v", lowered, err)
+	}
+	if _, err := b.Clamp(ended, "other", []kafka.Offset{90}); err != nil {
+		t.Fatalf("a higher commit delays Clamp: %v", err)
+	}
+	log.release()
+	if _, err := b.Clamp(t.Context(), "t", []kafka.Offset{90}); err != nil {
+		t.Fatalf("after the sync: %v", err)
+	}
+	b.wantOffset(t, "g", tp("t", 0), 80)
+}
+
 func TestOffsetZeroIsAValidCommit(t *testing.T) {
 	b := newBroker(t, "t")
 	if n, err := b.CommitSynced(t.Context(), "g", synced(tp("t", 0), 0), always); n != 1 || err != nil {

@@ -157,6 +157,9 @@ func (c *Coordinator) replayOffset(g *group, r batch.Record, by coordinator.Prod
 		g.shard.X.add(by, g.ID)
 		return nil
 	}
+	if had, ok := g.offsets[tp.Topic][tp.Partition]; ok && committed.offset < had.offset && !g.reading {
+		g.noteLowered(tp.Topic)
+	}
 	g.put(tp, committed)
 	return nil
 }

@@ -110,29 +110,29 @@ func (c *Coordinator) Clamp(ctx context.Context, topic string, ends []kafka.Offs
 		}
 	}
 	for _, g := range unsynced {
-		if err := g.awaitClamped(ctx, topic); err != nil {
+		if err := g.awaitLowered(ctx, topic); err != nil {
 			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)
 		}
 	}
 	return lowered, nil
 }
 
-// awaitClamped waits until the lowered offsets of a topic are durable. If the caller gives up, the next one waits again, although it finds
+// awaitLowered waits until the lowered offsets of a topic are durable. If the caller gives up, the next one waits again, although it finds
 // nothing to lower. A log that has failed delays only one caller, so that it cannot prevent a failover.
-func (g *group) awaitClamped(ctx context.Context, topic string) error {
+func (g *group) awaitLowered(ctx context.Context, topic string) error {
 	g.Lock()
-	end := g.clamped[topic]
+	end := g.lowered[topic]
 	g.Unlock()
 	err := g.shard.Synced(ctx, end)
 	g.Lock()
 	defer g.Unlock()
-	if (err == nil || ctx.Err() == nil) && g.clamped[topic] == end {
-		delete(g.clamped, topic)
+	if (err == nil || ctx.Err() == nil) && g.lowered[topic] == end {
+		delete(g.lowered, topic)
 	}
 	return err
 }
 
-// clampGroup lowers the offsets of one group. It reports whether awaitClamped must follow.
+// clampGroup lowers the offsets of one group. It reports whether awaitLowered must follow.
 func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, wait bool, err error) {
 	g.shard.X.deciding.RLock()
 	defer g.shard.X.deciding.RUnlock()
@@ -143,13 +143,19 @@ func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, en
 	}
 	lowered, err = c.lower(ctx, g, topic, ends)
 	if lowered > 0 {
-		if g.clamped == nil {
-			g.clamped = map[string]kafka.Offset{}
-		}
-		g.clamped[topic] = g.End
+		g.noteLowered(topic)
 	}
-	_, wait = g.clamped[topic]
+	_, wait = g.lowered[topic]
 	return lowered, wait, err
+}
+
+// noteLowered makes the next Clamp of a topic wait for the last write of the locked group. Until that write is durable, a crash brings back a
+// higher offset than Clamp can see.
+func (g *group) noteLowered(topic string) {
+	if g.lowered == nil {
+		g.lowered = map[string]kafka.Offset{}
+	}
+	g.lowered[topic] = g.End
 }
 
 // lower writes the offsets of a locked group again that are above the ends.
