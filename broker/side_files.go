@@ -37,7 +37,16 @@ type sideCopies struct {
 }
 
 func (s *sideCopies) path(name string) string { return filepath.Join(s.b.cfg.Dir, name) }
-func (s *sideCopies) key(name string) string  { return fmt.Sprintf("local/%d/%s", s.b.cfg.NodeID, name) }
+
+// key names the copy of a file. Without an external etcd, a successor can have any node ID, so the key has none.
+func (s *sideCopies) key(name string) string {
+	if s.b.bucketMeta != nil {
+		return sideKey(onlyJournal, name)
+	}
+	return sideKey(s.b.cfg.NodeID, name)
+}
+
+func sideKey(node int32, name string) string { return fmt.Sprintf("local/%d/%s", node, name) }
 
 // keepSideFiles restores missing files from the bucket, and copies them regularly until the broker is closed.
 func (b *Broker) keepSideFiles(ctx context.Context, bucket object.Bucket) error {
@@ -71,6 +80,9 @@ func (s *sideCopies) restore(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, sideDeadline)
 	defer cancel()
 	content, err := s.bucket.Get(ctx, s.key(name), 0, sideMost)
+	if own := sideKey(s.b.cfg.NodeID, name); errors.Is(err, object.ErrNoObject) && own != s.key(name) {
+		content, err = s.bucket.Get(ctx, own, 0, sideMost) // earlier versions always used the node ID
+	}
 	if errors.Is(err, object.ErrNoObject) {
 		return nil
 	}

@@ -98,6 +98,18 @@ func TestOnlyBucket_Takeover(t *testing.T) {
 	events.check(readCommitted(t, first.Kafka, "events", 2))
 }
 
+func TestOnlyBucket_ASuccessorWithAnotherIDKeepsTheAuditLog(t *testing.T) {
+	t.Parallel()
+	args := onlyBucketArgs(startS3(t))
+	first := StartHawser(t, args...)
+	CreateTopic(t, Client(t, first.Kafka), "audited", 1, 1, nil)
+	first.Stop()
+	second := StartHawser(t, append(args, "--node-id", "2")...)
+	if audit, err := os.ReadFile(filepath.Join(second.data(), "audit.log")); !strings.Contains(string(audit), "audited") {
+		t.Errorf("the audit log lacks the creation of the topic: %v\n%s", err, audit)
+	}
+}
+
 // TestOnlyBucket_Migrate moves the data directories of a release into buckets. The mirror cluster runs there, and its source is moved back.
 func TestOnlyBucket_Migrate(t *testing.T) {
 	t.Parallel()
