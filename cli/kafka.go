@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -191,14 +192,9 @@ func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err e
 	if err := d.checkCluster(text(meta.ClusterID)); err != nil {
 		return "", "", err
 	}
-	ask := kmsg.NewPtrDescribeConfigsRequest()
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = brokerConfigs, fmt.Sprint(meta.Brokers[0].NodeID)
-	resource.ConfigNames = []string{advertisedKey}
-	ask.Resources = append(ask.Resources, resource)
-	answer, err := ask.RequestWith(ctx, c)
+	answer, err := d.askRESTConfig(ctx, c, meta.Brokers)
 	if err != nil {
-		return "", "", d.unanswered(err)
+		return "", "", err
 	}
 	for _, r := range answer.Resources {
 		if code := kafka.ErrorCode(r.ErrorCode); code != kafka.None {
@@ -212,6 +208,26 @@ func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err e
 		}
 	}
 	return "", "", fmt.Errorf("the cluster at %s does not report a REST URL. It is not a hawser cluster, or its HTTP port is off. Set --url", d.bootstrap)
+}
+
+// askRESTConfig asks the brokers in turn for the config with their REST URL, because the metadata still lists a broker that has just failed.
+func (d *endpoint) askRESTConfig(ctx context.Context, c *kgo.Client, brokers []kmsg.MetadataResponseBroker) (_ *kmsg.DescribeConfigsResponse, failed error) {
+	for _, b := range brokers {
+		resource := kmsg.NewDescribeConfigsRequestResource()
+		resource.ResourceType, resource.ResourceName, resource.ConfigNames = brokerConfigs, fmt.Sprint(b.NodeID), []string{advertisedKey}
+		ask := kmsg.NewPtrDescribeConfigsRequest()
+		ask.Resources = append(ask.Resources, resource)
+		// One broker that hangs must leave time for the others.
+		share, cancel := context.WithTimeout(ctx, askTime/time.Duration(min(len(brokers), 2)))
+		answer, err := ask.RequestWith(share, c.Broker(int(b.NodeID)))
+		cancel()
+		if err == nil {
+			return answer, nil
+		}
+		failed = cmp.Or(failed, fmt.Errorf("the cluster at %s reports the Kafka address %s, but does not respond there: %w. Set advertised.listeners "+
+			"of the broker to an address that you can reach, or use --url", d.bootstrap, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)), err))
+	}
+	return nil, failed
 }
 
 // unanswered explains why a Kafka listener did not respond.

@@ -123,6 +123,10 @@ func TestAReportedAddressMustLeadToTheSameCluster(t *testing.T) {
 			t.Errorf("%v: %+v", args, r)
 		}
 	}
+	r := piped(t, t.Context(), nil, "topic", "delete", "t", "--force", "--bootstrap-server", far(local.KafkaAddress()).KafkaAddress())
+	if r.code != 1 || !strings.Contains(r.err, "reports the Kafka address "+local.KafkaAddress()) || !strings.Contains(r.err, "advertised.listeners") {
+		t.Errorf("with the Kafka address of another cluster: %+v", r)
+	}
 	if got := ok(t, url, "consume", "t", "--exit-at-end"); got != "" {
 		t.Errorf("the topic has %q", got)
 	}

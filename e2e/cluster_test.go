@@ -128,6 +128,9 @@ func TestCluster_SurvivesItsBrokers(t *testing.T) {
 
 	t.Log("kill -9 of broker 1")
 	c.brokers[0].Kill()
+	if out, code := c.brokers[1].CLI("topic", "list", "--bootstrap-server", c.brokers[1].Kafka); code != 0 || !strings.Contains(out, "events") {
+		t.Errorf("the CLI fails while the killed broker is still registered: exit %d\n%s", code, out)
+	}
 	c.leads(2, 3)
 	running()
 	c.brokers[0].Start()
