@@ -415,6 +415,8 @@ func (p *fakePart) Producers() []partition.Producer {
 func (p *fakePart) Epochs() []kafka.EpochStart      { return nil }
 func (p *fakePart) LastBatch() (batch.Batch, error) { return nil, nil }
 
+func (p *fakePart) HeaderAt(kafka.Offset) (batch.Batch, error) { return nil, nil }
+
 // fakeCommits is group offsets.
 type fakeCommits struct {
 	rig *rig

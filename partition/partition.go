@@ -192,11 +192,11 @@ func (p *Partition) LastBatch() (batch.Batch, error) {
 	if end == p.log.StartOffset() {
 		return nil, nil
 	}
-	return p.headerAt(end - 1)
+	return p.HeaderAt(end - 1)
 }
 
-// headerAt returns the header of the batch with this offset, otherwise of the next one, nil for none.
-func (p *Partition) headerAt(at kafka.Offset) (batch.Batch, error) {
+// HeaderAt returns the header of the batch with this offset, otherwise of the next one, nil for none.
+func (p *Partition) HeaderAt(at kafka.Offset) (batch.Batch, error) {
 	if at = max(at, p.log.StartOffset()); at >= p.log.EndOffset() {
 		return nil, nil
 	}

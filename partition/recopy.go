@@ -149,7 +149,7 @@ func (p *Partition) continuedBy(c *Partition) error {
 	if err != nil || last == nil {
 		return err
 	}
-	next, err := c.headerAt(last.BaseOffset())
+	next, err := c.HeaderAt(last.BaseOffset())
 	if err != nil {
 		return err
 	}

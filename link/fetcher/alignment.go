@@ -1,8 +1,13 @@
 package fetcher
 
 import (
+	"errors"
+	"fmt"
+
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/partition"
 )
 
 func (q *part) needsRepair(why plan.Doubt) verdict {
@@ -38,4 +43,33 @@ func (q *part) checkAlignment(f *Fetched) verdict {
 	default:
 		return q.needsRepair(plan.DoubtContent)
 	}
+}
+
+// compareAt compares the batches of the mirror and the source at an offset. It uses its own connection, because no loop has the partition
+// during a repair.
+func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) {
+	own, err := q.Target.HeaderAt(at)
+	if err != nil || own == nil {
+		return 0, errors.Join(err, partition.ErrStale)
+	}
+	if own.BaseOffset() > at {
+		return plan.CompactedBatch, nil
+	}
+	session, err := q.pool.src.Session(q.ctx, leader.Broker)
+	if err != nil {
+		return 0, err
+	}
+	defer session.Close()
+	// Kafka sends the first batch completely, whatever the limit is.
+	want := Want{TopicPartition: q.Source, Offset: at, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch, MaxBytes: batch.HeaderSize}
+	answers, err := session.Fetch(q.ctx, []Want{want}, Ask{MaxBytes: want.MaxBytes, Pipelined: true})
+	switch {
+	case err != nil:
+		return 0, err
+	case len(answers) == 1 && answers[0].Err != nil:
+		return 0, answers[0].Err
+	case len(answers) != 1 || len(answers[0].Batches) < batch.HeaderSize:
+		return 0, fmt.Errorf("the source has sent no batch for offset %d", at) // the high watermark of a new leader can be behind
+	}
+	return plan.Compare(own, answers[0].Batches), nil
 }

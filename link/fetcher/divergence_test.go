@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
@@ -137,6 +138,36 @@ func TestRecreatedTopicWithoutIDIsNotAppended(t *testing.T) {
 	}
 	if o := target.Offsets(); o.LogEnd != 100 {
 		t.Errorf("mirror ends at %d", o.LogEnd)
+	}
+}
+
+// By its epochs, a new topic whose leader has changed looks like the old one after an unclean election (rule E6).
+func TestRecreatedTopicWithoutIDTruncatesNothing(t *testing.T) {
+	// The keys are the number of records that the new topic has in its first epoch.
+	for early, fault := range map[int]plan.Fault{0: plan.Truncated, 50: plan.TopicIDChanged, 70: plan.TopicIDChanged} {
+		t.Run(fmt.Sprint(early), func(t *testing.T) {
+			b := newBench(t, 1, nil)
+			b.stub.Create("t", kafka.TopicID{}, 1)
+			b.stub.Partition(zero).Produce(50, "old")
+			b.stub.Partition(zero).Produce(50, "old")
+			target := b.mirror(kafka.TopicID{}, zero)[0]
+			b.reach(target, 100)
+			b.pool.Assign(nil)
+			b.stub.Create("t", kafka.TopicID{}, 1)
+			p := b.stub.Partition(zero)
+			if early > 0 {
+				p.Produce(early, "new")
+			}
+			p.Lead(1, 1)
+			p.Produce(200, "new")
+			b.pool.Assign(b.list)
+			eventually.True(t, "the mirror fails or is truncated", func() bool {
+				return b.pool.Status(zero).Fault == fault || len(target.Cuts()) > 0
+			})
+			if cuts := target.Cuts(); len(cuts) > 0 || target.Offsets().LogEnd != 100 {
+				t.Errorf("the mirror was truncated to %v, and ends at %d", cuts, target.Offsets().LogEnd)
+			}
+		})
 	}
 }
 

@@ -108,6 +108,7 @@ type Target interface {
 	EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset)
 	RefineEpochs(generation int64, starts []kafka.EpochStart) error
 	LastBatch() (batch.Batch, error)
+	HeaderAt(at kafka.Offset) (batch.Batch, error)
 }
 
 // Config has the limits of a pool, from the configs of the link.

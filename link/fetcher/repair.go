@@ -129,10 +129,12 @@ func (q *part) gather() (plan.Histories, error) {
 		}
 	}
 	epochs := q.Target.Epochs()
-	if f.Empty = o.LogStart == o.LogEnd || len(epochs) == 0; f.Empty || f.SourceStart > f.MirrorEnd {
+	if f.Empty = o.LogStart == o.LogEnd || len(epochs) == 0; f.Empty {
 		return f, nil
 	}
-	f.MirrorEpoch = epochs[len(epochs)-1].Epoch
+	if f.MirrorEpoch = epochs[len(epochs)-1].Epoch; f.SourceStart > f.MirrorEnd {
+		return f, nil
+	}
 	last, err := q.Target.LastBatch()
 	if err != nil || last == nil {
 		return f, errors.Join(err, partition.ErrStale)
@@ -145,6 +147,9 @@ func (q *part) gather() (plan.Histories, error) {
 	err = plan.FindShared(&f, q.Target, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
 		return q.pool.src.EpochEnd(q.ctx, q.Source, leader.Epoch, epoch)
 	})
+	if err == nil && f.NeedsLastShared() {
+		f.LastShared, err = q.compareAt(leader, f.Shared-1)
+	}
 	return f, err
 }
 

@@ -50,6 +50,37 @@ type Histories struct {
 	// TruncatedUnder is the leader epoch of the source at the last truncation of the mirror, and TruncatedTo its offset.
 	TruncatedUnder kafka.LeaderEpoch
 	TruncatedTo    kafka.Offset
+	// LastShared compares the batches of both sides just below Shared. It is set only if NeedsLastShared.
+	LastShared Likeness
+}
+
+func (h Histories) epochWentBack() bool {
+	return !h.Empty && h.SourceEpoch >= 0 && h.SourceEpoch < h.MirrorEpoch
+}
+
+// overlap reports whether both sides still have offsets that their epochs call common.
+func (h Histories) overlap() bool { return h.Shared > max(h.MirrorStart, h.SourceStart) }
+
+// NeedsLastShared reports whether Align needs LastShared. Without topic ids, only records can tell a source that lost its newest records from a
+// new topic whose leader has changed (rule E6).
+func (h Histories) NeedsLastShared() bool { return !h.Known && h.Shared < h.MirrorEnd && h.overlap() }
+
+// diverged decides about a source whose epochs say that it has lost records of the mirror.
+func (h Histories) diverged() Aligned {
+	switch {
+	case h.Known:
+	case !h.overlap():
+		return Aligned{Course: ShowFault, Twice: true, Fault: Truncated,
+			Why: fmt.Errorf("source partition %s has no record in common with the mirror, and no topic id. It has lost its records, or the "+
+				"topic was created again. The mirror keeps its records up to offset %d", h.Source, h.MirrorEnd)}
+	case h.LastShared == OtherBatch, h.LastShared == CompactedBatch && !h.Compacted:
+		return Aligned{Course: ShowFault, Fault: TopicIDChanged,
+			Why: fmt.Errorf("source partition %s has a different batch than the mirror just below offset %d, where its leader epochs say that "+
+				"both are equal. The topic seems to have been deleted and created again", h.Source, h.Shared)}
+	}
+	return Aligned{Course: Truncate, To: max(h.Shared, h.MirrorStart),
+		Why: fmt.Errorf("source partition %s lost its newest records. In leader epoch %d, its log diverges from the mirror (epoch %d, end %d) at "+
+			"offset %d", h.Source, h.SourceEpoch, h.MirrorEpoch, h.MirrorEnd, h.Shared)}
 }
 
 // reread reports whether everything after the last truncation was fetched from the current history of the source. This is so if the source still
@@ -132,14 +163,14 @@ func align(h Histories) Aligned {
 		return Aligned{Course: CompareAgain} // the responses are from different moments, or invalid
 	case h.SourceStart > h.MirrorEnd && plant.On("jump-unseen"):
 		return Aligned{Course: CompareAgain}
-	case h.SourceStart > h.MirrorEnd:
+	case h.SourceStart > h.MirrorEnd && (h.Known || !h.epochWentBack()): // without topic ids, only the epoch can show a new topic
 		return Aligned{Course: Jump, To: h.SourceStart}
 	case h.Empty && h.SourceEnd < h.MirrorEnd:
 		return Aligned{Course: ShowFault, Twice: true, Fault: Truncated,
 			Why: fmt.Errorf("source partition %s ends at %d, before the mirror's first offset %d", h.Source, h.SourceEnd, h.MirrorEnd)}
 	case h.Empty:
 		return Aligned{Course: Continue}
-	case h.SourceEpoch >= 0 && h.SourceEpoch < h.MirrorEpoch:
+	case h.epochWentBack():
 		return Aligned{Course: ShowFault, Twice: true, Fault: EpochWentBack,
 			Why: fmt.Errorf("source partition %s is in leader epoch %d, but the mirror has batches of epoch %d. The source was restored from an "+
 				"older state, or the topic was created again", h.Source, h.SourceEpoch, h.MirrorEpoch)}
@@ -156,9 +187,7 @@ func align(h Histories) Aligned {
 	case h.Shared < h.MirrorEnd && h.SourceEpoch > h.MirrorEpoch && !h.proven():
 		return Aligned{Course: Continue, Unnamed: true} // the next fetch compares the last batch, and its result decides
 	case h.Shared < h.MirrorEnd && h.SourceEpoch > h.MirrorEpoch:
-		return Aligned{Course: Truncate, To: max(h.Shared, h.MirrorStart),
-			Why: fmt.Errorf("source partition %s lost its newest records. In leader epoch %d, its log diverges from the mirror (epoch %d, end %d) at "+
-				"offset %d", h.Source, h.SourceEpoch, h.MirrorEpoch, h.MirrorEnd, h.Shared)}
+		return h.diverged()
 	case h.Shared < h.MirrorEnd:
 		return Aligned{Course: ShowFault, Twice: true, Fault: Truncated,
 			Why: fmt.Errorf("source partition %s ends at %d, before the mirror's end %d, and no leader epoch after %d explains that. The source "+

@@ -270,6 +270,16 @@ func (t *Target) LastBatch() (batch.Batch, error) {
 	return slices.Clone(t.last), nil
 }
 
+// HeaderAt returns the batch with this offset, otherwise the next one, nil for none.
+func (t *Target) HeaderAt(at kafka.Offset) (batch.Batch, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := slices.IndexFunc(t.batches, func(b batch.Batch) bool { return b.NextOffset() > at }); i >= 0 {
+		return t.batches[i], nil
+	}
+	return nil, nil
+}
+
 // Batches returns the complete log.
 func (t *Target) Batches() batch.Batches {
 	t.mu.Lock()
