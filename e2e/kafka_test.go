@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -16,8 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
 )
@@ -32,6 +34,8 @@ type Kafka struct {
 	libs  string
 	dir   string
 	nodes []*kafkaNode
+
+	zooKeeper *zooKeeper // nil for KRaft
 }
 
 // plainUser is known to the brokers of a guarded cluster for mechanism PLAIN; SCRAM's are made like ACLs.
@@ -101,6 +105,11 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 	if err != nil {
 		return nil, err
 	}
+	if oldKafkaLibs() != "" {
+		if k.zooKeeper, err = startZooKeeper(dir, ports[0]); err != nil {
+			return nil, err
+		}
+	}
 	for i := range options.Brokers {
 		node := &kafkaNode{id: i + 1, port: ports[i+1]}
 		if options.Guarded != nil {
@@ -112,18 +121,10 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 		}
 		k.nodes = append(k.nodes, node)
 	}
-	var formats sync.WaitGroup
-	errs := make([]error, len(k.nodes))
-	for i, node := range k.nodes {
-		formats.Go(func() {
-			_, errs[i] = k.Run(context.Background(), "kafka.tools.StorageTool", "format", "-t", k.ID, "-c", node.properties, "--ignore-formatted")
-		})
+	if err := k.format(); err != nil {
+		return nil, err
 	}
-	formats.Wait()
-	for i, node := range k.nodes {
-		if errs[i] != nil {
-			return nil, errs[i]
-		}
+	for _, node := range k.nodes {
 		if err := k.start(node); err != nil {
 			return nil, err
 		}
@@ -131,11 +132,26 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 	return k, k.waitForBrokers(len(k.nodes))
 }
 
+// format prepares the data directories for KRaft.
+func (k *Kafka) format() error {
+	if k.zooKeeper != nil {
+		return nil
+	}
+	var formats errgroup.Group
+	for _, node := range k.nodes {
+		formats.Go(func() error {
+			_, err := k.Run(context.Background(), "kafka.tools.StorageTool", "format", "-t", k.ID, "-c", node.properties, "--ignore-formatted")
+			return err
+		})
+	}
+	return formats.Wait()
+}
+
 func (k *Kafka) properties(node *kafkaNode, controllerPort int, options KafkaOptions) string {
 	var b strings.Builder
 	roles, listeners := "broker", fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", node.port)
 	advertised := listeners
-	if node.id == 1 {
+	if node.id == 1 && k.zooKeeper == nil {
 		roles = "broker,controller"
 		listeners += fmt.Sprintf(",CONTROLLER://127.0.0.1:%d", controllerPort)
 	}
@@ -166,6 +182,9 @@ auto.create.topics.enable=false
 	for _, line := range options.Properties {
 		fmt.Fprintln(&b, line)
 	}
+	if k.zooKeeper != nil {
+		return k.zooKeeper.properties(b.String(), node.id)
+	}
 	return b.String()
 }
 
@@ -186,7 +205,7 @@ listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.com
 
 func (k *Kafka) start(node *kafkaNode) error {
 	cmd := exec.Command("java", "-Xmx512m", "-Xms128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=WARN",
-		"-cp", filepath.Join(k.libs, "*"), "kafka.Kafka", node.properties)
+		"-cp", filepath.Join(cmp.Or(oldKafkaLibs(), k.libs), "*"), "kafka.Kafka", node.properties)
 	p, err := startProcess(cmd, filepath.Join(k.dir, fmt.Sprintf("server-%d.log", node.id)))
 	node.process = p
 	return err
@@ -200,10 +219,16 @@ func (k *Kafka) waitForBrokers(want int) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), clusterStart)
 	defer cancel()
-	admin := kadm.NewClient(client)
 	for {
-		brokers, err := admin.ListBrokers(ctx)
-		if err == nil && len(brokers) >= want {
+		var brokers []kmsg.MetadataResponseBroker
+		found, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client) // kadm would keep its first list of brokers
+		if err == nil {
+			brokers = found.Brokers
+		}
+		if len(brokers) >= want {
+			if k.ID != *found.ClusterID { // with ZooKeeper, the first broker chooses it
+				k.ID = *found.ClusterID
+			}
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -252,7 +277,12 @@ func (k *Kafka) Start(t *testing.T, id int) {
 	ctx, cancel := context.WithTimeout(context.Background(), clusterStart)
 	defer cancel()
 	eventually.Within(t, clusterStart, "the broker responds", func() (bool, error) {
-		err := client.Ping(ctx)
+		if node := k.nodes[id-1]; k.zooKeeper != nil && node.process.ended() { // it exits while ZooKeeper still has its old session
+			fatal(t, k.start(node))
+		}
+		ping, end := context.WithTimeout(ctx, 5*time.Second)
+		defer end()
+		err := client.Ping(ping)
 		return err == nil, err
 	})
 	if err := k.waitForBrokers(k.running()); err != nil {
@@ -301,7 +331,12 @@ func (k *Kafka) KillAll() {
 }
 
 // Close ends the cluster. Nothing of it is kept, so it need not be gentle.
-func (k *Kafka) Close() { k.KillAll() }
+func (k *Kafka) Close() {
+	k.KillAll()
+	if k.zooKeeper != nil {
+		k.zooKeeper.kill()
+	}
+}
 
 // Run runs one of Kafka's own tools by its class and returns what it printed.
 func (k *Kafka) Run(ctx context.Context, class string, args ...string) (string, error) {

@@ -146,6 +146,9 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 func hiddenTail(t *testing.T, w *pair, load *kgo.Client, topic string) func() {
 	t.Helper()
 	produce(t, load, texts(topic, "hidden", 10, 20)...)
+	if w.k.zooKeeper != nil {
+		return func() {} // old versions show these records, although fewer than min.insync.replicas have them
+	}
 	check := func() {
 		t.Helper()
 		_, _, epoch, err := leader(testContext(t), w.source, topic, 0)

@@ -231,7 +231,8 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	source = byHand(t, k.Bootstrap()) // the client library holds on to the old topic's id
 	write(t, source, "l-anew", 0, 10, "new")
 	h.WaitStatus("l", "l-anew", "FAILED", 60*time.Second)
-	if m := h.Mirror("l", "l-anew"); m.Error != "SOURCE_TOPIC_ID_CHANGED" && m.Error != "SOURCE_TOPIC_MAY_BE_DELETED" {
+	if m := h.Mirror("l", "l-anew"); m.Error != "SOURCE_TOPIC_ID_CHANGED" && m.Error != "SOURCE_TOPIC_MAY_BE_DELETED" &&
+		(k.zooKeeper == nil || m.Error != "UNEXPECTED_TRUNCATION") { // without topic ids, hawser sees only a shorter log
 		t.Errorf("error is %s", m.Error)
 	}
 	if _, end := Ends(t, mirror, "l-anew", 0); end != 100 {
