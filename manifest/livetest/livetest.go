@@ -11,7 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -25,8 +25,11 @@ var binary = sync.OnceValues(func() (string, error) {
 	if name := os.Getenv("HAWSER_BINARY"); name != "" {
 		return name, nil
 	}
-	_, here, _, _ := runtime.Caller(0)
-	root := filepath.Join(filepath.Dir(here), "..", "..")
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/hawserio/hawser").Output()
+	if err != nil {
+		return "", fmt.Errorf("find the source of hawser: %w", err)
+	}
+	root := strings.TrimSpace(string(dir))
 	name := filepath.Join(root, "bin", "hawser")
 	build := exec.Command("go", "build", "-o", name, "./cmd/hawser")
 	build.Dir = root
