@@ -115,7 +115,9 @@ func (b *Broker) whileMoving(ctx context.Context, do func() error) error {
 
 var movingCodes = []kafka.ErrorCode{kafka.NotLeaderForPartition, kafka.LeaderNotAvailable, kafka.NotCoordinator, kafka.CoordinatorLoadInProgress}
 
-func isMoving(err error) bool { return err != nil && slices.Contains(movingCodes, kafka.CodeOf(err)) }
+func isMoving(err error) bool { return isMovingCode(int16(kafka.CodeOf(err))) }
+
+func isMovingCode(code int16) bool { return slices.Contains(movingCodes, kafka.ErrorCode(code)) }
 
 // onEach has several brokers answer side by side. failed has the error of each that did not answer.
 func onEach[In, Out any](ctx context.Context, b *Broker, asked map[int32]In, method string, here func(context.Context, In) (Out, error)) (

@@ -41,11 +41,11 @@ func (r *groupReport) committed() map[kafka.TopicPartition]int64 {
 // groupsHere answers for the groups that this broker coordinates.
 func (b *Broker) groupsHere(ctx context.Context, asked groupsAsked) (groupsFound, error) {
 	if asked.ID != "" {
-		one, err := b.groupHere(ctx, asked.ID)
+		one, err := b.reportGroup(ctx, asked.ID, asked.Offsets)
 		if err != nil {
 			return groupsFound{}, err
 		}
-		return groupsFound{Groups: []groupReport{b.reportGroup(one, asked)}}, nil
+		return groupsFound{Groups: []groupReport{one}}, nil
 	}
 	if b.view == nil {
 		if code := kafka.ErrorCode(b.groups.ListGroups(ctx, kmsg.NewPtrListGroupsRequest()).ErrorCode); code != kafka.None {
@@ -55,8 +55,8 @@ func (b *Broker) groupsHere(ctx context.Context, asked groupsAsked) (groupsFound
 	before := b.groups.Served()
 	found := groupsFound{Groups: []groupReport{}}
 	for _, id := range b.groups.IDs() {
-		if one, err := b.groupHere(ctx, id); err == nil { // else it was deleted since, or has moved
-			found.Groups = append(found.Groups, b.reportGroup(one, asked))
+		if one, err := b.reportGroup(ctx, id, asked.Offsets); err == nil { // else it was deleted since, or has moved
+			found.Groups = append(found.Groups, one)
 		}
 	}
 	after := b.groups.Served()
@@ -64,14 +64,18 @@ func (b *Broker) groupsHere(ctx context.Context, asked groupsAsked) (groupsFound
 	return found, nil
 }
 
-func (b *Broker) reportGroup(one rest.Group, asked groupsAsked) groupReport {
-	report := groupReport{Group: one}
-	if asked.Offsets {
-		for _, o := range b.groups.CommittedBy(one.ID) {
-			report.Offsets = append(report.Offsets, rest.PartitionOffset{Topic: o.TopicPartition.Topic, Partition: o.TopicPartition.Partition, Offset: int64(o.Offset)})
-		}
+func (b *Broker) reportGroup(ctx context.Context, id string, offsets bool) (report groupReport, err error) {
+	if report.Group, err = b.groupHere(ctx, id); err != nil || !offsets {
+		return report, err
 	}
-	return report
+	committed, code := b.groups.CommittedBy(id)
+	if code != kafka.None {
+		return report, notDescribed(id, code)
+	}
+	for _, o := range committed {
+		report.Offsets = append(report.Offsets, rest.PartitionOffset{Topic: o.TopicPartition.Topic, Partition: o.TopicPartition.Partition, Offset: int64(o.Offset)})
+	}
+	return report, nil
 }
 
 // groupHere describes a group of either protocol.
@@ -114,7 +118,7 @@ func (b *Broker) classicGroup(ctx context.Context, id string) (rest.Group, error
 	}
 	d := answer.Groups[0]
 	if code := kafka.ErrorCode(d.ErrorCode); code != kafka.None && code != kafka.GroupIDNotFound {
-		return rest.Group{}, kafka.Errorf(code, "Consumer group '%s' cannot be described: %s.", id, code)
+		return rest.Group{}, notDescribed(id, code)
 	}
 	if d.State == "Dead" || d.ErrorCode != 0 {
 		return rest.Group{}, noGroup(id)
@@ -131,6 +135,10 @@ func (b *Broker) classicGroup(ctx context.Context, id string) (rest.Group, error
 		group.Members = append(group.Members, member)
 	}
 	return group, nil
+}
+
+func notDescribed(id string, code kafka.ErrorCode) error {
+	return kafka.Errorf(code, "Consumer group '%s' cannot be described: %s.", id, code)
 }
 
 func noGroup(id string) error {
@@ -154,8 +162,10 @@ func owned(assignment []byte) []rest.Owned {
 
 // group asks the coordinator of a group about it.
 func (b *Broker) group(ctx context.Context, id string, offsets bool) (groupReport, error) {
-	at := kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(id, b.topics.offsetsPartitions())}
-	found, err := onLeader(ctx, b, at, callGroups, groupsAsked{ID: id, Offsets: offsets}, b.groupsHere)
+	if b.view != nil && b.topics.ByName(kafka.ConsumerOffsetsTopic) == nil {
+		return groupReport{}, noGroup(id) // a cluster has no coordinators until the first group or link needs one
+	}
+	found, err := onLeader(ctx, b, b.offsetsPartitionOf(id), callGroups, groupsAsked{ID: id, Offsets: offsets}, b.groupsHere)
 	switch {
 	case err != nil:
 		return groupReport{}, err

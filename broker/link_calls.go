@@ -14,6 +14,8 @@ import (
 // linkTime bounds a command to a link of another broker. It may connect to the other cluster. A broker that dies meanwhile ends it earlier.
 const linkTime = time.Minute
 
+var errLinkMoving = kafka.Errorf(kafka.NotCoordinator, "The link is moving to another broker. Try again.")
+
 // linkAsked is a call about a link. Each method uses the fields that it needs.
 type linkAsked struct {
 	ID           kafka.TopicID      `json:",omitzero"` // of the link, if only its coordinator may answer
@@ -49,7 +51,7 @@ func (c linkCall[T]) addTo(methods peers.Methods) { methods[c.name] = peers.On(c
 func (c linkCall[T]) answer(ctx context.Context, asked linkAsked) (answer linkAnswer[T], err error) {
 	if !asked.ID.IsZero() && (c.b.coordinatorOf(asked.ID.String()) != c.b.cfg.NodeID || !c.b.meta.Registration().Alive()) {
 		// Its metadata may be old, and the other cluster decides about a reversal by the answer.
-		return answer, kafka.Errorf(kafka.NotCoordinator, "The link is moving to another broker. Try again.")
+		return answer, errLinkMoving
 	}
 	if asked.Link != "" {
 		link.Reporter{Links: c.b.links}.AwaitStart(ctx, asked.Link)
@@ -80,8 +82,7 @@ func (c linkCall[T]) askFor(ctx context.Context, id kafka.TopicID, asked linkAsk
 	ctx, cancel := withDefaultTimeout(ctx, linkTime)
 	defer cancel()
 	asked.ID = id
-	at := kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(id.String(), c.b.topics.offsetsPartitions())}
-	answer, err := onLeader(ctx, c.b, at, c.name, asked, c.answer)
+	answer, err := onLeader(ctx, c.b, c.b.offsetsPartitionOf(id.String()), c.name, asked, c.answer)
 	if answer.Failed != nil {
 		return answer.Value, answer.Failed
 	}
@@ -99,19 +100,22 @@ func (c linkCall[T]) askSoon(asked linkAsked) (T, error) {
 func askAll[T any](ctx context.Context, c linkCall[[]T], asked linkAsked) (list []T, unknown map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	unknown = map[string]string{}
-	by := map[int32]linkAsked{}
+	var by map[int32]linkAsked
 	ids := c.b.meta.Image().LinkIDs
-	for _, name := range asked.Links {
-		node := c.b.coordinatorOf(ids[name].String())
-		if node < 0 {
-			unknown[name] = "The link is moving to another broker. Try again."
-			continue
+	_ = c.b.whileMoving(ctx, func() (moving error) {
+		by, unknown = map[int32]linkAsked{}, map[string]string{}
+		for _, name := range asked.Links {
+			node := c.b.coordinatorOf(ids[name].String())
+			if node < 0 {
+				unknown[name], moving = *kafka.MessageOf(errLinkMoving), errLinkMoving
+				continue
+			}
+			one := asked
+			one.Links = append(by[node].Links, name)
+			by[node] = one
 		}
-		one := asked
-		one.Links = append(by[node].Links, name)
-		by[node] = one
-	}
+		return moving
+	})
 	answers, failed := onEach(ctx, c.b, by, c.name, c.answer)
 	for node, err := range failed {
 		for _, name := range by[node].Links {

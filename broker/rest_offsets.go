@@ -163,9 +163,7 @@ func (g *restGroups) commit(ctx context.Context, id string, changes []rest.Offse
 		topic.Partitions = append(topic.Partitions, one)
 		rq.Topics = append(rq.Topics, topic)
 	}
-	resp, err := routed(ctx, g.b, id, rq, func(ctx context.Context, rq *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
-		return g.b.groups.OffsetCommit(ctx, group.Client{}, rq)
-	})
+	resp, err := g.sendCommit(ctx, rq)
 	for i := range changes {
 		switch {
 		case err != nil:
@@ -175,6 +173,17 @@ func (g *restGroups) commit(ctx context.Context, id string, changes []rest.Offse
 		}
 	}
 	g.b.links.OffsetsSet(id, topics)
+}
+
+func (g *restGroups) sendCommit(ctx context.Context, rq *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, error) {
+	if _, err := g.b.Group(ctx, rq.Group); err != nil { // it creates the offsets topic for the first group
+		return nil, err
+	}
+	return routed(ctx, g.b, rq.Group, rq, func(ctx context.Context, rq *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
+		return g.b.groups.OffsetCommit(ctx, group.Client{}, rq)
+	}, func(resp *kmsg.OffsetCommitResponse) bool {
+		return slices.ContainsFunc(resp.Topics, func(t kmsg.OffsetCommitResponseTopic) bool { return isMovingCode(t.Partitions[0].ErrorCode) })
+	})
 }
 
 // commitError explains a refused commit. A member that has joined since the check makes the commit one of an unknown member.
@@ -214,11 +223,12 @@ func (g *restGroups) DeleteOffsets(ctx context.Context, id string, from []rest.T
 	if validateOnly || len(changes) == 0 {
 		return changes, nil
 	}
-	resp, err := routed(ctx, g.b, id, rq, g.b.groups.OffsetDelete)
+	resp, err := routed(ctx, g.b, id, rq, g.b.groups.OffsetDelete, func(resp *kmsg.OffsetDeleteResponse) bool { return isMovingCode(resp.ErrorCode) })
 	if err != nil {
 		return nil, err
 	}
-	if code := kafka.ErrorCode(resp.ErrorCode); code != kafka.None {
+	// A group can be gone with its last offsets, if the first attempt deleted them just before it moved.
+	if code := kafka.ErrorCode(resp.ErrorCode); code != kafka.None && code != kafka.GroupIDNotFound {
 		return nil, kafka.Errorf(code, "The offsets of consumer group '%s' were not deleted: %s.", id, code)
 	}
 	for i, topic := range resp.Topics {
@@ -238,17 +248,18 @@ func deleteError(id, topic string, code kafka.ErrorCode) error {
 
 // DeleteGroup implements rest.GroupOffsets.
 func (g *restGroups) DeleteGroup(ctx context.Context, id string) error {
+	if _, err := g.b.group(ctx, id, false); err != nil {
+		return err
+	}
 	rq := kmsg.NewPtrDeleteGroupsRequest()
 	rq.Groups = []string{id}
-	resp, err := routed(ctx, g.b, id, rq, g.b.groups.DeleteGroups)
+	resp, err := routed(ctx, g.b, id, rq, g.b.groups.DeleteGroups, func(resp *kmsg.DeleteGroupsResponse) bool { return isMovingCode(resp.Groups[0].ErrorCode) })
 	if err != nil {
 		return err
 	}
 	switch code := kafka.ErrorCode(resp.Groups[0].ErrorCode); code {
-	case kafka.None:
+	case kafka.None, kafka.GroupIDNotFound: // it existed, so the first attempt may have deleted it just before it moved
 		return nil
-	case kafka.GroupIDNotFound:
-		return kafka.Errorf(code, "Consumer group '%s' does not exist.", id)
 	case kafka.NonEmptyGroup:
 		return kafka.Errorf(code, "Consumer group '%s' has members.", id)
 	default:

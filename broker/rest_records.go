@@ -51,7 +51,10 @@ func (r *restRecords) Append(ctx context.Context, name string, record rest.Recor
 		return rest.Appended{}, err
 	}
 	done, err := r.b.appendHere(ctx, tp, id, built)
-	if err != nil {
+	switch {
+	case r.b.view != nil && isMoving(err): // it has just left, or is not open yet
+		return rest.Appended{Partition: number, Stored: r.forwards.add(tp, id, one)}, nil
+	case err != nil:
 		return rest.Appended{}, err
 	}
 	stored := rest.Stored{Offset: int64(done.Base), Timestamp: record.Timestamp}

@@ -7,25 +7,39 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// coordinates returns the broker that coordinates a group, if it is not this one: -1 if the group is moving.
-func (b *Broker) coordinates(group string) (node int32, elsewhere bool) {
-	n := kafka.PartitionFor(group, b.topics.offsetsPartitions())
-	return b.elsewhere(kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: n})
+// offsetsPartitionOf returns the partition whose leader coordinates a group. A link is coordinated like a group that has its ID as its name.
+func (b *Broker) offsetsPartitionOf(group string) kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: kafka.PartitionFor(group, b.topics.offsetsPartitions())}
 }
 
+// coordinatorOf returns the broker that coordinates a group: -1 if the group is moving.
 func (b *Broker) coordinatorOf(group string) int32 {
-	if node, elsewhere := b.coordinates(group); elsewhere {
+	if node, elsewhere := b.elsewhere(b.offsetsPartitionOf(group)); elsewhere {
 		return node
 	}
 	return b.cfg.NodeID
 }
 
-// routed sends a request about a group to the broker that coordinates it. here answers the request on this broker.
-func routed[Rq kmsg.Request, Rs kmsg.Response](ctx context.Context, b *Broker, group string, rq Rq, here func(context.Context, Rq) Rs) (Rs, error) {
-	if node, elsewhere := b.coordinates(group); elsewhere {
-		return asked[Rs](ctx, b, node, rq)
-	}
-	return here(ctx, rq), nil
+// routed sends a request about a group to its coordinator. here answers the request on this broker. While the group moves, the request is
+// sent again, so it must be repeatable. moved reports whether a response says that the group is moving.
+func routed[Rq kmsg.Request, Rs kmsg.Response](ctx context.Context, b *Broker, group string, rq Rq, here func(context.Context, Rq) Rs,
+	moved func(Rs) bool) (resp Rs, err error) {
+	_ = b.whileMoving(ctx, func() error {
+		var node int32
+		switch node, err = b.leaderOf(b.offsetsPartitionOf(group)); {
+		case err != nil:
+			err = kafka.Errorf(kafka.CoordinatorLoadInProgress, "Consumer group '%s' is moving to another broker.", group)
+		case node == b.cfg.NodeID:
+			resp = here(ctx, rq)
+		default:
+			resp, err = asked[Rs](ctx, b, node, rq)
+		}
+		if err == nil && moved(resp) {
+			return kafka.NotCoordinator // if it stays so, the caller explains the response
+		}
+		return err
+	})
+	return resp, err
 }
 
 // asked sends a request to another broker.

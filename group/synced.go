@@ -223,11 +223,11 @@ func (c *Coordinator) Committed(topic string) map[string][]Synced {
 	return all
 }
 
-// CommittedBy returns the committed offsets of one group, in any order.
-func (c *Coordinator) CommittedBy(id string) []Synced {
-	g, _ := c.table.Find(id)
+// CommittedBy returns the committed offsets of one group, in any order, or why this broker does not know them.
+func (c *Coordinator) CommittedBy(id string) ([]Synced, kafka.ErrorCode) {
+	g, code := c.table.Find(id)
 	if g == nil {
-		return nil
+		return nil, code
 	}
 	defer c.leave(g)
 	var list []Synced
@@ -239,7 +239,7 @@ func (c *Coordinator) CommittedBy(id string) []Synced {
 			}
 		}
 	}
-	return list
+	return list, kafka.None
 }
 
 // IDs lists all groups by name.
