@@ -145,7 +145,8 @@ func (m *Mover) target(ctx context.Context, moves []placement.Move) error {
 
 // Move stores the brokers that partitions are to move to.
 func (m *Mover) Move(ctx context.Context, to map[kafka.PartitionID]int32) error {
-	changed, err := m.change(ctx, slices.Collect(maps.Keys(to)), func(id kafka.PartitionID, e *meta.Partition) bool {
+	ids := slices.Collect(maps.Keys(to))
+	decide := func(id kafka.PartitionID, e *meta.Partition) bool {
 		target := to[id]
 		if e.Leader == target && e.Target == nil || e.Target != nil && *e.Target == target {
 			return false
@@ -155,7 +156,12 @@ func (m *Mover) Move(ctx context.Context, to map[kafka.PartitionID]int32) error 
 			e.Target = nil // it has not left
 		}
 		return true
-	})
+	}
+	changed, err := m.change(ctx, ids, decide)
+	// A topic was deleted meanwhile. Each further attempt has at least one topic less.
+	for left := len(ids); kafka.CodeOf(err) == kafka.UnknownTopicID && left > 0; left-- {
+		changed, err = m.change(ctx, ids, decide)
+	}
 	if err != nil {
 		return fmt.Errorf("store where partitions move: %w", err)
 	}
