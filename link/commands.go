@@ -308,7 +308,11 @@ func (e *execution) failoverStates(ctx context.Context, img *meta.Image) leaders
 	}
 	ctx, cancel := context.WithTimeout(ctx, hearMax)
 	defer cancel()
-	states, _ := leaders.StatesWithTransactions(ctx, e.ls.broker, leaders.Of(records.Mirrors(img, e.link.ID)...))
+	read := leaders.StatesWithTransactions
+	if e.cmd.ValidateOnly { // only a dry run has time to wait
+		read = leaders.AwaitTransactions
+	}
+	states, _ := read(ctx, e.ls.broker, leaders.Of(records.Mirrors(img, e.link.ID)...))
 	return states
 }
 

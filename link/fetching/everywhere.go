@@ -148,7 +148,7 @@ func problemOf(err error) *plan.Problem {
 func (f *Partitions) RefreshEnds(ctx context.Context, mirrors []records.Mirror, wait time.Duration) map[kafka.TopicID]*plan.Problem {
 	ctx, cancel := context.WithTimeout(ctx, wait+time.Second)
 	defer cancel()
-	all, err := endsQuery.Ask(ctx, f, leaders.Of(mirrors...), wait)
+	all, err := endsQuery.Await(ctx, f, leaders.Of(mirrors...), wait)
 	unknown := map[kafka.TopicID]*plan.Problem{}
 	for _, m := range mirrors {
 		unknown[m.Topic.ID] = cmp.Or(slices.Collect(maps.Values(all[m.Topic.ID]))...)

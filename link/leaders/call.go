@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/records"
 )
 
@@ -33,7 +34,9 @@ func (c Call[S, In, Out]) On(ctx context.Context, site S, node int32, in In) (ou
 		return c.Here(ctx, site, in)
 	}
 	if node != b.Cluster.Self() {
-		err = b.Cluster.Call(ctx, node, c.Name, link, in, &out)
+		if err = b.Cluster.Call(ctx, node, c.Name, link, in, &out); kafka.CodeOf(err) == kafka.BrokerNotAvailable {
+			err = unavailable{err}
+		}
 		return out, err
 	}
 	out, err = c.Here(ctx, site, in)
@@ -46,8 +49,16 @@ func CheckAlive(c records.Cluster) error {
 	if c.Alive() {
 		return nil
 	}
-	return kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d has lost its registration in etcd.", c.Self())
+	return unavailable{kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d has lost its registration in etcd.", c.Self())}
 }
+
+// unavailable is an error of a broker of this cluster. The source has the same Kafka error codes, and must not get the blame.
+type unavailable struct{ error }
+
+func (e unavailable) Unwrap() error { return e.error }
+
+// ReasonCode implements records.Reasoned.
+func (unavailable) ReasonCode() string { return string(mirror.BrokerUnavailable) }
 
 // All runs the call on all live brokers at the same time. It returns the results of those that succeeded, and the errors of the others.
 func (c Call[S, In, Out]) All(ctx context.Context, site S, in In) ([]Out, error) {

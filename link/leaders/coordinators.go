@@ -86,7 +86,15 @@ var committedCall = onCoordinators("groups.committed", kafka.ConsumerOffsetsTopi
 
 // Committed returns the offsets of all groups on a topic. The error says why some are missing.
 func Committed(ctx context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
-	shares, err := committedCall.ask(ctx, b, topic)
+	return byGroup(committedCall.ask(ctx, b, topic))
+}
+
+// AwaitCommitted is Committed, but waits a short time for groups that move.
+func AwaitCommitted(ctx context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
+	return byGroup(committedCall.await(ctx, b, topic))
+}
+
+func byGroup(shares []map[string][]group.Synced, err error) (map[string][]group.Synced, error) {
 	all := map[string][]group.Synced{}
 	for _, some := range shares {
 		maps.Copy(all, some)

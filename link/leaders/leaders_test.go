@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -163,4 +164,32 @@ func TestAReplacedBrokerDoesNotAnswerItself(t *testing.T) {
 			t.Errorf("the step counts for a partition that has no leader: %v", err)
 		}
 	})
+}
+
+func TestTheSourceIsNotBlamedForThisCluster(t *testing.T) {
+	for name, fault := range map[string]func(*fakeCluster){
+		"a partition moves":         func(c *fakeCluster) { clear(c.brokers[1].led) },
+		"a broker does not respond": func(c *fakeCluster) { c.brokers[1].unknown = clampCall.Name },
+		"this broker is replaced":   func(c *fakeCluster) { c.brokers[0].lost = true },
+	} {
+		c := newFakeCluster()
+		fault(c)
+		b, _ := c.brokers[0].site(kafka.TopicID{})
+		_, err := Clamp(t.Context(), b, c.mirror, []kafka.Offset{1, 1})
+		if code, text := records.CodeOf(err), records.PeerSays(err); code != "BROKER_UNAVAILABLE" || !strings.Contains(text, "this cluster") || !Moving(err) {
+			t.Errorf("%s: %s: %s", name, code, text)
+		}
+	}
+}
+
+func TestADeletedTopicIsNotWaitedFor(t *testing.T) {
+	c := newFakeCluster()
+	for _, b := range c.brokers {
+		clear(b.led)
+	}
+	delete(c.img.Topics, c.mirror.Topic.ID)
+	b, _ := c.brokers[0].site(kafka.TopicID{})
+	if _, err := AwaitStates(t.Context(), b, Of(c.mirror)); kafka.CodeOf(err) != kafka.UnknownTopicID || c.brokers[1].requests != 1 {
+		t.Errorf("after %d requests: %v", c.brokers[1].requests, err)
+	}
 }

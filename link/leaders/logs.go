@@ -59,6 +59,11 @@ func StatesWithTransactions(ctx context.Context, b *records.Broker, ranges []Ran
 	return statesQuery.Ask(ctx, b, ranges, true)
 }
 
+// AwaitTransactions is StatesWithTransactions, but waits a short time for partitions that move.
+func AwaitTransactions(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+	return statesQuery.Await(ctx, b, ranges, true)
+}
+
 var historyQuery = Query[*records.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
 	func(_ context.Context, b *records.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {
 		list = make([]partition.History, len(led))

@@ -102,18 +102,20 @@ func missing[V any](b *records.Broker, all Parts[V], ranges []Range) error {
 			if _, known := all[r.Topic][p]; known {
 				continue
 			}
-			name := r.Topic.String()
-			if topic := b.Metadata.Image().Topics[r.Topic]; topic != nil {
-				name = topic.Name
+			switch img := b.Metadata.Image(); {
+			case img.Topics[r.Topic] != nil:
+				return errNoLeader(img.Topics[r.Topic].Name, p)
+			case img.Partitions[r.Topic] != nil: // the copy of a topic has no name
+				return errNoLeader(r.Topic.String(), p)
 			}
-			return errNoLeader(name, p)
+			return kafka.Errorf(kafka.UnknownTopicID, "The topic with ID %s was deleted.", r.Topic) // so nobody waits for its leader
 		}
 	}
 	return nil
 }
 
 func errNoLeader(topic string, partition int32) error {
-	return kafka.Errorf(kafka.LeaderNotAvailable, "Partition %d of topic '%s' has no leader at the moment.", partition, topic)
+	return unavailable{kafka.Errorf(kafka.LeaderNotAvailable, "Partition %d of topic '%s' has no leader at the moment.", partition, topic)}
 }
 
 func (q Query[S, In, V]) call() Call[S, selection[In], Parts[V]] {

@@ -25,6 +25,7 @@ const (
 	TCPConnectionFailed        Reason = "BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR"
 	Timeout                    Reason = "TIMEOUT_ERROR"
 	SourceUnreachable          Reason = "SOURCE_UNREACHABLE"
+	BrokerUnavailable          Reason = "BROKER_UNAVAILABLE"
 	NoProgress                 Reason = "NO_PROGRESS"
 	CorruptBatch               Reason = "CORRUPT_BATCH"
 	OverlappingBatch           Reason = "OVERLAPPING_BATCH"
@@ -98,6 +99,8 @@ var reasons = []Explained{
 		"request.timeout.ms."},
 	{SourceUnreachable, "The leader of the partition on the source cluster does not respond.",
 		"Mirroring continues automatically when this broker responds or another broker becomes the leader."},
+	{BrokerUnavailable, "A broker of this cluster does not respond, or a partition is moving to another broker.",
+		"The link continues automatically when another broker has taken over. If the error stays, run hawser broker list."},
 	{NoProgress, "The source has records that are not mirrored, but no records have arrived for 45 s.",
 		"Check the load of the source, the network and the log of this broker. Mirroring continues automatically when records arrive."},
 	{CorruptBatch, "The source sent a batch with a wrong checksum. The batch was not stored.",

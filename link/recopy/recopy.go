@@ -153,7 +153,7 @@ func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
 		}
 	}
 	if err := c.broker.Partitions.Room(plan.RecopyRoom(sizes, AtOnce)); err != nil {
-		c.rest(m, "it is not copied again, because there is not enough disk space: "+records.Sentence(err))
+		c.rest(m, "it is not copied again, because there is not enough disk space: "+*kafka.MessageOf(err))
 		return
 	}
 	id := c.broker.NewID()
@@ -195,7 +195,7 @@ func (c *Runner) rest(m records.Mirror, why string) {
 
 func (c *Runner) failed(ctx context.Context, m records.Mirror, what string, err error) {
 	if ctx.Err() == nil {
-		c.link.Explain(m.Topic.ID, what+": "+records.Sentence(err))
+		c.link.Explain(m.Topic.ID, what+": "+*kafka.MessageOf(err))
 		c.broker.Logger.Warn("a mirror is not copied again yet", "link", c.name, "topic", m.Topic.Name, "step", what, "error", err)
 	}
 }

@@ -107,22 +107,15 @@ func PeerCodeOf(err error) string {
 	return CodeOf(err)
 }
 
-// PeerSays is what the other cluster answered, or why it did not answer, as a sentence.
+// PeerSays explains in a sentence why a step with the other cluster has failed.
 func PeerSays(err error) string {
-	if AnswerOf(err) == Refused {
-		return "error from the other cluster: " + Sentence(err)
-	}
-	return Sentence(err)
-}
-
-// Sentence is PeerSays without a word about who says it.
-func Sentence(err error) string {
-	var said *kafka.Error
-	switch {
-	case errors.Is(err, peer.ErrNotHawser):
+	switch answer := AnswerOf(err); {
+	case CodeOf(err) == string(mirror.BrokerUnavailable):
+		return "error in this cluster: " + *kafka.MessageOf(err)
+	case answer == NotHawser:
 		return "the source cluster is not a hawser cluster, so its topics cannot be reversed. Use promote or failover."
-	case errors.As(err, &said) && AnswerOf(err) == Refused:
-		return said.Message
+	case answer == Refused:
+		return "error from the other cluster: " + *kafka.MessageOf(err)
 	}
 	return "the source cluster does not respond: " + err.Error() + "."
 }

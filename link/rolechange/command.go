@@ -84,7 +84,7 @@ func (r *Runner) PlanRestore(ctx context.Context, m records.Mirror) (*PlannedRes
 	}
 	states, noStates := leaders.AwaitStates(ctx, r.broker.Broker, leaders.Of(m))
 	open, noOpen := r.broker.open(ctx, m.Topic.Name)
-	committed, noCommitted := leaders.Committed(ctx, r.broker.Broker, m.Topic.Name)
+	committed, noCommitted := leaders.AwaitCommitted(ctx, r.broker.Broker, m.Topic.Name)
 	if err := cmp.Or(noStates, noOpen, noCommitted); err != nil {
 		return nil, err
 	}
