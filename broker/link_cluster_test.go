@@ -106,7 +106,7 @@ func (s *site) rotate(pick func() bool) {
 	s.must(s.b.Move(within(s.t), to))
 	eventually.True(s.t, "the partitions have moved", func() bool {
 		for id := range to {
-			if s.b.Metadata().Image().Partitions[id.Topic].List[id.Partition].Target != nil {
+			if entries := s.b.Metadata().Image().Partitions[id.Topic]; entries != nil && entries.List[id.Partition].Target != nil {
 				return false
 			}
 		}
