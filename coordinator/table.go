@@ -155,13 +155,21 @@ func (t *Table[E, X]) find(id string, create bool) (E, kafka.ErrorCode) {
 	}
 }
 
+// Shards lists the partitions that have been read and were not released.
+func (t *Table[E, X]) Shards() (list []*Shard[E, X]) {
+	for _, at := range t.slots() {
+		if s := at.shard.Load(); s != nil && s.phase.Load() == ready {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
 // All lists the entries that this broker serves, by ID. They are not locked.
 func (t *Table[E, X]) All() []E {
 	var list []E
-	for _, at := range t.slots() {
-		if s := at.shard.Load(); s != nil && s.phase.Load() == ready {
-			list = append(list, s.all()...)
-		}
+	for _, s := range t.Shards() {
+		list = append(list, s.all()...)
 	}
 	sortByID(list)
 	return list

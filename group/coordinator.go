@@ -26,7 +26,7 @@ type Coordinator struct {
 	cfg        Config
 	env        Env
 	log        *slog.Logger
-	table      *coordinator.Table[*group, transactions]
+	table      *coordinator.Table[*group, shardState]
 	nextTicket atomic.Uint64
 	work       sync.WaitGroup
 	expiring   sync.Once
@@ -49,8 +49,6 @@ type group struct {
 	// pending holds the offsets that open transactions have committed.
 	pending map[kafka.ProducerID]map[kafka.TopicPartition]commit
 	epochs  map[kafka.ProducerID]int16 // of the producers in pending
-	// lowered has the end of the log after an offset of a topic was lowered, until Clamp has seen that this is durable.
-	lowered map[string]kafka.Offset
 
 	timer *time.Timer
 	armed time.Time // when the timer fires; zero if it does not
@@ -81,7 +79,7 @@ func newCoordinator(cfg Config, env Env, open func(context.Context, int32) (coor
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	c := &Coordinator{cfg: cfg, env: env, log: cfg.Logger}
-	c.table = coordinator.New(coordinator.Config[*group, transactions]{
+	c.table = coordinator.New(coordinator.Config[*group, shardState]{
 		Topic:      kafka.ConsumerOffsetsTopic,
 		Partitions: env.OffsetsPartitions,
 		Exists:     func() bool { _, ok := env.TopicID(kafka.ConsumerOffsetsTopic); return ok },
@@ -308,7 +306,6 @@ func (g *group) drop(tp kafka.TopicPartition) {
 	delete(g.offsets[tp.Topic], tp.Partition)
 	if len(g.offsets[tp.Topic]) == 0 {
 		delete(g.offsets, tp.Topic)
-		delete(g.lowered, tp.Topic)
 	}
 	for id, held := range g.pending {
 		delete(held, tp)

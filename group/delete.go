@@ -190,4 +190,10 @@ func (c *Coordinator) TopicDeleted(ctx context.Context, name string) {
 		}
 		c.leave(g)
 	}
+	for _, s := range c.table.Shards() {
+		end := s.X.lowered.end(name)
+		if _, again := c.env.TopicID(name); !again {
+			s.X.lowered.forget(name, end)
+		}
+	}
 }

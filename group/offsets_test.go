@@ -113,6 +113,33 @@ func TestClampWaitsForTheSyncOfALowerCommit(t *testing.T) {
 	b.wantOffset(t, "g", tp("t", 0), 80)
 }
 
+// The same is true of a deleted offset, also if its group is gone.
+func TestClampWaitsForTheSyncOfADeletion(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, remove := range map[string]func(*Coordinator){
+		"offset": func(c *Coordinator) {
+			c.OffsetDelete(ended, &kmsg.OffsetDeleteRequest{Group: "g",
+				Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}}}}})
+		},
+		"group": func(c *Coordinator) { c.DeleteGroups(ended, &kmsg.DeleteGroupsRequest{Groups: []string{"g"}}) },
+	} {
+		b := newBroker(t, "t")
+		b.commit(t, "g", tp("t", 0), 95, nil)
+		log := b.groupLog("g")
+		log.hold = true
+		remove(b.Coordinator)
+		if _, err := b.Clamp(ended, "t", []kafka.Offset{90}); err == nil {
+			t.Errorf("Clamp did not wait for the deletion of the %s", name)
+		}
+		log.release()
+		if _, err := b.Clamp(t.Context(), "t", []kafka.Offset{90}); err != nil {
+			t.Fatalf("after the sync: %v", err)
+		}
+		b.wantOffset(t, "g", tp("t", 0), -1)
+	}
+}
+
 func TestOffsetZeroIsAValidCommit(t *testing.T) {
 	b := newBroker(t, "t")
 	if n, err := b.CommitSynced(t.Context(), "g", synced(tp("t", 0), 0), always); n != 1 || err != nil {

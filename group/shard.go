@@ -13,7 +13,13 @@ import (
 )
 
 // shard is one partition of the offsets topic with its groups.
-type shard = coordinator.Shard[*group, transactions]
+type shard = coordinator.Shard[*group, shardState]
+
+// shardState is what a partition of the offsets topic has in addition to its groups.
+type shardState struct {
+	transactions
+	lowered lowerings
+}
 
 // transactions are the open transactions that have committed offsets on one partition of the offsets topic.
 type transactions struct {
@@ -126,7 +132,7 @@ func (c *Coordinator) writeConfirmed(ctx context.Context, g *group, by coordinat
 }
 
 // replayBatch applies a stored batch while its partition is read.
-func (c *Coordinator) replayBatch(in *coordinator.Reading[*group, transactions], b batch.Batch) error {
+func (c *Coordinator) replayBatch(in *coordinator.Reading[*group, shardState], b batch.Batch) error {
 	if b.IsControl() {
 		if marker, _, ok := b.Marker(); ok {
 			decide(in.Shard, b.ProducerID(), marker, func(name string) *group { return in.Items[name] })

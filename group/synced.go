@@ -98,64 +98,34 @@ func (c *Coordinator) Clamp(ctx context.Context, topic string, ends []kafka.Offs
 	if code := c.table.Listable(); code != kafka.None {
 		return 0, code
 	}
-	var unsynced []*group
 	for _, g := range c.table.All() {
-		n, wait, err := c.clampGroup(ctx, g, topic, ends)
+		n, err := c.clampGroup(ctx, g, topic, ends)
 		if err != nil {
 			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)
 		}
 		lowered += n
-		if wait {
-			unsynced = append(unsynced, g)
+	}
+	for _, s := range c.table.Shards() { // also after an error, so that several failed logs delay only one caller
+		if failed := awaitLowered(ctx, s, topic); failed != nil && err == nil {
+			err = fmt.Errorf("clamp the offsets on topic %q in partition %d of %s: %w", topic, s.N, kafka.ConsumerOffsetsTopic, failed)
 		}
 	}
-	for _, g := range unsynced {
-		if err := g.awaitLowered(ctx, topic); err != nil {
-			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)
-		}
-	}
-	return lowered, nil
+	return lowered, err
 }
 
-// awaitLowered waits until the lowered offsets of a topic are durable. If the caller gives up, the next one waits again, although it finds
-// nothing to lower. A log that has failed delays only one caller, so that it cannot prevent a failover.
-func (g *group) awaitLowered(ctx context.Context, topic string) error {
-	g.Lock()
-	end := g.lowered[topic]
-	g.Unlock()
-	err := g.shard.Synced(ctx, end)
-	g.Lock()
-	defer g.Unlock()
-	if (err == nil || ctx.Err() == nil) && g.lowered[topic] == end {
-		delete(g.lowered, topic)
-	}
-	return err
-}
-
-// clampGroup lowers the offsets of one group. It reports whether awaitLowered must follow.
-func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, wait bool, err error) {
+// clampGroup lowers the offsets of one group. It does not wait until they are durable.
+func (c *Coordinator) clampGroup(ctx context.Context, g *group, topic string, ends []kafka.Offset) (lowered int, err error) {
 	g.shard.X.deciding.RLock()
 	defer g.shard.X.deciding.RUnlock()
 	g.Lock()
 	defer c.leave(g)
 	if g.Gone || len(g.offsets[topic]) == 0 && len(g.pending) == 0 {
-		return 0, false, nil
+		return 0, nil
 	}
-	lowered, err = c.lower(ctx, g, topic, ends)
-	if lowered > 0 {
+	if lowered, err = c.lower(ctx, g, topic, ends); lowered > 0 {
 		g.noteLowered(topic)
 	}
-	_, wait = g.lowered[topic]
-	return lowered, wait, err
-}
-
-// noteLowered makes the next Clamp of a topic wait for the last write of the locked group. Until that write is durable, a crash brings back a
-// higher offset than Clamp can see.
-func (g *group) noteLowered(topic string) {
-	if g.lowered == nil {
-		g.lowered = map[string]kafka.Offset{}
-	}
-	g.lowered[topic] = g.End
+	return lowered, err
 }
 
 // lower writes the offsets of a locked group again that are above the ends.
