@@ -85,7 +85,7 @@ func TestSpine_EveryShapeByteForByte(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.Stop()
-	t.Run("segments pass kafka-dump-log", func(t *testing.T) { dumpSegments(t, k, h, compacted.String()) })
+	t.Run("segments pass kafka-dump-log", func(t *testing.T) { dumpSegments(t, k, h, logOf(t, h, "s-compacted", compacted.String()+"-0")) })
 	h.Start()
 	t.Run("after a restart", func(t *testing.T) {
 		again := Client(t, h.Kafka)
@@ -178,8 +178,23 @@ func short(b []byte) []byte {
 	return b
 }
 
+// logOf returns the directory of a mirror topic's only partition. It is no longer the first one if the topic was copied again, as happens on
+// a busy machine when a source broker is away for longer than delete.retention.ms.
+func logOf(t *testing.T, h *Hawser, topic, first string) (dir string) {
+	t.Helper()
+	log, err := os.ReadFile(h.logPath())
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir = first
+	for _, found := range regexp.MustCompile(`replaced a mirror partition" topic=`+topic+` .* log=(\S+)`).FindAllSubmatch(log, -1) {
+		dir = string(found[1])
+	}
+	return dir
+}
+
 // dumpSegments runs Kafka's own checker over hawser's segment files.
-// compacted is the id of the topic that may have holes.
+// compacted is the directory of the partition that may have holes.
 func dumpSegments(t *testing.T, k *Kafka, h *Hawser, compacted string) {
 	files, err := filepath.Glob(filepath.Join(h.dir, "data", "data", "*", "*.log"))
 	if err != nil || len(files) == 0 {
