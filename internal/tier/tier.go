@@ -1,0 +1,76 @@
+// Package tier says in which run a test belongs, and how large it is there. Only tests use it.
+//
+// HAWSER_TIER names the run. It is empty in make check and make test, "nightly" in make nightly and "bench" in make bench.
+// The last two find their tests by the calls of this package, so a new test needs no entry in a script.
+package tier
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"testing"
+)
+
+// IsNightly reports whether a nightly suite runs the test. Use it to add cases to a table.
+func IsNightly() bool { return os.Getenv("HAWSER_TIER") == "nightly" }
+
+// Nightly skips the test, except in the nightly suites. The reason says why make test can do without it.
+func Nightly(t testing.TB, reason string) {
+	t.Helper()
+	if !IsNightly() {
+		t.Skipf("nightly only: %s. To run it, set HAWSER_TIER=nightly", reason)
+	}
+}
+
+// Size returns small in make test, and large in the nightly suites and in make bench. If the environment variable is set, Size returns
+// its value in every run.
+func Size(variable string, small, large int) int {
+	if IsNightly() || IsBench() {
+		return number(variable, large)
+	}
+	return number(variable, small)
+}
+
+// Seed returns the seed for the random choices of a test, and logs it. It is 1, or the value of HAWSER_SEED.
+// Each nightly suite sets a new value.
+func Seed(t testing.TB) uint64 {
+	t.Helper()
+	seed := number("HAWSER_SEED", 1)
+	t.Logf("HAWSER_SEED=%d", seed)
+	return uint64(seed)
+}
+
+// IsBench reports whether make bench runs the test. It then has the machine to itself.
+func IsBench() bool { return os.Getenv("HAWSER_TIER") == "bench" }
+
+// Bench skips a test that only measures, except in make bench.
+func Bench(t testing.TB) {
+	t.Helper()
+	if !IsBench() {
+		t.Skip("it measures speed. To run it, set HAWSER_TIER=bench")
+	}
+}
+
+// TooSlow reports a missed limit on real time, CPU time or a rate. That fails the test only in make bench, because a busy machine
+// can miss any such limit.
+func TooSlow(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if IsBench() {
+		t.Errorf(format, args...)
+		return
+	}
+	t.Logf("too slow for make bench: "+format, args...)
+}
+
+// number panics at a value that is no number. With the default in its place, the test would not be the one that was asked for.
+func number(variable string, otherwise int) int {
+	text := os.Getenv(variable)
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		panic(fmt.Sprintf("%s is %q. Use a whole number that is not negative", variable, text))
+	}
+	return n
+}
