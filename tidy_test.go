@@ -23,10 +23,10 @@ const module = "github.com/hawserio/hawser"
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
 var layers = [][]string{
 	{"kafka", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/textfile"},
-	{"kafka/batch", "rest/api"},
-	{"link/mirror", "link/peer", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
+	{"kafka/batch", "kafka/wire", "rest/api", "config"},
+	{"link/mirror", "link/protocol", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/plan", "link/compare", "store/object/layout"},
-	{"kafka/wire", "event", "trend", "config", "rest/client", "auth/stores"},
+	{"event", "trend", "rest/client", "auth/stores"},
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
@@ -36,11 +36,11 @@ var layers = [][]string{
 	{"group"},
 	{"txn"},
 	{"link/fetcher"},
-	{"link/source", "link/journal"},
-	{"link/records", "link/settings"},
+	{"link/source", "link/rpo", "link/stored"},
+	{"link/local", "link/errcode", "link/settings"},
 	{"link/leaders"},
-	{"link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/task", "link/verify"},
-	{"link/remote", "link/fetching", "link/schedule"},
+	{"link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
+	{"link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
 	{"broker"},
@@ -58,7 +58,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"kafka/batch", "rest/api", "link/mirror", "link/peer", "link/plan", "link/compare", "group/rebalance", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"kafka/batch", "rest/api", "link/mirror", "link/protocol", "link/plan", "link/compare", "group/rebalance", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

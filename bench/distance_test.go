@@ -25,7 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 
-	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/config"
 )
 
 const (
@@ -328,7 +328,7 @@ func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, 
 	}
 	post("/links?link_name=east", map[string]any{"configs": []map[string]string{
 		{"name": "bootstrap.servers", "value": k.bootstrap},
-		{"name": "topic.config.sync.include", "value": strings.Join(plan.AlwaysSynced(), ",")},
+		{"name": "topic.config.sync.include", "value": strings.Join(config.AlwaysSynced(), ",")},
 	}})
 	post(mirrorsPath, mirrorOf(topic))
 	c := client(t, h.kafka, kgo.Dialer(f.mirror.dial))

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
@@ -53,14 +53,14 @@ func newAllLinks(b *Broker) *allLinks {
 		Links: ls, b: b,
 		describe: linkCall[[]link.Info]{b, "links.describe", false, func(_ context.Context, a linkAsked) ([]link.Info, error) {
 			if a.Link == "" {
-				return link.Reporter{Links: ls}.ListOf(a.Links), nil
+				return ls.ListOf(a.Links), nil
 			}
 			one, err := ls.Describe(a.Link)
 			return []link.Info{one}, err
 		}},
 		mirrors: linkCall[[]link.MirrorInfo]{b, "links.mirrors", false, func(_ context.Context, a linkAsked) ([]link.MirrorInfo, error) {
 			if a.Link == "" {
-				return link.Reporter{Links: ls}.MirrorsOf(a.Links, a.Status)
+				return ls.MirrorsOf(a.Links, a.Status)
 			}
 			return ls.Mirrors(a.Link, a.Status)
 		}},
@@ -138,9 +138,8 @@ func (l *allLinks) List() []link.Info {
 		return l.Links.List()
 	}
 	list, unknown := askAll(context.Background(), l.describe, linkAsked{Links: l.names()})
-	known := link.Reporter{Links: l.Links}
 	for name, why := range unknown {
-		if info := known.Stored(name, why); info.Name != "" { // else it was deleted meanwhile
+		if info := l.Stored(name, why); info.Name != "" { // else it was deleted meanwhile
 			list = append(list, info)
 		}
 	}
@@ -196,7 +195,7 @@ func (l *allLinks) Mirrors(name, status string) ([]link.MirrorInfo, error) {
 	}
 	list, unknown := askAll(context.Background(), l.mirrors, linkAsked{Links: l.names(), Status: status})
 	for name, why := range unknown {
-		list = append(list, link.Reporter{Links: l.Links}.StoredMirrors(name, why)...)
+		list = append(list, l.StoredMirrors(name, why)...)
 	}
 	slices.SortFunc(list, func(a, b link.MirrorInfo) int {
 		return cmp.Or(cmp.Compare(a.Link, b.Link), cmp.Compare(a.Topic, b.Topic))
@@ -247,7 +246,7 @@ func (l *allLinks) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 }
 
 // Answer implements handler.Peers. The other cluster of a link may ask any broker.
-func (l *allLinks) Answer(ctx context.Context, principal string, rq *peer.Request) ([]byte, error) {
+func (l *allLinks) Answer(ctx context.Context, principal string, rq *protocol.Request) ([]byte, error) {
 	if l.b.meta.Image().Links[rq.Link] == nil {
 		return l.Links.Answer(ctx, principal, rq) // it is not about a link of this cluster, or about one that does not exist
 	}
@@ -255,6 +254,6 @@ func (l *allLinks) Answer(ctx context.Context, principal string, rq *peer.Reques
 }
 
 // Connect implements handler.Peers. The broker that was asked keeps the connection.
-func (l *allLinks) Connect(ctx context.Context, principal string, rq *peer.Request) ([]byte, func(net.Conn, error), error) {
+func (l *allLinks) Connect(ctx context.Context, principal string, rq *protocol.Request) ([]byte, func(net.Conn, error), error) {
 	return l.Links.Connect(ctx, principal, rq)
 }

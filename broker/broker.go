@@ -29,8 +29,8 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/journal"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/rpo"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/partition"
@@ -402,7 +402,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 }
 
 func (b *Broker) openLinks(ctx context.Context) error {
-	noted := journal.Open(journal.Config{
+	noted := rpo.Open(rpo.Config{
 		Path:   filepath.Join(b.cfg.Dir, "mirrors.journal"),
 		Live:   func(topic kafka.TopicID) bool { return b.meta.Image().Mirrors[topic] != nil },
 		Logger: b.log,
@@ -410,7 +410,7 @@ func (b *Broker) openLinks(ctx context.Context) error {
 	b.onClose(noted.Close)
 	b.links = link.New(link.Env{
 		Metadata:   b.meta,
-		Partitions: records.Owned{Owner: b.owner},
+		Partitions: local.Owned{Owner: b.owner},
 		Groups:     b.groups,
 		OpenTopic:  b.topics.open,
 		ConfigsChanged: func(id kafka.TopicID) {

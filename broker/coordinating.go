@@ -9,7 +9,6 @@ import (
 
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link"
 )
 
 // coordinator manages the groups or transactional ids on the partitions that it has loaded.
@@ -116,7 +115,7 @@ func (b *Broker) coordinate(ctx context.Context, topic string, of coordinator) e
 func (b *Broker) leads(ids []kafka.PartitionID) {
 	b.eachCoordinated(ids, func(c *coordinating, n int32) { c.lead(n) })
 	if b.links != nil { // they start after the first partitions are open
-		link.Coordinator{Links: b.links}.Opened(ids)
+		b.links.Opened(ids)
 	}
 }
 

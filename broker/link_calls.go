@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 )
 
 // linkTime bounds a command to a link of another broker. It may connect to the other cluster. A broker that dies meanwhile ends it earlier.
@@ -29,7 +29,7 @@ type linkAsked struct {
 	Spec         *link.MirrorSpec   `json:",omitempty"`
 	Command      *link.Command      `json:",omitempty"`
 	Principal    string             `json:",omitempty"`
-	Request      *peer.Request      `json:",omitempty"`
+	Request      *protocol.Request  `json:",omitempty"`
 }
 
 // linkCall is a question or a command that the broker answers which coordinates the link.
@@ -54,7 +54,7 @@ func (c linkCall[T]) answer(ctx context.Context, asked linkAsked) (answer linkAn
 		return answer, errLinkMoving
 	}
 	if asked.Link != "" {
-		link.Reporter{Links: c.b.links}.AwaitStart(ctx, asked.Link)
+		c.b.links.AwaitStart(ctx, asked.Link)
 	}
 	answer.Value, err = c.here(ctx, asked)
 	if c.changes {

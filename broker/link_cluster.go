@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
 )
 
 // linkCluster is how links use the other brokers. It is nil with embedded storage.
@@ -66,7 +66,7 @@ func (c linkCluster) Served(name string) []int32 {
 		served = c.b.txns.Served()
 	}
 	for topic, n := c.b.topics.ByName(name), int32(0); topic != nil && n < topic.Partitions; n++ {
-		if p := (records.Owned{Owner: c.b.owner}).Mirror(kafka.PartitionID{Topic: topic.ID, Partition: n}); p != nil && p.Err() != nil {
+		if p := (local.Owned{Owner: c.b.owner}).Mirror(kafka.PartitionID{Topic: topic.ID, Partition: n}); p != nil && p.Err() != nil {
 			served = append(served, n)
 		}
 	}
@@ -119,7 +119,7 @@ func (c linkCluster) Call(ctx context.Context, node int32, name string, link kaf
 
 // linkSteps answers linkCluster.Call.
 func (b *Broker) linkSteps() peers.Method {
-	steps := link.Reporter{Links: b.links}.Calls()
+	steps := b.links.Calls()
 	return peers.On(func(ctx context.Context, asked linkStep[json.RawMessage]) (result linkStep[any], err error) {
 		step := steps[asked.Name]
 		if step == nil {
@@ -144,5 +144,5 @@ func (b *Broker) coordinateLinks(ctx context.Context) error {
 			return err
 		}
 	}
-	return b.coordinate(ctx, kafka.ConsumerOffsetsTopic, link.Coordinator{Links: b.links})
+	return b.coordinate(ctx, kafka.ConsumerOffsetsTopic, b.links)
 }

@@ -56,7 +56,7 @@ func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	gauge := emitter(out, prometheus.GaugeValue)
-	links, _, coordinated := link.Reporter{Links: c.links}.Own()
+	links, _, coordinated := c.links.Own()
 	for _, info := range links {
 		out <- histogram(metricFetches, info.Fetches, info.Name)
 		gauge(metricLent, float64(info.Waiting), info.Name, "waiting")
@@ -76,7 +76,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 
 // collectMirrors writes the metrics of mirror topics.
 func collectMirrors(links *link.Links, text metricsText) {
-	_, mirrors, coordinated := link.Reporter{Links: links}.Own()
+	_, mirrors, coordinated := links.Own()
 	now := time.Now()
 	for _, m := range mirrors {
 		if coordinated[m.Link] { // else another broker reports the state

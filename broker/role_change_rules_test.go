@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
@@ -455,8 +455,8 @@ func TestALateFreezeIsNotObeyed(t *testing.T) {
 	a.must(a.put("t", 2, 1, "writable"))
 	call, mirror := a.wire(b)
 	for _, roleChange := range []string{plan.RoleChangeID(mirror, 1), plan.RoleChangeID(mirror, 2), plan.RoleChangeID(kafka.NewTopicID(), 1), "nonsense"} {
-		err := call(peer.Freeze, func(topic kafka.TopicID) []byte {
-			return peer.FreezeRequest{RoleChange: roleChange, Topic: topic, Mirror: mirror, MirrorName: "t"}.Encode()
+		err := call(protocol.Freeze, func(topic kafka.TopicID) []byte {
+			return protocol.FreezeRequest{RoleChange: roleChange, Topic: topic, Mirror: mirror, MirrorName: "t"}.Encode()
 		})
 		if kafka.CodeOf(err) != kafka.InvalidRequest {
 			t.Errorf("the freeze of %s is answered with %v", roleChange, err)
@@ -466,7 +466,7 @@ func TestALateFreezeIsNotObeyed(t *testing.T) {
 }
 
 // wire asks this site about its topic t as the other one would; mirror is the id of the other one's topic.
-func (s *site) wire(from *site) (call func(key peer.Key, body func(topic kafka.TopicID) []byte) error, mirror kafka.TopicID) {
+func (s *site) wire(from *site) (call func(key protocol.Key, body func(topic kafka.TopicID) []byte) error, mirror kafka.TopicID) {
 	s.t.Helper()
 	topics, err := kadm.NewClient(s.kgo).ListTopics(within(s.t), "t")
 	s.must(err)
@@ -479,10 +479,10 @@ func (s *site) wire(from *site) (call func(key peer.Key, body func(topic kafka.T
 	c, err := source.Dial(source.Config{Bootstrap: []string{s.b.KafkaAddress()}, ClientID: "test", RequestTimeout: 10 * time.Second, DialTimeout: 5 * time.Second, MaxReadBytes: 100 << 20, MetadataAge: time.Second})
 	s.must(err)
 	s.t.Cleanup(c.Close)
-	rq := peer.Request{Link: id, Caller: from.b.ClusterID(), Callee: s.b.ClusterID()}
-	return func(key peer.Key, body func(kafka.TopicID) []byte) error {
+	rq := protocol.Request{Link: id, Caller: from.b.ClusterID(), Callee: s.b.ClusterID()}
+	return func(key protocol.Key, body func(kafka.TopicID) []byte) error {
 		asked := rq
-		asked.Ask = peer.Ask{Key: key, Topics: []string{"t"}, Body: body(kafka.TopicID(topics["t"].ID))}
+		asked.Ask = protocol.Ask{Key: key, Topics: []string{"t"}, Body: body(kafka.TopicID(topics["t"].ID))}
 		_, err := c.Call(within(s.t), &asked)
 		return err
 	}, kafka.TopicID(mirrors["t"].ID)
@@ -494,8 +494,8 @@ func handedOver(t *testing.T) (a, b *site) {
 	a, b = unfinishedReversal(t, "reverse-and-start-mirror")
 	call, mirror := a.wire(b)
 	hand := func(end kafka.Offset) error {
-		return call(peer.HandOver, func(topic kafka.TopicID) []byte {
-			return peer.HandOverRequest{RoleChange: plan.RoleChangeID(mirror, 1), Topic: topic, Ends: []kafka.Offset{end, 8}}.Encode()
+		return call(protocol.HandOver, func(topic kafka.TopicID) []byte {
+			return protocol.HandOverRequest{RoleChange: plan.RoleChangeID(mirror, 1), Topic: topic, Ends: []kafka.Offset{end, 8}}.Encode()
 		})
 	}
 	// A refused producer shows only that one partition is frozen.

@@ -107,7 +107,7 @@ func (t *trends) sample(now time.Time) trend.Sample {
 
 // mirrors returns the numbers of all mirror topics together, of each link and of each mirror topic.
 func (t *trends) mirrors(rate func(int64) int64) (all trend.Entry, links, topics []trend.Entry) {
-	_, list, _ := link.Reporter{Links: t.b.links}.Own()
+	_, list, _ := t.b.links.Own()
 	all = trend.Entry{Object: trend.Object{Kind: trend.Mirrors}, Values: trend.None}
 	counters := make(map[mirrorKey]int64, len(list))
 	at := map[string]int{} // index of each link

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/hawserio/hawser/link/plan"
 )
 
 // The values of link.mode and connection.mode.
@@ -49,7 +47,7 @@ func linkIdentityKeys() []Key {
 			with(oneOf("use_all_dns_ips", "resolve_canonical_bootstrap_servers_only")),
 		{Name: "cluster.link.paused", Type: Bool, Default: "false",
 			Doc: "Pauses the whole link: records, configs, consumer offsets and ACLs."},
-		{Name: "cluster.link.prefix", Type: String, Unset: true, Fixed: true, Check: checkPrefix, Allowed: "letters, digits, '.', '_' and '-'",
+		{Name: "cluster.link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Prefix for mirror topic names. The mirror topic name is the prefix followed by the source topic name, without a separator."},
 		Key{Name: "connection.mode", Type: String, Default: Outbound, Fixed: true,
 			Doc: "Direction of the connections. OUTBOUND: this cluster opens them. INBOUND: the other cluster opens them."}.with(oneOf(Outbound, Inbound)),
@@ -57,7 +55,7 @@ func linkIdentityKeys() []Key {
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +
 				"BIDIRECTIONAL: it can have both."}.
 			with(oneOf(ModeDestination, ModeSource, ModeBidirectional)),
-		{Name: "link.prefix", Type: String, Unset: true, Fixed: true, Check: checkPrefix, Allowed: "letters, digits, '.', '_' and '-'",
+		{Name: "link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Another name for cluster.link.prefix, accepted when you create a link."},
 		{Name: "local.listener", Type: String, Unset: true,
 			Doc: "No effect. Accepted for compatibility with tools that set it together with local.* credentials. Use local.listener.name."},
@@ -105,9 +103,9 @@ func linkTaskKeys() []Key {
 		{Name: "mirror.start.offset.spec", Type: String, Default: "earliest", Check: checkStartSpec,
 			Allowed: "earliest, latest, or a time such as 2024-05-01T12:00:00Z",
 			Doc:     "Start position in the source topic for new mirror topics."},
-		{Name: "topic.config.sync.include", Type: List, Default: strings.Join(append(plan.AlwaysSynced(), plan.DefaultSynced()...), ","),
+		{Name: "topic.config.sync.include", Type: List, Default: strings.Join(append(AlwaysSynced(), DefaultSynced()...), ","),
 			Check:   checkInclude,
-			Allowed: "topic config names, including " + strings.Join(plan.AlwaysSynced(), ", "),
+			Allowed: "topic config names, including " + strings.Join(AlwaysSynced(), ", "),
 			Doc: "Topic configs to sync from the source to all mirror topics of the link. Configs that are specific to a cluster (replicas, tiering, " +
 				"schemas) are skipped. With retention.ms and retention.bytes in the list, a mirror topic keeps all records that its source keeps, and " +
 				"deletes only records below the log start of the source. If one of them is not in the list, the mirror topic uses its own value."},
@@ -283,8 +281,6 @@ func saslRule(prefix string) rule {
 	}
 }
 
-func checkPrefix(text string) error { return plan.CheckPrefix(text) }
-
 func checkBootstrap(text string) error {
 	list := splitList(text)
 	if len(list) == 0 {
@@ -372,10 +368,10 @@ func checkInclude(text string) error {
 			return errorf("%s", Topic.unknown(name))
 		}
 	}
-	for _, name := range plan.AlwaysSynced() {
+	for _, name := range AlwaysSynced() {
 		stood := slices.Contains(list, older) && strings.HasPrefix(name, "message.timestamp.") && name != "message.timestamp.type"
 		if !stood && !slices.Contains(list, name) {
-			return errorf("%s is always synced and must be in the list, and also %s", name, strings.Join(plan.AlwaysSynced(), ", "))
+			return errorf("%s is always synced and must be in the list, and also %s", name, strings.Join(AlwaysSynced(), ", "))
 		}
 	}
 	return nil

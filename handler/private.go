@@ -10,7 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/wire"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -18,11 +18,11 @@ import (
 type Peers interface {
 	// Answer is called after the caller's permissions on the cluster and on every topic in rq were checked. It must not use other
 	// topics. Errors are kafka.Error, with a text for the operator of the other cluster.
-	Answer(ctx context.Context, principal string, rq *peer.Request) (body []byte, err error)
-	// Connect handles peer.Connect. ctx ends with the connection, and the response can take as long as the request allows. If take
+	Answer(ctx context.Context, principal string, rq *protocol.Request) (body []byte, err error)
+	// Connect handles protocol.Connect. ctx ends with the connection, and the response can take as long as the request allows. If take
 	// is not nil, it is called once: with the connection after the response was sent, which the callee must use and close, or with
 	// the error that prevented the response.
-	Connect(ctx context.Context, principal string, rq *peer.Request) (body []byte, take func(net.Conn, error), err error)
+	Connect(ctx context.Context, principal string, rq *protocol.Request) (body []byte, take func(net.Conn, error), err error)
 }
 
 // peerAnswerMax limits the time for a response. It is less than request.timeout.ms of links.
@@ -31,9 +31,9 @@ const peerAnswerMax = 25 * time.Second
 // privateRows returns the API rows for the table of package peer.
 func privateRows() []api {
 	var list []api
-	for _, row := range peer.Rows() {
+	for _, row := range protocol.Rows() {
 		handle := private(row)
-		if row.Key == peer.Connect {
+		if row.Key == protocol.Connect {
 			handle = connect(row)
 		}
 		list = append(list, api{key: int16(row.Key), name: row.Name, min: row.Min, max: row.Max, handle: handle, note: row.Doc})
@@ -42,8 +42,8 @@ func privateRows() []api {
 }
 
 // private handles an API of package peer. It checks the permissions in the row and passes the request on.
-func private(row peer.Row) handle {
-	return on(func(ctx context.Context, c *call, rq *peer.Request) (kmsg.Response, error) {
+func private(row protocol.Row) handle {
+	return on(func(ctx context.Context, c *call, rq *protocol.Request) (kmsg.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, peerAnswerMax)
 		defer cancel()
 		err := c.mayAsk(row, rq)
@@ -56,12 +56,12 @@ func private(row peer.Row) handle {
 }
 
 // peerAnswer builds the envelope of a response.
-func (c *call) peerAnswer(row peer.Row, rq *peer.Request, body []byte, err error) *peer.Answer {
-	resp := rq.ResponseKind().(*peer.Answer)
+func (c *call) peerAnswer(row protocol.Row, rq *protocol.Request, body []byte, err error) *protocol.Answer {
+	resp := rq.ResponseKind().(*protocol.Answer)
 	resp.Cluster, resp.Body = c.ClusterID, body
-	if err == nil && len(resp.Body) > peer.BodyMax {
+	if err == nil && len(resp.Body) > protocol.BodyMax {
 		err = kafka.Errorf(kafka.MessageTooLarge, "The response to %s has %d bytes, more than %d. Request fewer topics at once.",
-			row.Name, len(resp.Body), peer.BodyMax)
+			row.Name, len(resp.Body), protocol.BodyMax)
 	}
 	if err != nil {
 		resp.Code, resp.Words, resp.Body = kafka.CodeOf(err), *kafka.MessageOf(err), nil
@@ -69,9 +69,9 @@ func (c *call) peerAnswer(row peer.Row, rq *peer.Request, body []byte, err error
 	return resp
 }
 
-// connect handles peer.Connect. After a certain response, this cluster sends requests on the connection (reverse connection).
-func connect(row peer.Row) handle {
-	return on(func(ctx context.Context, c *call, rq *peer.Request) (kmsg.Response, error) {
+// connect handles protocol.Connect. After a certain response, this cluster sends requests on the connection (reverse connection).
+func connect(row protocol.Row) handle {
+	return on(func(ctx context.Context, c *call, rq *protocol.Request) (kmsg.Response, error) {
 		if err := c.mayAsk(row, rq); err != nil {
 			return c.peerAnswer(row, rq, nil, err), nil
 		}
@@ -96,7 +96,7 @@ func connect(row peer.Row) handle {
 
 // handedOver is the last response on a connection that becomes a reverse connection.
 type handedOver struct {
-	*peer.Answer
+	*protocol.Answer
 	take func(net.Conn, error)
 }
 
@@ -138,7 +138,7 @@ func (l *reverseConn) Close() error {
 }
 
 // mayAsk checks the cluster id and the permissions (rule R9).
-func (c *call) mayAsk(row peer.Row, rq *peer.Request) error {
+func (c *call) mayAsk(row protocol.Row, rq *protocol.Request) error {
 	if rq.Callee != "" && rq.Callee != c.ClusterID {
 		return kafka.Errorf(kafka.InconsistentClusterID, "This is cluster %s, not %s. Check the bootstrap.servers of the link.",
 			c.ClusterID, rq.Callee)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,19 +21,19 @@ import (
 // echo answers a private request with its own body and remembers it.
 type echo struct {
 	mu    sync.Mutex
-	asked []peer.Request
+	asked []protocol.Request
 	who   []string
 	err   error
 	taken chan net.Conn // a Ready gives the connection away to it
 }
 
-func (e *echo) Connect(ctx context.Context, principal string, rq *peer.Request) ([]byte, func(net.Conn, error), error) {
+func (e *echo) Connect(ctx context.Context, principal string, rq *protocol.Request) ([]byte, func(net.Conn, error), error) {
 	body, err := e.Answer(ctx, principal, rq)
-	m, malformed := peer.DecodeConnectRequest(rq.Body)
+	m, malformed := protocol.DecodeConnectRequest(rq.Body)
 	if e.taken == nil || malformed != nil {
 		return body, nil, err
 	}
-	if m.Phase == peer.Offer { // nobody wants one: it waits until its connection ends
+	if m.Phase == protocol.Offer { // nobody wants one: it waits until its connection ends
 		<-ctx.Done()
 		e.taken <- nil
 		return nil, nil, ctx.Err()
@@ -49,7 +49,7 @@ func (e *echo) Connect(ctx context.Context, principal string, rq *peer.Request) 
 	}, nil
 }
 
-func (e *echo) Answer(_ context.Context, principal string, rq *peer.Request) ([]byte, error) {
+func (e *echo) Answer(_ context.Context, principal string, rq *protocol.Request) ([]byte, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.asked, e.who = append(e.asked, *rq), append(e.who, principal)
@@ -80,7 +80,7 @@ func linked(t *testing.T, w *world) *source.Cluster {
 
 // TestPrivateKeysAreCheckedRowByRow checks rule R9.
 func TestPrivateKeysAreCheckedRowByRow(t *testing.T) {
-	for _, row := range peer.Rows() {
+	for _, row := range protocol.Rows() {
 		var all rights
 		topics := []string(nil)
 		if row.Cluster != kmsg.ACLOperationUnknown {
@@ -102,7 +102,7 @@ func TestPrivateKeysAreCheckedRowByRow(t *testing.T) {
 			}
 			e := &echo{}
 			w := newWorld(t, func(_ *world, d *Deps) { d.Peers, d.Authorizer = e, have }).serve()
-			rq := &peer.Request{Ask: peer.Ask{Key: row.Key, Topics: topics, Body: []byte("body")}, Link: kafka.TopicID{1}, Caller: "caller", Callee: testCluster}
+			rq := &protocol.Request{Ask: protocol.Ask{Key: row.Key, Topics: topics, Body: []byte("body")}, Link: kafka.TopicID{1}, Caller: "caller", Callee: testCluster}
 			body, err := linked(t, w).Call(t.Context(), rq)
 			if kafka.CodeOf(err) != want {
 				t.Errorf("%s with %v: %v, want %v", row.Name, have, err, want)
@@ -122,14 +122,14 @@ func TestPrivateKeysRefuseWithWords(t *testing.T) {
 	w := newWorld(t, func(_ *world, d *Deps) { d.Peers = e }).serve()
 	c := linked(t, w)
 	for name, test := range map[string]struct {
-		rq   peer.Request
+		rq   protocol.Request
 		code kafka.ErrorCode
 	}{
-		"another cluster is wanted":         {peer.Request{Ask: peer.Ask{Key: peer.Hello}, Callee: "another"}, kafka.InconsistentClusterID},
-		"no topics where there must be":     {peer.Request{Ask: peer.Ask{Key: peer.Freeze}}, kafka.InvalidRequest},
-		"topics where there must not be":    {peer.Request{Ask: peer.Ask{Key: peer.Hello, Topics: []string{"t"}}}, kafka.InvalidRequest},
-		"the answer says no":                {peer.Request{Ask: peer.Ask{Key: peer.Freeze, Topics: []string{"no"}}}, kafka.PolicyViolation},
-		"a body that is longer than we may": {peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: make([]byte, peer.BodyMax+1)}}, kafka.UnknownServerError},
+		"another cluster is wanted":         {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello}, Callee: "another"}, kafka.InconsistentClusterID},
+		"no topics where there must be":     {protocol.Request{Ask: protocol.Ask{Key: protocol.Freeze}}, kafka.InvalidRequest},
+		"topics where there must not be":    {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Topics: []string{"t"}}}, kafka.InvalidRequest},
+		"the answer says no":                {protocol.Request{Ask: protocol.Ask{Key: protocol.Freeze, Topics: []string{"no"}}}, kafka.PolicyViolation},
+		"a body that is longer than we may": {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Body: make([]byte, protocol.BodyMax+1)}}, kafka.UnknownServerError},
 	} {
 		e.err = nil
 		if test.code == kafka.PolicyViolation {
@@ -140,7 +140,7 @@ func TestPrivateKeysRefuseWithWords(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, err, test.code)
 		}
 		var unreached *source.Error
-		if errors.As(err, &unreached) || errors.Is(err, peer.ErrNotHawser) {
+		if errors.As(err, &unreached) || errors.Is(err, protocol.ErrNotHawser) {
 			t.Errorf("%s: %v is told as something else than a refusal", name, err)
 		}
 	}
@@ -150,12 +150,12 @@ func TestPrivateKeysRefuseWithWords(t *testing.T) {
 func TestAClusterWithoutPrivateKeysIsNoHawser(t *testing.T) {
 	w := newWorld(t, nil).serve()
 	c := linked(t, w)
-	if _, err := c.Call(t.Context(), &peer.Request{Ask: peer.Ask{Key: peer.Hello}}); !errors.Is(err, peer.ErrNotHawser) {
+	if _, err := c.Call(t.Context(), &protocol.Request{Ask: protocol.Ask{Key: protocol.Hello}}); !errors.Is(err, protocol.ErrNotHawser) {
 		t.Errorf("%v, want ErrNotHawser", err)
 	}
 	w.Close()
 	var unreached *source.Error
-	if _, err := c.Call(t.Context(), &peer.Request{Ask: peer.Ask{Key: peer.Hello}}); !errors.As(err, &unreached) {
+	if _, err := c.Call(t.Context(), &protocol.Request{Ask: protocol.Ask{Key: protocol.Hello}}); !errors.As(err, &unreached) {
 		t.Errorf("%v, want that it is unreachable", err)
 	}
 }
@@ -166,7 +166,7 @@ type together struct {
 	missing sync.WaitGroup
 }
 
-func (g *together) Answer(ctx context.Context, _ string, rq *peer.Request) ([]byte, error) {
+func (g *together) Answer(ctx context.Context, _ string, rq *protocol.Request) ([]byte, error) {
 	g.missing.Done()
 	all := make(chan struct{})
 	go func() { g.missing.Wait(); close(all) }()
@@ -187,7 +187,7 @@ func TestPrivateQuestionsAreAskedSideBySide(t *testing.T) {
 	failed := make(chan error, n)
 	for range n {
 		go func() {
-			_, err := c.Call(t.Context(), &peer.Request{Ask: peer.Ask{Key: peer.Freeze, Topics: []string{"t"}}})
+			_, err := c.Call(t.Context(), &protocol.Request{Ask: protocol.Ask{Key: protocol.Freeze, Topics: []string{"t"}}})
 			failed <- err
 		}()
 	}
@@ -209,8 +209,8 @@ func hold(t *testing.T, w *world) *source.Held {
 	return held
 }
 
-func connectRequest(phase peer.Phase) *peer.Request {
-	return &peer.Request{Ask: peer.Ask{Key: peer.Connect, Body: peer.ConnectRequest{Phase: phase, WaitMs: 60_000}.Encode()}}
+func connectRequest(phase protocol.Phase) *protocol.Request {
+	return &protocol.Request{Ask: protocol.Ask{Key: protocol.Connect, Body: protocol.ConnectRequest{Phase: phase, WaitMs: 60_000}.Encode()}}
 }
 
 // A connection that its client hands over belongs to the new user in both directions, and ends with the server.
@@ -218,7 +218,7 @@ func TestAConnectionIsHandedOver(t *testing.T) {
 	e := &echo{taken: make(chan net.Conn, 1)}
 	w := newWorld(t, func(_ *world, d *Deps) { d.Peers = e }).serve()
 	held := hold(t, w)
-	if _, err := held.Call(t.Context(), connectRequest(peer.Ready)); err != nil {
+	if _, err := held.Call(t.Context(), connectRequest(protocol.Ready)); err != nil {
 		t.Fatal(err)
 	}
 	far, err := held.Take()
@@ -270,7 +270,7 @@ func TestAnOfferEndsWithItsConnectionAndWithTheServer(t *testing.T) {
 		held := hold(t, w)
 		failed := make(chan error, 1)
 		go func() {
-			_, err := held.Call(t.Context(), connectRequest(peer.Offer))
+			_, err := held.Call(t.Context(), connectRequest(protocol.Offer))
 			failed <- err
 		}()
 		eventually.True(t, name+": the offer arrives", func() bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/quota"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -251,7 +251,7 @@ func (q *workedQuotas) Worked(_, _ string, busy time.Duration) time.Duration {
 // slowPeers responds after a wait.
 type slowPeers struct{ echo }
 
-func (*slowPeers) Connect(context.Context, string, *peer.Request) ([]byte, func(net.Conn, error), error) {
+func (*slowPeers) Connect(context.Context, string, *protocol.Request) ([]byte, func(net.Conn, error), error) {
 	<-time.After(5 * waitingMax)
 	return nil, nil, nil
 }
@@ -273,7 +273,7 @@ func TestRequestsOfBrokersAndLinksDoNotUseUpTheRequestQuota(t *testing.T) {
 	c := newWorld(t, func(_ *world, d *Deps) {
 		d.Quotas, d.Peers, d.Calls, d.Transactions = q, &slowPeers{}, peers.Methods{}, emptyTxn{}
 	}).serve().dial()
-	ask[kmsg.Response](c, 0, connectRequest(peer.Offer))
+	ask[kmsg.Response](c, 0, connectRequest(protocol.Offer))
 	if busy := <-q.busy; busy > waitingMax {
 		t.Errorf("the wait of a link counts as %v of work", busy)
 	}

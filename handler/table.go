@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/cluster/peers"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -141,7 +141,7 @@ func (t table) request(key, version int16) (*api, kmsg.Request) {
 	case key == peers.CallKey:
 		rq = &peers.Request{}
 	case rq == nil:
-		rq = peer.NewRequest(peer.Key(key))
+		rq = protocol.NewRequest(protocol.Key(key))
 	}
 	rq.SetVersion(version)
 	return row, rq

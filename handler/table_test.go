@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -110,7 +110,7 @@ const (
 
 func protocolDocument(compatibility string) string {
 	var doc strings.Builder
-	doc.WriteString("# Kafka protocol\n\nThe Kafka APIs that hawser serves, and how it differs from Apache Kafka. The tables of API keys are generated from `handler/table.go` and `link/peer/peer.go`.\n\n")
+	doc.WriteString("# Kafka protocol\n\nThe Kafka APIs that hawser serves, and how it differs from Apache Kafka. The tables of API keys are generated from `handler/table.go` and `link/protocol/peer.go`.\n\n")
 	doc.WriteString("## API versions\n\nHawser closes the connection after a request with another key or version, as Apache Kafka does. Only ApiVersions responds to an unknown version, with version 0.\n\n")
 	doc.WriteString("| key | API | versions | notes |\n|---|---|---|---|\n")
 	for _, row := range apis {
@@ -123,7 +123,7 @@ func protocolDocument(compatibility string) string {
 	doc.WriteString(compatibilityBegins + compatibility + privateBegins)
 	doc.WriteString("\nTwo hawser clusters use these keys over a link, with the user of the link. Other clients ignore keys that they do not know. The user needs the permissions in the columns \"cluster\" and \"topics\" on the cluster that responds: on the cluster, and on each topic in the request.\n\n")
 	doc.WriteString("| key | API | versions | cluster | topics | what |\n|---|---|---|---|---|---|\n")
-	for _, row := range peer.Rows() {
+	for _, row := range protocol.Rows() {
 		cluster, topics := "-", "-"
 		if row.Cluster != kmsg.ACLOperationUnknown {
 			cluster = row.Cluster.String()

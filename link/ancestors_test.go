@@ -6,10 +6,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -50,7 +50,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 		t.Errorf("c's mirror was made with the ancestors %v, want %v", ancestors, first)
 	}
 	c.change("t", func(rec *meta.Mirror) { rec.Ancestors = nil }) // one that was made by an older version
-	direct, err := c.links.Create(t.Context(), CreateSpec{Name: "direct", RemoteClusterID: first.Cluster, Configs: fast(settings.KeyMode, peer.Bidirectional)})
+	direct, err := c.links.Create(t.Context(), CreateSpec{Name: "direct", RemoteClusterID: first.Cluster, Configs: fast(settings.KeyMode, protocol.Bidirectional)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,8 +59,8 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 		t.Fatal(err)
 	}
 	ask := func(topic kafka.TopicID) error {
-		rq := peer.HoldRequest{RoleChange: plan.RoleChangeID(topic, 1), Topic: topic, Name: "t"}
-		_, err := c.links.Answer(t.Context(), "User:x", &peer.Request{Ask: peer.Ask{Key: peer.Hold, Topics: []string{"t"}, Body: rq.Encode()}, Link: over, Caller: first.Cluster})
+		rq := protocol.HoldRequest{RoleChange: plan.RoleChangeID(topic, 1), Topic: topic, Name: "t"}
+		_, err := c.links.Answer(t.Context(), "User:x", &protocol.Request{Ask: protocol.Ask{Key: protocol.Hold, Topics: []string{"t"}, Body: rq.Encode()}, Link: over, Caller: first.Cluster})
 		return err
 	}
 	if err := ask(first.Topic); kafka.CodeOf(err) != kafka.InvalidRequest {
@@ -93,7 +93,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 		t.Fatal(err)
 	}
 	topic := c.meta.Image().TopicByName("t")
-	if ancestors := records.Ancestors(c.meta.Image(), topic); !slices.Equal(ancestors, []meta.Ancestor{first, middle}) {
+	if ancestors := stored.Ancestors(c.meta.Image(), topic); !slices.Equal(ancestors, []meta.Ancestor{first, middle}) {
 		t.Errorf("without its link it has the ancestors %v, want %v and %v", ancestors, first, middle)
 	}
 }
@@ -102,9 +102,9 @@ func TestAncestorsAreLimited(t *testing.T) {
 	var list []meta.Ancestor
 	for range 3 * meta.AncestorsMax {
 		one := meta.Ancestor{Cluster: "c", Topic: kafka.NewTopicID()}
-		list = records.WithAncestors(list, one, one, meta.Ancestor{Cluster: "c"}, meta.Ancestor{Topic: one.Topic})
+		list = stored.WithAncestors(list, one, one, meta.Ancestor{Cluster: "c"}, meta.Ancestor{Topic: one.Topic})
 	}
-	if len(list) != meta.AncestorsMax || len(list) > peer.AncestorsMax {
+	if len(list) != meta.AncestorsMax || len(list) > protocol.AncestorsMax {
 		t.Errorf("%d are kept", len(list))
 	}
 }

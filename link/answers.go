@@ -9,38 +9,39 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/errcode"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // question is a request of the other cluster of a link. Its permissions were checked, for this cluster and for every topic that it names. An answer
 // concerns no others.
 type question struct {
-	*peer.Request
+	*protocol.Request
 	ls   *Links
 	img  *meta.Image
 	link *meta.Link // nil only for a request that needs no link here
 }
 
 // answers has the function that answers each key.
-var answers = map[peer.Key]func(question, context.Context) ([]byte, error){
-	peer.Hello:             question.hello,
-	peer.DescribeMirrors:   question.mirrors,
-	peer.Chain:             question.chain,
-	peer.DescribeACLs:      question.acls,
-	peer.DescribeAncestors: question.ancestors,
+var answers = map[protocol.Key]func(question, context.Context) ([]byte, error){
+	protocol.Hello:             question.hello,
+	protocol.DescribeMirrors:   question.mirrors,
+	protocol.Chain:             question.chain,
+	protocol.DescribeACLs:      question.acls,
+	protocol.DescribeAncestors: question.ancestors,
 }
 
 // Answer answers a request of the other cluster of a link. The caller has checked the permissions in peer's table. Errors are kafka.Error.
-func (ls *Links) Answer(ctx context.Context, _ string, rq *peer.Request) ([]byte, error) {
+func (ls *Links) Answer(ctx context.Context, _ string, rq *protocol.Request) ([]byte, error) {
 	q, err := ls.questionOf(rq)
 	if err != nil {
 		return nil, err
 	}
-	row, _ := peer.RowOf(rq.Ask.Key)
+	row, _ := protocol.RowOf(rq.Ask.Key)
 	answer := answers[rq.Ask.Key]
 	if rolechange.Answers(rq.Ask.Key) {
 		answer = question.roleChange
@@ -57,12 +58,12 @@ func (ls *Links) Answer(ctx context.Context, _ string, rq *peer.Request) ([]byte
 }
 
 // questionOf finds the link that a request is about. It refuses a request of another cluster than the link's.
-func (ls *Links) questionOf(rq *peer.Request) (question, error) {
-	row, _ := peer.RowOf(rq.Ask.Key)
+func (ls *Links) questionOf(rq *protocol.Request) (question, error) {
+	row, _ := protocol.RowOf(rq.Ask.Key)
 	q := question{Request: rq, ls: ls, img: ls.env.Metadata.Image()}
 	q.link = q.img.Links[rq.Link]
 	switch {
-	case q.link == nil && row.Link == peer.WithLink:
+	case q.link == nil && row.Link == protocol.WithLink:
 		return q, kafka.Errorf(kafka.ResourceNotFound, "Cluster %s has no cluster link with the id %s. Create the link there too.",
 			q.img.Cluster.ID, rq.Link)
 	case q.link != nil && q.link.RemoteClusterID != "" && q.link.RemoteClusterID != rq.Caller:
@@ -73,18 +74,18 @@ func (ls *Links) questionOf(rq *peer.Request) (question, error) {
 }
 
 // Connect answers a LinkConnect, by which the cluster that opens connections offers one to the other.
-func (ls *Links) Connect(ctx context.Context, _ string, rq *peer.Request) ([]byte, func(net.Conn, error), error) {
+func (ls *Links) Connect(ctx context.Context, _ string, rq *protocol.Request) ([]byte, func(net.Conn, error), error) {
 	q, err := ls.questionOf(rq)
 	if err != nil {
 		return nil, nil, err
 	}
-	if connection := settings.ConnectionOf(q.link.Configs); connection != peer.Inbound {
+	if connection := settings.ConnectionOf(q.link.Configs); connection != protocol.Inbound {
 		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' of cluster %s has %s=%s. It opens connections itself and accepts none.",
 			q.link.Name, q.img.Cluster.ID, settings.KeyConnection, connection)
 	}
-	m, err := peer.DecodeConnectRequest(rq.Body)
+	m, err := protocol.DecodeConnectRequest(rq.Body)
 	if err != nil {
-		return nil, nil, records.Malformed(err)
+		return nil, nil, errcode.Malformed(err)
 	}
 	r := ls.runner(q.link.ID)
 	if r == nil {
@@ -108,9 +109,9 @@ func (q question) ancestors(context.Context) ([]byte, error) {
 
 // hello returns who this cluster is, and its link with the given id or name.
 func (q question) hello(context.Context) ([]byte, error) {
-	m, err := peer.DecodeHelloRequest(q.Body)
+	m, err := protocol.DecodeHelloRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	rec := q.link
 	if rec == nil {
@@ -119,7 +120,7 @@ func (q question) hello(context.Context) ([]byte, error) {
 	if rec != nil && rec.RemoteClusterID != "" && rec.RemoteClusterID != q.Caller {
 		rec = nil // a link of that name with another cluster
 	}
-	answer := peer.HelloAnswer{Self: q.ls.local.Self(q.img)}
+	answer := protocol.HelloAnswer{Self: q.ls.local.Self(q.img)}
 	if rec != nil {
 		linkInfo := q.ls.local.Link(rec)
 		answer.Link = &linkInfo
@@ -129,15 +130,15 @@ func (q question) hello(context.Context) ([]byte, error) {
 
 // acls lists the ACLs that this cluster has copied from the calling one, over any link.
 func (q question) acls(context.Context) ([]byte, error) {
-	var answer peer.ACLsAnswer
+	var answer protocol.ACLsAnswer
 	for key, acl := range q.img.ACLs {
 		if link := q.img.Links[acl.Link]; link != nil && link.RemoteClusterID == q.Caller {
 			answer.Keys = append(answer.Keys, key)
 		}
 	}
-	if len(answer.Keys) > peer.ACLsMax {
+	if len(answer.Keys) > protocol.ACLsMax {
 		return nil, kafka.Errorf(kafka.PolicyViolation, "Cluster %s has copied %d ACLs, but can list only %d. Change acl.filters there so that fewer "+
-			"ACLs match.", q.img.Cluster.ID, len(answer.Keys), peer.ACLsMax)
+			"ACLs match.", q.img.Cluster.ID, len(answer.Keys), protocol.ACLsMax)
 	}
 	slices.SortFunc(answer.Keys, func(a, b kafka.TopicID) int { return bytes.Compare(a[:], b[:]) })
 	return answer.Encode(), nil
@@ -145,22 +146,22 @@ func (q question) acls(context.Context) ([]byte, error) {
 
 // mirrors lists the mirror topics of the calling cluster's topics.
 func (q question) mirrors(context.Context) ([]byte, error) {
-	m, err := peer.DecodeMirrorsRequest(q.Body)
+	m, err := protocol.DecodeMirrorsRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
-	var answer peer.MirrorsAnswer
+	var answer protocol.MirrorsAnswer
 	for _, rec := range q.img.Mirrors {
 		topic, link := q.img.Topics[rec.Topic], q.img.Links[rec.Link]
 		if topic == nil || link == nil || link.RemoteClusterID != q.Caller || q.link != nil && link.ID != q.link.ID ||
-			topic.Name <= m.After || !records.NewMirror(rec, topic).State.Follows() {
+			topic.Name <= m.After || !stored.NewMirror(rec, topic).State.Follows() {
 			continue
 		}
-		answer.Mirrors = append(answer.Mirrors, peer.Mirrored{Topic: topic.Name, Source: rec.SourceTopic, SourceID: rec.SourceTopicID})
+		answer.Mirrors = append(answer.Mirrors, protocol.Mirrored{Topic: topic.Name, Source: rec.SourceTopic, SourceID: rec.SourceTopicID})
 	}
-	slices.SortFunc(answer.Mirrors, func(a, b peer.Mirrored) int { return strings.Compare(a.Topic, b.Topic) })
-	if len(answer.Mirrors) > peer.MirrorMax {
-		answer.Mirrors, answer.More = answer.Mirrors[:peer.MirrorMax], true
+	slices.SortFunc(answer.Mirrors, func(a, b protocol.Mirrored) int { return strings.Compare(a.Topic, b.Topic) })
+	if len(answer.Mirrors) > protocol.MirrorMax {
+		answer.Mirrors, answer.More = answer.Mirrors[:protocol.MirrorMax], true
 	}
 	return answer.Encode(), nil
 }

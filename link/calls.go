@@ -2,19 +2,19 @@ package link
 
 import (
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/verify"
 )
 
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
-func (ls Reporter) Calls() leaders.Table {
+func (ls *Links) Calls() leaders.Table {
 	table := leaders.Table{}
-	leaders.Serve(table, func(kafka.TopicID) (*records.Broker, error) { return ls.broker, nil }, leaders.Methods()...)
-	leaders.Serve(table, func(kafka.TopicID) (Reporter, error) { return ls, nil }, reportCall)
-	leaders.Serve(table, partOf(ls.Links, func(r *runner) *fetching.Partitions { return r.partitions }), fetching.Methods()...)
-	leaders.Serve(table, partOf(ls.Links, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
+	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, leaders.Methods()...)
+	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
+	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
+	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
 	return table
 }
 
@@ -30,10 +30,10 @@ func partOf[S any](ls *Links, part func(*runner) S) func(kafka.TopicID) (S, erro
 }
 
 // Site implements leaders.Site.
-func (ls Reporter) Site() (*records.Broker, kafka.TopicID) { return ls.broker.Site() }
+func (ls *Links) Site() (*local.Broker, kafka.TopicID) { return ls.broker.Site() }
 
 // Opened begins to fetch mirror partitions that this broker leads now.
-func (ls Coordinator) Opened(ids []kafka.PartitionID) {
+func (ls *Links) Opened(ids []kafka.PartitionID) {
 	img := ls.env.Metadata.Image()
 	for _, id := range ids {
 		if rec := img.Mirrors[id.Topic]; rec != nil {

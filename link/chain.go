@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -24,7 +25,7 @@ func sourceOf(img *meta.Image, topic string) (*meta.Link, string) {
 	if rec == nil || img.Topics[rec.Topic] == nil || img.Topics[rec.Topic].Name != topic {
 		return nil, ""
 	}
-	if state := records.NewMirror(rec, nil).State; !state.Live() || state == mirror.Stopping {
+	if state := stored.NewMirror(rec, nil).State; !state.Live() || state == mirror.Stopping {
 		return nil, ""
 	}
 	return img.Links[rec.Link], rec.SourceTopic
@@ -32,14 +33,14 @@ func sourceOf(img *meta.Image, topic string) (*meta.Link, string) {
 
 // chain returns where a topic comes from. It asks the next cluster, which asks its next.
 func (q question) chain(ctx context.Context) ([]byte, error) {
-	m, err := peer.DecodeChainRequest(q.Body)
+	m, err := protocol.DecodeChainRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	if len(q.Topics) != 1 {
-		return nil, kafka.Errorf(kafka.InvalidRequest, "%s names one topic.", peer.Chain.Name())
+		return nil, kafka.Errorf(kafka.InvalidRequest, "%s names one topic.", protocol.Chain.Name())
 	}
-	answer := peer.ChainAnswer{Hops: []peer.Hop{{Cluster: q.img.Cluster.ID, Topic: q.Topics[0]}}}
+	answer := protocol.ChainAnswer{Hops: []protocol.Hop{{Cluster: q.img.Cluster.ID, Topic: q.Topics[0]}}}
 	link, source := sourceOf(q.img, q.Topics[0])
 	if link == nil {
 		return answer.Encode(), nil
@@ -50,10 +51,10 @@ func (q question) chain(ctx context.Context) ([]byte, error) {
 }
 
 // chainOf asks the source of a link where its topic is mirrored from. The chain ends at a source that cannot answer this.
-func chainOf(ctx context.Context, ls *Links, link *meta.Link, topic string, depth int16) peer.ChainAnswer {
-	end := peer.ChainAnswer{Hops: []peer.Hop{{Cluster: link.RemoteClusterID, Topic: topic}}}
+func chainOf(ctx context.Context, ls *Links, link *meta.Link, topic string, depth int16) protocol.ChainAnswer {
+	end := protocol.ChainAnswer{Hops: []protocol.Hop{{Cluster: link.RemoteClusterID, Topic: topic}}}
 	if depth < 0 {
-		end.Open = fmt.Sprintf("it is longer than %d clusters", peer.ChainMax)
+		end.Open = fmt.Sprintf("it is longer than %d clusters", protocol.ChainMax)
 		return end
 	}
 	r := ls.runner(link.ID)
@@ -63,14 +64,14 @@ func chainOf(ctx context.Context, ls *Links, link *meta.Link, topic string, dept
 	}
 	ctx, cancel := context.WithTimeout(ctx, chainMax)
 	defer cancel()
-	body, err := r.remote.Call(ctx, peer.Ask{Key: peer.Chain, Topics: []string{topic}, Body: peer.ChainRequest{Depth: depth}.Encode()})
+	body, err := r.remote.Call(ctx, protocol.Ask{Key: protocol.Chain, Topics: []string{topic}, Body: protocol.ChainRequest{Depth: depth}.Encode()})
 	if err == nil {
-		var told peer.ChainAnswer
-		if told, err = peer.DecodeChainAnswer(body); err == nil && len(told.Hops) > 0 {
+		var told protocol.ChainAnswer
+		if told, err = protocol.DecodeChainAnswer(body); err == nil && len(told.Hops) > 0 {
 			return told
 		}
 	}
-	if err != nil && records.AnswerOf(err) != records.NotHawser { // an Apache Kafka mirrors nothing by itself
+	if err != nil && errcode.AnswerOf(err) != errcode.NotHawser { // an Apache Kafka mirrors nothing by itself
 		end.Open = fmt.Sprintf("cluster %s does not say where its topic '%s' comes from: %v", link.RemoteClusterID, topic, err)
 	}
 	return end
@@ -85,13 +86,13 @@ func (r *runner) refuseLoop(ctx context.Context, name, source string, configs ma
 		return noLink(r.name)
 	}
 	if plan.IsMirror(configs) && configs[plan.ConfigMirrorSourceCluster] == own && configs[plan.ConfigMirrorSourceTopic] == name {
-		return loop([]peer.Hop{{Cluster: link.RemoteClusterID, Topic: source}, {Cluster: own, Topic: name}}, own, name)
+		return loop([]protocol.Hop{{Cluster: link.RemoteClusterID, Topic: source}, {Cluster: own, Topic: name}}, own, name)
 	}
 	if r.remote.IsForeign() { // an Apache Kafka mirrors nothing by itself
 		return nil
 	}
-	chain := chainOf(ctx, r.ls, link, source, peer.ChainMax)
-	if slices.Contains(chain.Hops, peer.Hop{Cluster: own, Topic: name}) {
+	chain := chainOf(ctx, r.ls, link, source, protocol.ChainMax)
+	if slices.Contains(chain.Hops, protocol.Hop{Cluster: own, Topic: name}) {
 		return loop(chain.Hops, own, name)
 	}
 	if chain.Open != "" {
@@ -101,7 +102,7 @@ func (r *runner) refuseLoop(ctx context.Context, name, source string, configs ma
 	return nil
 }
 
-func loop(hops []peer.Hop, own, name string) error {
+func loop(hops []protocol.Hop, own, name string) error {
 	way := []string{fmt.Sprintf("'%s' of this cluster", name)}
 	for _, hop := range hops {
 		if hop.Cluster == own && hop.Topic == name {

@@ -15,9 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -115,7 +115,7 @@ func matched(img *meta.Image, link *meta.Link, event mirror.Event, whole *regexp
 		return restorable(img, link.ID, whole)
 	}
 	var names []string
-	for _, m := range records.Mirrors(img, link.ID) {
+	for _, m := range stored.Mirrors(img, link.ID) {
 		if whole.MatchString(m.Topic.Name) {
 			names = append(names, m.Topic.Name)
 		}
@@ -187,15 +187,15 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 
 // already reports whether a mirror topic is STOPPED already, as promote and failover would make it. This does not count for a topic that a restore uses:
 // a failover may be meant to release it, which needs Release.
-func (e *execution) already(m records.Mirror) bool {
+func (e *execution) already(m stored.Mirror) bool {
 	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced
 	return stops && m.State == mirror.Stopped && m.Rec.Hold == nil
 }
 
 // command is the command to one topic, with what was found out about the topic.
-func (e *execution) command(m records.Mirror) records.Command {
+func (e *execution) command(m stored.Mirror) stored.Command {
 	id, change := m.Topic.ID, m.Rec.RoleChange
-	return records.Command{
+	return stored.Command{
 		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
 		Proven: e.proven[id], Refusal: e.refusals[id],
@@ -204,7 +204,7 @@ func (e *execution) command(m records.Mirror) records.Command {
 }
 
 // allowed says why a topic refuses the command.
-func (e *execution) allowed(m records.Mirror) error {
+func (e *execution) allowed(m stored.Mirror) error {
 	return e.command(m).Check(e.ls.env.Metadata.Image(), m)
 }
 
@@ -214,7 +214,7 @@ func (e *execution) prove(ctx context.Context, img *meta.Image, names []string) 
 	if e.event != mirror.ResumeAsked {
 		return
 	}
-	var failed []records.Mirror
+	var failed []stored.Mirror
 	var sources []string
 	for _, name := range names {
 		m, err := mirrorNamed(img, e.link, name)
@@ -276,7 +276,7 @@ func (e *execution) store(ctx context.Context) error {
 			return false
 		}
 		out := e.outcomes[topic.Name]
-		m := records.NewMirror(rec, topic)
+		m := stored.NewMirror(rec, topic)
 		if err := e.allowed(m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			return false
@@ -312,7 +312,7 @@ func (e *execution) failoverStates(ctx context.Context, img *meta.Image) leaders
 	if e.cmd.ValidateOnly { // only a dry run has time to wait
 		read = leaders.AwaitTransactions
 	}
-	states, _ := read(ctx, e.ls.broker, leaders.Of(records.Mirrors(img, e.link.ID)...))
+	states, _ := read(ctx, e.ls.broker, leaders.Of(stored.Mirrors(img, e.link.ID)...))
 	return states
 }
 
@@ -327,7 +327,7 @@ func (e *execution) openTransactions(img *meta.Image, names []string, states lea
 		return stopped
 	}
 	continues := map[kafka.ProducerID]bool{}
-	for _, m := range records.Mirrors(img, e.link.ID) {
+	for _, m := range stored.Mirrors(img, e.link.ID) {
 		if !m.State.Live() {
 			continue
 		}

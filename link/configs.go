@@ -8,12 +8,12 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -124,7 +124,7 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 		return err
 	}
 	before, after := settings.All(rec), settings.All(next)
-	if settings.ConnectionOf(after) == peer.Inbound || settings.SameConnection(before, after) {
+	if settings.ConnectionOf(after) == protocol.Inbound || settings.SameConnection(before, after) {
 		return nil
 	}
 	set, err := settings.Read(name, after)
@@ -144,9 +144,9 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 	case err != nil:
 		return unreachable("reach the source cluster with these configs", err)
 	case answer.ClusterID == ls.env.Metadata.Image().Cluster.ID:
-		return unreachable("change the link", remote.SelfLink(answer.ClusterID))
+		return unreachable("change the link", connection.SelfLink(answer.ClusterID))
 	case rec.RemoteClusterID != "" && answer.ClusterID != rec.RemoteClusterID:
-		return unreachable("change the link", remote.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
+		return unreachable("change the link", connection.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
 	}
 	_, err = checkBrokers(ctx, src, answer)
 	return err
@@ -165,7 +165,7 @@ func altered(rec *meta.Link, changes []AlterConfig) (*meta.Link, error) {
 func (ls *Links) SyncedConfigs(topic string, names []string) []string {
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[img.TopicIDs[topic]]
-	if rec == nil || img.TopicIDs[topic] != rec.Topic || !records.NewMirror(rec, nil).State.Live() {
+	if rec == nil || img.TopicIDs[topic] != rec.Topic || !stored.NewMirror(rec, nil).State.Live() {
 		return nil
 	}
 	link := img.Links[rec.Link]

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -34,7 +34,7 @@ func TestNewMirrorUsesLinkConfigsThatWereJustChanged(t *testing.T) {
 	r.link("l", settings.KeyStartSpec, "latest")
 	r.stalled()
 	r.set(settings.KeyStartSpec, "earliest")
-	r.set(settings.KeyConfigInclude, strings.Join(plan.AlwaysSynced(), ","))
+	r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
 	if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "t"}); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestSyncKeepsAConfigThatWasJustExcluded(t *testing.T) {
 	r.link("l")
 	r.mirror("l", "t")
 	run := r.stalled()
-	r.set(settings.KeyConfigInclude, strings.Join(plan.AlwaysSynced(), ","))
+	r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		topic := *img.TopicByName("t")
 		topic.Configs = merged(topic.Configs, map[string]string{"retention.ms": "-1"})
@@ -62,7 +62,7 @@ func TestSyncKeepsAConfigThatWasJustExcluded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if problems := run.tasks.SyncConfigs(t.Context(), records.Mirrors(r.meta.Image(), run.id)[0]); len(problems) > 0 {
+	if problems := run.tasks.SyncConfigs(t.Context(), stored.Mirrors(r.meta.Image(), run.id)[0]); len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	if value := r.meta.Image().TopicByName("t").Configs["retention.ms"]; value != "-1" {

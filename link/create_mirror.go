@@ -18,11 +18,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -78,15 +78,15 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 	return ls.Mirror(link, name)
 }
 
-// CreateMirror implements schedule.Topics.
+// CreateMirror implements task.Topics.
 func (c *creation) CreateMirror(ctx context.Context, source string) error {
 	spec := MirrorSpec{SourceTopic: source, MirrorTopic: c.remote.Settings().Prefix + source, Auto: true}
 	_, err := c.ls.CreateMirror(ctx, c.name, spec)
 	return err
 }
 
-// CaughtUpOnce implements schedule.Topics.
-func (c *creation) CaughtUpOnce(ctx context.Context, mirrors []records.Mirror) []records.Mirror {
+// CaughtUpOnce implements task.Topics.
+func (c *creation) CaughtUpOnce(ctx context.Context, mirrors []stored.Mirror) []stored.Mirror {
 	return c.partitions.CaughtUpOnce(ctx, mirrors)
 }
 
@@ -115,7 +115,7 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 	set := r.remote.Settings()
 	// The link may not have noticed yet that these were changed, and a wrong start cannot be corrected later.
 	set.StartSpec, set.Configs.Include = settings.Value(rec.Configs, settings.KeyStartSpec), settings.SyncedConfigs(rec)
-	if set.Mode == peer.Source {
+	if set.Mode == protocol.Source {
 		return nil, nil, badRequest("Cluster link '%s' has the mode SOURCE, so it has no mirror topics. Create them with the link on cluster %s.",
 			link, rec.RemoteClusterID)
 	}
@@ -143,7 +143,7 @@ func nameFree(img *meta.Image, name string) error {
 	if id, is := img.TopicIDs[name]; is {
 		return taken(img, name, id)
 	}
-	if other := records.Taken(img, name); other != "" {
+	if other := stored.Taken(img, name); other != "" {
 		return &Error{Kind: BadRequest, Code: string(mirror.InvalidTopic),
 			Text: fmt.Sprintf("Topic '%s' collides with existing topic '%s': they differ only in '.' and '_'.", name, other),
 			Hint: "Use a link with a prefix, or delete the existing topic."}
@@ -160,7 +160,7 @@ func taken(img *meta.Image, name string, id kafka.TopicID) error {
 		return err
 	}
 	link := img.Links[rec.Link].Name
-	if records.NewMirror(rec, img.Topics[id]).State.Live() {
+	if stored.NewMirror(rec, img.Topics[id]).State.Live() {
 		err.Text = fmt.Sprintf("Topic '%s' already exists. It is a mirror topic of '%s' on cluster link '%s'.", name, rec.SourceTopic, link)
 		err.Hint = fmt.Sprintf("To see its state, use 'hawser mirror describe %s'.", name)
 		return err
@@ -377,7 +377,7 @@ func (c *creation) Widen(ctx context.Context, id kafka.TopicID, partitions int32
 	defer c.begin(id)()
 	err := c.ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old, states := img.Topics[id], img.Partitions[id]
-		if !records.Follows(img, c.id, id) || states == nil || old.Partitions >= partitions {
+		if !stored.Follows(img, c.id, id) || states == nil || old.Partitions >= partitions {
 			return nil, nil
 		}
 		topic := *old
@@ -408,7 +408,7 @@ func (c *creation) begin(id kafka.TopicID) (done func()) {
 }
 
 // unfinished reports whether a mirror topic has partitions without a start offset because its creation was interrupted, or the addition of partitions.
-func (c *creation) unfinished(img *meta.Image, m records.Mirror) bool {
+func (c *creation) unfinished(img *meta.Image, m stored.Mirror) bool {
 	states := img.Partitions[m.Topic.ID]
 	if states == nil || !m.State.Follows() {
 		return false
@@ -428,7 +428,7 @@ func (c *creation) finish(ctx context.Context) {
 		return
 	}
 	img := c.ls.env.Metadata.Image()
-	for _, m := range records.Mirrors(img, c.id) {
+	for _, m := range stored.Mirrors(img, c.id) {
 		if !c.unfinished(img, m) {
 			continue
 		}
@@ -455,7 +455,7 @@ func (c *creation) sourceIsGone(ctx context.Context, name string) bool {
 }
 
 // awaitSource stores FAILED if the source topic has been missing for too long. No fetcher does that for partitions that are not open.
-func (c *creation) awaitSource(ctx context.Context, m records.Mirror, since time.Time) error {
+func (c *creation) awaitSource(ctx context.Context, m stored.Mirror, since time.Time) error {
 	if !m.State.Fetches() || m.Rec.Paused {
 		return nil
 	}
@@ -468,10 +468,10 @@ func (c *creation) awaitSource(ctx context.Context, m records.Mirror, since time
 	}
 	defer c.Wake()
 	return c.ls.broker.UpdateMirrors(ctx, []kafka.TopicID{m.Topic.ID}, func(_ *meta.Image, rec *meta.Mirror) bool {
-		if state, err := mirror.ParseState(rec.State); err != nil || !records.Step(rec, state, mirror.SourceFailed, now.UnixMilli()) {
+		if state, err := mirror.ParseState(rec.State); err != nil || !stored.Step(rec, state, mirror.SourceFailed, now.UnixMilli()) {
 			return false
 		}
-		records.SetError(rec, judged.Problem.Code, judged.Problem.Text)
+		stored.SetError(rec, judged.Problem.Code, judged.Problem.Text)
 		return true
 	})
 }

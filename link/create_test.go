@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/link/task"
@@ -315,7 +315,7 @@ func TestSyncedConfigsCannotBeSetOnTheMirror(t *testing.T) {
 	if err := r.links.CheckConfigChange("plain", []string{"retention.ms"}); err != nil {
 		t.Errorf("alter of a plain topic: %v", err)
 	}
-	include := strings.Join(plan.AlwaysSynced(), ",")
+	include := strings.Join(config.AlwaysSynced(), ",")
 	if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyConfigInclude, Value: &include}}, false); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -114,7 +114,7 @@ func withOrigin(topic *meta.Topic, m *meta.Mirror, cluster string) *meta.Topic {
 
 func liveNames(img *meta.Image, id kafka.TopicID) []string {
 	var names []string
-	for _, m := range records.Mirrors(img, id) {
+	for _, m := range stored.Mirrors(img, id) {
 		if m.State.Live() {
 			names = append(names, m.Topic.Name)
 		}
@@ -184,7 +184,7 @@ func (d deletion) releaseHolds(ctx context.Context) error {
 		if rec.Hold == nil || rec.Link != link.ID {
 			return false
 		}
-		records.ReleaseHold(rec, now)
+		stored.ReleaseHold(rec, now)
 		return true
 	})
 	if err != nil {

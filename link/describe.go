@@ -6,18 +6,18 @@ import (
 
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // List describes all links, by name.
-func (ls *Links) List() []Info { return Reporter{ls}.ListOf(nil) }
+func (ls *Links) List() []Info { return ls.ListOf(nil) }
 
 // ListOf describes the links with these names, or all.
-func (ls Reporter) ListOf(names []string) []Info {
+func (ls *Links) ListOf(names []string) []Info {
 	img := ls.env.Metadata.Image()
-	h := hearOf(ls.Links, img, names)
+	h := hearOf(ls, img, names)
 	list := make([]Info, 0, len(img.Links))
 	for _, rec := range sortedLinks(img, names) {
 		list = append(list, ls.info(img, rec, h))
@@ -53,7 +53,7 @@ func storedInfo(img *meta.Image, rec *meta.Link) Info {
 		Connection: settings.ConnectionOf(rec.Configs),
 		State:      mirror.LinkUnknown.String(), Err: string(mirror.NoError), Categories: map[string]int32{},
 	}
-	for _, m := range records.Mirrors(img, rec.ID) {
+	for _, m := range stored.Mirrors(img, rec.ID) {
 		info.Topics = append(info.Topics, m.Topic.Name)
 	}
 	return info
@@ -82,7 +82,7 @@ func (ls *Links) info(img *meta.Image, rec *meta.Link, h *heard) Info {
 		info.Tasks = append(info.Tasks, Task{Name: t.Name, State: t.State, Errors: coded(t.Problems)})
 	}
 	info.Fetches = r.partitions.Times()
-	for _, m := range records.Mirrors(img, rec.ID) {
+	for _, m := range stored.Mirrors(img, rec.ID) {
 		for _, p := range r.view(img, m, h).parts {
 			info.Categories[mirror.CategoryOf(m.State, p.part)]++
 		}

@@ -10,23 +10,23 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Mirrors lists mirror topics, sorted by link and topic. An empty link or status selects all.
 func (ls *Links) Mirrors(link, status string) ([]MirrorInfo, error) {
 	if link == "" {
-		return Reporter{ls}.MirrorsOf(nil, status)
+		return ls.MirrorsOf(nil, status)
 	}
 	if _, _, err := ls.named(link); err != nil {
 		return nil, err
 	}
-	return Reporter{ls}.MirrorsOf([]string{link}, status)
+	return ls.MirrorsOf([]string{link}, status)
 }
 
 // MirrorsOf lists the mirrors of the links with these names, or of all.
-func (ls Reporter) MirrorsOf(links []string, status string) ([]MirrorInfo, error) {
+func (ls *Links) MirrorsOf(links []string, status string) ([]MirrorInfo, error) {
 	list, err := ls.mirrors(links, status)
 	if !slices.ContainsFunc(list, func(m MirrorInfo) bool { return m.storing }) {
 		return list, err
@@ -35,16 +35,16 @@ func (ls Reporter) MirrorsOf(links []string, status string) ([]MirrorInfo, error
 	return ls.mirrors(links, status)
 }
 
-func (ls Reporter) mirrors(links []string, status string) ([]MirrorInfo, error) {
+func (ls *Links) mirrors(links []string, status string) ([]MirrorInfo, error) {
 	img := ls.env.Metadata.Image()
 	status, err := parseStatus(status)
 	if err != nil {
 		return nil, err
 	}
-	h := hearOf(ls.Links, img, links)
+	h := hearOf(ls, img, links)
 	list := []MirrorInfo{}
 	for _, rec := range sortedLinks(img, links) {
-		for _, m := range records.Mirrors(img, rec.ID) {
+		for _, m := range stored.Mirrors(img, rec.ID) {
 			info := ls.mirrorInfo(img, rec, m, h)
 			if status == "" || info.Status == status {
 				list = append(list, info)
@@ -94,15 +94,15 @@ func awaitStored(metadata Metadata, list []MirrorInfo) {
 	})
 }
 
-func mirrorNamed(img *meta.Image, link *meta.Link, topic string) (records.Mirror, error) {
+func mirrorNamed(img *meta.Image, link *meta.Link, topic string) (stored.Mirror, error) {
 	id, is := img.TopicIDs[topic]
 	rec := img.Mirrors[id]
 	if !is || rec == nil || rec.Link != link.ID || img.Topics[id] == nil {
-		return records.Mirror{}, &Error{Kind: NotFound, Code: string(mirror.UnknownTopicOrPartition), Text: "Topic '" + topic +
+		return stored.Mirror{}, &Error{Kind: NotFound, Code: string(mirror.UnknownTopicOrPartition), Text: "Topic '" + topic +
 			"' is not a mirror topic of cluster link '" + link.Name + "'.",
 			Hint: "To list the mirror topics of all links, use 'hawser mirror list' or GET …/links/-/mirrors."}
 	}
-	return records.NewMirror(rec, img.Topics[id]), nil
+	return stored.NewMirror(rec, img.Topics[id]), nil
 }
 
 // MirrorOf finds the mirror record behind a topic's name, if it is or was one, for
@@ -110,22 +110,22 @@ func mirrorNamed(img *meta.Image, link *meta.Link, topic string) (records.Mirror
 //
 // It does not ask other brokers, so the lags of their partitions are unknown.
 func (ls *Links) MirrorOf(topic string) (info MirrorInfo, live, ok bool) {
-	return mirrorOf(ls, topic, func(records.Mirror) *heard { return nil })
+	return mirrorOf(ls, topic, func(stored.Mirror) *heard { return nil })
 }
 
-func mirrorOf(ls *Links, topic string, listen func(records.Mirror) *heard) (info MirrorInfo, live, ok bool) {
+func mirrorOf(ls *Links, topic string, listen func(stored.Mirror) *heard) (info MirrorInfo, live, ok bool) {
 	img := ls.env.Metadata.Image()
 	id, is := img.TopicIDs[topic]
 	rec := img.Mirrors[id]
 	if !is || rec == nil || img.Topics[id] == nil || img.Links[rec.Link] == nil {
 		return MirrorInfo{}, false, false
 	}
-	m := records.NewMirror(rec, img.Topics[id])
+	m := stored.NewMirror(rec, img.Topics[id])
 	return ls.mirrorInfo(img, img.Links[rec.Link], m, listen(m)), m.State.Live(), true
 }
 
 // storedMirror is what is stored about a mirror topic.
-func storedMirror(link *meta.Link, m records.Mirror) MirrorInfo {
+func storedMirror(link *meta.Link, m stored.Mirror) MirrorInfo {
 	info := MirrorInfo{
 		Link: link.Name, Topic: m.Topic.Name, SourceTopic: m.Rec.SourceTopic, Partitions: m.Topic.Partitions,
 		Status: mirror.Status(m.State, mirror.LinkUnknown, mirror.SourceReachable),
@@ -140,7 +140,7 @@ func storedMirror(link *meta.Link, m records.Mirror) MirrorInfo {
 	return info
 }
 
-func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m records.Mirror, h *heard) MirrorInfo {
+func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h *heard) MirrorInfo {
 	info := storedMirror(link, m)
 	r := ls.runner(link.ID)
 	if r == nil {
@@ -165,7 +165,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m records.Mirror, 
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
 	if m.Rec.Hold != nil {
-		info.TransitionErrors = append(info.TransitionErrors, Coded{string(mirror.InUseByRestore), records.Facts(m).Bound()})
+		info.TransitionErrors = append(info.TransitionErrors, Coded{string(mirror.InUseByRestore), stored.Facts(m).Bound()})
 	}
 	return info
 }
@@ -173,7 +173,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m records.Mirror, 
 // Entries returns the read-only configs that describe a current or former mirror topic, or nil for other topics.
 func (ls *Links) Entries(topic string) []ConfigEntry {
 	img := ls.env.Metadata.Image()
-	info, _, is := mirrorOf(ls, topic, func(m records.Mirror) *heard {
+	info, _, is := mirrorOf(ls, topic, func(m stored.Mirror) *heard {
 		return hear(ls, ReportAsked{Links: []kafka.TopicID{m.Rec.Link}, Topic: m.Topic.ID})
 	})
 	if !is {
@@ -199,7 +199,7 @@ func (ls *Links) Entries(topic string) []ConfigEntry {
 }
 
 // repairText says that damaged partitions are copied again, or why not yet.
-func (v view) repairText(m records.Mirror) string {
+func (v view) repairText(m stored.Mirror) string {
 	if m.Rec.Recopy != nil {
 		return ". It is being copied from the source again. You do not need to do anything"
 	}
@@ -210,7 +210,7 @@ func (v view) repairText(m records.Mirror) string {
 }
 
 // showRecopy says how far a mirror topic is copied again, or why it is not.
-func (v view) showRecopy(m records.Mirror, info *MirrorInfo) {
+func (v view) showRecopy(m stored.Mirror, info *MirrorInfo) {
 	why := v.uncopied
 	if m.Rec.Recopy == nil {
 		if why != "" && info.Err == string(mirror.DeletionsMissed) {

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,8 +25,8 @@ func (e *execution) stops() bool {
 }
 
 // warnings says that a topic may have missed deletions, if the command makes it writable. It is not copied again after that (rule T3).
-func (e *execution) warnings(m records.Mirror) []Coded {
-	if !e.stops() || !m.State.Live() || !records.MayLackDeletions(m.Rec) {
+func (e *execution) warnings(m stored.Mirror) []Coded {
+	if !e.stops() || !m.State.Live() || !stored.MayLackDeletions(m.Rec) {
 		return nil
 	}
 	return []Coded{{string(mirror.DeletionsMissed), "The topic may still have keys that were deleted on the source. They stay when it becomes " +
@@ -40,9 +40,9 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 	if !e.cmd.ValidateOnly || !e.stops() || r == nil {
 		return nil
 	}
-	var list []records.Mirror
+	var list []stored.Mirror
 	for _, name := range names {
-		if m, err := mirrorNamed(img, e.link, name); err == nil && fetching.HasLag(m.State) {
+		if m, err := mirrorNamed(img, e.link, name); err == nil && progress.HasLag(m.State) {
 			list = append(list, m)
 		}
 	}
@@ -50,7 +50,7 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 }
 
 // showUnheard says in a dry run that the source did not say what the mirror lacks, and what else a promotion would wait for.
-func (e *execution) showUnheard(m records.Mirror, out *Outcome, unheard *plan.Problem, h *heard) {
+func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *plan.Problem, h *heard) {
 	if unheard != nil {
 		out.Unheard = &Coded{unheard.Code, unheard.Text}
 		for p := range out.Lags {

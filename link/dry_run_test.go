@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // Rule T3: a writable topic is not copied again, so it keeps the deleted keys.
@@ -22,7 +22,7 @@ func TestADryRunWarnsOfMissedDeletions(t *testing.T) {
 	}
 	check("with the mark", 1)
 	rec := *r.record("keys")
-	records.SetError(&rec, string(mirror.InvalidRequest), "a reversal was refused")
+	stored.SetError(&rec, string(mirror.InvalidRequest), "a reversal was refused")
 	r.put(rec)
 	check("while another error is shown", 1)
 	rec.Missed = ""

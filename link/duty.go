@@ -107,11 +107,8 @@ func (ls *Links) coordinator(link kafka.TopicID) (node int32, here bool) {
 	return node, node == ls.env.Cluster.Self()
 }
 
-// Coordinator does the work for links that one broker does for each. It follows the leaders of __consumer_offsets, as the coordinators of groups do.
-type Coordinator struct{ *Links }
-
 // Take begins the work for the links that belong to a partition of __consumer_offsets, because this broker leads it now. It can be repeated.
-func (ls Coordinator) Take(_ context.Context, partition int32) error {
+func (ls *Links) Take(_ context.Context, partition int32) error {
 	ls.mu.Lock()
 	ls.led[partition] = true
 	list := ls.of(partition)
@@ -123,7 +120,7 @@ func (ls Coordinator) Take(_ context.Context, partition int32) error {
 }
 
 // Release ends that work. Nothing is changed for these links after it returns.
-func (ls Coordinator) Release(partition int32) {
+func (ls *Links) Release(partition int32) {
 	ls.mu.Lock()
 	delete(ls.led, partition)
 	list := ls.of(partition)
@@ -139,7 +136,7 @@ func (ls Coordinator) Release(partition int32) {
 }
 
 // of lists the running links that belong to a partition of __consumer_offsets. It needs mu.
-func (ls Coordinator) of(partition int32) (list []*runner) {
+func (ls *Links) of(partition int32) (list []*runner) {
 	for id, r := range ls.running {
 		if n, _ := ls.env.Cluster.Coordinator(id.String()); n == partition {
 			list = append(list, r)
@@ -149,7 +146,7 @@ func (ls Coordinator) of(partition int32) (list []*runner) {
 }
 
 // coordinates reports whether the once-part of a new link runs here. It needs mu.
-func (ls Coordinator) coordinates(link kafka.TopicID) bool {
+func (ls *Links) coordinates(link kafka.TopicID) bool {
 	if ls.env.Cluster == nil {
 		return true
 	}

@@ -30,11 +30,11 @@ func TestDutyMoves(t *testing.T) {
 	ended := false
 	r.duty.take([]func(context.Context){func(ctx context.Context) { works <- true; <-ctx.Done(); ended = true }})
 	<-works
-	Coordinator{ls}.Release(2)
+	ls.Release(2)
 	if ended {
 		t.Error("the release of another partition has ended the work")
 	}
-	Coordinator{ls}.Release(3)
+	ls.Release(3)
 	if !ended {
 		t.Error("the work goes on after the partition was released")
 	}
@@ -54,7 +54,7 @@ func TestNotesEndWithTheDuty(t *testing.T) {
 	r := &runner{ls: ls, id: id, notes: newNotes()}
 	ls.running[id] = r
 	r.notes.Note(topic, []plan.Problem{{Text: "5 offsets are not mirrored yet"}})
-	Coordinator{ls}.Release(3)
+	ls.Release(3)
 	if left := r.notes.Noted(topic); len(left) > 0 {
 		t.Errorf("the topic still shows %v", left)
 	}

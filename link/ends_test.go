@@ -10,8 +10,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -236,7 +236,7 @@ func TestFailoverRecordsWhatWasLost(t *testing.T) {
 
 // A mirror that an older version stopped has no such record: then nothing is known, and nothing is shown as 0.
 func TestWhatAnOlderVersionStoppedIsUnknown(t *testing.T) {
-	m := records.Mirror{State: mirror.Stopped, Topic: &meta.Topic{Partitions: 1}, Rec: &meta.Mirror{LastSourceFetchOffset: []kafka.Offset{9}}}
+	m := stored.Mirror{State: mirror.Stopped, Topic: &meta.Topic{Partitions: 1}, Rec: &meta.Mirror{LastSourceFetchOffset: []kafka.Offset{9}}}
 	if l := lags(m, view{}, time.Now())[0]; l.Records != LagUnknown || l.RPO != nil || l.SourceEnd != kafka.NoOffset || l.LastSourceFetch != 9 {
 		t.Errorf("%+v", l)
 	}

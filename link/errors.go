@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,9 +28,9 @@ func noLink(name string) *Error {
 // unreachable returns the error for a source that does not respond. The text includes the error code, because not every API has a field for
 // it.
 func unreachable(what string, err error) *Error {
-	out := &Error{Kind: Unreachable, Code: records.CodeOf(err), Err: err}
+	out := &Error{Kind: Unreachable, Code: errcode.Of(err), Err: err}
 	out.Text = fmt.Sprintf("Cannot %s: %s: %v.", what, out.Code, err)
-	var wrong *remote.WrongClusterError
+	var wrong *connection.WrongClusterError
 	var se *source.Error
 	switch {
 	case errors.As(err, &wrong):
@@ -65,7 +65,7 @@ func internal(what string, err error) *Error {
 
 // refused is the error for a command that Kafka's rules or hawser's do not allow.
 func refused(err error) *Error {
-	out := &Error{Kind: BadRequest, Code: string(records.KafkaReason(err)), Text: err.Error(), Err: err}
+	out := &Error{Kind: BadRequest, Code: string(errcode.KafkaReason(err)), Text: err.Error(), Err: err}
 	if text := kafka.MessageOf(err); text != nil {
 		out.Text = *text
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 )
@@ -35,13 +35,13 @@ type fakeSource struct {
 	aclsErr error
 	aclsOf  func() []plan.ACL // of the cluster that the source is; nil: acls
 	probes  int
-	reads   int                   // of topic configs
-	lists   int                   // of groups
-	other   *Links                // the source's own links, where it is a hawser
-	asked   func(peer.Key) error  // looks at each question to it first
-	deaf    error                 // why the offsets topic cannot be read
-	watch   func(groups []string) // who is told of commits
-	moving  int                   // how many of the next ListOffset are answered as by a leader that does not know yet
+	reads   int                      // of topic configs
+	lists   int                      // of groups
+	other   *Links                   // the source's own links, where it is a hawser
+	asked   func(protocol.Key) error // looks at each question to it first
+	deaf    error                    // why the offsets topic cannot be read
+	watch   func(groups []string)    // who is told of commits
+	moving  int                      // how many of the next ListOffset are answered as by a leader that does not know yet
 }
 
 func newFakeSource() *fakeSource {
@@ -121,7 +121,7 @@ func (s *fakeSource) Probe(context.Context) (source.Probe, error) {
 	return source.Probe{ClusterID: s.id, Brokers: slices.Clone(s.brokers)}, s.err
 }
 
-func (s *fakeSource) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
+func (s *fakeSource) Call(ctx context.Context, rq *protocol.Request) ([]byte, error) {
 	s.mu.Lock()
 	other, err, asked := s.other, s.err, s.asked
 	s.mu.Unlock()
@@ -132,7 +132,7 @@ func (s *fakeSource) Call(ctx context.Context, rq *peer.Request) ([]byte, error)
 	case err != nil:
 		return nil, err
 	case other == nil:
-		return nil, peer.ErrNotHawser
+		return nil, protocol.ErrNotHawser
 	}
 	return other.Answer(ctx, "User:link", rq)
 }

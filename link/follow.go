@@ -39,7 +39,7 @@ func (ls *Links) follow(img *meta.Image) {
 	for id, r := range ls.running {
 		switch {
 		case before[id] == nil:
-			r.start(ls.ctx, Coordinator{ls}.coordinates(id))
+			r.start(ls.ctx, ls.coordinates(id))
 		case all || told[id]:
 			r.Wake()
 		}

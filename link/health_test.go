@@ -10,9 +10,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/journal"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/rpo"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
@@ -232,10 +232,10 @@ func TestGroupOffsetsAreClampedToATruncation(t *testing.T) {
 // lastSeen is a journal whose newest entries are from one moment.
 type lastSeen struct{ at time.Time }
 
-func (lastSeen) Append([]journal.Entry) error { return nil }
+func (lastSeen) Append([]rpo.Entry) error { return nil }
 
-func (j lastSeen) Last(id kafka.PartitionID) []journal.Entry {
-	return []journal.Entry{{Partition: id, Applied: math.MaxInt64, At: j.at.UnixMilli()}}
+func (j lastSeen) Last(id kafka.PartitionID) []rpo.Entry {
+	return []rpo.Entry{{Partition: id, Applied: math.MaxInt64, At: j.at.UnixMilli()}}
 }
 
 // A crash right after a truncation, and a broker that is down for long: offsets above the truncation must still be lowered at the start. Those of a

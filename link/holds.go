@@ -8,8 +8,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/rolechange"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -18,7 +18,7 @@ import (
 // heldTopics lists the topics of a link that restores use, by name.
 func heldTopics(img *meta.Image, link kafka.TopicID) []string {
 	var names []string
-	for _, m := range records.Mirrors(img, link) {
+	for _, m := range stored.Mirrors(img, link) {
 		if m.Rec.Hold != nil {
 			names = append(names, m.Topic.Name)
 		}
@@ -46,7 +46,7 @@ func Forbids(img *meta.Image, id kafka.TopicID) error {
 	if rec == nil || rec.Hold == nil || topic == nil {
 		return nil
 	}
-	return kafka.Errorf(kafka.InvalidRequest, "%s", records.Facts(records.NewMirror(rec, topic)).Bound())
+	return kafka.Errorf(kafka.InvalidRequest, "%s", stored.Facts(stored.NewMirror(rec, topic)).Bound())
 }
 
 // ReleasedTopic is a topic that a forced failover releases from a restore, or would release.
@@ -79,8 +79,8 @@ func (e *execution) askRestoring(ctx context.Context, img *meta.Image, names []s
 	ctx, cancel := context.WithTimeout(ctx, restoringMax)
 	defer cancel()
 	var mu sync.Mutex // guards e.released
-	e.each(ctx, img, names, func(m records.Mirror) bool { return e.command(m).Releases(m) },
-		func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
+	e.each(ctx, img, names, func(m stored.Mirror) bool { return e.command(m).Releases(m) },
+		func(ctx context.Context, roles *rolechange.Runner, m stored.Mirror) {
 			word, err := roles.AskRestore(ctx, m.Rec.Hold)
 			mu.Lock()
 			defer mu.Unlock()

@@ -10,11 +10,11 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -49,7 +49,7 @@ func mirrored(t *testing.T) (a, b *rig) {
 		s.topics["t"] = topic
 	})
 	for _, r := range []*rig{a, b} {
-		if _, err := r.create("l", settings.KeyMode, peer.Bidirectional); err != nil {
+		if _, err := r.create("l", settings.KeyMode, protocol.Bidirectional); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -81,8 +81,8 @@ func (r *rig) hold(a *rig) {
 func (r *rig) holdFor(a *rig, n int64) error {
 	img := a.meta.Image()
 	id := img.TopicIDs["t"]
-	rq := &peer.Request{
-		Ask:  peer.Ask{Key: peer.Hold, Topics: []string{"t"}, Body: peer.HoldRequest{RoleChange: plan.RoleChangeID(id, n), Topic: id, Name: "t"}.Encode()},
+	rq := &protocol.Request{
+		Ask:  protocol.Ask{Key: protocol.Hold, Topics: []string{"t"}, Body: protocol.HoldRequest{RoleChange: plan.RoleChangeID(id, n), Topic: id, Name: "t"}.Encode()},
 		Link: r.meta.Image().LinkIDs["l"], Caller: img.Cluster.ID,
 	}
 	_, err := r.links.Answer(r.t.Context(), "User:x", rq)
@@ -146,9 +146,9 @@ func holdReleased(t *testing.T, compared bool) {
 	blocked := make(chan struct{})
 	past := func() bool { rec := a.record("t"); return rec != nil && rec.State == mirror.PendingRestore.String() }
 	a.source.change(func(s *fakeSource) {
-		s.asked = func(key peer.Key) error {
+		s.asked = func(key protocol.Key) error {
 			// Either the histories cannot be asked for, or what comes after they were compared.
-			if compared && (key != peer.Hold || !past()) || !compared && key != peer.Lineage {
+			if compared && (key != protocol.Hold || !past()) || !compared && key != protocol.Lineage {
 				return nil
 			}
 			select {
@@ -290,8 +290,8 @@ func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 	b.hold(a)
 	asked, heard := make(chan struct{}, 100), make(chan struct{})
 	a.source.change(func(s *fakeSource) {
-		s.asked = func(key peer.Key) error {
-			if key != peer.Release {
+		s.asked = func(key protocol.Key) error {
+			if key != protocol.Release {
 				return nil
 			}
 			select {
@@ -342,7 +342,7 @@ func TestCompletedReversalsAreRemembered(t *testing.T) {
 		ends []kafka.Offset
 		want bool
 	}{{[]kafka.Offset{8}, true}, {[]kafka.Offset{7}, false}, {[]kafka.Offset{8, 8}, false}, {[]kafka.Offset{8, 8, 8}, false}} {
-		if got := records.KeepsStops(img, topic, row.ends); got != row.want {
+		if got := stored.KeepsStops(img, topic, row.ends); got != row.want {
 			t.Errorf("ends %v: %t, want %t", row.ends, got, row.want)
 		}
 	}
@@ -351,9 +351,9 @@ func TestCompletedReversalsAreRemembered(t *testing.T) {
 		link := kafka.NewTopicID()
 		for range 2 {
 			before := meta.Mirror{Link: link, State: mirror.Stopped.String(), RoleChange: &meta.RoleChange{ID: plan.RoleChangeID(topic, n+1), Handed: true}, Completed: rec.Completed}
-			records.RememberCompleted(&rec, &before)
+			stored.RememberCompleted(&rec, &before)
 		}
-		if records.Completed(&rec, link, plan.RoleChangeID(topic, n+1)) == nil || records.Completed(&rec, kafka.NewTopicID(), plan.RoleChangeID(topic, n+1)) != nil {
+		if stored.Completed(&rec, link, plan.RoleChangeID(topic, n+1)) == nil || stored.Completed(&rec, kafka.NewTopicID(), plan.RoleChangeID(topic, n+1)) != nil {
 			t.Fatal("the last one of a link is what its other cluster may ask about, and nobody else")
 		}
 	}
@@ -362,9 +362,9 @@ func TestCompletedReversalsAreRemembered(t *testing.T) {
 	}
 	kept := rec.Completed
 	for _, roleChange := range []*meta.RoleChange{nil, {Handed: true, Over: true}, {Handed: true, Restore: true}, {}} {
-		records.RememberCompleted(&rec, &meta.Mirror{State: mirror.Stopped.String(), RoleChange: roleChange, Completed: kept})
+		stored.RememberCompleted(&rec, &meta.Mirror{State: mirror.Stopped.String(), RoleChange: roleChange, Completed: kept})
 	}
-	if records.RememberCompleted(&rec, nil); len(rec.Completed) != len(kept) || rec.Completed[0].ID != kept[0].ID {
+	if stored.RememberCompleted(&rec, nil); len(rec.Completed) != len(kept) || rec.Completed[0].ID != kept[0].ID {
 		t.Error("what completed nothing was remembered")
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/reverseconn"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
@@ -48,16 +48,16 @@ func (i *introduction) agree(ctx context.Context) (agreed, error) {
 	}
 	own := i.ls.env.Metadata.Image().Cluster.ID
 	if spec.RemoteClusterID == own {
-		return deal, unreachable("create the link", remote.SelfLink(own))
+		return deal, unreachable("create the link", connection.SelfLink(own))
 	}
-	mode, inbound := settings.ModeOf(set), settings.ConnectionOf(set) == peer.Inbound
+	mode, inbound := settings.ModeOf(set), settings.ConnectionOf(set) == protocol.Inbound
 	switch {
 	case inbound && spec.RemoteClusterID == "":
 		return deal, badRequest("A link with %s=%s opens no connections, so it cannot read the id of the other cluster. Give that id.",
-			settings.KeyConnection, peer.Inbound)
-	case inbound && mode == peer.Bidirectional && spec.LinkID != "":
+			settings.KeyConnection, protocol.Inbound)
+	case inbound && mode == protocol.Bidirectional && spec.LinkID != "":
 		return deal, badRequest("Unexpected cluster link id. Should not be provided for bi-directional cluster link with inbound connections.")
-	case mode == peer.Source && !spec.Validate && spec.LinkID == "" && spec.RemoteClusterID == "":
+	case mode == protocol.Source && !spec.Validate && spec.LinkID == "" && spec.RemoteClusterID == "":
 		return deal, badRequest("A link with the mode SOURCE has the same id as the link on the destination cluster. Let the command validate the link, " +
 			"or give cluster_link_id or the id of the destination cluster.")
 	case !inbound:
@@ -67,9 +67,9 @@ func (i *introduction) agree(ctx context.Context) (agreed, error) {
 	}
 	if deal.id.IsZero() {
 		deal.id = kafka.NewTopicID()
-		linkInfo := peer.LinkInfo{Name: spec.Name, Mode: mode, Connection: settings.ConnectionOf(set)}
+		linkInfo := protocol.LinkInfo{Name: spec.Name, Mode: mode, Connection: settings.ConnectionOf(set)}
 		if linkInfo.TwoSided() && deal.remote != "" {
-			deal.id = peer.LinkID(spec.Name, own, deal.remote)
+			deal.id = protocol.LinkID(spec.Name, own, deal.remote)
 		}
 	}
 	return deal, nil
@@ -102,10 +102,10 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 		return deal, unreachable("reach the source cluster", err)
 	}
 	if own := i.ls.env.Metadata.Image().Cluster.ID; answer.ClusterID == own {
-		return deal, unreachable("create the link", remote.SelfLink(own))
+		return deal, unreachable("create the link", connection.SelfLink(own))
 	}
 	if spec.RemoteClusterID != "" && spec.RemoteClusterID != answer.ClusterID {
-		return deal, unreachable("create the link", remote.WrongCluster(spec.RemoteClusterID, answer.ClusterID))
+		return deal, unreachable("create the link", connection.WrongCluster(spec.RemoteClusterID, answer.ClusterID))
 	}
 	deal.remote = answer.ClusterID
 	if !spec.Validate {
@@ -148,7 +148,7 @@ func (i *introduction) compare(ctx context.Context, src Source, own *meta.Link, 
 	switch {
 	case !linkInfo.TwoSided():
 	case answer.Link != nil:
-		if err := peer.Fit(i.ls.env.Metadata.Image().Cluster.ID, linkInfo, *answer.Link); err != nil {
+		if err := protocol.Fit(i.ls.env.Metadata.Image().Cluster.ID, linkInfo, *answer.Link); err != nil {
 			return deal, badRequest("Cannot create the link: %v.", err)
 		}
 		deal.id = answer.Link.ID
@@ -156,26 +156,26 @@ func (i *introduction) compare(ctx context.Context, src Source, own *meta.Link, 
 		if linkInfo.OpensFor(answer.Link) {
 			return deal, i.tryReverse(ctx, src, own, set)
 		}
-	case linkInfo.Mode == peer.Source:
-		err := remote.MissingLink(own.Name)
-		return deal, &Error{Kind: BadRequest, Code: records.CodeOf(err), Text: err.Error(), Err: err}
+	case linkInfo.Mode == protocol.Source:
+		err := connection.MissingLink(own.Name)
+		return deal, &Error{Kind: BadRequest, Code: errcode.Of(err), Text: err.Error(), Err: err}
 	}
 	return deal, nil
 }
 
 // notIntroduced is the error if the other cluster did not say who it is. It is nil if the link does not need that.
-func notIntroduced(linkInfo peer.LinkInfo, cluster string, err error) error {
-	var wrong *remote.WrongClusterError
+func notIntroduced(linkInfo protocol.LinkInfo, cluster string, err error) error {
+	var wrong *connection.WrongClusterError
 	switch {
 	case errors.As(err, &wrong):
 		return unreachable("create the link", err)
 	case !linkInfo.TwoSided():
 		return nil // any Kafka cluster may be mirrored
-	case records.AnswerOf(err) == records.NotHawser:
+	case errcode.AnswerOf(err) == errcode.NotHawser:
 		return &Error{Kind: BadRequest, Code: string(mirror.InvalidRequest), Err: err,
 			Text: fmt.Sprintf("Cluster %s is not a hawser cluster. A link with the mode %s needs hawser on both clusters.", cluster, linkInfo.Mode),
 			Hint: "To mirror topics of Apache Kafka, create a link with link.mode=DESTINATION and connection.mode=OUTBOUND on the destination cluster."}
-	case records.AnswerOf(err) == records.Refused:
+	case errcode.AnswerOf(err) == errcode.Refused:
 		return forbidden(err)
 	}
 	return unreachable("read the link on the other cluster", err)
@@ -184,7 +184,7 @@ func notIntroduced(linkInfo peer.LinkInfo, cluster string, err error) error {
 // forbidden is refused, with the kind of a missing permission if it is one.
 func forbidden(err error) *Error {
 	out := refused(err)
-	if records.KafkaReason(err) == mirror.Authorization {
+	if errcode.KafkaReason(err) == mirror.Authorization {
 		out.Kind = Forbidden
 	}
 	return out
@@ -203,12 +203,12 @@ func (i *introduction) tryReverse(ctx context.Context, src Source, own *meta.Lin
 		return &Error{Kind: BadRequest, Code: failed.ReasonCode(), Err: err, Text: "Cannot create the link: " + failed.Error() + ".",
 			Hint: "Set local.listener.name, local.security.protocol and the local.sasl. and local.ssl. configs as for a client of this cluster."}
 	}
-	ask := peer.Ask{Key: peer.Connect, Body: peer.ConnectRequest{}.Encode()}
-	_, err = src.Call(ctx, &peer.Request{Ask: ask, Link: own.ID, Caller: i.ls.env.Metadata.Image().Cluster.ID, Callee: own.RemoteClusterID})
+	ask := protocol.Ask{Key: protocol.Connect, Body: protocol.ConnectRequest{}.Encode()}
+	_, err = src.Call(ctx, &protocol.Request{Ask: ask, Link: own.ID, Caller: i.ls.env.Metadata.Image().Cluster.ID, Callee: own.RemoteClusterID})
 	switch {
 	case err == nil, kafka.CodeOf(err) == kafka.ThrottlingQuotaExceeded:
 		return nil
-	case records.KafkaReason(err) == mirror.Authorization:
+	case errcode.KafkaReason(err) == mirror.Authorization:
 		return forbidden(err)
 	}
 	return unreachable("offer connections to the other cluster", err)

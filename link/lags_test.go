@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -22,7 +22,7 @@ func TestLagIsNotZeroWhileTheSourceIsSilent(t *testing.T) {
 		{"behind when last heard", fetcher.Status{SourceEnd: 10, LagRecords: 4, Silent: true}, LagUnknown},
 		{"never heard", fetcher.Status{SourceEnd: -1, LagRecords: -1}, LagUnknown},
 	} {
-		m := records.Mirror{State: mirror.Active, Rec: &meta.Mirror{}, Topic: &meta.Topic{Partitions: 1}}
+		m := stored.Mirror{State: mirror.Active, Rec: &meta.Mirror{}, Topic: &meta.Topic{Partitions: 1}}
 		if got := lags(m, view{parts: []partView{{status: c.status}}}, time.Now())[0].Records; got != c.want {
 			t.Errorf("%s: lag %d, want %d", c.name, got, c.want)
 		}

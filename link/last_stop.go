@@ -5,7 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -29,7 +29,7 @@ func lastStop(l *Lag, rec *meta.Mirror) {
 }
 
 // reportStops tells what mirrors lacked when they were stopped.
-func (r *runner) reportStops(stopped []records.Mirror, stops map[kafka.TopicID]*meta.LastStop) {
+func (r *runner) reportStops(stopped []stored.Mirror, stops map[kafka.TopicID]*meta.LastStop) {
 	img := r.ls.env.Metadata.Image()
 	var all []event.MirrorStopped
 	for _, m := range stopped {

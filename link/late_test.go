@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -33,8 +33,8 @@ func TestAFailoverDoesNotEndTheNextReversal(t *testing.T) {
 	}
 	handOver(1)
 	a.source.change(func(s *fakeSource) {
-		s.asked = func(key peer.Key) error {
-			if key == peer.DescribeReverse {
+		s.asked = func(key protocol.Key) error {
+			if key == protocol.DescribeReverse {
 				handOver(2)
 			}
 			return nil
@@ -52,10 +52,10 @@ func TestALateHoldDoesNotPreventAReversal(t *testing.T) {
 	a, b := disaster(t)
 	b.hold(a)
 	img, rec := a.meta.Image(), b.record("t")
-	rq := peer.FreezeRequest{RoleChange: plan.RoleChangeID(rec.SourceTopicID, 2), Topic: rec.Topic, Mirror: rec.SourceTopicID, MirrorName: "t",
+	rq := protocol.FreezeRequest{RoleChange: plan.RoleChangeID(rec.SourceTopicID, 2), Topic: rec.Topic, Mirror: rec.SourceTopicID, MirrorName: "t",
 		Validate: true}
-	ask := peer.Ask{Key: peer.Freeze, Topics: []string{"t"}, Body: rq.Encode()}
-	if _, err := b.links.Answer(t.Context(), "User:x", &peer.Request{Ask: ask, Link: rec.Link, Caller: img.Cluster.ID}); err != nil {
+	ask := protocol.Ask{Key: protocol.Freeze, Topics: []string{"t"}, Body: rq.Encode()}
+	if _, err := b.links.Answer(t.Context(), "User:x", &protocol.Request{Ask: ask, Link: rec.Link, Caller: img.Cluster.ID}); err != nil {
 		t.Error(err)
 	}
 }

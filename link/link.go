@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/failover"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
 )
@@ -50,7 +50,7 @@ func (e *Error) Error() string {
 // Unwrap gives the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// ReasonCode implements records.Reasoned.
+// ReasonCode implements errcode.Reasoned.
 func (e *Error) ReasonCode() string { return e.Code }
 
 // CreateSpec describes a new link.
@@ -131,7 +131,7 @@ type MirrorInfo struct {
 }
 
 // LagUnknown is the lag of a partition whose source's end is not known now: the source is silent, or was never heard.
-const LagUnknown = fetching.LagUnknown
+const LagUnknown = progress.LagUnknown
 
 // MaxLag is the lag of the partition that is furthest behind, or LagUnknown if that of any partition is unknown.
 func MaxLag(lags []Lag) int64 {

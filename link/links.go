@@ -6,10 +6,11 @@ import (
 	"sync/atomic"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
 	"github.com/hawserio/hawser/link/rolechange"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 )
@@ -30,20 +31,20 @@ type Links struct {
 
 	memory    atomic.Int64 // bytes of source answers that each link may hold
 	verifying verify.Verifications
-	broker    *records.Broker    // what the parts of all links use of this cluster
-	local     *remote.Local      // how this cluster connects to others
+	broker    *local.Broker      // what the parts of all links use of this cluster
+	local     *connection.Local  // how this cluster connects to others
 	roles     *rolechange.Broker // the same, for reversals and restores
 }
 
 // New makes the links over metadata; Start runs them.
 func New(env Env) *Links {
 	ls := &Links{env: env.filled(), running: map[kafka.TopicID]*runner{}, led: map[int32]bool{}}
-	ls.broker = &records.Broker{
+	ls.broker = &local.Broker{
 		Metadata: env.Metadata, Partitions: env.Partitions, Groups: env.Groups, Transactions: env.Transactions, OpenTopic: env.OpenTopic,
 		ConfigsChanged: env.ConfigsChanged, Events: ls.env.Events, Logger: ls.env.Logger, Now: ls.env.Now, NewID: kafka.NewTopicID,
 		Cluster: env.Cluster, CreatesAtOnce: env.CreatesAtOnce,
 	}
-	ls.local = &remote.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}
+	ls.local = &connection.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}
 	ls.verifying.Broker, ls.verifying.Sign = ls.broker, ls.env.Sign
 	ls.roles = &rolechange.Broker{Broker: ls.broker, Ahead: true, Runner: func(link kafka.TopicID) *rolechange.Runner {
 		if r := ls.runner(link); r != nil {
@@ -153,7 +154,7 @@ func (ls *Links) SyncsOffsets(group, topic string) string {
 func following(ls *Links, topic string) *runner {
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[img.TopicIDs[topic]]
-	if rec == nil || !records.NewMirror(rec, img.Topics[rec.Topic]).State.Follows() {
+	if rec == nil || !stored.NewMirror(rec, img.Topics[rec.Topic]).State.Follows() {
 		return nil
 	}
 	return ls.runner(rec.Link)

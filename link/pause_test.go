@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/meta"
@@ -28,8 +28,8 @@ func TestPauseEndsARunOfAutoCreate(t *testing.T) {
 	held, free := context.WithCancel(t.Context())
 	defer free()
 	r.source.change(func(s *fakeSource) {
-		s.asked = func(key peer.Key) error {
-			if key == peer.Chain {
+		s.asked = func(key protocol.Key) error {
+			if key == protocol.Chain {
 				poke(begun)
 				<-held.Done()
 			}

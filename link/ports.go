@@ -7,10 +7,10 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/fetching"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -50,22 +50,22 @@ type Env struct {
 
 	// Dial and NewPool are for tests. If they are nil, links use the real ones.
 	Dial    func(source.Config) (Source, error)
-	NewPool fetching.NewPool
+	NewPool progress.NewPool
 }
 
 // What links use of the broker, and of their own parts.
 type (
-	Cluster         = records.Cluster
-	Metadata        = records.Metadata
-	Partitions      = records.Partitions
-	Transactions    = records.Transactions
-	MirrorPartition = records.MirrorPartition
-	Verifiable      = records.Verifiable
-	Groups          = records.Groups
-	Source          = records.Source
-	Pool            = fetching.Pool
-	Journal         = fetching.Journal
-	Listener        = remote.Listener
+	Cluster         = local.Cluster
+	Metadata        = local.Metadata
+	Partitions      = local.Partitions
+	Transactions    = local.Transactions
+	MirrorPartition = local.MirrorPartition
+	Verifiable      = local.Verifiable
+	Groups          = local.Groups
+	Source          = source.Client
+	Pool            = progress.Pool
+	Journal         = progress.Journal
+	Listener        = connection.Listener
 )
 
 // filled sets the fields that were left out.

@@ -6,23 +6,23 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
 	"github.com/hawserio/hawser/link/rolechange"
-	"github.com/hawserio/hawser/link/schedule"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/meta"
 )
 
 // procedureLink is a link as failovers, promotions, reversals, restores and recopies use it. The link's parts implement most of that.
 type procedureLink struct {
-	*remote.Cluster
-	*fetching.Partitions
-	*schedule.Tasks
+	*connection.Cluster
+	*progress.Partitions
+	*task.Tasks
 	*notes
 	runner *runner
 }
@@ -57,12 +57,12 @@ func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) 
 }
 
 // MarkMissed implements failover.StopLink.
-func (l procedureLink) MarkMissed(ctx context.Context, stopping []records.Mirror) error {
+func (l procedureLink) MarkMissed(ctx context.Context, stopping []stored.Mirror) error {
 	return l.runner.deletions.Mark(ctx, stopping)
 }
 
 // Report implements failover.StopLink.
-func (l procedureLink) Report(stopped []records.Mirror, lacked map[kafka.TopicID]*meta.LastStop) {
+func (l procedureLink) Report(stopped []stored.Mirror, lacked map[kafka.TopicID]*meta.LastStop) {
 	l.runner.reportStops(stopped, lacked)
 }
 

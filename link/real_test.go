@@ -21,8 +21,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
@@ -85,7 +85,7 @@ func newReal(t *testing.T) *real {
 		t.Fatal(err)
 	}
 	r.links = New(Env{
-		Metadata: r.meta, Partitions: records.Owned{Owner: r.owner}, Groups: r.group, OpenTopic: r.openTopic, Logger: log,
+		Metadata: r.meta, Partitions: local.Owned{Owner: r.owner}, Groups: r.group, OpenTopic: r.openTopic, Logger: log,
 		Dial: func(cfg source.Config) (Source, error) {
 			c, err := source.Dial(cfg)
 			return stubSource{c, r.source}, err

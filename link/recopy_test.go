@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -334,11 +334,11 @@ func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
 	r.obeyed("l", Resume, "keys")
 	wantMark("paused and resumed")
 	rec := *r.meta.Image().Mirrors[r.meta.Image().TopicIDs["keys"]]
-	records.SetError(&rec, "CORRUPT_BATCH", "another error")
+	stored.SetError(&rec, "CORRUPT_BATCH", "another error")
 	if rec.Error != "CORRUPT_BATCH" {
 		t.Errorf("error %s", rec.Error)
 	}
-	if records.ClearError(&rec); rec.Error != string(mirror.DeletionsMissed) || rec.ErrorText != "it was away" || rec.Missed != "" {
+	if stored.ClearError(&rec); rec.Error != string(mirror.DeletionsMissed) || rec.ErrorText != "it was away" || rec.Missed != "" {
 		t.Errorf("after another error: %+v", rec)
 	}
 	r.part("keys", 0).setErr(errDamaged)
@@ -355,7 +355,7 @@ func TestAMirrorThatShowsAnotherErrorIsCopiedAgain(t *testing.T) {
 	r := marked(t, 1, settings.KeyRecopy, "false")
 	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec, link := *img.Mirrors[img.TopicIDs["keys"]], *img.Links[img.LinkIDs["l"]]
-		records.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
+		stored.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
 		link.Configs = maps.Clone(link.Configs)
 		delete(link.Configs, settings.KeyRecopy)
 		return []meta.Change{meta.PutMirror(&rec), meta.PutLink(&link)}, nil

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/link/task"
@@ -29,10 +29,10 @@ func TestOffsetsDoNotComeBackAfterARemoteFailover(t *testing.T) {
 		b.source.change(func(s *fakeSource) { s.topics[name] = source.Topic{ID: topic.ID} })
 		b.source.topic(name, 1)
 	}
-	b.link("l", settings.KeyMode, peer.Bidirectional)
+	b.link("l", settings.KeyMode, protocol.Bidirectional)
 	b.mirror("l", "stops")
 	b.mirror("l", "stays")
-	a.link("l", settings.KeyMode, peer.Bidirectional, settings.KeyOffsetSync, "true", settings.KeyOffsetSyncMs, "3600000", settings.KeyGroupFilters,
+	a.link("l", settings.KeyMode, protocol.Bidirectional, settings.KeyOffsetSync, "true", settings.KeyOffsetSyncMs, "3600000", settings.KeyGroupFilters,
 		`{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE","topicTypes":["REMOTE_MIRROR"]}]}`)
 	a.eventually("commits are watched", func() (is bool) {
 		a.source.change(func(s *fakeSource) { is = s.watch != nil })

@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -41,21 +41,21 @@ type ReportAsked struct {
 }
 
 // mirrors lists the selected mirror topics of one link.
-func (a ReportAsked) mirrors(img *meta.Image, link kafka.TopicID) []records.Mirror {
+func (a ReportAsked) mirrors(img *meta.Image, link kafka.TopicID) []stored.Mirror {
 	if a.Topic.IsZero() {
-		return records.Mirrors(img, link)
+		return stored.Mirrors(img, link)
 	}
 	if rec, topic := img.Mirrors[a.Topic], img.Topics[a.Topic]; rec != nil && topic != nil && rec.Link == link {
-		return []records.Mirror{records.NewMirror(rec, topic)}
+		return []stored.Mirror{stored.NewMirror(rec, topic)}
 	}
 	return nil
 }
 
-var reportCall = leaders.Call[Reporter, ReportAsked, Report]{Name: "mirrors.report",
-	Here: func(_ context.Context, ls Reporter, asked ReportAsked) (Report, error) { return ls.report(asked), nil }}
+var reportCall = leaders.Call[*Links, ReportAsked, Report]{Name: "mirrors.report",
+	Here: func(_ context.Context, ls *Links, asked ReportAsked) (Report, error) { return ls.report(asked), nil }}
 
 // report describes the mirror partitions that this broker leads.
-func (ls Reporter) report(asked ReportAsked) Report {
+func (ls *Links) report(asked ReportAsked) Report {
 	img := ls.env.Metadata.Image()
 	report := Report{At: ls.env.Now()}
 	for _, id := range asked.Links {
@@ -100,7 +100,7 @@ func hear(ls *Links, about ReportAsked) *heard {
 	ctx, cancel := context.WithTimeout(context.Background(), hearMax)
 	defer cancel()
 	asked := ls.env.Now()
-	reports, failed := reportCall.Others(ctx, Reporter{ls}, about)
+	reports, failed := reportCall.Others(ctx, ls, about)
 	h := &heard{parts: map[kafka.PartitionID]PartReport{}, missing: "It is moving to another broker."}
 	if failed != nil {
 		h.missing = failed.Error()
@@ -155,13 +155,13 @@ func (h *heard) partView(id kafka.PartitionID) partView {
 }
 
 // isElsewhere reports whether another broker leads a partition.
-func (ls Reporter) isElsewhere(id kafka.PartitionID) bool {
+func (ls *Links) isElsewhere(id kafka.PartitionID) bool {
 	return ls.env.Cluster != nil && ls.env.Partitions.Mirror(id) == nil
 }
 
 // Own describes links and mirror topics for the metrics of this broker. It has the lags of only those partitions that the broker leads. Coordinated
 // says of which links this broker reports the state, so that each state is reported once.
-func (ls Reporter) Own() (links []Info, mirrors []MirrorInfo, coordinated map[string]bool) {
+func (ls *Links) Own() (links []Info, mirrors []MirrorInfo, coordinated map[string]bool) {
 	img := ls.env.Metadata.Image()
 	coordinated = map[string]bool{}
 	var ids []kafka.TopicID
@@ -171,10 +171,10 @@ func (ls Reporter) Own() (links []Info, mirrors []MirrorInfo, coordinated map[st
 			ids = append(ids, id)
 		}
 	}
-	h := hear(ls.Links, ReportAsked{Links: ids})
+	h := hear(ls, ReportAsked{Links: ids})
 	for _, rec := range sortedLinks(img, nil) {
 		links = append(links, ls.info(img, rec, h))
-		for _, m := range records.Mirrors(img, rec.ID) {
+		for _, m := range stored.Mirrors(img, rec.ID) {
 			info := ls.mirrorInfo(img, rec, m, h)
 			info.Lags = slices.DeleteFunc(info.Lags, func(l Lag) bool {
 				return ls.isElsewhere(kafka.PartitionID{Topic: m.Topic.ID, Partition: l.Partition})
@@ -186,7 +186,7 @@ func (ls Reporter) Own() (links []Info, mirrors []MirrorInfo, coordinated map[st
 }
 
 // progress says how far the partitions of a topic are that is copied again, as far as this broker has them.
-func (r *runner) progress(img *meta.Image, m records.Mirror) map[int32]recopy.Progress {
+func (r *runner) progress(img *meta.Image, m stored.Mirror) map[int32]recopy.Progress {
 	if m.Rec.Recopy == nil || m.State == mirror.Stopped {
 		return nil
 	}

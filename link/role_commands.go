@@ -12,24 +12,25 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Commands that change the roles of topics, or end such a change, ask the other cluster first.
 
 // each runs do for every topic that pick accepts, several at once. The functions judge one topic each, so none of them ends the others.
-func (e *execution) each(ctx context.Context, img *meta.Image, names []string, pick func(records.Mirror) bool,
-	do func(context.Context, *rolechange.Runner, records.Mirror)) {
+func (e *execution) each(ctx context.Context, img *meta.Image, names []string, pick func(stored.Mirror) bool,
+	do func(context.Context, *rolechange.Runner, stored.Mirror)) {
 	r := e.ls.runner(e.link.ID)
 	if r == nil {
 		return
 	}
-	var picked []records.Mirror // all of them before the first is asked about: what is found changes what pick reads
+	var picked []stored.Mirror // all of them before the first is asked about: what is found changes what pick reads
 	for _, name := range names {
 		if m, err := e.find(img, name); err == nil && pick(m) {
 			picked = append(picked, m)
@@ -52,8 +53,8 @@ func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string
 	var mu sync.Mutex // guards open, e.ended and e.refusal
 	switch e.event {
 	case mirror.ReverseAsked:
-		e.each(ctx, img, names, func(m records.Mirror) bool { return e.allowed(m) == nil },
-			func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
+		e.each(ctx, img, names, func(m stored.Mirror) bool { return e.allowed(m) == nil },
+			func(ctx context.Context, roles *rolechange.Runner, m stored.Mirror) {
 				found, err := roles.CheckReversal(ctx, m)
 				mu.Lock()
 				defer mu.Unlock()
@@ -66,8 +67,8 @@ func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string
 			})
 	case mirror.FailoverAsked:
 		asks := !e.cmd.ValidateOnly && !e.cmd.TwoWriters
-		e.each(ctx, img, names, func(m records.Mirror) bool { return asks && m.State == mirror.HandedOver },
-			func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
+		e.each(ctx, img, names, func(m stored.Mirror) bool { return asks && m.State == mirror.HandedOver },
+			func(ctx context.Context, roles *rolechange.Runner, m stored.Mirror) {
 				err := roles.EndReversal(ctx, m)
 				mu.Lock()
 				defer mu.Unlock()
@@ -81,7 +82,7 @@ func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string
 }
 
 // openThere lists transactions of a cluster's own coordinator.
-func openThere(found []peer.OpenTransaction) []OpenTransaction {
+func openThere(found []protocol.OpenTransaction) []OpenTransaction {
 	var list []OpenTransaction
 	for _, t := range found {
 		list = append(list, OpenTransaction{Partition: -1, Producer: t.Producer, From: kafka.NoOffset, ID: t.TransactionalID})
@@ -90,7 +91,7 @@ func openThere(found []peer.OpenTransaction) []OpenTransaction {
 }
 
 // find finds the topic that a command means. A restore is for what the other cluster mirrored: a regular topic here, with a record or without.
-func (e *execution) find(img *meta.Image, name string) (records.Mirror, error) {
+func (e *execution) find(img *meta.Image, name string) (stored.Mirror, error) {
 	m, err := mirrorNamed(img, e.link, name)
 	if err == nil {
 		return m, nil
@@ -107,10 +108,10 @@ func (e *execution) find(img *meta.Image, name string) (records.Mirror, error) {
 	case e.event != mirror.RestoreAsked:
 		return m, err
 	case rec == nil:
-		made := records.Restorable(topic, e.link.ID, e.ls.env.Now().UnixMilli())
+		made := stored.Restorable(topic, e.link.ID, e.ls.env.Now().UnixMilli())
 		return made, nil
 	}
-	if other := records.NewMirror(rec, topic); other.State == mirror.Stopped {
+	if other := stored.NewMirror(rec, topic); other.State == mirror.Stopped {
 		return other, nil // of another link, and over
 	}
 	return m, fmt.Errorf("Topic '%s' is a mirror of another cluster link.", name)
@@ -125,7 +126,7 @@ func restorable(img *meta.Image, link kafka.TopicID, re *regexp.Regexp) []string
 		if rec != nil && rec.Link != link || kafka.IsInternal(topic.Name) || rolechange.IsQuarantine(topic.Name) || !re.MatchString(topic.Name) {
 			continue
 		}
-		if rec == nil || records.NewMirror(rec, topic).State == mirror.Stopped {
+		if rec == nil || stored.NewMirror(rec, topic).State == mirror.Stopped {
 			names = append(names, topic.Name)
 		}
 	}
@@ -139,14 +140,14 @@ func (e *execution) planRestores(ctx context.Context, img *meta.Image, names []s
 		return
 	}
 	var mu sync.Mutex // guards e.restores, e.unrelated and e.refusal
-	e.each(ctx, img, names, func(m records.Mirror) bool { return e.allowed(m) == nil && !kafka.IsInternal(m.Topic.Name) },
-		func(ctx context.Context, roles *rolechange.Runner, m records.Mirror) {
+	e.each(ctx, img, names, func(m stored.Mirror) bool { return e.allowed(m) == nil && !kafka.IsInternal(m.Topic.Name) },
+		func(ctx context.Context, roles *rolechange.Runner, m stored.Mirror) {
 			found, err := roles.PlanRestore(ctx, m)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				e.refusals[m.Topic.ID] = fmt.Errorf("Topic '%s' cannot be restored now: %s", m.Topic.Name, records.PeerSays(err))
-				e.unrelated[m.Topic.Name] = records.AnswerOf(err) == records.Refused && kafka.CodeOf(err) == kafka.UnknownTopicOrPartition
+				e.refusals[m.Topic.ID] = fmt.Errorf("Topic '%s' cannot be restored now: %s", m.Topic.Name, errcode.PeerSays(err))
+				e.unrelated[m.Topic.Name] = errcode.AnswerOf(err) == errcode.Refused && kafka.CodeOf(err) == kafka.UnknownTopicOrPartition
 				return
 			}
 			e.restores[m.Topic.ID] = found
@@ -195,7 +196,7 @@ func (e *execution) storeRestores(ctx context.Context, nowMs int64) error {
 			if rec == nil {
 				return nil, nil
 			}
-			changed = records.StateChanged(img, m.Rec, rec)
+			changed = stored.StateChanged(img, m.Rec, rec)
 			return []meta.Change{meta.PutMirror(rec), meta.KeepLink(e.link.ID)}, nil
 		})
 		var given *Error

@@ -8,13 +8,13 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/journal"
+	"github.com/hawserio/hawser/link/rpo"
 )
 
 // Rule X3: a mirror that was paused soon after it was made is as old after a restart as before.
 func TestHowOldAPausedMirrorIsOutlivesARestart(t *testing.T) {
 	r := newRig(t)
-	noted := journal.Open(journal.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
+	noted := rpo.Open(rpo.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { _ = noted.Close() })
 	r.journal = noted
 	r.restart()
@@ -35,7 +35,7 @@ func TestHowOldAPausedMirrorIsOutlivesARestart(t *testing.T) {
 // Rule X3: a source that is dead when the broker starts again does not hide how old the mirror is.
 func TestHowOldAMirrorIsOutlivesARestart(t *testing.T) {
 	r := newRig(t)
-	noted := journal.Open(journal.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
+	noted := rpo.Open(rpo.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { _ = noted.Close() })
 	r.journal = noted
 	r.restart()

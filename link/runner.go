@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
 	"github.com/hawserio/hawser/link/rolechange"
-	"github.com/hawserio/hawser/link/schedule"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 )
@@ -29,12 +29,12 @@ type runner struct {
 	name string
 
 	// For each partition that this broker leads:
-	remote     *remote.Cluster      // the connection to the other cluster
-	partitions *fetching.Partitions // fetches mirror partitions, and knows how far they are
+	remote     *connection.Cluster  // the connection to the other cluster
+	partitions *progress.Partitions // fetches mirror partitions, and knows how far they are
 	verifier   *verify.Leader
 
 	// Once for the link, on the broker that coordinates it:
-	tasks      *schedule.Tasks
+	tasks      *task.Tasks
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
 	stops      failover.Stops
@@ -59,11 +59,11 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 		here: newLooks(), checks: make(chan struct{}, 1), copies: make(chan struct{}, 1),
 		duty: duty{looks: newLooks()}, notes: newNotes(),
 	}
-	r.remote = remote.New(ls.local, rec, r)
-	r.partitions = fetching.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.Journal)
+	r.remote = connection.New(ls.local, rec, r)
+	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.Journal)
 	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: func() (fetcher.Source, error) { return r.remote.Source() }}
 	r.creation = newCreation(r)
-	r.tasks = schedule.New(ls.broker, r.remote, r.creation, func() schedule.Roles { return r.roles }, rec.ID, rec.Name)
+	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
@@ -78,7 +78,7 @@ func (r *runner) procedures() procedureLink {
 
 // fetchLink is a link as the fetching of its partitions uses it.
 type fetchLink struct {
-	*remote.Cluster
+	*connection.Cluster
 	runner *runner
 }
 
@@ -145,7 +145,7 @@ func (r *runner) hurry() {
 	poke(r.duty.looks.urgent)
 }
 
-// HealthChanged implements remote.Owner.
+// HealthChanged implements connection.Owner.
 func (r *runner) HealthChanged() {
 	r.hurry()
 	r.tasks.Poke()
@@ -158,7 +158,7 @@ func (r *runner) reconcile(ctx context.Context) {
 	r.configure()
 	r.remote.OpenConnections(ctx)
 	img := r.ls.env.Metadata.Image()
-	mirrors := records.Mirrors(img, r.id)
+	mirrors := stored.Mirrors(img, r.id)
 	r.partitions.Assign(img, mirrors)
 	if r.isAlone() {
 		r.stopMirrors(ctx, img, mirrors)
@@ -174,13 +174,13 @@ func (r *runner) reconcile(ctx context.Context) {
 // lookAfterLink does what reconcile leaves to the broker that coordinates the link. It has its own loop, because it waits for other brokers.
 func (r *runner) lookAfterLink(ctx context.Context) {
 	img := r.ls.env.Metadata.Image()
-	mirrors := records.Mirrors(img, r.id)
+	mirrors := stored.Mirrors(img, r.id)
 	r.stopMirrors(ctx, img, mirrors)
 	r.lookAfterMirrors(ctx, img, mirrors)
 }
 
 // stopMirrors makes STOPPING mirror topics writable, and partitions that were offline when their topic was stopped.
-func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []records.Mirror) {
+func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) {
 	r.finishStops(ctx, mirrors)
 	if back := r.stops.Back(ctx, img, mirrors); len(back) > 0 {
 		resume := r.roles.Pause()
@@ -190,16 +190,16 @@ func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []rec
 }
 
 // lookAfterMirrors finds what else there is to do for the link, and starts it.
-func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []records.Mirror) {
+func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) {
 	r.tasks.SyncFirst(ctx, mirrors)
 	if r.deletions.Watch(ctx, mirrors) {
 		poke(r.copies)
 	}
 	r.removeOrphans(ctx, img)
-	if slices.ContainsFunc(mirrors, func(m records.Mirror) bool { return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) }) {
+	if slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) }) {
 		poke(r.checks)
 	}
-	if slices.ContainsFunc(mirrors, func(m records.Mirror) bool { return rolechange.Unfinished(img, m.Rec) }) {
+	if slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return rolechange.Unfinished(img, m.Rec) }) {
 		r.roles.Wake()
 	}
 }
@@ -225,8 +225,8 @@ func (r *runner) configure() {
 }
 
 // finishStops makes STOPPING mirror topics writable, unless a command that stops several of them is still being stored (rule P5).
-func (r *runner) finishStops(ctx context.Context, mirrors []records.Mirror) {
-	stopping := slices.DeleteFunc(slices.Clone(mirrors), func(m records.Mirror) bool { return m.State != mirror.Stopping })
+func (r *runner) finishStops(ctx context.Context, mirrors []stored.Mirror) {
+	stopping := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return m.State != mirror.Stopping })
 	if len(stopping) == 0 || r.storing.Load() > 0 {
 		return
 	}
@@ -252,7 +252,7 @@ func (r *runner) promoteLoop(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, creationMax)
 		r.creation.finish(bounded)
 		cancel()
-		r.promotions.Check(ctx, records.Mirrors(r.ls.env.Metadata.Image(), r.id))
+		r.promotions.Check(ctx, stored.Mirrors(r.ls.env.Metadata.Image(), r.id))
 		t := time.NewTimer(promoteEvery)
 		select {
 		case <-ctx.Done():
@@ -267,7 +267,7 @@ func (r *runner) promoteLoop(ctx context.Context) {
 func (r *runner) removeOrphans(ctx context.Context, img *meta.Image) {
 	orphans := func(img *meta.Image) (list []meta.Change) {
 		for id, rec := range img.Mirrors {
-			if rec.Link == r.id && img.Topics[id] == nil && len(list) < records.BatchMax {
+			if rec.Link == r.id && img.Topics[id] == nil && len(list) < stored.BatchMax {
 				list = append(list, meta.DeleteMirror(id))
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 )
 
 // SourceTopic is a topic of a link's source cluster, and the mirror topic that the link would make of it.
@@ -29,7 +29,7 @@ func (ls *Links) SourceTopics(ctx context.Context, name string) ([]SourceTopic, 
 		return nil, unreachable("list the topics of the source cluster", errors.New("the link is not running yet"))
 	}
 	set := r.remote.Settings()
-	if set.Mode == peer.Source {
+	if set.Mode == protocol.Source {
 		return nil, badRequest("Cluster link '%s' has the mode SOURCE. It has no source topics. Use the link on cluster %s.", name, rec.RemoteClusterID)
 	}
 	src, err := r.remote.Source()

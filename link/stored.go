@@ -5,15 +5,11 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 )
 
-// Reporter describes links for the other brokers of the cluster. What is stored about links is known on every broker, and is shown while the broker
-// that coordinates a link does not answer.
-type Reporter struct{ *Links }
-
 // Stored describes a link without its state. why says why that is unknown. It returns an empty Info if the link does not exist.
-func (ls Reporter) Stored(name, why string) Info {
+func (ls *Links) Stored(name, why string) Info {
 	img, rec, err := ls.named(name)
 	if err != nil {
 		return Info{}
@@ -24,13 +20,13 @@ func (ls Reporter) Stored(name, why string) Info {
 }
 
 // StoredMirrors is Stored for the mirror topics of a link.
-func (ls Reporter) StoredMirrors(link, why string) []MirrorInfo {
+func (ls *Links) StoredMirrors(link, why string) []MirrorInfo {
 	img, rec, err := ls.named(link)
 	if err != nil {
 		return nil
 	}
 	var list []MirrorInfo
-	for _, m := range records.Mirrors(img, rec.ID) {
+	for _, m := range stored.Mirrors(img, rec.ID) {
 		info := storedMirror(rec, m)
 		info.Lags = lags(m, view{}, ls.env.Now())
 		if info.Err == string(mirror.NoError) {
@@ -65,7 +61,7 @@ const (
 )
 
 // AwaitStart returns when a link runs on this broker. Other brokers see a new link slightly later than the one that created it.
-func (ls Reporter) AwaitStart(ctx context.Context, name string) {
+func (ls *Links) AwaitStart(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	for {

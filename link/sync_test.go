@@ -11,15 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/meta"
 )
@@ -171,7 +172,7 @@ func TestNoWritesWhenNothingChanged(t *testing.T) {
 func TestValuesThatAreNotTakenAreSkippedOneByOne(t *testing.T) {
 	r := newRig(t)
 	r.source.topic("t", 1)
-	r.link("l", settings.KeyConfigInclude, strings.Join(append(plan.AlwaysSynced(), "retention.ms", "segment.bytes"), ","))
+	r.link("l", settings.KeyConfigInclude, strings.Join(append(config.AlwaysSynced(), "retention.ms", "segment.bytes"), ","))
 	r.mirror("l", "t")
 	r.source.topic("t", 1, "retention.ms", "abc", "cleanup.policy", "compact", "max.message.bytes", "2000000")
 	r.eventually("the good ones are taken", func() bool {
@@ -279,7 +280,7 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 // Two clusters sync ACLs from each other, over one link or two. An ACL that is deleted where it was created disappears on both. If its
 // copy were synced back, nobody could ever delete it.
 func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
-	for _, mode := range []string{peer.Bidirectional, peer.Destination} {
+	for _, mode := range []string{protocol.Bidirectional, protocol.Destination} {
 		t.Run(mode, func(t *testing.T) {
 			a, b := newPair(t)
 			var asked atomic.Int64 // how often a has listed b's
@@ -340,7 +341,7 @@ func TestOffsetsOnAPartitionOutOfServiceStay(t *testing.T) {
 	if at, _ := r.commits.get("a", "t", 0); at != 80 {
 		t.Errorf("a sync moved the offset from 80 to %d", at)
 	}
-	m := records.Mirror{Topic: r.meta.Image().Topics[r.meta.Image().TopicIDs["t"]]}
+	m := stored.Mirror{Topic: r.meta.Image().Topics[r.meta.Image().TopicIDs["t"]]}
 	states, err := leaders.States(t.Context(), r.links.broker, leaders.Of(m))
 	if err != nil {
 		t.Fatal(err)

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 )
@@ -43,14 +43,14 @@ func (r *rig) described(name string, what string, ok func(Info) bool) {
 
 func TestBidirectionalLinksAgreeOnOneID(t *testing.T) {
 	a, b := newPair(t)
-	first, err := a.create("l", settings.KeyMode, peer.Bidirectional)
+	first, err := a.create("l", settings.KeyMode, protocol.Bidirectional)
 	if err != nil {
 		t.Fatal(err)
 	}
 	a.described("l", "a says that the other side is missing", func(i Info) bool {
 		return i.State == "ACTIVE" && i.RemoteState == string(mirror.RemoteLinkNotFound) && strings.Contains(i.RemoteText, "Create it there")
 	})
-	_, err = b.links.Create(t.Context(), CreateSpec{Name: "l", LinkID: kafka.NewTopicID().String(), Configs: fast(settings.KeyMode, peer.Bidirectional), Validate: true})
+	_, err = b.links.Create(t.Context(), CreateSpec{Name: "l", LinkID: kafka.NewTopicID().String(), Configs: fast(settings.KeyMode, protocol.Bidirectional), Validate: true})
 	if kindOf(err) != BadRequest || !strings.Contains(err.Error(), first.ID) {
 		t.Errorf("another id than that of the first side: %v", err)
 	}
@@ -63,13 +63,13 @@ func TestBidirectionalLinksAgreeOnOneID(t *testing.T) {
 	if err := b.links.Delete(t.Context(), "l", false, false); err != nil {
 		t.Fatal(err)
 	}
-	second, err := b.create("l", settings.KeyMode, peer.Bidirectional)
+	second, err := b.create("l", settings.KeyMode, protocol.Bidirectional)
 	if err != nil || second.ID != first.ID {
 		t.Fatalf("the second side has the id %s, the first %s, %v", second.ID, first.ID, err)
 	}
 	for _, r := range []*rig{a, b} {
 		r.described("l", "both see both", func(i Info) bool {
-			return i.State == "ACTIVE" && i.RemoteState == "ACTIVE" && i.RemoteConnection == peer.Outbound && i.RemoteText == ""
+			return i.State == "ACTIVE" && i.RemoteState == "ACTIVE" && i.RemoteConnection == protocol.Outbound && i.RemoteText == ""
 		})
 	}
 	// One link, mirrors in both directions.
@@ -78,14 +78,14 @@ func TestBidirectionalLinksAgreeOnOneID(t *testing.T) {
 	a.mirror("l", "from-b")
 	b.mirror("l", "from-a")
 	r := a.links.runner(a.meta.Image().LinkIDs["l"]).remote
-	body, err := r.Call(t.Context(), peer.Ask{Key: peer.Hello, Body: peer.HelloRequest{}.Encode()})
+	body, err := r.Call(t.Context(), protocol.Ask{Key: protocol.Hello, Body: protocol.HelloRequest{}.Encode()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer, err := peer.DecodeHelloAnswer(body); err != nil || answer.Link == nil || answer.Link.ID.String() != first.ID {
+	if answer, err := protocol.DecodeHelloAnswer(body); err != nil || answer.Link == nil || answer.Link.ID.String() != first.ID {
 		t.Errorf("answer %+v, %v", answer, err)
 	}
-	if _, err := r.Call(t.Context(), peer.Ask{Key: 31299}); records.AnswerOf(err) != records.Refused || kafka.CodeOf(err) != kafka.UnsupportedVersion {
+	if _, err := r.Call(t.Context(), protocol.Ask{Key: 31299}); errcode.AnswerOf(err) != errcode.Refused || kafka.CodeOf(err) != kafka.UnsupportedVersion {
 		t.Errorf("a key that nobody answers: %v", err)
 	}
 }
@@ -96,8 +96,8 @@ func TestACopyIsFoundThatWasSilentFirst(t *testing.T) {
 	other.meta.Image().Cluster.Incarnation = r.meta.Image().Cluster.Incarnation
 	silent := true
 	r.source.change(func(s *fakeSource) {
-		s.asked = func(key peer.Key) error {
-			if key == peer.Hello && silent {
+		s.asked = func(key protocol.Key) error {
+			if key == protocol.Hello && silent {
 				silent = false
 				return &source.Error{Class: source.Timeout, Err: errors.New("scripted silence")}
 			}
@@ -117,7 +117,7 @@ func TestLinksCreatedAtOnceHaveOneID(t *testing.T) {
 	a, b := newPair(t)
 	var infos []Info
 	for _, side := range [][2]*rig{{a, b}, {b, a}} {
-		info, err := side[0].links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(settings.KeyMode, peer.Bidirectional), RemoteClusterID: side[1].meta.Image().Cluster.ID})
+		info, err := side[0].links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(settings.KeyMode, protocol.Bidirectional), RemoteClusterID: side[1].meta.Image().Cluster.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func TestLinksCreatedAtOnceHaveOneID(t *testing.T) {
 
 func TestBidirectionalNeedsAHawserOnBothSides(t *testing.T) {
 	r := newRig(t)
-	_, err := r.create("l", settings.KeyMode, peer.Bidirectional)
+	_, err := r.create("l", settings.KeyMode, protocol.Bidirectional)
 	if kindOf(err) != BadRequest || !strings.Contains(err.Error(), "not a hawser cluster") || !strings.Contains(err.Error(), "DESTINATION") {
 		t.Errorf("a bidirectional link with an Apache Kafka: %v", err)
 	}
@@ -144,7 +144,7 @@ func TestBidirectionalNeedsAHawserOnBothSides(t *testing.T) {
 func TestCopiesOfOneClusterAreNotLinked(t *testing.T) {
 	r := newRig(t)
 	r.source.change(func(s *fakeSource) { s.other = r.links }) // answers with this cluster's own incarnation
-	for _, mode := range []string{peer.Destination, peer.Bidirectional} {
+	for _, mode := range []string{protocol.Destination, protocol.Bidirectional} {
 		if _, err := r.create("l", settings.KeyMode, mode); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "incarnation") {
 			t.Errorf("%s: %v", mode, err)
 		}
@@ -153,30 +153,30 @@ func TestCopiesOfOneClusterAreNotLinked(t *testing.T) {
 
 func TestAnswersGoOnlyToTheLinksOwnCluster(t *testing.T) {
 	a, b := newPair(t)
-	if _, err := a.create("l", settings.KeyMode, peer.Bidirectional); err != nil {
+	if _, err := a.create("l", settings.KeyMode, protocol.Bidirectional); err != nil {
 		t.Fatal(err)
 	}
 	id, own := a.meta.Image().LinkIDs["l"], b.meta.Image().Cluster.ID
-	hello := peer.HelloRequest{Link: peer.LinkInfo{Name: "l"}}.Encode()
+	hello := protocol.HelloRequest{Link: protocol.LinkInfo{Name: "l"}}.Encode()
 	for name, test := range map[string]struct {
-		rq   peer.Request
+		rq   protocol.Request
 		code kafka.ErrorCode
 	}{
-		"another cluster":        {peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: hello}, Link: id, Caller: "somebody"}, kafka.InconsistentClusterID},
-		"a link that is not":     {peer.Request{Ask: peer.Ask{Key: peer.Freeze, Topics: []string{"t"}}, Link: kafka.NewTopicID(), Caller: own}, kafka.ResourceNotFound},
-		"a message that is none": {peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: []byte{1}}, Link: id, Caller: own}, kafka.InvalidRequest},
-		"the link's own":         {peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: hello}, Link: id, Caller: own}, kafka.None},
+		"another cluster":        {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Body: hello}, Link: id, Caller: "somebody"}, kafka.InconsistentClusterID},
+		"a link that is not":     {protocol.Request{Ask: protocol.Ask{Key: protocol.Freeze, Topics: []string{"t"}}, Link: kafka.NewTopicID(), Caller: own}, kafka.ResourceNotFound},
+		"a message that is none": {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Body: []byte{1}}, Link: id, Caller: own}, kafka.InvalidRequest},
+		"the link's own":         {protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Body: hello}, Link: id, Caller: own}, kafka.None},
 	} {
 		if _, err := a.links.Answer(t.Context(), "User:x", &test.rq); kafka.CodeOf(err) != test.code {
 			t.Errorf("%s: %v, want %v", name, err, test.code)
 		}
 	}
 	// By name alone somebody else does not learn of the side.
-	body, err := a.links.Answer(t.Context(), "User:x", &peer.Request{Ask: peer.Ask{Key: peer.Hello, Body: hello}, Caller: "somebody"})
+	body, err := a.links.Answer(t.Context(), "User:x", &protocol.Request{Ask: protocol.Ask{Key: protocol.Hello, Body: hello}, Caller: "somebody"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m, err := peer.DecodeHelloAnswer(body); err != nil || m.Link != nil {
+	if m, err := protocol.DecodeHelloAnswer(body); err != nil || m.Link != nil {
 		t.Errorf("%+v, %v", m.Link, err)
 	}
 }
@@ -218,11 +218,11 @@ func TestASourceThatOnlyShowsItsConfigs(t *testing.T) {
 
 func TestSourceLinksNeedTheDestinationLink(t *testing.T) {
 	a, b := newPair(t)
-	linkConfigs := []string{settings.KeyMode, peer.Source}
+	linkConfigs := []string{settings.KeyMode, protocol.Source}
 	if _, err := a.create("l", linkConfigs...); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "does not have a link named l") {
 		t.Errorf("before the other side: %v", err)
 	}
-	in := map[string]string{settings.KeyConnection: peer.Inbound}
+	in := map[string]string{settings.KeyConnection: protocol.Inbound}
 	if _, err := b.links.Create(t.Context(), CreateSpec{Name: "l", Configs: in, Validate: true}); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "Give that id") {
 		t.Errorf("inbound without an id: %v", err)
 	}

@@ -5,19 +5,19 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/fetching"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
-	"github.com/hawserio/hawser/link/remote"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // view is all that is known of one mirror topic at one moment.
 type view struct {
-	health   remote.Health
+	health   connection.Health
 	judged   plan.Judged
 	writing  bool // every partition of a mirror topic that is stopping accepts writes already, and that is about to be stored
 	parts    []partView
@@ -37,12 +37,12 @@ type partView struct {
 }
 
 // partViews looks at the partitions of a mirror topic. h is what other brokers say of theirs.
-func (r *runner) partViews(img *meta.Image, m records.Mirror, h *heard) []partView {
+func (r *runner) partViews(img *meta.Image, m stored.Mirror, h *heard) []partView {
 	states, copies := img.Partitions[m.Topic.ID], r.progress(img, m)
 	list := make([]partView, m.Topic.Partitions)
 	for p := range m.Topic.Partitions {
 		id, one := kafka.PartitionID{Topic: m.Topic.ID, Partition: p}, &list[p]
-		if (Reporter{r.ls}).isElsewhere(id) {
+		if r.ls.isElsewhere(id) {
 			*one = h.partView(id)
 			continue
 		}
@@ -60,7 +60,7 @@ func (r *runner) partViews(img *meta.Image, m records.Mirror, h *heard) []partVi
 }
 
 // view looks at a mirror topic.
-func (r *runner) view(img *meta.Image, m records.Mirror, h *heard) view {
+func (r *runner) view(img *meta.Image, m stored.Mirror, h *heard) view {
 	v := view{health: r.remote.Health(), writing: m.State == mirror.Stopping, uncopied: r.notes.explained(m.Topic.ID)}
 	if v.health.Since.IsZero() && (v.health.State == mirror.LinkUnavailable || v.health.State == mirror.LinkFailed) {
 		v.health.Since = r.partitions.LastCaughtUp() // from before the start: some seconds older than the failure at most
@@ -69,7 +69,7 @@ func (r *runner) view(img *meta.Image, m records.Mirror, h *heard) view {
 	var faults []plan.PartitionFault
 	for p, one := range r.partViews(img, m, h) {
 		if one.status.Fault != plan.NoFault {
-			f := fetching.PartitionFault(int32(p), one.status)
+			f := progress.PartitionFault(int32(p), one.status)
 			one.fault = plan.JudgeFault(f, now, limits)
 			faults = append(faults, f)
 		}
@@ -126,7 +126,7 @@ func (v view) faultSince() time.Time {
 }
 
 // lags lists the lag of every partition. A stopped mirror shows what it lacked when it stopped.
-func lags(m records.Mirror, v view, now time.Time) []Lag {
+func lags(m stored.Mirror, v view, now time.Time) []Lag {
 	list := make([]Lag, m.Topic.Partitions)
 	for p := range list {
 		l := &list[p]

@@ -3,9 +3,9 @@ package link
 import (
 	"testing"
 
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -16,7 +16,7 @@ func TestEveryWordIsInTheClosedList(t *testing.T) {
 		listed[string(r.Reason)] = true
 	}
 	for _, class := range []source.Class{source.Unresolvable, source.Refused, source.Timeout, source.Auth, source.TLS, source.Other} {
-		if code := records.CodeOf(&source.Error{Class: class}); !listed[code] {
+		if code := errcode.Of(&source.Error{Class: class}); !listed[code] {
 			t.Errorf("%s is shown as %s, which is not in the list", class, code)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/rolechange"
 )
 
@@ -99,18 +99,18 @@ func (w *world) hangUp(to *cluster) {
 }
 
 // questions has the names of requests in messages: schedules look for some of them.
-var questions = map[peer.Key]string{
-	peer.Freeze: "freeze", peer.HandOver: "hand over", peer.DescribeReverse: howIs, peer.Hold: "hold", peer.Release: "release",
-	peer.Lineage: "lineage", peer.DescribeAncestors: "ancestors",
+var questions = map[protocol.Key]string{
+	protocol.Freeze: "freeze", protocol.HandOver: "hand over", protocol.DescribeReverse: howIs, protocol.Hold: "hold", protocol.Release: "release",
+	protocol.Lineage: "lineage", protocol.DescribeAncestors: "ancestors",
 }
 
 // ask sends a question to another cluster and waits for the answer.
-func (c *cluster) ask(to *cluster, rq *peer.Request) ([]byte, error) {
+func (c *cluster) ask(to *cluster, rq *protocol.Request) ([]byte, error) {
 	switch {
 	case c.isDead():
 		return nil, errDead
 	case to.plain != nil:
-		return nil, peer.ErrNotHawser
+		return nil, protocol.ErrNotHawser
 	}
 	w, what := c.w, questions[rq.Ask.Key]
 	one := &call{from: c, to: to, reply: make(chan reply, 1)}
@@ -126,11 +126,11 @@ func (c *cluster) ask(to *cluster, rq *peer.Request) ([]byte, error) {
 			if to.isDead() {
 				return
 			}
-			if answer = (&reply{body, wired(err)}); rq.Ask.Key != peer.HandOver {
+			if answer = (&reply{body, wired(err)}); rq.Ask.Key != protocol.HandOver {
 				back()
 			}
 		})
-		if rq.Ask.Key == peer.HandOver && answer != nil {
+		if rq.Ask.Key == protocol.HandOver && answer != nil {
 			c.handOverAnswered(to, answer, back, lost)
 		}
 	}, lost)
@@ -170,26 +170,26 @@ func (c *cluster) handOverAnswered(to *cluster, answer *reply, back, lost func()
 }
 
 // answer answers a question of another cluster, as package link does.
-func (c *cluster) answer(from *cluster, rq *peer.Request) ([]byte, error) {
+func (c *cluster) answer(from *cluster, rq *protocol.Request) ([]byte, error) {
 	img := c.image()
 	link := img.Links[rq.Link]
 	switch {
 	case link == nil:
 		return nil, kafka.ResourceNotFound
-	case rq.Ask.Key == peer.DescribeAncestors:
+	case rq.Ask.Key == protocol.DescribeAncestors:
 		return rolechange.AnswerAncestors(img, rq)
 	}
 	body, err := c.shell.roles[rq.Link].Answer(c.ctx, rolechange.Question{Request: rq, Image: img, LinkName: link.Name, TwoWay: true})
 	if err != nil || c.isDead() {
 		return body, err
 	}
-	if rq.Ask.Key == peer.DescribeReverse {
-		told, err := peer.DecodeReverseAnswer(body)
+	if rq.Ask.Key == protocol.DescribeReverse {
+		told, err := protocol.DecodeReverseAnswer(body)
 		if word := plan.ParseWord(told.Word); err == nil && (word == plan.Completed || word == plan.CompletedPaused) {
 			c.w.checkCompletion(from, c, told.Ends)
 		}
 	}
-	if rq.Ask.Key == peer.Freeze && !c.w.calm && c.w.chance(12) {
+	if rq.Ask.Key == protocol.Freeze && !c.w.calm && c.w.chance(12) {
 		return nil, kafka.TopicAuthorizationFailed // the right to ask was taken away, and the asker gives up whatever was done here
 	}
 	return body, nil

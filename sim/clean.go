@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -403,7 +403,7 @@ func (s *shell) watchDeletions() {
 	if !c.w.profile.compact {
 		return // it watches only compacted topics
 	}
-	c.run(func() { s.deletions.Watch(c.ctx, []records.Mirror{c.mirror()}) })
+	c.run(func() { s.deletions.Watch(c.ctx, []stored.Mirror{c.mirror()}) })
 }
 
 // caughtUpAt reports whether all partitions have all of the source, and when the one that heard of it longest ago asked.

@@ -37,7 +37,7 @@ type follower struct {
 	heard          bool         // the source has answered since fetching began
 }
 
-// assign chooses the partitions to fetch, as fetching.Partitions does.
+// assign chooses the partitions to fetch, as progress.Partitions does.
 func (s *shell) assign() {
 	c := s.c
 	rec := c.topic.rec
@@ -405,7 +405,7 @@ func (s *shell) well(f *follower) {
 	}
 }
 
-// judge fails topics whose faults have lasted too long, as fetching.Partitions does.
+// judge fails topics whose faults have lasted too long, as progress.Partitions does.
 func (s *shell) judge() {
 	var list []plan.PartitionFault
 	for p := range s.c.topic.Partitions {

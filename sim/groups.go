@@ -58,7 +58,7 @@ func (c *cluster) clamp(ends []kafka.Offset) {
 	}
 }
 
-// noteTruncation remembers a truncation, so that committed offsets above it are lowered, as fetching.Partitions does.
+// noteTruncation remembers a truncation, so that committed offsets above it are lowered, as progress.Partitions does.
 func (s *shell) noteTruncation(p int32, to kafka.Offset) {
 	if known, is := s.cuts[p]; !is || to < known {
 		s.cuts[p] = to

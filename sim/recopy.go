@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -90,7 +90,7 @@ func (l copyLink) Explain(_ kafka.TopicID, why string) {
 	}
 }
 
-func (l copyLink) CaughtUpAt(_ context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time {
+func (l copyLink) CaughtUpAt(_ context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {
 	times := map[kafka.TopicID]time.Time{}
 	for _, m := range mirrors {
 		if at, is := l.s.caughtUpAt(); is {

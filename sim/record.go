@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -47,9 +48,9 @@ func (c *cluster) links() map[kafka.TopicID]*meta.Link {
 			if other == c {
 				continue
 			}
-			mode := peer.Bidirectional
+			mode := protocol.Bidirectional
 			if other.plain != nil {
-				mode = peer.Destination
+				mode = protocol.Destination
 			}
 			id := linkID(c, other)
 			c.linkRecords[id] = &meta.Link{ID: id, Name: c.name + other.name, RemoteClusterID: other.name, Configs: map[string]string{"link.mode": mode}}
@@ -92,7 +93,7 @@ func (c *cluster) buildImage() *meta.Image {
 // metadata is a cluster's as links use it.
 type metadata struct{ s *shell }
 
-var _ records.Metadata = metadata{}
+var _ local.Metadata = metadata{}
 
 func (m metadata) Image() *meta.Image { return m.s.c.image() }
 
@@ -164,11 +165,11 @@ func (c *cluster) setRecord(m *meta.Mirror) {
 }
 
 // mirror is the topic in the words of links.
-func (c *cluster) mirror() records.Mirror {
+func (c *cluster) mirror() stored.Mirror {
 	if c.topic.rec == nil {
-		return records.Mirror{Topic: &c.topic.Topic, State: mirror.Stopped}
+		return stored.Mirror{Topic: &c.topic.Topic, State: mirror.Stopped}
 	}
-	return records.NewMirror(&c.topic.rec.Mirror, &c.topic.Topic)
+	return stored.NewMirror(&c.topic.rec.Mirror, &c.topic.Topic)
 }
 
 // checkRecord checks that a new mirror record is a legal successor of the previous one.
@@ -227,7 +228,7 @@ func (s *shell) step(e mirror.Event, more func(*meta.Mirror)) error {
 	if c.topic.rec != nil {
 		rec = c.topic.rec.Mirror
 	}
-	if !records.Step(&rec, now, e, c.now().UnixMilli()) {
+	if !stored.Step(&rec, now, e, c.now().UnixMilli()) {
 		return nil
 	}
 	if more != nil {
@@ -238,12 +239,12 @@ func (s *shell) step(e mirror.Event, more func(*meta.Mirror)) error {
 }
 
 // command is a command over the link with another cluster.
-func (c *cluster) command(e mirror.Event, other *cluster) records.Command {
-	return records.Command{Event: e, Name: e.String(), Link: c.links()[linkID(c, other)], TwoWay: other.plain == nil}
+func (c *cluster) command(e mirror.Event, other *cluster) stored.Command {
+	return stored.Command{Event: e, Name: e.String(), Link: c.links()[linkID(c, other)], TwoWay: other.plain == nil}
 }
 
 // give checks a command and stores its changes, as a link does.
-func (c *cluster) give(cmd records.Command) {
+func (c *cluster) give(cmd stored.Command) {
 	m := c.mirror()
 	if m.Rec == nil || cmd.Link == nil {
 		return
@@ -266,13 +267,13 @@ func (c *cluster) restoreFrom(other *cluster, paused bool) {
 	}
 	m, now := c.mirror(), c.now().UnixMilli()
 	if m.Rec == nil {
-		m = records.Restorable(m.Topic, linkID(c, other), now)
+		m = stored.Restorable(m.Topic, linkID(c, other), now)
 	}
 	cmd := c.command(mirror.RestoreAsked, other)
 	cmd.Paused = paused
 	err := cmd.Check(c.image(), m)
 	if err == nil {
-		facts := records.HoldFacts(other.image(), &other.topic.Topic, linkID(c, other), nil)
+		facts := stored.HoldFacts(other.image(), &other.topic.Topic, linkID(c, other), nil)
 		err = plan.CheckHold(facts, plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), m.Topic.ID, c.name)
 	}
 	c.w.log("command to %s, %v: restore from %s, paused %v: %v", c.name, m.State, other.name, paused, err)

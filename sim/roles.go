@@ -9,12 +9,13 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/failover"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/recopy"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/rolechange"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/txn"
 )
@@ -24,8 +25,8 @@ import (
 // newRoles makes what carries out role changes, one for each link, and stops.
 func (s *shell) newRoles() {
 	c := s.c
-	shared := records.Broker{
-		Metadata: metadata{s}, Partitions: partitions{records.Owned{Owner: c.owner}, s}, Groups: coordinator{s}, Transactions: coordinator{s},
+	shared := local.Broker{
+		Metadata: metadata{s}, Partitions: partitions{local.Owned{Owner: c.owner}, s}, Groups: coordinator{s}, Transactions: coordinator{s},
 		OpenTopic: s.openTopic, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: c.now, NewID: c.newQuarantineID,
 		InOrder: true,
 	}
@@ -89,8 +90,8 @@ type roleLink struct {
 
 var _ rolechange.Link = (*roleLink)(nil)
 
-func (l *roleLink) Call(_ context.Context, ask peer.Ask) ([]byte, error) {
-	return l.s.c.ask(l.other, &peer.Request{Ask: ask, Link: l.id, Caller: l.s.c.name, Callee: l.other.name})
+func (l *roleLink) Call(_ context.Context, ask protocol.Ask) ([]byte, error) {
+	return l.s.c.ask(l.other, &protocol.Request{Ask: ask, Link: l.id, Caller: l.s.c.name, Callee: l.other.name})
 }
 
 func (l *roleLink) Blocked() (plan.Problem, bool) {
@@ -110,7 +111,7 @@ func (l *roleLink) Noted(kafka.TopicID) []plan.Problem { return nil }
 
 func (l *roleLink) Wake() {}
 
-func (l *roleLink) Unfetched(_ context.Context, m records.Mirror) int32 {
+func (l *roleLink) Unfetched(_ context.Context, m stored.Mirror) int32 {
 	for p := range m.Topic.Partitions {
 		if f := l.s.followers[p]; f == nil || !f.heard {
 			return p
@@ -119,9 +120,9 @@ func (l *roleLink) Unfetched(_ context.Context, m records.Mirror) int32 {
 	return -1
 }
 
-func (l *roleLink) SyncConfigs(context.Context, records.Mirror) []plan.Problem { return nil }
+func (l *roleLink) SyncConfigs(context.Context, stored.Mirror) []plan.Problem { return nil }
 
-func (l *roleLink) SyncOffsets(context.Context, records.Mirror) []plan.Problem {
+func (l *roleLink) SyncOffsets(context.Context, stored.Mirror) []plan.Problem {
 	if c := l.s.c; !c.isDead() && c.w.reaches(c, l.other) {
 		l.s.syncGroupsNow(l.other)
 	}
@@ -130,7 +131,7 @@ func (l *roleLink) SyncOffsets(context.Context, records.Mirror) []plan.Problem {
 
 func (l *roleLink) FindGroups(context.Context, string) ([]string, error) { return groupNames, nil }
 
-func (l *roleLink) SyncGroups(ctx context.Context, m records.Mirror) []plan.Problem {
+func (l *roleLink) SyncGroups(ctx context.Context, m stored.Mirror) []plan.Problem {
 	return l.SyncOffsets(ctx, m)
 }
 
@@ -150,8 +151,8 @@ func (l *roleLink) Grace() time.Duration {
 type coordinator struct{ s *shell }
 
 var (
-	_ records.Groups       = coordinator{}
-	_ records.Transactions = coordinator{}
+	_ local.Groups       = coordinator{}
+	_ local.Transactions = coordinator{}
 )
 
 func (g coordinator) CommitSynced(context.Context, string, []group.Synced, func(kafka.TopicPartition) bool) (int, error) {
@@ -195,11 +196,11 @@ func (g coordinator) AbortOn(context.Context, string) (int, error) {
 
 // partitions wraps the partitions of the cluster, to check each step of a restore.
 type partitions struct {
-	records.Owned
+	local.Owned
 	s *shell
 }
 
-var _ records.Partitions = partitions{}
+var _ local.Partitions = partitions{}
 
 func (p partitions) FrozenBecomeMirror(ctx context.Context, topic kafka.TopicID, id, source string, ends []kafka.Offset) error {
 	c, rec := p.s.c, p.s.c.topic.rec

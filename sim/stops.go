@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -28,15 +28,15 @@ func (l stopLink) Note(_ kafka.TopicID, problems []plan.Problem) {
 	}
 }
 
-func (l stopLink) MarkMissed(ctx context.Context, stopping []records.Mirror) error {
+func (l stopLink) MarkMissed(ctx context.Context, stopping []stored.Mirror) error {
 	return l.s.deletions.Mark(ctx, stopping)
 }
 
-func (l stopLink) Halt(context.Context, []records.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
+func (l stopLink) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
 	return nil, nil
 }
 
-func (l stopLink) Report([]records.Mirror, map[kafka.TopicID]*meta.LastStop) {}
+func (l stopLink) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 
 func (l stopLink) Blocked() (plan.Problem, bool) { return (&roleLink{s: l.s}).Blocked() }
 
@@ -149,7 +149,7 @@ func (s *shell) stop() {
 	s.stopping = true
 	c.run(func() {
 		defer func() { s.stopping = false }()
-		s.stops.Finish(c.ctx, []records.Mirror{c.mirror()})
+		s.stops.Finish(c.ctx, []stored.Mirror{c.mirror()})
 	})
 }
 
@@ -162,7 +162,7 @@ func (s *shell) promote() {
 	s.promoting = true
 	c.run(func() {
 		defer func() { s.promoting = false }()
-		s.promotions.Check(c.ctx, []records.Mirror{c.mirror()})
+		s.promotions.Check(c.ctx, []stored.Mirror{c.mirror()})
 	})
 }
 
@@ -195,7 +195,7 @@ func (s *shell) checkStopped(closed []int32) {
 		// After a forced failover, the source accepts writes again, and a mirror that has not stopped yet may copy them.
 		source := c.topic.rec.upstream
 		if t := c.topic.rec.RoleChange; t != nil && t.Handed && !t.Over && source.plain == nil && source.topic != nil &&
-			records.FrozenEnds(source.image(), &source.topic.Topic, t.ID) != nil && entry.Stop != nil && entry.Stop.Offset != t.Ends[p] {
+			stored.FrozenEnds(source.image(), &source.topic.Topic, t.ID) != nil && entry.Stop != nil && entry.Stop.Offset != t.Ends[p] {
 			c.w.violate("R1", "%s-%d on %s completes a reversal at %d, the source stated %d", topicName, p, c.name, entry.Stop.Offset, t.Ends[p])
 		}
 		if entry.Role != meta.RoleOpen || entry.Stop == nil {

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/kafka/wire"
 )
 
 // The private API of calls between brokers. Its number is never used again for anything else.
@@ -74,16 +74,16 @@ func (r *Request) ResponseKind() kmsg.Response { return &Response{} }
 
 // AppendTo implements kmsg.Request.
 func (r *Request) AppendTo(b []byte) []byte {
-	b = peer.AppendString(b, r.Cluster)
-	b = peer.AppendString(b, r.Method)
-	b = peer.AppendInt32(b, r.Node)
-	b = peer.AppendInt32(b, r.TimeoutMillis)
-	return peer.AppendBytes(b, r.Body)
+	b = wire.AppendString(b, r.Cluster)
+	b = wire.AppendString(b, r.Method)
+	b = wire.AppendInt32(b, r.Node)
+	b = wire.AppendInt32(b, r.TimeoutMillis)
+	return wire.AppendBytes(b, r.Body)
 }
 
 // ReadFrom implements kmsg.Request. Body aliases b.
 func (r *Request) ReadFrom(b []byte) error {
-	in := peer.Reader{Rest: b}
+	in := wire.Reader{Rest: b}
 	r.Cluster, r.Method = in.String(idMax), in.String(methodMax)
 	r.Node, r.TimeoutMillis = in.Int32(), in.Int32()
 	r.Body = in.Bytes(askMost)
@@ -110,14 +110,14 @@ func (r *Response) RequestKind() kmsg.Request { return &Request{} }
 
 // AppendTo implements kmsg.Response.
 func (r *Response) AppendTo(b []byte) []byte {
-	b = peer.AppendInt16(b, int16(r.Code))
-	b = peer.AppendString(b, r.Text[:min(len(r.Text), textMax)])
-	return peer.AppendBytes(b, r.Body)
+	b = wire.AppendInt16(b, int16(r.Code))
+	b = wire.AppendString(b, r.Text[:min(len(r.Text), textMax)])
+	return wire.AppendBytes(b, r.Body)
 }
 
 // ReadFrom implements kmsg.Response. Body aliases b.
 func (r *Response) ReadFrom(b []byte) error {
-	in := peer.Reader{Rest: b}
+	in := wire.Reader{Rest: b}
 	r.Code, r.Text = kafka.ErrorCode(in.Int16()), in.String(textMax)
 	r.Body = in.Bytes(replyMost)
 	return in.End()

@@ -1,5 +1,5 @@
-// Package wire reads and writes the frames and headers of requests and responses, and converts them to the types of kmsg. handler
-// uses it. It does not depend on the meaning of requests, and does not trust any byte.
+// Package wire reads and writes the frames and headers of requests and responses, and converts them to the types of kmsg. It also has
+// the encoding of hawser's private messages. It does not depend on the meaning of requests, and does not trust any byte.
 package wire
 
 import (

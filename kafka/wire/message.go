@@ -12,8 +12,8 @@ import (
 // yet (KIP-511).
 const ApiVersionsKey = 18
 
-// ErrMalformed means that the bytes are not a valid request. Close the connection.
-var ErrMalformed = errors.New("malformed request")
+// ErrMalformed means that the bytes are not the message that they claim to be.
+var ErrMalformed = errors.New("malformed message")
 
 // Header is a request's header.
 type Header struct {

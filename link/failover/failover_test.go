@@ -8,9 +8,10 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -19,14 +20,14 @@ var topicID = kafka.TopicID{1}
 
 // fake is a link with one mirror topic. Its partition is writable, and all steps and checks succeed.
 type fake struct {
-	records.Metadata // these have the methods that the tests never call
-	records.Partitions
+	local.Metadata // these have the methods that the tests never call
+	local.Partitions
 	img *meta.Image
 	// meanwhile is the record that other brokers store before this one stores anything; nil for none.
 	meanwhile *meta.Mirror
 }
 
-type openPart struct{ records.MirrorPartition }
+type openPart struct{ local.MirrorPartition }
 
 func (openPart) Offsets() partition.Offsets { return partition.Offsets{Role: meta.RoleOpen} }
 func (openPart) Err() error                 { return nil }
@@ -43,11 +44,11 @@ func record(state mirror.State, sinceMs int64) *meta.Mirror {
 	return &meta.Mirror{Topic: topicID, State: state.String(), StateMs: sinceMs}
 }
 
-func (f *fake) broker() *records.Broker {
-	return &records.Broker{Metadata: f, Partitions: f, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: time.Now}
+func (f *fake) broker() *local.Broker {
+	return &local.Broker{Metadata: f, Partitions: f, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: time.Now}
 }
 
-func (f *fake) mirrors() []records.Mirror { return records.Mirrors(f.img, kafka.TopicID{}) }
+func (f *fake) mirrors() []stored.Mirror { return stored.Mirrors(f.img, kafka.TopicID{}) }
 
 func (f *fake) Image() *meta.Image { return f.img }
 
@@ -62,18 +63,18 @@ func (f *fake) Update(_ context.Context, decide func(*meta.Image) ([]meta.Change
 	return err
 }
 
-func (*fake) Mirror(kafka.PartitionID) records.MirrorPartition           { return openPart{} }
+func (*fake) Mirror(kafka.PartitionID) local.MirrorPartition             { return openPart{} }
 func (*fake) StopMirrors(context.Context, []kafka.TopicID, string) error { return nil }
 func (*fake) Note(kafka.TopicID, []plan.Problem)                         {}
-func (*fake) MarkMissed(context.Context, []records.Mirror) error         { return nil }
-func (*fake) Report([]records.Mirror, map[kafka.TopicID]*meta.LastStop)  {}
+func (*fake) MarkMissed(context.Context, []stored.Mirror) error          { return nil }
+func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
 func (*fake) Blocked() (plan.Problem, bool)                              { return plan.Problem{}, false }
 func (*fake) CheckRecords(_ context.Context, p *Promotion)               { p.Facts.CaughtUp = true }
 func (*fake) CheckConfigs(context.Context, []*Promotion)                 {}
 func (*fake) CheckOffsets(context.Context, []*Promotion)                 {}
 func (*fake) Storing() func()                                            { return func() {} }
 
-func (*fake) Halt(context.Context, []records.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
+func (*fake) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
 	return nil, nil
 }
 
@@ -112,16 +113,16 @@ func TestTheErrorOfOfflinePartitionsEndsWhenAllAreOpen(t *testing.T) {
 
 // returning is a mirror partition that is offline until group offsets are lowered for the first time, and a group on it.
 type returning struct {
-	records.MirrorPartition
-	records.Partitions
-	records.Groups
+	local.MirrorPartition
+	local.Partitions
+	local.Groups
 	back      bool
 	role      meta.Role
 	committed kafka.Offset
 }
 
-func (r *returning) Mirror(kafka.PartitionID) records.MirrorPartition { return r }
-func (r *returning) Offsets() partition.Offsets                       { return partition.Offsets{Role: r.role, LogEnd: 90} }
+func (r *returning) Mirror(kafka.PartitionID) local.MirrorPartition { return r }
+func (r *returning) Offsets() partition.Offsets                     { return partition.Offsets{Role: r.role, LogEnd: 90} }
 
 func (r *returning) Err() error {
 	if r.back {

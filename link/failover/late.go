@@ -7,7 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,7 +21,7 @@ type Offline struct {
 const offlineShown = 3
 
 // offlineText names the offline partitions of a mirror topic, and what to do about them. It is empty if there are none.
-func offlineText(m records.Mirror, states leaders.Parts[leaders.State]) string {
+func offlineText(m stored.Mirror, states leaders.Parts[leaders.State]) string {
 	list := OfflineOf(m, states)
 	if len(list) == 0 {
 		return ""
@@ -35,7 +35,7 @@ func offlineText(m records.Mirror, states leaders.Parts[leaders.State]) string {
 }
 
 // OfflineOf lists the offline partitions of a mirror topic.
-func OfflineOf(m records.Mirror, states leaders.Parts[leaders.State]) (list []Offline) {
+func OfflineOf(m stored.Mirror, states leaders.Parts[leaders.State]) (list []Offline) {
 	for p := range m.Topic.Partitions {
 		if why := states[m.Topic.ID][p].Offline; why != "" {
 			list = append(list, Offline{p, why})
@@ -46,7 +46,7 @@ func OfflineOf(m records.Mirror, states leaders.Parts[leaders.State]) (list []Of
 
 // Back lists the topics that were stopped while partitions were offline that are back now. They may be open already, if a broker failed before it
 // stored that.
-func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mirror) (back []records.Mirror) {
+func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) (back []stored.Mirror) {
 	for _, m := range mirrors {
 		entries := img.Partitions[m.Topic.ID]
 		if m.State != mirror.Stopped || m.Rec.Error != string(mirror.StorageError) || entries == nil {
@@ -68,7 +68,7 @@ func (s *Stops) Back(ctx context.Context, img *meta.Image, mirrors []records.Mir
 }
 
 // OpenLate makes the partitions of these topics writable.
-func (s *Stops) OpenLate(ctx context.Context, back []records.Mirror) {
+func (s *Stops) OpenLate(ctx context.Context, back []stored.Mirror) {
 	ready, _, skipped := s.clamp(ctx, back)
 	done, offline := s.open(ctx, ready, skipped)
 	read := byID(ready)
@@ -77,7 +77,7 @@ func (s *Stops) OpenLate(ctx context.Context, back []records.Mirror) {
 			return false
 		}
 		if rec.ErrorText = offline[rec.Topic]; rec.ErrorText == "" {
-			records.ClearError(rec)
+			stored.ClearError(rec)
 		}
 		return true
 	})

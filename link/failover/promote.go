@@ -9,9 +9,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -28,7 +29,7 @@ const (
 
 // Promotion is one topic that is being promoted, and what was found out about it.
 type Promotion struct {
-	Mirror records.Mirror
+	Mirror stored.Mirror
 	Facts  plan.PromoteFacts
 }
 
@@ -49,13 +50,13 @@ type PromoteLink interface {
 
 // Promotions stops the PENDING_STOPPED mirror topics of one link once they have all that their sources have.
 type Promotions struct {
-	Broker *records.Broker
+	Broker *local.Broker
 	Link   PromoteLink
 	Name   string // the link's
 }
 
 // Check looks once at all of them.
-func (c *Promotions) Check(ctx context.Context, mirrors []records.Mirror) {
+func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	var list []*Promotion
 	for _, m := range mirrors {
 		if m.State == mirror.PendingStopped {
@@ -98,7 +99,7 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	now := c.Broker.Now().UnixMilli()
 	defer c.Link.Storing()()
 	err := c.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		return leaders.Unchanged(rec, read[rec.Topic]) && records.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now)
+		return leaders.Unchanged(rec, read[rec.Topic]) && stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now)
 	})
 	if err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)

@@ -11,9 +11,10 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -22,16 +23,16 @@ type StopLink interface {
 	// Note replaces the problems that are shown for a topic.
 	Note(topic kafka.TopicID, problems []plan.Problem)
 	// MarkMissed marks topics that may lack deletions. Once they accept writes, nobody can find that out.
-	MarkMissed(ctx context.Context, stopping []records.Mirror) error
+	MarkMissed(ctx context.Context, stopping []stored.Mirror) error
 	// Halt returns when no broker fetches the topics, with what each of them lacks. The error says why topics are missing in the result.
 	// Report tells what they lacked once they are stopped.
-	Halt(ctx context.Context, stopping []records.Mirror) (map[kafka.TopicID]*meta.LastStop, error)
-	Report(stopped []records.Mirror, lacked map[kafka.TopicID]*meta.LastStop)
+	Halt(ctx context.Context, stopping []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error)
+	Report(stopped []stored.Mirror, lacked map[kafka.TopicID]*meta.LastStop)
 }
 
 // Stops makes the STOPPING mirror topics of one link writable.
 type Stops struct {
-	Broker *records.Broker
+	Broker *local.Broker
 	Link   StopLink
 	Name   string        // the link's
 	ID     kafka.TopicID // the link's
@@ -43,10 +44,10 @@ type Stops struct {
 // The order is that of rule G1. STOPPING was stored before. So a sync of group offsets that began earlier finds under the coordinator's lock
 // that the topic is no mirror any more, and writes nothing after the offsets were lowered. They are lowered before the partitions open, so no
 // record is written below a group's offset that did not exist when the offset was lowered.
-func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
+func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	begun := s.Broker.Now()
 	stops, err := s.Link.Halt(ctx, stopping)
-	stopping = s.only(stopping, "stop fetching", err, func(m records.Mirror) bool { return stops[m.Topic.ID] != nil })
+	stopping = s.only(stopping, "stop fetching", err, func(m stored.Mirror) bool { return stops[m.Topic.ID] != nil })
 	ready, lasts, skipped := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
 	if err := s.Link.MarkMissed(ctx, ready); err != nil {
@@ -60,7 +61,7 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 	now, read := s.Broker.Now().UnixMilli(), byID(ready)
 	err = s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.State != mirror.Stopping.String() || !leaders.Unchanged(rec, read[rec.Topic]) ||
-			!records.Step(rec, mirror.Stopping, mirror.Fenced, now) {
+			!stored.Step(rec, mirror.Stopping, mirror.Fenced, now) {
 			return false
 		}
 		rec.RoleChangesStopped = rec.RoleChanges
@@ -70,11 +71,11 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 			rec.Error, rec.ErrorText = string(mirror.DeletionsMissed),
 				"the mirror was stopped while it was being copied again, so it may have missed deletions"
 		default:
-			records.ClearError(rec)
+			stored.ClearError(rec)
 		}
 		rec.Recopy = nil
 		if text := offline[rec.Topic]; text != "" {
-			records.SetError(rec, string(mirror.StorageError), text)
+			stored.SetError(rec, string(mirror.StorageError), text)
 		}
 		return true
 	})
@@ -87,12 +88,12 @@ func (s *Stops) Finish(ctx context.Context, stopping []records.Mirror) {
 		s.Link.Note(id, nil)
 		stopped[id] = true
 	}
-	s.Link.Report(slices.DeleteFunc(ready, func(m records.Mirror) bool { return !stopped[m.Topic.ID] }), stops)
+	s.Link.Report(slices.DeleteFunc(ready, func(m stored.Mirror) bool { return !stopped[m.Topic.ID] }), stops)
 	s.Broker.Logger.Info("mirrors stopped", "link", s.Name, "topics", len(done),
 		"clamp", clamped.Sub(begun), "fence", opened.Sub(clamped), "store", s.Broker.Now().Sub(opened))
 }
 
-func byID(mirrors []records.Mirror) map[kafka.TopicID]*meta.Mirror {
+func byID(mirrors []stored.Mirror) map[kafka.TopicID]*meta.Mirror {
 	recs := make(map[kafka.TopicID]*meta.Mirror, len(mirrors))
 	for _, m := range mirrors {
 		recs[m.Topic.ID] = m.Rec
@@ -103,10 +104,10 @@ func byID(mirrors []records.Mirror) map[kafka.TopicID]*meta.Mirror {
 // clamp lowers group offsets above the ends of mirrors that are not open yet. Nothing is appended any more, so the end is what the stop point
 // will be. It returns the topics that may be opened, the last offset that each partition has of its source, and the partitions that it has
 // skipped because they are offline.
-func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) (
-	ready []records.Mirror, lasts map[kafka.TopicID][]kafka.Offset, skipped []kafka.PartitionID) {
+func (s *Stops) clamp(ctx context.Context, stopping []stored.Mirror) (
+	ready []stored.Mirror, lasts map[kafka.TopicID][]kafka.Offset, skipped []kafka.PartitionID) {
 	states, err := leaders.States(ctx, s.Broker, leaders.Of(stopping...))
-	stopping = s.only(stopping, "read the end offsets", err, func(m records.Mirror) bool { return states.Complete(m.Topic) })
+	stopping = s.only(stopping, "read the end offsets", err, func(m stored.Mirror) bool { return states.Complete(m.Topic) })
 	lasts = make(map[kafka.TopicID][]kafka.Offset, len(stopping))
 	img := s.Broker.Metadata.Image()
 	var todo []*leaders.Clamping
@@ -131,12 +132,12 @@ func (s *Stops) clamp(ctx context.Context, stopping []records.Mirror) (
 			s.Broker.Logger.Info("group offsets clamped to the end of a stopped mirror", "link", s.Name, "topic", topic.Name, "offsets", c.Lowered)
 		}
 	}
-	return slices.DeleteFunc(stopping, func(m records.Mirror) bool { return failed[m.Topic.ID] }), lasts, skipped
+	return slices.DeleteFunc(stopping, func(m stored.Mirror) bool { return failed[m.Topic.ID] }), lasts, skipped
 }
 
 // Ends are the offsets that each partition's group offsets are lowered to. They are nil if all partitions are open already: then a crash came
 // after the offsets were lowered, and producers and consumers may have continued.
-func Ends(img *meta.Image, m records.Mirror, parts map[int32]leaders.State) (ends, lasts []kafka.Offset) {
+func Ends(img *meta.Image, m stored.Mirror, parts map[int32]leaders.State) (ends, lasts []kafka.Offset) {
 	open := 0
 	ends = make([]kafka.Offset, m.Topic.Partitions)
 	lasts = make([]kafka.Offset, m.Topic.Partitions)
@@ -168,7 +169,7 @@ func Ends(img *meta.Image, m records.Mirror, parts map[int32]leaders.State) (end
 // open stores the stop points of all topics at once and lets them accept writes. If that fails, each topic is tried alone. It returns the topics
 // that are open, and a text for those with offline partitions. An offline partition blocks neither its topic nor the others: OpenLate stops it
 // once it is back.
-func (s *Stops) open(ctx context.Context, ready []records.Mirror, skipped []kafka.PartitionID) (
+func (s *Stops) open(ctx context.Context, ready []stored.Mirror, skipped []kafka.PartitionID) (
 	done []kafka.TopicID, offline map[kafka.TopicID]string) {
 	err := leaders.Stop(ctx, s.Broker, s.ID, skipped, ready...)
 	if err != nil && ctx.Err() != nil {
@@ -197,7 +198,7 @@ func (s *Stops) open(ctx context.Context, ready []records.Mirror, skipped []kafk
 func openOrOffline(s leaders.State) bool { return s.Role == meta.RoleOpen || s.Offline != "" }
 
 // only returns the topics for which a step has succeeded, and notes its error for the others.
-func (s *Stops) only(mirrors []records.Mirror, step string, err error, succeeded func(records.Mirror) bool) (ready []records.Mirror) {
+func (s *Stops) only(mirrors []stored.Mirror, step string, err error, succeeded func(stored.Mirror) bool) (ready []stored.Mirror) {
 	var waiting []kafka.TopicID
 	for _, m := range mirrors {
 		if err == nil || succeeded(m) {

@@ -1,5 +1,5 @@
 // Package fetcher copies records from source partitions to mirror partitions. It decides where to continue, how much to request and when to wait.
-// Package fetching starts one Pool for each link and tells it which partitions to fetch. The package does not depend on the states of mirror
+// Package progress starts one Pool for each link and tells it which partitions to fetch. The package does not depend on the states of mirror
 // topics or on metadata. It reports what it finds.
 package fetcher
 

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
 )
 
 // Site is an object that exists on every broker, and that answers calls there.
 type Site interface {
 	// Site returns the broker, and the ID of the link that the object belongs to. The ID is zero if it serves all links.
-	Site() (*records.Broker, kafka.TopicID)
+	Site() (*local.Broker, kafka.TopicID)
 }
 
 // Call is a function that brokers run for each other. In and Out are sent as JSON.
@@ -45,7 +45,7 @@ func (c Call[S, In, Out]) On(ctx context.Context, site S, node int32, in In) (ou
 
 // CheckAlive returns an error if the results of this broker must not count. After a pause, it still has partitions open that others have
 // taken over. Their offsets and roles are outdated, or they look offline.
-func CheckAlive(c records.Cluster) error {
+func CheckAlive(c local.Cluster) error {
 	if c.Alive() {
 		return nil
 	}
@@ -57,7 +57,7 @@ type unavailable struct{ error }
 
 func (e unavailable) Unwrap() error { return e.error }
 
-// ReasonCode implements records.Reasoned.
+// ReasonCode implements errcode.Reasoned.
 func (unavailable) ReasonCode() string { return string(mirror.BrokerUnavailable) }
 
 // All runs the call on all live brokers at the same time. It returns the results of those that succeeded, and the errors of the others.
@@ -93,14 +93,14 @@ func (c Call[S, In, Out]) each(ctx context.Context, site S, nodes []int32, in In
 	return list, errors.Join(errs...)
 }
 
-var informCall = Call[*records.Broker, None, None]{"metadata.inform",
-	func(context.Context, *records.Broker, None) (None, error) { return None{}, nil }}
+var informCall = Call[*local.Broker, None, None]{"metadata.inform",
+	func(context.Context, *local.Broker, None) (None, error) { return None{}, nil }}
 
 // informTime limits the wait for a broker that has failed, but is still registered.
 const informTime = 500 * time.Millisecond
 
 // Inform returns when the other brokers have the metadata that this one has. Each call does that, so this one does nothing else.
-func Inform(ctx context.Context, b *records.Broker) error {
+func Inform(ctx context.Context, b *local.Broker) error {
 	if b.Cluster == nil {
 		return nil
 	}
@@ -143,8 +143,8 @@ func Serve[S Site](t Table, find func(link kafka.TopicID) (S, error), methods ..
 }
 
 // Methods lists the calls of this package.
-func Methods() []Method[*records.Broker] {
-	return []Method[*records.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
+func Methods() []Method[*local.Broker] {
+	return []Method[*local.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, commitCall, transactionsCall, abortCall}
 }
 
@@ -164,7 +164,7 @@ func Moving(err error) bool {
 }
 
 // whileMoving repeats do for a short time while it fails because of a move.
-func whileMoving(ctx context.Context, b *records.Broker, do func() error) error {
+func whileMoving(ctx context.Context, b *local.Broker, do func() error) error {
 	if b.Cluster == nil {
 		return do()
 	}

@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // clamp asks the coordinators to lower the group offsets of one topic.
@@ -17,11 +18,11 @@ type clamp struct {
 	Ends   []kafka.Offset
 }
 
-func clampOf(m records.Mirror, ends []kafka.Offset) clamp {
+func clampOf(m stored.Mirror, ends []kafka.Offset) clamp {
 	return clamp{m.Topic.Name, stages{m.Topic.ID: stageOf(m.Rec)}, ends}
 }
 
-func clampHere(ctx context.Context, b *records.Broker, in clamp) (lowered int, _ error) {
+func clampHere(ctx context.Context, b *local.Broker, in clamp) (lowered int, _ error) {
 	leave, err := in.Stages.enter(b)
 	if err != nil {
 		return 0, err
@@ -33,7 +34,7 @@ func clampHere(ctx context.Context, b *records.Broker, in clamp) (lowered int, _
 var clampCall = onCoordinators("groups.clamp", kafka.ConsumerOffsetsTopic, clampHere)
 
 // Clamp lowers the committed offsets of all groups on a topic to these ends; see group.Coordinator.Clamp.
-func Clamp(ctx context.Context, b *records.Broker, m records.Mirror, ends []kafka.Offset) (lowered int, err error) {
+func Clamp(ctx context.Context, b *local.Broker, m stored.Mirror, ends []kafka.Offset) (lowered int, err error) {
 	return sum(clampCall.ask(ctx, b, clampOf(m, ends)))
 }
 
@@ -45,7 +46,7 @@ const (
 )
 
 var clampManyCall = onCoordinators("groups.clamp-many", kafka.ConsumerOffsetsTopic,
-	func(ctx context.Context, b *records.Broker, list []clamp) ([]int, error) {
+	func(ctx context.Context, b *local.Broker, list []clamp) ([]int, error) {
 		lowered := make([]int, len(list))
 		var g errgroup.Group
 		g.SetLimit(clampsAtOnce)
@@ -60,7 +61,7 @@ var clampManyCall = onCoordinators("groups.clamp-many", kafka.ConsumerOffsetsTop
 
 // Clamping is a topic in ClampAll.
 type Clamping struct {
-	Mirror records.Mirror
+	Mirror stored.Mirror
 	Ends   []kafka.Offset
 	// Lowered and Err are the result.
 	Lowered int
@@ -69,7 +70,7 @@ type Clamping struct {
 
 // ClampAll is Clamp for many topics, with few requests to other brokers. If a request fails, its topics are tried one by one. So a topic does not
 // delay the others, and brokers of older versions can take part.
-func ClampAll(ctx context.Context, b *records.Broker, list []*Clamping) {
+func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
 	for some := range slices.Chunk(list, clampsPerCall) {
 		if len(some) > 1 && b.Cluster != nil && clampTogether(ctx, b, some) {
 			continue
@@ -88,7 +89,7 @@ func ClampAll(ctx context.Context, b *records.Broker, list []*Clamping) {
 }
 
 // clampTogether reports whether all coordinators have lowered the offsets of all topics.
-func clampTogether(ctx context.Context, b *records.Broker, list []*Clamping) bool {
+func clampTogether(ctx context.Context, b *local.Broker, list []*Clamping) bool {
 	asked := make([]clamp, len(list))
 	for i, c := range list {
 		asked[i] = clampOf(c.Mirror, c.Ends)

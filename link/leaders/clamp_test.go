@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -15,7 +15,7 @@ func clampTopics(t *testing.T, c *fakeCluster, n int) (list []*Clamping) {
 	for i := range n {
 		topic := &meta.Topic{ID: kafka.NewTopicID(), Name: fmt.Sprint("t", i), Partitions: 1}
 		c.img.Mirrors[topic.ID] = c.mirror.Rec
-		list = append(list, &Clamping{Mirror: records.NewMirror(c.mirror.Rec, topic), Ends: []kafka.Offset{1}})
+		list = append(list, &Clamping{Mirror: stored.NewMirror(c.mirror.Rec, topic), Ends: []kafka.Offset{1}})
 	}
 	b, _ := c.brokers[0].site(kafka.TopicID{})
 	ClampAll(t.Context(), b, list)

@@ -7,15 +7,16 @@ import (
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/txn"
 )
 
 // coordinated is a call about all groups, or about all transactions.
 type coordinated[In, Out any] struct {
-	Call[*records.Broker, In, share[Out]]
+	Call[*local.Broker, In, share[Out]]
 	topic string // its leaders are the coordinators
 }
 
@@ -25,8 +26,8 @@ type share[Out any] struct {
 	Value  Out
 }
 
-func onCoordinators[In, Out any](name, topic string, here func(context.Context, *records.Broker, In) (Out, error)) coordinated[In, Out] {
-	answer := func(ctx context.Context, b *records.Broker, in In) (s share[Out], err error) {
+func onCoordinators[In, Out any](name, topic string, here func(context.Context, *local.Broker, In) (Out, error)) coordinated[In, Out] {
+	answer := func(ctx context.Context, b *local.Broker, in In) (s share[Out], err error) {
 		if b.Cluster == nil {
 			s.Value, err = here(ctx, b, in)
 			return s, err
@@ -36,11 +37,11 @@ func onCoordinators[In, Out any](name, topic string, here func(context.Context, 
 		s.Served = slices.DeleteFunc(b.Cluster.Served(topic), func(p int32) bool { return !slices.Contains(before, p) })
 		return s, err
 	}
-	return coordinated[In, Out]{Call[*records.Broker, In, share[Out]]{name, answer}, topic}
+	return coordinated[In, Out]{Call[*local.Broker, In, share[Out]]{name, answer}, topic}
 }
 
 // ask returns the results of the coordinators, and an error if they have not covered the whole internal topic.
-func (c coordinated[In, Out]) ask(ctx context.Context, b *records.Broker, in In) (values []Out, _ error) {
+func (c coordinated[In, Out]) ask(ctx context.Context, b *local.Broker, in In) (values []Out, _ error) {
 	shares, err := c.All(ctx, b, in)
 	served := map[int32]bool{}
 	for _, s := range shares {
@@ -64,7 +65,7 @@ func (c coordinated[In, Out]) ask(ctx context.Context, b *records.Broker, in In)
 }
 
 // await is ask, but waits a short time for coordinators that move.
-func (c coordinated[In, Out]) await(ctx context.Context, b *records.Broker, in In) (values []Out, err error) {
+func (c coordinated[In, Out]) await(ctx context.Context, b *local.Broker, in In) (values []Out, err error) {
 	err = whileMoving(ctx, b, func() error {
 		values, err = c.ask(ctx, b, in)
 		return err
@@ -80,17 +81,17 @@ func sum(counts []int, err error) (total int, _ error) {
 }
 
 var committedCall = onCoordinators("groups.committed", kafka.ConsumerOffsetsTopic,
-	func(_ context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
+	func(_ context.Context, b *local.Broker, topic string) (map[string][]group.Synced, error) {
 		return b.Groups.Committed(topic), nil
 	})
 
 // Committed returns the offsets of all groups on a topic. The error says why some are missing.
-func Committed(ctx context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
+func Committed(ctx context.Context, b *local.Broker, topic string) (map[string][]group.Synced, error) {
 	return byGroup(committedCall.ask(ctx, b, topic))
 }
 
 // AwaitCommitted is Committed, but waits a short time for groups that move.
-func AwaitCommitted(ctx context.Context, b *records.Broker, topic string) (map[string][]group.Synced, error) {
+func AwaitCommitted(ctx context.Context, b *local.Broker, topic string) (map[string][]group.Synced, error) {
 	return byGroup(committedCall.await(ctx, b, topic))
 }
 
@@ -113,7 +114,7 @@ type Sync struct {
 	Kept   []group.Synced // equal on both clusters, so they must not expire
 }
 
-var commitCall = Call[*records.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *records.Broker, in Sync) (int, error) {
+var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
 	if len(in.Kept) > 0 {
 		b.Groups.Renew(in.Group, in.Kept)
 	}
@@ -130,7 +131,7 @@ var commitCall = Call[*records.Broker, Sync, int]{"groups.sync", func(ctx contex
 // live is called under the group's lock (rule G1). It reports whether a partition has the role and the generation that the offset was planned
 // for. Stops and truncations are stored before they lower offsets, and the call that lowers them brings this broker's metadata up to date. So an
 // offset that was planned before is not written after that.
-func (s Sync) live(b *records.Broker, planned plan.Bound) bool {
+func (s Sync) live(b *local.Broker, planned plan.Bound) bool {
 	img := b.Metadata.Image()
 	id := kafka.PartitionID{Topic: img.TopicIDs[planned.Mirror.Topic], Partition: planned.Mirror.Partition}
 	entries := img.Partitions[id.Topic]
@@ -141,12 +142,12 @@ func (s Sync) live(b *records.Broker, planned plan.Bound) bool {
 	if part := b.Partitions.Mirror(id); part != nil {
 		now = stateOf(part, false)
 	}
-	follows := s.Role == meta.RoleOpen || records.Follows(img, s.Link, id.Topic)
+	follows := s.Role == meta.RoleOpen || stored.Follows(img, s.Link, id.Topic)
 	return now.Offline == "" && now.Role == s.Role && plan.StillCopied(planned, plan.Bound{Generation: now.Generation}, follows)
 }
 
 // Commit has the coordinator of a group write synced offsets; see group.Coordinator.CommitSynced.
-func Commit(ctx context.Context, b *records.Broker, s Sync) (written int, err error) {
+func Commit(ctx context.Context, b *local.Broker, s Sync) (written int, err error) {
 	if b.Cluster == nil {
 		return commitCall.Here(ctx, b, s)
 	}
@@ -162,7 +163,7 @@ func Commit(ctx context.Context, b *records.Broker, s Sync) (written int, err er
 }
 
 var transactionsCall = onCoordinators("transactions.open", kafka.TransactionStateTopic,
-	func(_ context.Context, b *records.Broker, topic string) ([]txn.Open, error) {
+	func(_ context.Context, b *local.Broker, topic string) ([]txn.Open, error) {
 		if b.Transactions == nil {
 			return nil, nil
 		}
@@ -171,7 +172,7 @@ var transactionsCall = onCoordinators("transactions.open", kafka.TransactionStat
 
 // Transactions lists the transactions of this cluster that contain a topic. When it returns, all coordinators know what the caller has stored
 // before, so they reject new transactions on a topic that is becoming read-only (rule R5).
-func Transactions(ctx context.Context, b *records.Broker, topic string) ([]txn.Open, error) {
+func Transactions(ctx context.Context, b *local.Broker, topic string) ([]txn.Open, error) {
 	shares, err := transactionsCall.await(ctx, b, topic)
 	return slices.Concat(shares...), err
 }
@@ -181,7 +182,7 @@ type abort struct {
 	Stages stages
 }
 
-var abortCall = onCoordinators("transactions.abort", kafka.TransactionStateTopic, func(ctx context.Context, b *records.Broker, in abort) (int, error) {
+var abortCall = onCoordinators("transactions.abort", kafka.TransactionStateTopic, func(ctx context.Context, b *local.Broker, in abort) (int, error) {
 	leave, err := in.Stages.enter(b)
 	if err != nil {
 		return 0, err
@@ -191,6 +192,6 @@ var abortCall = onCoordinators("transactions.abort", kafka.TransactionStateTopic
 })
 
 // Abort aborts the transactions of this cluster that contain a topic, and waits for their markers.
-func Abort(ctx context.Context, b *records.Broker, m records.Mirror) (aborted int, err error) {
+func Abort(ctx context.Context, b *local.Broker, m stored.Mirror) (aborted int, err error) {
 	return sum(abortCall.await(ctx, b, abort{m.Topic.Name, stages{m.Topic.ID: stageOf(m.Rec)}}))
 }

@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/errcode"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -19,14 +21,14 @@ import (
 type fakeCluster struct {
 	img     *meta.Image
 	brokers [2]*fakeBroker
-	mirror  records.Mirror
+	mirror  stored.Mirror
 }
 
 type fakeBroker struct {
-	records.Cluster // these have the methods that the tests never call
-	records.Partitions
-	records.Groups
-	records.Metadata
+	local.Cluster // these have the methods that the tests never call
+	local.Partitions
+	local.Groups
+	local.Metadata
 	all    *fakeCluster
 	id     int32
 	led    map[int32]*fakePart // of the mirror topic, and of the offsets topic
@@ -40,11 +42,11 @@ type fakeBroker struct {
 	broken   string     // a topic whose offsets it cannot lower
 }
 
-type fakePart struct{ records.MirrorPartition }
+type fakePart struct{ local.MirrorPartition }
 
 func newFakeCluster() *fakeCluster {
 	topic, offsets := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 2}, &meta.Topic{ID: kafka.NewTopicID(), Partitions: 2}
-	c := &fakeCluster{mirror: records.NewMirror(&meta.Mirror{State: "STOPPING", StateMs: 1}, topic)}
+	c := &fakeCluster{mirror: stored.NewMirror(&meta.Mirror{State: "STOPPING", StateMs: 1}, topic)}
 	c.img = &meta.Image{Topics: map[kafka.TopicID]*meta.Topic{topic.ID: topic, offsets.ID: offsets},
 		TopicIDs: map[string]kafka.TopicID{kafka.ConsumerOffsetsTopic: offsets.ID}, Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: c.mirror.Rec}}
 	for id := range int32(2) {
@@ -53,8 +55,8 @@ func newFakeCluster() *fakeCluster {
 	return c
 }
 
-func (b *fakeBroker) site(kafka.TopicID) (*records.Broker, error) {
-	return &records.Broker{Cluster: b, Partitions: b, Groups: b, Metadata: b}, nil
+func (b *fakeBroker) site(kafka.TopicID) (*local.Broker, error) {
+	return &local.Broker{Cluster: b, Partitions: b, Groups: b, Metadata: b}, nil
 }
 
 func (b *fakeBroker) Self() int32                 { return b.id }
@@ -80,7 +82,7 @@ func (b *fakeBroker) Call(ctx context.Context, node int32, name string, link kaf
 	return errors.Join(err, json.Unmarshal(response, out))
 }
 
-func (b *fakeBroker) Mirror(id kafka.PartitionID) records.MirrorPartition {
+func (b *fakeBroker) Mirror(id kafka.PartitionID) local.MirrorPartition {
 	if part := b.led[id.Partition]; part != nil {
 		return part
 	}
@@ -176,7 +178,7 @@ func TestTheSourceIsNotBlamedForThisCluster(t *testing.T) {
 		fault(c)
 		b, _ := c.brokers[0].site(kafka.TopicID{})
 		_, err := Clamp(t.Context(), b, c.mirror, []kafka.Offset{1, 1})
-		if code, text := records.CodeOf(err), records.PeerSays(err); code != "BROKER_UNAVAILABLE" || !strings.Contains(text, "this cluster") || !Moving(err) {
+		if code, text := errcode.Of(err), errcode.PeerSays(err); code != "BROKER_UNAVAILABLE" || !strings.Contains(text, "this cluster") || !Moving(err) {
 			t.Errorf("%s: %s: %s", name, code, text)
 		}
 	}

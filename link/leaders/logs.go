@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -23,12 +23,12 @@ type State struct {
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
 }
 
-var statesQuery = Query[*records.Broker, bool, State]{"partitions.states",
-	func(_ context.Context, _ *records.Broker, led []Led, transactions bool) ([]State, error) {
+var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
+	func(_ context.Context, _ *local.Broker, led []Led, transactions bool) ([]State, error) {
 		return Each(led, func(l Led) State { return stateOf(l, transactions) }), nil
 	}}
 
-func stateOf(part records.MirrorPartition, transactions bool) State {
+func stateOf(part local.MirrorPartition, transactions bool) State {
 	at := part.Offsets()
 	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
 	if err := part.Err(); err != nil {
@@ -45,27 +45,27 @@ func stateOf(part records.MirrorPartition, transactions bool) State {
 }
 
 // States returns the states of partitions. The error says why some are missing.
-func States(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+func States(ctx context.Context, b *local.Broker, ranges []Range) (Parts[State], error) {
 	return statesQuery.Ask(ctx, b, ranges, false)
 }
 
 // AwaitStates is States, but waits a short time for partitions that move.
-func AwaitStates(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+func AwaitStates(ctx context.Context, b *local.Broker, ranges []Range) (Parts[State], error) {
 	return statesQuery.Await(ctx, b, ranges, false)
 }
 
 // StatesWithTransactions is States with the open transactions of each partition.
-func StatesWithTransactions(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+func StatesWithTransactions(ctx context.Context, b *local.Broker, ranges []Range) (Parts[State], error) {
 	return statesQuery.Ask(ctx, b, ranges, true)
 }
 
 // AwaitTransactions is StatesWithTransactions, but waits a short time for partitions that move.
-func AwaitTransactions(ctx context.Context, b *records.Broker, ranges []Range) (Parts[State], error) {
+func AwaitTransactions(ctx context.Context, b *local.Broker, ranges []Range) (Parts[State], error) {
 	return statesQuery.Await(ctx, b, ranges, true)
 }
 
-var historyQuery = Query[*records.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
-	func(_ context.Context, b *records.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {
+var historyQuery = Query[*local.Broker, map[int32]kafka.Offset, partition.History]{"partitions.histories",
+	func(_ context.Context, b *local.Broker, led []Led, below map[int32]kafka.Offset) (list []partition.History, err error) {
 		list = make([]partition.History, len(led))
 		for i, l := range led {
 			if list[i], err = b.Partitions.History(l.ID, below[l.ID.Partition]); err != nil {
@@ -79,7 +79,7 @@ var historyQuery = Query[*records.Broker, map[int32]kafka.Offset, partition.Hist
 const HistoriesAtOnce = 256
 
 // Histories describes some partitions, in order; see partition.Owner.History. below begins with the first of them, and may be shorter.
-func Histories(ctx context.Context, b *records.Broker, r Range, below []kafka.Offset) (list []partition.History, _ error) {
+func Histories(ctx context.Context, b *local.Broker, r Range, below []kafka.Offset) (list []partition.History, _ error) {
 	for first := r.First; first < r.End; first += HistoriesAtOnce {
 		some := Range{r.Topic, first, min(first+HistoriesAtOnce, r.End)}
 		limits := map[int32]kafka.Offset{}
@@ -105,8 +105,8 @@ func removed(cuts []meta.RestoreCut, p int32) (cut meta.RestoreCut, is bool) {
 	return cuts[p], !cuts[p].Kept
 }
 
-var tailQuery = Query[*records.Broker, []meta.RestoreCut, int64]{"partitions.tails",
-	func(_ context.Context, b *records.Broker, led []Led, cuts []meta.RestoreCut) ([]int64, error) {
+var tailQuery = Query[*local.Broker, []meta.RestoreCut, int64]{"partitions.tails",
+	func(_ context.Context, b *local.Broker, led []Led, cuts []meta.RestoreCut) ([]int64, error) {
 		return Each(led, func(l Led) int64 {
 			if cut, is := removed(cuts, l.ID.Partition); is {
 				return b.Partitions.Tail(l.ID, cut.Tail)
@@ -116,7 +116,7 @@ var tailQuery = Query[*records.Broker, []meta.RestoreCut, int64]{"partitions.tai
 	}}
 
 // TailBytes returns the approximate size of the records that a restore removes.
-func TailBytes(ctx context.Context, b *records.Broker, topic *meta.Topic, cuts []meta.RestoreCut) (sum int64, _ error) {
+func TailBytes(ctx context.Context, b *local.Broker, topic *meta.Topic, cuts []meta.RestoreCut) (sum int64, _ error) {
 	sizes, err := tailQuery.Await(ctx, b, Whole(topic), cuts)
 	for _, bytes := range sizes[topic.ID] {
 		sum += bytes
@@ -136,8 +136,8 @@ type tails struct {
 	Cuts []meta.RestoreCut
 }
 
-var copyTailQuery = Query[*records.Broker, tails, None]{"partitions.copy-tails",
-	func(ctx context.Context, b *records.Broker, led []Led, in tails) ([]None, error) {
+var copyTailQuery = Query[*local.Broker, tails, None]{"partitions.copy-tails",
+	func(ctx context.Context, b *local.Broker, led []Led, in tails) ([]None, error) {
 		var g errgroup.Group
 		g.SetLimit(copiesAtOnce)
 		for _, l := range led {
@@ -151,7 +151,7 @@ var copyTailQuery = Query[*records.Broker, tails, None]{"partitions.copy-tails",
 
 // CopyTails copies the records that a restore removes to a quarantine topic. Its partitions first move to the leaders of the topic, which
 // moves no records between brokers.
-func CopyTails(ctx context.Context, b *records.Broker, topic *meta.Topic, to kafka.TopicID, cuts []meta.RestoreCut) error {
+func CopyTails(ctx context.Context, b *local.Broker, topic *meta.Topic, to kafka.TopicID, cuts []meta.RestoreCut) error {
 	if b.Cluster != nil {
 		if err := b.Cluster.PlaceBeside(ctx, to, topic.ID); err != nil {
 			return err
@@ -169,13 +169,13 @@ type copyOf struct {
 	Partitions  int32
 }
 
-var dropCopyCall = Call[*records.Broker, copyOf, None]{"partitions.drop-copy",
-	func(ctx context.Context, b *records.Broker, in copyOf) (None, error) {
+var dropCopyCall = Call[*local.Broker, copyOf, None]{"partitions.drop-copy",
+	func(ctx context.Context, b *local.Broker, in copyOf) (None, error) {
 		return None{}, b.Partitions.DropCopy(ctx, in.Topic, in.Copy, in.Partitions)
 	}}
 
 // DropCopy removes the logs of a mirror topic's copy on all brokers; see partition.Owner.DropCopy.
-func DropCopy(ctx context.Context, b *records.Broker, entries *meta.Partitions) error {
+func DropCopy(ctx context.Context, b *local.Broker, entries *meta.Partitions) error {
 	_, err := dropCopyCall.All(ctx, b, copyOf{entries.CopyOf, entries.Topic, int32(len(entries.List))})
 	return err
 }

@@ -7,7 +7,8 @@ import (
 	"maps"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,7 +22,7 @@ type Range struct {
 func Whole(topic *meta.Topic) []Range { return []Range{{Topic: topic.ID, End: topic.Partitions}} }
 
 // Of selects all partitions of mirror topics.
-func Of(mirrors ...records.Mirror) []Range {
+func Of(mirrors ...stored.Mirror) []Range {
 	list := make([]Range, len(mirrors))
 	for i, m := range mirrors {
 		list[i] = Range{Topic: m.Topic.ID, End: m.Topic.Partitions}
@@ -50,7 +51,7 @@ func (ps Parts[V]) Complete(topic *meta.Topic) bool {
 // Led is a partition that is open on this broker.
 type Led struct {
 	ID kafka.PartitionID
-	records.MirrorPartition
+	local.MirrorPartition
 }
 
 // Query is a call that each broker runs for the partitions that it leads.
@@ -96,7 +97,7 @@ func (q Query[S, In, V]) Await(ctx context.Context, site S, ranges []Range, in I
 	return all, err
 }
 
-func missing[V any](b *records.Broker, all Parts[V], ranges []Range) error {
+func missing[V any](b *local.Broker, all Parts[V], ranges []Range) error {
 	for _, r := range ranges {
 		for p := r.First; p < r.End; p++ {
 			if _, known := all[r.Topic][p]; known {

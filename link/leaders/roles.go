@@ -11,7 +11,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -43,7 +44,7 @@ type stages map[kafka.TopicID]stage
 // enter rejects a call that arrives after its topics have changed their state. Its caller has given up or has failed, and the call could make
 // a mirror partition writable, or lower offsets that were committed since. Calls for a later state wait until leave is called. They bring this
 // broker's metadata up to date, so no earlier call can pass the check after them.
-func (s stages) enter(b *records.Broker) (leave func(), err error) {
+func (s stages) enter(b *local.Broker) (leave func(), err error) {
 	if b.Cluster == nil {
 		return func() {}, nil // the caller is waiting
 	}
@@ -80,8 +81,8 @@ type roleChange struct {
 	Cuts    []kafka.Offset      `json:",omitempty"` // follow
 }
 
-var roleQuery = Query[*records.Broker, roleChange, None]{"partitions.change-roles",
-	func(ctx context.Context, b *records.Broker, led []Led, in roleChange) ([]None, error) {
+var roleQuery = Query[*local.Broker, roleChange, None]{"partitions.change-roles",
+	func(ctx context.Context, b *local.Broker, led []Led, in roleChange) ([]None, error) {
 		leave, err := in.Stages.enter(b)
 		if err != nil {
 			return nil, err
@@ -95,7 +96,7 @@ var roleQuery = Query[*records.Broker, roleChange, None]{"partitions.change-role
 		return make([]None, len(led)), in.apply(ctx, b.Partitions)
 	}}
 
-func (c roleChange) apply(ctx context.Context, parts records.Partitions) error {
+func (c roleChange) apply(ctx context.Context, parts local.Partitions) error {
 	if c.Step == stop {
 		return parts.StopMirrors(ctx, c.Topics, c.Link)
 	}
@@ -120,7 +121,7 @@ func (c roleChange) apply(ctx context.Context, parts records.Partitions) error {
 const roleTime = time.Minute
 
 // run succeeds only if the leader of every partition has made the change. After an error, repeat it.
-func (c roleChange) run(ctx context.Context, b *records.Broker, mirrors ...records.Mirror) error {
+func (c roleChange) run(ctx context.Context, b *local.Broker, mirrors ...stored.Mirror) error {
 	c.Stages = make(stages, len(mirrors))
 	for _, m := range mirrors {
 		c.Topics, c.Stages[m.Topic.ID] = append(c.Topics, m.Topic.ID), stageOf(m.Rec)
@@ -136,32 +137,32 @@ func (c roleChange) run(ctx context.Context, b *records.Broker, mirrors ...recor
 
 // Stop makes the partitions of mirror topics writable; see partition.Owner.StopMirrors. offline has those whose group offsets were not lowered,
 // because they were offline. It fails if one of them is back (rule G1).
-func Stop(ctx context.Context, b *records.Broker, link kafka.TopicID, offline []kafka.PartitionID, mirrors ...records.Mirror) error {
+func Stop(ctx context.Context, b *local.Broker, link kafka.TopicID, offline []kafka.PartitionID, mirrors ...stored.Mirror) error {
 	return roleChange{Step: stop, Link: link.String(), Offline: offline}.run(ctx, b, mirrors...)
 }
 
 // Freeze makes the partitions of a topic read-only for its reversal or restore.
-func Freeze(ctx context.Context, b *records.Broker, m records.Mirror) error {
+func Freeze(ctx context.Context, b *local.Broker, m stored.Mirror) error {
 	return roleChange{Step: freeze}.run(ctx, b, m)
 }
 
 // Refreeze moves read-only partitions from the reversal that a restore has ended to this restore.
-func Refreeze(ctx context.Context, b *records.Broker, m records.Mirror) error {
+func Refreeze(ctx context.Context, b *local.Broker, m stored.Mirror) error {
 	return roleChange{Step: refreeze, From: m.Rec.RoleChange.From}.run(ctx, b, m)
 }
 
 // Unfreeze makes read-only partitions writable again.
-func Unfreeze(ctx context.Context, b *records.Broker, m records.Mirror) error {
+func Unfreeze(ctx context.Context, b *local.Broker, m stored.Mirror) error {
 	return roleChange{Step: unfreeze}.run(ctx, b, m)
 }
 
 // Follow truncates read-only partitions and makes them mirrors of a source cluster; see partition.Owner.FrozenBecomeMirror.
-func Follow(ctx context.Context, b *records.Broker, m records.Mirror, source string, cuts []kafka.Offset) error {
+func Follow(ctx context.Context, b *local.Broker, m stored.Mirror, source string, cuts []kafka.Offset) error {
 	return roleChange{Step: follow, Source: source, Cuts: cuts}.run(ctx, b, m)
 }
 
-var openCall = Call[*records.Broker, kafka.TopicID, None]{"partitions.open",
-	func(ctx context.Context, b *records.Broker, topic kafka.TopicID) (None, error) {
+var openCall = Call[*local.Broker, kafka.TopicID, None]{"partitions.open",
+	func(ctx context.Context, b *local.Broker, topic kafka.TopicID) (None, error) {
 		return None{}, b.OpenTopic(ctx, topic)
 	}}
 
@@ -170,8 +171,8 @@ type beginning struct {
 	Starts []kafka.Offset
 }
 
-var beginQuery = Query[*records.Broker, beginning, None]{"partitions.begin",
-	func(ctx context.Context, b *records.Broker, led []Led, in beginning) ([]None, error) {
+var beginQuery = Query[*local.Broker, beginning, None]{"partitions.begin",
+	func(ctx context.Context, b *local.Broker, led []Led, in beginning) ([]None, error) {
 		leave, err := in.Stages.enter(b)
 		if err != nil {
 			return nil, err
@@ -198,7 +199,7 @@ var beginQuery = Query[*records.Broker, beginning, None]{"partitions.begin",
 
 // Begin opens the new partitions of a topic as mirrors that start at these offsets. It skips partitions that have begun before, and those
 // whose start is NoOffset.
-func Begin(ctx context.Context, b *records.Broker, topic kafka.TopicID, starts []kafka.Offset) error {
+func Begin(ctx context.Context, b *local.Broker, topic kafka.TopicID, starts []kafka.Offset) error {
 	in := beginning{stages{topic: stageOf(b.Metadata.Image().Mirrors[topic])}, starts}
 	return whileMoving(ctx, b, func() error {
 		if _, err := openCall.All(ctx, b, topic); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -33,7 +34,7 @@ func internalName(name string) bool {
 // AutoCreateFacts has the facts for AutoCreate.
 type AutoCreateFacts struct {
 	Prefix  string
-	Filters Filters
+	Filters config.Filters
 	Source  []SourceTopic
 	// Taken returns who uses a name on this cluster: nobody, a mirror topic of this link and source topic
 	// (also a STOPPED one), or another topic.

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/hawserio/hawser/config"
 )
 
 // Topic configs in plans.
@@ -17,10 +19,7 @@ const (
 )
 
 // alwaysSynced are synced for any topic.config.sync.include. Without them, the mirror could reject records of the source, or keep others.
-var alwaysSynced = []string{"cleanup.policy", "max.message.bytes", timestampAfter, timestampBefore, "message.timestamp.type"}
-
-// defaultSynced are synced if topic.config.sync.include is not set.
-var defaultSynced = []string{"delete.retention.ms", "max.compaction.lag.ms", "min.compaction.lag.ms", retentionBytes, retentionMs}
+var alwaysSynced = config.AlwaysSynced()
 
 // neverSynced depend on the machines of a cluster. They are ignored in topic.config.sync.include.
 var neverSynced = []string{
@@ -28,12 +27,6 @@ var neverSynced = []string{
 	"remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable", "local.retention.ms", "local.retention.bytes",
 	"unclean.leader.election.enable",
 }
-
-// AlwaysSynced returns the configs that cannot be set on a mirror topic, in addition to the number of partitions.
-func AlwaysSynced() []string { return slices.Clone(alwaysSynced) }
-
-// DefaultSynced returns the configs that are synced by default.
-func DefaultSynced() []string { return slices.Clone(defaultSynced) }
 
 func never(name string) bool {
 	return slices.Contains(neverSynced, name) || strings.HasPrefix(name, "confluent.") || strings.HasPrefix(name, "hawser.")
@@ -46,7 +39,7 @@ func Synced(include []string) []string {
 		set[name] = true
 	}
 	if len(include) == 0 {
-		include = defaultSynced
+		include = config.DefaultSynced()
 	}
 	for _, name := range include {
 		name = strings.TrimSpace(name)

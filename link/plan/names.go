@@ -3,27 +3,12 @@ package plan
 import (
 	"fmt"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 )
 
 // LinkNameMax is the maximum length of a link name in bytes.
 const LinkNameMax = 200
-
-// PrefixMax is the maximum length of a prefix. It leaves room for a topic name of one letter.
-const PrefixMax = kafka.TopicNameMax - 1
-
-func nameByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-'
-}
-
-func checkBytes(what, name string) error {
-	for i := range len(name) {
-		if !nameByte(name[i]) {
-			return fmt.Errorf("%s %q can contain only ASCII letters, digits, '.', '_' and '-'", what, name)
-		}
-	}
-	return nil
-}
 
 // CheckLinkName returns an error if the name is not valid for a link. In URLs, '-' stands for all links.
 func CheckLinkName(name string) error {
@@ -35,16 +20,7 @@ func CheckLinkName(name string) error {
 	case name == "." || name == ".." || name == "-":
 		return fmt.Errorf("the link name %q is not allowed, because it has a special meaning in URLs", name)
 	}
-	return checkBytes("the link name", name)
-}
-
-// CheckPrefix returns an error if the text is not valid as a prefix. Empty means no prefix.
-func CheckPrefix(prefix string) error {
-	if len(prefix) > PrefixMax {
-		return fmt.Errorf("cluster.link.prefix has %d characters. With it, topic names would be longer than the maximum of %d characters",
-			len(prefix), kafka.TopicNameMax)
-	}
-	return checkBytes("cluster.link.prefix", prefix)
+	return config.CheckNameBytes("the link name", name)
 }
 
 // MirrorName returns the name of the mirror topic for a source topic. given is the name in the command, or

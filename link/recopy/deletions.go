@@ -9,36 +9,37 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Lags reports whether mirror topics have caught up with their sources.
 type Lags interface {
 	// CaughtUpAt returns the topics that have all records that the source had at its last response, and the time of that response.
-	CaughtUpAt(ctx context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time
+	CaughtUpAt(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time
 	// Note replaces the problems that are shown for a topic.
 	Note(topic kafka.TopicID, problems []plan.Problem)
 }
 
 // Deletions finds mirror topics of one link that may have missed deletions. It is used by one goroutine.
 type Deletions struct {
-	broker   *records.Broker
+	broker   *local.Broker
 	link     Lags
 	name     string                              // the link's
 	caughtUp map[kafka.TopicID]plan.LastCaughtUp // when topics were caught up with their sources
 }
 
 // NewDeletions watches the mirror topics of a link.
-func NewDeletions(broker *records.Broker, link Lags, name string) *Deletions {
+func NewDeletions(broker *local.Broker, link Lags, name string) *Deletions {
 	return &Deletions{broker: broker, link: link, name: name, caughtUp: map[kafka.TopicID]plan.LastCaughtUp{}}
 }
 
 // Watch notes when mirror topics of compacted sources are caught up with them, and marks those that catch up again after the source may have
 // removed tombstones (rule T3). Such a topic continues, and is copied again beside its present logs. Watch reports whether it stored anything.
-func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored bool) {
+func (d *Deletions) Watch(ctx context.Context, mirrors []stored.Mirror) (stored bool) {
 	now := d.broker.Now()
 	store := map[kafka.TopicID]caughtUpFound{}
 	var ids []kafka.TopicID
@@ -99,7 +100,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []records.Mirror) (stored
 }
 
 // watched returns the compacted mirror topics that are being fetched.
-func (d *Deletions) watched(mirrors []records.Mirror) (list []records.Mirror) {
+func (d *Deletions) watched(mirrors []stored.Mirror) (list []stored.Mirror) {
 	for _, m := range mirrors {
 		if !compacted(m) {
 			continue
@@ -116,7 +117,7 @@ func (d *Deletions) watched(mirrors []records.Mirror) (list []records.Mirror) {
 	return list
 }
 
-func compacted(m records.Mirror) bool { return plan.Compacts(m.Topic.Configs["cleanup.policy"]) }
+func compacted(m stored.Mirror) bool { return plan.Compacts(m.Topic.Configs["cleanup.policy"]) }
 
 // caughtUpFound is what Watch stores of a mirror.
 type caughtUpFound struct {
@@ -126,7 +127,7 @@ type caughtUpFound struct {
 }
 
 // Last is when the topic was caught up, as far as this process knows, or what is stored of it.
-func (d *Deletions) Last(m records.Mirror) plan.LastCaughtUp {
+func (d *Deletions) Last(m stored.Mirror) plan.LastCaughtUp {
 	now := d.broker.Now()
 	last, known := d.caughtUp[m.Topic.ID]
 	if !known {
@@ -141,8 +142,8 @@ func (d *Deletions) Last(m records.Mirror) plan.LastCaughtUp {
 
 // Mark marks the stopping topics that may have missed deletions (rule T3). It must run before they accept writes, because this cannot
 // be detected afterwards.
-func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
-	stopping = slices.DeleteFunc(slices.Clone(stopping), func(m records.Mirror) bool {
+func (d *Deletions) Mark(ctx context.Context, stopping []stored.Mirror) error {
+	stopping = slices.DeleteFunc(slices.Clone(stopping), func(m stored.Mirror) bool {
 		return m.Rec.Error == string(mirror.DeletionsMissed) || !compacted(m)
 	})
 	states, err := leaders.States(ctx, d.broker, leaders.Of(stopping...))
@@ -175,7 +176,7 @@ func (d *Deletions) Mark(ctx context.Context, stopping []records.Mirror) error {
 }
 
 // missedAtStop reports whether a compacted mirror topic that is being stopped must be marked.
-func (d *Deletions) missedAtStop(m records.Mirror, ends []kafka.Offset) (p plan.Problem, missed bool) {
+func (d *Deletions) missedAtStop(m stored.Mirror, ends []kafka.Offset) (p plan.Problem, missed bool) {
 	if !slices.ContainsFunc(ends, func(end kafka.Offset) bool { return end != kafka.NoOffset }) {
 		return p, false // a source that was frozen for a reversal, or a stop that was carried out before
 	}
@@ -185,7 +186,7 @@ func (d *Deletions) missedAtStop(m records.Mirror, ends []kafka.Offset) (p plan.
 }
 
 // logEnds are the log ends of a topic's partitions, -1 for one that is no mirror now.
-func logEnds(m records.Mirror, states leaders.Parts[leaders.State]) []kafka.Offset {
+func logEnds(m stored.Mirror, states leaders.Parts[leaders.State]) []kafka.Offset {
 	ends := make([]kafka.Offset, m.Topic.Partitions)
 	for p := range m.Topic.Partitions {
 		ends[p] = kafka.NoOffset

@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -50,8 +51,8 @@ func TestNoRetentionDoesNotMarkAtEveryLook(t *testing.T) {
 
 // behind is a mirror topic that has just caught up, after longer than its source keeps tombstones.
 type behind struct {
-	records.Metadata // these have the methods that the tests never call
-	records.Partitions
+	local.Metadata // these have the methods that the tests never call
+	local.Partitions
 	Lags
 	img *meta.Image
 	err error // of updates
@@ -65,14 +66,14 @@ func newBehind(copying *meta.Recopy) (*behind, *Deletions) {
 	topic := &meta.Topic{ID: kafka.NewTopicID(), Name: "keys", Partitions: 1, Configs: map[string]string{"cleanup.policy": "compact"}}
 	rec := &meta.Mirror{Topic: topic.ID, State: mirror.Active.String(), CaughtUpMs: time.Now().Add(-48 * time.Hour).UnixMilli(), Recopy: copying}
 	b := &behind{img: &meta.Image{Topics: map[kafka.TopicID]*meta.Topic{topic.ID: topic}, Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: rec}}}
-	return b, NewDeletions(&records.Broker{Metadata: b, Partitions: b, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}, b, "l")
+	return b, NewDeletions(&local.Broker{Metadata: b, Partitions: b, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}, b, "l")
 }
 
-func (b *behind) mirrors() []records.Mirror { return records.Mirrors(b.img, kafka.TopicID{}) }
+func (b *behind) mirrors() []stored.Mirror { return stored.Mirrors(b.img, kafka.TopicID{}) }
 
-func (b *behind) Mirror(kafka.PartitionID) records.MirrorPartition { return online{} }
+func (b *behind) Mirror(kafka.PartitionID) local.MirrorPartition { return online{} }
 
-func (b *behind) CaughtUpAt(_ context.Context, mirrors []records.Mirror) map[kafka.TopicID]time.Time {
+func (b *behind) CaughtUpAt(_ context.Context, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {
 	return map[kafka.TopicID]time.Time{mirrors[0].Topic.ID: time.Now()}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -21,7 +21,7 @@ import (
 type compared struct{ different string }
 
 // takePlaces compares copies that have caught up, and replaces their mirror partitions. It reports whether any made progress.
-func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
+func (c *Runner) takePlaces(ctx context.Context, m stored.Mirror) (busy bool) {
 	img := c.broker.Metadata.Image()
 	if rec := img.Mirrors[m.Topic.ID]; rec == nil || rec.Recopy == nil || rec.Recopy.ID != m.Rec.Recopy.ID {
 		return false
@@ -70,7 +70,7 @@ func (c *Runner) takePlaces(ctx context.Context, m records.Mirror) (busy bool) {
 	return busy
 }
 
-func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
+func (c *Runner) facts(m stored.Mirror, one pair) plan.CopyFacts {
 	f := plan.CopyFacts{Taken: one.taken}
 	if one.taken || one.copy == nil || one.mirror == nil || c.pool == nil {
 		return f
@@ -89,7 +89,7 @@ func (c *Runner) facts(m records.Mirror, one pair) plan.CopyFacts {
 
 // compare reads the offsets that the copy and the mirror share. Compaction explains records that only one has. A record that differs means
 // that they have different histories.
-func (c *Runner) compare(ctx context.Context, m records.Mirror, one pair) {
+func (c *Runner) compare(ctx context.Context, m stored.Mirror, one pair) {
 	ours, theirs := one.mirror.Offsets(), one.copy.Offsets()
 	from, to := max(ours.LogStart, theirs.LogStart), min(ours.HighWatermark, theirs.HighWatermark)
 	work := compare.New(compare.Spec{From: from, To: max(from, to), Compacted: true, Alone: compare.Counted})
@@ -131,7 +131,7 @@ func (c *Runner) compare(ctx context.Context, m records.Mirror, one pair) {
 		"only_copy", found.Alone[compare.Source], "different", found.Differences)
 }
 
-func (c *Runner) swap(ctx context.Context, m records.Mirror, one pair) error {
+func (c *Runner) swap(ctx context.Context, m stored.Mirror, one pair) error {
 	end := one.copy.Offsets().LogEnd
 	err := c.broker.Partitions.SwapCopy(ctx, one.id, one.copied.Topic)
 	if err == nil && one.damaged {
@@ -144,7 +144,7 @@ func (c *Runner) swap(ctx context.Context, m records.Mirror, one pair) error {
 }
 
 // finish takes the mark away once all partitions are new.
-func (c *Runner) finish(ctx context.Context, m records.Mirror) {
+func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 	if m.Rec.Recopy.Damaged {
 		if states, _ := leaders.States(ctx, c.broker, leaders.Of(m)); !states.Every(m.Topic, func(s leaders.State) bool { return !s.Damaged }) {
 			return // another broker may still be copying

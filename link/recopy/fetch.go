@@ -8,7 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // Pool is what copying uses of fetcher.Pool.
@@ -39,7 +39,7 @@ func copyName(topic string, p int32) kafka.TopicPartition {
 }
 
 // goOn opens the copies to fetch now, up to the limit most, and returns their number.
-func (c *Runner) goOn(ctx context.Context, m records.Mirror, want map[kafka.TopicPartition]target, most int) (n int) {
+func (c *Runner) goOn(ctx context.Context, m stored.Mirror, want map[kafka.TopicPartition]target, most int) (n int) {
 	for _, one := range pairs(c.broker, c.broker.Metadata.Image(), m) {
 		if n == most {
 			break
@@ -62,7 +62,7 @@ func (c *Runner) goOn(ctx context.Context, m records.Mirror, want map[kafka.Topi
 }
 
 // open opens a copy. A new one starts at the first offset that both the source and the mirror have.
-func (c *Runner) open(ctx context.Context, m records.Mirror, one *pair) error {
+func (c *Runner) open(ctx context.Context, m stored.Mirror, one *pair) error {
 	parts := c.broker.Partitions
 	entries := c.broker.Metadata.Image().Partitions[one.copied.Topic]
 	if entries == nil {

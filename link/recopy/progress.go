@@ -4,7 +4,8 @@ import (
 	"errors"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -16,12 +17,12 @@ type pair struct {
 	damaged    bool // the mirror's log is
 	left       bool // it is not to be copied, as only damaged ones are
 	moved      bool // the mirror partition has come to this broker without its copy
-	mirror     records.MirrorPartition
-	copy       records.MirrorPartition // nil while it is not open
+	mirror     local.MirrorPartition
+	copy       local.MirrorPartition // nil while it is not open
 }
 
 // pairs lists the partitions that are copied: later ones began after the deletions that may be missing.
-func pairs(b *records.Broker, img *meta.Image, m records.Mirror) []pair {
+func pairs(b *local.Broker, img *meta.Image, m stored.Mirror) []pair {
 	states, entries := img.Partitions[m.Topic.ID], img.Partitions[m.Rec.Recopy.ID]
 	if states == nil || entries == nil {
 		return nil
@@ -55,7 +56,7 @@ type Progress struct {
 }
 
 // ProgressOf is how far the partitions of a topic are that is copied again.
-func ProgressOf(b *records.Broker, img *meta.Image, m records.Mirror) []Progress {
+func ProgressOf(b *local.Broker, img *meta.Image, m stored.Mirror) []Progress {
 	var list []Progress
 	for _, one := range pairs(b, img, m) {
 		p := Progress{Partition: one.id.Partition, Left: one.left || one.mirror == nil, Taken: one.taken, Copying: !one.taken && one.copy != nil}

@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -48,7 +49,7 @@ type Link interface {
 
 // Runner copies the mirror topics of one link again. It is used by one goroutine.
 type Runner struct {
-	broker   *records.Broker
+	broker   *local.Broker
 	link     Link
 	id       kafka.TopicID // the link's
 	name     string        // the link's
@@ -60,7 +61,7 @@ type Runner struct {
 }
 
 // NewRunner makes the runner of a link.
-func NewRunner(broker *records.Broker, link Link, id kafka.TopicID, name string) *Runner {
+func NewRunner(broker *local.Broker, link Link, id kafka.TopicID, name string) *Runner {
 	return &Runner{broker: broker, link: link, id: id, name: name, assigned: map[kafka.TopicPartition]target{},
 		compared: map[kafka.PartitionID]compared{}, resting: map[kafka.TopicID]time.Time{}}
 }
@@ -91,9 +92,9 @@ func (c *Runner) Run(ctx context.Context, wakes <-chan struct{}) {
 func (c *Runner) Look(ctx context.Context) (busy bool) {
 	allowed, fetches := c.link.Copies()
 	want := map[kafka.TopicPartition]target{}
-	var going []records.Mirror
-	for _, m := range records.Mirrors(c.broker.Metadata.Image(), c.id) {
-		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Marked: records.MayLackDeletions(m.Rec),
+	var going []stored.Mirror
+	for _, m := range stored.Mirrors(c.broker.Metadata.Image(), c.id) {
+		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Marked: stored.MayLackDeletions(m.Rec),
 			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		switch plan.Recopy(f) {
 		case plan.RecopyBegin:
@@ -125,12 +126,12 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 
 // decides reports whether this broker begins and ends the copying of a topic. In a cluster, the leader of its first partition does, and each
 // leader copies its own partitions.
-func (c *Runner) decides(m records.Mirror) bool {
+func (c *Runner) decides(m stored.Mirror) bool {
 	return c.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID}) != nil
 }
 
 // damaged reports whether a partition of the topic has a damaged log.
-func (c *Runner) damaged(m records.Mirror) bool {
+func (c *Runner) damaged(m stored.Mirror) bool {
 	for p := range m.Topic.Partitions {
 		part := c.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
 		if part != nil && errors.Is(part.Err(), partition.ErrDamaged) {
@@ -141,7 +142,7 @@ func (c *Runner) damaged(m records.Mirror) bool {
 }
 
 // begin stores that a topic is copied again, or only its damaged partitions, if the disk has room for that.
-func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
+func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	now := c.broker.Now()
 	if now.Before(c.resting[m.Topic.ID]) {
 		return
@@ -160,7 +161,7 @@ func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
 	err := c.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		old, states := img.Mirrors[m.Topic.ID], img.Partitions[m.Topic.ID]
 		if old == nil || states == nil || img.Links[c.id] == nil || old.Recopy != nil || old.State != m.Rec.State ||
-			!damaged && !records.MayLackDeletions(old) {
+			!damaged && !stored.MayLackDeletions(old) {
 			return nil, nil
 		}
 		rec := *old
@@ -186,14 +187,14 @@ func (c *Runner) begin(ctx context.Context, m records.Mirror, damaged bool) {
 	c.broker.Logger.Warn("a mirror is copied from its source again", "link", c.name, "topic", m.Topic.Name, "why", why, "copy", id.String())
 }
 
-func (c *Runner) rest(m records.Mirror, why string) {
+func (c *Runner) rest(m stored.Mirror, why string) {
 	c.resting[m.Topic.ID] = c.broker.Now().Add(copyAgain)
 	c.link.Explain(m.Topic.ID, why)
 	c.broker.Logger.Warn("a mirror that may have missed deletions is not copied again now", "link", c.name, "topic", m.Topic.Name,
 		"why", why)
 }
 
-func (c *Runner) failed(ctx context.Context, m records.Mirror, what string, err error) {
+func (c *Runner) failed(ctx context.Context, m stored.Mirror, what string, err error) {
 	if ctx.Err() == nil {
 		c.link.Explain(m.Topic.ID, what+": "+*kafka.MessageOf(err))
 		c.broker.Logger.Warn("a mirror is not copied again yet", "link", c.name, "topic", m.Topic.Name, "step", what, "error", err)

@@ -5,7 +5,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -20,7 +21,7 @@ func (a *answers) Status(kafka.TopicPartition) fetcher.Status { return a.status 
 
 // ended is a partition that ends somewhere.
 type ended struct {
-	records.MirrorPartition
+	local.MirrorPartition
 	at partition.Offsets
 }
 
@@ -38,7 +39,7 @@ func TestCopyIsCaughtUpOnceItIsComparedWithItsSource(t *testing.T) {
 		caughtUp bool
 	}{{-1, false, false}, {12, true, false}, {10, false, false}, {10, true, true}, {9, true, false}} {
 		pool.status = fetcher.Status{SourceEnd: s.end, Compared: s.compared}
-		if got := c.facts(records.Mirror{Topic: &meta.Topic{Name: "keys"}}, one).CaughtUp; got != s.caughtUp {
+		if got := c.facts(stored.Mirror{Topic: &meta.Topic{Name: "keys"}}, one).CaughtUp; got != s.caughtUp {
 			t.Errorf("a copy that ends at 10, its source at %d, compared %v: level %v", s.end, s.compared, got)
 		}
 	}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // drop ends the copying of a topic. The topic stays marked. Sweep removes the copies.
-func (c *Runner) drop(ctx context.Context, m records.Mirror, why string) {
+func (c *Runner) drop(ctx context.Context, m stored.Mirror, why string) {
 	err := c.broker.UpdateMirrors(ctx, []kafka.TopicID{m.Topic.ID}, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.Recopy == nil || rec.Recopy.ID != m.Rec.Recopy.ID {
 			return false
@@ -38,7 +39,7 @@ func (c *Runner) drop(ctx context.Context, m records.Mirror, why string) {
 
 // Sweep removes copies that are not needed any more, because the link has dropped them or their topic is not a mirror topic any more. They are
 // not fetched.
-func Sweep(ctx context.Context, b *records.Broker, link kafka.TopicID) {
+func Sweep(ctx context.Context, b *local.Broker, link kafka.TopicID) {
 	img := b.Metadata.Image()
 	if len(img.Partitions) <= len(img.Topics) {
 		return
@@ -59,7 +60,7 @@ func Sweep(ctx context.Context, b *records.Broker, link kafka.TopicID) {
 }
 
 // dropCopy removes a copy: its logs first, as its entries say what they are.
-func dropCopy(ctx context.Context, b *records.Broker, id kafka.TopicID, entries *meta.Partitions) error {
+func dropCopy(ctx context.Context, b *local.Broker, id kafka.TopicID, entries *meta.Partitions) error {
 	if err := leaders.DropCopy(ctx, b, entries); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 )
@@ -162,8 +162,8 @@ func (a *Acceptor) take(token int64) *request {
 }
 
 // Answer answers the other cluster's LinkConnect; see handler.Peers.
-func (a *Acceptor) Answer(ctx context.Context, m peer.ConnectRequest) ([]byte, func(net.Conn, error), error) {
-	if m.Phase == peer.Offer {
+func (a *Acceptor) Answer(ctx context.Context, m protocol.ConnectRequest) ([]byte, func(net.Conn, error), error) {
+	if m.Phase == protocol.Offer {
 		answer, err := a.offer(ctx, time.Duration(m.WaitMs)*time.Millisecond)
 		return answer.Encode(), nil, err
 	}
@@ -171,7 +171,7 @@ func (a *Acceptor) Answer(ctx context.Context, m peer.ConnectRequest) ([]byte, f
 	switch {
 	case q == nil:
 		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "The link does not wait for this connection any longer.")
-	case m.Phase == peer.Failed:
+	case m.Phase == protocol.Failed:
 		q.deliver(result{final: true, err: &source.Error{Class: classNamed(m.Code),
 			Err:  errors.New("the other cluster cannot connect to itself with the local.* configs of its link: " + m.Words),
 			Hint: "Correct the local. configs of the link on the other cluster."}})
@@ -192,7 +192,7 @@ func classNamed(name string) source.Class {
 }
 
 // offer waits until a connection is needed.
-func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (peer.ConnectAnswer, error) {
+func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (protocol.ConnectAnswer, error) {
 	a.mu.Lock()
 	full := a.offers >= offersMax
 	if !full {
@@ -200,7 +200,7 @@ func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (peer.ConnectA
 	}
 	a.mu.Unlock()
 	if full {
-		return peer.ConnectAnswer{}, kafka.Errorf(kafka.ThrottlingQuotaExceeded, "%d connections are offered on this link already.", offersMax)
+		return protocol.ConnectAnswer{}, kafka.Errorf(kafka.ThrottlingQuotaExceeded, "%d connections are offered on this link already.", offersMax)
 	}
 	defer func() {
 		a.mu.Lock()
@@ -215,11 +215,11 @@ func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (peer.ConnectA
 	case <-t.C:
 	case <-ctx.Done():
 	}
-	return peer.ConnectAnswer{}, nil
+	return protocol.ConnectAnswer{}, nil
 }
 
 // accept gives an offered connection to a request. If the other cluster says nothing more, the request waits for another offer.
-func (a *Acceptor) accept(q *request) peer.ConnectAnswer {
+func (a *Acceptor) accept(q *request) protocol.ConnectAnswer {
 	token := rand.Int64()
 	a.mu.Lock()
 	a.accepted[token] = q
@@ -229,7 +229,7 @@ func (a *Acceptor) accept(q *request) peer.ConnectAnswer {
 			late.deliver(result{err: context.DeadlineExceeded})
 		}
 	})
-	return peer.ConnectAnswer{Wanted: true, Address: q.address, Token: token}
+	return protocol.ConnectAnswer{Wanted: true, Address: q.address, Token: token}
 }
 
 // countedConn counts as in use until it is closed.

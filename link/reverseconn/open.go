@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 )
@@ -169,18 +169,18 @@ func (o *Opener) Problem() plan.Problem {
 		if fault == nil {
 			return plan.Problem{}
 		}
-		problem = plan.Problem{Code: records.CodeOf(fault), Text: fault.Error()}
+		problem = plan.Problem{Code: errcode.Of(fault), Text: fault.Error()}
 	}
 	return problem
 }
 
-func (o *Opener) call(ctx context.Context, remote *source.Held, m peer.ConnectRequest) (peer.ConnectAnswer, error) {
-	rq := &peer.Request{Ask: peer.Ask{Key: peer.Connect, Body: m.Encode()}, Link: o.spec.LinkID, Caller: o.spec.Own, Callee: o.spec.RemoteID}
+func (o *Opener) call(ctx context.Context, remote *source.Held, m protocol.ConnectRequest) (protocol.ConnectAnswer, error) {
+	rq := &protocol.Request{Ask: protocol.Ask{Key: protocol.Connect, Body: m.Encode()}, Link: o.spec.LinkID, Caller: o.spec.Own, Callee: o.spec.RemoteID}
 	body, err := remote.Call(ctx, rq)
-	if err != nil || m.Phase != peer.Offer {
-		return peer.ConnectAnswer{}, err
+	if err != nil || m.Phase != protocol.Offer {
+		return protocol.ConnectAnswer{}, err
 	}
-	return peer.DecodeConnectAnswer(body)
+	return protocol.DecodeConnectAnswer(body)
 }
 
 // offer opens a connection, waits until it is needed, and connects it to a broker of this cluster.
@@ -200,10 +200,10 @@ func (o *Opener) offer(ctx context.Context, address string) error {
 	local, err := o.connectLocal(ctx, answer.Address)
 	if err != nil {
 		release()
-		_, told := o.call(ctx, remote, peer.ConnectRequest{Phase: peer.Failed, Token: answer.Token, Code: records.CodeOf(err), Words: err.Error()})
+		_, told := o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Failed, Token: answer.Token, Code: errcode.Of(err), Words: err.Error()})
 		return errors.Join(&LocalError{err}, told)
 	}
-	_, err = o.call(ctx, remote, peer.ConnectRequest{Phase: peer.Ready, Token: answer.Token})
+	_, err = o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Ready, Token: answer.Token})
 	var taken net.Conn
 	if err == nil {
 		taken, err = remote.Take()
@@ -221,16 +221,16 @@ func (o *Opener) offer(ctx context.Context, address string) error {
 }
 
 // awaitRequest opens a connection and offers it until the other cluster needs one.
-func (o *Opener) awaitRequest(ctx context.Context, address string) (*source.Held, peer.ConnectAnswer, error) {
+func (o *Opener) awaitRequest(ctx context.Context, address string) (*source.Held, protocol.ConnectAnswer, error) {
 	remote, err := o.spec.Remote.Hold(ctx, address)
 	if err != nil {
-		return nil, peer.ConnectAnswer{}, fmt.Errorf("connect to the other cluster: %w", err)
+		return nil, protocol.ConnectAnswer{}, fmt.Errorf("connect to the other cluster: %w", err)
 	}
 	o.waiting.Add(1)
 	defer o.waiting.Add(-1)
 	wait := min(o.spec.Settings.Source.RequestTimeout/2, offerWaitMax)
 	for {
-		answer, err := o.call(ctx, remote, peer.ConnectRequest{Phase: peer.Offer, WaitMs: int32(wait.Milliseconds())})
+		answer, err := o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds())})
 		switch {
 		case err != nil:
 			remote.Close()
@@ -278,9 +278,9 @@ func (e *LocalError) Error() string {
 
 func (e *LocalError) Unwrap() error { return e.Err }
 
-// ReasonCode implements records.Reasoned.
+// ReasonCode implements errcode.Reasoned.
 func (e *LocalError) ReasonCode() string {
-	switch code := records.CodeOf(e.Err); mirror.Reason(code) {
+	switch code := errcode.Of(e.Err); mirror.Reason(code) {
 	case mirror.Authentication, mirror.TLSError:
 		return string(mirror.BrokerAuthentication)
 	case mirror.Authorization:

@@ -10,21 +10,21 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 )
 
 // offered offers a connection in the background and returns the answer.
-func offered(t *testing.T, a *Acceptor, wait time.Duration) <-chan peer.ConnectAnswer {
+func offered(t *testing.T, a *Acceptor, wait time.Duration) <-chan protocol.ConnectAnswer {
 	t.Helper()
-	got := make(chan peer.ConnectAnswer, 1)
+	got := make(chan protocol.ConnectAnswer, 1)
 	go func() {
-		body, take, err := a.Answer(t.Context(), peer.ConnectRequest{Phase: peer.Offer, WaitMs: int32(wait.Milliseconds())})
+		body, take, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds())})
 		if err != nil || take != nil {
 			t.Errorf("offer: %v", err)
 		}
-		answer, err := peer.DecodeConnectAnswer(body)
+		answer, err := protocol.DecodeConnectAnswer(body)
 		if err != nil {
 			t.Errorf("offer: %v", err)
 		}
@@ -53,7 +53,7 @@ func dial(t *testing.T, a *Acceptor, address string, within time.Duration) <-cha
 // ready says that the broker for an offer was reached, and hands the connection over.
 func ready(t *testing.T, a *Acceptor, token int64) (near net.Conn) {
 	t.Helper()
-	_, take, err := a.Answer(t.Context(), peer.ConnectRequest{Phase: peer.Ready, Token: token})
+	_, take, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Ready, Token: token})
 	if err != nil || take == nil {
 		t.Fatalf("ready: %v", err)
 	}
@@ -97,7 +97,7 @@ func TestAcceptorProvidesConnections(t *testing.T) {
 		}
 		ready(t, a, answer.Token)
 		(<-conn).conn.Close()
-		if _, _, err := a.Answer(t.Context(), peer.ConnectRequest{Phase: peer.Ready, Token: answer.Token}); kafka.CodeOf(err) != kafka.InvalidRequest {
+		if _, _, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Ready, Token: answer.Token}); kafka.CodeOf(err) != kafka.InvalidRequest {
 			t.Errorf("ready twice: %v", err)
 		}
 	})
@@ -121,7 +121,7 @@ func TestAcceptorSaysWhyThereIsNoConnection(t *testing.T) {
 		// The other side says that it cannot: another offer would come to the same.
 		offer, conn := offered(t, a, time.Minute), dial(t, a, settings.AnyBroker, time.Minute)
 		answer := <-offer
-		if _, _, err := a.Answer(t.Context(), peer.ConnectRequest{Phase: peer.Failed, Token: answer.Token, Code: "AUTHENTICATION_ERROR", Words: "no such user"}); err != nil {
+		if _, _, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Failed, Token: answer.Token, Code: "AUTHENTICATION_ERROR", Words: "no such user"}); err != nil {
 			t.Fatal(err)
 		}
 		class((<-conn).err, source.Auth, "no such user")
@@ -156,10 +156,10 @@ func TestConnectionsAreBounded(t *testing.T) {
 		a := NewAcceptor()
 		ctx, cancel := context.WithCancel(t.Context())
 		for range offersMax {
-			go func() { _, _, _ = a.Answer(ctx, peer.ConnectRequest{WaitMs: 60_000}) }()
+			go func() { _, _, _ = a.Answer(ctx, protocol.ConnectRequest{WaitMs: 60_000}) }()
 		}
 		synctest.Wait()
-		if _, _, err := a.Answer(ctx, peer.ConnectRequest{WaitMs: 60_000}); kafka.CodeOf(err) != kafka.ThrottlingQuotaExceeded {
+		if _, _, err := a.Answer(ctx, protocol.ConnectRequest{WaitMs: 60_000}); kafka.CodeOf(err) != kafka.ThrottlingQuotaExceeded {
 			t.Errorf("one offer more than %d: %v", offersMax, err)
 		}
 		cancel()

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // Both clusters refuse writes from the freeze of the source topic to the end of a reversal, and each question takes a round trip. So a reversal
@@ -34,7 +34,7 @@ type ahead struct {
 }
 
 // aheadOf is what was found for the role change that m is in; nil for nothing.
-func (r *Runner) aheadOf(m records.Mirror) *ahead {
+func (r *Runner) aheadOf(m stored.Mirror) *ahead {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if a := r.ahead[m.Topic.ID]; a != nil && a.roleChange == m.Rec.RoleChange.ID {
@@ -45,7 +45,7 @@ func (r *Runner) aheadOf(m records.Mirror) *ahead {
 
 // prepare syncs configs and group offsets before the source is frozen, and returns the problems. It also opens the connections for the
 // requests after the freeze.
-func (r *Runner) prepare(ctx context.Context, m records.Mirror) []plan.Problem {
+func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []plan.Problem {
 	if !r.broker.Ahead || r.aheadOf(m) != nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (r *Runner) forgetAhead(id kafka.TopicID) {
 }
 
 // searchGroups finds out which groups have offsets for the topic, while the source is being frozen. Only these are read again at the end.
-func (r *Runner) searchGroups(ctx context.Context, m records.Mirror) {
+func (r *Runner) searchGroups(ctx context.Context, m stored.Mirror) {
 	a := r.aheadOf(m)
 	if a == nil {
 		return
@@ -120,7 +120,7 @@ func closed(c <-chan struct{}) bool {
 }
 
 // finalOffsets copies what the groups have committed until the hand-over.
-func (r *Runner) finalOffsets(ctx context.Context, m records.Mirror) []plan.Problem {
+func (r *Runner) finalOffsets(ctx context.Context, m stored.Mirror) []plan.Problem {
 	a := r.aheadOf(m)
 	if a == nil {
 		return r.link.SyncOffsets(ctx, m)
@@ -138,7 +138,7 @@ func (r *Runner) finalOffsets(ctx context.Context, m records.Mirror) []plan.Prob
 }
 
 // Groups are the source's groups that have committed offsets for a topic that is being reversed, if that is known.
-func (r *Runner) Groups(m records.Mirror) (groups []string, known bool) {
+func (r *Runner) Groups(m stored.Mirror) (groups []string, known bool) {
 	a := r.aheadOf(m)
 	if a == nil {
 		return nil, false
@@ -149,7 +149,7 @@ func (r *Runner) Groups(m records.Mirror) (groups []string, known bool) {
 }
 
 // lastMetadata syncs configs and group offsets once more, and returns the problems.
-func (r *Runner) lastMetadata(ctx context.Context, m records.Mirror) []plan.Problem {
+func (r *Runner) lastMetadata(ctx context.Context, m stored.Mirror) []plan.Problem {
 	if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
 		return problems
 	}
@@ -157,7 +157,7 @@ func (r *Runner) lastMetadata(ctx context.Context, m records.Mirror) []plan.Prob
 }
 
 // calledBack is called when the source has asked whether the reversal is active. It freezes the topic next.
-func (r *Runner) calledBack(m records.Mirror) {
+func (r *Runner) calledBack(m stored.Mirror) {
 	if m.State != mirror.PendingSynchronize || m.Rec.RoleChange == nil || m.Rec.RoleChange.Ends != nil {
 		return
 	}
@@ -167,7 +167,7 @@ func (r *Runner) calledBack(m records.Mirror) {
 }
 
 // peek asks for the source's logs at several moments, and waits for the answers.
-func (r *Runner) peek(ctx context.Context, m records.Mirror, a *ahead, at []time.Duration) {
+func (r *Runner) peek(ctx context.Context, m stored.Mirror, a *ahead, at []time.Duration) {
 	below := slices.Repeat([]kafka.Offset{math.MaxInt64}, int(m.Topic.Partitions))
 	r.mu.Lock()
 	a.peeks += len(at)
@@ -204,7 +204,7 @@ func ended(logs []plan.LogFacts) (sum kafka.Offset) {
 
 // frozenLogs describes the source's logs up to the frozen ends. An earlier response with these ends is still valid, because a writable
 // log is never truncated.
-func (r *Runner) frozenLogs(ctx context.Context, m records.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
+func (r *Runner) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
 	for a := r.aheadOf(m); a != nil; {
 		r.mu.Lock()
 		logs, peeks := a.logs, a.peeks

@@ -5,20 +5,21 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/errcode"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // AnswerAncestors lists the topics that a topic of this cluster was copied from.
-func AnswerAncestors(img *meta.Image, rq *peer.Request) ([]byte, error) {
+func AnswerAncestors(img *meta.Image, rq *protocol.Request) ([]byte, error) {
 	topic, err := NamedTopic(img, rq)
 	if err != nil {
 		return nil, err
 	}
-	answer := peer.AncestorsAnswer{Topic: topic.ID}
-	for _, one := range records.Ancestors(img, topic) {
-		answer.Ancestors = append(answer.Ancestors, peer.Ancestor(one))
+	answer := protocol.AncestorsAnswer{Topic: topic.ID}
+	for _, one := range stored.Ancestors(img, topic) {
+		answer.Ancestors = append(answer.Ancestors, protocol.Ancestor(one))
 	}
 	return answer.Encode(), nil
 }
@@ -30,13 +31,13 @@ func (r *Runner) FetchAncestors(ctx context.Context, topic string, id kafka.Topi
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
-	body, err := r.link.Call(ctx, peer.Ask{Key: peer.DescribeAncestors, Topics: []string{topic}})
-	var answer peer.AncestorsAnswer
+	body, err := r.link.Call(ctx, protocol.Ask{Key: protocol.DescribeAncestors, Topics: []string{topic}})
+	var answer protocol.AncestorsAnswer
 	if err == nil {
-		answer, err = peer.DecodeAncestorsAnswer(body)
+		answer, err = protocol.DecodeAncestorsAnswer(body)
 	}
 	if err != nil {
-		if records.AnswerOf(err) != records.NotHawser {
+		if errcode.AnswerOf(err) != errcode.NotHawser {
 			r.broker.Logger.Info("cannot read which topics a source topic was copied from", "link", r.name, "topic", topic, "error", err)
 		}
 		return nil
@@ -46,7 +47,7 @@ func (r *Runner) FetchAncestors(ctx context.Context, topic string, id kafka.Topi
 	}
 	var list []meta.Ancestor
 	for _, one := range answer.Ancestors {
-		list = records.WithAncestors(list, meta.Ancestor(one))
+		list = stored.WithAncestors(list, meta.Ancestor(one))
 	}
 	return list
 }
@@ -55,7 +56,7 @@ func (r *Runner) FetchAncestors(ctx context.Context, topic string, id kafka.Topi
 // source knew, or by an older version.
 func (b *Broker) learnAncestors(ctx context.Context, img *meta.Image, topic *meta.Topic, wanted meta.Ancestor) []meta.Ancestor {
 	rec := img.Mirrors[topic.ID]
-	if rec == nil || slices.Contains(records.Ancestors(img, topic), wanted) {
+	if rec == nil || slices.Contains(stored.Ancestors(img, topic), wanted) {
 		return nil
 	}
 	r := b.Runner(rec.Link)

@@ -6,15 +6,15 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Question is what the other cluster of a link asks. Its permissions were checked on this cluster, and on every topic that it names. An
 // answer concerns no other topics.
 type Question struct {
-	*peer.Request
+	*protocol.Request
 	Image    *meta.Image
 	LinkName string
 	// TwoWay is set for a link that can copy in both directions. Only over such a link topics change their roles.
@@ -25,18 +25,18 @@ type Question struct {
 func (q Question) names(topic string) bool { return slices.Contains(q.Topics, topic) }
 
 // answers is who answers which key.
-var answers = map[peer.Key]func(*Runner, context.Context, Question) ([]byte, error){
-	peer.Freeze:          (*Runner).answerFreeze,
-	peer.DescribeFreeze:  (*Runner).answerDescribeFreeze,
-	peer.HandOver:        (*Runner).answerHandOver,
-	peer.DescribeReverse: (*Runner).answerReversal,
-	peer.Hold:            (*Runner).answerHold,
-	peer.Release:         (*Runner).answerRelease,
-	peer.Lineage:         (*Runner).answerLineage,
+var answers = map[protocol.Key]func(*Runner, context.Context, Question) ([]byte, error){
+	protocol.Freeze:          (*Runner).answerFreeze,
+	protocol.DescribeFreeze:  (*Runner).answerDescribeFreeze,
+	protocol.HandOver:        (*Runner).answerHandOver,
+	protocol.DescribeReverse: (*Runner).answerReversal,
+	protocol.Hold:            (*Runner).answerHold,
+	protocol.Release:         (*Runner).answerRelease,
+	protocol.Lineage:         (*Runner).answerLineage,
 }
 
 // Answers reports whether a key is one of role changes.
-func Answers(key peer.Key) bool { return answers[key] != nil }
+func Answers(key protocol.Key) bool { return answers[key] != nil }
 
 // Answer answers a question with one of those keys.
 func (r *Runner) Answer(ctx context.Context, q Question) ([]byte, error) {
@@ -44,24 +44,24 @@ func (r *Runner) Answer(ctx context.Context, q Question) ([]byte, error) {
 }
 
 // asked finds the topic of an id that a question is about. Its record is nil if it was never in the hands of a link.
-func (r *Runner) asked(q Question, id kafka.TopicID) (records.Mirror, error) {
+func (r *Runner) asked(q Question, id kafka.TopicID) (stored.Mirror, error) {
 	topic := q.Image.Topics[id]
 	if topic == nil || !q.names(topic.Name) {
-		return records.Mirror{}, kafka.Errorf(kafka.UnknownTopicOrPartition,
+		return stored.Mirror{}, kafka.Errorf(kafka.UnknownTopicOrPartition,
 			"Cluster %s no longer has a topic with the id %s. The topic was deleted, or deleted and created again.", q.Image.Cluster.ID, id)
 	}
 	if !q.TwoWay {
-		return records.Mirror{}, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' of cluster %s is not BIDIRECTIONAL.", q.LinkName,
+		return stored.Mirror{}, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' of cluster %s is not BIDIRECTIONAL.", q.LinkName,
 			q.Image.Cluster.ID)
 	}
 	if rec := q.Image.Mirrors[id]; rec != nil {
-		return records.NewMirror(rec, topic), nil
+		return stored.NewMirror(rec, topic), nil
 	}
-	return records.Mirror{Topic: topic, State: mirror.Stopped}, nil
+	return stored.Mirror{Topic: topic, State: mirror.Stopped}, nil
 }
 
 // NamedTopic finds the one topic that a question names.
-func NamedTopic(img *meta.Image, rq *peer.Request) (*meta.Topic, error) {
+func NamedTopic(img *meta.Image, rq *protocol.Request) (*meta.Topic, error) {
 	if len(rq.Topics) != 1 {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "%s names %d topics, want one.", rq.Ask.Key.Name(), len(rq.Topics))
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -24,7 +24,7 @@ func (r *Runner) AwaitRoleChanges(ctx context.Context, names []string, e mirror.
 			if rec == nil || rec.Link != r.id || rec.RoleChange == nil || rec.State != mirror.Active.String() && rec.State != mirror.Stopped.String() {
 				continue
 			}
-			if plan.CheckRoleChange(name, e, records.Frozen(img, rec), rec.RoleChange.Release) != nil {
+			if plan.CheckRoleChange(name, e, stored.Frozen(img, rec), rec.RoleChange.Release) != nil {
 				return true
 			}
 		}

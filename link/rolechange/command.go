@@ -8,24 +8,25 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // What commands ask the other cluster before they change anything. The error texts are for users.
 
 // CheckReversal asks the source what it would say to a reversal. It returns the transactions that the source would wait for, and then abort.
-func (r *Runner) CheckReversal(ctx context.Context, m records.Mirror) ([]peer.OpenTransaction, error) {
+func (r *Runner) CheckReversal(ctx context.Context, m stored.Mirror) ([]protocol.OpenTransaction, error) {
 	if err := r.broker.checkOnline(ctx, m.Topic); err != nil {
 		return nil, err
 	}
-	rq := peer.FreezeRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
+	rq := protocol.FreezeRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
 		MirrorName: m.Topic.Name, Validate: true}
-	answer, err := ask(ctx, r, peer.Freeze, m.Rec.SourceTopic, rq.Encode(), peer.DecodeFreezeAnswer)
+	answer, err := ask(ctx, r, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
 	if err != nil {
-		return nil, fmt.Errorf("Topic '%s' cannot be reversed now: %s", m.Topic.Name, records.PeerSays(err))
+		return nil, fmt.Errorf("Topic '%s' cannot be reversed now: %s", m.Topic.Name, errcode.PeerSays(err))
 	}
 	if answer.Partitions != m.Topic.Partitions {
 		return nil, fmt.Errorf("Topic '%s' cannot be reversed now: the source topic has %d partitions, the mirror %d.", m.Topic.Name,
@@ -36,7 +37,7 @@ func (r *Runner) CheckReversal(ctx context.Context, m records.Mirror) ([]peer.Op
 
 // EndReversal asks the mirror's cluster to end the reversal of a topic that was handed over, so that the topic can be failed over (rule R2).
 // An error says why the topic needs a forced failover.
-func (r *Runner) EndReversal(ctx context.Context, m records.Mirror) error {
+func (r *Runner) EndReversal(ctx context.Context, m stored.Mirror) error {
 	_, remote := r.clusters()
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
@@ -59,7 +60,7 @@ type PlannedRestore struct {
 	Cuts     []plan.Cut
 	Ends     []kafka.Offset // of this cluster's partitions
 	Groups   []GroupOffset  // that are lowered
-	Open     []peer.OpenTransaction
+	Open     []protocol.OpenTransaction
 }
 
 // GroupOffset is a committed offset that a restore lowers from From to To. The group reads from To again.
@@ -70,7 +71,7 @@ type GroupOffset struct {
 }
 
 // PlanRestore finds the other cluster's topic, and what a restore would remove here.
-func (r *Runner) PlanRestore(ctx context.Context, m records.Mirror) (*PlannedRestore, error) {
+func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRestore, error) {
 	held, source, err := r.findMirror(ctx, m)
 	if err != nil {
 		return nil, err
@@ -109,20 +110,20 @@ func (r *Runner) PlanRestore(ctx context.Context, m records.Mirror) (*PlannedRes
 }
 
 // findMirror finds the topic that mirrored this one: by the name in the record, else by this topic's name with the other link's prefix.
-func (r *Runner) findMirror(ctx context.Context, m records.Mirror) (peer.HoldAnswer, string, error) {
-	rq := peer.HoldRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Topic.ID, Name: m.Topic.Name, Validate: true}
+func (r *Runner) findMirror(ctx context.Context, m stored.Mirror) (protocol.HoldAnswer, string, error) {
+	rq := protocol.HoldRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Topic.ID, Name: m.Topic.Name, Validate: true}
 	var names []string
 	if m.Rec.SourceTopic != "" && m.Rec.Link == r.id {
 		names = append(names, m.Rec.SourceTopic)
 	}
 	prefix, err := r.link.RemotePrefix(ctx)
 	if err != nil {
-		return peer.HoldAnswer{}, "", err
+		return protocol.HoldAnswer{}, "", err
 	}
 	names = append(names, prefix+m.Topic.Name)
-	var answer peer.HoldAnswer
+	var answer protocol.HoldAnswer
 	for _, name := range slices.Compact(names) {
-		if answer, err = ask(ctx, r, peer.Hold, name, rq.Encode(), peer.DecodeHoldAnswer); err == nil {
+		if answer, err = ask(ctx, r, protocol.Hold, name, rq.Encode(), protocol.DecodeHoldAnswer); err == nil {
 			return answer, name, nil
 		}
 	}

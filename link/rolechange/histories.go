@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -16,15 +17,15 @@ import (
 
 // remoteLogs asks for the histories of the other topic's first n partitions, in as many questions as it takes. below limits the batches
 // that are described.
-func (r *Runner) remoteLogs(ctx context.Context, m records.Mirror, n int, below []kafka.Offset) ([]plan.LogFacts, error) {
+func (r *Runner) remoteLogs(ctx context.Context, m stored.Mirror, n int, below []kafka.Offset) ([]plan.LogFacts, error) {
 	own, remote := r.clusters()
 	var list []plan.LogFacts
 	for len(list) < n {
-		rq := peer.LineageRequest{First: int32(len(list))}
+		rq := protocol.LineageRequest{First: int32(len(list))}
 		if below != nil {
 			rq.Below = below[len(list):]
 		}
-		answer, err := ask(ctx, r, peer.Lineage, m.Rec.SourceTopic, rq.Encode(), peer.DecodeLineageAnswer)
+		answer, err := ask(ctx, r, protocol.Lineage, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeLineageAnswer)
 		if err != nil {
 			return nil, err
 		}
@@ -48,7 +49,7 @@ func (r *Runner) clusters() (own, remote string) {
 }
 
 // localLogs returns the histories of this cluster's topic in the same form, one for each offset in below.
-func (r *Runner) localLogs(ctx context.Context, m records.Mirror, below []kafka.Offset) ([]plan.LogFacts, error) {
+func (r *Runner) localLogs(ctx context.Context, m stored.Mirror, below []kafka.Offset) ([]plan.LogFacts, error) {
 	histories, err := leaders.Histories(ctx, r.broker.Broker, leaders.Range{Topic: m.Topic.ID, End: int32(len(below))}, below)
 	own, remote := r.clusters()
 	list := make([]plan.LogFacts, len(histories))
@@ -59,7 +60,7 @@ func (r *Runner) localLogs(ctx context.Context, m records.Mirror, below []kafka.
 }
 
 // facts is a history that one cluster tells another, in the words of link/plan.
-func facts(l peer.Log, teller, asker string) plan.LogFacts {
+func facts(l protocol.Log, teller, asker string) plan.LogFacts {
 	f := plan.LogFacts{Start: l.Start, End: l.End, CleanedTo: l.CleanedTo, Stop: l.Stop}
 	entries := make([]plan.Minted, len(l.Entries))
 	for i, e := range l.Entries {
@@ -81,15 +82,15 @@ const historyBytes = 2 << 20
 
 // answerLineage describes the logs of a topic's partitions, as many as fit.
 func (r *Runner) answerLineage(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeLineageRequest(q.Body)
+	rq, err := protocol.DecodeLineageRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	topic, err := NamedTopic(q.Image, q.Request)
 	if err != nil {
 		return nil, err
 	}
-	answer := peer.LineageAnswer{Partitions: topic.Partitions}
+	answer := protocol.LineageAnswer{Partitions: topic.Partitions}
 	size := 0
 	for first := rq.First; first < topic.Partitions && size < historyBytes; first += leaders.HistoriesAtOnce {
 		some := leaders.Range{Topic: topic.ID, First: first, End: min(first+leaders.HistoriesAtOnce, topic.Partitions)}
@@ -107,8 +108,8 @@ func (r *Runner) answerLineage(ctx context.Context, q Question) ([]byte, error) 
 }
 
 // describeLog is the history of a partition of this cluster, as it is told.
-func describeLog(h partition.History) peer.Log {
-	log := peer.Log{
+func describeLog(h partition.History) protocol.Log {
+	log := protocol.Log{
 		Start: h.Start, End: h.End, CleanedTo: h.CleanedTo, Stop: kafka.NoOffset, Epochs: h.Epochs,
 		Born: len(h.Entry.Lineage) > 0 || h.Entry.Stop != nil || h.Entry.Role == meta.RoleMirror,
 	}
@@ -116,10 +117,10 @@ func describeLog(h partition.History) peer.Log {
 		log.Stop = h.Entry.Stop.Offset
 	}
 	for _, e := range h.Entry.Lineage {
-		log.Entries = append(log.Entries, peer.Minted{Start: e.Start, Epoch: e.Epoch, Cluster: e.Cluster})
+		log.Entries = append(log.Entries, protocol.Minted{Start: e.Start, Epoch: e.Epoch, Cluster: e.Cluster})
 	}
 	for _, m := range h.Marks {
-		log.Marks = append(log.Marks, peer.Mark{Base: m.Base, Next: m.Next, Epoch: m.Epoch, CRC: m.CRC})
+		log.Marks = append(log.Marks, protocol.Mark{Base: m.Base, Next: m.Next, Epoch: m.Epoch, CRC: m.CRC})
 	}
 	return log
 }

@@ -8,10 +8,11 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -20,9 +21,9 @@ import (
 
 // answerHold holds a topic for a restore, by compare and set on its record (rule T1).
 func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeHoldRequest(q.Body)
+	rq, err := protocol.DecodeHoldRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	topic, err := NamedTopic(q.Image, q.Request)
 	if err != nil {
@@ -37,7 +38,7 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 		if kept == nil {
 			return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "Topic '%s' was deleted.", topic.Name)
 		}
-		facts := records.HoldFacts(img, kept, q.Link, found)
+		facts := stored.HoldFacts(img, kept, q.Link, found)
 		if err := plan.CheckHold(facts, rq.RoleChange, rq.Topic, q.Caller); err != nil {
 			return nil, err
 		}
@@ -66,8 +67,8 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 }
 
 // holdAnswer says what a restore must know of the topic that it restores from.
-func holdAnswer(img *meta.Image, topic *meta.Topic) peer.HoldAnswer {
-	answer := peer.HoldAnswer{Topic: topic.ID, Partitions: topic.Partitions}
+func holdAnswer(img *meta.Image, topic *meta.Topic) protocol.HoldAnswer {
+	answer := protocol.HoldAnswer{Topic: topic.ID, Partitions: topic.Partitions}
 	switch rec := img.Mirrors[topic.ID]; {
 	case rec != nil:
 		answer.StoppedMs = rec.StateMs
@@ -95,23 +96,23 @@ func recordOf(topic *meta.Topic, link kafka.TopicID, nowMs int64) *meta.Mirror {
 // restored from it. What the topic mirrored before stays among its ancestors.
 func movedTo(img *meta.Image, topic *meta.Topic, rec *meta.Mirror, source meta.Ancestor, name string, link kafka.TopicID,
 	found []meta.Ancestor) (*meta.Mirror, error) {
-	if rec.RoleChange != nil && (rec.RoleChange.Release || records.Frozen(img, rec)) {
+	if rec.RoleChange != nil && (rec.RoleChange.Release || stored.Frozen(img, rec)) {
 		return nil, kafka.Errorf(kafka.ReassignmentInProgress,
 			"Topic '%s' has an unfinished reversal or restore with another cluster. Try again in a moment, or when that cluster can "+
 				"be reached.", topic.Name)
 	}
 	next := *rec
-	records.RememberCompleted(&next, rec)
+	stored.RememberCompleted(&next, rec)
 	next.Link, next.SourceTopic, next.SourceTopicID, next.RoleChange = link, name, source.Topic, nil
-	next.Ancestors = records.WithoutAncestor(records.WithAncestors(records.Ancestors(img, topic), found...), source.Cluster, source.Topic)
+	next.Ancestors = stored.WithoutAncestor(stored.WithAncestors(stored.Ancestors(img, topic), found...), source.Cluster, source.Topic)
 	return &next, nil
 }
 
 // answerRelease releases a topic. One that is not in use is released already.
 func (r *Runner) answerRelease(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeHoldRequest(q.Body)
+	rq, err := protocol.DecodeHoldRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	topic, err := NamedTopic(q.Image, q.Request)
 	if err != nil {
@@ -173,8 +174,8 @@ func (r *Runner) checkHold(ctx context.Context, name string, rec *meta.Mirror) {
 
 // AskRestore requests the state of the restore that uses a topic.
 func (r *Runner) AskRestore(ctx context.Context, hold *meta.Hold) (plan.Word, error) {
-	rq := peer.ReverseRequest{RoleChange: hold.ID, Topic: hold.Topic}
-	answer, err := ask(ctx, r, peer.DescribeReverse, hold.Name, rq.Encode(), peer.DecodeReverseAnswer)
+	rq := protocol.ReverseRequest{RoleChange: hold.ID, Topic: hold.Topic}
+	answer, err := ask(ctx, r, protocol.DescribeReverse, hold.Name, rq.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
 		return plan.Silent, err
 	}

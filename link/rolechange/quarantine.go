@@ -9,13 +9,13 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // quarantine copies the records that a restore will remove into a topic of their own, which stays until an operator deletes it. What is
 // copied is stored, so that nothing is copied twice, nor anything that came later (rule T7).
-func (r *Runner) quarantine(ctx context.Context, img *meta.Image, m records.Mirror) error {
+func (r *Runner) quarantine(ctx context.Context, img *meta.Image, m stored.Mirror) error {
 	id, err := r.quarantineTopic(ctx, img, m)
 	if err != nil {
 		return err
@@ -38,7 +38,7 @@ func (r *Runner) quarantine(ctx context.Context, img *meta.Image, m records.Mirr
 
 // quarantineTopic creates the topic, or finds it after a crash. Only super users may read it, because it has no ACLs. It is read-only,
 // because its partitions are mirrors without a source.
-func (r *Runner) quarantineTopic(ctx context.Context, img *meta.Image, m records.Mirror) (kafka.TopicID, error) {
+func (r *Runner) quarantineTopic(ctx context.Context, img *meta.Image, m stored.Mirror) (kafka.TopicID, error) {
 	name := m.Rec.RoleChange.Quarantine
 	id, is := img.TopicIDs[name]
 	if !is {
@@ -53,7 +53,7 @@ func (r *Runner) quarantineTopic(ctx context.Context, img *meta.Image, m records
 			states.List[p] = meta.Partition{Role: meta.RoleFrozen}
 		}
 		err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-			if other := records.Taken(img, name); other != "" {
+			if other := stored.Taken(img, name); other != "" {
 				return nil, kafka.Errorf(kafka.TopicAlreadyExists, "Topic '%s' already exists.", other)
 			}
 			return []meta.Change{meta.PutTopic(topic), meta.PutPartitions(states), meta.KeepMirror(m.Topic.ID)}, nil
@@ -87,7 +87,7 @@ func quarantineName(img *meta.Image, topic *meta.Topic, atMs int64) string {
 		if kafka.CheckTopicName(name) != nil {
 			name = quarantinePrefix + topic.ID.String() + at
 		}
-		if records.Taken(img, name) == "" {
+		if stored.Taken(img, name) == "" {
 			return name
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -21,8 +22,8 @@ import (
 
 // prepareRestore freezes the topic, has the other cluster hold its topic for this restore, and stores where the two logs part. Nothing is
 // removed yet, so the topic can still become what it was (rule T1).
-func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Duration, error) {
-	ends := records.FrozenEnds(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.ID)
+func (r *Runner) prepareRestore(ctx context.Context, m stored.Mirror) (time.Duration, error) {
+	ends := stored.FrozenEnds(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.ID)
 	if ends == nil {
 		if err := r.freezeForRestore(ctx, m); err != nil {
 			return restLong, err
@@ -32,16 +33,16 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 	held, err := r.askHold(ctx, m)
 	switch {
 	case err != nil && isFinal(err):
-		return r.cancelRestore(ctx, m, &failure{records.PeerCodeOf(err), "the other cluster does not allow the restore", err})
+		return r.cancelRestore(ctx, m, &failure{errcode.OfPeer(err), "the other cluster does not allow the restore", err})
 	case err != nil:
-		return restLong, &failure{records.PeerCodeOf(err), "request the restore from the other cluster", err}
+		return restLong, &failure{errcode.OfPeer(err), "request the restore from the other cluster", err}
 	}
 	cuts, caughtUp, err := r.findTruncations(ctx, m, held, ends)
 	switch {
 	case err != nil && isFinal(err):
-		return r.cancelRestore(ctx, m, &failure{records.PeerCodeOf(err), "the histories cannot be compared", err})
+		return r.cancelRestore(ctx, m, &failure{errcode.OfPeer(err), "the histories cannot be compared", err})
 	case err != nil:
-		return restLong, &failure{records.PeerCodeOf(err), "compare the histories", err}
+		return restLong, &failure{errcode.OfPeer(err), "compare the histories", err}
 	}
 	stored := make([]meta.RestoreCut, len(cuts))
 	for p, c := range cuts {
@@ -65,7 +66,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m records.Mirror) (time.Dur
 }
 
 // freezeForRestore ends this cluster's own transactions on the topic (rule P6) and has the partitions store their ends.
-func (r *Runner) freezeForRestore(ctx context.Context, m records.Mirror) error {
+func (r *Runner) freezeForRestore(ctx context.Context, m stored.Mirror) error {
 	open, err := r.broker.open(ctx, m.Topic.Name)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func (r *Runner) freezeForRestore(ctx context.Context, m records.Mirror) error {
 }
 
 // takeOverFreeze freezes for a restore what is still frozen for the reversal that the restore ended.
-func (r *Runner) takeOverFreeze(ctx context.Context, m records.Mirror) error {
+func (r *Runner) takeOverFreeze(ctx context.Context, m stored.Mirror) error {
 	if m.Rec.RoleChange.From == "" {
 		return nil
 	}
@@ -97,7 +98,7 @@ func (r *Runner) takeOverFreeze(ctx context.Context, m records.Mirror) error {
 
 // cancelRestore makes the topic what it was before, because the other cluster refuses. A topic that was frozen before the restore stays
 // frozen: only an operator can decide that it accepts writes beside the mirror topic that was failed over (rule R1).
-func (r *Runner) cancelRestore(ctx context.Context, m records.Mirror, why *failure) (time.Duration, error) {
+func (r *Runner) cancelRestore(ctx context.Context, m stored.Mirror, why *failure) (time.Duration, error) {
 	if m.Rec.RoleChange.From != "" {
 		return restLong, why
 	}
@@ -107,7 +108,7 @@ func (r *Runner) cancelRestore(ctx context.Context, m records.Mirror, why *failu
 // findTruncations compares the logs of both clusters and decides where to truncate each partition. It requests the other cluster's
 // leader epochs first, and then the batches below the divergence. ends limits this cluster's logs, unless it is nil. caughtUp is the
 // time at which the topic will count as last caught up.
-func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held peer.HoldAnswer,
+func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held protocol.HoldAnswer,
 	ends []kafka.Offset) (cuts []plan.Cut, caughtUp time.Time, err error) {
 	if held.Partitions < m.Topic.Partitions {
 		return nil, caughtUp, kafka.Errorf(kafka.InvalidRequest,
@@ -148,12 +149,12 @@ func (r *Runner) findTruncations(ctx context.Context, m records.Mirror, held pee
 }
 
 // restore truncates the topic and lets it follow the other one.
-func (r *Runner) restore(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
-	frozen := records.Frozen(img, m.Rec)
+func (r *Runner) restore(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
+	frozen := stored.Frozen(img, m.Rec)
 	if frozen {
 		// An operator may have released the other topic meanwhile, and it may be in another role by now.
 		if _, err := r.askHold(ctx, m); err != nil {
-			return restLong, &failure{records.PeerCodeOf(err), "confirm the restore with the other cluster", err}
+			return restLong, &failure{errcode.OfPeer(err), "confirm the restore with the other cluster", err}
 		}
 	}
 	if slices.ContainsFunc(m.Rec.RoleChange.Cuts, func(c meta.RestoreCut) bool { return !c.Kept }) {
@@ -187,7 +188,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m records.Mirror)
 
 // truncate lowers group offsets as long as nothing has come from the other cluster (rule T8). Then it truncates the partitions and makes them
 // mirrors, which are fetched from then on.
-func (r *Runner) truncate(ctx context.Context, img *meta.Image, m records.Mirror) error {
+func (r *Runner) truncate(ctx context.Context, img *meta.Image, m stored.Mirror) error {
 	link := img.Links[r.id]
 	if link == nil {
 		return nil
@@ -208,9 +209,9 @@ func (r *Runner) truncate(ctx context.Context, img *meta.Image, m records.Mirror
 
 // askHold asks the other cluster to hold its topic for this restore. The answer for another topic does not count: if the topic was deleted
 // and created again since the command, its log is not the one that was compared (rule T10).
-func (r *Runner) askHold(ctx context.Context, m records.Mirror) (peer.HoldAnswer, error) {
-	rq := peer.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
-	held, err := ask(ctx, r, peer.Hold, m.Rec.SourceTopic, rq.Encode(), peer.DecodeHoldAnswer)
+func (r *Runner) askHold(ctx context.Context, m stored.Mirror) (protocol.HoldAnswer, error) {
+	rq := protocol.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
+	held, err := ask(ctx, r, protocol.Hold, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeHoldAnswer)
 	if err == nil && held.Topic != m.Rec.SourceTopicID {
 		err = kafka.Errorf(kafka.InvalidRequest, "Topic '%s' of the other cluster was deleted and created again after this restore was started. "+
 			"Fail over this topic, then start the restore again.", m.Rec.SourceTopic)
@@ -219,11 +220,11 @@ func (r *Runner) askHold(ctx context.Context, m records.Mirror) (peer.HoldAnswer
 }
 
 // release tells the other cluster that its topic is no longer in use.
-func (r *Runner) release(ctx context.Context, m records.Mirror) error {
-	rq := peer.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
-	_, err := ask(ctx, r, peer.Release, m.Rec.SourceTopic, rq.Encode(), nothing)
+func (r *Runner) release(ctx context.Context, m stored.Mirror) error {
+	rq := protocol.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
+	_, err := ask(ctx, r, protocol.Release, m.Rec.SourceTopic, rq.Encode(), nothing)
 	if err != nil && !isFinal(err) {
-		return &failure{records.PeerCodeOf(err), "release the topic on the other cluster", err}
+		return &failure{errcode.OfPeer(err), "release the topic on the other cluster", err}
 	}
 	if m.State == mirror.Stopped && m.Rec.RoleChange.Plain && r.untouched(m) {
 		return r.forget(ctx, m)
@@ -236,7 +237,7 @@ func (r *Runner) release(ctx context.Context, m records.Mirror) error {
 }
 
 // untouched reports whether a restore has ended before it made any partition a mirror.
-func (r *Runner) untouched(m records.Mirror) bool {
+func (r *Runner) untouched(m stored.Mirror) bool {
 	states := r.broker.Metadata.Image().Partitions[m.Topic.ID]
 	return m.Rec.RoleChange.Cuts == nil || states != nil &&
 		!slices.ContainsFunc(states.List, func(p meta.Partition) bool { return len(p.Lineage) > 0 })

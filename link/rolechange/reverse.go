@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -19,7 +20,7 @@ import (
 // source has handed the topic over (rule R2).
 
 // synchronize asks the source to freeze its topic, then waits until all records are here and synced to disk.
-func (r *Runner) synchronize(ctx context.Context, m records.Mirror) (time.Duration, error) {
+func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duration, error) {
 	if m.Rec.Paused {
 		r.note(m, plan.Problem{Code: string(mirror.InvalidRequest),
 			Text: "the reversal is paused, and the source topic is read-only. Resume the mirror topic, or fail it over"})
@@ -47,7 +48,7 @@ func (r *Runner) synchronize(ctx context.Context, m records.Mirror) (time.Durati
 	}
 	switch p, err := r.differingTail(ctx, m); {
 	case err != nil:
-		return restLong, &failure{records.PeerCodeOf(err), "compare the last batches with the source's", err}
+		return restLong, &failure{errcode.OfPeer(err), "compare the last batches with the source's", err}
 	case p >= 0:
 		r.note(m, plan.Problem{Code: string(mirror.LagNotZero),
 			Text: fmt.Sprintf("partition %d has the same end offset as the source but different batches. These are removed and mirrored again", p)})
@@ -59,7 +60,7 @@ func (r *Runner) synchronize(ctx context.Context, m records.Mirror) (time.Durati
 
 // differingTail finds a partition whose last batches differ from those that the source has frozen. It returns -1 for none. Equal ends alone
 // do not prove that a mirror has what the source has (rule R1), and a fetch might find the difference only after the hand-over.
-func (r *Runner) differingTail(ctx context.Context, m records.Mirror) (int32, error) {
+func (r *Runner) differingTail(ctx context.Context, m stored.Mirror) (int32, error) {
 	ends := m.Rec.RoleChange.Ends
 	theirs, err := r.frozenLogs(ctx, m, ends)
 	if err != nil {
@@ -78,7 +79,7 @@ func (r *Runner) differingTail(ctx context.Context, m records.Mirror) (int32, er
 }
 
 // drained compares the synced ends of a topic's partitions with those of its frozen source; see plan.Drained.
-func (r *Runner) drained(ctx context.Context, m records.Mirror) (done, beyond bool, text string) {
+func (r *Runner) drained(ctx context.Context, m stored.Mirror) (done, beyond bool, text string) {
 	states, err := leaders.States(ctx, r.broker.Broker, leaders.Of(m))
 	if err != nil {
 		return false, false, err.Error()
@@ -92,8 +93,8 @@ func (r *Runner) drained(ctx context.Context, m records.Mirror) (done, beyond bo
 }
 
 // askFreeze asks the source to freeze its topic, again and again until it knows the ends of all partitions. They are stored once.
-func (r *Runner) askFreeze(ctx context.Context, m records.Mirror) (time.Duration, error) {
-	rq := peer.FreezeRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID, MirrorName: m.Topic.Name,
+func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration, error) {
+	rq := protocol.FreezeRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID, MirrorName: m.Topic.Name,
 		Paused: m.Rec.RoleChange.Paused}
 	select {
 	case r.freezing <- struct{}{}:
@@ -101,12 +102,12 @@ func (r *Runner) askFreeze(ctx context.Context, m records.Mirror) (time.Duration
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	answer, err := ask(ctx, r, peer.Freeze, m.Rec.SourceTopic, rq.Encode(), peer.DecodeFreezeAnswer)
+	answer, err := ask(ctx, r, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
 	switch {
 	case err != nil && isFinal(err):
-		return 0, r.giveUp(ctx, m, &failure{records.PeerCodeOf(err), "the source cluster rejected the reversal", err})
+		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster rejected the reversal", err})
 	case err != nil:
-		return restLong, &failure{records.PeerCodeOf(err), "make the source topic read-only", err}
+		return restLong, &failure{errcode.OfPeer(err), "make the source topic read-only", err}
 	case !answer.Ready:
 		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is becoming read-only: " + answer.Text})
 		return restShort, nil
@@ -119,7 +120,7 @@ func (r *Runner) askFreeze(ctx context.Context, m records.Mirror) (time.Duration
 }
 
 // askHandOver copies the last metadata, then asks the source to hand the topic over. The source's consent decides the reversal.
-func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Duration, error) {
+func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duration, error) {
 	if r.lacksRecords(ctx, m) {
 		return restShort, nil
 	}
@@ -129,13 +130,13 @@ func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Durati
 			return restLong, nil
 		}
 	}
-	rq := peer.HandOverRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, Ends: m.Rec.RoleChange.Ends}
-	_, err := ask(ctx, r, peer.HandOver, m.Rec.SourceTopic, rq.Encode(), nothing)
+	rq := protocol.HandOverRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, Ends: m.Rec.RoleChange.Ends}
+	_, err := ask(ctx, r, protocol.HandOver, m.Rec.SourceTopic, rq.Encode(), nothing)
 	switch {
 	case err != nil && isFinal(err):
-		return 0, r.giveUp(ctx, m, &failure{records.PeerCodeOf(err), "the source cluster does not complete the reversal", err})
+		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster does not complete the reversal", err})
 	case err != nil:
-		return restLong, &failure{records.PeerCodeOf(err), "complete the reversal on the source cluster", err}
+		return restLong, &failure{errcode.OfPeer(err), "complete the reversal on the source cluster", err}
 	}
 	if r.lacksRecords(ctx, m) {
 		return restShort, nil // the source topic still serves them, and is asked again then
@@ -152,7 +153,7 @@ func (r *Runner) askHandOver(ctx context.Context, m records.Mirror) (time.Durati
 
 // lacksRecords reports whether a mirror topic that had all records of the frozen source does not have them any more. A fetcher may have truncated it to
 // copy a part again, and it must not become writable before that is complete.
-func (r *Runner) lacksRecords(ctx context.Context, m records.Mirror) bool {
+func (r *Runner) lacksRecords(ctx context.Context, m stored.Mirror) bool {
 	done, beyond, text := r.drained(ctx, m)
 	if done || beyond {
 		return false
@@ -164,41 +165,41 @@ func (r *Runner) lacksRecords(ctx context.Context, m records.Mirror) bool {
 // answerReversal returns the state of a reversal that this cluster has started. It also ends the reversal on request, unless it is too
 // late. The failover of a source topic that was handed over requests this (rule R2).
 func (r *Runner) answerReversal(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeReverseRequest(q.Body)
+	rq, err := protocol.DecodeReverseRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	rec, topic := q.Image.Mirrors[rq.Topic], q.Image.Topics[rq.Topic]
 	if rec == nil || topic == nil || !q.names(topic.Name) {
-		return peer.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+		return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
 	}
-	if c := records.Completed(rec, q.Link, rq.RoleChange); c != nil {
-		word := plan.SpeakOfCompleted(c.Paused, records.KeepsStops(q.Image, rq.Topic, c.Ends))
-		return peer.ReverseAnswer{Word: word.String(), Ends: c.Ends}.Encode(), nil
+	if c := stored.Completed(rec, q.Link, rq.RoleChange); c != nil {
+		word := plan.SpeakOfCompleted(c.Paused, stored.KeepsStops(q.Image, rq.Topic, c.Ends))
+		return protocol.ReverseAnswer{Word: word.String(), Ends: c.Ends}.Encode(), nil
 	}
 	if rec.Link != q.Link {
-		return peer.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+		return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
 	}
-	if m := records.NewMirror(rec, topic); rq.End && plan.Speak(records.RoleFacts(m), rq.RoleChange) == plan.Live {
+	if m := stored.NewMirror(rec, topic); rq.End && plan.Speak(stored.RoleFacts(m), rq.RoleChange) == plan.Live {
 		if _, err := r.advance(ctx, m, mirror.PeerDead, nil); err != nil {
 			return nil, err
 		}
 		rec = r.broker.Metadata.Image().Mirrors[rq.Topic]
 		if rec == nil {
-			return peer.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
+			return protocol.ReverseAnswer{Word: plan.Unheard.String()}.Encode(), nil
 		}
 	}
-	m := records.NewMirror(rec, topic)
-	word := plan.Speak(records.RoleFacts(m), rq.RoleChange)
+	m := stored.NewMirror(rec, topic)
+	word := plan.Speak(stored.RoleFacts(m), rq.RoleChange)
 	if word == plan.Live {
 		r.calledBack(m)
 	}
 	if rec.RoleChange != nil && rec.RoleChange.Restore && rec.RoleChange.ID == rq.RoleChange {
 		word = plan.SpeakOfRestore(m.State)
 	}
-	answer := peer.ReverseAnswer{Word: word.String(), Halted: rec.Paused}
+	answer := protocol.ReverseAnswer{Word: word.String(), Halted: rec.Paused}
 	if word == plan.Completed || word == plan.CompletedPaused {
-		answer.Ends = records.StopPoints(r.broker.Metadata.Image().Partitions[rq.Topic])
+		answer.Ends = stored.StopPoints(r.broker.Metadata.Image().Partitions[rq.Topic])
 	}
 	return answer.Encode(), nil
 }

@@ -9,11 +9,12 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -31,9 +32,9 @@ const (
 // answerFreeze begins to freeze a topic if the mirror's cluster confirms the reversal, and answers the ends of its partitions once they are
 // known.
 func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeFreezeRequest(q.Body)
+	rq, err := protocol.DecodeFreezeRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	q.Image = r.broker.AwaitStops(ctx, q.Link, q.Topics)
 	m, err := r.asked(q, rq.Topic)
@@ -45,7 +46,7 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.MayFreeze(records.Facts(m), rq.RoleChange); err != nil {
+	if err := plan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
 		return nil, err
 	}
 	if kafka.IsInternal(m.Topic.Name) {
@@ -79,9 +80,9 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 
 // answerDescribeFreeze says how far a freeze is.
 func (r *Runner) answerDescribeFreeze(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeFreezeRequest(q.Body)
+	rq, err := protocol.DecodeFreezeRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	m, err := r.asked(q, rq.Topic)
 	if err != nil {
@@ -105,7 +106,7 @@ func (b *Broker) checkOnline(ctx context.Context, topic *meta.Topic) error {
 
 // confirm asks the mirror's cluster whether the reversal is under way. A request to freeze may arrive after its reversal is over, and must
 // not take effect then (rule R4).
-func (r *Runner) confirm(ctx context.Context, rq peer.FreezeRequest) error {
+func (r *Runner) confirm(ctx context.Context, rq protocol.FreezeRequest) error {
 	word, err := r.callBack(ctx, rq)
 	if err == nil && word != plan.Live {
 		err = kafka.Errorf(kafka.InvalidRequest, "The reversal %s is no longer active on the cluster of the mirror topic. Its state there is "+
@@ -115,9 +116,9 @@ func (r *Runner) confirm(ctx context.Context, rq peer.FreezeRequest) error {
 }
 
 // callBack asks the mirror's cluster about the reversal over this cluster's own link.
-func (r *Runner) callBack(ctx context.Context, rq peer.FreezeRequest) (plan.Word, error) {
-	back := peer.ReverseRequest{RoleChange: rq.RoleChange, Topic: rq.Mirror}
-	answer, err := ask(ctx, r, peer.DescribeReverse, rq.MirrorName, back.Encode(), peer.DecodeReverseAnswer)
+func (r *Runner) callBack(ctx context.Context, rq protocol.FreezeRequest) (plan.Word, error) {
+	back := protocol.ReverseRequest{RoleChange: rq.RoleChange, Topic: rq.Mirror}
+	answer, err := ask(ctx, r, protocol.DescribeReverse, rq.MirrorName, back.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
 		code := kafka.NotEnoughReplicas // it may recover
 		if isFinal(err) {
@@ -131,7 +132,7 @@ func (r *Runner) callBack(ctx context.Context, rq peer.FreezeRequest) (plan.Word
 
 // storeFreeze stores PENDING_MIRROR. A topic that was never a mirror gets a record for it. confirmedAfter is the topic's last role
 // change when the reversal was confirmed. While this broker is paused, others can complete the reversal and reverse the topic again.
-func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirmedAfter string) error {
+func (r *Runner) storeFreeze(ctx context.Context, rq protocol.FreezeRequest, confirmedAfter string) error {
 	now := r.broker.Now().UnixMilli()
 	var changed event.Event
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
@@ -141,14 +142,14 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirm
 			return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic, or the link, was deleted.")
 		}
 		old := img.Mirrors[rq.Topic]
-		m := records.Mirror{Topic: topic, State: mirror.Stopped}
+		m := stored.Mirror{Topic: topic, State: mirror.Stopped}
 		if old != nil {
-			m = records.NewMirror(old, topic)
+			m = stored.NewMirror(old, topic)
 		}
-		if err := plan.MayFreeze(records.Facts(m), rq.RoleChange); err != nil {
+		if err := plan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
 			return nil, err
 		}
-		if err := records.CheckOpened(m); err != nil {
+		if err := stored.CheckOpened(m); err != nil {
 			return nil, err
 		}
 		next, _, err := mirror.Step(m.State, mirror.FreezeAsked)
@@ -168,12 +169,12 @@ func (r *Runner) storeFreeze(ctx context.Context, rq peer.FreezeRequest, confirm
 		}
 		rec.Link, rec.SourceTopic, rec.SourceTopicID = r.id, rq.MirrorName, rq.Mirror
 		rec.State, rec.StateMs, rec.Paused = next.String(), now, false
-		records.ClearError(rec)
-		rec.Ancestors = records.WithoutAncestor(records.Ancestors(img, topic), link.RemoteClusterID, rq.Mirror)
-		records.RememberCompleted(rec, old)
+		stored.ClearError(rec)
+		rec.Ancestors = stored.WithoutAncestor(stored.Ancestors(img, topic), link.RemoteClusterID, rq.Mirror)
+		stored.RememberCompleted(rec, old)
 		rec.CaughtUpMs = now // it has all records, and what is deleted on the other cluster comes later
 		rec.RoleChange = &meta.RoleChange{ID: rq.RoleChange, Paused: rq.Paused, Plain: old == nil, SinceMs: now}
-		changed = records.StateChanged(img, &meta.Mirror{State: m.State.String()}, rec)
+		changed = stored.StateChanged(img, &meta.Mirror{State: m.State.String()}, rec)
 		return []meta.Change{meta.PutMirror(rec), meta.KeepLink(r.id)}, nil
 	})
 	if err != nil {
@@ -193,7 +194,7 @@ func lastRoleChange(rec *meta.Mirror) string {
 	return rec.RoleChange.ID
 }
 
-func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) ([]byte, error) {
+func (r *Runner) freezeAnswer(ctx context.Context, m stored.Mirror, id string) ([]byte, error) {
 	state, err := r.freezeState(ctx, m.Topic, id)
 	if err != nil {
 		return nil, err
@@ -202,8 +203,8 @@ func (r *Runner) freezeAnswer(ctx context.Context, m records.Mirror, id string) 
 }
 
 // freezeState says how far the freeze is now.
-func (r *Runner) freezeState(ctx context.Context, topic *meta.Topic, id string) (state peer.FreezeAnswer, err error) {
-	state = peer.FreezeAnswer{Partitions: topic.Partitions, Ends: records.FrozenEnds(r.broker.Metadata.Image(), topic, id)}
+func (r *Runner) freezeState(ctx context.Context, topic *meta.Topic, id string) (state protocol.FreezeAnswer, err error) {
+	state = protocol.FreezeAnswer{Partitions: topic.Partitions, Ends: stored.FrozenEnds(r.broker.Metadata.Image(), topic, id)}
 	if state.Ready = state.Ends != nil; state.Ready {
 		return state, nil
 	}
@@ -220,7 +221,7 @@ func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string)
 	for waits := 1; ; waits++ {
 		waiting, cancel := context.WithTimeout(ctx, freezeWait)
 		r.broker.Metadata.Watch(waiting, func(_, img *meta.Image) {
-			if topic := img.Topics[id]; topic == nil || records.FrozenEnds(img, topic, change) != nil {
+			if topic := img.Topics[id]; topic == nil || stored.FrozenEnds(img, topic, change) != nil {
 				cancel()
 			}
 		})
@@ -242,8 +243,8 @@ func (r *Runner) awaitEnds(ctx context.Context, id kafka.TopicID, change string)
 
 // freeze freezes a topic in the order of rule R5. PENDING_MIRROR already rejects new records and transactions. freeze waits for open
 // transactions, aborts the remaining ones, and has the partitions store their ends. Then it follows the state of the reversal.
-func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
-	if records.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID) != nil {
+func (r *Runner) freeze(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
+	if stored.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID) != nil {
 		return r.followReversal(ctx, img, m)
 	}
 	open, err := r.broker.open(ctx, m.Topic.Name)
@@ -266,12 +267,12 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m records.Mirror) 
 }
 
 // followReversal requests the state of the reversal from the mirror's cluster, and acts on it (rules R1, R4).
-func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
+func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
 	word, answer, unanswered := r.askReversal(ctx, m, false)
-	ends := records.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID)
+	ends := stored.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID)
 	e, is, problem := plan.Hear(m.State, word, ends != nil && slices.Equal(ends, answer.Ends))
 	if word == plan.Silent && unanswered != nil {
-		problem = plan.Problem{Code: records.PeerCodeOf(unanswered), Text: problem.Text + ": " + unanswered.Error()}
+		problem = plan.Problem{Code: errcode.OfPeer(unanswered), Text: problem.Text + ": " + unanswered.Error()}
 	}
 	if is {
 		_, err := r.advance(ctx, m, e, nil)
@@ -292,29 +293,29 @@ func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m records.
 
 // askReversal asks the mirror's cluster about the reversal of a topic. With end it asks to end the reversal if it is not decided yet. err says
 // why there is no answer.
-func (r *Runner) askReversal(ctx context.Context, m records.Mirror, end bool) (plan.Word, peer.ReverseAnswer, error) {
-	rq := peer.ReverseRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, End: end}
-	answer, err := ask(ctx, r, peer.DescribeReverse, m.Rec.SourceTopic, rq.Encode(), peer.DecodeReverseAnswer)
+func (r *Runner) askReversal(ctx context.Context, m stored.Mirror, end bool) (plan.Word, protocol.ReverseAnswer, error) {
+	rq := protocol.ReverseRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, End: end}
+	answer, err := ask(ctx, r, protocol.DescribeReverse, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
-		return plan.Silent, peer.ReverseAnswer{}, err
+		return plan.Silent, protocol.ReverseAnswer{}, err
 	}
 	return plan.ParseWord(answer.Word), answer, nil
 }
 
 // answerHandOver hands a frozen topic over. This decides the reversal (rule R2).
 func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error) {
-	rq, err := peer.DecodeHandOverRequest(q.Body)
+	rq, err := protocol.DecodeHandOverRequest(q.Body)
 	if err != nil {
-		return nil, records.Malformed(err)
+		return nil, errcode.Malformed(err)
 	}
 	m, err := r.asked(q, rq.Topic)
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.MayHandOver(records.Facts(m), rq.RoleChange); err != nil {
+	if err := plan.MayHandOver(stored.Facts(m), rq.RoleChange); err != nil {
 		return nil, err
 	}
-	ends := records.FrozenEnds(q.Image, m.Topic, rq.RoleChange)
+	ends := stored.FrozenEnds(q.Image, m.Topic, rq.RoleChange)
 	switch {
 	case m.State == mirror.HandedOver:
 		r.endCommits(ctx, m)
@@ -324,18 +325,18 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	case !slices.Equal(ends, rq.Ends):
 		return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is read-only, and its end offsets differ from those of the mirror topic.", m.Topic.Name)
 	}
-	stored, err := r.advance(ctx, m, mirror.HandOverAsked, nil)
+	saved, err := r.advance(ctx, m, mirror.HandOverAsked, nil)
 	if err != nil {
 		return nil, err
 	}
-	if !stored {
+	if !saved {
 		// Something was quicker: a failover, or the same request sent twice.
 		q.Image = r.broker.Metadata.Image()
 		now, err := r.asked(q, rq.Topic)
 		if err != nil {
 			return nil, err
 		}
-		if err := plan.MayHandOver(records.Facts(now), rq.RoleChange); err != nil {
+		if err := plan.MayHandOver(stored.Facts(now), rq.RoleChange); err != nil {
 			return nil, err
 		}
 		if now.State != mirror.HandedOver {
@@ -349,7 +350,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 
 // endCommits waits until all group coordinators know of the hand-over, because the other cluster reads the last offsets next (rule R8). Both
 // topics are read-only, so the reversal continues if that fails.
-func (r *Runner) endCommits(ctx context.Context, m records.Mirror) {
+func (r *Runner) endCommits(ctx context.Context, m stored.Mirror) {
 	if err := leaders.Inform(ctx, r.broker.Broker); err != nil {
 		r.broker.Logger.Warn("a broker may still accept commits for a reversed topic. Consumer groups may read some records again",
 			"link", r.name, "topic", m.Topic.Name, "error", err)
@@ -357,7 +358,7 @@ func (r *Runner) endCommits(ctx context.Context, m records.Mirror) {
 }
 
 // reopen makes a frozen topic writable again: nothing came of the role change.
-func (r *Runner) reopen(ctx context.Context, m records.Mirror) error {
+func (r *Runner) reopen(ctx context.Context, m stored.Mirror) error {
 	err := r.acting(m, func() error {
 		if err := r.takeOverFreeze(ctx, m); err != nil {
 			return err
@@ -376,8 +377,8 @@ func (r *Runner) reopen(ctx context.Context, m records.Mirror) error {
 
 // cleanUp does what is left after a role change, perhaps because of a crash. Frozen partitions of a mirror topic become mirrors, those of a
 // regular topic accept writes again, and the other cluster's topic is released.
-func (r *Runner) cleanUp(ctx context.Context, img *meta.Image, m records.Mirror) error {
-	if records.Frozen(img, m.Rec) {
+func (r *Runner) cleanUp(ctx context.Context, img *meta.Image, m stored.Mirror) error {
+	if stored.Frozen(img, m.Rec) {
 		err := r.acting(m, func() error {
 			if m.State == mirror.Stopped {
 				return leaders.Unfreeze(ctx, r.broker.Broker, m)
@@ -396,7 +397,7 @@ func (r *Runner) cleanUp(ctx context.Context, img *meta.Image, m records.Mirror)
 }
 
 // becomeMirror makes the frozen partitions mirrors at their ends. The new source stopped at the same ends.
-func (r *Runner) becomeMirror(ctx context.Context, img *meta.Image, m records.Mirror) error {
+func (r *Runner) becomeMirror(ctx context.Context, img *meta.Image, m stored.Mirror) error {
 	states, link := img.Partitions[m.Topic.ID], img.Links[r.id]
 	if states == nil || link == nil {
 		return nil

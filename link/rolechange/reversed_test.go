@@ -8,17 +8,18 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
 // fixedMetadata keeps the changes of the last update without applying them.
 type fixedMetadata struct {
-	records.Metadata
+	local.Metadata
 	image   *meta.Image
 	changes []meta.Change
 }
@@ -38,8 +39,8 @@ func TestAnOutdatedConfirmationFreezesNothing(t *testing.T) {
 			topic: {Topic: topic, Link: link, State: mirror.Stopped.String(), RoleChange: &meta.RoleChange{ID: "back"}},
 		},
 	}}
-	r := NewRunner(&Broker{Broker: &records.Broker{Metadata: metadata, Now: time.Now, Events: event.Discard}}, nil, link, "ab")
-	rq := peer.FreezeRequest{RoleChange: "there", Topic: topic}
+	r := NewRunner(&Broker{Broker: &local.Broker{Metadata: metadata, Now: time.Now, Events: event.Discard}}, nil, link, "ab")
+	rq := protocol.FreezeRequest{RoleChange: "there", Topic: topic}
 	if err := r.storeFreeze(t.Context(), rq, "earlier"); err == nil || plan.Final(kafka.CodeOf(err)) || len(metadata.changes) > 0 {
 		t.Errorf("an outdated confirmation made %d changes: %v", len(metadata.changes), err)
 	}
@@ -49,18 +50,18 @@ func TestAnOutdatedConfirmationFreezesNothing(t *testing.T) {
 }
 
 // stopped is the metadata of a topic that was failed over, and that shows an error.
-func stopped(code mirror.Reason) (*fixedMetadata, records.Mirror) {
+func stopped(code mirror.Reason) (*fixedMetadata, stored.Mirror) {
 	topic := &meta.Topic{ID: kafka.TopicID{1}, Name: "orders"}
 	rec := &meta.Mirror{Topic: topic.ID, Link: kafka.TopicID{2}, State: mirror.Stopped.String(), Error: string(code), ErrorText: "why"}
 	return &fixedMetadata{image: &meta.Image{
 		Topics:  map[kafka.TopicID]*meta.Topic{topic.ID: topic},
 		Links:   map[kafka.TopicID]*meta.Link{rec.Link: {ID: rec.Link}},
 		Mirrors: map[kafka.TopicID]*meta.Mirror{topic.ID: rec},
-	}}, records.NewMirror(rec, topic)
+	}}, stored.NewMirror(rec, topic)
 }
 
 func (m *fixedMetadata) runner(link Link, id kafka.TopicID) *Runner {
-	b := &records.Broker{Metadata: m, Now: time.Now, Events: event.Discard, Logger: slog.New(slog.DiscardHandler)}
+	b := &local.Broker{Metadata: m, Now: time.Now, Events: event.Discard, Logger: slog.New(slog.DiscardHandler)}
 	return NewRunner(&Broker{Broker: b}, link, id, "ab")
 }
 
@@ -68,11 +69,11 @@ func (m *fixedMetadata) runner(link Link, id kafka.TopicID) *Runner {
 // nothing would open it after a role change has removed the error.
 func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
 	metadata, m := stopped(mirror.StorageError)
-	err := metadata.runner(nil, m.Rec.Link).storeFreeze(t.Context(), peer.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")
+	err := metadata.runner(nil, m.Rec.Link).storeFreeze(t.Context(), protocol.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")
 	if err == nil || plan.Final(kafka.CodeOf(err)) {
 		t.Errorf("the reversal does not wait: %v", err)
 	}
-	restore := records.Command{Event: mirror.RestoreAsked, Link: metadata.image.Links[m.Rec.Link], TwoWay: true}
+	restore := stored.Command{Event: mirror.RestoreAsked, Link: metadata.image.Links[m.Rec.Link], TwoWay: true}
 	if err := restore.Check(metadata.image, m); err == nil {
 		t.Error("the restore is accepted")
 	}
@@ -87,7 +88,7 @@ func (quietLink) Note(kafka.TopicID, []plan.Problem) {}
 func TestRoleChangesKeepTheMarkOfMissedDeletions(t *testing.T) {
 	metadata, m := stopped(mirror.DeletionsMissed)
 	r := metadata.runner(quietLink{}, m.Rec.Link)
-	stored := func(err error) *meta.Mirror {
+	saved := func(err error) *meta.Mirror {
 		t.Helper()
 		img, invalid := metadata.image.With(metadata.changes)
 		if err != nil || invalid != nil {
@@ -96,13 +97,13 @@ func TestRoleChangesKeepTheMarkOfMissedDeletions(t *testing.T) {
 		return img.Mirrors[m.Topic.ID]
 	}
 	after := map[string]*meta.Mirror{
-		"a freeze":  stored(r.storeFreeze(t.Context(), peer.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")),
-		"a restore": records.Command{Link: metadata.image.Links[m.Rec.Link]}.Restore(metadata.image, m, "orders", kafka.TopicID{3}, 1),
+		"a freeze":  saved(r.storeFreeze(t.Context(), protocol.FreezeRequest{RoleChange: "there", Topic: m.Topic.ID}, "")),
+		"a restore": stored.Command{Link: metadata.image.Links[m.Rec.Link]}.Restore(metadata.image, m, "orders", kafka.TopicID{3}, 1),
 	}
 	m.Rec.State, m.Rec.RoleChange = mirror.PendingSynchronize.String(), &meta.RoleChange{ID: "back"}
-	after["a refused reversal"] = stored(r.giveUp(t.Context(), records.NewMirror(m.Rec, m.Topic), kafka.InvalidRequest))
+	after["a refused reversal"] = saved(r.giveUp(t.Context(), stored.NewMirror(m.Rec, m.Topic), kafka.InvalidRequest))
 	for what, rec := range after {
-		if records.ClearError(rec); rec.Error != string(mirror.DeletionsMissed) {
+		if stored.ClearError(rec); rec.Error != string(mirror.DeletionsMissed) {
 			t.Errorf("after %s, the topic shows %q", what, rec.Error)
 		}
 	}
@@ -112,7 +113,7 @@ func (m *fixedMetadata) Image() *meta.Image { return m.image }
 
 // otherBroker is a cluster with a second broker, which gets the caller's metadata with each call.
 type otherBroker struct {
-	records.Cluster
+	local.Cluster
 	called func()
 }
 
@@ -125,14 +126,14 @@ func (b otherBroker) Call(context.Context, int32, string, kafka.TopicID, any, an
 }
 
 // reversing is the metadata of a topic with one empty, frozen partition.
-func reversing(state mirror.State) (*fixedMetadata, records.Mirror) {
+func reversing(state mirror.State) (*fixedMetadata, stored.Mirror) {
 	metadata, m := stopped("")
 	m.Topic.Partitions = 1
 	m.Rec.State, m.Rec.RoleChange = state.String(), &meta.RoleChange{ID: "there", Ends: []kafka.Offset{0}}
 	metadata.image.Partitions = map[kafka.TopicID]*meta.Partitions{
 		m.Topic.ID: {List: []meta.Partition{{Role: meta.RoleFrozen, Frozen: &meta.Freeze{Reversal: "there"}}}},
 	}
-	return metadata, records.NewMirror(m.Rec, m.Topic)
+	return metadata, stored.NewMirror(m.Rec, m.Topic)
 }
 
 // Rule R8: the other cluster reads the offsets right after the response. A group coordinator with older metadata would accept commits after that.
@@ -141,8 +142,8 @@ func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
 		metadata, m := reversing(state)
 		r, known := metadata.runner(quietLink{}, m.Rec.Link), false
 		r.broker.Cluster = otherBroker{called: func() { known = state == mirror.HandedOver || len(metadata.changes) > 0 }}
-		body := peer.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
-		rq := &peer.Request{Ask: peer.Ask{Key: peer.HandOver, Topics: []string{"orders"}, Body: body}}
+		body := protocol.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
+		rq := &protocol.Request{Ask: protocol.Ask{Key: protocol.HandOver, Topics: []string{"orders"}, Body: body}}
 		if _, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true}); err != nil || !known {
 			t.Errorf("asked in %v: the other broker knows of the hand-over: %v, error: %v", state, known, err)
 		}
@@ -152,18 +153,18 @@ func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
 // groupInUse is a link that cannot sync a group, and a cluster whose partitions are empty.
 type groupInUse struct {
 	quietLink
-	records.Partitions
+	local.Partitions
 }
 
-func (groupInUse) Call(context.Context, peer.Ask) ([]byte, error)             { return nil, nil }
-func (groupInUse) SyncConfigs(context.Context, records.Mirror) []plan.Problem { return nil }
-func (groupInUse) Mirror(kafka.PartitionID) records.MirrorPartition           { return emptyPart{} }
+func (groupInUse) Call(context.Context, protocol.Ask) ([]byte, error)        { return nil, nil }
+func (groupInUse) SyncConfigs(context.Context, stored.Mirror) []plan.Problem { return nil }
+func (groupInUse) Mirror(kafka.PartitionID) local.MirrorPartition            { return emptyPart{} }
 
-func (groupInUse) SyncOffsets(context.Context, records.Mirror) []plan.Problem {
+func (groupInUse) SyncOffsets(context.Context, stored.Mirror) []plan.Problem {
 	return []plan.Problem{{Code: string(mirror.ConsumerGroupInUse)}}
 }
 
-type emptyPart struct{ records.MirrorPartition }
+type emptyPart struct{ local.MirrorPartition }
 
 func (emptyPart) Offsets() partition.Offsets { return partition.Offsets{Role: meta.RoleMirror} }
 func (emptyPart) Err() error                 { return nil }

@@ -12,16 +12,17 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Broker is this cluster, and how the role changes of its links find each other.
 type Broker struct {
-	*records.Broker
+	*local.Broker
 	// Runner finds the role changes of a link. It returns nil while the link does not run.
 	Runner func(link kafka.TopicID) *Runner
 	// Ahead has reversals ask in the background for what they will need. It shortens the time in which a topic is read-only on both clusters.
@@ -31,7 +32,7 @@ type Broker struct {
 // Link is what role changes need of the link that they belong to.
 type Link interface {
 	// Call asks the other cluster.
-	Call(ctx context.Context, ask peer.Ask) ([]byte, error)
+	Call(ctx context.Context, ask protocol.Ask) ([]byte, error)
 	// Blocked says why nothing is copied over the link now, if that is so.
 	Blocked() (problem plan.Problem, is bool)
 	// Note shows what a topic waits for, instead of what was noted before. Noted returns that.
@@ -40,14 +41,14 @@ type Link interface {
 	// Wake makes the link read what is stored.
 	Wake()
 	// Unfetched returns a partition whose source has not answered since fetching began, or -1.
-	Unfetched(ctx context.Context, m records.Mirror) int32
+	Unfetched(ctx context.Context, m stored.Mirror) int32
 	// SyncConfigs and SyncOffsets sync the configs and the group offsets of the source topic once more, and return the problems.
-	SyncConfigs(ctx context.Context, m records.Mirror) []plan.Problem
-	SyncOffsets(ctx context.Context, m records.Mirror) []plan.Problem
+	SyncConfigs(ctx context.Context, m stored.Mirror) []plan.Problem
+	SyncOffsets(ctx context.Context, m stored.Mirror) []plan.Problem
 	// FindGroups lists the source's groups that have committed offsets for a topic. SyncGroups is SyncOffsets for the groups that Runner.Groups
 	// knows.
 	FindGroups(ctx context.Context, topic string) ([]string, error)
-	SyncGroups(ctx context.Context, m records.Mirror) []plan.Problem
+	SyncGroups(ctx context.Context, m stored.Mirror) []plan.Problem
 	// CheckPermissions says which permissions the link lacks to mirror a topic of the other cluster.
 	CheckPermissions(ctx context.Context, topic string) error
 	// RemotePrefix is what the other cluster puts before the names of its mirror topics.
@@ -167,7 +168,7 @@ func Unfinished(img *meta.Image, rec *meta.Mirror) bool {
 	case mirror.Stopping:
 		return false // what the stop leaves is looked at afterwards
 	}
-	return rec.RoleChange.Release || records.Frozen(img, rec)
+	return rec.RoleChange.Release || stored.Frozen(img, rec)
 }
 
 // finish does the steps of one topic until none is left.
@@ -223,7 +224,7 @@ func (r *Runner) Step(ctx context.Context, id kafka.TopicID) (rest time.Duration
 	if rec == nil || topic == nil || rec.Link != r.id || !Unfinished(img, rec) {
 		return 0, false
 	}
-	m := records.NewMirror(rec, topic)
+	m := stored.NewMirror(rec, topic)
 	rest, err := r.step(ctx, img, m)
 	if err != nil && ctx.Err() == nil {
 		r.note(m, problemOf(err))
@@ -232,7 +233,7 @@ func (r *Runner) Step(ctx context.Context, id kafka.TopicID) (rest time.Duration
 	return rest, true
 }
 
-func (r *Runner) step(ctx context.Context, img *meta.Image, m records.Mirror) (time.Duration, error) {
+func (r *Runner) step(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
 	switch m.State {
 	case mirror.PendingSynchronize:
 		return r.synchronize(ctx, m)

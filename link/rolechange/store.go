@@ -6,11 +6,12 @@ import (
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -29,11 +30,11 @@ func problemOf(err error) plan.Problem {
 	if errors.As(err, &failed) {
 		return plan.Problem{Code: failed.code, Text: failed.Error()}
 	}
-	return plan.Problem{Code: records.CodeOf(err), Text: err.Error()}
+	return plan.Problem{Code: errcode.Of(err), Text: err.Error()}
 }
 
 // note shows what a role change waits for among the topic's state-transition errors. An empty problem clears it.
-func (r *Runner) note(m records.Mirror, p plan.Problem) {
+func (r *Runner) note(m stored.Mirror, p plan.Problem) {
 	var list []plan.Problem
 	if p.Code != "" {
 		list = []plan.Problem{p}
@@ -47,36 +48,36 @@ func (r *Runner) note(m records.Mirror, p plan.Problem) {
 }
 
 // same reports whether a record is still in the state and the role change that m was read in.
-func same(rec *meta.Mirror, m records.Mirror) bool {
+func same(rec *meta.Mirror, m stored.Mirror) bool {
 	return rec != nil && rec.State == m.Rec.State && rec.RoleChange != nil && rec.RoleChange.ID == m.Rec.RoleChange.ID
 }
 
 // advance applies an event to the topic's record, unless the record has changed since m was read. more makes additional changes.
 // advance reports whether it stored a new state. It does not act on that state.
-func (r *Runner) advance(ctx context.Context, m records.Mirror, e mirror.Event, more func(*meta.Mirror)) (bool, error) {
-	stored := false
+func (r *Runner) advance(ctx context.Context, m stored.Mirror, e mirror.Event, more func(*meta.Mirror)) (bool, error) {
+	saved := false
 	now := r.broker.Now().UnixMilli()
 	defer r.link.Wake()
 	err := r.broker.update(ctx, m.Topic.ID, func(rec *meta.Mirror) bool {
-		stored = same(rec, m) && records.Step(rec, m.State, e, now)
-		if stored && more != nil {
+		saved = same(rec, m) && stored.Step(rec, m.State, e, now)
+		if saved && more != nil {
 			change := *rec.RoleChange
 			rec.RoleChange = &change
 			more(rec)
 		}
-		return stored
+		return saved
 	})
 	if err != nil {
 		return false, fmt.Errorf("store the role change: %w", err)
 	}
-	if stored {
+	if saved {
 		r.link.Note(m.Topic.ID, nil)
 	}
-	return stored, nil
+	return saved, nil
 }
 
 // change changes what is stored of the role change, if nothing has changed it since m was read.
-func (r *Runner) change(ctx context.Context, m records.Mirror, change func(*meta.RoleChange)) error {
+func (r *Runner) change(ctx context.Context, m stored.Mirror, change func(*meta.RoleChange)) error {
 	err := r.broker.update(ctx, m.Topic.ID, func(rec *meta.Mirror) bool {
 		if !same(rec, m) {
 			return false
@@ -97,7 +98,7 @@ func (b *Broker) update(ctx context.Context, topic kafka.TopicID, change func(*m
 }
 
 // forget removes the record of a topic that was never a mirror, once it is a regular topic again.
-func (r *Runner) forget(ctx context.Context, m records.Mirror) error {
+func (r *Runner) forget(ctx context.Context, m stored.Mirror) error {
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !same(img.Mirrors[m.Topic.ID], m) {
 			return nil, nil
@@ -113,7 +114,7 @@ func (r *Runner) forget(ctx context.Context, m records.Mirror) error {
 
 // acting runs do, which changes the roles of partitions, only if nothing has changed the record since m was read. Mirrors are not stopped
 // meanwhile.
-func (r *Runner) acting(m records.Mirror, do func() error) error {
+func (r *Runner) acting(m stored.Mirror, do func() error) error {
 	r.roles.RLock()
 	defer r.roles.RUnlock()
 	if !same(r.broker.Metadata.Image().Mirrors[m.Topic.ID], m) {
@@ -123,7 +124,7 @@ func (r *Runner) acting(m records.Mirror, do func() error) error {
 }
 
 // ask asks the other cluster about one of its topics and reads the answer.
-func ask[A any](ctx context.Context, r *Runner, key peer.Key, topic string, body []byte, read func([]byte) (A, error)) (A, error) {
+func ask[A any](ctx context.Context, r *Runner, key protocol.Key, topic string, body []byte, read func([]byte) (A, error)) (A, error) {
 	var none A
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
@@ -133,13 +134,13 @@ func ask[A any](ctx context.Context, r *Runner, key peer.Key, topic string, body
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
-	raw, err := r.link.Call(ctx, peer.Ask{Key: key, Topics: []string{topic}, Body: body})
+	raw, err := r.link.Call(ctx, protocol.Ask{Key: key, Topics: []string{topic}, Body: body})
 	if err != nil {
 		return none, err
 	}
 	answer, err := read(raw)
 	if err != nil {
-		return none, fmt.Errorf("read %s: %w", key.Name(), records.Malformed(err))
+		return none, fmt.Errorf("read %s: %w", key.Name(), errcode.Malformed(err))
 	}
 	return answer, nil
 }
@@ -149,27 +150,27 @@ func nothing([]byte) (struct{}, error) { return struct{}{}, nil }
 
 // isFinal reports whether the other cluster said no and will not say anything else when it is asked again.
 func isFinal(err error) bool {
-	switch records.AnswerOf(err) {
-	case records.NotHawser:
+	switch errcode.AnswerOf(err) {
+	case errcode.NotHawser:
 		return true
-	case records.Refused:
+	case errcode.Refused:
 		return plan.Final(kafka.CodeOf(err))
 	}
 	return false
 }
 
 // giveUp makes the topic what it was before, because the other cluster refuses. The topic keeps the refusal as its error (rule R4).
-func (r *Runner) giveUp(ctx context.Context, m records.Mirror, why error) error {
+func (r *Runner) giveUp(ctx context.Context, m stored.Mirror, why error) error {
 	p := problemOf(why)
 	r.broker.Logger.Warn("the other cluster rejected the request", "link", r.name, "topic", m.Topic.Name, "id", m.Rec.RoleChange.ID, "error", why)
 	_, err := r.advance(ctx, m, mirror.PeerRefused, func(rec *meta.Mirror) {
-		records.SetError(rec, p.Code, p.Text)
+		stored.SetError(rec, p.Code, p.Text)
 	})
 	return err
 }
 
 // abortTransactions ends this cluster's own transactions on a topic that is about to be frozen.
-func (r *Runner) abortTransactions(ctx context.Context, m records.Mirror) error {
+func (r *Runner) abortTransactions(ctx context.Context, m stored.Mirror) error {
 	bounded, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	aborted, err := leaders.Abort(bounded, r.broker.Broker, m)
@@ -182,13 +183,13 @@ func (r *Runner) abortTransactions(ctx context.Context, m records.Mirror) error 
 }
 
 // open lists the transactions of this cluster that contain a topic.
-func (b *Broker) open(ctx context.Context, topic string) (list []peer.OpenTransaction, _ error) {
+func (b *Broker) open(ctx context.Context, topic string) (list []protocol.OpenTransaction, _ error) {
 	found, err := leaders.Transactions(ctx, b.Broker, topic)
 	if err != nil {
 		return nil, fmt.Errorf("list open transactions: %w", err)
 	}
 	for _, t := range found {
-		list = append(list, peer.OpenTransaction{TransactionalID: t.TransactionalID, Producer: t.Producer})
+		list = append(list, protocol.OpenTransaction{TransactionalID: t.TransactionalID, Producer: t.Producer})
 	}
 	return list, nil
 }

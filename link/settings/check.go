@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -44,19 +44,19 @@ func CheckNew(name string, configs map[string]string) (map[string]string, error)
 // checkMode returns what the configs lack, or what they must not contain, in the link's mode.
 func checkMode(set map[string]string) error {
 	mode := ModeOf(set)
-	if mode == peer.Source {
+	if mode == protocol.Source {
 		for _, f := range features {
 			if IsTrue(set[f.enable]) {
 				return fmt.Errorf("%s has no effect on a link with the mode SOURCE. Set it on the destination cluster's link", f.enable)
 			}
 		}
 	}
-	if ConnectionOf(set) == peer.Outbound && strings.TrimSpace(set[KeyBootstrap]) == "" {
+	if ConnectionOf(set) == protocol.Outbound && strings.TrimSpace(set[KeyBootstrap]) == "" {
 		return fmt.Errorf("%s is missing. Set it to host:port of the other cluster", KeyBootstrap)
 	}
 	if IsTrue(set[KeyGroupPrefix]) {
 		switch {
-		case mode == peer.Bidirectional:
+		case mode == protocol.Bidirectional:
 			return fmt.Errorf("invalid configuration: %s cannot be true on a BIDIRECTIONAL link", KeyGroupPrefix)
 		case PrefixOf(set) == "":
 			return fmt.Errorf("%s is true, but the link has no %s", KeyGroupPrefix, KeyPrefix)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/peer"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
 )
@@ -70,7 +70,7 @@ type Settings struct {
 type Offsets struct {
 	Enabled     bool
 	Period      time.Duration
-	Filters     plan.Filters
+	Filters     config.Filters
 	GroupPrefix string // "" unless consumer.group.prefix.enable is set
 }
 
@@ -81,7 +81,7 @@ func (o Offsets) Wanted() bool { return o.Enabled && !o.Filters.Empty() }
 type AutoCreate struct {
 	Enabled bool
 	Period  time.Duration
-	Filters plan.Filters
+	Filters config.Filters
 }
 
 // Configs is how topic configs are synced.
@@ -143,10 +143,10 @@ func Split(set map[string]string) (plain map[string]string, secrets map[string]m
 func IsTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
 
 // ModeOf returns link.mode, or its default.
-func ModeOf(set map[string]string) string { return upper(set[KeyMode], peer.Destination) }
+func ModeOf(set map[string]string) string { return upper(set[KeyMode], protocol.Destination) }
 
 // ConnectionOf returns connection.mode, or its default.
-func ConnectionOf(set map[string]string) string { return upper(set[KeyConnection], peer.Outbound) }
+func ConnectionOf(set map[string]string) string { return upper(set[KeyConnection], protocol.Outbound) }
 
 func upper(value, fallback string) string {
 	if v := strings.ToUpper(strings.TrimSpace(value)); v != "" {
@@ -156,7 +156,7 @@ func upper(value, fallback string) string {
 }
 
 // Bidirectional reports whether a link can mirror in both directions.
-func Bidirectional(link *meta.Link) bool { return ModeOf(link.Configs) == peer.Bidirectional }
+func Bidirectional(link *meta.Link) bool { return ModeOf(link.Configs) == protocol.Bidirectional }
 
 // PrefixOf returns the prefix of mirror topics, which has two names.
 func PrefixOf(set map[string]string) string {
@@ -206,7 +206,7 @@ func Read(name string, set map[string]string) (Settings, error) {
 	if s.Source, err = readSource(name, r); err != nil {
 		return s, err
 	}
-	if s.Connection == peer.Inbound {
+	if s.Connection == protocol.Inbound {
 		// The link opens no connections. Those that the other cluster opens are authenticated there.
 		s.Source.Bootstrap, s.Source.Map, s.Source.Security = []string{AnyBroker}, nil, source.Security{}
 		s.Source.DialTimeout = r.millis(KeySetupTimeout, 30*time.Second)
@@ -216,10 +216,10 @@ func Read(name string, set map[string]string) (Settings, error) {
 }
 
 func (s *Settings) readFilters(r reader) (err error) {
-	if s.Offsets.Filters, err = plan.ParseGroupFilters(r.text(KeyGroupFilters)); err != nil {
+	if s.Offsets.Filters, err = config.ParseGroupFilters(r.text(KeyGroupFilters)); err != nil {
 		return err
 	}
-	if s.AutoCreate.Filters, err = plan.ParseTopicFilters(r.text(KeyTopicFilters)); err != nil {
+	if s.AutoCreate.Filters, err = config.ParseTopicFilters(r.text(KeyTopicFilters)); err != nil {
 		return err
 	}
 	s.ACLs.Filters, err = config.ParseACLFilters(r.text(KeyACLFilters))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -58,7 +58,7 @@ func TestLocalConfigsAreReadApart(t *testing.T) {
 		t.Errorf("the other cluster: %+v", far)
 	}
 	// A link that opens no connections uses none of them.
-	set[KeyConnection] = peer.Inbound
+	set[KeyConnection] = protocol.Inbound
 	if s, err = Read("l", set); err != nil || !reflect.DeepEqual(s.Source.Security, source.Security{}) || !slices.Equal(s.Source.Bootstrap, []string{AnyBroker}) {
 		t.Errorf("inbound: %+v, %v", s.Source, err)
 	}

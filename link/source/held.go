@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 )
 
 // Held is an authenticated connection to one broker. After some requests, the caller can take over the network connection. It does
@@ -90,7 +90,7 @@ func (h *Held) ask(ctx context.Context, rq kmsg.Request) (kmsg.Response, error) 
 }
 
 // Call sends a private request over this connection. See Cluster.Call.
-func (h *Held) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
+func (h *Held) Call(ctx context.Context, rq *protocol.Request) ([]byte, error) {
 	if err := rq.Check(); err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (h *Held) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := resp.(*peer.Answer)
+	answer := resp.(*protocol.Answer)
 	return answer.Body, answer.Err()
 }
 

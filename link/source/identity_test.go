@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -54,7 +54,7 @@ func reads(client *source.Cluster) map[string]func(context.Context) error {
 		"epoch":   func(ctx context.Context) error { _, _, err := client.EpochEnd(ctx, tp, -1, 0); return err },
 		"groups":  func(ctx context.Context) error { _, err := client.Groups(ctx); return err },
 		"hello": func(ctx context.Context) error {
-			_, err := client.Call(ctx, &peer.Request{Ask: peer.Ask{Key: peer.Hello}, Callee: "A"})
+			_, err := client.Call(ctx, &protocol.Request{Ask: protocol.Ask{Key: protocol.Hello}, Callee: "A"})
 			return err
 		},
 		"hold": func(ctx context.Context) error { _, err := client.Hold(ctx, ""); return err },

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/peer"
+	"github.com/hawserio/hawser/link/protocol"
 )
 
 // offeredVersions returns the versions that the client library uses by default, and the private APIs, which it would otherwise reject.
 func offeredVersions() *kversion.Versions {
 	versions := kversion.Stable()
-	for _, row := range peer.Rows() {
+	for _, row := range protocol.Rows() {
 		versions.SetMaxKeyVersion(int16(row.Key), row.Max)
 	}
 	return versions
@@ -71,7 +71,7 @@ func (c *Cluster) caller(address string) (client *kgo.Client, free func(), err e
 }
 
 // call sends a request to one broker over its own connection.
-func (c *Cluster) call(ctx context.Context, address string, rq *peer.Request) (kmsg.Response, error) {
+func (c *Cluster) call(ctx context.Context, address string, rq *protocol.Request) (kmsg.Response, error) {
 	if err := c.gate(); err != nil {
 		return nil, err
 	}
@@ -86,9 +86,9 @@ func (c *Cluster) call(ctx context.Context, address string, rq *peer.Request) (k
 // Call sends a private request, and returns the body of the response. The request can arrive more than once, because after a broken
 // connection, it is unknown whether the other cluster has handled it.
 //
-// The error is an *Error if the source is unreachable or rejects the authentication, peer.ErrNotHawser if it does not have this API, and a
+// The error is an *Error if the source is unreachable or rejects the authentication, protocol.ErrNotHawser if it does not have this API, and a
 // *kafka.Error with a text for the operator if it rejects the request. It can also be the error of ctx.
-func (c *Cluster) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
+func (c *Cluster) Call(ctx context.Context, rq *protocol.Request) ([]byte, error) {
 	if err := rq.Check(); err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (c *Cluster) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := resp.(*peer.Answer)
+	answer := resp.(*protocol.Answer)
 	if err := answer.Err(); err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (c *Cluster) Call(ctx context.Context, rq *peer.Request) ([]byte, error) {
 
 // askOne tries one broker after another until it reaches one. askAny sends a request to several at once, so it is only for requests that
 // change nothing.
-func (c *Cluster) askOne(ctx context.Context, rq *peer.Request) (kmsg.Response, error) {
+func (c *Cluster) askOne(ctx context.Context, rq *protocol.Request) (kmsg.Response, error) {
 	c.mu.Lock()
 	known := len(c.brokers) > 0
 	c.mu.Unlock()
@@ -139,13 +139,13 @@ func (c *Cluster) askOne(ctx context.Context, rq *peer.Request) (kmsg.Response, 
 }
 
 // whyNot finds out whether a request failed because the broker does not support its API. The error of the client library has only a text.
-func (c *Cluster) whyNot(ctx context.Context, address string, rq *peer.Request, failure error) error {
+func (c *Cluster) whyNot(ctx context.Context, address string, rq *protocol.Request, failure error) error {
 	key, offered, err := c.offer(ctx, address, rq.Key())
-	switch row, _ := peer.RowOf(rq.Ask.Key); {
+	switch row, _ := protocol.RowOf(rq.Ask.Key); {
 	case err != nil:
 		return err // the broker stopped meanwhile, so "too old" would be a wrong reason
 	case !offered:
-		return fmt.Errorf("%s: %w", address, peer.ErrNotHawser)
+		return fmt.Errorf("%s: %w", address, protocol.ErrNotHawser)
 	case key.MinVersion > row.Max || key.MaxVersion < row.Min:
 		return kafka.Errorf(kafka.UnsupportedVersion, "The other cluster supports %s in versions %d-%d, and this cluster supports %d-%d. Upgrade "+
 			"the older cluster.", row.Name, key.MinVersion, key.MaxVersion, row.Min, row.Max)

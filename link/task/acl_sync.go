@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 )
 
 // aclsMax is the maximum number of ACLs that one link copies.
@@ -91,5 +91,5 @@ func (a *ACLs) fromHere(ctx context.Context) (func(plan.ACL) bool, error) {
 }
 
 func (a *ACLs) failed(err error) Result {
-	return Result{Problems: []plan.Problem{{Code: records.CodeOf(err), Text: err.Error()}}, Err: err}
+	return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 }

@@ -9,9 +9,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 )
 
 // AutoCreate implements the task AutoCreateMirror. It creates mirror topics for the source topics that match the filters.
@@ -19,7 +20,7 @@ type AutoCreate struct {
 	Source  func() (Source, error)
 	Here    Here
 	Prefix  func() string
-	Filters func() plan.Filters
+	Filters func() config.Filters
 	Cluster string // id of this cluster
 	AtOnce  int    // replaces createsAtOnce if it is higher
 }
@@ -64,7 +65,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 			// The link has no permission to read it, so it is not mirrored.
 		case errors.Is(err, errExcluded):
 		default:
-			res.Problems = append(res.Problems, plan.Problem{Code: records.CodeOf(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
+			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("source topic %s: %v", create[i], err)})
 		}
 	}
 	sortProblems(res.Problems)
@@ -132,5 +133,5 @@ func (a *AutoCreate) markMirrors(ctx context.Context, src Source, names []string
 }
 
 func (a *AutoCreate) failed(err error) Result {
-	return Result{Problems: []plan.Problem{{Code: records.CodeOf(err), Text: err.Error()}}, Err: err}
+	return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 }

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -54,7 +54,7 @@ func (o *Offsets) Over(ctx context.Context, mirrors []Mirror) Result {
 		res.Problems = append(res.Problems, p.Problem)
 	}
 	if err != nil {
-		res.Problems = append(res.Problems, plan.Problem{Code: records.CodeOf(err), Text: err.Error()})
+		res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: err.Error()})
 	}
 	sortProblems(res.Problems)
 	return res
@@ -83,7 +83,7 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 			return nil, counts, fmt.Errorf("list the consumer groups of the source cluster: %w", err)
 		}
 		// Some coordinators are not reachable. The groups of the others are synced.
-		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: records.CodeOf(err),
+		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: errcode.Of(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
 	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), all)
@@ -275,7 +275,7 @@ func problemOf(group string, err error) plan.Problem {
 		return plan.Problem{Code: string(mirror.ConsumerGroupInUse),
 			Text: fmt.Sprintf("group %s has members on this cluster, so its offsets are not synced", group)}
 	}
-	return plan.Problem{Code: records.CodeOf(err), Text: fmt.Sprintf("group %s: %v", group, err)}
+	return plan.Problem{Code: errcode.Of(err), Text: fmt.Sprintf("group %s: %v", group, err)}
 }
 
 // copies returns the offsets of a group that must be synced.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/source"
 )
@@ -31,7 +32,7 @@ func noPrefix() string { return "" }
 
 // A run over thousands of topics takes minutes. Turning the task off clears its filters.
 func TestAutoCreateEndsWhenItIsTurnedOff(t *testing.T) {
-	all, err := plan.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	all, err := config.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,11 +40,11 @@ func TestAutoCreateEndsWhenItIsTurnedOff(t *testing.T) {
 	for _, name := range strings.Split("abcdefghijklmnopqrst", "") {
 		s.topics = append(s.topics, source.Topic{Name: name})
 	}
-	untilTheFirst := func() plan.Filters {
+	untilTheFirst := func() config.Filters {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if len(h.created) > 0 {
-			return plan.Filters{}
+			return config.Filters{}
 		}
 		return all
 	}

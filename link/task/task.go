@@ -1,6 +1,6 @@
-// Package task implements the tasks of a link: the sync of topic configs and partitions, of committed offsets and of ACLs, and the creation of
-// mirror topics. Package schedule runs them, one run at a time for each task. The package reaches the source and the metadata through
-// interfaces.
+// Package task implements and runs the tasks of a link: the sync of topic configs and partitions, of committed offsets and of ACLs, and the
+// creation of mirror topics. It also syncs configs and offsets once more before a topic becomes writable. All this is done once for a link, so
+// in a cluster one broker does it.
 package task
 
 import (

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/source"
@@ -192,7 +193,7 @@ func (s *fakeSource) ACLs(context.Context) ([]plan.ACL, error) {
 func of(s *fakeSource) func() (Source, error) { return func() (Source, error) { return s, nil } }
 
 func everyGroup() func(string) bool {
-	f, err := plan.ParseGroupFilters(`{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"},{"name":"tmp","patternType":"PREFIXED","filterType":"EXCLUDE"}]}`)
+	f, err := config.ParseGroupFilters(`{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"},{"name":"tmp","patternType":"PREFIXED","filterType":"EXCLUDE"}]}`)
 	if err != nil {
 		panic(err)
 	}
@@ -343,7 +344,7 @@ func TestSingleResponseChangesNoMirror(t *testing.T) {
 }
 
 func TestAutoCreateContinuesAfterFailures(t *testing.T) {
-	filters, err := plan.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	filters, err := config.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -355,7 +356,7 @@ func TestAutoCreateContinuesAfterFailures(t *testing.T) {
 	s.topics = append(s.topics, source.Topic{Name: "given"})
 	h.taken["w_given"] = plan.Foreign
 	s.configs["given"] = source.TopicConfigs{Values: map[string]string{plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: "own"}}
-	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() plan.Filters { return filters }, Cluster: "own"}
+	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }, Cluster: "own"}
 	res := a.Run(t.Context())
 	slices.Sort(h.created)
 	if !slices.Equal(h.created, []string{"a", "stopped"}) {
@@ -553,7 +554,7 @@ func TestSyncGroupsReportsAGroupThatItCouldNotRead(t *testing.T) {
 
 // Without its configs, nothing shows that a topic is a mirror of one of this cluster.
 func TestAutoCreateWithAPrefixWaitsForTheConfigsOfATopic(t *testing.T) {
-	filters, err := plan.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
+	filters, err := config.ParseTopicFilters(`{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -562,7 +563,7 @@ func TestAutoCreateWithAPrefixWaitsForTheConfigsOfATopic(t *testing.T) {
 		topics:  []source.Topic{{Name: "a"}, {Name: "denied"}, {Name: "e_t"}},
 		configs: map[string]source.TopicConfigs{"denied": {Err: kafka.TopicAuthorizationFailed}, "e_t": {Err: kafka.UnknownTopicOrPartition}},
 	}
-	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() plan.Filters { return filters }}
+	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }}
 	if res := a.Run(t.Context()); !slices.Equal(h.created, []string{"a"}) || len(res.Problems) != 1 {
 		t.Errorf("created %v: %+v", h.created, res)
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
-	"github.com/hawserio/hawser/link/records"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -32,7 +32,7 @@ type TopicResult struct {
 func (c *Configs) Run(ctx context.Context) Result {
 	byTopic, err := c.Sync(ctx, c.Here.Mirrors())
 	if err != nil {
-		return Result{Problems: []plan.Problem{{Code: records.CodeOf(err), Text: err.Error()}}, Err: err}
+		return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 	}
 	var res Result
 	for _, t := range byTopic {
@@ -146,7 +146,7 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 }
 
 func (c *Configs) problem(m Mirror, what string, err error) TopicResult {
-	return TopicResult{Problems: []plan.Problem{{Code: records.CodeOf(err), Text: fmt.Sprintf("topic %s: %s: %v", m.Topic, what, err)}}}
+	return TopicResult{Problems: []plan.Problem{{Code: errcode.Of(err), Text: fmt.Sprintf("topic %s: %s: %v", m.Topic, what, err)}}}
 }
 
 // widen adds partitions if the source topics have more.

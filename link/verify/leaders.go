@@ -7,7 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // The leader of a partition compares it. A comparison can take hours, so the coordinator of the link asks for its progress again and again.
@@ -20,7 +21,7 @@ const (
 
 // Leader compares the partitions of a link that this broker leads.
 type Leader struct {
-	Broker *records.Broker
+	Broker *local.Broker
 	Link   kafka.TopicID
 	Source Source
 
@@ -49,7 +50,7 @@ type progress struct {
 }
 
 // Site implements leaders.Site.
-func (l *Leader) Site() (*records.Broker, kafka.TopicID) { return l.Broker, l.Link }
+func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link }
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] { return []leaders.Method[*Leader]{pollCall} }
@@ -97,7 +98,7 @@ func (l *Leader) job(id jobID) (*job, error) {
 		l.jobs = map[jobID]*job{}
 	}
 	l.jobs[id] = j
-	work := verifying{broker: l.Broker, from: l.Source, m: records.NewMirror(rec, topic), partition: id.Partition.Partition}
+	work := verifying{broker: l.Broker, from: l.Source, m: stored.NewMirror(rec, topic), partition: id.Partition.Partition}
 	work.tell = func(p progress) {
 		l.mu.Lock()
 		defer l.mu.Unlock()

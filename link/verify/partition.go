@@ -12,7 +12,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/compare"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,13 +26,13 @@ const (
 
 // verifying is one partition's comparison.
 type verifying struct {
-	broker    *records.Broker
+	broker    *local.Broker
 	tell      func(progress)
 	from      Source
-	m         records.Mirror
+	m         stored.Mirror
 	partition int32
 
-	part       records.MirrorPartition
+	part       local.MirrorPartition
 	source     kafka.TopicPartition
 	comparison *compare.Comparison
 	reader     *fetcher.Reader // of the source; nil for none

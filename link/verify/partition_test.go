@@ -9,7 +9,8 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -71,9 +72,9 @@ func (s *fakeSource) Fetch(_ context.Context, wanted []fetcher.Want, _ fetcher.A
 
 // fakeMirror is a broker with one mirror partition.
 type fakeMirror struct {
-	records.Metadata
-	records.Partitions
-	records.MirrorPartition
+	local.Metadata
+	local.Partitions
+	local.MirrorPartition
 	log     log
 	cleaned kafka.Offset
 	stop    kafka.Offset // where it was failed over; 0 for never
@@ -87,10 +88,10 @@ func (m *fakeMirror) Image() *meta.Image {
 	return &meta.Image{Partitions: map[kafka.TopicID]*meta.Partitions{{}: {List: []meta.Partition{state}}}}
 }
 
-func (m *fakeMirror) Mirror(kafka.PartitionID) records.MirrorPartition { return m }
-func (m *fakeMirror) Err() error                                       { return nil }
-func (m *fakeMirror) CleanedTo() kafka.Offset                          { return m.cleaned }
-func (m *fakeMirror) Batches(at kafka.Offset) (batch.Batches, error)   { return m.log.from(at), nil }
+func (m *fakeMirror) Mirror(kafka.PartitionID) local.MirrorPartition { return m }
+func (m *fakeMirror) Err() error                                     { return nil }
+func (m *fakeMirror) CleanedTo() kafka.Offset                        { return m.cleaned }
+func (m *fakeMirror) Batches(at kafka.Offset) (batch.Batches, error) { return m.log.from(at), nil }
 func (m *fakeMirror) Offsets() partition.Offsets {
 	return partition.Offsets{HighWatermark: m.log.end()}
 }
@@ -124,8 +125,8 @@ func TestVerdicts(t *testing.T) {
 	} {
 		s, m := &fakeSource{id: kafka.TopicID{1}, log: logOf(t, 3), asked: func() {}, fetched: func() {}}, &fakeMirror{log: logOf(t, 3)}
 		work := verifying{
-			broker: &records.Broker{Metadata: m, Partitions: m}, from: func() (fetcher.Source, error) { return s, nil },
-			m: records.Mirror{Rec: &meta.Mirror{SourceTopicID: s.id}, Topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}},
+			broker: &local.Broker{Metadata: m, Partitions: m}, from: func() (fetcher.Source, error) { return s, nil },
+			m: stored.Mirror{Rec: &meta.Mirror{SourceTopicID: s.id}, Topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}},
 		}
 		work.tell = func(p progress) {
 			if p.Part.Verdict != newPart(0).Verdict {

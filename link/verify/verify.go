@@ -13,7 +13,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
-	"github.com/hawserio/hawser/link/records"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -25,7 +26,7 @@ const (
 
 // Verifications runs verifications and remembers the last one of each mirror topic.
 type Verifications struct {
-	Broker *records.Broker
+	Broker *local.Broker
 	Sign   func(text []byte) (string, error) // makes a signed report; nil: reports are not signed
 
 	mu      sync.Mutex                      // guards what follows, and what the verifications hold
@@ -38,7 +39,7 @@ type Source func() (fetcher.Source, error)
 
 // Begin registers a verification of a link's mirror topic. Run then compares all that both clusters hold now. An error says why
 // it cannot begin now.
-func (vs *Verifications) Begin(img *meta.Image, link *meta.Link, m records.Mirror) (*Verification, error) {
+func (vs *Verifications) Begin(img *meta.Image, link *meta.Link, m stored.Mirror) (*Verification, error) {
 	v := &Verification{
 		Link: link.Name, LinkID: link.ID, Cluster: img.Cluster.ID, SourceCluster: link.RemoteClusterID,
 		Topic: m.Topic.Name, TopicID: m.Topic.ID, SourceTopic: m.Rec.SourceTopic, SourceTopicID: m.Rec.SourceTopicID,

@@ -1,0 +1,120 @@
+// Package local declares what links use of this cluster: its metadata, partitions, groups and transactions, and its other brokers. The parts
+// of a link and the simulator share this one definition.
+package local
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/fetcher"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/txn"
+)
+
+// Broker is this cluster, as the parts of all links use it.
+type Broker struct {
+	Metadata     Metadata
+	Partitions   Partitions
+	Groups       Groups
+	Transactions Transactions // this cluster's own; nil for none
+	OpenTopic    func(ctx context.Context, id kafka.TopicID) error
+	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
+	CreatesAtOnce int
+	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.
+	ConfigsChanged func(id kafka.TopicID)
+	Events         event.Sink
+	Logger         *slog.Logger
+	Now            func() time.Time
+	NewID          func() kafka.TopicID // for a topic that is made
+	// Cluster is the brokers that share the partitions. It is nil if this broker has all of them. Partitions, Groups and Transactions are
+	// only those of this broker: package leaders reaches all.
+	Cluster Cluster
+	// InOrder makes new partitions begin one after the other, so that the simulator can repeat a schedule.
+	InOrder bool
+}
+
+// UpdateMirrors changes mirror records; see stored.Update.
+func (b *Broker) UpdateMirrors(ctx context.Context, ids []kafka.TopicID, change func(img *meta.Image, rec *meta.Mirror) bool) error {
+	return stored.Update(ctx, b.Metadata, b.Events, ids, change)
+}
+
+// Metadata is what links use of meta.Meta.
+type Metadata interface {
+	Image() *meta.Image
+	Update(ctx context.Context, decide func(*meta.Image) ([]meta.Change, error)) error
+	Watch(ctx context.Context, fn func(old, new *meta.Image))
+}
+
+// Partitions is what links use of partition.Owner.
+type Partitions interface {
+	// Mirror finds an open partition. It returns nil if the partition is not here.
+	Mirror(id kafka.PartitionID) MirrorPartition
+	StopMirrors(ctx context.Context, topics []kafka.TopicID, link string) error
+	Freeze(ctx context.Context, topic kafka.TopicID, change string) ([]kafka.Offset, error)
+	Refreeze(ctx context.Context, topic kafka.TopicID, from, to string) error
+	Unfreeze(ctx context.Context, topic kafka.TopicID, change string) error
+	FrozenBecomeMirror(ctx context.Context, topic kafka.TopicID, change, source string, cuts []kafka.Offset) error
+	History(id kafka.PartitionID, below kafka.Offset) (partition.History, error)
+	CopyTail(ctx context.Context, from, to kafka.PartitionID, first, end kafka.Offset) error
+	Tail(id kafka.PartitionID, from kafka.Offset) int64
+	Room(bytes int64) error
+	OpenCopy(id kafka.PartitionID, copied kafka.TopicID, entry meta.Partition) error
+	SalvageInto(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID, below kafka.Offset) (batches int, err error)
+	SwapCopy(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID) error
+	DropCopy(ctx context.Context, topic, copied kafka.TopicID, partitions int32) error
+}
+
+// Transactions is what links use of txn.Coordinator.
+type Transactions interface {
+	Holding(topic string) []txn.Open
+	AbortOn(ctx context.Context, topic string) (aborted int, err error)
+}
+
+// MirrorPartition is what links use of partition.Partition.
+type MirrorPartition interface {
+	fetcher.Target
+	Err() error // why it is offline, nil if it works
+	BecomeMirror(ctx context.Context, start kafka.Offset) error
+	Producers() []partition.Producer
+	Verifiable
+}
+
+// Verifiable is what a verification reads of a mirror partition.
+type Verifiable interface {
+	Batches(from kafka.Offset) (batch.Batches, error)
+	CleanedTo() kafka.Offset
+}
+
+// Groups is what links use of group.Coordinator.
+type Groups interface {
+	CommitSynced(ctx context.Context, group string, offsets []group.Synced, live func(kafka.TopicPartition) bool) (written int, err error)
+	Renew(group string, offsets []group.Synced)
+	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
+	Committed(topic string) map[string][]group.Synced
+}
+
+// Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.
+type Owned struct{ *partition.Owner }
+
+// Mirror implements Partitions. A partition that was just closed for another broker is not offline: it is not here.
+func (o Owned) Mirror(id kafka.PartitionID) MirrorPartition {
+	if p := o.Get(id); p != nil && kafka.CodeOf(p.Err()) != kafka.NotLeaderForPartition {
+		return p
+	}
+	return nil
+}
+
+var (
+	_ Metadata        = (*meta.Meta)(nil)
+	_ Partitions      = Owned{}
+	_ MirrorPartition = (*partition.Partition)(nil)
+	_ Groups          = (*group.Coordinator)(nil)
+	_ Transactions    = (*txn.Coordinator)(nil)
+)

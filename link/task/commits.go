@@ -1,0 +1,173 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+const (
+	// lookEvery is how often it is checked whether the link has another connection, or syncs offsets at all.
+	lookEvery = time.Second
+	// collectFor is how long groups are collected before their offsets are read. One request then serves many groups.
+	collectFor = 100 * time.Millisecond
+	// aheadWait is the pause before groups are synced again whose offsets lie above what is mirrored.
+	aheadWait = 300 * time.Millisecond
+	// commitsSyncMax limits the time for one sync of these groups.
+	commitsSyncMax = 15 * time.Second
+	// retryMax is the longest pause before the source's offsets topic is tried again. A new READ permission takes effect within that time. Until
+	// then, offsets are synced every consumer.offset.sync.ms.
+	retryMax = 10 * time.Second
+	// groupsMax is how many groups wait at most. The periodic sync finds the others.
+	groupsMax = 100_000
+)
+
+// committed collects the groups that have committed offsets on the source.
+type committed struct {
+	mu     sync.Mutex // guards groups
+	groups map[string]bool
+	more   chan struct{} // room for one
+}
+
+func (c *committed) add(names []string) {
+	c.mu.Lock()
+	for _, name := range names {
+		if len(c.groups) < groupsMax {
+			c.groups[name] = true
+		}
+	}
+	c.mu.Unlock()
+	select {
+	case c.more <- struct{}{}:
+	default:
+	}
+}
+
+func (c *committed) take() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	names := slices.Sorted(maps.Keys(c.groups))
+	clear(c.groups)
+	return names
+}
+
+// followCommits syncs committed offsets within a second instead of with the next periodic run. It reads the source's offsets topic, if the link has
+// the permission, and syncs the groups that it finds there.
+func (t *Tasks) followCommits(ctx context.Context) {
+	found := &committed{groups: map[string]bool{}, more: make(chan struct{}, 1)}
+	var syncs sync.WaitGroup
+	syncs.Go(func() { t.syncCommitted(ctx, found) })
+	defer syncs.Wait()
+	told := ""
+	for wait := lookEvery; ctx.Err() == nil; {
+		if !t.offsetConditions().Runs() {
+			wait = lookEvery
+			pause(ctx, lookEvery)
+			continue
+		}
+		begun := time.Now()
+		err := t.watch(ctx, found)
+		if ctx.Err() != nil {
+			return
+		}
+		if text := err.Error(); text != told && !errors.Is(err, errReplaced) {
+			told = text
+			t.broker.Logger.Info("cannot read the source's offsets topic. Committed offsets are synced periodically instead", "link", t.name,
+				"error", err, "every", t.link.Settings().Offsets.Period, "hint", "grant READ and DESCRIBE on "+kafka.ConsumerOffsetsTopic+
+					" to the link's user")
+		}
+		if wait = min(2*wait, retryMax); time.Since(begun) > retryMax {
+			wait = lookEvery
+		}
+		pause(ctx, wait)
+	}
+}
+
+// errReplaced ends reading over a connection that the link has replaced or does not need any more.
+var errReplaced = errors.New("the link changed")
+
+// watch reads the source's offsets topic until that fails, or until the link has another connection.
+func (t *Tasks) watch(ctx context.Context, found *committed) error {
+	src, err := t.link.Source()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		for ctx.Err() == nil {
+			pause(ctx, lookEvery)
+			if now, err := t.link.Source(); err != nil || now != src || !t.offsetConditions().Runs() {
+				cancel(errReplaced)
+			}
+		}
+	}()
+	if err := src.WatchCommits(ctx, found.add); ctx.Err() == nil {
+		return err
+	}
+	return context.Cause(ctx)
+}
+
+// syncCommitted syncs the groups that have committed offsets, and syncs those again whose records are not mirrored yet. The periodic run reports
+// errors.
+func (t *Tasks) syncCommitted(ctx context.Context, found *committed) {
+	var ahead []string
+	for ctx.Err() == nil {
+		if len(ahead) == 0 {
+			select {
+			case <-ctx.Done():
+				return
+			case <-found.more:
+			}
+		}
+		pause(ctx, collectFor)
+		groups := append(found.take(), ahead...)
+		slices.Sort(groups)
+		groups = slices.Compact(groups)
+		ahead = nil
+		if len(groups) == 0 || !t.offsetConditions().Runs() {
+			continue
+		}
+		t.letRoleChangesPass(ctx)
+		bounded, cancel := context.WithTimeout(ctx, commitsSyncMax)
+		// An error means that bounded ended before the sync began.
+		_ = t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
+			var counts OffsetCounts
+			var err error
+			ahead, counts, err = t.offsets.SyncGroups(ctx, thisCluster{t}.Mirrors(), groups)
+			t.syncRemoteGroups(ctx, groups)
+			t.count(counts)
+			t.broker.Logger.Debug("committed offsets synced", "link", t.name, "groups", len(groups), "written", counts.Written,
+				"ahead", len(ahead), "error", err)
+		})
+		cancel()
+		if len(ahead) > 0 {
+			pause(ctx, aheadWait)
+		}
+	}
+}
+
+// rolesFirst is how long these groups wait for topics that are being reversed.
+const rolesFirst = time.Second
+
+// letRoleChangesPass waits while topics are reversed, but not for long. Their last offsets are read while both clusters refuse writes.
+func (t *Tasks) letRoleChangesPass(ctx context.Context) {
+	for until := time.Now().Add(rolesFirst); time.Now().Before(until) && ctx.Err() == nil && t.roles().Busy(); {
+		pause(ctx, 10*time.Millisecond)
+	}
+}
+
+// pause waits for a time, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+	case <-t.C:
+	}
+}
