@@ -108,7 +108,7 @@ func TestLostKeyIsRefusedUnlessForgotten(t *testing.T) {
 		"is missing":           func() error { return os.Remove(key) },
 		"is not the key":       func() error { return os.WriteFile(key, []byte(strings.Repeat("ab", 32)), 0o600) },
 		"is damaged":           func() error { return os.WriteFile(key, text[:20], 0o600) },
-		"other users can read": func() error { return os.Chmod(key, 0o640) },
+		"other users can read": func() error { return os.Chmod(key, 0o604) },
 	} {
 		if err := spoil(); err != nil {
 			t.Fatal(err)

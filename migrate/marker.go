@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/disk"
@@ -21,6 +22,8 @@ func beginOnDisk(dir string, want meta.Migration) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("look at the data directory: %w", err)
 	}
+	// A new volume has this directory.
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
 	begun, err := unfinished(dir)
 	switch {
 	case err != nil:

@@ -62,7 +62,8 @@ func podOf(h *v1alpha1.Hawser, configVersion string) corev1.PodTemplateSpec {
 		TerminationGracePeriodSeconds: &stop, Containers: []corev1.Container{containerOf(h)}, EnableServiceLinks: new(bool),
 		AutomountServiceAccountToken: new(bool),
 		SecurityContext: &corev1.PodSecurityContext{RunAsNonRoot: &yes, RunAsUser: &id, RunAsGroup: &id, FSGroup: &id,
-			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
+			FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch), // otherwise, each start changes the mode of every file
+			SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}},
 	}
 	annotations := map[string]string{}
 	if h.Spec.ConfigSecret != "" {
