@@ -42,8 +42,8 @@ type cache struct {
 	used   list.List // of *block with a file, the last used one first
 	memory []*block  // without a file, the oldest first
 	old    oldFiles  // not used since the start
-	bytes  int64
-	broken bool // a write failed and was logged
+	bytes  int64     // that the files take on the disk
+	broken bool      // a write failed and was logged
 	counts Counts
 	// unread is why the last read from the bucket failed, and unreadAt when. It is nil after a success.
 	unread   error
@@ -134,15 +134,15 @@ func (c *cache) keep(b *block, content []byte) {
 	c.broken = false
 	b.file, b.size = file, int64(len(content))+sumBytes
 	b.place = c.used.PushFront(b)
-	c.bytes += b.size
-	c.evict(max(c.max, b.size))
+	c.bytes += onDisk(b.size)
+	c.evict(max(c.max, onDisk(b.size)))
 }
 
 // evict removes the least recently used blocks until the cache has at most this many bytes. The caller must hold mu.
 func (c *cache) evict(most int64) {
 	for c.bytes > most {
 		if file, size, some := c.old.pop(); some {
-			c.bytes -= size
+			c.bytes -= onDisk(size)
 			_ = os.Remove(filepath.Join(c.dir, file)) // the next start finds remaining files
 			continue
 		}
@@ -157,8 +157,21 @@ func (c *cache) evict(most int64) {
 func (c *cache) drop(b *block) {
 	c.used.Remove(b.place)
 	delete(c.blocks, b.id)
-	c.bytes -= b.size
+	c.bytes -= onDisk(b.size)
 	_ = os.Remove(b.file) // the next start removes remaining files
+}
+
+// forget removes the files of objects that are not read any more.
+func (c *cache) forget(objects map[string]int64) {
+	for key, size := range objects {
+		c.mu.Lock()
+		for n := int64(0); n*blockBytes < size; n++ {
+			if b := c.blocks[blockID{key, n}]; b != nil && b.place != nil {
+				c.drop(b)
+			}
+		}
+		c.mu.Unlock()
+	}
 }
 
 // read fills p with bytes of an object, starting at at.

@@ -16,6 +16,12 @@ import (
 // sumBytes is the length of the CRC-32C at the end of a file.
 const sumBytes = 4
 
+// onDisk is the space that a file takes. File systems allocate whole blocks, and quotas and the limits of Kubernetes count these.
+func onDisk(size int64) int64 {
+	const unit = 4096
+	return (size + unit - 1) / unit * unit
+}
+
 // file returns the name of the block's file.
 func (id blockID) file() string {
 	sum := fnv.New128a()
@@ -87,7 +93,7 @@ func findOldFiles(dir string) (old oldFiles, bytes int64, err error) {
 		}
 		old.names = append(old.names, entry.Name())
 		old.sizes[entry.Name()], changed[entry.Name()] = info.Size(), info.ModTime()
-		bytes += info.Size()
+		bytes += onDisk(info.Size())
 	}
 	slices.SortFunc(old.names, func(a, b string) int { return changed[a].Compare(changed[b]) })
 	return old, bytes, nil
@@ -126,7 +132,7 @@ func (c *cache) revive(b *block, want int64) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if content == nil {
-		c.bytes -= size
+		c.bytes -= onDisk(size)
 		_ = os.Remove(path) // the block is written again
 		return nil
 	}

@@ -21,6 +21,8 @@ const (
 // forgetUnused forgets objects that no file needs, neither as committed nor as it is now, and no replay of the journal. Only this life
 // can refer to an object that it wrote and never shared: such an object is deleted soon. sweep decides about all others.
 func (s *Store) forgetUnused() {
+	forgotten := map[string]int64{} // sizes by key
+	defer s.cache.forget(forgotten) // after the locks are released
 	s.keptMu.Lock()
 	defer s.keptMu.Unlock()
 	s.mu.Lock()
@@ -35,6 +37,7 @@ func (s *Store) forgetUnused() {
 		} else {
 			s.upkeep.drop(o.Key)
 		}
+		forgotten[o.Key] = o.Size
 		s.kept.Forget(id)
 		s.live.Forget(id)
 	}
