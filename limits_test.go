@@ -52,7 +52,7 @@ var limitTests = map[string]string{
 	"Disk: data":                       "partition.TestWritesWaitWhileTooMuchIsUnsynced",
 	"Bucket: records":                  "store/object.TestWritesWaitForUploads",
 	"Console: events":                  "event.TestRingKeepsTheNewest",
-	"Metrics: series":                  "broker.TestOnlyTheLargestLagsAreMetrics",
+	"Metrics: series":                  "broker/metrics.TestOnlyTheLargestLagsAreMetrics",
 	"Audit log: topics":                "rest.TestAuditEntriesHaveALimit",
 	"Audit log: size":                  "event.TestFullAuditLogIsRenamed",
 	"Audit log: full files":            "event.TestFullAuditLogIsRenamed",

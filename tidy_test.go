@@ -43,6 +43,8 @@ var layers = [][]string{
 	{"link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
+	{"broker/routing", "broker/topics"},
+	{"broker/backend", "broker/metrics"},
 	{"broker"},
 	{"demo"},
 	{"cmd/hawser"},
@@ -69,7 +71,7 @@ var only = map[string][]string{
 	"github.com/twmb/franz-go/pkg/kadm":    {"link/source", "cli", "demo"},
 	"github.com/go-jose/go-jose/v4":        {"auth", "auth/authtest"},
 	"github.com/spf13/cobra":               {"cli", "cmd/hawser", "scripts/man"},
-	"github.com/prometheus/client_golang/": {"event", "broker", "rest"},
+	"github.com/prometheus/client_golang/": {"event", "broker/metrics", "rest"},
 }
 
 // others are modules of their own. They may import what they like; the rules for files and functions are theirs too.

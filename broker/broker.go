@@ -20,6 +20,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/auth"
+	"github.com/hawserio/hawser/broker/backend"
+	"github.com/hawserio/hawser/broker/metrics"
+	"github.com/hawserio/hawser/broker/routing"
+	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/moves"
 	"github.com/hawserio/hawser/cluster/peers"
@@ -76,16 +80,18 @@ type Broker struct {
 	bucket       *object.S3      // nil where the disk keeps all data
 	bucketMeta   *bucketMetadata // nil unless the bucket also has the metadata
 	owner        *partition.Owner
-	topics       *topics
+	topics       *topics.Topics
+	router       *routing.Router
 	view         cluster.View    // nil with embedded storage
 	mover        *moves.Mover    // as view
 	peers        *peers.Peers    // as view
 	calls        peers.Methods   // what other brokers may call; complete before the Kafka listeners open. As view
 	coordinators []*coordinating // as view
-	cleaner      *cleaner
+	cleaner      *topics.Cleaner
 	groups       *group.Coordinator
 	links        *link.Links
-	allLinks     *allLinks // the same on all brokers
+	allLinks     *backend.Links // the same on all brokers
+	backend      *backend.Backend
 	txns         *txn.Coordinator
 	acls         *auth.Authorizer // nil: everyone may do everything
 	keeper       *auth.Keeper
@@ -103,9 +109,9 @@ type Broker struct {
 	http         *httpPort
 	ready        atomic.Bool
 	started      time.Time
-	trends       *trends     // nil if its file cannot be opened
-	timeline     *event.Ring // what happened lately, for console and metrics
-	events       event.Sink  // the log and the timeline
+	trends       *metrics.Trends // nil if its file cannot be opened
+	timeline     *event.Ring     // what happened lately, for console and metrics
+	events       event.Sink      // the log and the timeline
 	auditLog     *event.Audit
 	failed       chan error     // a server that stopped by itself says why
 	closers      []func() error // run last to first
@@ -138,8 +144,9 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 		}
 	}()
 	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
-	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openPartitions, b.openGroups, b.openTransactions,
-		b.bindHTTP, b.openAudit, b.openLinks, b.openCalls, b.openCleaner, b.openReopener, b.openSecurity, b.openKafka, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
+		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openCleaner, b.openReopener, b.openSecurity, b.openBackend, b.openKafka,
+		b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -272,7 +279,7 @@ func (b *Broker) mayBegin() error {
 	if err != nil {
 		return fmt.Errorf("list partitions: %w", err)
 	}
-	found = slices.DeleteFunc(found, func(id kafka.PartitionID) bool { return isEmpty(b.store, id) })
+	found = slices.DeleteFunc(found, func(id kafka.PartitionID) bool { return topics.IsEmpty(b.store, id) })
 	if len(found) == 0 {
 		return nil
 	}
@@ -333,7 +340,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		UnsyncedMax:    b.values.Int("hawser.unsynced.max.bytes"),
 		MarkDelay:      time.Second,
 		Unsafe:         !b.values.Bool("hawser.sync.enable"),
-		Refuse:         b.refuseAppend,
+		Refuse:         func(topic kafka.TopicID) error { return b.topics.RefuseAppend(topic) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
 		CaughtUp:       func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },
 		Life:           b.life(),
@@ -341,8 +348,8 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Events:         b.events,
 	}, b.store, b.meta)
 	b.onClose(b.owner.Close)
-	b.topics = newTopics(b)
-	open := b.topics.openAll
+	b.topics = topics.New(b.topicsEnv())
+	open := b.topics.OpenAll
 	if b.life() != 0 {
 		open = b.openMoves
 	}
@@ -379,13 +386,13 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		Logger:           b.log,
 	}, group.Env{
 		Alive:             b.alive(),
-		OffsetsPartition:  b.topics.offsetsPartition,
-		OffsetsPartitions: b.topics.offsetsPartitions,
-		Bounds:            b.topics.bounds,
-		Mirrored:          b.topics.mirrored,
-		TopicID:           b.topics.idOf,
+		OffsetsPartition:  b.topics.OffsetsPartition,
+		OffsetsPartitions: b.topics.OffsetsPartitions,
+		Bounds:            b.topics.Bounds,
+		Mirrored:          b.topics.Mirrored,
+		TopicID:           b.topics.IDOf,
 		ConfirmTxn:        b.confirmTxn,
-		Refuse:            b.topics.refuseCommit,
+		Refuse:            b.topics.RefuseCommit,
 		Image:             b.meta.Image,
 		MayDescribe:       b.mayDescribe,
 		ConsumerTimes:     b.consumerTimes,
@@ -412,10 +419,10 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		Metadata:   b.meta,
 		Partitions: local.Owned{Owner: b.owner},
 		Groups:     b.groups,
-		OpenTopic:  b.topics.open,
+		OpenTopic:  b.topics.Open,
 		ConfigsChanged: func(id kafka.TopicID) {
 			if topic := b.topics.ByID(id); topic != nil {
-				b.owner.Configure(id, b.topicConfig(topic))
+				b.topics.Configure(topic)
 			}
 		},
 		ReplicationFactor: int16(b.values.Int("default.replication.factor")),
@@ -459,7 +466,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Topics:       b.topics,
 		Partition:    find,
 		Cluster:      b.view,
-		Coordinators: b,
+		Coordinators: b.topics,
 		Moves:        moving,
 		Nearby:       near,
 		Groups:       b.groups,
@@ -514,5 +521,3 @@ func advertised(address string) (host string, port int32, err error) {
 
 // Ready reports whether the broker serves.
 func (b *Broker) Ready() bool { return b.ready.Load() }
-
-var errNoTopic = kafka.Errorf(kafka.UnknownTopicID, "This server does not host this topic ID.")

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/moves"
 	"github.com/hawserio/hawser/cluster/placement"
 	"github.com/hawserio/hawser/kafka"
@@ -34,20 +33,19 @@ func (b *Broker) openMoves(ctx context.Context) error {
 			return fmt.Errorf("join a cluster that has cluster links: %w", err)
 		}
 	}
-	b.view = &cluster.Several{ID: b.cfg.NodeID, Source: b.meta}
 	b.mover = moves.New(moves.Env{
 		View:       b.view,
 		Life:       b.life(),
 		Metadata:   b.meta,
-		Partitions: moving{b.owner, b.topics},
+		Partitions: b.topics.Moving(),
 		Journal:    b.store.(*object.Store),
-		Open:       b.topics.openReleased,
+		Open:       b.topics.OpenReleased,
 		Changed:    b.follow,
 		Leads:      b.leads,
 		Leaves:     b.leaves,
 		Logger:     b.log,
 	})
-	if err := b.topics.sweep(ctx, b.meta.Image()); err != nil {
+	if err := b.topics.Sweep(ctx, b.meta.Image()); err != nil {
 		return err
 	}
 	return b.mover.Begin(ctx)
@@ -119,15 +117,6 @@ func (b *Broker) alive() func() bool {
 	return b.meta.Registration().Alive
 }
 
-// isElsewhere reports whether another broker has a partition.
-func (b *Broker) isElsewhere(id kafka.PartitionID) bool {
-	if b.view == nil {
-		return false
-	}
-	leader, _, _ := b.view.Leader(id)
-	return leader != b.cfg.NodeID
-}
-
 // servedPartition finds a partition that clients may use. A broker that others may have replaced has none.
 func (b *Broker) servedPartition(id kafka.PartitionID) *partition.Partition {
 	if !b.meta.Registration().Alive() {
@@ -153,45 +142,6 @@ func (b *Broker) prepare(img *meta.Image, changes []meta.Change) ([]meta.Change,
 		}
 	}
 	return changes, nil
-}
-
-// isShared reports whether other brokers have partitions, or can get them.
-func (b *Broker) isShared(img *meta.Image) bool {
-	if len(b.meta.Members()) > 1 {
-		return true
-	}
-	for _, states := range img.Partitions {
-		if slices.ContainsFunc(states.List, func(e meta.Partition) bool { return e.Life != 0 && e.Leader != b.cfg.NodeID }) {
-			return true
-		}
-	}
-	return false
-}
-
-const (
-	// deletionsKept is how long a deletion is remembered for brokers that do not run.
-	deletionsKept = 30 * 24 * time.Hour
-	// forgetAtOnce bounds how many old deletions one more deletion removes.
-	forgetAtOnce = 10
-)
-
-// deletionTime is when a topic is deleted, in Unix ms, if other brokers may have files of it; else 0.
-func (b *Broker) deletionTime(img *meta.Image) int64 {
-	if b.mover == nil || !b.isShared(img) {
-		return 0
-	}
-	return time.Now().UnixMilli()
-}
-
-// oldDeletions forgets deletions of which no broker has files.
-func oldDeletions(img *meta.Image) (changes []meta.Change) {
-	before := time.Now().Add(-deletionsKept).UnixMilli()
-	for id, d := range img.Deletions {
-		if d.DeletedMs != 0 && d.DeletedMs < before && len(changes) < forgetAtOnce {
-			changes = append(changes, meta.DeleteDeletion(id))
-		}
-	}
-	return changes
 }
 
 // place chooses leaders of partitions that have none. A copy of a mirror topic is where the topic is.
@@ -241,13 +191,13 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 	}
 	if !sameConfigs(old, now, strconv.Itoa(int(b.cfg.NodeID))) {
 		b.obey()
-		for id, topic := range now.Topics { // a broker's value is the default of a topic's key
-			b.owner.Configure(id, b.topicConfig(topic))
+		for _, topic := range now.Topics { // a broker's value is the default of a topic's key
+			b.topics.Configure(topic)
 		}
 	}
 	for id, topic := range now.Topics {
 		if before := old.Topics[id]; before != nil && before != topic {
-			b.owner.Configure(id, b.topicConfig(topic))
+			b.topics.Configure(topic)
 		}
 	}
 	b.followCreated(old, now)
@@ -255,7 +205,7 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 		if now.Topics[id] != nil {
 			continue
 		}
-		b.topics.released.forget(id)
+		b.topics.Forget(id)
 		if err := b.owner.Delete(id, topic.Partitions); err != nil {
 			b.log.Error("the files of a deleted topic are not removed yet", "topic", topic.Name, "error", err)
 		}
@@ -271,7 +221,7 @@ func (b *Broker) followCreated(old, now *meta.Image) {
 	for _, id := range opened {
 		if !configured[id.Topic] {
 			configured[id.Topic] = true
-			b.owner.Configure(id.Topic, b.topicConfig(now.Topics[id.Topic]))
+			b.topics.Configure(now.Topics[id.Topic])
 		}
 	}
 	b.leads(opened)
@@ -296,14 +246,4 @@ func sameTexts(a, b map[string]string) bool {
 		}
 	}
 	return true
-}
-
-// Group implements handler.Coordinators.
-func (b *Broker) Group(ctx context.Context, id string) (kafka.PartitionID, error) {
-	return b.topics.coordinated(ctx, kafka.ConsumerOffsetsTopic, b.topics.offsetsPartitions(), id)
-}
-
-// Transaction implements handler.Coordinators.
-func (b *Broker) Transaction(ctx context.Context, id string) (kafka.PartitionID, error) {
-	return b.topics.coordinated(ctx, kafka.TransactionStateTopic, b.topics.statePartitions(), id)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -33,7 +34,7 @@ func (c *configs) values() config.Values {
 
 // UpdateBroker implements handler.Configs.
 func (c *configs) UpdateBroker(ctx context.Context, entity string, change func(map[string]string) (map[string]string, error)) error {
-	err := c.update(ctx, entity, func(old map[string]string) (map[string]string, error) {
+	err := c.Update(ctx, entity, func(old map[string]string) (map[string]string, error) {
 		wanted, err := change(maps.Clone(old))
 		if err != nil {
 			return nil, err
@@ -46,13 +47,14 @@ func (c *configs) UpdateBroker(ctx context.Context, entity string, change func(m
 	c.b.obey()
 	// The value of a broker is the default for topics.
 	for _, topic := range c.b.topics.All() {
-		c.b.owner.Configure(topic.ID, c.b.topicConfig(topic))
+		c.b.topics.Configure(topic)
 	}
 	return nil
 }
 
-func (c *configs) update(ctx context.Context, entity string, change func(map[string]string) (map[string]string, error)) error {
-	return c.b.announced().Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+// Update implements backend.Configs.
+func (c *configs) Update(ctx context.Context, entity string, change func(map[string]string) (map[string]string, error)) error {
+	return c.b.router.Announced().Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		next, err := change(maps.Clone(img.Configs[entity]))
 		if err != nil {
 			return nil, err
@@ -96,7 +98,7 @@ func (c *configs) Resources(kind kmsg.ConfigResourceType) []string {
 // UpdateResource implements handler.Configs.
 func (c *configs) UpdateResource(ctx context.Context, kind kmsg.ConfigResourceType, name string,
 	change func(map[string]string) (map[string]string, error)) error {
-	return c.update(ctx, entityOf(kind, name), change)
+	return c.Update(ctx, entityOf(kind, name), change)
 }
 
 // consumerTimes returns the session timeout and heartbeat interval of a group, which are those of the broker by default.
@@ -120,10 +122,10 @@ func (b *Broker) consumerTimes(group string) (session, interval time.Duration) {
 
 // UpdateTopic implements handler.Configs.
 func (c *configs) UpdateTopic(ctx context.Context, id kafka.TopicID, change func(map[string]string) (map[string]string, error)) error {
-	err := c.b.announced().Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+	err := c.b.router.Announced().Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		topic := img.Topics[id]
 		if topic == nil {
-			return nil, errNoTopic
+			return nil, topics.ErrNoTopic
 		}
 		next, err := change(maps.Clone(topic.Configs))
 		if err != nil {
@@ -138,8 +140,8 @@ func (c *configs) UpdateTopic(ctx context.Context, id kafka.TopicID, change func
 	}
 	topic := c.b.topics.ByID(id)
 	if topic == nil {
-		return fmt.Errorf("apply configs: %w", errNoTopic)
+		return fmt.Errorf("apply configs: %w", topics.ErrNoTopic)
 	}
-	c.b.owner.Configure(id, c.b.topicConfig(topic))
+	c.b.topics.Configure(topic)
 	return nil
 }

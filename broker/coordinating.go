@@ -3,11 +3,9 @@ package broker
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -94,7 +92,7 @@ func (b *Broker) coordinate(ctx context.Context, topic string, of coordinator) e
 	c := &coordinating{topic: topic, of: of, log: b.log, taking: map[int32]*taking{}}
 	b.coordinators = append(b.coordinators, c)
 	b.onClose(func() error { c.close(); return nil })
-	id, _ := b.topics.idOf(topic)
+	id, _ := b.topics.IDOf(topic)
 	var all []*taking
 	for _, open := range b.owner.Opened() {
 		if open.Topic == id {
@@ -128,31 +126,11 @@ func (b *Broker) leaves(ids []kafka.PartitionID) {
 
 func (b *Broker) eachCoordinated(ids []kafka.PartitionID, do func(*coordinating, int32)) {
 	for _, c := range b.coordinators {
-		topic, is := b.topics.idOf(c.topic)
+		topic, is := b.topics.IDOf(c.topic)
 		for _, id := range ids {
 			if is && id.Topic == topic {
 				do(c, id.Partition)
 			}
 		}
 	}
-}
-
-// coordinated returns the partition of a coordinator's topic for an id. The topic is created when it is first needed.
-func (t *topics) coordinated(ctx context.Context, topic string, count int32, id string) (kafka.PartitionID, error) {
-	found := t.ByName(topic)
-	if found == nil {
-		made, err := t.Create(ctx, handler.NewTopic{Name: topic, Partitions: count, ReplicationFactor: 1})
-		if err != nil && kafka.CodeOf(err) != kafka.TopicAlreadyExists {
-			return kafka.PartitionID{}, kafka.Errorf(kafka.CoordinatorNotAvailable, "Make topic %s: %v.", topic, err)
-		}
-		if found = made; found == nil {
-			found = t.ByName(topic)
-		} else {
-			t.b.leads(slices.DeleteFunc(t.b.owner.Opened(), func(id kafka.PartitionID) bool { return id.Topic != made.ID }))
-		}
-	}
-	if found == nil {
-		return kafka.PartitionID{}, kafka.Errorf(kafka.CoordinatorNotAvailable, "Topic %s is being made.", topic)
-	}
-	return kafka.PartitionID{Topic: found.ID, Partition: kafka.PartitionFor(id, found.Partitions)}, nil
 }

@@ -26,7 +26,7 @@ func (b *Broker) Watch(ctx context.Context, fn func(old, new *meta.Image)) { b.m
 func (b *Broker) Members() []meta.Member { return b.meta.Members() }
 
 // SampleTrends stores a sample for the graphs.
-func (b *Broker) SampleTrends(at time.Time) error { return b.trends.take(at) }
+func (b *Broker) SampleTrends(at time.Time) error { return b.trends.Take(at) }
 
 // PeersOfItself connects the broker to itself, as another broker with the same settings would.
 func (b *Broker) PeersOfItself() *peers.Peers {
@@ -61,8 +61,8 @@ func (b *Broker) SetReady(ready bool) { b.ready.Store(ready) }
 // HoldMover keeps the loop that moves partitions busy with a new topic, until release is called.
 func (b *Broker) HoldMover(t *testing.T) (release func()) {
 	t.Helper()
-	topic, locks := &meta.Topic{ID: kafka.NewTopicID(), Name: "held", Partitions: 1, ReplicationFactor: 1}, &b.topics.opening
-	release = sync.OnceFunc(locks.lock(topic.ID))
+	topic, locks := &meta.Topic{ID: kafka.NewTopicID(), Name: "held", Partitions: 1, ReplicationFactor: 1}, &b.topics.Opening
+	release = sync.OnceFunc(locks.Lock(topic.ID))
 	t.Cleanup(release)
 	err := b.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) {
 		states := &meta.Partitions{Topic: topic.ID, List: []meta.Partition{{Role: meta.RoleOpen}}}
@@ -71,11 +71,7 @@ func (b *Broker) HoldMover(t *testing.T) (release func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually.True(t, "the loop waits to open the topic", func() bool {
-		locks.mu.Lock()
-		defer locks.mu.Unlock()
-		return locks.locks[topic.ID].users > 1
-	})
+	eventually.True(t, "the loop waits to open the topic", func() bool { return locks.Users(topic.ID) > 1 })
 	return release
 }
 

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hawserio/hawser/broker/metrics"
 	"github.com/hawserio/hawser/console"
 	"github.com/hawserio/hawser/internal/descriptors"
 	"github.com/hawserio/hawser/rest"
@@ -88,20 +89,11 @@ func (b *Broker) openHTTP(context.Context) error {
 		return nil
 	}
 	listener := b.http.listener
-	routes := rest.Handler(rest.Deps{
-		Cluster: &restCluster{b},
-		Links:   b.allLinks,
-		Topics:  &restTopics{b},
-		Records: newRestRecords(b),
-		Groups:  &restGroups{b},
-		Configs: &restConfigs{b},
-		Users:   &restUsers{b},
-		Quotas:  &restQuotas{b},
-		ACLs:    b.restACLs(),
-		Access:  b.restAccess(b.listening), KnownHost: b.knownHost(),
-		Metrics: b.metricsHandler(),
+	routes := rest.Handler(b.backend.Serve(rest.Deps{
+		Access: b.restAccess(b.listening), KnownHost: b.knownHost(),
+		Metrics: metrics.Handler(b.metricsEnv()),
 		Console: console.Handler(), Profiles: b.values.Bool("hawser.http.profiles.enable"),
-		Audit: b.recordCommand, Timeline: restTimeline{b}, Trends: b.trends,
+		Audit: b.recordCommand, Trends: b.trends,
 		Ready: func() error {
 			if !b.Ready() {
 				return errStarting
@@ -110,7 +102,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		},
 		Troubles: b.storeTroubles,
 		Logger:   b.log,
-	})
+	}))
 	b.http.server = &http.Server{
 		Handler: routes, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/broker/routing"
+	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
@@ -19,19 +21,19 @@ func (b *Broker) linkCluster() link.Cluster {
 	if b.mover == nil {
 		return nil
 	}
-	return linkCluster{b, &topicLocks{}}
+	return linkCluster{b, &topics.Locks{}}
 }
 
 type linkCluster struct {
 	b     *Broker
-	locks *topicLocks
+	locks *topics.Locks
 }
 
 // Self implements link.Cluster.
 func (c linkCluster) Self() int32 { return c.b.cfg.NodeID }
 
 // Others implements link.Cluster.
-func (c linkCluster) Others() []int32 { return c.b.others() }
+func (c linkCluster) Others() []int32 { return c.b.router.Others() }
 
 // Alive implements link.Cluster.
 func (c linkCluster) Alive() bool { return c.b.meta.Registration().Alive() }
@@ -44,16 +46,16 @@ func (c linkCluster) Leader(id kafka.PartitionID) (node int32, ok bool) {
 
 // Coordinator implements link.Cluster.
 func (c linkCluster) Coordinator(group string) (partition, node int32) {
-	partition = kafka.PartitionFor(group, c.b.topics.offsetsPartitions())
+	partition = kafka.PartitionFor(group, c.b.topics.OffsetsPartitions())
 	if c.b.topics.ByName(kafka.ConsumerOffsetsTopic) == nil {
 		return partition, -1
 	}
-	return partition, c.b.coordinatorOf(group)
+	return partition, c.b.router.CoordinatorOf(group)
 }
 
 // Prepare implements link.Cluster.
 func (c linkCluster) Prepare(ctx context.Context) error {
-	if _, err := c.b.Group(ctx, ""); err != nil {
+	if _, err := c.b.topics.Group(ctx, ""); err != nil {
 		return fmt.Errorf("create the topic whose leaders coordinate links: %w", err)
 	}
 	return nil
@@ -74,10 +76,10 @@ func (c linkCluster) Served(name string) []int32 {
 }
 
 // Lock implements link.Cluster.
-func (c linkCluster) Lock(topics []kafka.TopicID) (unlock func()) {
+func (c linkCluster) Lock(ids []kafka.TopicID) (unlock func()) {
 	var unlocks []func()
-	for _, id := range slices.SortedFunc(slices.Values(topics), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) }) {
-		unlocks = append(unlocks, c.locks.lock(id))
+	for _, id := range slices.SortedFunc(slices.Values(ids), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) }) {
+		unlocks = append(unlocks, c.locks.Lock(id))
 	}
 	return func() {
 		for _, unlock := range unlocks {
@@ -97,6 +99,8 @@ func (c linkCluster) PlaceBeside(ctx context.Context, topic, other kafka.TopicID
 	return c.b.mover.Move(ctx, to)
 }
 
+const callLinkStep = "links.step"
+
 // linkStep is a call of package leaders between brokers, or its result.
 type linkStep[T any] struct {
 	Name     string        `json:",omitempty"`
@@ -107,13 +111,13 @@ type linkStep[T any] struct {
 
 // Call implements link.Cluster.
 func (c linkCluster) Call(ctx context.Context, node int32, name string, link kafka.TopicID, in, out any) error {
-	ctx, cancel := withDefaultTimeout(ctx, callTime)
+	ctx, cancel := routing.WithDefaultTimeout(ctx, routing.CallTime)
 	defer cancel()
 	result := linkStep[any]{Value: out}
 	if err := c.b.peers.Call(ctx, node, callLinkStep, linkStep[any]{name, link, c.b.meta.Image().Changed, in}, &result); err != nil {
 		return err
 	}
-	_, err := c.b.awaitMetadata(ctx, result.Revision)
+	_, err := c.b.router.AwaitMetadata(ctx, result.Revision)
 	return err
 }
 
@@ -125,7 +129,7 @@ func (b *Broker) linkSteps() peers.Method {
 		if step == nil {
 			return result, kafka.Errorf(kafka.BrokerNotAvailable, "The version of broker %d does not know %s. Upgrade it.", b.cfg.NodeID, asked.Name)
 		}
-		if _, err := b.awaitMetadata(ctx, asked.Revision); err != nil {
+		if _, err := b.router.AwaitMetadata(ctx, asked.Revision); err != nil {
 			return result, kafka.Errorf(kafka.BrokerNotAvailable, "Broker %d does not have the newest metadata yet.", b.cfg.NodeID)
 		}
 		result.Value, err = step(ctx, asked.Link, asked.Value)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
@@ -91,7 +92,7 @@ func (m *mirrors) give(ctx context.Context, topic kafka.TopicID, command string,
 func (m *mirrors) giveRestore(ctx context.Context, topic kafka.TopicID, over string, validateOnly bool) error {
 	known := m.b.topics.ByID(topic)
 	if known == nil {
-		return errNoTopic
+		return topics.ErrNoTopic
 	}
 	last := kafka.Errorf(kafka.InvalidRequest, "Topic '%s' cannot be restored, because this cluster has no bidirectional link. Create one on both clusters.", known.Name)
 	for _, info := range m.b.allLinks.List() {
@@ -162,7 +163,8 @@ func (m *mirrors) Describe(topic kafka.TopicID) []handler.MirrorEntry {
 		lost += p.Lost
 	}
 	add(handler.MirrorConfigPrefix+"lost.records", strconv.FormatInt(lost, 10))
-	return sorted(list, func(e handler.MirrorEntry) string { return e.Name })
+	slices.SortFunc(list, func(a, b handler.MirrorEntry) int { return strings.Compare(a.Name, b.Name) })
+	return list
 }
 
 // ReadOnly implements handler.Mirrors.

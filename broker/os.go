@@ -2,7 +2,6 @@ package broker
 
 import (
 	"os"
-	"strconv"
 	"syscall"
 )
 
@@ -29,5 +28,3 @@ func volumeSpace(dir string) func() (total, usable int64) {
 		return int64(s.Blocks * uint64(s.Bsize)), int64(s.Bavail * uint64(s.Bsize)) // the type of Bsize differs between systems
 	}
 }
-
-func itoa(n int32) string { return strconv.Itoa(int(n)) }

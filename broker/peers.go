@@ -107,16 +107,3 @@ func (b *Broker) isPeerListener(listener string) bool {
 	name, _, err := b.peerListener()
 	return b.view != nil && err == nil && name == listener
 }
-
-// elsewhere returns the broker that leads a partition, if it is not this one: -1 if it is moving.
-func (t *topics) elsewhere(view cluster.View, tp kafka.TopicPartition) (node int32, elsewhere bool) {
-	topic := t.ByName(tp.Topic)
-	if topic == nil || tp.Partition < 0 || tp.Partition >= topic.Partitions {
-		return 0, false // it does not exist, so it never gets a leader
-	}
-	node, _, ok := view.Leader(kafka.PartitionID{Topic: topic.ID, Partition: tp.Partition})
-	if !ok {
-		node = -1
-	}
-	return node, node != view.Self()
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/hawserio/hawser/kafka"
 )
 
 // How often the broker tries again to open partitions that failed because of missing space, at first and later.
@@ -31,7 +29,7 @@ func (b *Broker) openReopener(context.Context) error {
 				return
 			}
 			if lacking := b.owner.Lacking(); len(lacking) > 0 {
-				b.topics.reopen(lacking)
+				b.topics.Reopen(lacking)
 				b.retryCoordinators(stop)
 				wait = min(2*wait, reopenLast)
 			} else {
@@ -54,25 +52,5 @@ func (b *Broker) retryCoordinators(ctx context.Context) {
 	err = errors.Join(err, b.raiseProducerIDs(ctx))
 	if err != nil && ctx.Err() == nil {
 		b.log.Error("cannot load the coordinator topics. hawser tries again later", "error", err)
-	}
-}
-
-// reopen tries to open these topics' partitions again. It reports only why a partition cannot be opened, because an earlier event
-// reported that it is offline.
-func (t *topics) reopen(ids []kafka.TopicID) {
-	for _, id := range ids {
-		t.reopenOne(id)
-	}
-}
-
-func (t *topics) reopenOne(id kafka.TopicID) {
-	defer t.opening.lock(id)()
-	img := t.b.meta.Image()
-	topic, states := img.Topics[id], img.Partitions[id]
-	if topic == nil || states == nil {
-		return
-	}
-	if err := t.b.owner.Reopen(topic, t.released.hide(states), t.b.topicConfig(topic)); err != nil {
-		t.b.log.Warn("cannot open partitions again", "topic", topic.Name, "error", err)
 	}
 }

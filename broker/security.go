@@ -24,9 +24,9 @@ import (
 func (b *Broker) openSecurity(context.Context) error {
 	switch class := b.values.Text("authorizer.class.name"); class {
 	case "":
-		b.keeper = auth.NewKeeperWithoutACLs(b.announced())
+		b.keeper = auth.NewKeeperWithoutACLs(b.router.Announced())
 	case config.StandardAuthorizer:
-		b.keeper = auth.NewKeeper(b.announced())
+		b.keeper = auth.NewKeeper(b.router.Announced())
 		b.acls = auth.NewAuthorizer(b.meta.Image, auth.Rules{
 			SuperUsers:    auth.ParseSuperUsers(b.values.Text("super.users")),
 			AllowUnlisted: b.values.Bool("allow.everyone.if.no.acl.found"),

@@ -4,34 +4,30 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/txn"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (b *Broker) openTransactions(ctx context.Context) error {
 	env := txn.Env{
-		StatePartition:   b.topics.statePartition,
-		StatePartitions:  b.topics.statePartitions,
-		TopicID:          b.topics.idOf,
-		Partition:        b.topics.partition,
+		StatePartition:   b.topics.StatePartition,
+		StatePartitions:  b.topics.StatePartitions,
+		TopicID:          b.topics.IDOf,
+		Partition:        b.topics.Partition,
 		Offsets:          b.groups,
 		OffsetsPartition: b.groupPartition,
 		IDs:              b.ids,
 		Alive:            b.alive(),
 		RaiseIDs:         b.meta.RaiseProducerIDs,
 		IDPrefix:         b.meta.Image().Cluster.ProducerPrefix,
-		Refuse:           b.topics.refuseTransaction,
+		Refuse:           b.topics.RefuseTransaction,
 	}
 	if b.view != nil {
-		b.peers, b.calls = b.newPeers(b.view), peers.Methods{}
-		b.onClose(func() error { b.peers.Close(); return nil })
 		env.Peers = b.peers
-		env.Elsewhere = func(tp kafka.TopicPartition) (int32, bool) { return b.topics.elsewhere(b.view, tp) }
+		env.Elsewhere = b.router.Elsewhere
 	}
 	b.txns = txn.New(txn.Config{
 		MaxTimeout:   b.values.Millis("transaction.max.timeout.ms"),
@@ -52,9 +48,9 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 // groupPartition returns the partition of the offsets topic for a group. A single broker creates the topic when it first writes to it.
 func (b *Broker) groupPartition(ctx context.Context, id string) (int32, error) {
 	if b.view == nil {
-		return kafka.PartitionFor(id, b.topics.offsetsPartitions()), nil
+		return kafka.PartitionFor(id, b.topics.OffsetsPartitions()), nil
 	}
-	at, err := b.Group(ctx, id)
+	at, err := b.topics.Group(ctx, id)
 	return at.Partition, err
 }
 
@@ -64,32 +60,6 @@ func (b *Broker) confirmTxn(ctx context.Context, transactionalID string, tp kafk
 		return kafka.CoordinatorLoadInProgress
 	}
 	return b.txns.ConfirmOffsets(ctx, transactionalID, tp, id, epoch)
-}
-
-// partition finds a partition by its topic's name. Only one that the cluster does not have is unknown.
-func (t *topics) partition(tp kafka.TopicPartition) (*partition.Partition, error) {
-	topic := t.ByName(tp.Topic)
-	if topic == nil || tp.Partition < 0 || tp.Partition >= topic.Partitions {
-		return nil, kafka.UnknownTopicOrPartition
-	}
-	p := t.b.owner.Get(kafka.PartitionID{Topic: topic.ID, Partition: tp.Partition})
-	if p == nil {
-		return nil, kafka.Errorf(kafka.NotLeaderForPartition, "Partition %s is not open on this broker.", tp)
-	}
-	return p, nil
-}
-
-// statePartitions is how many partitions the transaction state topic has, or will have.
-func (t *topics) statePartitions() int32 {
-	if topic := t.ByName(kafka.TransactionStateTopic); topic != nil {
-		return topic.Partitions
-	}
-	return int32(t.b.values.Int("transaction.state.log.num.partitions"))
-}
-
-// statePartition is one partition of the transaction state topic, which is made on first need.
-func (t *topics) statePartition(ctx context.Context, n int32) (*partition.Partition, error) {
-	return t.internal(ctx, kafka.TransactionStateTopic, t.statePartitions(), n)
 }
 
 // transactions lets the Kafka listener reach the coordinator; it implements

@@ -1,0 +1,102 @@
+// Package backend answers the requests of the REST API for the whole cluster, by the same rules as the Kafka listener. It
+// implements the interfaces of package rest, and asks other brokers about the partitions, groups and links that they have.
+package backend
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/auth"
+	"github.com/hawserio/hawser/broker/routing"
+	"github.com/hawserio/hawser/broker/topics"
+	"github.com/hawserio/hawser/cluster/moves"
+	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/handler"
+	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/rest"
+)
+
+// Env has the parts of the broker that the back end uses.
+type Env struct {
+	Version    string
+	Values     config.Values // the broker configs at the start
+	Router     *routing.Router
+	Metadata   *meta.Meta
+	Topics     *topics.Topics
+	Partitions *partition.Owner
+	Groups     *group.Coordinator
+	Links      *link.Links
+	Mirrors    handler.Mirrors
+	Events     *event.Ring
+	Security   *auth.Keeper
+	HasACLs    bool
+	Configs    Configs
+	// AlterBroker checks and changes the configs of a broker, as a Kafka request does.
+	AlterBroker func(ctx context.Context, entity string, validateOnly bool, change func(map[string]string) (map[string]string, error)) error
+	// Listener returns the first Kafka listener of this broker, with the address that clients get.
+	Listener func() (name, host string, port int32)
+	// Mover is nil with embedded storage. HasOther reports whether a broker other than the given one can lead partitions.
+	Mover    *moves.Mover
+	HasOther func(than int32) bool
+}
+
+// Configs stores the configs of topics and brokers.
+type Configs interface {
+	handler.Configs
+	// Update stores the configs of a broker without checking or applying them.
+	Update(ctx context.Context, entity string, change func(map[string]string) (map[string]string, error)) error
+}
+
+// Backend is the back end of one broker.
+type Backend struct {
+	Env
+	// AllLinks also serves the Kafka listener.
+	AllLinks *Links
+}
+
+// New starts no goroutines.
+func New(env Env) *Backend {
+	b := &Backend{Env: env}
+	b.AllLinks = newAllLinks(b)
+	return b
+}
+
+// The methods that brokers of a cluster call on each other. A name always keeps its meaning.
+const (
+	callBounds        = "partitions.marks"
+	callReadRecords   = "records.read"
+	callGroups        = "groups.describe"
+	callBrokerConfigs = "broker.configs"
+	callAlterBroker   = "broker.alter-configs"
+	callEvents        = "events.list"
+)
+
+// AddTo lets other brokers ask this one about the partitions, groups, links and configs that it has.
+func (b *Backend) AddTo(methods peers.Methods) {
+	methods[callBounds] = peers.On(b.boundsHere)
+	methods[callReadRecords] = peers.On(newRestRecords(b).readHere)
+	methods[callGroups] = peers.On(b.groupsHere)
+	methods[callBrokerConfigs] = peers.On((&restConfigs{b}).ownConfigs)
+	methods[callAlterBroker] = peers.On((&restConfigs{b}).alterOwn)
+	methods[callEvents] = peers.On(b.eventsHere)
+	b.AllLinks.addTo(methods)
+}
+
+// Serve returns deps with the resources of the cluster.
+func (b *Backend) Serve(deps rest.Deps) rest.Deps {
+	deps.Cluster = &restCluster{b}
+	deps.Links = b.AllLinks
+	deps.Topics = &restTopics{b}
+	deps.Records = newRestRecords(b)
+	deps.Groups = &restGroups{b}
+	deps.Configs = &restConfigs{b}
+	deps.Users = &restUsers{b}
+	deps.Quotas = &restQuotas{b}
+	deps.ACLs = b.restACLs()
+	deps.Timeline = restTimeline{b}
+	return deps
+}

@@ -1,0 +1,168 @@
+package metrics
+
+import (
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// The metrics of links and mirror topics.
+var (
+	metricLinks     = desc("hawser_link_state", "1 for the current state of a link.", "link", "state", "error")
+	metricTasks     = desc("hawser_link_task_state", "1 for the current state of a link task.", "link", "task", "state")
+	metricTaskError = desc("hawser_link_task_error", "1 for each error of a link task.", "link", "task", "code")
+	metricFetches   = desc("hawser_link_fetch_seconds",
+		"Duration of fetches from the source that returned records.", "link")
+	metricLent = desc("hawser_link_lent_connections",
+		"Reverse connections of a link: waiting, or in_use.", "link", "use")
+	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
+	metricObstacle = gaugeOfMany("hawser_mirror_transition_error",
+		"1 for each error that blocks the requested state change of a mirror topic.", "link", "topic", "code")
+	metricLag = gaugeOfMany("hawser_mirror_lag_records", "Records that the source has and the mirror has not synced to disk yet. Absent while the "+
+		"end offset of the source is unknown.", "link", "topic", "partition")
+	metricLagTime = gaugeOfMany("hawser_mirror_lag_seconds",
+		"Time since the oldest record that is not mirrored yet was first seen on the source. 0 without lag. Absent if unknown.", "link", "topic", "partition")
+	metricRPO = gaugeOfMany("hawser_mirror_rpo_seconds",
+		"Time since the mirror last had all records of the source. A failover can lose the records of this time. "+
+			"It grows while the source is unavailable, also across restarts. +Inf until the mirror has caught up once.", "link", "topic", "partition")
+	metricFetched = counterOfMany("hawser_mirror_fetched_bytes_total",
+		"Bytes of record batches mirrored since this broker began to fetch the partition.", "link", "topic", "partition")
+	metricSourceEnd = gaugeOfMany("hawser_mirror_source_end_offset",
+		"Last known high watermark of the source partition.",
+		"link", "topic", "partition")
+	metricRecopy = gaugeOfMany("hawser_mirror_recopy_partitions",
+		"Partitions of a mirror topic that still must be copied again because deletions may be missing.", "link", "topic")
+	metricStopLag = gaugeOfMany("hawser_mirror_stop_lag_records", "Records that the mirror topic lacked when it was "+
+		"stopped, as by a failover. NaN if that is unknown.", "link", "topic", "partition")
+	metricStopRPO = gaugeOfMany("hawser_mirror_stop_rpo_seconds", "RPO of a mirror topic when it was stopped. +Inf if unknown.",
+		"link", "topic", "partition")
+	metricLost = counterOfMany("hawser_mirror_lost_records_total", "Records that the source deleted before they were mirrored.",
+		"link", "topic", "partition")
+)
+
+// linkCollector reads the metrics of links at each scrape.
+type linkCollector struct{ links *link.Links }
+
+// Describe implements prometheus.Collector.
+func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c linkCollector) Collect(out chan<- prometheus.Metric) {
+	gauge := emitter(out, prometheus.GaugeValue)
+	links, _, coordinated := c.links.Own()
+	for _, info := range links {
+		out <- histogram(metricFetches, info.Fetches, info.Name)
+		gauge(metricLent, float64(info.Waiting), info.Name, "waiting")
+		gauge(metricLent, float64(info.Lent), info.Name, "in_use")
+		if !coordinated[info.Name] {
+			continue // another broker reports the state
+		}
+		gauge(metricLinks, 1, info.Name, info.State, info.Err)
+		for _, task := range info.Tasks {
+			gauge(metricTasks, 1, info.Name, task.Name, task.State)
+			for _, code := range codes(task.Errors) {
+				gauge(metricTaskError, 1, info.Name, task.Name, code)
+			}
+		}
+	}
+}
+
+// collectMirrors writes the metrics of mirror topics.
+func collectMirrors(links *link.Links, text metricsText) {
+	_, mirrors, coordinated := links.Own()
+	now := time.Now()
+	for _, m := range mirrors {
+		if coordinated[m.Link] { // else another broker reports the state
+			text.add(metricMirrors, 1, m.Link, m.Topic, m.Status, m.Err)
+			for _, code := range codes(m.TransitionErrors) {
+				text.add(metricObstacle, 1, m.Link, m.Topic, code)
+			}
+		}
+		if m.Status == "STOPPED" {
+			for _, lag := range m.Lags {
+				collectStop(text, m, lag)
+			}
+			continue // an ordinary topic now, without a lag
+		}
+		again := 0
+		for _, lag := range m.Lags {
+			if lag.Recopy != nil && lag.Recopy.State != link.RecopyDone {
+				again++
+			}
+			collectLag(text, m, lag, now)
+		}
+		text.add(metricRecopy, float64(again), m.Link, m.Topic)
+	}
+}
+
+func collectLag(text metricsText, m link.MirrorInfo, lag link.Lag, now time.Time) {
+	labels := []string{m.Link, m.Topic, strconv.Itoa(int(lag.Partition))}
+	if lag.Records != link.LagUnknown {
+		text.add(metricLag, float64(lag.Records), labels...)
+	}
+	switch {
+	case !lag.Behind.IsZero():
+		text.add(metricLagTime, max(now.Sub(lag.Behind).Seconds(), 0), labels...)
+	case lag.Records == 0:
+		text.add(metricLagTime, 0, labels...)
+	}
+	text.add(metricRPO, rpoSeconds(lag), labels...)
+	if lag.SourceEnd >= 0 {
+		text.add(metricSourceEnd, float64(lag.SourceEnd), labels...)
+	}
+	text.add(metricFetched, float64(lag.FetchedBytes), labels...)
+	text.add(metricLost, float64(lag.Lost), labels...)
+}
+
+// collectStop writes what a mirror topic was missing when it stopped. An unknown lag is NaN, because a missing series would suggest
+// that the value comes later.
+func collectStop(text metricsText, m link.MirrorInfo, lag link.Lag) {
+	labels := []string{m.Link, m.Topic, strconv.Itoa(int(lag.Partition))}
+	lacked := math.NaN()
+	if lag.Records != link.LagUnknown {
+		lacked = float64(lag.Records)
+	}
+	text.add(metricStopLag, lacked, labels...)
+	text.add(metricStopRPO, rpoSeconds(lag), labels...)
+}
+
+func rpoSeconds(lag link.Lag) float64 {
+	if lag.RPO == nil {
+		return math.Inf(1)
+	}
+	return lag.RPO.Seconds()
+}
+
+// codes returns each error code once.
+func codes(list []link.Coded) []string {
+	var out []string
+	seen := map[string]bool{}
+	for _, reason := range list {
+		if !seen[reason.Code] {
+			seen[reason.Code] = true
+			out = append(out, reason.Code)
+		}
+	}
+	return out
+}
+
+func emitter(out chan<- prometheus.Metric, kind prometheus.ValueType) emit {
+	return func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, kind, value, labels...)
+	}
+}
+
+func histogram(d *prometheus.Desc, t event.Times, labels ...string) prometheus.Metric {
+	if t.Buckets == nil {
+		t = (&event.Histogram{}).Read()
+	}
+	return prometheus.MustNewConstHistogram(d, t.Count, t.Sum.Seconds(), t.Buckets, labels...)
+}

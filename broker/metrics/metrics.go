@@ -1,0 +1,184 @@
+// Package metrics measures a broker: it serves /metrics for Prometheus, and samples the graphs of the console. It only reads the
+// parts of the broker.
+package metrics
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"log/slog"
+
+	"github.com/hawserio/hawser/broker/routing"
+	"github.com/hawserio/hawser/broker/topics"
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/handler"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/store"
+	"github.com/hawserio/hawser/store/object"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// Env has the parts of the broker that are measured.
+type Env struct {
+	Version    string
+	Started    time.Time
+	Router     *routing.Router
+	Topics     *topics.Topics
+	Cleaner    *topics.Cleaner
+	Partitions *partition.Owner
+	Store      store.Store
+	Links      *link.Links
+	Kafka      *handler.Server
+	Events     *event.Ring
+	// GroupLags returns the lags of the groups that this broker coordinates, by ID.
+	GroupLags func(context.Context) (map[string][]rest.GroupLag, error)
+	// Certificates returns when each certificate of the broker expires.
+	Certificates func() map[string]time.Time
+	Logger       *slog.Logger
+}
+
+// Handler serves /metrics. It reads all values at each scrape, so the data path does no extra work.
+func Handler(env *Env) http.Handler {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		&collector{env}, linkCollector{env.Links}, cleanerCollector{env.Cleaner})
+	if st, ok := env.Store.(*object.Store); ok {
+		registry.MustRegister(bucketCollector{st})
+	}
+	if env.Router.View != nil {
+		registry.MustRegister(clusterCollector{env})
+	}
+	return withMany(promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}), func(text metricsText) {
+		env.collectLogs(text)
+		env.collectGroups(text)
+		collectMirrors(env.Links, text)
+	})
+}
+
+// collector reads the metrics of the broker at each scrape.
+type collector struct{ env *Env }
+
+var (
+	metricUp         = desc("hawser_uptime_seconds", "Seconds since the broker was started.")
+	metricTopics     = desc("hawser_topics", "Topics of the cluster, including internal topics.")
+	metricPartitions = desc("hawser_partitions", "Partitions of this broker: working or offline (state out of service).", "state")
+	metricUnsynced   = desc("hawser_unsynced_bytes", "Bytes written but not yet synced to disk. A crash now would lose them.")
+	metricLogBytes   = gaugeOfMany("hawser_topic_log_bytes", "Size of a topic's logs in bytes. Absent while one of its partitions is offline.", "topic")
+	metricLogEnd     = gaugeOfMany("hawser_topic_records_end", "Sum of the high watermarks of a topic's partitions. Absent while one of them is offline.", "topic")
+	metricConns      = desc("hawser_kafka_connections", "Open connections of Kafka clients.")
+	metricRequests   = desc("hawser_kafka_requests_total", "Requests of Kafka clients.", "api")
+	metricBusy       = desc("hawser_kafka_request_seconds_total", "Total duration of requests in seconds, including wait times.", "api")
+	metricThrottle   = desc("hawser_kafka_throttle_seconds_total", "Total throttle time in seconds that clients got from their quotas.", "api")
+	metricSyncs      = desc("hawser_log_sync_seconds", "Duration of syncs of a partition log to disk.")
+	metricEvents     = desc("hawser_events_total", "Events, by the name that the log and the console show.", "event")
+	metricBuild      = desc("hawser_build_info", "Always 1. The label contains the version.", "version")
+	metricProduce    = desc("hawser_kafka_produce_seconds", "Duration of produce requests, including the wait for the sync to disk.")
+	metricFetch      = desc("hawser_kafka_fetch_seconds", "Duration of fetch requests, including the wait for records.")
+	metricCertEnd    = desc("hawser_certificate_end_seconds", "Expiry time of a certificate that this broker uses, in Unix time.", "of")
+	metricBytes      = desc("hawser_kafka_bytes_total", "Bytes of requests (in) and responses (out).", "direction")
+)
+
+func desc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc(name, help, labels, nil)
+}
+
+// Describe implements prometheus.Collector.
+func (c *collector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{metricUp, metricTopics, metricPartitions, metricUnsynced,
+		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
+		metricBuild, metricCertEnd} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c *collector) Collect(out chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	gauge(metricUp, time.Since(c.env.Started).Seconds())
+	gauge(metricUnsynced, float64(c.env.Partitions.UnsyncedBytes()))
+	c.collectTopics(gauge)
+	counter := func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, value, labels...)
+	}
+	c.collectKafka(gauge, counter)
+	gauge(metricBuild, 1, c.env.Version)
+	stats := c.env.Kafka.Stats()
+	out <- histogram(metricProduce, stats.Produce)
+	out <- histogram(metricFetch, stats.Fetch)
+	out <- histogram(metricSyncs, c.env.Partitions.SyncTimes())
+	for of, end := range c.env.Certificates() {
+		gauge(metricCertEnd, float64(end.Unix()), of)
+	}
+	for name, n := range c.env.Events.Counts() {
+		counter(metricEvents, float64(n), name)
+	}
+}
+
+func (c *collector) collectKafka(gauge, counter emit) {
+	stats := c.env.Kafka.Stats()
+	gauge(metricConns, float64(stats.Connections))
+	counter(metricBytes, float64(stats.BytesIn), "in")
+	counter(metricBytes, float64(stats.BytesOut), "out")
+	for _, api := range stats.APIs {
+		if api.Requests > 0 {
+			counter(metricRequests, float64(api.Requests), api.Name)
+			counter(metricBusy, api.Busy.Seconds(), api.Name)
+			counter(metricThrottle, api.Throttled.Seconds(), api.Name)
+		}
+	}
+}
+
+type emit func(d *prometheus.Desc, value float64, labels ...string)
+
+func (c *collector) collectTopics(gauge emit) {
+	topics := c.env.Topics.All()
+	gauge(metricTopics, float64(len(topics)))
+	working, broken := 0, 0
+	for _, topic := range topics {
+		for n := range topic.Partitions {
+			id := kafka.PartitionID{Topic: topic.ID, Partition: n}
+			if p := c.env.Partitions.Get(id); c.env.Router.IsElsewhere(id) {
+				continue
+			} else if p == nil || p.Err() != nil {
+				broken++
+			} else {
+				working++
+			}
+		}
+	}
+	gauge(metricPartitions, float64(working), "working")
+	gauge(metricPartitions, float64(broken), "out of service")
+}
+
+// collectLogs writes the sizes of topics without offline partitions.
+func (env *Env) collectLogs(text metricsText) {
+	for _, topic := range env.Topics.All() {
+		var bytes, end float64
+		known := true
+		for n := range topic.Partitions {
+			id := kafka.PartitionID{Topic: topic.ID, Partition: n}
+			if env.Router.IsElsewhere(id) {
+				continue // its leader reports the size
+			}
+			p := env.Partitions.Get(id)
+			if known = p != nil && p.Err() == nil; !known {
+				break
+			}
+			now := p.Offsets()
+			bytes += float64(now.Size)
+			end += float64(now.HighWatermark)
+		}
+		if known {
+			text.add(metricLogBytes, bytes, topic.Name)
+			text.add(metricLogEnd, end, topic.Name)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package topics
+
+import (
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/mirror"
+)
+
+// roleChangeState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.
+func (t *Topics) roleChangeState(id kafka.TopicID) (state mirror.State, is bool) {
+	rec := t.env.Metadata.Image().Mirrors[id]
+	if rec == nil {
+		return mirror.Stopped, false
+	}
+	state, err := mirror.ParseState(rec.State)
+	return state, err == nil
+}
+
+// RefuseAppend returns an error if producers may not write to a topic because a reversal or a restore has started, although its
+// partitions still accept records (rule R5).
+func (t *Topics) RefuseAppend(id kafka.TopicID) error {
+	switch state, is := t.roleChangeState(id); {
+	case !is:
+		return nil
+	case state == mirror.PendingMirror || state == mirror.HandedOver || state == mirror.PendingSetup || state == mirror.PendingRestore:
+		name := id.String()
+		if topic := t.env.Metadata.Image().Topics[id]; topic != nil {
+			name = topic.Name
+		}
+		return kafka.Errorf(kafka.InvalidRequest, "Cannot append records to read-only mirror topic '%s'", name)
+	}
+	return nil
+}
+
+// RefuseTransaction returns an error if a partition cannot be added to a transaction (rule R5).
+func (t *Topics) RefuseTransaction(tp kafka.TopicPartition) error {
+	id, _ := t.IDOf(tp.Topic)
+	return t.RefuseAppend(id)
+}
+
+// RefuseCommit returns an error if no offset may be committed for the partition. During a restore, members would commit positions in
+// records that are being removed (rule T8). After the hand-over in a reversal, the new source has already read the offsets (rule
+// R8). Clients retry after this error code.
+func (t *Topics) RefuseCommit(tp kafka.TopicPartition) error {
+	id, _ := t.IDOf(tp.Topic)
+	switch state, is := t.roleChangeState(id); {
+	case !is:
+		return nil
+	case state == mirror.PendingSetup || state == mirror.PendingRestore:
+		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being restored.", tp.Topic)
+	case state == mirror.HandedOver:
+		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being reversed: the other cluster becomes its source.", tp.Topic)
+	}
+	return nil
+}
