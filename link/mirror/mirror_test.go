@@ -300,6 +300,7 @@ func docs(t *testing.T) string {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", status, statusHelp[status])
 	}
 	b.WriteString("\nIf a topic stays in a `PENDING_` status, `hawser mirror state-transition-error list` shows why.\n\n")
+	b.WriteString(diagram(t))
 	b.WriteString("## Stored states\n\nThe rest of this page is for developers.\n\n")
 	b.WriteString("| stored | shown as | fetches | accepts writes |\n|---|---|---|---|\n")
 	for s := range numStates {
