@@ -30,7 +30,7 @@ var layers = [][]string{
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
-	{"commitlog", "migrate", "store/object/metalog"},
+	{"commitlog", "migrate", "store/object/metalog", "cluster/claim"},
 	{"partition", "auth", "cluster/moves"},
 	{"coordinator", "cluster/peers", "cluster/nearby"},
 	{"group"},

@@ -79,6 +79,7 @@ type Broker struct {
 	store        store.Store
 	bucket       *object.S3      // nil where the disk keeps all data
 	bucketMeta   *bucketMetadata // nil unless the bucket also has the metadata
+	claim        *bucketClaim    // nil unless there are a bucket and an external etcd
 	owner        *partition.Owner
 	topics       *topics.Topics
 	router       *routing.Router
@@ -298,6 +299,11 @@ func (b *Broker) openMeta(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open metadata: %w", err)
 	}
+	self := meta.ThisProcess(b.cfg.NodeID, b.cfg.Dir, b.lock, kafka.NewTopicID().String())
+	var quota int64 // its default depends on the kind of etcd
+	if !b.values.IsDefault("hawser.metadata.quota.bytes") {
+		quota = b.values.Int("hawser.metadata.quota.bytes")
+	}
 	m, err := meta.Open(ctx, b.bucketMeta.configure(meta.Config{
 		Dir:           filepath.Join(b.cfg.Dir, "meta"),
 		NodeID:        b.cfg.NodeID,
@@ -305,7 +311,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		NewIdentity:   b.cfg.FromCopy || b.cfg.NewIdentity,
 		MayBegin:      b.mayBegin,
 		ForgetSecrets: b.cfg.ForgetSecrets,
-		QuotaBytes:    b.values.Int("hawser.metadata.quota.bytes"),
+		QuotaBytes:    quota,
 		Endpoints:     b.values.List("hawser.metadata.endpoints"),
 		TLS:           secured,
 		User:          b.values.Text("hawser.metadata.username"),
@@ -314,7 +320,8 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		KeyCopy:       b.keyCopy(),
 		Store:         b.sharedStore(),
 		Prepare:       b.prepare,
-		Process:       meta.ThisProcess(b.cfg.NodeID, b.cfg.Dir, b.lock, kafka.NewTopicID().String()),
+		Process:       self,
+		Claimer:       b.claimer(self),
 		Logger:        b.log,
 		Events:        b.events,
 	}))

@@ -62,7 +62,7 @@ func (b *Broker) openBucket(ctx context.Context) error {
 	if b.bucket == nil {
 		return nil
 	}
-	bucket := b.bucket.Below(b.ClusterID())
+	bucket := b.ownBucket()
 	if err := b.keepSideFiles(ctx, bucket); err != nil {
 		return err
 	}
@@ -74,6 +74,9 @@ func (b *Broker) openBucket(ctx context.Context) error {
 		CacheDir: filepath.Join(b.cfg.Dir, "cache"),
 		CacheMax: b.values.Int("hawser.store.cache.bytes"),
 		Logger:   b.log,
+	}
+	if b.claim != nil {
+		cfg.LedgerTroubles = b.claim.holder.Troubles
 	}
 	var replaced <-chan struct{}
 	if b.bucketMeta != nil {
@@ -109,12 +112,12 @@ func (b *Broker) limitStop() {
 	}
 }
 
-// storeTroubles lists the requests to the bucket that currently fail.
+// storeTroubles lists the requests to the bucket that currently fail, and what threatens etcd.
 func (b *Broker) storeTroubles() []string {
 	if st, ok := b.store.(*object.Store); ok {
-		return st.Troubles()
+		return append(st.Troubles(), b.meta.Troubles()...)
 	}
-	return nil
+	return b.meta.Troubles()
 }
 
 // keyCopy stores a copy of the key for the secrets in the metadata in the bucket.

@@ -15,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
-	"github.com/hawserio/hawser/store/object/layout"
 	"github.com/hawserio/hawser/store/object/metalog"
 )
 
@@ -55,7 +54,7 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		}
 		b.events.Emit(event.BrokerStopping{Reason: reason})
 		closed := b.Close(context.WithoutCancel(ctx))
-		if errors.Is(failed, metalog.ErrTakenOver) {
+		if errors.Is(failed, metalog.ErrTakenOver) || isOutdated(failed) {
 			return failed // every partition repeats it in closed
 		}
 		if !isReplaced(cmp.Or(failed, closed)) {
@@ -68,6 +67,9 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		}
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // other brokers have the partitions, which is all that a shutdown would achieve
+		}
+		if isOutdated(err) {
+			return err
 		}
 		return errors.Join(failed, err)
 	}
@@ -103,7 +105,7 @@ func (b *Broker) startAgain(ctx context.Context) (*Broker, error) {
 		if err == nil {
 			return next, nil
 		}
-		if errors.Is(err, layout.ErrOldMetadata) || errors.Is(err, meta.ErrTooOld) {
+		if isOutdated(err) || errors.Is(err, meta.ErrTooOld) {
 			return nil, fmt.Errorf("start again: %w", err)
 		}
 		b.log.Error("the broker cannot start again yet", "error", err)

@@ -96,6 +96,7 @@ func (b *Broker) openBackend(context.Context) error {
 
 func (b *Broker) metricsEnv() *metrics.Env {
 	return &metrics.Env{
+		Metadata:     b.meta,
 		Version:      b.cfg.Version,
 		Started:      b.started,
 		Router:       b.router,

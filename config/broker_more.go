@@ -227,9 +227,11 @@ func brokerOwnKeys() []Key {
 			Doc: "PEM, JKS or PKCS12 file with the trusted CA certificates for an external etcd. Unset: the system's CA certificates."},
 		{Name: "hawser.metadata.ssl.truststore.password", Type: Password, Unset: true, Fixed: true, Doc: "Password of that file."},
 		{Name: "hawser.metadata.username", Type: String, Unset: true, Fixed: true,
-			Doc: "User for an external etcd. It must be able to read and write keys that start with /hawser/."},
+			Doc: "User for an external etcd. It must be able to read and write keys that start with /hawser/. To compact, it also needs the " +
+				"role root. Without it, let etcd compact itself, and set hawser.metadata.compaction.interval.ms=0."},
 		Key{Name: "hawser.metadata.quota.bytes", Type: Long, Default: "8589934592", Fixed: true,
-			Doc: "Maximum size in bytes of the embedded metadata store. At 70 %, ordinary changes are rejected. At 100 %, all changes are rejected."}.with(atLeast(16 << 20)),
+			Doc: "Maximum size in bytes of the embedded metadata store. At 70 %, ordinary changes are rejected. At 100 %, all changes are rejected. " +
+				"For an external etcd that does not report its quota, set this to its --quota-backend-bytes. Otherwise, hawser assumes 2 GiB."}.with(atLeast(16 << 20)),
 		{Name: "hawser.sasl.oauthbearer.unsecured.enable", Type: Bool, Default: "false", Fixed: true,
 			Doc: "Accepts OAUTHBEARER tokens without a signature. Anyone can create such tokens, so use this only for tests. Kafka accepts them if no " +
 				"key set is configured."},

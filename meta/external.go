@@ -61,16 +61,39 @@ func (m *Meta) compactExternal(ctx context.Context) {
 	defer ticker.Stop()
 	turn := compaction{horizon: m.Image().Revision}
 	for {
+		// Each broker asks, not only the one whose turn it is. Revision 1 has no history before it.
+		asking, cancel := context.WithTimeout(ctx, compactionTimeout)
+		_, err := m.client.Compact(asking, 1)
+		cancel()
+		m.noteCompaction(err)
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		if err := turn.take(ctx, m); err != nil && ctx.Err() == nil {
+		if err := turn.take(ctx, m); err != nil && ctx.Err() == nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 			m.log.Warn("cannot remove old history from the metadata store", "err", err)
 		}
 	}
 }
+
+// noteCompaction records whether etcd lets this broker remove history.
+func (m *Meta) noteCompaction(err error) {
+	if err == nil || errors.Is(err, rpctypes.ErrCompacted) {
+		m.uncompacted.Store(nil)
+	}
+	if !errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return
+	}
+	why := "etcd does not let this broker compact its history, so it will fill up and stop the cluster. Grant the role root to the user. " +
+		"Or start etcd with --auto-compaction-retention=10m, and set hawser.metadata.compaction.interval.ms=0"
+	if m.uncompacted.Swap(&why) == nil {
+		m.log.Error(why, "user", m.cfg.User)
+	}
+}
+
+// CompactionDenied reports whether an external etcd refuses to remove its history for this broker.
+func (m *Meta) CompactionDenied() bool { return m.uncompacted.Load() != nil }
 
 // compaction is the state of these removals in one broker.
 type compaction struct {
@@ -86,6 +109,9 @@ func (c *compaction) take(ctx context.Context, m *Meta) error {
 		If(clientv3.Compare(clientv3.ModRevision(compactionKey), "=", c.seen)).
 		Then(clientv3.OpPut(compactionKey, strconv.FormatInt(upTo, 10))).
 		Else(clientv3.OpGet(compactionKey)).Commit()
+	if errors.Is(err, rpctypes.ErrNoSpace) { // a full etcd refuses the agreement, but not the removal
+		answer, err = m.client.Txn(ctx).Then(clientv3.OpGet(compactionKey)).Commit()
+	}
 	if err != nil {
 		return fmt.Errorf("agree on who removes it: %w", err)
 	}

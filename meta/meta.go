@@ -48,6 +48,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Prepare completes or rejects the changes of an Update before they are written. It can be nil.
 	Prepare func(*Image, []Change) ([]Change, error)
+	// Claimer decides whether an external etcd owns the bucket. It can be nil.
+	Claimer Claimer
 	// KeyCopy stores a copy of the key file outside the directory. It can be nil.
 	KeyCopy KeyCopy
 	// Backing has the records instead of Dir, which is emptied. It can be nil. Passphrase encrypts the copy of the key file in it.
@@ -64,7 +66,7 @@ type Config struct {
 	// them.
 	CompactEvery time.Duration
 	// QuotaBytes is the maximum size of the embedded etcd, and the assumed one of an external etcd that does not report it. 0 means
-	// 8 GiB. Ordinary changes are rejected at 70 %.
+	// 8 GiB for the embedded one, and 2 GiB for an external one. Ordinary changes are rejected at 70 %.
 	QuotaBytes int64
 	// UnsafeNoFsync is only for tests, because a power failure loses acknowledged changes.
 	UnsafeNoFsync bool
@@ -97,11 +99,14 @@ type Meta struct {
 	alarmed atomic.Bool   // the embedded etcd has rejected a change because of its quota, and its alarm is still active
 	written atomic.Int64  // bytes since the last check of an external etcd's size
 	crowded atomic.Bool
-	refused chan struct{} // has a token after a write was rejected because of missing space
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
-	closing sync.Once
-	closed  error // the result of Close
+	// uncompacted says why the history of an external etcd cannot be removed, and is nil while it can.
+	uncompacted atomic.Pointer[string]
+	unmeasured  atomic.Bool   // no member of an external etcd has told its size at the last request
+	refused     chan struct{} // has a token after a write was rejected because of missing space
+	cancel      context.CancelFunc
+	tasks       sync.WaitGroup
+	closing     sync.Once
+	closed      error // the result of Close
 
 	mu       sync.Mutex // guards the following fields and the order of images
 	waiters  map[*waiter]struct{}
@@ -131,7 +136,9 @@ func prepare(cfg Config) (*Meta, error) {
 		cfg.Events = event.Log(cfg.Logger)
 	}
 	if cfg.QuotaBytes == 0 {
-		cfg.QuotaBytes = defaultQuota
+		if cfg.QuotaBytes = defaultQuota; len(cfg.Endpoints) > 0 {
+			cfg.QuotaBytes = externalQuota
+		}
 	}
 	if cfg.Dir == "" {
 		return nil, errors.New("no directory given")
@@ -174,6 +181,9 @@ func (m *Meta) reach(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if _, err := m.askClaimer(ctx, Claimer.Look); err != nil {
+		return err
+	}
 	if m.embedded == nil && m.cfg.Process.Token != "" {
 		if m.registration, err = m.register(ctx, Member{Process: m.cfg.Process, Store: m.cfg.Store}); err != nil {
 			return err
@@ -200,7 +210,7 @@ func (m *Meta) open(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.identify(ctx); err != nil {
+	if err := m.identifyAndClaim(ctx); err != nil {
 		return err
 	}
 	m.schema = newSchema(m.sealer)
@@ -279,6 +289,9 @@ func (m *Meta) Close() error {
 }
 
 func (m *Meta) close() error {
+	if m.cfg.Claimer != nil {
+		m.cfg.Claimer.Release()
+	}
 	m.fail(ErrClosed)
 	if m.cancel != nil {
 		m.cancel()

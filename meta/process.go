@@ -55,8 +55,8 @@ func (p Process) String() string {
 	return fmt.Sprintf("broker %d on %s (process %d, directory %s)", p.NodeID, p.Host, p.PID, p.Dir)
 }
 
-// hasEnded reports whether this machine shows that the process does not run any more: self holds its lock, or its process id is free.
-func (p Process) hasEnded(self Process) bool {
+// HasEnded reports whether this machine shows that the process does not run any more: self holds its lock, or its process id is free.
+func (p Process) HasEnded(self Process) bool {
 	switch {
 	case p.Boot == "" || p.Boot != self.Boot:
 		return false

@@ -30,25 +30,25 @@ func TestAProcessThatHasEndedIsSeen(t *testing.T) {
 	}
 	running := other
 	running.PID, running.Started = cmd.Process.Pid, startOf(cmd.Process.Pid)
-	if running.Started == "" || running.hasEnded(self) {
+	if running.Started == "" || running.HasEnded(self) {
 		t.Errorf("a process that runs is taken for ended: %+v", running)
 	}
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
-	if !running.hasEnded(self) {
+	if !running.HasEnded(self) {
 		t.Error("a process that was killed is taken for running")
 	}
 	elsewhere := running
 	elsewhere.Boot = "another machine"
-	if elsewhere.hasEnded(self) {
+	if elsewhere.HasEnded(self) {
 		t.Error("a process on another machine is taken for ended")
 	}
 	container := running
 	container.Space = "pid:[1]"
-	if container.hasEnded(self) {
+	if container.HasEnded(self) {
 		t.Error("a process in another container is taken for ended")
 	}
-	if container.Lock = self.Lock; !container.hasEnded(self) {
+	if container.Lock = self.Lock; !container.HasEnded(self) {
 		t.Error("a process whose lock is free is taken for running")
 	}
 }

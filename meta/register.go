@@ -36,11 +36,13 @@ var ErrLifeEnded = errors.New("this broker could not reach etcd for so long that
 type Registration struct {
 	m     *Meta
 	epoch int64
-	lost  chan error
-	stop  context.CancelFunc
-	done  chan struct{}
-	begun time.Time
-	until atomic.Int64 // when the lease ends at the earliest, as time since begun
+	// revision is the one at which the broker registered first.
+	revision int64
+	lost     chan error
+	stop     context.CancelFunc
+	done     chan struct{}
+	begun    time.Time
+	until    atomic.Int64 // when the lease ends at the earliest, as time since begun
 	// fencing is lease, for writers that must not wait for mu.
 	fencing atomic.Int64
 
@@ -150,7 +152,7 @@ func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 		switch {
 		case why == nil:
 			continue
-		case err != nil || !other.hasEnded(r.self.Process): // a newer version may write it in another way
+		case err != nil || !other.HasEnded(r.self.Process): // a newer version may write it in another way
 			return &obstacle{Member: other, lease: clientv3.LeaseID(kv.Lease), why: why}, nil
 		case string(kv.Key) != own: // one transaction changes a key once
 			writes = append(writes, clientv3.OpDelete(string(kv.Key)))
@@ -182,7 +184,7 @@ func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 	if !answer.Succeeded {
 		return r.try(ctx) // another broker was faster
 	}
-	r.lease = lease.ID
+	r.lease, r.revision = lease.ID, answer.Header.Revision
 	r.epoch, r.self.Life = answer.Header.Revision, answer.Header.Revision
 	r.renewed(begun)
 	return nil, r.encode()

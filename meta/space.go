@@ -2,10 +2,14 @@ package meta
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/hawserio/hawser/event"
@@ -13,6 +17,8 @@ import (
 
 const (
 	defaultQuota = 8 << 30
+	// externalQuota is etcd's own default. Many versions do not report their quota.
+	externalQuota = 2 << 30
 	// softLimit is the part of the quota, in percent, that may be in use before ordinary writes
 	// are refused. The rest is for failover when it is needed most (rule D8).
 	softLimit = 70
@@ -33,6 +39,7 @@ type Space struct {
 	InUseBytes int64 // of it, what is not free for reuse
 	QuotaBytes int64
 	ReadOnly   bool // ordinary writes are refused with ErrReadOnly
+	Full       bool // an external etcd refuses all writes, until an operator clears its alarm
 }
 
 // noteWritten counts what goes to an external etcd, which is asked again how
@@ -72,9 +79,9 @@ func (m *Meta) noteNoSpace() {
 		m.noteRefused()
 		return
 	}
-	if s := m.space.Load(); s != nil && !s.ReadOnly {
+	if s := m.space.Load(); s != nil && !s.Full {
 		full := *s
-		full.ReadOnly = true
+		full.ReadOnly, full.Full = true, true
 		m.space.Store(&full)
 	}
 }
@@ -90,13 +97,17 @@ func (m *Meta) measureSpace(ctx context.Context) {
 		return
 	}
 	var worst Space
+	var failed error
+	full := false
 	for _, endpoint := range m.client.Endpoints() {
 		asked, cancel := context.WithTimeout(ctx, spaceEvery)
 		st, err := m.client.Status(asked, endpoint)
 		cancel()
 		if err != nil {
+			failed = err
 			continue
 		}
+		full = full || slices.ContainsFunc(st.Errors, func(alarm string) bool { return strings.Contains(alarm, pb.AlarmType_NOSPACE.String()) })
 		quota := st.DbSizeQuota
 		if quota <= 0 {
 			quota = m.cfg.QuotaBytes
@@ -107,9 +118,45 @@ func (m *Meta) measureSpace(ctx context.Context) {
 		}
 	}
 	if worst.QuotaBytes > 0 {
+		worst.ReadOnly, worst.Full = worst.ReadOnly || full, full
 		m.space.Store(&worst)
+		m.unmeasured.Store(false)
+		return
+	}
+	denied := errors.Is(failed, rpctypes.ErrPermissionDenied)
+	if denied {
+		m.space.Store(&Space{QuotaBytes: m.cfg.QuotaBytes}) // only the next write can show that there is space again
+	}
+	if !m.unmeasured.Swap(true) && denied {
+		m.log.Warn("this version of etcd tells its size only to the role root. Grant that role, or watch etcd's own metrics", "user", m.cfg.User)
 	}
 }
+
+// Measured reports whether the sizes in Space are current.
+func (m *Meta) Measured() bool { return !m.unmeasured.Load() }
+
+// fillingLimit is the part of the quota, in percent, from which an external etcd is reported as filling up.
+const fillingLimit = 60
+
+// Troubles lists what will stop an external etcd, or has stopped it.
+func (m *Meta) Troubles() (list []string) {
+	if why := m.uncompacted.Load(); why != nil {
+		list = append(list, *why)
+	}
+	switch s := m.Space(); {
+	case m.embedded != nil:
+	case s.Full:
+		list = append(list, "etcd is full and refuses all writes. "+freeSpace)
+	case s.UsedBytes >= s.QuotaBytes/100*fillingLimit:
+		list = append(list, fmt.Sprintf("etcd uses %d of %d MiB. Run 'etcdctl compact' and 'etcdctl defrag', or raise its quota "+
+			"(and hawser.metadata.quota.bytes, if etcd does not report it)",
+			s.UsedBytes>>20, s.QuotaBytes>>20))
+	}
+	return list
+}
+
+// freeSpace is the way out if an external etcd is full.
+const freeSpace = "Run 'etcdctl compact', 'etcdctl defrag' and 'etcdctl alarm disarm'"
 
 // watchSpace measures the space regularly and after a rejected write. It reports when writes start or stop being rejected, and
 // reclaims space in the embedded database.

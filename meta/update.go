@@ -229,6 +229,9 @@ func (m *Meta) storeError(err error) error {
 	switch {
 	case errors.Is(err, rpctypes.ErrNoSpace):
 		m.noteNoSpace()
+		if m.embedded == nil {
+			return fmt.Errorf("%w. %s", ErrReadOnly, freeSpace)
+		}
 		return ErrReadOnly
 	case errors.Is(err, rpctypes.ErrRequestTooLarge), errors.Is(err, rpctypes.ErrTooManyOps):
 		return fmt.Errorf("%w: %w", errRefused, err)

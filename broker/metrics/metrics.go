@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/store"
@@ -28,6 +29,7 @@ import (
 type Env struct {
 	Version    string
 	Started    time.Time
+	Metadata   *meta.Meta
 	Router     *routing.Router
 	Topics     *topics.Topics
 	Cleaner    *topics.Cleaner
@@ -50,6 +52,9 @@ func Handler(env *Env) http.Handler {
 		&collector{env}, linkCollector{env.Links}, cleanerCollector{env.Cleaner})
 	if st, ok := env.Store.(*object.Store); ok {
 		registry.MustRegister(bucketCollector{st})
+	}
+	if env.Metadata.Registration() != nil {
+		registry.MustRegister(etcdCollector{env.Metadata})
 	}
 	if env.Router.View != nil {
 		registry.MustRegister(clusterCollector{env})

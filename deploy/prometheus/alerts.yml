@@ -99,6 +99,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} was restarted {{ $value }} times within 15 minutes'
+      - alert: HawserEtcdNotCompacted
+        expr: hawser_etcd_compaction_denied > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'etcd does not let {{ $labels.instance }} compact its history'
+          description: etcd will fill up within days, and then producers and failovers stop. Grant the role root to the user. Or start etcd with `--auto-compaction-retention=10m`, and set `hawser.metadata.compaction.interval.ms=0`.
+      - alert: HawserEtcdFilling
+        expr: hawser_etcd_bytes / hawser_etcd_quota_bytes > 0.6
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The etcd of {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its quota'
+          description: When it is full, producers and failovers stop. Follow "etcd is full" in docs/cluster-recovery.md.
       - alert: HawserStoreFailing
         expr: hawser_store_failing > 0
         for: 1m

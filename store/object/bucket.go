@@ -11,6 +11,9 @@ import (
 // ErrNoObject means that an object does not exist.
 var ErrNoObject = errors.New("no such object")
 
+// ErrDenied means that the server has rejected the credentials, or that they lack a permission.
+var ErrDenied = errors.New("access denied")
+
 // ErrObjectExists means that an object was not created, because its key is in use.
 var ErrObjectExists = errors.New("the object exists")
 

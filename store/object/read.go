@@ -15,9 +15,7 @@ import (
 
 // readJournal reads all files of a journal whose writer was ended. It fails if the bucket has later flushes than the ledger.
 func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*layout.Tree, error) {
-	// A journal can have millions of older objects, and its partitions are offline until this returns.
-	last := layout.FlushKey(layout.Writer{Stream: stream, Life: at.Life}, at.Last(), 0, "")
-	keys, err := listKeys(ctx, s.bucket, layout.FlushPrefix(stream), last)
+	keys, err := laterFlushes(ctx, s.bucket, stream, at)
 	if err != nil {
 		return nil, err
 	}
@@ -25,6 +23,32 @@ func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*
 		return nil, err
 	}
 	return s.readTree(ctx, at)
+}
+
+// laterFlushes lists the flushes of a journal from its last committed one on. It can have millions of older ones.
+func laterFlushes(ctx context.Context, bucket Bucket, stream string, at Committed) ([]string, error) {
+	last := layout.FlushKey(layout.Writer{Stream: stream, Life: at.Life}, at.Last(), 0, "")
+	return listKeys(ctx, bucket, layout.FlushPrefix(stream), last)
+}
+
+// CheckLedger returns layout.ErrOldMetadata if the bucket has committed flushes of a journal that the ledger lacks. It writes nothing.
+func CheckLedger(ctx context.Context, bucket Bucket, ledger Ledger) error {
+	refs, err := ledger.References(ctx)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for stream, at := range refs.Streams {
+		later, err := laterFlushes(ctx, bucket, stream, at)
+		if err != nil {
+			return err
+		}
+		keys = append(keys, later...)
+	}
+	if refs, err = ledger.References(ctx); err != nil { // running brokers have committed more since
+		return err
+	}
+	return layout.CheckHistory(refs.Streams, keys)
 }
 
 func listKeys(ctx context.Context, bucket Bucket, prefix, after string) ([]string, error) {

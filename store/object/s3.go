@@ -198,7 +198,7 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 		if minio.ToErrorResponse(err).Code == "NoSuchKey" {
 			err = ErrNoObject
 		}
-		return nil, fmt.Errorf("get object %s: %w", key, err)
+		return nil, fmt.Errorf("get object %s: %w", key, classify(err))
 	}
 	var content []byte
 	if head.Size >= 0 {
@@ -224,7 +224,7 @@ func (s *S3) List(ctx context.Context, prefix, after string) ([]Info, error) {
 	}
 	for o := range s.client.ListObjects(ctx, s.at.Bucket, options) {
 		if o.Err != nil {
-			return nil, fmt.Errorf("list objects: %w", o.Err)
+			return nil, fmt.Errorf("list objects: %w", classify(o.Err))
 		}
 		list = append(list, Info{Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified})
 	}
@@ -239,11 +239,26 @@ func (s *S3) Delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
 		err := s.client.RemoveObject(ctx, s.at.Bucket, s.prefix+key, minio.RemoveObjectOptions{})
 		if err != nil && minio.ToErrorResponse(err).Code != "NoSuchKey" { // Garage returns this error
-			return fmt.Errorf("delete object %s: %w", key, err)
+			return fmt.Errorf("delete object %s: %w", key, classify(err))
 		}
 	}
 	return nil
 }
+
+// denied is an error of the server that is also ErrDenied.
+type denied struct{ error }
+
+func (e denied) Unwrap() []error { return []error{e.error, ErrDenied} }
+
+func classify(err error) error {
+	if minio.ToErrorResponse(err).StatusCode == http.StatusForbidden {
+		return denied{err}
+	}
+	return err
+}
+
+// First returns the key of any object, or "" if there is none.
+func (s *S3) First(ctx context.Context) (string, error) { return s.FirstOutside(ctx, "\x00") }
 
 // FirstOutside returns the key of any object that is not in a directory, or "" if there is none.
 func (s *S3) FirstOutside(ctx context.Context, dir string) (string, error) {

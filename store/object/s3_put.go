@@ -22,7 +22,7 @@ const (
 // Put implements Bucket.
 func (s *S3) Put(ctx context.Context, key string, body []byte) error {
 	if err := s.put(ctx, s.prefix+key, body); err != nil {
-		return fmt.Errorf("put object %s: %w", key, err)
+		return fmt.Errorf("put object %s: %w", key, classify(err))
 	}
 	return nil
 }

@@ -49,6 +49,26 @@ func StartS3(t testing.TB) *S3 {
 	return s
 }
 
+// Objects returns all objects by their keys. The caller must not change them.
+func (s *S3) Objects() map[string][]byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := make(map[string][]byte, len(s.objects))
+	for key, o := range s.objects {
+		all[key] = o.content
+	}
+	return all
+}
+
+// Set replaces an object, or deletes it if content is nil.
+func (s *S3) Set(key string, content []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.objects[key] = (s3Object{content, time.Now()}); content == nil {
+		delete(s.objects, key)
+	}
+}
+
 // ServeHTTP implements http.Handler.
 func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	key, is := strings.CutPrefix(r.URL.Path, "/bucket/")
@@ -99,7 +119,7 @@ func (s *S3) list(w http.ResponseWriter, r *http.Request) {
 	}
 	answer.Name = "bucket"
 	for key, o := range s.objects {
-		if strings.HasPrefix(key, r.URL.Query().Get("prefix")) {
+		if strings.HasPrefix(key, r.URL.Query().Get("prefix")) && key > r.URL.Query().Get("start-after") {
 			answer.Contents = append(answer.Contents, content{key, o.written.UTC().Format("2006-01-02T15:04:05.000Z"), len(o.content)})
 		}
 	}
