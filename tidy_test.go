@@ -48,11 +48,11 @@ var layers = [][]string{
 	{"broker"},
 	{"demo"},
 	{"cmd/hawser"},
-	{"scripts/results", "scripts/man", "scripts/pictures"},
+	{"scripts/results", "scripts/tiers", "scripts/man", "scripts/pictures"},
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/eventually", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
+var testOnly = []string{"auth/authtest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{

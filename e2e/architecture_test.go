@@ -7,13 +7,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,6 +48,7 @@ func groupFilters(names ...string) string { return filtersOf("groupFilters", nam
 
 // TestAggregation_OneRegexReadsBothRegions gathers topics and groups of one name from two sources under two prefixes.
 func TestAggregation_OneRegexReadsBothRegions(t *testing.T) {
+	t.Parallel()
 	regions := map[string]*Kafka{"usa_": SharedKafka(t), "eu_": GuardedKafka(t)}
 	h := StartHawser(t)
 	mirror := Client(t, h.Kafka)
@@ -64,7 +65,7 @@ func TestAggregation_OneRegexReadsBothRegions(t *testing.T) {
 	}
 	for prefix, k := range regions {
 		source := Client(t, k.Bootstrap())
-		eventually.Within(t, 30*time.Second, prefix+"clicks is caught up", func() (bool, string) {
+		eventually.Within(t, time.Minute, prefix+"clicks is caught up", func() (bool, string) {
 			_, end, err := ends(testContext(t), mirror, prefix+"clicks", 0)
 			return err == nil && end == 10, fmt.Sprint(end, err)
 		})
@@ -89,6 +90,7 @@ func TestAggregation_OneRegexReadsBothRegions(t *testing.T) {
 
 // TestChainAndFanOut mirrors a mirror, and one source twice; the middle of the chain is then failed over and written to.
 func TestChainAndFanOut(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	a := Client(t, k.Bootstrap())
 	CreateTopic(t, a, "chain", 2, 1, nil)
@@ -104,16 +106,16 @@ func TestChainAndFanOut(t *testing.T) {
 	b, c, d := Client(t, middle.Kafka), Client(t, last.Kafka), Client(t, beside.Kafka)
 	produce(t, rr, texts("chain", "a", 100, 200)...)
 	for _, end := range []*kgo.Client{b, c, d} {
-		WaitCaughtUp(t, a, end, "chain", 2, 30*time.Second)
+		WaitCaughtUp(t, a, end, "chain", 2, time.Minute)
 		SameAll(t, a, end, "chain", 2)
 	}
 	middle.Command("from-a", "failover", "chain")
-	middle.WaitStatus("from-a", "chain", "STOPPED", 20*time.Second)
+	middle.WaitStatus("from-a", "chain", "STOPPED", time.Minute)
 	produce(t, b, texts("chain", "b", 0, 100)...)
 	produce(t, rr, texts("chain", "a", 200, 300)...)
-	WaitCaughtUp(t, b, c, "chain", 2, 30*time.Second)
+	WaitCaughtUp(t, b, c, "chain", 2, time.Minute)
 	SameAll(t, b, c, "chain", 2)
-	WaitCaughtUp(t, a, d, "chain", 2, 30*time.Second)
+	WaitCaughtUp(t, a, d, "chain", 2, time.Minute)
 	SameAll(t, a, d, "chain", 2)
 	if m := last.Mirror("from-b", "chain"); m.Status != "ACTIVE" {
 		t.Errorf("the end of the chain is %v", m.Raw)
@@ -122,10 +124,8 @@ func TestChainAndFanOut(t *testing.T) {
 
 // TestMirrorDeletedUnderLoadLeavesTheNameClean deletes a mirror that is being fetched and makes a plain topic of its name at once.
 func TestMirrorDeletedUnderLoadLeavesTheNameClean(t *testing.T) {
-	watched := 3 * time.Second
-	if n, err := strconv.Atoi(os.Getenv("HAWSER_FOREIGN_SECONDS")); err == nil {
-		watched = time.Duration(n) * time.Second
-	}
+	t.Parallel()
+	watched := time.Duration(tier.Size("HAWSER_FOREIGN_SECONDS", 1, 60)) * time.Second
 	w := newPair(t)
 	CreateTopic(t, w.source, "renewed", 1, 1, nil)
 	load, stop := context.WithCancel(testContext(t))
@@ -141,7 +141,7 @@ func TestMirrorDeletedUnderLoadLeavesTheNameClean(t *testing.T) {
 	admin := kadm.NewClient(w.mirror)
 	for round := range 3 {
 		w.h.CreateMirror("east", "renewed")
-		eventually.Within(t, 30*time.Second, "records come over", func() (bool, string) {
+		eventually.Within(t, time.Minute, "records come over", func() (bool, string) {
 			_, end, err := ends(testContext(t), w.mirror, "renewed", 0)
 			return err == nil && end > 100, fmt.Sprint(end, err)
 		})
@@ -176,10 +176,11 @@ func TestMirrorDeletedUnderLoadLeavesTheNameClean(t *testing.T) {
 	}
 }
 
-// TestPromoteCarriesTheLastCommit promotes while the next round of group offsets is a minute away.
+// TestPromoteCarriesTheLastCommit promotes while the next round of group offsets is an hour away.
 func TestPromoteCarriesTheLastCommit(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{
-		"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": groupFilters("+c29"), "consumer.offset.sync.ms": "60000",
+		"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": groupFilters("+c29"), "consumer.offset.sync.ms": "3600000",
 	})
 	CreateTopic(t, w.source, "c29", 1, 1, nil)
 	produce(t, w.source, texts("c29", "v", 0, 1000)...)
@@ -188,11 +189,11 @@ func TestPromoteCarriesTheLastCommit(t *testing.T) {
 	commit(t, w.source, "c29", "c29", 1000)
 	begun := time.Now()
 	w.h.Command("east", "promote", "c29")
-	w.h.WaitStatus("east", "c29", "STOPPED", 30*time.Second)
+	w.h.WaitStatus("east", "c29", "STOPPED", time.Minute)
 	took := time.Since(begun)
 	t.Logf("promote at zero lag took %v", took)
 	if took > 5*time.Second {
-		t.Errorf("promote at zero lag took %v, want < 1 s, five times that on this machine", took)
+		tier.TooSlow(t, "promote at zero lag took %v, want < 1 s, five times that on this machine", took)
 	}
 	if got := committed(t, w.mirror, "c29", "c29"); got != 1000 {
 		t.Errorf("the group is at %d, want 1000", got)
@@ -201,6 +202,7 @@ func TestPromoteCarriesTheLastCommit(t *testing.T) {
 
 // TestGroupFiltersChangeWhileRunning takes groups out of the filters and in again, and switches the sync off and on.
 func TestGroupFiltersChangeWhileRunning(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{
 		"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": groupFilters("+c31*", "-c31-tmp*"),
 	})
@@ -244,6 +246,7 @@ func TestGroupFiltersChangeWhileRunning(t *testing.T) {
 
 // TestDeletingAnAutoCreatedMirror deletes what auto-create has made: it comes back, unless one of three things is done first.
 func TestDeletingAnAutoCreatedMirror(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{
 		"auto.create.mirror.topics.filters": topicFilters("+c51*"), "cluster.link.retry.timeout.ms": "1000",
 	})
@@ -276,7 +279,7 @@ func TestDeletingAnAutoCreatedMirror(t *testing.T) {
 	if rs, err := admin.DeleteTopics(testContext(t), "c51-source-gone"); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
-	w.h.WaitStatus("east", "c51-source-gone", "FAILED", 30*time.Second)
+	w.h.WaitStatus("east", "c51-source-gone", "FAILED", time.Minute)
 	remove("c51-source-gone")
 	w.h.alter("east", map[string]string{"auto.create.mirror.topics.filters": topicFilters("+c51*", "-c51-excluded", "-c51-never-was")})
 	remove("c51-excluded")
@@ -301,7 +304,7 @@ func overridden(w *pair, topic string) map[string]any {
 
 func (w *pair) waitMirrored(topic string) {
 	w.t.Helper()
-	eventually.Within(w.t, 30*time.Second, topic+" is a mirror", func() (bool, string) {
+	eventually.Within(w.t, time.Minute, topic+" is a mirror", func() (bool, string) {
 		status, m := w.h.Call("GET", w.h.path("/links/east/mirrors/%s", topic), nil)
 		return status == 200 && m["mirror_status"] == "ACTIVE", fmt.Sprint(status, m)
 	})
@@ -320,10 +323,8 @@ func (w *pair) gone(topics ...string) {
 
 // TestManyUpdatesOfALink alters a link many times and kills the broker in between. The last stored configs must survive.
 func TestManyUpdatesOfALink(t *testing.T) {
-	changes := 300
-	if n, err := strconv.Atoi(os.Getenv("HAWSER_CHANGES")); err == nil {
-		changes = n
-	}
+	t.Parallel()
+	changes := tier.Size("HAWSER_CHANGES", 100, 10_000)
 	w := newPair(t)
 	CreateTopic(t, w.source, "c107", 1, 1, nil)
 	w.h.CreateMirror("east", "c107")
@@ -360,6 +361,8 @@ func TestManyUpdatesOfALink(t *testing.T) {
 // TestSourceBrokersGetNewAddresses moves both brokers of a source to other ports, one after the other, under a link
 // that was told of two dead addresses as well.
 func TestSourceBrokersGetNewAddresses(t *testing.T) {
+	tier.Nightly(t, "it starts a Kafka of its own, and restarts both brokers")
+	t.Parallel()
 	k := NewKafka(t, KafkaOptions{Brokers: 2})
 	dead, err := freePorts(2)
 	if err != nil {
@@ -371,7 +374,7 @@ func TestSourceBrokersGetNewAddresses(t *testing.T) {
 	begun := time.Now()
 	h.CreateLink("east", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,%s", dead[0], dead[1], k.Bootstrap()), nil)
 	if took := time.Since(begun); took > 15*time.Second {
-		t.Errorf("past two dead addresses the link took %v", took)
+		tier.TooSlow(t, "past two dead addresses the link took %v", took)
 	}
 	h.CreateMirror("east", "c106")
 	mirror := Client(t, h.Kafka)
@@ -379,7 +382,7 @@ func TestSourceBrokersGetNewAddresses(t *testing.T) {
 		k.Move(t, id)
 		source = Client(t, k.Bootstrap(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		produce(t, source, texts("c106", "v", 0, 20)...)
-		WaitCaughtUp(t, source, mirror, "c106", 2, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "c106", 2, time.Minute)
 	}
 	SameAll(t, source, mirror, "c106", 2)
 	if m := h.Mirror("east", "c106"); m.Status != "ACTIVE" {
@@ -389,6 +392,7 @@ func TestSourceBrokersGetNewAddresses(t *testing.T) {
 
 // If a link does not sync retention configs, the mirror topic has its own retention and log start.
 func TestIndependentRetentionKeepsWhatTheSourceRemoves(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{
 		"topic.config.sync.include": "max.message.bytes,cleanup.policy,message.timestamp.type,message.timestamp.difference.max.ms,min.compaction.lag.ms,max.compaction.lag.ms",
 	})
@@ -407,13 +411,13 @@ func TestIndependentRetentionKeepsWhatTheSourceRemoves(t *testing.T) {
 		t.Fatalf("retention.ms is the mirror's own: %v %+v", err, altered)
 	}
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	for i := 1000; i < 2000; i += 100 { // so that a batch begins at 1500
 		produce(t, w.source, texts(topic, "r", i, i+100)...)
 	}
 	deleteTo(t, w.source, topic, 1500)
 	w.h.Command("east", "resume", topic)
-	eventually.Within(t, 30*time.Second, "the rest is mirrored", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the rest is mirrored", func() (bool, string) {
 		_, end := Ends(t, w.mirror, topic, 0)
 		return end == 2000, fmt.Sprint(end)
 	})

@@ -69,7 +69,7 @@ func newRightsMatrix(t *testing.T, open, logins string) *rightsMatrix {
 	for _, id := range []string{"mx-x", "hidden-x"} {
 		rq := kmsg.NewPtrInitProducerIDRequest()
 		rq.TransactionalID, rq.TransactionTimeoutMillis = &id, 60_000
-		eventually.Within(t, 30*time.Second, "a producer id for "+id, func() (bool, string) {
+		eventually.Within(t, time.Minute, "a producer id for "+id, func() (bool, string) {
 			rs, err := rq.RequestWith(testContext(t), m.admin)
 			return err == nil && rs.ErrorCode == 0, fmt.Sprint(err, rs)
 		})
@@ -159,7 +159,7 @@ func (m *rightsMatrix) grant(rights []right) {
 	}
 	seen := kmsg.NewPtrDescribeACLsRequest()
 	seen.ResourceType, seen.ResourcePatternType, seen.Principal, seen.Operation, seen.PermissionType = 1, 1, alice, 1, 1
-	eventually.Within(m.t, 20*time.Second, "the rights are known", func() (bool, string) {
+	eventually.Within(m.t, time.Minute, "the rights are known", func() (bool, string) {
 		rs, err := seen.RequestWith(testContext(m.t), m.admin)
 		if err != nil {
 			return false, err.Error()
@@ -399,6 +399,7 @@ const authorisationHead = `# What Apache Kafka 4.1.0 (KRaft, StandardAuthorizer)
 `
 
 func TestAuthorisation_CasesAreRequests(t *testing.T) {
+	t.Parallel()
 	for _, c := range authorisationCases {
 		if err := json.Unmarshal([]byte(c.text), kmsg.RequestForKey(c.key)); err != nil {
 			t.Errorf("%s: %v", c.name, err)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -234,7 +235,7 @@ func badWorld(t *testing.T, client *kgo.Client) {
 	commit(t, client, "bad-warm", "bad-input", 1)
 	rq := kmsg.NewPtrInitProducerIDRequest()
 	rq.TransactionalID, rq.TransactionTimeoutMillis = kmsg.StringPtr("bad-warm"), 10_000
-	eventually.Within(t, 60*time.Second, "transactions work", func() (bool, string) {
+	eventually.Within(t, time.Minute, "transactions work", func() (bool, string) {
 		resp, err := rq.RequestWith(testContext(t), client)
 		return err == nil && resp.ErrorCode == 0, fmt.Sprint(resp, err)
 	})
@@ -243,6 +244,7 @@ func badWorld(t *testing.T, client *kgo.Client) {
 // TestBadInputMakesNothing puts each row to a hawser beside a producer at work: it has its answer and words, nothing
 // new exists afterwards, and the producer's p99 stays where it was.
 func TestBadInputMakesNothing(t *testing.T) {
+	t.Parallel()
 	h, secured := startSecured(t)
 	client := Client(t, h.Kafka)
 	badWorld(t, client)
@@ -288,7 +290,7 @@ func TestBadInputMakesNothing(t *testing.T) {
 		t.Errorf("the producer failed: %v", errs)
 	}
 	if p99 > 3*quiet+150*time.Millisecond {
-		t.Errorf("the producer's p99 went from %v to %v", quiet, p99)
+		tier.TooSlow(t, "the producer's p99 went from %v to %v", quiet, p99)
 	}
 }
 
@@ -322,6 +324,7 @@ func (l *logReader) says(words string) bool {
 
 // TestBadInputIsAnsweredAsKafka checks the codes of the table against Apache Kafka 4.1.
 func TestBadInputIsAnsweredAsKafka(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	client := Client(t, k.Bootstrap())
 	badWorld(t, client)

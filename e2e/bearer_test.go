@@ -210,7 +210,7 @@ func (w *bearerWorld) refusedTokens(t *testing.T) {
 	logins.Store(0)
 	cl := connect(func() string { return w.issuer.Sign(jose.ES256, "ec", w.issuer.Claims("exp", time.Now().Unix()+600)) })
 	defer cl.Close()
-	eventually.Within(t, 20*time.Second, "the login is renewed", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the login is renewed", func() (bool, string) {
 		if err := cl.ProduceSync(testContext(t), texts("orders", "again", 0, 1)...).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
@@ -265,7 +265,7 @@ func (w *bearerWorld) link(t *testing.T) {
 	_, end := Ends(t, Client(t, w.h.Kafka), "orders", 0)
 	for link, mirror := range map[string]string{"tokens": "a.orders", "certificates": "b.orders"} {
 		here.Must("POST", here.path("/links/%s/mirrors", link), map[string]any{"source_topic_name": "orders", "mirror_topic_name": mirror})
-		eventually.Within(t, 20*time.Second, mirror+" is whole", func() (bool, string) {
+		eventually.Within(t, time.Minute, mirror+" is whole", func() (bool, string) {
 			_, got := Ends(t, Client(t, here.Kafka), mirror, 0)
 			return got == end, fmt.Sprintf("%d of %d", got, end)
 		})

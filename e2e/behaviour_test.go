@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -28,6 +29,7 @@ func keyed(topic, value string, keys ...string) []*kgo.Record {
 
 // A compacted batch has 10 offsets and 7 records. Mirroring must continue after the tenth offset.
 func TestCursorAtABatchWhoseLastRecordsWereCompactedAway(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c01"
 	CreateTopic(t, w.source, topic, 1, 1, map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "500"})
@@ -35,7 +37,7 @@ func TestCursorAtABatchWhoseLastRecordsWereCompactedAway(t *testing.T) {
 	one := Client(t, w.k.Bootstrap(), kgo.ProducerLinger(100*time.Millisecond))
 	produce(t, one, keyed(topic, "first", keys...)...)
 	produce(t, one, keyed(topic, "second", keys[7:]...)...)
-	eventually.Within(t, 60*time.Second, "the source has compacted the first batch", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the source has compacted the first batch", func() (bool, string) {
 		produce(t, one, keyed(topic, time.Now().String(), "filler")...)
 		head := firstBatch(t, Raw(t, w.source, topic, 0, 0, 10))
 		return head.Count() == 7 && head.LastOffset() == 9, fmt.Sprintf("it has %d records up to offset %d", head.Count(), head.LastOffset())
@@ -78,6 +80,7 @@ func fetchesOf(proxies []*Proxy) int64 {
 
 // The log start of a mirror follows its source even without new records.
 func TestSourceTrimsWhileTheMirrorIsBehind(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c02"
 	CreateTopic(t, w.source, topic, 1, 3, nil)
@@ -88,7 +91,7 @@ func TestSourceTrimsWhileTheMirrorIsBehind(t *testing.T) {
 	w.h.CreateMirror("east", topic)
 	w.level(topic, 1)
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	for i := range 6 {
 		produce(t, small, texts(topic, "r", 400+100*i, 500+100*i)...)
 	}
@@ -123,6 +126,7 @@ func wantEnds(t *testing.T, w *pair, topic string, start, end int64) {
 
 // TestRecordsThatWereNeverMirroredAreCounted lets retention outrun a paused mirror.
 func TestRecordsThatWereNeverMirroredAreCounted(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c03"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -130,7 +134,7 @@ func TestRecordsThatWereNeverMirroredAreCounted(t *testing.T) {
 	w.h.CreateMirror("east", topic)
 	w.level(topic, 1)
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	produce(t, w.source, texts(topic, "r", 1000, 2000)...)
 	deleteTo(t, w.source, topic, 1500)
 	w.h.Command("east", "resume", topic)
@@ -163,6 +167,7 @@ func TestRecordsThatWereNeverMirroredAreCounted(t *testing.T) {
 
 // TestOpenTransactionAtFailover cuts the source off while a transaction is open.
 func TestOpenTransactionAtFailover(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c06"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -170,7 +175,7 @@ func TestOpenTransactionAtFailover(t *testing.T) {
 	left := openTransaction(t, w, topic)
 	w.refuse()
 	w.h.Command("east", "failover", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 10*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	transactionIsAborted(t, w, topic, left)
 	w.restart()
 	if _, end := Ends(t, w.mirror, topic, 0); stable(t, w.mirror, topic) != end {
@@ -180,6 +185,7 @@ func TestOpenTransactionAtFailover(t *testing.T) {
 
 // TestBatchBiggerThanTheMirrorsLimits carries a batch of 10 MB into a broker whose own limit is 1 MiB.
 func TestBatchBiggerThanTheMirrorsLimits(t *testing.T) {
+	t.Parallel()
 	w := newPair(t, "--set", "message.max.bytes=1048588")
 	topic, other := "c11", "c11-other"
 	CreateTopic(t, w.source, topic, 1, 1, map[string]string{"max.message.bytes": "12000000"})
@@ -205,7 +211,7 @@ func TestBatchBiggerThanTheMirrorsLimits(t *testing.T) {
 	}
 	t.Logf("the longest gap of another topic of the link was %v", longest.Round(time.Millisecond))
 	if longest > 10*time.Second {
-		t.Errorf("another topic of the link stood still for %v, five times the bound of 2 s", longest)
+		tier.TooSlow(t, "another topic of the link stood still for %v, five times the bound of 2 s", longest)
 	}
 }
 
@@ -232,6 +238,7 @@ func watchGaps(t *testing.T, w *pair, topic string) func() time.Duration {
 
 // TestNullEmptyAndRepeated carries every odd key, value and header, and lets each client look.
 func TestNullEmptyAndRepeated(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c12"
 	CreateTopic(t, w.source, topic, 2, 1, nil)
@@ -254,6 +261,7 @@ func TestNullEmptyAndRepeated(t *testing.T) {
 
 // TestPartitionsAddedUnderLoad raises the source's partitions while keyed records flow.
 func TestPartitionsAddedUnderLoad(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c13"
 	CreateTopic(t, w.source, topic, 3, 1, nil)
@@ -270,7 +278,7 @@ func TestPartitionsAddedUnderLoad(t *testing.T) {
 		pause(ctx, time.Millisecond)
 	}
 	// The client learns of the new partitions by its metadata; until then keys go to the old ones.
-	eventually.Within(t, 30*time.Second, "the producer writes to new partitions", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the producer writes to new partitions", func() (bool, string) {
 		produce(t, load, kgo.KeyStringRecord(time.Now().String(), "more"))
 		ends, err := kadm.NewClient(w.source).ListEndOffsets(ctx, topic)
 		full := 0
@@ -281,7 +289,7 @@ func TestPartitionsAddedUnderLoad(t *testing.T) {
 		})
 		return err == nil && full == 12, fmt.Sprintf("%d of 12 have records", full)
 	})
-	eventually.Within(t, 60*time.Second, "the mirror has 12 partitions", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror has 12 partitions", func() (bool, string) {
 		d, err := kadm.NewClient(w.mirror).ListTopics(ctx, topic)
 		return err == nil && len(d[topic].Partitions) == 12, fmt.Sprint(len(d[topic].Partitions), err)
 	})
@@ -294,6 +302,7 @@ func TestPartitionsAddedUnderLoad(t *testing.T) {
 
 // TestGroupOffsetAboveTheMirrorsEndIsClamped is the example of the documentation.
 func TestGroupOffsetAboveTheMirrorsEndIsClamped(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), allGroups("c21-"))
 	topic := "c21"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -301,7 +310,7 @@ func TestGroupOffsetAboveTheMirrorsEndIsClamped(t *testing.T) {
 	produce(t, w.source, texts(topic, "r", 0, 90)...)
 	w.level(topic, 1)
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	produce(t, w.source, texts(topic, "r", 90, 100)...)
 	commit(t, w.source, "c21-A", topic, 80)
 	commit(t, w.source, "c21-B", topic, 95)
@@ -312,7 +321,7 @@ func TestGroupOffsetAboveTheMirrorsEndIsClamped(t *testing.T) {
 	}
 	want()
 	w.h.Command("east", "failover", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	want()
 	produce(t, w.mirror, texts(topic, "new", 0, 10)...)
 	reader := Client(t, w.h.Kafka, kgo.ConsumerGroup("c21-B"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
@@ -345,6 +354,7 @@ func pollOffsets(t *testing.T, client *kgo.Client, n int) []int64 {
 
 // A group that committed offset 0 reads everything, with any reset policy.
 func TestOffsetZeroIsARealCommit(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), allGroups("c22-"))
 	topic := "c22"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -354,7 +364,7 @@ func TestOffsetZeroIsARealCommit(t *testing.T) {
 	waitCommitted(t, w.mirror, "c22-g", topic, 0)
 	w.level(topic, 1)
 	w.h.Command("east", "promote", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	reader := Client(t, w.h.Kafka, kgo.ConsumerGroup("c22-g"), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 	if have := pollOffsets(t, reader, 10); len(have) != 10 || have[0] != 0 {
 		t.Errorf("the group reads %v", have)

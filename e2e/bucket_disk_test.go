@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestBucket_AMirrorSurvivesALostDisk mirrors a stock Kafka into a bucket, kills hawser, deletes its directory and starts it again.
@@ -87,7 +87,7 @@ func TestBucket_TheAuditLogSurvivesALostDisk(t *testing.T) {
 // producer and a mirror that is copied. No acknowledged record may be lost or doubled, and no transaction seen in part.
 func TestBucket_KillsWithALostDisk(t *testing.T) {
 	t.Parallel()
-	loseDisks(t, envInt("HAWSER_LOST_DISKS", 20), bucketArgs(startEtcd(t), startS3(t)))
+	loseDisks(t, tier.Size("HAWSER_LOST_DISKS", 4, 60), bucketArgs(startEtcd(t), startS3(t)))
 }
 
 func loseDisks(t *testing.T, rounds int, args []string) {
@@ -101,12 +101,13 @@ func loseDisks(t *testing.T, rounds int, args []string) {
 	w.h.CreateMirror("east", topic)
 	side := startSide(t, w.h)
 	pairs := startPairs(t, w.h)
+	random := tier.Rand(t)
 	for round := range rounds {
 		for p := range int32(2) {
 			write(t, w.source, topic, p, 300, fmt.Sprint("round ", round))
 		}
 		pairs.goesOn(t)
-		pause(testContext(t), time.Duration(100+rand.IntN(900))*time.Millisecond)
+		pause(testContext(t), time.Duration(100+random.IntN(900))*time.Millisecond)
 		w.h.LoseDisk()
 	}
 	w.mirror = Client(t, w.h.Kafka)

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // front stands before an S3 server and decides what becomes of each request.
@@ -108,7 +109,7 @@ func TestBucket_Outages(t *testing.T) {
 
 // outages runs that test with an S3 server and more parameters of its URL. Without an etcd, the metadata is in the bucket.
 func outages(t *testing.T, etcd *etcdServer, server, parameters string) {
-	lasts := time.Duration(envInt("HAWSER_OUTAGE_SECONDS", 5)) * time.Second
+	lasts := time.Duration(tier.Size("HAWSER_OUTAGE_SECONDS", 2, 120)) * time.Second
 	o := &outage{t: t, etcd: etcd, front: newFront(t, &s3Server{URL: server})}
 	s3 := &s3Server{URL: o.front.URL + parameters}
 	args := onlyBucketArgs(s3)
@@ -237,9 +238,7 @@ func (o *outage) send(topic string, acks int16, timeout int32, size int) error {
 // TestBucket_StopsWithoutTheBucket stops hawser while records wait for a bucket that cannot be reached.
 func TestBucket_StopsWithoutTheBucket(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("HAWSER_LONG") == "" {
-		t.Skip("it waits for 20 s. Set HAWSER_LONG=1")
-	}
+	tier.Nightly(t, "it waits for 20 s")
 	o := &outage{t: t, front: newFront(t, startS3(t))}
 	o.h = StartHawser(t, bucketArgs(startEtcd(t), &s3Server{URL: o.front.URL})...)
 	o.plain = Client(t, o.h.Kafka)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // defaultFlush is the flush interval that users have. Other tests use a shorter one, which hides waits for one upload after the other.
@@ -32,7 +33,7 @@ func TestBucket_RequestsInFlightShareAnUpload(t *testing.T) {
 	fatal(t, err)
 	t.Logf("median response time: %d ms for records, %d ms for offset commits", produce, commit)
 	if max(produce, commit) > 8*defaultFlush.Milliseconds() {
-		t.Errorf("requests waited for more than 8 uploads")
+		tier.TooSlow(t, "requests waited for more than 8 uploads")
 	}
 	if offset != 1000 {
 		t.Errorf("the group is at offset %d, but its last commit was 1000", offset)

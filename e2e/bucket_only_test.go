@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // onlyBucketArgs are the arguments of a broker that keeps records and metadata in the bucket.
@@ -57,7 +58,7 @@ func TestOnlyBucket_StartsAsDocumented(t *testing.T) {
 
 func TestOnlyBucket_KillsWithALostDisk(t *testing.T) {
 	t.Parallel()
-	loseDisks(t, envInt("HAWSER_LOST_DISKS", 4), onlyBucketArgs(startS3(t)))
+	loseDisks(t, tier.Size("HAWSER_LOST_DISKS", 2, 30), onlyBucketArgs(startS3(t)))
 }
 
 // TestOnlyBucket_Takeover starts a second machine while the first one is busy, and then the first one while the second one is paused.

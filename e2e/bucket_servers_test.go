@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // onBucket checks that records survive the loss of the disk.
@@ -60,7 +61,7 @@ func TestBucket_TLSAndVirtualHosts(t *testing.T) {
 	cert, key := certificateFor(t, domain, "*."+domain)
 	s3 := newS3(t, "--cert", cert, "--key", key, "--virtual-domain", domain)
 	p := s3.run()
-	eventually.Within(t, 30*time.Second, "the server accepts connections", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the server accepts connections", func() (bool, string) {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(s3.URL, "http://"))
 		if err != nil {
 			return p.ended(), err.Error()
@@ -132,6 +133,7 @@ func nameProxy(t *testing.T, target string) string {
 
 // TestBucket_MinIO and TestBucket_Garage run with other servers, which the nightly run installs.
 func TestBucket_MinIO(t *testing.T) {
+	tier.Nightly(t, "it needs another S3 server")
 	t.Parallel()
 	program := nightlyTool(t, "HAWSER_MINIO")
 	ports, err := freePorts(2)
@@ -151,6 +153,7 @@ func TestBucket_MinIO(t *testing.T) {
 }
 
 func TestBucket_Garage(t *testing.T) {
+	tier.Nightly(t, "it needs another S3 server")
 	t.Parallel()
 	program := nightlyTool(t, "HAWSER_GARAGE")
 	ports, err := freePorts(2)
@@ -208,7 +211,7 @@ func nightlyTool(t *testing.T, variable string) string {
 	t.Helper()
 	program := os.Getenv(variable)
 	if program == "" {
-		t.Skipf("%s is not set. scripts/tools installs the program if HAWSER_LONG is 1", variable)
+		t.Skipf("%s is not set. scripts/tools installs the program if HAWSER_TIER is nightly", variable)
 	}
 	return program
 }

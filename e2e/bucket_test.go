@@ -65,7 +65,7 @@ func (e *etcdServer) Start() {
 // waitForHTTP waits until a server answers HTTP.
 func waitForHTTP(t *testing.T, url string, p *process) {
 	t.Helper()
-	eventually.Within(t, 30*time.Second, url+" answers", func() (bool, string) {
+	eventually.Within(t, time.Minute, url+" answers", func() (bool, string) {
 		if p.ended() {
 			text, _ := os.ReadFile(p.log)
 			t.Fatalf("the server ended: %s", text)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -100,7 +101,7 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 		"acl.filters": `{"aclFilters":[{"resourceFilter":{"resourceType":"topic","patternType":"literal","name":"` + topic + `"},"accessFilter":{"operation":"any","permissionType":"any"}}]}`})
 	h.CreateMirror("east", topic)
 	mirror := Client(t, h.Kafka)
-	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	_, id, _, err := leader(testContext(t), mirror, topic, 0)
 	fatal(t, err)
 	bob, eve := loggedIn(t, secured, "bob"), loggedIn(t, secured, "eve")
@@ -125,14 +126,14 @@ func TestDenyNeverLagsBehindAllow(t *testing.T) {
 	})
 	waitEve := func(want int16) {
 		t.Helper()
-		eventually.Within(t, 30*time.Second, fmt.Sprintf("the other user is told %d", want), func() (bool, string) {
+		eventually.Within(t, time.Minute, fmt.Sprintf("the other user is told %d", want), func() (bool, string) {
 			code, err := readable(ctx, eve, id)
 			return err == nil && code == want, fmt.Sprint(code, err)
 		})
 	}
 	deny := kadm.NewACLs().Topics(topic).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:bob").DenyHosts("*")
 	allow := kadm.NewACLs().Topics(topic).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").AllowHosts("*")
-	for range envInt("HAWSER_ACL_ROUNDS", 10) {
+	for range tier.Size("HAWSER_ACL_ROUNDS", 3, 10) {
 		acl(t, admin, "add", deny)
 		acl(t, admin, "add", allow)
 		waitEve(0)
@@ -163,16 +164,16 @@ func TestSourceWithoutAnAuthorizer(t *testing.T) {
 	mirror := Client(t, h.Kafka)
 	wantTask := func() {
 		t.Helper()
-		eventually.Within(t, 30*time.Second, "the task tells of it", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the task tells of it", func() (bool, string) {
 			state, text := h.task("east", "AclSync")
 			return state == "IN_ERROR" && strings.Count(text, "error_code") == 1 && strings.Contains(text, "SECURITY_DISABLED_ERROR"), state + text
 		})
 	}
 	wantTask()
 	produce(t, source, texts(topic, "v", 0, 10)...)
-	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	alterTopic(t, source, topic, "retention.ms", "123456789")
-	eventually.Within(t, 30*time.Second, "configs follow", func() (bool, string) {
+	eventually.Within(t, time.Minute, "configs follow", func() (bool, string) {
 		now := describedConfig(t, mirror, topic, "retention.ms")
 		return now == "123456789", now
 	})
@@ -314,7 +315,7 @@ func TestEveryKindOfACLFollowsWithinTheFilters(t *testing.T) {
 			if len(want) < f.least {
 				t.Fatalf("the source finds %d ACLs, want %d at least", len(want), f.least)
 			}
-			eventually.Within(t, 30*time.Second, "what the filter takes is here, and nothing else", func() (bool, string) {
+			eventually.Within(t, time.Minute, "what the filter takes is here, and nothing else", func() (bool, string) {
 				have := describedACLs(t, here, aclsOf(principal))
 				state, text := h.task("east", "AclSync")
 				return slices.Equal(have, want) && state == "ACTIVE", fmt.Sprintf("%s %s\nhere\n%s\nwant\n%s", state, text, strings.Join(have, "\n"), strings.Join(want, "\n"))
@@ -357,7 +358,7 @@ func TestACLsUnderAPrefixEndToEnd(t *testing.T) {
 			}
 			slices.Sort(want)
 			here := Client(t, h.Kafka)
-			eventually.Within(t, 30*time.Second, "the ACLs are here under their new names, and the task tells of the one that cannot be", func() (bool, string) {
+			eventually.Within(t, time.Minute, "the ACLs are here under their new names, and the task tells of the one that cannot be", func() (bool, string) {
 				have := describedACLs(t, here, aclsOf("User:"+user))
 				state, text := h.task("east", "AclSync")
 				return slices.Equal(have, want) && state == "IN_ERROR" && strings.Count(text, "error_code") == 1 && strings.Contains(text, "*"), fmt.Sprintln(state, text, have, want)
@@ -378,18 +379,18 @@ func TestWritingIsRefusedAsReadOnly(t *testing.T) {
 	h.CreateLink("east", GuardedKafka(t).Bootstrap(), map[string]string{"acl.sync.enable": "true", "acl.filters": aclFilter("User:bob")})
 	h.CreateMirror("east", topic)
 	mirror := Client(t, h.Kafka)
-	eventually.Within(t, 30*time.Second, "the ACLs are here", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the ACLs are here", func() (bool, string) {
 		have := strings.Join(describedACLs(t, mirror, aclsOf("User:bob")), "\n")
 		return strings.Contains(have, topic+" LITERAL User:bob * WRITE ALLOW"), have
 	})
-	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	bob := login{"PLAIN", "bob", "bob-secret"}
 	_, err := franzLogin().produce(t, bob, secured, topic, 1)
 	if err == nil || !strings.Contains(err.Error(), kerr.InvalidRequest.Message) {
 		t.Errorf("on the mirror he is told %v, want INVALID_REQUEST", err)
 	}
 	h.Command("east", "failover", topic)
-	h.WaitStatus("east", topic, "STOPPED", 20*time.Second)
+	h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	if out, err := franzLogin().produce(t, bob, secured, topic, 1); err != nil {
 		t.Errorf("after failover he is told %v %s", err, out)
 	}

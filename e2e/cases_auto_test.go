@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -89,10 +90,10 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 	have := func() []string {
 		return slices.DeleteFunc(topicNames(t, here), func(name string) bool { return kafka.IsInternal(name) && !strings.Contains(name, "schemas") })
 	}
-	eventually.Within(t, 60*time.Second, "all mirrors are there", func() (bool, string) { return len(have()) >= len(want), fmt.Sprint(len(have()), " of ", len(want)) })
+	eventually.Within(t, time.Minute, "all mirrors are there", func() (bool, string) { return len(have()) >= len(want), fmt.Sprint(len(have()), " of ", len(want)) })
 	reported := func(link string, words ...string) {
 		t.Helper()
-		eventually.Within(t, 30*time.Second, fmt.Sprint("the task of ", link, " reports ", words), func() (bool, string) {
+		eventually.Within(t, time.Minute, fmt.Sprint("the task of ", link, " reports ", words), func() (bool, string) {
 			state, text := h.task(link, "AutoCreateMirror")
 			ok := (state == "IN_ERROR") == (len(words) > 0) && strings.Count(text, "error_code") == len(words)
 			for _, word := range words {
@@ -118,7 +119,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 	}
 	want = append(want, "_schemas")
 	slices.Sort(want)
-	eventually.Within(t, 30*time.Second, "the name that was taken and _schemas are mirrors", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the name that was taken and _schemas are mirrors", func() (bool, string) {
 		_, one := h.Call("GET", h.path("/links/plain/mirrors/taken"), nil)
 		return one["mirror_status"] == "ACTIVE" && slices.Equal(have(), want), fmt.Sprint(one)
 	})
@@ -152,7 +153,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 		t.Errorf("the topics' ids were %v and are %v after a restart", ids, now)
 	}
 	for mirror, of := range map[string]string{longer: longer, prefix + long: long} {
-		eventually.Within(t, 30*time.Second, "long names are caught up after a restart", func() (bool, string) {
+		eventually.Within(t, time.Minute, "long names are caught up after a restart", func() (bool, string) {
 			_, end, err := ends(testContext(t), here, mirror, 0)
 			return err == nil && end == 3, fmt.Sprint(len(of), end, err)
 		})
@@ -181,7 +182,7 @@ func logged(t *testing.T, h *Hawser, about string) {
 func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 	t.Parallel()
 	s := newStubbed(t)
-	topics := envInt("HAWSER_AUTO_TOPICS", 60)
+	topics := tier.Size("HAWSER_AUTO_TOPICS", 60, 2000)
 	name := func(i int) string { return fmt.Sprintf("c49-%04d", i) }
 	for i := range topics {
 		s.topic(name(i), 1).Produce(1, "v")
@@ -208,7 +209,7 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 		data, _ := s.h.Must("GET", s.h.path("/links/auto/mirrors"), nil)["data"].([]any)
 		return len(data)
 	}
-	eventually.Within(t, 60*time.Second, "all but ten are mirrored, and the task lists the ten", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all but ten are mirrored, and the task lists the ten", func() (bool, string) {
 		state, text := s.h.task("auto", "AutoCreateMirror")
 		listed := 0
 		for i := range 10 {
@@ -221,7 +222,7 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 	mu.Lock()
 	refusing = false
 	mu.Unlock()
-	eventually.Within(t, 60*time.Second, "all are mirrored", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all are mirrored", func() (bool, string) {
 		state, text := s.h.task("auto", "AutoCreateMirror")
 		return mirrors() == topics && state == "ACTIVE", fmt.Sprint(mirrors(), state, text)
 	})
@@ -232,7 +233,7 @@ func TestConfigsThatTheSourceCannotGiveOrTheMirrorCannotTake(t *testing.T) {
 	}
 	mu.Unlock()
 	last := name(topics - 1)
-	eventually.Within(t, 30*time.Second, "what can be taken is taken, and the task names the rest", func() (bool, string) {
+	eventually.Within(t, time.Minute, "what can be taken is taken, and the task names the rest", func() (bool, string) {
 		state, text := s.h.task("auto", "TopicConfigsSync")
 		taken := describedConfig(t, s.mirror, last, "cleanup.policy") + " " + describedConfig(t, s.mirror, last, "max.message.bytes") + " " + describedConfig(t, s.mirror, last, "retention.ms")
 		return taken == "compact 2000000 -1" && state == "IN_ERROR" && strings.Contains(text, last) && strings.Contains(text, "retention.ms=abc"), taken + state + text

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,6 +26,7 @@ var xerial = []byte("\x82SNAPPY\x00")
 
 // The compression.type of a mirror topic does not change mirrored batches. It applies to producers after the failover.
 func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	java := func(t *testing.T, k *Kafka, topic string, _ int) {
 		k.Tool(t, producerPerf, "--topic", topic, "--num-records", "300", "--record-size", "1024", "--throughput", "-1", "--producer-props", "bootstrap.servers="+k.Bootstrap(), "compression.type=snappy", "linger.ms=50")
@@ -67,7 +69,7 @@ func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 			t.Errorf("%s: %d batches show little", topic, n)
 		}
 		w.h.Command("east", "failover", topic)
-		w.h.WaitStatus("east", topic, "STOPPED", 30*time.Second)
+		w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 		produce(t, Client(t, w.h.Kafka, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression())), kgo.StringRecord(strings.Repeat("after ", 100)))
 		_, now := Ends(t, w.mirror, topic, 0)
 		if b := firstBatch(t, Raw(t, w.mirror, topic, 0, now-1, now)); b.Codec() != batch.CodecGzip {
@@ -82,6 +84,7 @@ func TestCodecsAreKeptWhateverTheMirrorsOwnIs(t *testing.T) {
 // The source changes to cleanup.policy=delete during a compaction of the mirror. The mirror keeps all records of the source, and can be
 // compacted again later.
 func TestChangeToDeleteWhileTheMirrorCompacts(t *testing.T) {
+	t.Parallel()
 	keys := envInt("HAWSER_COMPACTED_KEYS", 20_000)
 	w := newPairTo(t, SharedKafka(t), fastLink, "--set", "log.cleaner.backoff.ms=50", "--set", "log.cleaner.io.max.bytes.per.second=2000000")
 	const topic = "c37"
@@ -104,14 +107,14 @@ func TestChangeToDeleteWhileTheMirrorCompacts(t *testing.T) {
 	alterTopic(t, w.source, topic, "cleanup.policy", "delete")
 	from := update("third")
 	w.level(topic, 1)
-	eventually.Within(t, 30*time.Second, "the mirror's policy is delete", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror's policy is delete", func() (bool, string) {
 		now := describedConfig(t, w.mirror, topic, "cleanup.policy")
 		return now == "delete", now
 	})
 	_, end := Ends(t, w.source, topic, 0)
 	Same(t, w.source, w.mirror, topic, 0, from, end)
 	alterTopic(t, w.source, topic, "cleanup.policy", "compact")
-	eventually.Within(t, 30*time.Second, "the mirror's policy is compact again", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror's policy is compact again", func() (bool, string) {
 		now := describedConfig(t, w.mirror, topic, "cleanup.policy")
 		return now == "compact", now
 	})
@@ -160,6 +163,7 @@ func describedConfig(t *testing.T, client *kgo.Client, topic, name string) strin
 
 // The coordinator of each of 300 groups is a broker of the metadata, at the same address, also during restarts.
 func TestCoordinatorsAreAmongTheBrokersOfTheMetadata(t *testing.T) {
+	t.Parallel()
 	h := StartHawser(t)
 	ctx, stop := context.WithCancel(t.Context())
 	var looks, named atomic.Int64
@@ -179,7 +183,7 @@ func TestCoordinatorsAreAmongTheBrokersOfTheMetadata(t *testing.T) {
 	})
 	for range 3 {
 		before := named.Load()
-		eventually.Within(t, 30*time.Second, "every group has a coordinator", func() (bool, string) {
+		eventually.Within(t, time.Minute, "every group has a coordinator", func() (bool, string) {
 			return named.Load() >= before+600, fmt.Sprint(looks.Load(), " looks")
 		})
 		h.Kill()
@@ -227,8 +231,9 @@ func coordinatorsIn(ctx context.Context, bootstrap string) (named int, err error
 // TestTwentyCompactedTopicsAreEqualByTheRule updates twenty compacted topics while both sides' cleaners work, and
 // compares each again and again under load: not one alarm may be false.
 func TestTwentyCompactedTopicsAreEqualByTheRule(t *testing.T) {
+	t.Parallel()
 	const topics, keys = 20, 200 // 600 kB a round each: a segment is full every other round
-	rounds := envInt("HAWSER_COMPACT_ROUNDS", 6)
+	rounds := tier.Size("HAWSER_COMPACT_ROUNDS", 2, 6)
 	h := StartHawser(t, "--set", "log.cleaner.backoff.ms=50")
 	dst := StartHawser(t, "--set", "log.cleaner.backoff.ms=50")
 	source, mirror := Client(t, h.Kafka), Client(t, dst.Kafka)

@@ -21,6 +21,7 @@ import (
 
 // Consumers of a mirror topic (franz-go, kcat, Java, Sarama) continue with the records that are produced after its promotion.
 func TestConsumersGoOnOverPromote(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c63"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -37,8 +38,8 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 	defer func() { _ = kc.end(syscall.SIGKILL, 10*time.Second) }()
 	lines := func() int { text, _ := os.ReadFile(kcatOut); return strings.Count(string(text), "\n") }
 	javaOut := filepath.Join(t.TempDir(), "java")
-	java, err := startProcess(exec.Command("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(w.k.libs, "*"), "org.apache.kafka.tools.consumer.ConsoleConsumer",
-		"--bootstrap-server", w.h.Kafka, "--topic", topic, "--group", "java", "--from-beginning", "--max-messages", "1500", "--property", "print.offset=true", "--property", "print.value=false"), javaOut)
+	java, err := startProcess(exec.Command("java", append(javaArgs("128m", w.k.libs), consumerTool,
+		"--bootstrap-server", w.h.Kafka, "--topic", topic, "--group", "java", "--from-beginning", "--max-messages", "1500", "--property", "print.offset=true", "--property", "print.value=false")...), javaOut)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,10 +50,10 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 	saramaHas := nextOffsets(t, sr, 500)
 	_, id, _, err := leader(testContext(t), w.mirror, topic, 0)
 	fatal(t, err)
-	eventually.Within(t, 30*time.Second, "kcat has read the mirror", func() (bool, string) { n := lines(); return n >= 500, fmt.Sprint(n) })
-	eventually.Within(t, 60*time.Second, "the Java consumer has read the mirror", func() (bool, string) { n := javaLines(); return n >= 500, fmt.Sprint(n) })
+	eventually.Within(t, time.Minute, "kcat has read the mirror", func() (bool, string) { n := lines(); return n >= 500, fmt.Sprint(n) })
+	eventually.Within(t, time.Minute, "the Java consumer has read the mirror", func() (bool, string) { n := javaLines(); return n >= 500, fmt.Sprint(n) })
 	w.h.Command("east", "promote", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	produce(t, w.mirror, texts(topic, "here", 0, 1000)...)
 	have = append(have, pollOffsets(t, reader, 1000)...)
 	for i, at := range have {
@@ -60,7 +61,7 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 			t.Fatalf("franz-go reads offset %d as record %d", at, i)
 		}
 	}
-	eventually.Within(t, 30*time.Second, "kcat has read on", func() (bool, string) { n := lines(); return n >= 1500, fmt.Sprint(n) })
+	eventually.Within(t, time.Minute, "kcat has read on", func() (bool, string) { n := lines(); return n >= 1500, fmt.Sprint(n) })
 	text, err := os.ReadFile(kcatOut)
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +72,7 @@ func TestConsumersGoOnOverPromote(t *testing.T) {
 		}
 	}
 	saramaHas = append(saramaHas, nextOffsets(t, sr, 1000)...)
-	eventually.Within(t, 60*time.Second, "the Java consumer has read on", func() (bool, string) { n := javaLines(); return n >= 1500, fmt.Sprint(n) })
+	eventually.Within(t, time.Minute, "the Java consumer has read on", func() (bool, string) { n := javaLines(); return n >= 1500, fmt.Sprint(n) })
 	if text, err = os.ReadFile(javaOut); err != nil {
 		t.Fatal(err)
 	}

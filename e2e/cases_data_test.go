@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -26,6 +27,7 @@ import (
 // TestTimestampsAreTheSources mirrors records dated long ago, in a month and not at all to a broker that takes none of them from its
 // own producers: the same bytes, the same answers by time.
 func TestTimestampsAreTheSources(t *testing.T) {
+	t.Parallel()
 	w := newPair(t, "--set", "log.message.timestamp.before.max.ms=3600000", "--set", "log.message.timestamp.after.max.ms=3600000",
 		"--set", "log.retention.ms=3600000", "--set", "log.retention.check.interval.ms=100")
 	const wide = "9223372036854775807"
@@ -202,7 +204,7 @@ func TestWhatFollowsTheSource(t *testing.T) {
 	follows := func(set map[string]string) {
 		t.Helper()
 		for name, value := range set {
-			eventually.Within(t, 30*time.Second, name+" follows", func() (bool, string) {
+			eventually.Within(t, time.Minute, name+" follows", func() (bool, string) {
 				have := describedConfig(t, w.mirror, topic, name)
 				return have == value, have
 			})
@@ -243,7 +245,7 @@ func TestWhatFollowsTheSource(t *testing.T) {
 	stays("after a restart", own)
 	w.level(topic, 1)
 	w.h.Command("east", "promote", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	stays("after promote", own)
 	follows(map[string]string{"compression.type": "gzip", "max.message.bytes": "3000000"})
 }
@@ -262,7 +264,7 @@ func alterError(t *testing.T, client *kgo.Client, topic, name, value string) err
 // the source's: the metadata is not written to.
 func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	t.Parallel()
-	mirrors, acls := envInt("HAWSER_IDLE_MIRRORS", 50), envInt("HAWSER_IDLE_ACLS", 200)
+	mirrors, acls := tier.Size("HAWSER_IDLE_MIRRORS", 20, 50), envInt("HAWSER_IDLE_ACLS", 200)
 	k := GuardedKafka(t)
 	source := Client(t, k.Bootstrap())
 	admin := kadm.NewClient(source)
@@ -295,7 +297,7 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	h.CreateLink("east", k.Bootstrap(), configs)
 	mirror := Client(t, h.Kafka)
 	here := kadm.NewClient(mirror)
-	eventually.Within(t, 60*time.Second, "all mirrors and ACLs are there", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all mirrors and ACLs are there", func() (bool, string) {
 		data, _ := h.Must("GET", h.path("/links/east/mirrors"), nil)["data"].([]any)
 		found, err := here.DescribeACLs(testContext(t), kadm.NewACLs().Topics(base).Operations(kadm.OpAny).ResourcePatternType(kadm.ACLPatternAny).Allow().AllowHosts())
 		n := 0
@@ -327,7 +329,7 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	// The writes for the last commits and creations end soon. Then the broker must be idle.
 	quiet := 0
 	last := written()
-	window := time.Duration(envInt("HAWSER_IDLE_SECONDS", 4)) * time.Second
+	window := time.Duration(tier.Size("HAWSER_IDLE_SECONDS", 3, 120)) * time.Second
 	var cpu float64
 	// In a long run, etcd compacts its history after 5 and 10 minutes.
 	eventually.Within(t, time.Minute+3*window, "nothing is written for a while", func() (bool, string) {
@@ -346,7 +348,7 @@ func TestNothingIsWrittenWhileNothingChanges(t *testing.T) {
 	}
 	t.Logf("%d mirrors, %d ACLs, 20 groups, rounds every 300 ms: nothing written for %v, %.1f %% of a core", mirrors, acls, window, 100*share)
 	if share > 0.5 {
-		t.Errorf("idle rounds take %.0f %% of a core, five times the bound of 10 %%", 100*share)
+		tier.TooSlow(t, "idle rounds take %.0f %% of a core, five times the bound of 10 %%", 100*share)
 	}
 }
 

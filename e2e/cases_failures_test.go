@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // A link to an unusable or wrong source is refused in time, with an error for each cause. Without the check, the link is created and
@@ -75,7 +76,7 @@ func TestWhyASourceCannotBeUsed(t *testing.T) {
 				t.Errorf("%s: %d %v", name, status, answer)
 			}
 			if took > 30*time.Second { // twice the bound
-				t.Errorf("%s: it took %v to say so", name, took)
+				tier.TooSlow(t, "%s: it took %v to say so", name, took)
 			}
 			if status, _ := h.Call("GET", h.path("/links/%s", name), nil); status != 404 {
 				t.Errorf("link %s was made all the same: %d", name, status)
@@ -91,8 +92,11 @@ func TestWhyASourceCannotBeUsed(t *testing.T) {
 	h.linkIs("later", map[string]string{"link_state": "FAILED"})
 	begun := time.Now()
 	CreateTopic(t, Client(t, other.Kafka), "c68", 1, 1, nil)
-	if status, body := h.Call("POST", h.path("/links/later/mirrors"), map[string]any{"source_topic_name": "c68"}); status/100 == 2 || time.Since(begun) > 15*time.Second {
-		t.Errorf("a mirror of a source that is away: %d %v after %v", status, body, time.Since(begun))
+	if status, body := h.Call("POST", h.path("/links/later/mirrors"), map[string]any{"source_topic_name": "c68"}); status/100 == 2 {
+		t.Errorf("a mirror of a source that is away: %d %v", status, body)
+	}
+	if took := time.Since(begun); took > 15*time.Second {
+		tier.TooSlow(t, "a mirror of a source that is away was refused after %v", took)
 	}
 	gone.Allow()
 	h.linkIs("later", map[string]string{"link_state": "ACTIVE", "link_error": "NO_ERROR"})
@@ -227,7 +231,7 @@ func TestTLSFaultsOfALiveLink(t *testing.T) {
 	}
 	pause(testContext(t), window)
 	if share := (cpuSeconds(t, h.Pid) - cpu) / window.Seconds(); share > 0.25 {
-		t.Errorf("five links that cannot connect take %.0f %% of a core, five times the bound of 5 %%", 100*share)
+		tier.TooSlow(t, "five links that cannot connect take %.0f %% of a core, five times the bound of 5 %%", 100*share)
 	}
 	for name, one := range links {
 		if one.front != nil {
@@ -267,7 +271,7 @@ func TestPlaintextToTLSUnderLoad(t *testing.T) {
 	follows := func(what string) {
 		t.Helper()
 		_, before := Ends(t, source, "c73-tls", 0)
-		eventually.Within(t, 10*time.Second, what, func() (bool, string) {
+		eventually.Within(t, time.Minute, what, func() (bool, string) {
 			_, at := Ends(t, mirror, "c73-tls", 0)
 			return at > before, fmt.Sprint(at, " of more than ", before)
 		})
@@ -278,7 +282,7 @@ func TestPlaintextToTLSUnderLoad(t *testing.T) {
 	follows("it goes on")
 	stop()
 	<-done
-	WaitCaughtUp(t, source, mirror, "c73-tls", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c73-tls", 1, time.Minute)
 	SameAll(t, source, mirror, "c73-tls", 1)
 	if front.accepted.Load() == 0 {
 		t.Error("nothing went over TLS")
@@ -290,6 +294,7 @@ func TestPlaintextToTLSUnderLoad(t *testing.T) {
 
 // TestThrottledLinkPrincipal gives the link's user a quota at the source: the link keeps to it and to its connections.
 func TestThrottledLinkPrincipal(t *testing.T) {
+	t.Parallel()
 	k := GuardedKafka(t)
 	topic := again("c19")
 	proxy := NewProxy(t, k.Logins())
@@ -312,10 +317,10 @@ func TestThrottledLinkPrincipal(t *testing.T) {
 	}
 	// Whatever the link connects to, it has connected to by the time that a first record is there and all tasks have run.
 	produce(t, source, texts(topic, "first", 0, 1)...)
-	WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	h.alter("east", map[string]string{"topic.config.sync.ms": "500"})
 	alterTopic(t, source, topic, "retention.ms", "123456789")
-	eventually.Within(t, 30*time.Second, "the task of configs has run", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the task of configs has run", func() (bool, string) {
 		now := describedConfig(t, mirror, topic, "retention.ms")
 		return now == "123456789", now
 	})
@@ -327,7 +332,7 @@ func TestThrottledLinkPrincipal(t *testing.T) {
 		produce(t, source, &kgo.Record{Topic: topic, Value: value})
 	}
 	_, end := Ends(t, source, topic, 0)
-	eventually.Within(t, 60*time.Second, "the mirror is caught up", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror is caught up", func() (bool, string) {
 		m := h.Mirror("east", topic)
 		if m.Status != "ACTIVE" {
 			t.Errorf("a throttled mirror is %s: %v", m.Status, m.Raw)

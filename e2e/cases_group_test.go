@@ -17,6 +17,7 @@ import (
 
 // While one source broker is unreachable, the groups of other coordinators are synced. The rest and the task recover when it returns.
 func TestOneSourceBrokerAway(t *testing.T) {
+	t.Parallel()
 	const groups = 30
 	topic := again("c26")
 	w := newPairTo(t, SharedKafka(t), allGroups(topic+"-"))
@@ -66,7 +67,7 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	begun := time.Now()
 	waitAll(2, here)
 	took := time.Since(begun)
-	eventually.Within(t, 30*time.Second, "the task tells of it", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the task tells of it", func() (bool, string) {
 		state, text := w.h.task("east", "ConsumerOffsetSync")
 		return state == "IN_ERROR", state + text
 	})
@@ -79,7 +80,7 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	waitAll(3, here)
 	proxy.Allow()
 	waitAll(3, names)
-	eventually.Within(t, 30*time.Second, "the task is well again", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the task is well again", func() (bool, string) {
 		state, text := w.h.task("east", "ConsumerOffsetSync")
 		return state == "ACTIVE", state + text
 	})
@@ -88,6 +89,7 @@ func TestOneSourceBrokerAway(t *testing.T) {
 
 // The source deletes an offset and then its group. The synced offsets stay, and other groups are still synced.
 func TestDeletedGroupsAndOffsets(t *testing.T) {
+	t.Parallel()
 	topic := again("c27")
 	other, stranger, g1, g2 := topic+"-other", topic+"-not-mirrored", topic+"-g1", topic+"-g2"
 	w := newPairTo(t, SharedKafka(t), allGroups(topic+"-"))
@@ -141,6 +143,7 @@ func TestDeletedGroupsAndOffsets(t *testing.T) {
 // TestGroupsOfEveryKind copies the offsets of groups with classic members, with members of the new protocol, without any, and of
 // one that everybody left. Here each is taken over by a member of either protocol, one after the other.
 func TestGroupsOfEveryKind(t *testing.T) {
+	t.Parallel()
 	topic := again("c30")
 	w := newPairTo(t, SharedKafka(t), allGroups(topic+"-"))
 	CreateTopic(t, w.source, topic, 1, 1, nil)

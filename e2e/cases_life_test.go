@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -22,7 +23,7 @@ import (
 // before STOPPED is shown, and nothing is refused after.
 func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 	t.Parallel()
-	topics := envInt("HAWSER_PROMOTED", 40)
+	topics := tier.Size("HAWSER_PROMOTED", 20, 40)
 	w := newPair(t)
 	var names []string
 	base := again("c53")
@@ -34,7 +35,7 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 		t.Fatal(err, rs.Error())
 	}
 	for _, name := range names {
-		eventually.Within(t, 30*time.Second, name+" can be mirrored", func() (bool, string) {
+		eventually.Within(t, time.Minute, name+" can be mirrored", func() (bool, string) {
 			status, body := w.h.Call("POST", w.h.path("/links/east/mirrors"), map[string]any{"source_topic_name": name})
 			return status == 201, fmt.Sprint(body)
 		})
@@ -88,7 +89,7 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 	pending := len(slices.DeleteFunc(slices.Clone(seen), func(s string) bool { return s == "" }))
 	t.Logf("the order was answered after %v, the last of %d mirrors took a record after %v; %d were seen as PENDING_STOPPED", answered.Round(time.Millisecond), topics, took.Round(time.Millisecond), pending)
 	if took > 60*time.Second {
-		t.Errorf("the last mirror took a record only after %v", took)
+		tier.TooSlow(t, "the last mirror took a record only after %v", took)
 	}
 	if pending == 0 {
 		t.Error("none was seen on its way")
@@ -151,7 +152,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 	}
 	for _, topic := range topics {
 		h.CreateMirror(linkOf(topic), topic)
-		WaitCaughtUp(t, source, mirror, topic, 1, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 	}
 	open := Client(t, k.Bootstrap(), kgo.TransactionalID(base))
 	fatal(t, open.BeginTransaction())
@@ -164,7 +165,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 			t.Fatal(err, rs.Error())
 		}
 	}
-	eventually.Within(t, 30*time.Second, "the topic is created again", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
 		rs, err := admin.CreateTopic(testContext(t), 1, 1, nil, recreated)
 		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
 	})
@@ -175,7 +176,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 		denied: "FAILED", linkFailed: "LINK_FAILED", unavailable: "SOURCE_UNAVAILABLE"}
 	codes := map[string]string{}
 	for _, topic := range topics {
-		h.WaitStatus(linkOf(topic), topic, want[topic], 60*time.Second)
+		h.WaitStatus(linkOf(topic), topic, want[topic], time.Minute)
 	}
 	for _, topic := range topics {
 		if code := h.Mirror(linkOf(topic), topic).Error; want[topic] == "FAILED" || want[topic] == "LINK_FAILED" {
@@ -200,14 +201,14 @@ func TestFailoverFromEveryState(t *testing.T) {
 			t.Errorf("%s: the dry run changed %v to %v", topic, before.Raw, now.Raw)
 		}
 		h.Command(link, "failover", topic)
-		h.WaitStatus(link, topic, "STOPPED", 30*time.Second)
+		h.WaitStatus(link, topic, "STOPPED", time.Minute)
 		produce(t, mirror, texts(topic, "here", 0, 1)...)
 		if have := values(t, h.Kafka, topic, kgo.ReadCommitted(), 6); have[0] != "v-0" || have[5] != "here-0" {
 			t.Errorf("%s holds %v", topic, have)
 		}
 	}
 	for _, name := range []string{"east", "wrong", "away"} {
-		eventually.Within(t, 10*time.Second, "the link can be deleted: STOPPED is shown a little before it is stored", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the link can be deleted: STOPPED is shown a little before it is stored", func() (bool, string) {
 			status, body := h.Call("DELETE", h.path("/links/%s", name), nil)
 			return status == 204 || status == 200, fmt.Sprint(status, body)
 		})

@@ -39,7 +39,7 @@ func TestReversalNeedsRightsBothWays(t *testing.T) {
 	b.mustCreateLink("l", "", linkConfigs(endpointA, certA))
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitCaughtUp(t, ca, cb, "orders", 1, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 1, time.Minute)
 	ordered := func(query string) map[string]any {
 		t.Helper()
 		answer := b.Must("POST", b.path("/links/l/mirrors:reverse-and-start-mirror%s", query), map[string]any{"mirror_topic_names": []string{"orders"}})
@@ -50,21 +50,21 @@ func TestReversalNeedsRightsBothWays(t *testing.T) {
 			t.Errorf("a reversal that ends in a mirror that may not read says %q (%s)", text, query)
 		}
 	}
-	b.WaitStatus("l", "orders", "ACTIVE", 10*time.Second)
+	b.WaitStatus("l", "orders", "ACTIVE", time.Minute)
 	write(t, ca, "orders", 0, 10, "still writable")
 	acl(t, adminB, "add", may("link", "orders", kadm.OpRead, kadm.OpDescribeConfigs))
 	acl(t, adminA, "remove", may("link", "orders", kadm.OpDescribeConfigs))
-	eventually.Within(t, 20*time.Second, "the dry run lists what is missing in the direction of now", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the dry run lists what is missing in the direction of now", func() (bool, string) {
 		one := ordered("?validate_only=true")
 		text := fmt.Sprint(one["missing_acls"])
 		return one["error_message"] == nil && strings.Contains(text, "DESCRIBE_CONFIGS") && strings.Contains(text, "orders") && !strings.Contains(text, "READ"), fmt.Sprint(one)
 	})
 	acl(t, adminA, "add", may("link", "orders", kadm.OpDescribeConfigs))
 	b.eventuallyOrder("l", "reverse-and-start-mirror", "orders")
-	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
-	a.WaitStatus("l", "orders", "ACTIVE", 30*time.Second)
+	b.WaitStatus("l", "orders", "STOPPED", time.Minute)
+	a.WaitStatus("l", "orders", "ACTIVE", time.Minute)
 	write(t, cb, "orders", 0, 10, "the other way")
-	WaitCaughtUp(t, cb, ca, "orders", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "orders", 1, time.Minute)
 	SameAll(t, cb, ca, "orders", 1)
 }
 
@@ -95,7 +95,7 @@ func TestAwkwardNamesEndToEnd(t *testing.T) {
 					t.Errorf("%s/%s is %v", link, at, m.Raw)
 				}
 			}
-			WaitCaughtUp(t, source, mirror, topic, 1, 30*time.Second)
+			WaitCaughtUp(t, source, mirror, topic, 1, time.Minute)
 		}
 		if listed := h.Must("GET", h.path("/links/-/mirrors"), nil)["data"].([]any); len(listed) != len(topics) {
 			t.Errorf("links/-/mirrors lists %d of %d", len(listed), len(topics))
@@ -104,7 +104,7 @@ func TestAwkwardNamesEndToEnd(t *testing.T) {
 			t.Fatal(err, rs.Error())
 		}
 		topics = all[:2] // one link has all the names
-		eventually.Within(t, 20*time.Second, "the link goes once its mirrors are gone", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the link goes once its mirrors are gone", func() (bool, string) {
 			status, body := h.Call("DELETE", h.path("/links/%s", bytewise(link)), nil)
 			return status/100 == 2, fmt.Sprint(status, body)
 		})

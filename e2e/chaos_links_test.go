@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,6 +23,7 @@ type chaosLinks struct {
 	sites   twins
 	brokers [2][]*rest.Client // by site
 	kafka   *kgo.Client
+	random  *rand.Rand
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -39,7 +41,7 @@ const (
 func startChaosLinks(c *chaos, source *Kafka, pace time.Duration) *chaosLinks {
 	t := c.T
 	ctx, cancel := context.WithCancel(testContext(t))
-	l := &chaosLinks{t: t, sites: twins{c.all, StartHawser(t)}.linked(), kafka: byHand(t, source.Bootstrap()), cancel: cancel}
+	l := &chaosLinks{t: t, sites: twins{c.all, StartHawser(t)}.linked(), kafka: byHand(t, source.Bootstrap()), random: tier.Rand(t), cancel: cancel}
 	t.Cleanup(cancel)
 	for site, brokers := range [][]*Hawser{c.brokers, l.sites[1:]} {
 		for _, h := range brokers {
@@ -69,7 +71,7 @@ func startChaosLinks(c *chaos, source *Kafka, pace time.Duration) *chaosLinks {
 	})
 	l.running.Go(func() {
 		for ; ctx.Err() == nil && l.reverse(1-l.reversals%2); l.reversals++ {
-			pause(ctx, rand.N(2*time.Second))
+			pause(ctx, time.Duration(l.random.IntN(2000))*time.Millisecond)
 		}
 	})
 	return l
@@ -102,7 +104,7 @@ func (l *chaosLinks) reverse(site int) bool {
 }
 
 func (l *chaosLinks) anyBroker(site int) *rest.Client {
-	return l.brokers[site][rand.IntN(len(l.brokers[site]))]
+	return l.brokers[site][l.random.IntN(len(l.brokers[site]))]
 }
 
 // check ends the load, and compares both mirror topics with their sources byte for byte.

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -173,12 +173,11 @@ func (c *chaos) fail() (what string) {
 }
 
 // TestChaos_NothingAcknowledgedIsLost has brokers, etcd and the bucket fail one after the other under load, for HAWSER_CHAOS_SECONDS.
-// HAWSER_CHAOS_SEED repeats the order of the faults.
+// HAWSER_SEED repeats the order of the faults.
 func TestChaos_NothingAcknowledgedIsLost(t *testing.T) {
 	t.Parallel()
-	seed := uint64(cmp.Or(envInt("HAWSER_CHAOS_SEED", 0), int(time.Now().UnixNano()%100_000)))
-	length := time.Duration(envInt("HAWSER_CHAOS_SECONDS", 120)) * time.Second
-	t.Logf("HAWSER_CHAOS_SEED=%d", seed)
+	seed := tier.Seed(t)
+	length := time.Duration(tier.Size("HAWSER_CHAOS_SECONDS", 30, 900)) * time.Second
 	source := SharedKafka(t) // before the load, which would slow its start
 	c := startChaos(t, envInt("HAWSER_CHAOS_BROKERS", chaosBrokers), seed)
 	pace := max(4*time.Millisecond, length/200_000) // the checks need the whole history in memory

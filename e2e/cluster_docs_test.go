@@ -36,6 +36,7 @@ func documentedCommands(t *testing.T, path, heading string) [][]string {
 
 // TestCluster_StartsAsDocumented runs the commands of the README, of docs/cluster.md and of the Compose file, with other addresses.
 func TestCluster_StartsAsDocumented(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../deploy/compose/cluster.yaml")
 	if err != nil {
 		t.Fatal(err)

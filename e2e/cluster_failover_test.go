@@ -10,16 +10,17 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // TestCluster_FailsOverManyPartitions fails over HAWSER_FAILOVER_TOPICS mirror topics of 10 partitions on three brokers, after their source is gone.
-// It measures time, so it does not run in parallel with other tests.
 func TestCluster_FailsOverManyPartitions(t *testing.T) {
+	t.Parallel()
 	const partitions, goal = 10, 5 * time.Second
 	source, c := StartHawser(t, onDisk...), startProductionCluster(t)
-	h, topics := c.brokers[0], make([]string, envInt("HAWSER_FAILOVER_TOPICS", 20))
+	h, topics := c.brokers[0], make([]string, tier.Size("HAWSER_FAILOVER_TOPICS", 10, 1000))
 	for i := range topics {
 		topics[i] = fmt.Sprint("t", i)
 	}
@@ -69,7 +70,7 @@ func TestCluster_FailsOverManyPartitions(t *testing.T) {
 	took := time.Since(begun)
 	t.Logf("%d partitions are writable after %v", len(topics)*partitions, took)
 	if took >= goal {
-		t.Errorf("the failover took %v, want less than %v", took, goal)
+		tier.TooSlow(t, "the failover took %v, want less than %v", took, goal)
 	}
 	writeAll(c.all.Kafka, 1)
 	for _, topic := range consumed {

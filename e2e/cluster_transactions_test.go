@@ -31,7 +31,7 @@ func TestCluster_JavaCopiesExactlyOnce(t *testing.T) {
 	commits := func() int { return len(copier.said("at ")) }
 	for i, broker := range c.brokers {
 		before := commits()
-		eventually.Within(t, 60*time.Second, "transactions are under way", func() (bool, string) { return commits() > before+2, copier.String() })
+		eventually.Within(t, time.Minute, "transactions are under way", func() (bool, string) { return commits() > before+2, copier.String() })
 		broker.Kill()
 		produce(t, cl, records[n/2+i*n/6:n/2+(i+1)*n/6]...) // other brokers take over
 		broker.Start()
@@ -45,7 +45,7 @@ func TestCluster_JavaCopiesExactlyOnce(t *testing.T) {
 		return len(out) == n, fmt.Sprintf("%d of %d; the copier %s", len(out), n, copier)
 	})
 	for _, broker := range c.brokers { // any of them knows the ends of all partitions
-		eventually.Within(t, 30*time.Second, "the group has no lag", func() (bool, any) {
+		eventually.Within(t, time.Minute, "the group has no lag", func() (bool, any) {
 			code, answer := broker.Call("GET", broker.path("/consumer-groups/%s/lags", group), nil)
 			list, _ := answer["data"].([]any)
 			consumed := 0.0

@@ -20,6 +20,7 @@ import (
 
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
@@ -38,7 +39,8 @@ type written struct {
 // TestCompactionWithKills updates keys, also in aborted transactions, and kills the broker meanwhile. The topic and its mirror must keep
 // the newest record of each key at its offset.
 func TestCompactionWithKills(t *testing.T) {
-	updates, keys := envInt("HAWSER_COMPACT_UPDATES", 1_000_000), envInt("HAWSER_COMPACT_KEYS", 10_000)
+	t.Parallel()
+	updates, keys := tier.Size("HAWSER_COMPACT_UPDATES", 200_000, 1_000_000), envInt("HAWSER_COMPACT_KEYS", 10_000)
 	h := StartHawser(t, "--set", "log.cleaner.backoff.ms=50")
 	dst := StartHawser(t, "--set", "log.cleaner.backoff.ms=50")
 	client := Client(t, h.Kafka)

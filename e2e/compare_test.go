@@ -139,7 +139,7 @@ func fetchOnce(ctx context.Context, client *kgo.Client, topic string, partition 
 func Ends(t *testing.T, client *kgo.Client, topic string, partition int32) (earliest, latest int64) {
 	t.Helper()
 	// In a cluster, a partition has no leader for a moment after a restart.
-	eventually.Within(t, 20*time.Second, fmt.Sprintf("the offsets of %s-%d are listed", topic, partition), func() (_ bool, err error) {
+	eventually.Within(t, time.Minute, fmt.Sprintf("the offsets of %s-%d are listed", topic, partition), func() (_ bool, err error) {
 		earliest, latest, err = ends(testContext(t), client, topic, partition)
 		return err == nil, err
 	})
@@ -279,7 +279,7 @@ func CreateTopic(t *testing.T, client *kgo.Client, topic string, partitions int3
 		t.Fatalf("create topic %s: %v", topic, err)
 	}
 	for p := range partitions {
-		eventually.Within(t, 30*time.Second, "topic has leaders", func() (bool, string) {
+		eventually.Within(t, time.Minute, "topic has leaders", func() (bool, string) {
 			broker, _, _, err := leader(ctx, client, topic, p)
 			return err == nil && broker >= 0, fmt.Sprint(broker, err)
 		})
@@ -295,7 +295,7 @@ func knownToAll(t *testing.T, client *kgo.Client, topic string) {
 	one := kmsg.NewMetadataRequestTopic()
 	one.Topic = &topic
 	rq.Topics = append(rq.Topics, one)
-	eventually.Within(t, 30*time.Second, "all brokers know topic "+topic, func() (bool, string) {
+	eventually.Within(t, time.Minute, "all brokers know topic "+topic, func() (bool, string) {
 		brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 		if err != nil {
 			return false, err.Error()

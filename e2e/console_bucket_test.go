@@ -49,5 +49,5 @@ func TestConsole_WarnsWhileTheBucketFails(t *testing.T) {
 	}
 
 	bucket.set(nil)
-	eventually.Within(t, 30*time.Second, "the banner is gone", hasNoBanner)
+	eventually.Within(t, time.Minute, "the banner is gone", hasNoBanner)
 }

@@ -79,7 +79,7 @@ func TestConsole_MirrorsWhatThePreviewShows(t *testing.T) {
 	person.sees("Selects 1 of 3 current topics: orders")
 	person.clicks("Mirror these topics automatically")
 	person.sees("The link now creates these mirror topics.")
-	h.WaitStatus("source", "orders", "ACTIVE", 30*time.Second)
+	h.WaitStatus("source", "orders", "ACTIVE", time.Minute)
 	if out, _ := h.CLI("mirror", "list"); strings.Contains(out, "orders-test") || strings.Contains(out, "payments") {
 		t.Errorf("the link mirrors more than the preview showed:\n%s", out)
 	}
@@ -116,9 +116,9 @@ func TestConsole_FailsBackAWholeLink(t *testing.T) {
 		CreateTopic(t, source, topic, 1, 1, nil)
 		b.CreateMirror("both", topic)
 		write(t, source, topic, 0, 5, "v")
-		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, time.Minute)
 		b.Command("both", "failover", topic)
-		b.WaitStatus("both", topic, "STOPPED", 20*time.Second)
+		b.WaitStatus("both", topic, "STOPPED", time.Minute)
 		write(t, source, topic, 0, 3, "only here")
 		a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", topic)
 	}
@@ -137,6 +137,6 @@ func TestConsole_FailsBackAWholeLink(t *testing.T) {
 	person.clicks("Reverse 2 topics")
 	person.sees("2 of 2 topics accept writes. Done.")
 	for _, topic := range topics {
-		b.WaitStatus("both", topic, "ACTIVE", 20*time.Second)
+		b.WaitStatus("both", topic, "ACTIVE", time.Minute)
 	}
 }

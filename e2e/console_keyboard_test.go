@@ -48,7 +48,7 @@ func (p *person) tabsTo(name string) {
 // isAt waits until an element has the focus.
 func (p *person) isAt(name string) {
 	p.t.Helper()
-	eventually.Within(p.t, 20*time.Second, "the focus is on "+name, func() (bool, string) {
+	eventually.Within(p.t, time.Minute, "the focus is on "+name, func() (bool, string) {
 		now := p.focus()
 		return now == name, fmt.Sprintf("it is on %q", now)
 	})
@@ -111,7 +111,7 @@ func TestConsole_KeyboardAlone(t *testing.T) {
 		p.sees("Resume")
 		p.isAt("east: orders") // its button is gone
 	})
-	h.WaitStatus("east", "orders", "PAUSED", 10*time.Second)
+	h.WaitStatus("east", "orders", "PAUSED", time.Minute)
 	step("edit a config", func(p *person) {
 		fatal(p.t, p.page.Run(`location.hash = "topics/orders"`))
 		p.sees("min.insync.replicas")

@@ -55,7 +55,7 @@ func TestConsole_ExplainsWrongInput(t *testing.T) {
 			}
 		}
 		var said string
-		eventually.Within(t, 40*time.Second, "an error after "+c.steps, func() (bool, error) {
+		eventually.Within(t, time.Minute, "an error after "+c.steps, func() (bool, error) {
 			err := person.page.Eval(`document.querySelector(".message.bad")?.textContent || ""`, &said)
 			return said != "", err
 		})

@@ -39,7 +39,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	person.clicks("Create 2 mirror topics")
 	person.sees("Created 2 of 2 mirror topics.")
 	for _, topic := range []string{"orders", "payments"} {
-		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 1, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 1, time.Minute)
 	}
 
 	src.KillAll()
@@ -52,7 +52,7 @@ func TestConsole_MirrorsAClusterAndFailsItOver(t *testing.T) {
 	person.sees("Download the report")
 	here := byHand(t, h.Kafka)
 	for _, topic := range []string{"orders", "payments"} {
-		h.WaitStatus("source", topic, "STOPPED", 5*time.Second)
+		h.WaitStatus("source", topic, "STOPPED", time.Minute)
 		write(t, here, topic, 0, 1, "after")
 		if _, end, err := ends(testContext(t), here, topic, 0); err != nil || end != 6 {
 			t.Errorf("%s ends at %d, %v", topic, end, err)
@@ -68,7 +68,7 @@ type person struct {
 
 func (p *person) does(act func(context.Context) error) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(testContext(p.t), 40*time.Second)
+	ctx, cancel := context.WithTimeout(testContext(p.t), 2*time.Minute)
 	defer cancel()
 	fatal(p.t, act(ctx))
 }

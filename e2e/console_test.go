@@ -46,7 +46,7 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 	h.CreateMirror("east", "other")
 	for _, topic := range []string{"shown", "other"} {
 		write(t, source, topic, 0, 7, "v")
-		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 2, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 2, time.Minute)
 	}
 	before, asked, after := atConsole(t, h, "failover", "shown", "1 mirror topic ")
 	says(t, "before", before, "BEFORE cluster "+h.Cluster, "east", "from "+src.Cluster, "2 mirror topics", "shown", "other", "active", "p0: ", "p1: ", "lag 0, read up to offset 6", "TopicConfigsSync")
@@ -55,7 +55,7 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 	}
 	says(t, "asking", asked, "Fail over shown?", "Mirroring stops now, and the topic accepts writes.")
 	says(t, "after", after, "1 mirror topic ", "stopped", "active")
-	h.WaitStatus("east", "shown", "STOPPED", 10*time.Second)
+	h.WaitStatus("east", "shown", "STOPPED", time.Minute)
 	if m := h.Mirror("east", "other"); m.Status != "ACTIVE" {
 		t.Errorf("the other mirror is %s", m.Status)
 	}
@@ -73,7 +73,7 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 		CreateTopic(t, source, topic, 1, 1, nil)
 		b.CreateMirror("both", topic)
 		write(t, source, topic, 0, 5, "v")
-		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, 30*time.Second)
+		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, time.Minute)
 	}
 
 	// A person who is told no asks again; the page's is not that patient.
@@ -81,17 +81,17 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 	before, asked, _ := atConsole(t, b, "reverse-and-start", "turned", "stopped")
 	says(t, "before", before, "bidirectional with "+a.Cluster, "Reverse and pause", "Restore a topic")
 	says(t, "asking", asked, "Reverse turned?", "Nothing is left to copy.", "The source topic becomes read-only now")
-	b.WaitStatus("both", "turned", "STOPPED", 20*time.Second)
-	a.WaitStatus("both", "turned", "ACTIVE", 20*time.Second)
+	b.WaitStatus("both", "turned", "STOPPED", time.Minute)
+	a.WaitStatus("both", "turned", "ACTIVE", time.Minute)
 
 	b.Command("both", "failover", "lost")
-	b.WaitStatus("both", "lost", "STOPPED", 20*time.Second)
+	b.WaitStatus("both", "lost", "STOPPED", time.Minute)
 	write(t, source, "lost", 0, 3, "only here")
 	a.eventuallyOrder("both", "truncate-and-restore?validate_only=true", "lost")
 	_, asked, _ = atConsole(t, a, "restore", "lost", "2 mirror topics")
 	says(t, "asking", asked, "Restore which topic over both?", "3 records are removed here", "Restore lost?",
 		"3 records that only this cluster has are removed here, and kept in the topic hawser.cut.lost.<time>.", "Partition 0: 3, from offset 5 on.", "becomes a read-only mirror topic")
-	a.WaitStatus("both", "lost", "ACTIVE", 20*time.Second)
+	a.WaitStatus("both", "lost", "ACTIVE", time.Minute)
 	if _, end, err := ends(testContext(t), source, "lost", 0); err != nil || end != 5 {
 		t.Errorf("after the restore the topic ends at %d, %v", end, err)
 	}

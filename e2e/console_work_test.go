@@ -84,7 +84,7 @@ func TestConsole_DailyWork(t *testing.T) {
 	person.sees("This cannot be undone.")
 	person.clicks("Delete")
 	person.sees("Create a topic")
-	eventually.Within(t, 10*time.Second, "the topic is deleted", func() (bool, error) {
+	eventually.Within(t, time.Minute, "the topic is deleted", func() (bool, error) {
 		topics, err := admin.ListTopics(testContext(t), "orders")
 		return err == nil && !topics.Has("orders"), err
 	})

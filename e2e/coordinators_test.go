@@ -102,7 +102,7 @@ func (c *rawTalk) say(what string, rq kmsg.Request, version int16) kmsg.Response
 // until sends a request again while its answer's code is one of those that a client waits out.
 func (c *rawTalk) until(rq kmsg.Request, version int16) kmsg.Response {
 	var resp kmsg.Response
-	eventually.Within(c.t, 30*time.Second, fmt.Sprintf("%T gets a final response", rq), func() (done bool, err error) {
+	eventually.Within(c.t, time.Minute, fmt.Sprintf("%T gets a final response", rq), func() (done bool, err error) {
 		resp, err = c.send(rq, version)
 		return err == nil && !slices.Contains([]kafka.ErrorCode{kafka.CoordinatorLoadInProgress, kafka.CoordinatorNotAvailable, kafka.NotCoordinator,
 			kafka.ConcurrentTransactions}, firstCode(resp)), err
@@ -201,6 +201,7 @@ func (c *rawTalk) ready() {
 // Hawser and Apache Kafka get the same valid and invalid requests about groups, transactions and records, in all versions, and must
 // respond alike. Two differences are left out: hawser keeps no group whose only member was refused, and shows decisions sooner.
 func TestGroupsAndTransactionsAnswerAsKafkaDoes(t *testing.T) {
+	t.Parallel()
 	k := NewKafka(t, KafkaOptions{Brokers: 1})
 	h := StartHawser(t)
 	theirs, ours := newRawTalk(t, k.Bootstrap()), newRawTalk(t, h.Kafka)

@@ -55,7 +55,7 @@ func (c *rawTalk) end(what, id string, as writer, commit bool, v int16) writer {
 func (c *rawTalk) completed(id string) {
 	rq := kmsg.NewPtrDescribeTransactionsRequest()
 	rq.TransactionalIDs = []string{id}
-	eventually.Within(c.t, 30*time.Second, "the transaction of "+id+" is complete", func() (bool, string) {
+	eventually.Within(c.t, time.Minute, "the transaction of "+id+" is complete", func() (bool, string) {
 		resp, err := c.send(rq, 0)
 		if err != nil {
 			return false, err.Error()

@@ -73,7 +73,7 @@ func recordsOf(c *rawTalk, id kafka.TopicID, n int, ms int64, spec batch.Spec) *
 // untilProduced sends a request until the new topic's leader takes it.
 func (c *rawTalk) untilProduced(rq *kmsg.ProduceRequest) {
 	c.t.Helper()
-	eventually.Within(c.t, 30*time.Second, "the new topic has a leader", func() (bool, error) {
+	eventually.Within(c.t, time.Minute, "the new topic has a leader", func() (bool, error) {
 		resp, err := c.send(rq, 9)
 		return err == nil && resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode == 0, err
 	})

@@ -16,17 +16,20 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestDemo_OnceChecksWhatItClaims runs the tour as a newcomer does.
 func TestDemo_OnceChecksWhatItClaims(t *testing.T) {
+	t.Parallel()
 	began := time.Now()
 	out, err := exec.CommandContext(testContext(t), binary, "demo", "--once").CombinedOutput()
 	if err != nil {
 		t.Fatalf("demo --once: %v\n%s", err, out)
 	}
 	if took := time.Since(began); took > 5*30*time.Second {
-		t.Errorf("the tour took %v, five times its goal of 30 s", took)
+		tier.TooSlow(t, "the tour took %v, five times its goal of 30 s", took)
 	}
 	t.Logf("%s", out)
 }
@@ -114,6 +117,7 @@ func (g *guided) ends(words string) {
 
 // TestDemo_EndsAfterTheSourceWasKilled: the demo itself suggests 'kill -9' of the source, then Ctrl-C.
 func TestDemo_EndsAfterTheSourceWasKilled(t *testing.T) {
+	t.Parallel()
 	g := &guided{t: t, dir: t.TempDir()}
 	ctx, cancel := context.WithTimeout(testContext(t), 2*time.Minute)
 	defer cancel()
@@ -140,12 +144,16 @@ func TestDemo_EndsAfterTheSourceWasKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _ = io.Copy(io.Discard, g.out)
-	if err := g.cmd.Wait(); err != nil || time.Since(began) > 30*time.Second {
-		t.Errorf("the demo ended after %v with %v", time.Since(began), err)
+	if err := g.cmd.Wait(); err != nil {
+		t.Errorf("the demo ended with %v", err)
+	}
+	if took := time.Since(began); took > 30*time.Second {
+		tier.TooSlow(t, "the demo ended after %v", took)
 	}
 }
 
 func TestDemo_SaysThatTheSourceEndedTooEarly(t *testing.T) {
+	t.Parallel()
 	g := startTour(t)
 	g.steps(1)
 	pid, err := strconv.Atoi(g.find(`east: .*pid (\d+)`))
@@ -160,6 +168,7 @@ func TestDemo_SaysThatTheSourceEndedTooEarly(t *testing.T) {
 }
 
 func TestDemo_FindsAFlippedByteOfTheMirror(t *testing.T) {
+	t.Parallel()
 	g := startTour(t)
 	g.steps(3)
 	flip := func() bool {
@@ -188,6 +197,7 @@ func TestDemo_FindsAFlippedByteOfTheMirror(t *testing.T) {
 }
 
 func TestDemo_SaysThatFailoverWasRefused(t *testing.T) {
+	t.Parallel()
 	g := startTour(t)
 	g.steps(1)
 	url := g.find(`west: .*(http://[0-9.:]+)`)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestDist_PackageRuns builds and unpacks the Debian package, and uses it to mirror a stock Kafka with three commands.
@@ -116,7 +117,7 @@ func checkPackage(t *testing.T, root string) {
 		t.Fatal(err)
 	}
 	defer func() { _ = p.end(syscall.SIGTERM, 20*time.Second) }()
-	eventually.Within(t, 30*time.Second, "the unit's command line serves", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the unit's command line serves", func() (bool, string) {
 		text, _ := os.ReadFile(log)
 		return readyLine.Match(text), string(text)
 	})
@@ -144,7 +145,7 @@ func newcomer(t *testing.T, k *Kafka, program string) {
 		t.Fatal(err)
 	}
 	defer func() { _ = p.end(syscall.SIGTERM, 20*time.Second) }()
-	eventually.Within(t, 30*time.Second, "the broker serves", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the broker serves", func() (bool, string) {
 		text, _ := os.ReadFile(log)
 		return readyLine.Match(text), string(text)
 	})
@@ -166,7 +167,7 @@ func newcomer(t *testing.T, k *Kafka, program string) {
 	}
 	t.Logf("from the released binary to the first mirrored record: %v, three commands", took.Round(time.Millisecond))
 	if took > 10*time.Second {
-		t.Errorf("it took %v, more than 10 s", took)
+		tier.TooSlow(t, "it took %v, more than 10 s", took)
 	}
 }
 

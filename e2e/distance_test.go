@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/hawserio/hawser/internal/distance"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
 )
@@ -38,6 +39,7 @@ func farTwins(t *testing.T, roundTrip time.Duration) (twins, [2]*distance.Line) 
 // TestDistance_ReversalBlocksProducersForThreeRoundTrips has a producer at each cluster, and a group that commits. The limit includes the
 // time without a distance.
 func TestDistance_ReversalBlocksProducersForThreeRoundTrips(t *testing.T) {
+	tier.Bench(t)
 	const topic = "far"
 	w, lines := farTwins(t, 0)
 	CreateTopic(t, Client(t, w[0].Kafka), topic, 2, 1, nil)
@@ -50,8 +52,8 @@ func TestDistance_ReversalBlocksProducersForThreeRoundTrips(t *testing.T) {
 		}
 		var blocked []time.Duration
 		for range 5 {
-			w[1-source].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
-			WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, 2, 60*time.Second)
+			w[1-source].WaitStatus("ab", topic, "ACTIVE", time.Minute)
+			WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, 2, time.Minute)
 			commitText(t, kadm.NewClient(Client(t, w[source].Kafka)), "readers", topic, 0, 1, "")
 			blocked = append(blocked, reverseUnderProducers(t, w, source, topic))
 			source = 1 - source

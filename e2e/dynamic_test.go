@@ -41,6 +41,7 @@ var (
 
 // Each dynamic config of Kafka takes effect in hawser, or hawser says that it has no effect or why it is refused.
 func TestDynamicConfigs_AsKafka(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	h := StartHawser(t)
 	theirs, ours := brokerConfigsOf(t, k.Bootstrap(), "1"), brokerConfigsOf(t, h.Kafka, "1")

@@ -65,7 +65,7 @@ func TestTransactions_ReadProcessWrite(t *testing.T) {
 	commits := func() int { return len(copier.said("at ")) }
 	for i := range kills {
 		before := commits()
-		eventually.Within(t, 60*time.Second, "transactions are under way", func() (bool, string) { return commits() > before+2*(i+1), copier.String() })
+		eventually.Within(t, time.Minute, "transactions are under way", func() (bool, string) { return commits() > before+2*(i+1), copier.String() })
 		h.Kill()
 		h.Start()
 		if i == 0 {
@@ -114,7 +114,7 @@ func readCommitted(t *testing.T, bootstrap, topic string, partitions int32) []*k
 	plain := Client(t, bootstrap)
 	for p := range partitions {
 		var start, end int64
-		eventually.Within(t, 30*time.Second, "the partition has a leader", func() (done bool, err error) {
+		eventually.Within(t, time.Minute, "the partition has a leader", func() (done bool, err error) {
 			start, end, err = ends(testContext(t), plain, topic, p)
 			return err == nil, err
 		})

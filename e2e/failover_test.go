@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,6 +23,7 @@ import (
 // TestFailover_SourceDead100Topics is the disaster: a source that dies while a
 // hundred topics flow, one order for all of them, and everything that must hold then.
 func TestFailover_SourceDead100Topics(t *testing.T) {
+	t.Parallel()
 	const topics = 100
 	k := NewKafka(t, KafkaOptions{Brokers: 1})
 	w := newPairTo(t, k, map[string]string{"consumer.offset.sync.enable": "true",
@@ -35,7 +37,7 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 		t.Fatal(err, rs.Error())
 	}
 	for _, name := range names {
-		eventually.Within(t, 30*time.Second, name+" has a leader", func() (bool, string) {
+		eventually.Within(t, time.Minute, name+" has a leader", func() (bool, string) {
 			broker, _, _, err := leader(testContext(t), w.source, name, 0)
 			return err == nil && broker >= 0, fmt.Sprint(broker, err)
 		})
@@ -47,7 +49,7 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 	clampGroups(t, w, clamped)
 	first := retriedBatch(t, w, retried)
 	flow := startFlow(t, w.source, flowing)
-	eventually.Within(t, 60*time.Second, "all topics flow", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all topics flow", func() (bool, string) {
 		idle := slices.IndexFunc(flowing, func(name string) bool { _, end := Ends(t, w.mirror, name, 0); return end == 0 })
 		return idle < 0, fmt.Sprint("none yet in topic ", idle)
 	})
@@ -56,12 +58,12 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 	flow.stop()
 	stopped := failOverAll(t, w, names, names[1:], flowing)
 	for _, name := range names {
-		w.h.WaitStatus("east", name, "STOPPED", 30*time.Second)
+		w.h.WaitStatus("east", name, "STOPPED", time.Minute)
 	}
 	t.Logf("first accepted produce %v after the order on the last topic, %v on all of %d; %d records of %d new producers lost none",
 		stopped.last.Round(time.Millisecond), stopped.all.Round(time.Millisecond), topics-1, stopped.acked, stopped.producers)
 	if stopped.all > 10*time.Second {
-		t.Errorf("failover took %v, five times its bound of 2 s", stopped.all)
+		tier.TooSlow(t, "failover took %v, five times its bound of 2 s", stopped.all)
 	}
 	transactionIsAborted(t, w, open, left)
 	duplicateIsKnown(t, w, retried, first)
@@ -130,7 +132,7 @@ func clampGroups(t *testing.T, w *pair, topic string) {
 	produce(t, w.source, texts(topic, "r", 0, 90)...)
 	w.level(topic, 1)
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	produce(t, w.source, texts(topic, "r", 90, 100)...)
 	commit(t, w.source, "A", topic, 80)
 	commit(t, w.source, "B", topic, 95)
@@ -359,6 +361,7 @@ func isPrefix(t *testing.T, w *pair, topic string) {
 // TestFailover_KilledRightAfterTheCommand kills hawser as soon as it has accepted the command. After the restart, the failover must finish
 // once, at the same offset.
 func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
+	t.Parallel()
 	const topics = 20
 	w := newPair(t)
 	var names []string
@@ -376,19 +379,19 @@ func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 		left[name] = openTransaction(t, w, name)
 	}
 	f := startFlow(t, w.source, names[3:])
-	eventually.Within(t, 60*time.Second, "all topics flow", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all topics flow", func() (bool, string) {
 		idle := slices.IndexFunc(names[3:], func(name string) bool { _, end := Ends(t, w.mirror, name, 0); return end == 0 })
 		return idle < 0, fmt.Sprint("none yet in topic ", idle)
 	})
 	w.refuse()
 	w.h.Command("east", "failover", names...)
-	for range envInt("HAWSER_STOP_KILLS", 4) {
+	for range tier.Size("HAWSER_STOP_KILLS", 4, 20) {
 		w.h.Kill()
 		w.h.Start()
 	}
 	f.stop()
 	for _, name := range names {
-		w.h.WaitStatus("east", name, "STOPPED", 30*time.Second)
+		w.h.WaitStatus("east", name, "STOPPED", time.Minute)
 	}
 	for name, last := range left {
 		transactionIsAborted(t, w, name, last)

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -124,8 +123,8 @@ func kcatMember(ctx context.Context, t *testing.T, h *Hawser, into *heard) {
 
 func javaMember(properties ...string) joiner {
 	return func(ctx context.Context, t *testing.T, h *Hawser, into *heard) {
-		args := []string{"-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", os.Getenv("HAWSER_KAFKA_LIBS") + "/*", "org.apache.kafka.tools.consumer.ConsoleConsumer",
-			"--bootstrap-server", h.Kafka, "--topic", "shared", "--group", "all", "--from-beginning", "--consumer-property", "auto.commit.interval.ms=500"}
+		args := append(javaArgs("128m", tool(t, "HAWSER_KAFKA_LIBS")), consumerTool,
+			"--bootstrap-server", h.Kafka, "--topic", "shared", "--group", "all", "--from-beginning", "--consumer-property", "auto.commit.interval.ms=500")
 		for _, p := range properties {
 			args = append(args, "--consumer-property", p)
 		}
@@ -135,6 +134,7 @@ func javaMember(properties ...string) joiner {
 
 // Consumers of all clients and both protocols join and leave one group while records are written. No record is missed.
 func TestEveryClientInOneGroup(t *testing.T) {
+	t.Parallel()
 	h := StartHawser(t)
 	client := Client(t, h.Kafka)
 	CreateTopic(t, client, "shared", 12, 1, nil)

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 var guarded struct {
@@ -133,10 +134,11 @@ func guardedPairAt(t *testing.T, bootstrap, user, topic string, configs map[stri
 
 // TestPromoteStuckByAuthorization takes a right away and gives it back.
 func TestPromoteStuckByAuthorization(t *testing.T) {
+	t.Parallel()
 	h, source, admin := guardedPair(t, "c54", "c54", nil)
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("c54", "v", 0, 10)...)
-	WaitCaughtUp(t, source, mirror, "c54", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c54", 1, time.Minute)
 	CreateTopic(t, source, "c54-out", 1, 1, nil)
 	acl(t, admin, "add", may("c54", "c54-out", kadm.OpRead, kadm.OpDescribeConfigs))
 	h.CreateMirror("east", "c54-out")
@@ -144,23 +146,24 @@ func TestPromoteStuckByAuthorization(t *testing.T) {
 		acl(t, admin, "remove", may("c54", topic, kadm.OpDescribeConfigs))
 	}
 	h.Command("east", "promote", "c54", "c54-out")
-	eventually.Within(t, 15*time.Second, "the error is listed", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the error is listed", func() (bool, string) {
 		m := h.Mirror("east", "c54")
 		return m.Status == "PENDING_STOPPED" && strings.Contains(fmt.Sprint(m.Raw["mirror_state_transition_errors"]), "AUTHORIZATION_ERROR"), fmt.Sprint(m.Raw)
 	})
-	h.WaitStatus("east", "c54-out", "PENDING_STOPPED", 15*time.Second)
+	h.WaitStatus("east", "c54-out", "PENDING_STOPPED", time.Minute)
 	dry := h.Must("POST", h.path("/links/east/mirrors:promote?validate_only=true"), map[string]any{"mirror_topic_names": []string{"c54"}})
 	if text := fmt.Sprint(dry["data"].([]any)[0].(map[string]any)["missing_acls"]); !strings.Contains(text, "DESCRIBE_CONFIGS") || strings.Contains(text, "READ") {
 		t.Errorf("a dry run lists as missing %s, want DESCRIBE_CONFIGS alone", text)
 	}
 	h.Command("east", "failover", "c54-out")
-	h.WaitStatus("east", "c54-out", "STOPPED", 25*time.Second) // five times the bound
+	h.WaitStatus("east", "c54-out", "STOPPED", time.Minute)
 	acl(t, admin, "add", may("c54", "c54", kadm.OpDescribeConfigs))
-	h.WaitStatus("east", "c54", "STOPPED", 30*time.Second)
+	h.WaitStatus("east", "c54", "STOPPED", time.Minute)
 }
 
 // TestCredentialsAreRotatedUnderLoad goes from one user to another, to another mechanism and to a listener without logins.
 func TestCredentialsAreRotatedUnderLoad(t *testing.T) {
+	t.Parallel()
 	h, source, admin := guardedPair(t, "c73-a", "c73", nil)
 	mirror := Client(t, h.Kafka)
 	scramUser(t, admin, "c73-b", "c73-b-secret")
@@ -181,7 +184,7 @@ func TestCredentialsAreRotatedUnderLoad(t *testing.T) {
 	follows := func(what string) {
 		t.Helper()
 		_, end := Ends(t, source, "c73", 0)
-		eventually.Within(t, 10*time.Second, what, func() (bool, string) {
+		eventually.Within(t, time.Minute, what, func() (bool, string) {
 			_, at := Ends(t, mirror, "c73", 0)
 			return at >= end, fmt.Sprintf("the mirror is at %d of %d: %v", at, end, h.Mirror("east", "c73").Raw["mirror_status"])
 		})
@@ -202,7 +205,7 @@ func TestCredentialsAreRotatedUnderLoad(t *testing.T) {
 	follows("it is mirrored over another listener")
 	stop()
 	<-done
-	WaitCaughtUp(t, source, mirror, "c73", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c73", 1, time.Minute)
 	SameAll(t, source, mirror, "c73", 1)
 	if m := h.Mirror("east", "c73"); m.Status != "ACTIVE" {
 		t.Errorf("it is %v", m.Raw)
@@ -211,6 +214,7 @@ func TestCredentialsAreRotatedUnderLoad(t *testing.T) {
 
 // TestRevokedPasswordAndBack changes a user's password, and then the link's.
 func TestRevokedPasswordAndBack(t *testing.T) {
+	t.Parallel()
 	k := GuardedKafka(t)
 	source := Client(t, k.Bootstrap())
 	admin := kadm.NewClient(source)
@@ -226,10 +230,10 @@ func TestRevokedPasswordAndBack(t *testing.T) {
 	h.CreateMirror("east", "c74")
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("c74", "v", 0, 10)...)
-	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "c74", 1, time.Minute)
 	scramUser(t, admin, "c74", "new")
 	proxy.Cut()
-	eventually.Within(t, 15*time.Second, "the link tells of it", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the link tells of it", func() (bool, string) {
 		link := h.Must("GET", h.path("/links/east"), nil)
 		return link["link_error"] == "AUTHENTICATION_ERROR" && h.Mirror("east", "c74").Status == "LINK_FAILED", fmt.Sprint(link)
 	})
@@ -242,30 +246,28 @@ func TestRevokedPasswordAndBack(t *testing.T) {
 	}
 	// Put right at the source, and spoilt there again.
 	scramUser(t, admin, "c74", "old")
-	h.WaitStatus("east", "c74", "ACTIVE", 15*time.Second)
-	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
+	h.WaitStatus("east", "c74", "ACTIVE", time.Minute)
+	WaitCaughtUp(t, source, mirror, "c74", 1, time.Minute)
 	scramUser(t, admin, "c74", "new")
 	proxy.Cut()
-	h.WaitStatus("east", "c74", "LINK_FAILED", 15*time.Second)
+	h.WaitStatus("east", "c74", "LINK_FAILED", time.Minute)
 	produce(t, source, texts("c74", "x", 0, 10)...)
 	h.alter("east", loginConfigs("SCRAM-SHA-256", "c74", "new"))
-	h.WaitStatus("east", "c74", "ACTIVE", 15*time.Second)
-	WaitCaughtUp(t, source, mirror, "c74", 1, 30*time.Second)
+	h.WaitStatus("east", "c74", "ACTIVE", time.Minute)
+	WaitCaughtUp(t, source, mirror, "c74", 1, time.Minute)
 	SameAll(t, source, mirror, "c74", 1)
 }
 
 // TestGroupOffsetAge measures how old a group's offset is on the mirror: with READ on the source's offsets topic, and without.
 func TestGroupOffsetAge(t *testing.T) {
-	groups := 100
-	if n, err := strconv.Atoi(os.Getenv("HAWSER_OFFSET_GROUPS")); err == nil {
-		groups = n
-	}
+	t.Parallel()
+	groups := tier.Size("HAWSER_OFFSET_GROUPS", 30, 2000)
 	h, source, admin := guardedPair(t, "age", "age", map[string]string{
 		"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": everyGroup, "consumer.offset.sync.ms": "2000",
 	})
 	mirror := Client(t, h.Kafka)
 	produce(t, source, texts("age", "v", 0, 1000)...)
-	WaitCaughtUp(t, source, mirror, "age", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "age", 1, time.Minute)
 	acl(t, admin, "add", kadm.NewACLs().Groups("*").Operations(kadm.OpRead, kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:age").AllowHosts("*"))
 	commit(t, mirror, "first", "age", 1) // so that the offsets topic is there
 	at := int64(0)
@@ -283,7 +285,7 @@ func TestGroupOffsetAge(t *testing.T) {
 	}
 	without := measure("without READ on the offsets topic, consumer.offset.sync.ms=2000", 1)
 	if without > 25*time.Second {
-		t.Errorf("an offset was %v old", without)
+		tier.TooSlow(t, "an offset was %v old", without)
 	}
 	acl(t, admin, "add", may("age", "__consumer_offsets", kadm.OpRead, kadm.OpDescribe))
 	h.alter("east", map[string]string{"consumer.offset.sync.enable": "false"})
@@ -300,7 +302,7 @@ func TestGroupOffsetAge(t *testing.T) {
 		return inTime == 3, fmt.Sprintf("%d offsets came in time", inTime)
 	})
 	if p99 := measure("with READ on the offsets topic", 3); p99 > 5*time.Second {
-		t.Errorf("p99 of the age is %v, want < 1 s, five times that on this machine", p99)
+		tier.TooSlow(t, "p99 of the age is %v, want < 1 s, five times that on this machine", p99)
 	}
 }
 

@@ -47,6 +47,10 @@ func run(m *testing.M) int {
 			return 1
 		}
 	}
+	if err := shareJavaClasses(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	go watchHeap()
 	code := m.Run()
 	for _, k := range []*Kafka{shared.kafka, guarded.kafka} {
@@ -170,7 +174,7 @@ func (h *Hawser) launch() {
 // waitReady waits for the ready line, after a position in the log.
 func (h *Hawser) waitReady(from int) {
 	h.t.Helper()
-	eventually.Within(h.t, 60*time.Second, "hawser is ready", func() (bool, string) {
+	eventually.Within(h.t, time.Minute, "hawser is ready", func() (bool, string) {
 		text, _ := os.ReadFile(h.logPath())
 		for _, found := range readyLine.FindAllSubmatch(text[from:], -1) {
 			if h.node == "" || h.node == string(found[4]) {
@@ -190,7 +194,7 @@ func (h *Hawser) end(signal syscall.Signal) error {
 	var g errgroup.Group
 	for _, b := range h.brokers() {
 		if b.process != nil {
-			g.Go(func() error { return b.process.end(signal, 20*time.Second) })
+			g.Go(func() error { return b.process.end(signal, time.Minute) })
 		}
 	}
 	return g.Wait()

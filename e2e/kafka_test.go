@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,10 +21,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 )
 
-// clusterStart limits the start of a stock Kafka, to five times its duration on an idle machine.
-const clusterStart = 120 * time.Second
+// clusterStart limits the start of a stock Kafka.
+const clusterStart = 5 * time.Minute
 
 // Kafka is a running stock Apache Kafka: node 1 is controller and broker, the
 // others are brokers only, so that they can be killed without losing the cluster.
@@ -65,7 +65,7 @@ var shared struct {
 	err   error
 }
 
-// SharedKafka is the one three-broker cluster that all tests of a run share.
+// SharedKafka is the one three-broker cluster that all tests of a run share. A test that stops one of its brokers must not call t.Parallel.
 func SharedKafka(t *testing.T) *Kafka {
 	t.Helper()
 	shared.once.Do(func() {
@@ -204,8 +204,7 @@ listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.com
 }
 
 func (k *Kafka) start(node *kafkaNode) error {
-	cmd := exec.Command("java", "-Xmx512m", "-Xms128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=WARN",
-		"-cp", filepath.Join(cmp.Or(oldKafkaLibs(), k.libs), "*"), "kafka.Kafka", node.properties)
+	cmd := exec.Command("java", append(javaArgs("512m", cmp.Or(oldKafkaLibs(), k.libs)), "-Xms128m", "-Dlog4j2.level=WARN", "kafka.Kafka", node.properties)...)
 	p, err := startProcess(cmd, filepath.Join(k.dir, fmt.Sprintf("server-%d.log", node.id)))
 	node.process = p
 	return err
@@ -354,7 +353,7 @@ func (k *Kafka) Tool(t *testing.T, class string, args ...string) string {
 }
 
 func runJava(ctx context.Context, libs string, stdin []byte, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "java", append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*")}, args...)...)
+	cmd := exec.CommandContext(ctx, "java", append(javaArgs("256m", libs), args...)...)
 	cmd.Stdin = bytes.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -363,21 +362,12 @@ func runJava(ctx context.Context, libs string, stdin []byte, args ...string) (st
 	return string(out), nil
 }
 
-func freePorts(n int) ([]int, error) {
-	var ports []int
-	for len(ports) < n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+func freePorts(n int) (list []int, err error) {
+	list = make([]int, n)
+	for i := range list {
+		if list[i], err = ports.Free(); err != nil {
 			return nil, err
 		}
-		defer l.Close()
-		port := l.Addr().(*net.TCPAddr).Port
-		if _, given := givenPorts.LoadOrStore(port, true); !given {
-			ports = append(ports, port)
-		}
 	}
-	return ports, nil
+	return list, nil
 }
-
-// givenPorts has the results of freePorts. The system offers a port again while its process has not started yet, or is being restarted.
-var givenPorts sync.Map

@@ -21,7 +21,7 @@ func (h *Hawser) killAndCutTail() {
 	h.t.Helper()
 	var largest os.FileInfo
 	var name string
-	eventually.Within(h.t, 30*time.Second, "it is noted that the log is synced", func() (bool, string) {
+	eventually.Within(h.t, time.Minute, "it is noted that the log is synced", func() (bool, string) {
 		files, err := filepath.Glob(filepath.Join(h.data(), "data", "*-0", "*.log"))
 		if err != nil || len(files) == 0 {
 			return false, fmt.Sprint("no logs: ", err)
@@ -46,6 +46,7 @@ func (h *Hawser) killAndCutTail() {
 }
 
 func TestADamagedMirrorPartitionComesBackAndHoldsUpNoFailover(t *testing.T) {
+	t.Parallel()
 	src, dst := StartHawser(t), StartHawser(t)
 	manual := kgo.RecordPartitioner(kgo.ManualPartitioner())
 	source := Client(t, src.Kafka, manual)
@@ -60,12 +61,12 @@ func TestADamagedMirrorPartitionComesBackAndHoldsUpNoFailover(t *testing.T) {
 	dst.CreateMirror("l", "t")
 	copied := func() {
 		t.Helper()
-		eventually.Within(t, 60*time.Second, "the partitions are online", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the partitions are online", func() (bool, string) {
 			m := dst.Mirror("l", "t")
 			return m.Error == "NO_ERROR", fmt.Sprint(m.Raw)
 		})
 		mirror = Client(t, dst.Kafka, manual)
-		eventually.Within(t, 30*time.Second, "all is mirrored", func() (bool, string) {
+		eventually.Within(t, time.Minute, "all is mirrored", func() (bool, string) {
 			_, end := Ends(t, mirror, "t", 0)
 			return end == 1990, fmt.Sprint(end)
 		})
@@ -91,6 +92,7 @@ func TestADamagedMirrorPartitionComesBackAndHoldsUpNoFailover(t *testing.T) {
 
 // The source has deleted what the mirror did not have yet, so the last offsets are without records.
 func TestAMirrorWithItsOwnRetentionCanBeReadToTheEnd(t *testing.T) {
+	t.Parallel()
 	src, dst := StartHawser(t), StartHawser(t)
 	source, mirror := Client(t, src.Kafka), Client(t, dst.Kafka)
 	CreateTopic(t, source, "t", 1, 1, nil)
@@ -100,14 +102,14 @@ func TestAMirrorWithItsOwnRetentionCanBeReadToTheEnd(t *testing.T) {
 	dst.CreateMirror("l", "t")
 	ends := func(want int64) {
 		t.Helper()
-		eventually.Within(t, 30*time.Second, "the mirror ends where its source does", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the mirror ends where its source does", func() (bool, string) {
 			_, end := Ends(t, mirror, "t", 0)
 			return end == want, fmt.Sprint(end)
 		})
 	}
 	ends(100)
 	dst.Command("l", "pause", "t")
-	dst.WaitStatus("l", "t", "PAUSED", 10*time.Second)
+	dst.WaitStatus("l", "t", "PAUSED", time.Minute)
 	produce(t, source, texts("t", "r", 100, 200)...)
 	deleteTo(t, source, "t", 200)
 	dst.Command("l", "resume", "t")

@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // Moments for a kill, in each kind of work of a mirroring broker.
@@ -24,14 +26,16 @@ var moments = []string{"fetch", "append", "roll", "index", "metadata"}
 // it copies at full speed and takes acks=all records beside, each time at the
 // moment of a chosen kind of write, and expects everything to be there at the end.
 func TestKillWhileMirroring(t *testing.T) {
-	kills := envInt("HAWSER_KILLS", 15)
+	t.Parallel()
+	kills := tier.Size("HAWSER_KILLS", 5, 60)
 	k := SharedKafka(t)
 	source := Client(t, k.Bootstrap())
 	const partitions = 4
 	topic := "bulk-kill"
 	CreateTopic(t, source, topic, partitions, 1, map[string]string{"segment.bytes": "67108864"})
-	perKill := int64(100 << 20)
-	total := fillBulk(t, k, topic, partitions, max(600<<20, int64(kills)*perKill/2))
+	const perKill = 50 << 20
+	total := fillBulk(t, k, topic, partitions, int64(kills)*perKill)
+	defer deleteTopic(t, source, topic)
 
 	mapping, bootstrap, proxies := ProxyAll(t, k)
 	h := StartHawser(t)
@@ -43,10 +47,10 @@ func TestKillWhileMirroring(t *testing.T) {
 		"source_topic_name": topic, "configs": []map[string]string{{"name": "segment.bytes", "value": "8388608"}},
 	})
 	began := time.Now()
-	counts := map[string]int{}
+	counts, random := map[string]int{}, tier.Rand(t)
 	for i := range kills {
 		moment := moments[i%len(moments)]
-		counts[waitForMoment(t, h, moment, proxies)]++
+		counts[waitForMoment(t, h, moment, proxies, random)]++
 		h.Kill()
 		h.Start()
 	}
@@ -110,10 +114,10 @@ func fillBulk(t *testing.T, k *Kafka, topic string, partitions int32, size int64
 }
 
 // waitForMoment waits for a write of this kind. After a timeout, it returns the writes that it saw.
-func waitForMoment(t *testing.T, h *Hawser, moment string, proxies []*Proxy) string {
+func waitForMoment(t *testing.T, h *Hawser, moment string, proxies []*Proxy, random *rand.Rand) string {
 	t.Helper()
 	if moment == "fetch" {
-		target := proxies[0].Back.Load() + proxies[1].Back.Load() + proxies[2].Back.Load() + int64(rand.IntN(32<<20))
+		target := proxies[0].Back.Load() + proxies[1].Back.Load() + proxies[2].Back.Load() + int64(random.IntN(32<<20))
 		for range 2000 {
 			if proxies[0].Back.Load()+proxies[1].Back.Load()+proxies[2].Back.Load() > target {
 				return moment
@@ -144,9 +148,9 @@ func waitForMoment(t *testing.T, h *Hawser, moment string, proxies []*Proxy) str
 		}
 	}
 	buffer := make([]byte, 64<<10)
-	skip := rand.IntN(20)
+	skip := random.IntN(20)
 	if moment == "roll" || moment == "index" || moment == "metadata" {
-		skip = rand.IntN(2)
+		skip = random.IntN(2)
 	}
 	deadline := time.Now().Add(5 * time.Second)
 	for time.Now().Before(deadline) {

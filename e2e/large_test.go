@@ -8,10 +8,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestRecordsOfUpToAHundredMegabytes mirrors records that are each much larger than the one before, and many of a size just above a usual response.
 func TestRecordsOfUpToAHundredMegabytes(t *testing.T) {
+	tier.Nightly(t, "it copies hundreds of megabytes")
+	t.Parallel()
 	t.Run("hawser", func(t *testing.T) { mirrorLargeRecords(t, StartHawser(t).Kafka) })
 	t.Run("Apache Kafka", func(t *testing.T) { mirrorLargeRecords(t, NewKafka(t, KafkaOptions{Brokers: 1}).Bootstrap()) })
 }
@@ -39,7 +43,7 @@ func mirrorLargeRecords(t *testing.T, from string) {
 	b.CreateLink("east", from, nil)
 	for _, topic := range []string{"growing", "medium"} {
 		b.CreateMirror("east", topic)
-		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, 60*time.Second)
+		WaitCaughtUp(t, source, Client(t, b.Kafka), topic, 1, time.Minute)
 		if m := b.Mirror("east", topic); m.Error != "NO_ERROR" && m.Error != "" {
 			t.Errorf("%s: %s", topic, m.Error)
 		}

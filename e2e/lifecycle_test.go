@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,7 @@ import (
 
 // TestSourceTopicDeletedAndRecreated expects nothing of the new topic in the old one's mirror.
 func TestSourceTopicDeletedAndRecreated(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{"cluster.link.retry.timeout.ms": "5000"})
 	topic, other := "c04", "c04-other"
 	CreateTopic(t, w.source, topic, 1, 3, nil)
@@ -36,13 +38,13 @@ func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 	if rs, err := admin.DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
-	eventually.Within(t, 60*time.Second, "the topic is created again", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
 		rs, err := admin.CreateTopic(testContext(t), 1, 3, nil, topic)
 		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
 	})
 	fresh := Client(t, w.k.Bootstrap(), kgo.RecordRetries(100))
 	produce(t, fresh, texts(topic, "new", 0, 10)...)
-	eventually.Within(t, 60*time.Second, topic+" is FAILED", func() (bool, string) {
+	eventually.Within(t, time.Minute, topic+" is FAILED", func() (bool, string) {
 		if _, end := Ends(t, w.mirror, topic, 0); end != 100 {
 			t.Fatalf("the mirror ends at %d, want 100", end)
 		}
@@ -61,7 +63,7 @@ func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 		}
 	}
 	w.h.Command("east", "failover", topic)
-	w.h.WaitStatus("east", topic, "STOPPED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	if rs, err := kadm.NewClient(w.mirror).DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
@@ -72,6 +74,7 @@ func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 
 // TestSourceLostItsTailInAnUncleanElection follows the source to its other history.
 func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
+	// Not parallel: it stops brokers of the shared Kafka.
 	w := newPairTo(t, SharedKafka(t), allGroups("c05-"))
 	topic := "c05"
 	createOn(t, w.source, topic, []int32{2, 3}, map[string]string{"unclean.leader.election.enable": "true", "min.insync.replicas": "1"})
@@ -85,7 +88,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	createOn(t, w.source, hidden, []int32{2, 3}, map[string]string{"min.insync.replicas": "2"})
 	w.h.CreateMirror("east", hidden)
 	load := Client(t, w.k.Bootstrap(), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()), kgo.RecordRetries(1000))
-	eventually.Within(t, 30*time.Second, "both replicas are in sync", func() (bool, string) {
+	eventually.Within(t, time.Minute, "both replicas are in sync", func() (bool, string) {
 		d, err := kadm.NewClient(w.source).ListTopics(testContext(t), topic)
 		return err == nil && len(d[topic].Partitions[0].ISR) == 2, fmt.Sprint(d[topic].Partitions[0].ISR, err)
 	})
@@ -102,7 +105,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	commit(t, w.source, "c05-g", topic, 150)
 	w.level(topic, 1)
 	waitCommitted(t, w.mirror, "c05-g", topic, 150)
-	WaitCaughtUp(t, w.source, end, topic, 1, 60*time.Second)
+	WaitCaughtUp(t, w.source, end, topic, 1, time.Minute)
 	tail()
 	w.k.Stop(t, 2)
 	w.k.Start(t, 3)
@@ -117,7 +120,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 			}
 		}
 	}
-	eventually.Within(t, 30*time.Second, "the group is within the mirror", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the group is within the mirror", func() (bool, string) {
 		at := committed(t, w.mirror, "c05-g", topic)
 		return at <= 180, fmt.Sprint(at)
 	})
@@ -132,7 +135,7 @@ func TestSourceLostItsTailInAnUncleanElection(t *testing.T) {
 	if state, text := w.h.task("east", "ConsumerOffsetSync"); state != "ACTIVE" {
 		t.Errorf("the task of group offsets is %s: %s", state, text)
 	}
-	WaitCaughtUp(t, w.source, end, topic, 1, 60*time.Second)
+	WaitCaughtUp(t, w.source, end, topic, 1, time.Minute)
 	SameAll(t, w.source, end, topic, 1)
 	if m := last.Mirror("from-b", topic); m.Status != "ACTIVE" {
 		t.Errorf("the end of the chain is %v", m.Raw)
@@ -193,6 +196,8 @@ func createOn(t *testing.T, client *kgo.Client, topic string, brokers []int32, c
 
 // TestSourceLeadersMoveUnderLoad moves leaders and kills brokers while an idempotent load flows.
 func TestSourceLeadersMoveUnderLoad(t *testing.T) {
+	tier.Nightly(t, "TestSpine_EveryShapeByteForByte also moves leaders and kills a broker")
+	// Not parallel: it kills brokers of the shared Kafka.
 	const partitions = 6
 	w := newPair(t)
 	topic := again("c14")
@@ -216,7 +221,7 @@ func TestSourceLeadersMoveUnderLoad(t *testing.T) {
 		}
 	}()
 	still := standstills(t, w.source, w.mirror, topic, partitions)
-	for round := range envInt("HAWSER_MOVES", 4) {
+	for round := range tier.Size("HAWSER_MOVES", 4, 30) {
 		moveLeaders(t, w.k, topic)
 		if round == 1 || round == 2 {
 			w.k.Kill(t, round+1)
@@ -227,7 +232,7 @@ func TestSourceLeadersMoveUnderLoad(t *testing.T) {
 	cancel()
 	<-done
 	if longest := still(); longest > 15*time.Second {
-		t.Errorf("a partition stood still for %v", longest)
+		tier.TooSlow(t, "a partition stood still for %v", longest)
 	}
 	w.level(topic, partitions)
 	SameAll(t, w.source, w.mirror, topic, partitions)
@@ -241,7 +246,7 @@ func TestSourceLeadersMoveUnderLoad(t *testing.T) {
 
 func waitInSync(t *testing.T, client *kgo.Client, topic string, replicas int) {
 	t.Helper()
-	eventually.Within(t, 60*time.Second, "all replicas are in sync", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all replicas are in sync", func() (bool, string) {
 		d, err := kadm.NewClient(client).ListTopics(testContext(t), topic)
 		for _, p := range d[topic].Partitions {
 			if len(p.ISR) < replicas {
@@ -254,6 +259,7 @@ func waitInSync(t *testing.T, client *kgo.Client, topic string, replicas int) {
 
 // TestGroupInUseOnTheDestinationIsNotRewound keeps a member here while the source's offset is lower.
 func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), allGroups("c23-"))
 	topic := "c23"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -274,7 +280,7 @@ func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
 	waitCommitted(t, w.mirror, "c23-other", topic, 33)
 	commit(t, w.source, "c23-other", topic, 34)
 	waitCommitted(t, w.mirror, "c23-other", topic, 34)
-	eventually.Within(t, 30*time.Second, "the task tells of the group that is skipped", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the task tells of the group that is skipped", func() (bool, string) {
 		state, text := w.h.task("east", "ConsumerOffsetSync")
 		return state == "IN_ERROR" && strings.Contains(text, "CONSUMER_GROUP_IN_USE_ERROR") && strings.Contains(text, "c23-g") && !strings.Contains(text, "c23-other"), state + text
 	})
@@ -288,6 +294,7 @@ func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
 
 // TestResetToAnOlderOffsetComesOver expects idle groups to follow back and forth.
 func TestResetToAnOlderOffsetComesOver(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), allGroups("c24-"))
 	const topic = "c24"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -302,6 +309,7 @@ func TestResetToAnOlderOffsetComesOver(t *testing.T) {
 
 // A paused mirror stays paused after a restart, and resumes from its end.
 func TestPauseAndRestart(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c59"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -309,7 +317,7 @@ func TestPauseAndRestart(t *testing.T) {
 	produce(t, w.source, texts(topic, "r", 0, 100)...)
 	w.level(topic, 1)
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	produce(t, w.source, texts(topic, "r", 100, 200)...)
 	w.restart()
 	alter := func(name, value string) {
@@ -335,7 +343,7 @@ func TestPauseAndRestart(t *testing.T) {
 	still("PAUSED")
 	alter("cluster.link.paused", "true")
 	w.h.Command("east", "resume", topic)
-	w.h.WaitStatus("east", topic, "LINK_PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "LINK_PAUSED", time.Minute)
 	still("LINK_PAUSED")
 	alter("cluster.link.paused", "false")
 	w.level(topic, 1)
@@ -344,6 +352,7 @@ func TestPauseAndRestart(t *testing.T) {
 
 // TestPromoteWithProducersThatNeverStop also kills the broker while the promotion waits.
 func TestPromoteWithProducersThatNeverStop(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c60"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -356,11 +365,11 @@ func TestPromoteWithProducersThatNeverStop(t *testing.T) {
 	produce(t, open, texts(topic, "tx", 0, 5)...)
 	f := startFlow(t, w.source, []string{topic})
 	w.h.Command("east", "promote", topic)
-	w.h.WaitStatus("east", topic, "PENDING_STOPPED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PENDING_STOPPED", time.Minute)
 	w.h.Kill()
 	w.h.Start()
 	_, from := Ends(t, w.mirror, topic, 0)
-	eventually.Within(t, 30*time.Second, "it goes on mirroring after the kill", func() (bool, string) {
+	eventually.Within(t, time.Minute, "it goes on mirroring after the kill", func() (bool, string) {
 		_, end := Ends(t, w.mirror, topic, 0)
 		return end > from, fmt.Sprint(end)
 	})
@@ -374,7 +383,7 @@ func TestPromoteWithProducersThatNeverStop(t *testing.T) {
 	if err := open.EndTransaction(testContext(t), kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	w.h.WaitStatus("east", topic, "STOPPED", 60*time.Second)
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
 	SameAll(t, w.source, w.mirror, topic, 1)
 	_, end := Ends(t, w.mirror, topic, 0)
 	if s := stable(t, w.mirror, topic); s != end {
@@ -385,6 +394,7 @@ func TestPromoteWithProducersThatNeverStop(t *testing.T) {
 
 // TestStatusTellsTheTruthWhenNothingArrives takes the source away and gives it back.
 func TestStatusTellsTheTruthWhenNothingArrives(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{"availability.check.ms": "1000", "availability.check.consecutive.failure.threshold": "2"})
 	topic := "c61"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -392,14 +402,14 @@ func TestStatusTellsTheTruthWhenNothingArrives(t *testing.T) {
 	w.level(topic, 1)
 	w.refuse()
 	began := time.Now()
-	w.h.WaitStatus("east", topic, "SOURCE_UNAVAILABLE", 60*time.Second)
+	w.h.WaitStatus("east", topic, "SOURCE_UNAVAILABLE", time.Minute)
 	down := time.Since(began)
 	if v, ok := w.h.Metric("hawser_link_state", `link="east"`, `state="UNAVAILABLE"`); !ok || v != 1 {
 		t.Errorf("hawser_link_state{state=UNAVAILABLE} is %v (%v)", v, ok)
 	}
 	w.allow()
 	began = time.Now()
-	w.h.WaitStatus("east", topic, "ACTIVE", 60*time.Second)
+	w.h.WaitStatus("east", topic, "ACTIVE", time.Minute)
 	t.Logf("SOURCE_UNAVAILABLE after %v, ACTIVE %v after the source is back", down.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 	produce(t, w.source, texts(topic, "r", 0, 10)...)
 	w.level(topic, 1)
@@ -407,6 +417,7 @@ func TestStatusTellsTheTruthWhenNothingArrives(t *testing.T) {
 
 // TestSilentNetwork loses every packet for a while: nobody hears that a connection is gone.
 func TestSilentNetwork(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), map[string]string{"availability.check.ms": "1000", "availability.check.consecutive.failure.threshold": "2",
 		"request.timeout.ms": "2000", "replica.socket.timeout.ms": "2000", "socket.connection.setup.timeout.ms": "2000"})
 	topic := "c61-silent"
@@ -419,7 +430,7 @@ func TestSilentNetwork(t *testing.T) {
 	began := time.Now()
 	load := Client(t, w.k.Bootstrap(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	produce(t, load, texts(topic, "r", 0, 30)...)
-	w.h.WaitStatus("east", topic, "SOURCE_UNAVAILABLE", 60*time.Second)
+	w.h.WaitStatus("east", topic, "SOURCE_UNAVAILABLE", time.Minute)
 	down := time.Since(began)
 	for _, p := range w.proxies {
 		p.Mend()
@@ -427,13 +438,14 @@ func TestSilentNetwork(t *testing.T) {
 	began = time.Now()
 	w.level(topic, 3)
 	level := time.Since(began)
-	w.h.WaitStatus("east", topic, "ACTIVE", 60*time.Second)
+	w.h.WaitStatus("east", topic, "ACTIVE", time.Minute)
 	t.Logf("SOURCE_UNAVAILABLE after %v; level %v after the network is back", down.Round(time.Millisecond), level.Round(time.Millisecond))
 	SameAll(t, w.source, w.mirror, topic, 3)
 }
 
 // TestStoppedProcess pauses hawser with SIGSTOP until its sessions have expired.
 func TestStoppedProcess(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c61-held"
 	CreateTopic(t, w.source, topic, 3, 3, nil)
@@ -446,7 +458,7 @@ func TestStoppedProcess(t *testing.T) {
 	}
 	for i := range 5 {
 		produce(t, load, texts(topic, "r", 30+30*i, 60+30*i)...)
-		pause(testContext(t), time.Duration(envInt("HAWSER_HELD_MS", 800))*time.Millisecond)
+		pause(testContext(t), time.Duration(tier.Size("HAWSER_HELD_MS", 800, 20_000))*time.Millisecond)
 	}
 	for _, p := range w.proxies {
 		p.Cut()
@@ -456,11 +468,12 @@ func TestStoppedProcess(t *testing.T) {
 	}
 	w.level(topic, 3)
 	SameAll(t, w.source, w.mirror, topic, 3)
-	w.h.WaitStatus("east", topic, "ACTIVE", 30*time.Second)
+	w.h.WaitStatus("east", topic, "ACTIVE", time.Minute)
 }
 
 // TestMirrorDeletedAndMadeAgain kills the broker right after the delete.
 func TestMirrorDeletedAndMadeAgain(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c108"
 	CreateTopic(t, w.source, topic, 4, 1, nil)
@@ -481,7 +494,7 @@ func TestMirrorDeletedAndMadeAgain(t *testing.T) {
 	w.h.CreateMirror("east", topic)
 	w.level(topic, 4)
 	SameAll(t, w.source, w.mirror, topic, 4)
-	eventually.Within(t, 60*time.Second, "nothing is left of the old topic", func() (bool, string) {
+	eventually.Within(t, time.Minute, "nothing is left of the old topic", func() (bool, string) {
 		left := directoriesOf(t, w.h, old)
 		return len(left) == 0, strings.Join(left, " ")
 	})

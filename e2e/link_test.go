@@ -62,7 +62,7 @@ func committedAt(t *testing.T, admin *kadm.Client, group, topic string, partitio
 
 func waitCommittedAt(t *testing.T, admin *kadm.Client, group, topic string, partition int32, want int64) {
 	t.Helper()
-	eventually.Within(t, 20*time.Second, fmt.Sprintf("%s is at %d", group, want), func() (bool, string) {
+	eventually.Within(t, time.Minute, fmt.Sprintf("%s is at %d", group, want), func() (bool, string) {
 		got := committedAt(t, admin, group, topic, partition).At
 		return got == want, fmt.Sprint(got)
 	})
@@ -84,6 +84,7 @@ func configOf(t *testing.T, admin *kadm.Client, topic, name string) string {
 
 // TestPartitionsAndConfigsFollow lets a stock source gain partitions and change configs.
 func TestPartitionsAndConfigsFollow(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
 	CreateTopic(t, source, "l-wide", 3, 1, map[string]string{"cleanup.policy": "compact", "retention.ms": "-1", "max.message.bytes": "2000000"})
@@ -105,24 +106,24 @@ func TestPartitionsAndConfigsFollow(t *testing.T) {
 	if _, err := from.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "cleanup.policy", Value: &value}}, "l-wide"); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Within(t, 30*time.Second, "the source accepts records without a key", func() (bool, error) {
+	eventually.Within(t, time.Minute, "the source accepts records without a key", func() (bool, error) {
 		err := source.ProduceSync(ctx, &kgo.Record{Topic: "l-wide", Value: []byte("x")}).FirstErr()
 		return err == nil, err
 	})
 	for p := range int32(6) {
-		eventually.Within(t, 30*time.Second, "the new partition has a leader", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the new partition has a leader", func() (bool, string) {
 			broker, _, _, err := leader(ctx, source, "l-wide", p)
 			return err == nil && broker >= 0, fmt.Sprint(err)
 		})
 		write(t, source, "l-wide", p, 100, "x")
 	}
-	eventually.Within(t, 30*time.Second, "the mirror has six partitions", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror has six partitions", func() (bool, string) {
 		_, _, _, err := leader(ctx, mirror, "l-wide", 5)
 		return err == nil, fmt.Sprint(err)
 	})
-	WaitCaughtUp(t, source, mirror, "l-wide", 6, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-wide", 6, time.Minute)
 	SameAll(t, source, mirror, "l-wide", 6)
-	eventually.Within(t, 20*time.Second, "cleanup.policy follows", func() (bool, string) {
+	eventually.Within(t, time.Minute, "cleanup.policy follows", func() (bool, string) {
 		got := configOf(t, here, "l-wide", "cleanup.policy")
 		return got == "delete", got
 	})
@@ -142,6 +143,7 @@ func TestPartitionsAndConfigsFollow(t *testing.T) {
 
 // TestGroupOffsetsFollow copies offsets of every kind from a stock source.
 func TestGroupOffsetsFollow(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
 	CreateTopic(t, source, "l-groups", 1, 1, nil)
@@ -153,7 +155,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	h.CreateMirror("l", "l-groups")
 	h.CreateMirror("l", "l-groups-2")
 	mirror := byHand(t, h.Kafka)
-	WaitCaughtUp(t, source, mirror, "l-groups", 1, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-groups", 1, time.Minute)
 	from, here := kadm.NewClient(source), kadm.NewClient(mirror)
 
 	texts := []string{"", "x", "é☃", "a\u0000b", strings.Repeat("m", 4000)}
@@ -179,7 +181,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 	// Promote copies the last commit. A stopped mirror's offsets are left alone from then on.
 	commitText(t, from, "lg-both", "l-groups-2", 0, 100, "")
 	h.Command("l", "promote", "l-groups-2")
-	h.WaitStatus("l", "l-groups-2", "STOPPED", 60*time.Second)
+	h.WaitStatus("l", "l-groups-2", "STOPPED", time.Minute)
 	if got := committedAt(t, here, "lg-both", "l-groups-2", 0).At; got != 100 {
 		t.Errorf("after promote lg-both is at %d, want 100", got)
 	}
@@ -192,12 +194,12 @@ func TestGroupOffsetsFollow(t *testing.T) {
 
 	// The mirror stays at 100 while the source grows.
 	h.Command("l", "pause", "l-groups")
-	eventually.Within(t, 20*time.Second, "the mirror is paused", func() (bool, string) { m := h.Mirror("l", "l-groups"); return m.Status == "PAUSED", m.Status })
+	eventually.Within(t, time.Minute, "the mirror is paused", func() (bool, string) { m := h.Mirror("l", "l-groups"); return m.Status == "PAUSED", m.Status })
 	write(t, source, "l-groups", 0, 20, "later")
 	commitText(t, from, "lg-ahead", "l-groups", 0, 115, "")
 	waitCommittedAt(t, here, "lg-ahead", "l-groups", 0, 100)
 	h.Command("l", "failover", "l-groups")
-	h.WaitStatus("l", "l-groups", "STOPPED", 20*time.Second)
+	h.WaitStatus("l", "l-groups", "STOPPED", time.Minute)
 	write(t, mirror, "l-groups", 0, 10, "here")
 	if got := committedAt(t, here, "lg-ahead", "l-groups", 0).At; got != 100 {
 		t.Errorf("after failover and ten records lg-ahead is at %d, want 100", got)
@@ -206,6 +208,7 @@ func TestGroupOffsetsFollow(t *testing.T) {
 
 // TestRecreatedTopicFailsItsMirror deletes a stock source's topic and creates it again.
 func TestRecreatedTopicFailsItsMirror(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
 	CreateTopic(t, source, "l-anew", 1, 1, nil)
@@ -216,12 +219,12 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	h.CreateMirror("l", "l-anew")
 	h.CreateMirror("l", "l-other")
 	mirror := byHand(t, h.Kafka)
-	WaitCaughtUp(t, source, mirror, "l-anew", 1, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-anew", 1, time.Minute)
 	ctx := testContext(t)
 	if _, err := kadm.NewClient(source).DeleteTopics(ctx, "l-anew"); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Within(t, 30*time.Second, "the topic is created again", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
 		rs, err := kadm.NewClient(source).CreateTopics(ctx, 1, 1, nil, "l-anew")
 		if err == nil {
 			err = rs["l-anew"].Err
@@ -230,7 +233,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	})
 	source = byHand(t, k.Bootstrap()) // the client library holds on to the old topic's id
 	write(t, source, "l-anew", 0, 10, "new")
-	h.WaitStatus("l", "l-anew", "FAILED", 60*time.Second)
+	h.WaitStatus("l", "l-anew", "FAILED", time.Minute)
 	if m := h.Mirror("l", "l-anew"); m.Error != "SOURCE_TOPIC_ID_CHANGED" && m.Error != "SOURCE_TOPIC_MAY_BE_DELETED" &&
 		(k.zooKeeper == nil || m.Error != "UNEXPECTED_TRUNCATION") { // without topic ids, hawser sees only a shorter log
 		t.Errorf("error is %s", m.Error)
@@ -239,10 +242,10 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 		t.Errorf("the mirror ends at %d, want 100", end)
 	}
 	write(t, source, "l-other", 0, 5, "x")
-	WaitCaughtUp(t, source, mirror, "l-other", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-other", 1, time.Minute)
 	h.Command("l", "failover", "l-anew")
-	h.WaitStatus("l", "l-anew", "STOPPED", 20*time.Second)
-	eventually.Within(t, 20*time.Second, "the stop is logged", func() (bool, string) {
+	h.WaitStatus("l", "l-anew", "STOPPED", time.Minute)
+	eventually.Within(t, time.Minute, "the stop is logged", func() (bool, string) {
 		text, err := os.ReadFile(h.logPath())
 		return err == nil && strings.Contains(string(text), "mirrors stopped"), fmt.Sprint(err)
 	})
@@ -250,7 +253,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	h.Stop()
 	h.Start()
 	want := fmt.Sprint(before["state_time_ms"], before["mirror_lags"])
-	eventually.Within(t, 20*time.Second, "the history is "+want+" again", func() (bool, any) {
+	eventually.Within(t, time.Minute, "the history is "+want+" again", func() (bool, any) {
 		after := h.Mirror("l", "l-anew").Raw
 		return fmt.Sprint(after["state_time_ms"], after["mirror_lags"]) == want, after
 	})
@@ -259,12 +262,13 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.CreateMirror("l", "l-anew")
-	WaitCaughtUp(t, source, mirror, "l-anew", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-anew", 1, time.Minute)
 	SameAll(t, source, mirror, "l-anew", 1)
 }
 
 // TestPauseHoldsOverARestart pauses a topic and then the whole link.
 func TestPauseHoldsOverARestart(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
 	CreateTopic(t, source, "l-pause", 1, 1, nil)
@@ -273,30 +277,31 @@ func TestPauseHoldsOverARestart(t *testing.T) {
 	h.CreateLink("l", k.Bootstrap(), nil)
 	h.CreateMirror("l", "l-pause")
 	mirror := Client(t, h.Kafka)
-	WaitCaughtUp(t, source, mirror, "l-pause", 1, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, time.Minute)
 	h.Command("l", "pause", "l-pause")
 	h.Stop()
 	h.Start()
 	mirror = Client(t, h.Kafka)
-	h.WaitStatus("l", "l-pause", "PAUSED", 10*time.Second)
+	h.WaitStatus("l", "l-pause", "PAUSED", time.Minute)
 	write(t, source, "l-pause", 0, 10, "y")
 	pause(testContext(t), 3*time.Second)
 	if _, end := Ends(t, mirror, "l-pause", 0); end != 10 {
 		t.Errorf("a paused mirror grew to %d", end)
 	}
 	h.Command("l", "resume", "l-pause")
-	WaitCaughtUp(t, source, mirror, "l-pause", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, time.Minute)
 	h.Must("PUT", h.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "true"})
-	h.WaitStatus("l", "l-pause", "LINK_PAUSED", 10*time.Second)
+	h.WaitStatus("l", "l-pause", "LINK_PAUSED", time.Minute)
 	h.Must("PUT", h.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "false"})
-	h.WaitStatus("l", "l-pause", "ACTIVE", 10*time.Second)
+	h.WaitStatus("l", "l-pause", "ACTIVE", time.Minute)
 	write(t, source, "l-pause", 0, 10, "z")
-	WaitCaughtUp(t, source, mirror, "l-pause", 1, 30*time.Second)
+	WaitCaughtUp(t, source, mirror, "l-pause", 1, time.Minute)
 	SameAll(t, source, mirror, "l-pause", 1)
 }
 
 // TestPromoteUnderLoadLosesNothing promotes while a producer writes, and then stops the producer.
 func TestPromoteUnderLoadLosesNothing(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	source := byHand(t, k.Bootstrap())
 	CreateTopic(t, source, "l-busy", 2, 1, nil)
@@ -323,7 +328,7 @@ func TestPromoteUnderLoadLosesNothing(t *testing.T) {
 	}
 	stop()
 	<-done
-	h.WaitStatus("l", "l-busy", "STOPPED", 30*time.Second)
+	h.WaitStatus("l", "l-busy", "STOPPED", time.Minute)
 	for p := range int32(2) {
 		_, there := Ends(t, source, "l-busy", p)
 		_, here := Ends(t, mirror, "l-busy", p)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // usage has the resources that a broker uses at one moment.
@@ -38,23 +39,24 @@ func usageOf(t *testing.T, h *Hawser, since time.Time) usage {
 }
 
 // TestLoadLeavesNothingBehind produces, consumes in groups, runs transactions, makes and deletes topics and connections
-// for a while. Afterwards there are as many goroutines and files as before, and over a long run (HAWSER_LOAD_SECONDS,
-// an hour in the nightly) memory does not grow.
+// for a while. Afterwards there are as many goroutines and files as before, and over a long run (HAWSER_LOAD_SECONDS
+// of 1800 or more) memory does not grow.
 func TestLoadLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
-	length := time.Duration(envInt("HAWSER_LOAD_SECONDS", 15)) * time.Second
+	length := time.Duration(tier.Size("HAWSER_LOAD_SECONDS", 5, 900)) * time.Second
 	h := StartHawser(t, "--set", "log.segment.bytes=16777216", "--set", "log.retention.bytes=67108864", "--set", "log.retention.check.interval.ms=5000", "--set", "offsets.topic.num.partitions=5", "--set", "transaction.state.log.num.partitions=5")
 	steady := Client(t, h.Kafka)
 	CreateTopic(t, steady, "load", 4, 1, nil)
 	CreateTopic(t, steady, "load-txn", 2, 1, nil)
+	random := tier.Rand(t)
 	load := func(length time.Duration) {
 		ctx, stop := context.WithTimeout(t.Context(), length)
 		defer stop()
 		var all sync.WaitGroup
-		for _, work := range []func(context.Context, string) error{loadProduce, loadConsume, loadTransact, loadTopics, loadConnect} {
+		for _, work := range []func(context.Context, string, *rand.Rand) error{loadProduce, loadConsume, loadTransact, loadTopics, loadConnect} {
 			all.Go(func() {
 				for ctx.Err() == nil {
-					if err := work(ctx, h.Kafka); err != nil && ctx.Err() == nil {
+					if err := work(ctx, h.Kafka, random); err != nil && ctx.Err() == nil {
 						t.Errorf("under load: %v", err)
 						return
 					}
@@ -68,7 +70,7 @@ func TestLoadLeavesNothingBehind(t *testing.T) {
 	rested := func(files float64) usage {
 		removeRecords(t, steady, "load", "load-txn")
 		var now usage
-		eventually.Within(t, 60*time.Second, "the clients' connections are gone", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the clients' connections are gone", func() (bool, string) {
 			conns, _ := h.Metric("hawser_kafka_connections")
 			now = usageOf(t, h, time.Now())
 			return conns <= 3 && now.files <= files, fmt.Sprintf("%v connections, %+v", conns, now) // steady's own
@@ -132,7 +134,7 @@ func loadClient(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(bootstrap)}, options...)...)
 }
 
-func loadProduce(ctx context.Context, bootstrap string) error {
+func loadProduce(ctx context.Context, bootstrap string, random *rand.Rand) error {
 	c, err := loadClient(bootstrap, kgo.DefaultProduceTopic("load"))
 	if err != nil {
 		return err
@@ -141,7 +143,7 @@ func loadProduce(ctx context.Context, bootstrap string) error {
 	for range 50 {
 		var records []*kgo.Record
 		for range 100 {
-			records = append(records, &kgo.Record{Value: make([]byte, 1+rand.IntN(2000))})
+			records = append(records, &kgo.Record{Value: make([]byte, 1+random.IntN(2000))})
 		}
 		if err := c.ProduceSync(ctx, records...).FirstErr(); err != nil {
 			return err
@@ -151,8 +153,8 @@ func loadProduce(ctx context.Context, bootstrap string) error {
 	return nil
 }
 
-func loadConsume(ctx context.Context, bootstrap string) error {
-	c, err := loadClient(bootstrap, kgo.ConsumeTopics("load"), kgo.ConsumerGroup(fmt.Sprint("load-", rand.IntN(3))))
+func loadConsume(ctx context.Context, bootstrap string, random *rand.Rand) error {
+	c, err := loadClient(bootstrap, kgo.ConsumeTopics("load"), kgo.ConsumerGroup(fmt.Sprint("load-", random.IntN(3))))
 	if err != nil {
 		return err
 	}
@@ -165,7 +167,7 @@ func loadConsume(ctx context.Context, bootstrap string) error {
 	return nil
 }
 
-func loadTransact(ctx context.Context, bootstrap string) error {
+func loadTransact(ctx context.Context, bootstrap string, _ *rand.Rand) error {
 	c, err := loadClient(bootstrap, kgo.TransactionalID("load"), kgo.DefaultProduceTopic("load-txn"))
 	if err != nil {
 		return err
@@ -186,13 +188,13 @@ func loadTransact(ctx context.Context, bootstrap string) error {
 	return nil
 }
 
-func loadTopics(ctx context.Context, bootstrap string) error {
+func loadTopics(ctx context.Context, bootstrap string, random *rand.Rand) error {
 	c, err := loadClient(bootstrap)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	admin, topic := kadm.NewClient(c), fmt.Sprint("load-made-", rand.Int32())
+	admin, topic := kadm.NewClient(c), fmt.Sprint("load-made-", random.Int32())
 	if _, err := admin.CreateTopic(ctx, 3, 1, nil, topic); err != nil {
 		return err
 	}
@@ -204,7 +206,7 @@ func loadTopics(ctx context.Context, bootstrap string) error {
 	return err
 }
 
-func loadConnect(ctx context.Context, bootstrap string) error {
+func loadConnect(ctx context.Context, bootstrap string, _ *rand.Rand) error {
 	c, err := loadClient(bootstrap)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // matrixPartitions is how many partitions the topic of a client's test has.
@@ -29,18 +30,51 @@ type client struct {
 
 var everyCodec = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 
-func TestClients_Java(t *testing.T)          { matrix(t, javaClient(t)) }
-func TestClients_JavaKIP848(t *testing.T)    { matrix(t, javaClient(t, "group.protocol=consumer")) }
-func TestClients_Librdkafka(t *testing.T)    { matrix(t, librdkafkaClient()) }
-func TestClients_Kcat(t *testing.T)          { matrix(t, kcatClient()) }
-func TestClients_KafkaPython(t *testing.T)   { matrix(t, kafkaPythonClient()) }
+func TestClients_Java(t *testing.T) { matrix(t, javaClient(t)) }
+func TestClients_JavaKIP848(t *testing.T) {
+	tier.Nightly(t, "TestClients_Java and TestEveryClientInOneGroup cover most of it")
+	matrix(t, javaClient(t, "group.protocol=consumer"))
+}
+
+func TestClients_Librdkafka(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, librdkafkaClient())
+}
+
+func TestClients_Kcat(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, kcatClient())
+}
+
+func TestClients_KafkaPython(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, kafkaPythonClient())
+}
+
 func TestClients_FranzGo(t *testing.T)       { matrix(t, franzClient()) }
 func TestClients_FranzGoKIP848(t *testing.T) { matrix(t, franzClient(kgo.ServerSideBalancer())) }
-func TestClients_Sarama(t *testing.T)        { matrix(t, saramaClient()) }
-func TestClients_SegmentioGo(t *testing.T)   { matrix(t, segmentioClient()) }
-func TestClients_KafkaJS(t *testing.T)       { matrix(t, kafkaJSClient()) }
-func TestClients_Platformatic(t *testing.T)  { matrix(t, platformaticClient()) }
+func TestClients_Sarama(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, saramaClient())
+}
+
+func TestClients_SegmentioGo(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, segmentioClient())
+}
+
+func TestClients_KafkaJS(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, kafkaJSClient())
+}
+
+func TestClients_Platformatic(t *testing.T) {
+	tier.Nightly(t, "the client also passes TestMirrorClients_FailOverAndGoOn")
+	matrix(t, platformaticClient())
+}
+
 func TestClients_JavaSticky(t *testing.T) {
+	tier.Nightly(t, "TestClients_Java and TestEveryClientInOneGroup cover most of it")
 	matrix(t, javaClient(t, "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"))
 }
 
@@ -64,11 +98,11 @@ func matrix(t *testing.T, c client) {
 	}
 
 	a := c.join(t, h.Kafka, topic, group)
-	eventually.Within(t, 60*time.Second, "the first member owns everything and reads", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the first member owns everything and reads", func() (bool, string) {
 		return len(a.owns()) == matrixPartitions && len(a.keys()) > 0, a.String()
 	})
 	b := c.join(t, h.Kafka, topic, group)
-	eventually.Within(t, 60*time.Second, "two members share the partitions", func() (bool, string) {
+	eventually.Within(t, time.Minute, "two members share the partitions", func() (bool, string) {
 		return shared2(a, b), a.String() + "; " + b.String()
 	})
 	send("none", "joined", n)
@@ -105,7 +139,7 @@ func shared2(a, b *groupMember) bool {
 // sawAll waits until the members together have read every key.
 func sawAll(t *testing.T, want map[string]bool, members ...*groupMember) {
 	t.Helper()
-	eventually.Within(t, 60*time.Second, "every record was read", func() (bool, string) {
+	eventually.Within(t, time.Minute, "every record was read", func() (bool, string) {
 		missing := maps.Clone(want)
 		var words []string
 		for _, m := range members {
@@ -125,7 +159,7 @@ func sawAll(t *testing.T, want map[string]bool, members ...*groupMember) {
 func noLag(t *testing.T, h *Hawser, group, topic string) {
 	t.Helper()
 	admin := kadm.NewClient(Client(t, h.Kafka))
-	eventually.Within(t, 15*time.Second, "the group has no lag and no members", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the group has no lag and no members", func() (bool, string) {
 		groups, err := admin.ListGroups(testContext(t))
 		if err != nil {
 			return false, err.Error()

@@ -146,7 +146,7 @@ func joinBy(t *testing.T, line func(*groupMember, string), cmd *exec.Cmd) *group
 		in.Close()
 		select {
 		case <-p.done:
-		case <-time.After(30 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("%s does not stop", cmd.Path)
 		}
 		w.Close()
@@ -171,7 +171,7 @@ func joinIn(t *testing.T, consume func(m *groupMember, done <-chan struct{})) *g
 		close(done)
 		select {
 		case <-ended:
-		case <-time.After(30 * time.Second):
+		case <-time.After(time.Minute):
 			t.Error("the member does not stop")
 		}
 		m.own(nil)

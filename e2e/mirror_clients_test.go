@@ -73,7 +73,7 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	send(source, c.codecs[len(c.codecs)-1], "before")
 	passed(1)
 	h.CreateMirror("clients", topic)
-	h.WaitStatus("clients", topic, "ACTIVE", 30*time.Second)
+	h.WaitStatus("clients", topic, "ACTIVE", time.Minute)
 	member := c.join(t, h.Kafka, topic, group)
 	sawAll(t, want, member)
 	send(source, "none", "while")
@@ -83,7 +83,7 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	noLag(t, h, group, topic)
 
 	h.Command("clients", "failover", topic)
-	h.WaitStatus("clients", topic, "STOPPED", 30*time.Second)
+	h.WaitStatus("clients", topic, "STOPPED", time.Minute)
 	clear(want)
 	send(h.Kafka, c.codecs[len(c.codecs)-1], "after")
 	passed(3)

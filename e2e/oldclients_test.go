@@ -5,20 +5,44 @@ package e2e
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/IBM/sarama"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
-// TestC79 takes clients of years ago through the day that today's go through: what they still send is answered.
-func TestJava28(t *testing.T)             { matrix(t, oldJava("HAWSER_KAFKA28_LIBS")) }
-func TestJava39(t *testing.T)             { matrix(t, oldJava("HAWSER_KAFKA39_LIBS")) }
-func TestKafkaPython14(t *testing.T)      { matrix(t, oldPython()) }
-func TestKafkaJS116(t *testing.T)         { matrix(t, oldNode()) }
+// Clients of earlier years pass the same test as the current ones.
+func TestJava28(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, oldJava("HAWSER_KAFKA28_LIBS"))
+}
+
+func TestJava39(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, oldJava("HAWSER_KAFKA39_LIBS"))
+}
+
+func TestKafkaPython14(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, oldPython())
+}
+
+func TestKafkaJS116(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, oldNode())
+}
+
 func TestSaramaAsOfKafka011(t *testing.T) { matrix(t, saramaOf(sarama.V0_11_0_0)) }
-func TestSaramaAsOfKafka10(t *testing.T)  { matrix(t, saramaOf(sarama.V1_0_0_0)) }
-func TestSaramaAsOfKafka28(t *testing.T)  { matrix(t, saramaOf(sarama.V2_8_0_0)) }
+func TestSaramaAsOfKafka10(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, saramaOf(sarama.V1_0_0_0))
+}
+
+func TestSaramaAsOfKafka28(t *testing.T) {
+	tier.Nightly(t, "TestSaramaAsOfKafka011 sends the oldest requests")
+	matrix(t, saramaOf(sarama.V2_8_0_0))
+}
 
 // beforeZstd is the codecs of clients from before KIP-110.
 var beforeZstd = []string{"none", "gzip", "snappy", "lz4"}
@@ -27,14 +51,7 @@ var beforeZstd = []string{"none", "gzip", "snappy", "lz4"}
 func oldJava(libs string) client {
 	return programClient(func(t *testing.T, args ...string) *exec.Cmd {
 		t.Helper()
-		cmd := javaProgram(t, "Client", args...)
-		for i, arg := range cmd.Args {
-			if arg == "-cp" {
-				cmd.Args[i+1] = classes.dir + ":" + filepath.Join(tool(t, libs), "*")
-				break
-			}
-		}
-		return cmd
+		return javaProgramWith(t, tool(t, libs), "Client", args...)
 	}, everyCodec)
 }
 

@@ -110,7 +110,7 @@ func oldGroupLife(t *testing.T, bootstrap string) (steps []string) {
 
 	entered := make(chan error, 1)
 	go func() { entered <- second.enter(ctx) }()
-	eventually.Within(t, 30*time.Second, "the first member is told of the second", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the first member is told of the second", func() (bool, string) {
 		err := first.beat(ctx)
 		return err == kerr.RebalanceInProgress, fmt.Sprint(err)
 	})

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -107,13 +108,18 @@ var classes struct {
 // javaProgram is a program of testdata/clients, compiled once a run.
 func javaProgram(t *testing.T, class string, args ...string) *exec.Cmd {
 	t.Helper()
-	libs := filepath.Join(tool(t, "HAWSER_KAFKA_LIBS"), "*")
-	classes.once.Do(func() { classes.dir, classes.err = compile(libs) })
+	return javaProgramWith(t, tool(t, "HAWSER_KAFKA_LIBS"), class, args...)
+}
+
+// javaProgramWith is javaProgram with the client in a directory of jars.
+func javaProgramWith(t *testing.T, libs, class string, args ...string) *exec.Cmd {
+	t.Helper()
+	newest := filepath.Join(tool(t, "HAWSER_KAFKA_LIBS"), "*")
+	classes.once.Do(func() { classes.dir, classes.err = compile(newest) })
 	if classes.err != nil {
 		t.Fatalf("compile testdata/clients: %v", classes.err)
 	}
-	return exec.CommandContext(testContext(t), "java", append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-		"-cp", classes.dir + ":" + libs, class}, args...)...)
+	return exec.CommandContext(testContext(t), "java", slices.Concat(javaArgs("256m", libs, classes.dir), []string{class}, args)...)
 }
 
 // compile compiles the Java programs into a folder named after what they say, if nobody has yet.

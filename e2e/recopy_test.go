@@ -17,6 +17,7 @@ import (
 
 // A mirror misses a tombstone and is copied again. The deleted key disappears, offsets and groups stay, and a running consumer continues.
 func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), fastLink)
 	topic := "t3"
 	CreateTopic(t, w.source, topic, 1, 1, map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "10000"})
@@ -32,7 +33,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	seen := map[string]int64{}
 	read := func(until string) {
 		t.Helper()
-		eventually.Within(t, 60*time.Second, "the consumer reads "+until, func() (bool, string) {
+		eventually.Within(t, time.Minute, "the consumer reads "+until, func() (bool, string) {
 			fetches := reader.PollFetches(testContext(t))
 			if err := fetches.Err(); err != nil {
 				t.Fatal(err)
@@ -49,7 +50,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	}
 	read("k9")
 	first := 0.0
-	eventually.Within(t, 60*time.Second, "the mirror was seen to be caught up", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror was seen to be caught up", func() (bool, string) {
 		now := caughtUp(t, w.h, topic)
 		if first == 0 {
 			first = now
@@ -57,7 +58,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 		return now-first > 3000, fmt.Sprint(now - first)
 	})
 	w.h.Command("east", "pause", topic)
-	w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	away := time.Now()
 	produce(t, one, &kgo.Record{Topic: topic, Key: []byte("k3")})
 	eventually.Within(t, 90*time.Second, "the source has forgotten the deletion", func() (bool, string) {
@@ -72,7 +73,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	t.Logf("the source forgot the deletion after %v", time.Since(away))
 	w.h.Command("east", "resume", topic)
 	resumed := time.Now()
-	eventually.Within(t, 60*time.Second, "the deleted key is gone from the mirror", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the deleted key is gone from the mirror", func() (bool, string) {
 		m := w.h.Mirror("east", topic)
 		return !keysOf(t, w.mirror, topic)["k3"] && m.Status == "ACTIVE" && m.Error == "NO_ERROR", fmt.Sprintf("%+v", m)
 	})

@@ -17,6 +17,7 @@ import (
 // TestMirrorIsBornWithItsConfigs mirrors records of 2001 to a broker whose own defaults would delete them
 // within a second.
 func TestMirrorIsBornWithItsConfigs(t *testing.T) {
+	t.Parallel()
 	src := StartHawser(t)
 	dst := StartHawser(t, "--set", "log.retention.ms=3600000", "--set", "log.retention.check.interval.ms=100", "--set", "log.cleaner.backoff.ms=50")
 	source := Client(t, src.Kafka)
@@ -55,7 +56,7 @@ func TestMirrorIsBornWithItsConfigs(t *testing.T) {
 	if err := mirror.ProduceSync(testContext(t), r).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Within(t, 20*time.Second, "retention removes what is old", func() (bool, string) {
+	eventually.Within(t, time.Minute, "retention removes what is old", func() (bool, string) {
 		start, end := Ends(t, mirror, "own", 0)
 		return start == 1 && end == 1, fmt.Sprintf("[%d, %d)", start, end)
 	})

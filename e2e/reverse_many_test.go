@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // restless is a rider whose client is created again every few records, and which writes down how long a refusal took.
@@ -67,11 +69,11 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 	begun := time.Now()
 	w[1].Command("ab", "reverse-and-start-mirror", topics...)
 	for _, topic := range topics {
-		w[1].WaitStatus("ab", topic, "STOPPED", 60*time.Second)
+		w[1].WaitStatus("ab", topic, "STOPPED", time.Minute)
 	}
 	took := time.Since(begun)
 	for _, topic := range topics {
-		w[0].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
+		w[0].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 	}
 	pause(ctx, time.Second)
 	stop()
@@ -79,7 +81,7 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 	var acked, unknown, failed, moved int
 	from, to := Client(t, w[1].Kafka), Client(t, w[0].Kafka)
 	for i, topic := range topics {
-		WaitCaughtUp(t, from, to, topic, 1, 30*time.Second)
+		WaitCaughtUp(t, from, to, topic, 1, time.Minute)
 		checkTally(t, w, topic, 1, sums[i])
 		acked, unknown, failed = acked+len(sums[i].acked), unknown+len(sums[i].unknown), failed+len(sums[i].failed)
 		for _, a := range sums[i].acks {
@@ -94,9 +96,9 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 		t.Errorf("only %d topics were written to after the reversal", moved)
 	}
 	if slow := time.Duration(slowest.Load()); slow > 10*time.Second {
-		t.Errorf("a refusal took %v", slow)
+		tier.TooSlow(t, "a refusal took %v", slow)
 	}
 	if took > 30*time.Second {
-		t.Errorf("%d topics took %v to reverse", n, took)
+		tier.TooSlow(t, "%d topics took %v to reverse", n, took)
 	}
 }

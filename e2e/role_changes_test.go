@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // twins are two hawsers with the two halves of the link "ab".
@@ -221,7 +221,7 @@ func (r *rider) rideInTransactions(ctx context.Context, t *testing.T) {
 // command. Acknowledged records exist once, failed ones do not exist, and only one cluster is ever writable.
 func TestReverseUnderLoad(t *testing.T) {
 	t.Parallel()
-	turns := envInt("HAWSER_REVERSALS", 20)
+	turns := tier.Size("HAWSER_REVERSALS", 6, 100)
 	const topic, partitions = "turn", 20
 	w := startTwins(t)
 	clients := [2]*kgo.Client{Client(t, w[0].Kafka), Client(t, w[1].Kafka)}
@@ -241,9 +241,10 @@ func TestReverseUnderLoad(t *testing.T) {
 	}
 	source := 0
 	var orders []time.Time
+	random := tier.Rand(t)
 	for turn := range turns {
-		pause(ctx, time.Duration(100+rand.IntN(100))*time.Millisecond)
-		w[1-source].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
+		pause(ctx, time.Duration(100+random.IntN(100))*time.Millisecond)
+		w[1-source].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 		if turn%2 == 0 {
 			orders = append(orders, time.Now())
 		} else {
@@ -251,19 +252,19 @@ func TestReverseUnderLoad(t *testing.T) {
 		}
 		w[1-source].Command("ab", "reverse-and-start-mirror", topic)
 		if turn%2 == 1 {
-			victim := w[rand.IntN(2)]
-			pause(ctx, time.Duration(rand.IntN(30))*time.Millisecond)
+			victim := w[random.IntN(2)]
+			pause(ctx, time.Duration(random.IntN(30))*time.Millisecond)
 			kills.Add(1)
 			victim.Kill()
 			kills.Add(1)
 			victim.Start()
 		}
-		w[1-source].WaitStatus("ab", topic, "STOPPED", 60*time.Second)
-		w[source].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
+		w[1-source].WaitStatus("ab", topic, "STOPPED", time.Minute)
+		w[source].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 		source = 1 - source
 		// Without a write in between, two reversals and a kill would count as one read-only time.
 		reversed := time.Now()
-		eventually.Within(t, 60*time.Second, "the new source accepts writes", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the new source accepts writes", func() (bool, string) {
 			last := sum.last()
 			return last.site == source && last.answered.After(reversed), fmt.Sprintf("the last write was to site %d at %v", last.site, last.answered)
 		})
@@ -271,7 +272,7 @@ func TestReverseUnderLoad(t *testing.T) {
 	pause(ctx, 200*time.Millisecond)
 	stop()
 	riders.Wait()
-	WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, partitions, 60*time.Second)
+	WaitCaughtUp(t, Client(t, w[source].Kafka), Client(t, w[1-source].Kafka), topic, partitions, time.Minute)
 	checkTally(t, w, topic, partitions, &sum)
 	checkOneWritable(t, &sum, turns)
 	windows := readOnlyWindows(&sum, orders)
@@ -279,7 +280,7 @@ func TestReverseUnderLoad(t *testing.T) {
 	t.Logf("%d reversals, %d kills; acknowledged %d, unknown %d, failed %d; read-only for p50 %v, p99 %v of %d reversals without a kill",
 		turns, kills.Load()/2, len(sum.acked), len(sum.unknown), len(sum.failed), p50, p99, len(windows))
 	if p99 > 5*time.Second {
-		t.Errorf("read-only for %v (bound 1 s; a loaded machine gets five)", p99)
+		tier.TooSlow(t, "read-only for %v (bound 1 s; a loaded machine gets five)", p99)
 	}
 }
 
@@ -418,7 +419,7 @@ func quarantineOf(t *testing.T, h *Hawser, topic string) []string {
 
 func sameRecords(t *testing.T, w twins, topic string, partitions int32) map[string]string {
 	t.Helper()
-	WaitCaughtUp(t, Client(t, w[0].Kafka), Client(t, w[1].Kafka), topic, partitions, 60*time.Second)
+	WaitCaughtUp(t, Client(t, w[0].Kafka), Client(t, w[1].Kafka), topic, partitions, time.Minute)
 	a, b := holds(t, w[0], topic, partitions), holds(t, w[1], topic, partitions)
 	for value, at := range a {
 		if b[value] != at {
@@ -441,23 +442,23 @@ func TestDisasterRoundTrip(t *testing.T) {
 	CreateTopic(t, Client(t, a.Kafka), topic, partitions, 1, nil)
 	kept := goOn(t, a, topic, partitions, "before", 400)
 	b.CreateMirror("ab", topic)
-	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), topic, partitions, 30*time.Second)
+	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), topic, partitions, time.Minute)
 	commit(t, Client(t, a.Kafka), "readers", topic, 90)
 	ids := [2]kadm.TopicID{topicIDOf(t, a, topic), topicIDOf(t, b, topic)}
 	waitLinkDown := func() {
-		b.WaitStatus("ab", topic, "SOURCE_UNAVAILABLE", 30*time.Second)
+		b.WaitStatus("ab", topic, "SOURCE_UNAVAILABLE", time.Minute)
 	}
 	a.Kill()
 	waitLinkDown()
 	b.Command("ab", "failover", topic)
-	b.WaitStatus("ab", topic, "STOPPED", 10*time.Second)
+	b.WaitStatus("ab", topic, "STOPPED", time.Minute)
 	maps.Copy(kept, goOn(t, b, topic, partitions, "survivor", 300))
 	a.Start()
 	lost := goOn(t, a, topic, partitions, "split", 200)
 	commit(t, Client(t, a.Kafka), "readers", topic, 130)
 
 	a.eventuallyOrder("ab", "truncate-and-restore", topic)
-	a.WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
+	a.WaitStatus("ab", topic, "ACTIVE", time.Minute)
 	found := sameRecords(t, w, topic, partitions)
 	if !maps.Equal(found, kept) {
 		t.Fatalf("after the restore %d records are there, want the survivor's %d", len(found), len(kept))
@@ -471,8 +472,8 @@ func TestDisasterRoundTrip(t *testing.T) {
 	}
 
 	a.Command("ab", "reverse-and-start-mirror", topic) // it waits until the restore has released the topic
-	a.WaitStatus("ab", topic, "STOPPED", 30*time.Second)
-	b.WaitStatus("ab", topic, "ACTIVE", 30*time.Second)
+	a.WaitStatus("ab", topic, "STOPPED", time.Minute)
+	b.WaitStatus("ab", topic, "ACTIVE", time.Minute)
 	maps.Copy(kept, goOn(t, a, topic, partitions, "home", 100))
 	if found = sameRecords(t, w, topic, partitions); !maps.Equal(found, kept) {
 		t.Fatalf("after the way back %d records are there, want %d", len(found), len(kept))
@@ -496,14 +497,14 @@ func topicIDOf(t *testing.T, h *Hawser, topic string) kadm.TopicID {
 // eventuallyOrder repeats a command until the other cluster is reachable again.
 func (h *Hawser) eventuallyOrder(link, verb string, topic string) {
 	h.t.Helper()
-	eventually.Within(h.t, 30*time.Second, verb+" is taken", func() (bool, string) {
+	eventually.Within(h.t, time.Minute, verb+" is taken", func() (bool, string) {
 		answer := h.Must("POST", h.path("/links/%s/mirrors:%s", link, verb), map[string]any{"mirror_topic_names": []string{topic}})
 		text, _ := answer["data"].([]any)[0].(map[string]any)["error_message"].(string)
 		return text == "", text
 	})
 }
 
-// TestFailoversBackAndForth fails over to the other side ten times, writes on both, restores, and kills a side once
+// TestFailoversBackAndForth fails over to the other side several times, writes on both, restores, and kills a side once
 // in each round.
 func TestFailoversBackAndForth(t *testing.T) {
 	t.Parallel()
@@ -513,19 +514,20 @@ func TestFailoversBackAndForth(t *testing.T) {
 	kept := goOn(t, w[0], topic, partitions, "first", 50)
 	w[1].CreateMirror("ab", topic)
 	old := 0
-	for round := range 10 {
+	rounds, random, lost := tier.Size("HAWSER_FAILOVERS", 3, 30), tier.Rand(t), 0
+	for round := range rounds {
 		next := 1 - old
-		WaitCaughtUp(t, Client(t, w[old].Kafka), Client(t, w[next].Kafka), topic, partitions, 30*time.Second)
+		WaitCaughtUp(t, Client(t, w[old].Kafka), Client(t, w[next].Kafka), topic, partitions, time.Minute)
 		w[next].eventuallyOrder("ab", "failover", topic)
-		w[next].WaitStatus("ab", topic, "STOPPED", 30*time.Second)
+		w[next].WaitStatus("ab", topic, "STOPPED", time.Minute)
 		maps.Copy(kept, goOn(t, w[next], topic, partitions, fmt.Sprintf("kept%d", round), 50))
-		goOn(t, w[old], topic, partitions, fmt.Sprintf("lost%d", round), 20+round)
+		lost += len(goOn(t, w[old], topic, partitions, fmt.Sprintf("lost%d", round), 20+round))
 		w[old].eventuallyOrder("ab", "truncate-and-restore", topic)
-		victim := w[rand.IntN(2)]
-		pause(t.Context(), time.Duration(rand.IntN(60))*time.Millisecond)
+		victim := w[random.IntN(2)]
+		pause(t.Context(), time.Duration(random.IntN(60))*time.Millisecond)
 		victim.Kill()
 		victim.Start()
-		w[old].WaitStatus("ab", topic, "ACTIVE", 60*time.Second)
+		w[old].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 		if found := sameRecords(t, w, topic, partitions); !maps.Equal(found, kept) {
 			t.Fatalf("round %d: %d records are there, want %d", round, len(found), len(kept))
 		}
@@ -537,7 +539,7 @@ func TestFailoversBackAndForth(t *testing.T) {
 			total += len(holds(t, h, cut, partitions))
 		}
 	}
-	if want := 10*20 + 45; total != want {
-		t.Errorf("the quarantines hold %d records, want %d", total, want)
+	if total != lost {
+		t.Errorf("the quarantines hold %d records, want %d", total, lost)
 	}
 }

@@ -65,8 +65,8 @@ func readWalk(t *testing.T, title string) []runbookStep {
 func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
 	t.Helper()
 	s := newShell(t)
-	tool := fmt.Sprintf("#!/bin/sh\nexec java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '%s/*' org.apache.kafka.tools.consumer.group.ConsumerGroupCommand \"$@\"\n", os.Getenv("HAWSER_KAFKA_LIBS"))
-	if err := os.WriteFile(filepath.Join(s.dir, "bin", "kafka-consumer-groups.sh"), []byte(tool), 0o755); err != nil {
+	script := fmt.Sprintf("#!/bin/sh\nexec java '%s' %s \"$@\"\n", strings.Join(javaArgs("256m", tool(t, "HAWSER_KAFKA_LIBS")), "' '"), groupsTool)
+	if err := os.WriteFile(filepath.Join(s.dir, "bin", "kafka-consumer-groups.sh"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	s.env = append(s.env, "A="+a, "B="+b)
@@ -180,13 +180,13 @@ func (s *shop) flows(what string, count func() int) {
 	s.t.Helper()
 	locked := func() int { s.mu.Lock(); defer s.mu.Unlock(); return count() }
 	before := locked()
-	eventually.Within(s.t, 30*time.Second, what, func() (bool, string) { return locked() > before+5, fmt.Sprint(locked()) })
+	eventually.Within(s.t, time.Minute, what, func() (bool, string) { return locked() > before+5, fmt.Sprint(locked()) })
 }
 
 // settle waits until all that was written is read, and expects nothing read more than so many times.
 func (s *shop) settle(most int) {
 	s.t.Helper()
-	eventually.Within(s.t, 30*time.Second, "every acknowledged order is read", func() (bool, string) {
+	eventually.Within(s.t, time.Minute, "every acknowledged order is read", func() (bool, string) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		left := 0
@@ -240,7 +240,7 @@ func runbookKafka(t *testing.T) *Kafka {
 	client := Client(t, k.Bootstrap())
 	admin := kadm.NewClient(client)
 	if rs, err := admin.DeleteTopics(testContext(t), "orders"); err == nil && rs.Error() == nil {
-		eventually.Within(t, 30*time.Second, "the topic of another walk is gone", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the topic of another walk is gone", func() (bool, string) {
 			list, err := admin.ListTopics(testContext(t), "orders")
 			return err == nil && !list.Has("orders"), fmt.Sprint(err)
 		})
@@ -251,6 +251,7 @@ func runbookKafka(t *testing.T) *Kafka {
 
 // TestRunbook_Migrate changes over with clients at work: nothing is lost, nothing read twice.
 func TestRunbook_Migrate(t *testing.T) {
+	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
 	k, h, s := runbookKafka(t), StartHawser(t), openShop(t)
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
@@ -268,6 +269,7 @@ func TestRunbook_Migrate(t *testing.T) {
 
 // TestRunbook_FailOver loses the source under load. Mirrored records stay, and no consumer skips one.
 func TestRunbook_FailOver(t *testing.T) {
+	t.Parallel()
 	a, b, s := StartHawser(t), StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
 	s.produce(a.Kafka)
@@ -285,6 +287,7 @@ func TestRunbook_FailOver(t *testing.T) {
 
 // TestRunbook_MoveOneConsumerGroup moves a group to the mirror topic while producers still write to the source.
 func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
+	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
 	k, h, s := runbookKafka(t), StartHawser(t), openShop(t)
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
@@ -302,6 +305,7 @@ func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
 
 // TestRunbook_Reverse reverses source and mirror, and reverses them back, with clients that go along.
 func TestRunbook_Reverse(t *testing.T) {
+	t.Parallel()
 	a, b, s := StartHawser(t), StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
 	s.produce(a.Kafka)
@@ -339,6 +343,7 @@ listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LINKS:PLAINTEXT
 
 // TestRunbook_Restore cuts a site off, lets both be written to, and makes the first one a mirror and then the source again.
 func TestRunbook_Restore(t *testing.T) {
+	t.Parallel()
 	a, links, proxy := cutOff(t)
 	b, s := StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
@@ -346,7 +351,7 @@ func TestRunbook_Restore(t *testing.T) {
 	printed := walk(t, "Restore", links, b.Kafka, map[string]func(){
 		"A is down": func() {
 			s.stop["producers"]()
-			WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
+			WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)
 			proxy.Refuse()
 			produce(t, Client(t, a.Kafka), texts("orders", "cut-off", 0, 3)...)
 		},
@@ -361,7 +366,7 @@ func TestRunbook_Restore(t *testing.T) {
 		}
 	}
 	s.stop["producers"]()
-	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, 30*time.Second)
+	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)
 	SameAll(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1)
 	before := len(s.written)
 	s.keepOnly(a.Kafka)

@@ -10,11 +10,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestREST_Schemathesis has the REST API tried by a tool that makes requests of its OpenAPI document: names that exist
 // and names that do not, good bodies and broken ones. No answer may be a 5xx, or one that the document does not know.
 func TestREST_Schemathesis(t *testing.T) {
+	tier.Nightly(t, "it sends random requests for 40 s")
 	t.Parallel()
 	source := StartHawser(t)
 	admin := Client(t, source.Kafka)
@@ -52,7 +55,7 @@ func schemathesis(t *testing.T, h *Hawser, config string, seconds int, more ...s
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := append([]string{"--config-file", file, "run", h.HTTP + "/openapi.yaml", "--url", h.HTTP + "/kafka/v3", "--max-time", fmt.Sprint(seconds), "--no-color", "--continue-on-failure",
+	args := append([]string{"--config-file", file, "run", h.HTTP + "/openapi.yaml", "--url", h.HTTP + "/kafka/v3", "--max-time", fmt.Sprint(seconds), "--no-color", "--seed", fmt.Sprint(tier.Seed(t)), "--continue-on-failure",
 		"--phases", "examples,coverage,fuzzing", "--exclude-path-regex", "^/health", "--request-timeout", "40", "--generation-database", "none",
 		"--suppress-health-check", "filter_too_much,too_slow", // these depend on its random inputs and on the machine, not on the API
 		"--checks", "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,unsupported_method,allow_header_conformance"}, more...)

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // login is how a client says who it is.
@@ -57,10 +59,22 @@ super.users=User:ANONYMOUS
 	return []string{"--config", file}, secured
 }
 
-func TestSecurity_Java(t *testing.T)        { logsIn(t, javaLogin()) }
-func TestSecurity_Kcat(t *testing.T)        { logsIn(t, kcatLogin()) }
-func TestSecurity_KafkaPython(t *testing.T) { logsIn(t, pythonLogin()) }
-func TestSecurity_FranzGo(t *testing.T)     { logsIn(t, franzLogin()) }
+func TestSecurity_Java(t *testing.T) {
+	tier.Nightly(t, "TestSecurity_FranzGo does the same with another client")
+	logsIn(t, javaLogin())
+}
+
+func TestSecurity_Kcat(t *testing.T) {
+	tier.Nightly(t, "TestSecurity_FranzGo does the same with another client")
+	logsIn(t, kcatLogin())
+}
+
+func TestSecurity_KafkaPython(t *testing.T) {
+	tier.Nightly(t, "TestSecurity_FranzGo does the same with another client")
+	logsIn(t, pythonLogin())
+}
+
+func TestSecurity_FranzGo(t *testing.T) { logsIn(t, franzLogin()) }
 
 // logsIn creates users and ACLs with Kafka's tools, and checks that they apply to a client before and after a restart.
 func logsIn(t *testing.T, c loggingIn) {

@@ -170,7 +170,7 @@ func compactAndStop(t *testing.T, k *Kafka, topic string) {
 	// A running compaction ends within half a second. If nothing changes for a second, none is running.
 	_, end := Ends(t, client, topic, 0)
 	before := Raw(t, client, topic, 0, 0, end)
-	eventually.Within(t, 30*time.Second, "the cleaner rests", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the cleaner rests", func() (bool, string) {
 		pause(testContext(t), time.Second)
 		now := Raw(t, client, topic, 0, 0, end)
 		same := bytes.Equal(before, now)
@@ -284,7 +284,7 @@ func moveLeaders(t *testing.T, k *Kafka, topics ...string) {
 	if _, err := admin.AlterPartitionAssignments(ctx, rq); err != nil {
 		t.Fatalf("rotate replicas: %v", err)
 	}
-	eventually.Within(t, 60*time.Second, "leaders have moved", func() (bool, string) {
+	eventually.Within(t, time.Minute, "leaders have moved", func() (bool, string) {
 		_, _ = admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, elect)
 		now, err := admin.ListTopics(ctx, topics...)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // soak is random load and random trouble, from one seed.
@@ -32,9 +33,9 @@ type soak struct {
 // TestEqualityUnderRandomLoad mixes everything for a while and then wants
 // every topic to be the same on both sides, over the whole range that both hold.
 func TestEqualityUnderRandomLoad(t *testing.T) {
-	seed := uint64(envInt("HAWSER_SOAK_SEED", int(time.Now().UnixNano()&0xffffff)))
-	length := time.Duration(envInt("HAWSER_SOAK_SECONDS", 10)) * time.Second
-	t.Logf("HAWSER_SOAK_SEED=%d", seed)
+	t.Parallel()
+	seed := tier.Seed(t)
+	length := time.Duration(tier.Size("HAWSER_SOAK_SECONDS", 10, 600)) * time.Second
 	w := newPairTo(t, SharedKafka(t), allGroups("c20-"))
 	s := &soak{t: t, w: w, random: rand.New(rand.NewPCG(seed, 1)), partitions: map[string]int32{}, paused: map[string]bool{}, counts: map[string]int{}}
 	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
@@ -170,13 +171,13 @@ func (s *soak) settle() {
 		}
 	}
 	for _, topic := range s.topics {
-		eventually.Within(s.t, 60*time.Second, topic+" has all partitions", func() (bool, string) {
+		eventually.Within(s.t, time.Minute, topic+" has all partitions", func() (bool, string) {
 			d, err := kadm.NewClient(s.w.mirror).ListTopics(testContext(s.t), topic)
 			return err == nil && len(d[topic].Partitions) == int(s.partitions[topic]), fmt.Sprint(len(d[topic].Partitions), err)
 		})
 		s.w.level(topic, s.partitions[topic])
 		SameAll(s.t, s.w.source, s.w.mirror, topic, s.partitions[topic])
-		eventually.Within(s.t, 20*time.Second, topic+" is active without lag", func() (bool, string) { // the lag of a new partition is unknown at first
+		eventually.Within(s.t, time.Minute, topic+" is active without lag", func() (bool, string) { // the lag of a new partition is unknown at first
 			m := s.w.h.Mirror("east", topic)
 			return m.Status == "ACTIVE" && m.Lag == 0, fmt.Sprintf("%s, error %s, lag %d", m.Status, m.Error, m.Lag)
 		})

@@ -24,6 +24,7 @@ const rounds = 3
 // three-broker Kafka whose leaders move and restart before and while it is
 // mirrored, and compares bytes, ends, epochs and views.
 func TestSpine_EveryShapeByteForByte(t *testing.T) {
+	// Not parallel: it kills a broker of the shared Kafka.
 	k := SharedKafka(t)
 	source := Client(t, k.Bootstrap())
 	all := shapes()
@@ -68,7 +69,7 @@ func TestSpine_EveryShapeByteForByte(t *testing.T) {
 	mirror := Client(t, h.Kafka)
 	for _, s := range all {
 		t.Run(s.topic, func(t *testing.T) {
-			WaitCaughtUp(t, source, mirror, s.topic, s.partitions, 60*time.Second)
+			WaitCaughtUp(t, source, mirror, s.topic, s.partitions, time.Minute)
 			SameAll(t, source, mirror, s.topic, s.partitions)
 			for p := range s.partitions {
 				sameEpochs(t, source, mirror, s.topic, p)

@@ -14,10 +14,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestStart_EmptyDirectoryToFirstProduce measures from exec to the first record that is acknowledged with acks=all.
 func TestStart_EmptyDirectoryToFirstProduce(t *testing.T) {
+	tier.Bench(t)
 	began := time.Now()
 	h := StartHawser(t)
 	ready := time.Since(began)
@@ -27,12 +30,13 @@ func TestStart_EmptyDirectoryToFirstProduce(t *testing.T) {
 	produced := time.Since(began)
 	t.Logf("ready after %v, first record acknowledged after %v", ready.Round(time.Millisecond), produced.Round(time.Millisecond))
 	if produced > 5*time.Second {
-		t.Errorf("first produce after %v, five times its bound of 1 s", produced)
+		tier.TooSlow(t, "first produce after %v, five times its bound of 1 s", produced)
 	}
 }
 
 // An idle broker uses less than 120 MB.
 func TestStart_IdleMemory(t *testing.T) {
+	t.Parallel()
 	h := StartHawser(t)
 	most := int64(0)
 	for range 10 { // while it idles, as start-up may still let go of memory or take more
@@ -73,6 +77,7 @@ func statusKB(t *testing.T, pid int, line string) int64 {
 
 // TestStart_ThousandPartitions restarts a broker that has a thousand partitions with records in them, gently and after SIGKILL.
 func TestStart_ThousandPartitions(t *testing.T) {
+	t.Parallel()
 	const topics, partitions = 10, 100
 	h := StartHawser(t)
 	client := Client(t, h.Kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -124,7 +129,7 @@ func TestStart_ThousandPartitions(t *testing.T) {
 		probes++
 		t.Logf("after %s: ready %v, record on the last partition acknowledged %v; %d MB resident", how, ready.Round(time.Millisecond), produced.Round(time.Millisecond), residentKB(t, h.Pid)>>10)
 		if produced > 15*time.Second {
-			t.Errorf("start with 1,000 partitions after %s took %v, five times its bound of 3 s", how, produced)
+			tier.TooSlow(t, "start with 1,000 partitions after %s took %v, five times its bound of 3 s", how, produced)
 		}
 	}
 	fill("one")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,12 +22,13 @@ import (
 
 // TestBacklogDoesNotStarveOthers copies a backlog while other topics trickle.
 func TestBacklogDoesNotStarveOthers(t *testing.T) {
+	tier.Bench(t)
 	const partitions = 4
 	w := newPairTo(t, SharedKafka(t), nil)
 	bulk, other := "c101-bulk", "c101-other"
 	CreateTopic(t, w.source, bulk, partitions, 1, nil)
 	CreateTopic(t, w.source, other, 1, 1, nil)
-	fillBulk(t, w.k, bulk, partitions, int64(envInt("HAWSER_BACKLOG_MB", 384))<<20)
+	fillBulk(t, w.k, bulk, partitions, int64(envInt("HAWSER_BACKLOG_MB", 2048))<<20)
 	w.h.CreateMirror("east", other)
 	produce(t, w.source, texts(other, "r", 0, 1)...)
 	w.level(other, 1)
@@ -46,7 +48,7 @@ func TestBacklogDoesNotStarveOthers(t *testing.T) {
 	p99 := waits[len(waits)*99/100]
 	t.Logf("backlog copied in %v; of %d records beside the slowest took %v, p99 %v", time.Since(began).Round(time.Millisecond), len(waits), waits[len(waits)-1].Round(time.Millisecond), p99.Round(time.Millisecond))
 	if p99 > 10*time.Second {
-		t.Errorf("p99 is %v, five times its bound of 2 s", p99)
+		tier.TooSlow(t, "p99 is %v, five times its bound of 2 s", p99)
 	}
 }
 
@@ -64,7 +66,8 @@ func isLevel(t *testing.T, w *pair, topic string, partitions int32) bool {
 
 // TestAutoCreateOfManyTopics lets filters make mirrors of all the topics of a scripted source.
 func TestAutoCreateOfManyTopics(t *testing.T) {
-	topics := envInt("HAWSER_AUTO_TOPICS", 500)
+	t.Parallel()
+	topics := tier.Size("HAWSER_AUTO_TOPICS", 100, 2000)
 	s := newStubbed(t)
 	for i := range topics {
 		name := fmt.Sprintf("c100-%04d", i)
@@ -90,7 +93,7 @@ func TestAutoCreateOfManyTopics(t *testing.T) {
 		return n == topics, fmt.Sprintf("%d of %d", n, topics)
 	})
 	made := time.Since(began)
-	eventually.Within(t, 60*time.Second, "all mirrors have their record", func() (bool, string) {
+	eventually.Within(t, time.Minute, "all mirrors have their record", func() (bool, string) {
 		_, end := Ends(t, s.mirror, fmt.Sprintf("c100-%04d", topics-1), 0)
 		lag := 0
 		for _, m := range s.h.Must("GET", s.h.path("/links/auto/mirrors"), nil)["data"].([]any) {
@@ -111,18 +114,20 @@ func TestAutoCreateOfManyTopics(t *testing.T) {
 	cycle := (cpuSeconds(t, s.h.Pid) - cpu) / cycles
 	t.Logf("%d mirrors made in %v, half of them in %v, listed in %v; a later cycle takes %.3f s of CPU", topics, made.Round(time.Millisecond), half.Round(time.Millisecond), listed.Round(time.Millisecond), cycle)
 	if cycle > 2*float64(topics)/2000 {
-		t.Errorf("a later cycle over %d topics takes %.2f s of CPU, more than 2 s for 2,000", topics, cycle)
+		tier.TooSlow(t, "a later cycle over %d topics takes %.2f s of CPU, more than 2 s for 2,000", topics, cycle)
 	}
 	if made-half > 4*half+5*time.Second {
-		t.Errorf("the first half was made in %v, the other one in %v: that is not linear", half, made-half)
+		tier.TooSlow(t, "the first half was made in %v, the other one in %v: that is not linear", half, made-half)
 	}
 	if made > time.Duration(topics)*150*time.Millisecond || listed > 10*time.Second {
-		t.Errorf("making takes more than 5 min for 2,000 mirrors, or listing them five times its 2 s")
+		tier.TooSlow(t, "making takes more than 5 min for 2,000 mirrors, or listing them five times its 2 s")
 	}
 }
 
 // Consumers that send large fetches and never read the responses do not slow down mirroring.
 func TestSlowReadersOfAMirror(t *testing.T) {
+	tier.Nightly(t, "it copies hundreds of megabytes")
+	t.Parallel()
 	const partitions = 4
 	w := newPairTo(t, SharedKafka(t), nil)
 	topic := again("c103")
@@ -138,7 +143,7 @@ func TestSlowReadersOfAMirror(t *testing.T) {
 		best := time.Hour
 		for range turns {
 			w.h.Command("east", "pause", topic)
-			w.h.WaitStatus("east", topic, "PAUSED", 30*time.Second)
+			w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 			total += fillBulk(t, w.k, topic, partitions, 64<<20)
 			w.h.Command("east", "resume", topic)
 			began := time.Now()
@@ -183,7 +188,7 @@ func TestSlowReadersOfAMirror(t *testing.T) {
 	}
 	t.Logf("64 MB were mirrored in %v alone and in %v beside 100 readers that are stuck; %d MB resident", alone.Round(time.Millisecond), beside.Round(time.Millisecond), residentKB(t, w.h.Pid)>>10)
 	if beside > bound {
-		t.Errorf("beside stuck readers 64 MB take %v, alone %v", beside, alone)
+		tier.TooSlow(t, "beside stuck readers 64 MB take %v, alone %v", beside, alone)
 	}
 	if have := consumerBytes(t, w.h.Kafka, topic, partitions, size+total); have < size+total {
 		t.Errorf("a reader that reads gets %d bytes, want %d", have, size+total)
@@ -211,6 +216,8 @@ func consumerBytes(t *testing.T, bootstrap, topic string, partitions int32, want
 
 // TestMemoryWhileCatchingUp catches up on many partitions of batches of 8 MB each, with a limit for the process's memory.
 func TestMemoryWhileCatchingUp(t *testing.T) {
+	tier.Nightly(t, "it copies hundreds of megabytes")
+	t.Parallel()
 	const size, budget = 8 << 20, 512 // MB
 	partitions := int32(envInt("HAWSER_LARGE_PARTITIONS", 24))
 	k := SharedKafka(t)

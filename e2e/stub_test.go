@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -45,7 +46,7 @@ func (s *stubbed) topic(name string, partitions int) *stubtest.Partition {
 // waitEnd waits until a mirror partition ends at an offset.
 func (s *stubbed) waitEnd(t *testing.T, topic string, partition int32, want int64) {
 	t.Helper()
-	eventually.Within(t, 30*time.Second, fmt.Sprintf("%s-%d ends at %d", topic, partition, want), func() (bool, string) {
+	eventually.Within(t, time.Minute, fmt.Sprintf("%s-%d ends at %d", topic, partition, want), func() (bool, string) {
 		_, end := Ends(t, s.mirror, topic, partition)
 		return end == want, fmt.Sprintf("it ends at %d", end)
 	})
@@ -62,6 +63,7 @@ func (s *stubbed) same(t *testing.T, topic string, partition int32, want []byte)
 
 // TestOverlapThatIsNotBatchAlignedIsAnError has a bad source answer the fetch at 10 with a batch [5, 14].
 func TestOverlapThatIsNotBatchAlignedIsAnError(t *testing.T) {
+	t.Parallel()
 	s := newStubbed(t)
 	p := s.topic("c15", 1)
 	p.Produce(5, "first")
@@ -70,7 +72,7 @@ func TestOverlapThatIsNotBatchAlignedIsAnError(t *testing.T) {
 	s.waitEnd(t, "c15", 0, 10)
 	good := p.Bytes()
 	p.Replace(stubtest.Build(0, 0, 5, "first"), stubtest.Build(5, 0, 10, "second"))
-	eventually.Within(t, 30*time.Second, "the mirror shows the error", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the mirror shows the error", func() (bool, string) {
 		m := s.h.Mirror("stub", "c15")
 		text := fmt.Sprint(m.Raw)
 		return m.Error != "" && m.Error != "NO_ERROR" && strings.Contains(text, "c15-0"), text
@@ -81,6 +83,7 @@ func TestOverlapThatIsNotBatchAlignedIsAnError(t *testing.T) {
 
 // TestRepeatedBatchIsDropped has the source send an old batch again after each reconnect.
 func TestRepeatedBatchIsDropped(t *testing.T) {
+	t.Parallel()
 	s := newStubbed(t)
 	p := s.topic("c15r", 1)
 	first := p.Produce(10, "once")
@@ -94,7 +97,7 @@ func TestRepeatedBatchIsDropped(t *testing.T) {
 		return data
 	})
 	s.cluster.Broker(1).HangUp()
-	eventually.Within(t, 30*time.Second, "the source has repeated itself", func() (bool, string) { return repeats.Load() >= 2, fmt.Sprint(repeats.Load()) })
+	eventually.Within(t, time.Minute, "the source has repeated itself", func() (bool, string) { return repeats.Load() >= 2, fmt.Sprint(repeats.Load()) })
 	p.Produce(5, "next")
 	s.waitEnd(t, "c15r", 0, 15)
 	s.same(t, "c15r", 0, p.Bytes())
@@ -105,10 +108,11 @@ func TestRepeatedBatchIsDropped(t *testing.T) {
 
 // TestCorruptBatchFromTheSource flips a bit in every answer for one partition for a while.
 func TestCorruptBatchFromTheSource(t *testing.T) {
+	t.Parallel()
 	s := newStubbed(t)
 	bad := s.topic("c16", 2)
 	good := s.cluster.Partition(kafka.TopicPartition{Topic: "c16", Partition: 1})
-	spoil := time.Duration(envInt("HAWSER_CORRUPT_SECONDS", 6)) * time.Second
+	spoil := time.Duration(tier.Size("HAWSER_CORRUPT_SECONDS", 3, 20)) * time.Second
 	tp := kafka.TopicPartition{Topic: "c16"}
 	bad.Produce(3, "before")
 	good.Produce(3, "before")
@@ -125,7 +129,7 @@ func TestCorruptBatchFromTheSource(t *testing.T) {
 	bad.Produce(10, "spoiled")
 	from, before := time.Now(), len(s.cluster.Fetches(tp))
 	shown := ""
-	for n := 3; time.Since(from) < spoil; n++ {
+	for n := 3; time.Since(from) < spoil || shown == "" && time.Since(from) < time.Minute; n++ {
 		good.Produce(1, "good")
 		s.waitEnd(t, "c16", 1, int64(n+1))
 		if _, end := Ends(t, s.mirror, "c16", 0); end != 3 {
@@ -141,14 +145,14 @@ func TestCorruptBatchFromTheSource(t *testing.T) {
 		t.Errorf("describe says nothing of the corrupt batch: %v", s.h.Mirror("stub", "c16").Raw)
 	}
 	t.Logf("describe says %s", shown)
-	if n := len(s.cluster.Fetches(tp)) - before; n > 2*int(spoil.Seconds())+4 {
-		t.Errorf("the spoiled partition was fetched %d times in %v, more than twice a second", n, spoil)
+	if n, took := len(s.cluster.Fetches(tp))-before, time.Since(from); n > 2*int(took.Seconds())+4 {
+		t.Errorf("the spoiled partition was fetched %d times in %v, more than twice a second", n, took)
 	}
 	s.cluster.Mangle(nil)
 	s.waitEnd(t, "c16", 0, 13)
 	s.same(t, "c16", 0, bad.Bytes())
 	s.same(t, "c16", 1, good.Bytes())
-	eventually.Within(t, 30*time.Second, "the error is gone", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the error is gone", func() (bool, string) {
 		m := s.h.Mirror("stub", "c16")
 		return m.Lag == 0 && m.Status == "ACTIVE" && !strings.Contains(fmt.Sprint(m.Raw), "CORRUPT"), fmt.Sprint(m.Raw)
 	})
@@ -156,8 +160,9 @@ func TestCorruptBatchFromTheSource(t *testing.T) {
 
 // TestReadersAfterTheCut lets many readers begin at the moment when a mirror has followed its source to another history.
 func TestReadersAfterTheCut(t *testing.T) {
+	t.Parallel()
 	s := newStubbed(t)
-	for round := range envInt("HAWSER_CUTS", 5) {
+	for round := range tier.Size("HAWSER_CUTS", 2, 50) {
 		name := fmt.Sprintf("c05-cut-%d", round)
 		p := s.topic(name, 1)
 		p.Produce(30, "both")
@@ -223,6 +228,7 @@ func wrapped(t *testing.T, offset int64) []byte {
 
 // TestOldFormatsFailTheMirror serves a message of an old format behind batches.
 func TestOldFormatsFailTheMirror(t *testing.T) {
+	t.Parallel()
 	s := newStubbed(t)
 	other := s.topic("c09-other", 1)
 	s.h.CreateMirror("stub", "c09-other")
@@ -238,7 +244,7 @@ func TestOldFormatsFailTheMirror(t *testing.T) {
 		good := p.Bytes()
 		p.Append(old.set)
 		s.h.CreateMirror("stub", name)
-		s.h.WaitStatus("stub", name, "FAILED", 30*time.Second)
+		s.h.WaitStatus("stub", name, "FAILED", time.Minute)
 		m := s.h.Mirror("stub", name)
 		if m.Error != "UNSUPPORTED_MESSAGE_FORMAT" {
 			t.Errorf("the error is %s", m.Error)
@@ -250,7 +256,7 @@ func TestOldFormatsFailTheMirror(t *testing.T) {
 			}
 		}
 		s.h.Command("stub", "failover", name)
-		s.h.WaitStatus("stub", name, "STOPPED", 30*time.Second)
+		s.h.WaitStatus("stub", name, "STOPPED", time.Minute)
 		s.same(t, name, 0, good)
 	}
 	other.Produce(5, "goes on")
@@ -259,8 +265,9 @@ func TestOldFormatsFailTheMirror(t *testing.T) {
 
 // TestThousandsOfIdlePartitions measures what mirrors cost that have nothing to do.
 func TestThousandsOfIdlePartitions(t *testing.T) {
+	t.Parallel()
 	const partitions = 5
-	topics := envInt("HAWSER_IDLE_TOPICS", 200)
+	topics := tier.Size("HAWSER_IDLE_TOPICS", 40, 1000)
 	s := newStubbed(t)
 	empty := residentKB(t, s.h.Pid)
 	began := time.Now()
@@ -286,7 +293,7 @@ func TestThousandsOfIdlePartitions(t *testing.T) {
 	made := time.Since(began)
 	level := func(end int64) {
 		t.Helper()
-		eventually.Within(t, 60*time.Second, "all partitions are caught up", func() (bool, string) {
+		eventually.Within(t, time.Minute, "all partitions are caught up", func() (bool, string) {
 			behind := 0
 			ends, err := kadm.NewClient(s.mirror).ListEndOffsets(testContext(t))
 			ends.Each(func(o kadm.ListedOffset) {
@@ -298,7 +305,7 @@ func TestThousandsOfIdlePartitions(t *testing.T) {
 		})
 	}
 	level(1)
-	window := time.Duration(envInt("HAWSER_IDLE_SECONDS", 4)) * time.Second
+	window := time.Duration(tier.Size("HAWSER_IDLE_SECONDS", 3, 120)) * time.Second
 	cpu, fetches := cpuSeconds(t, s.h.Pid), s.cluster.Requests(1)
 	pause(testContext(t), window)
 	share := (cpuSeconds(t, s.h.Pid) - cpu) / window.Seconds()
@@ -313,7 +320,10 @@ func TestThousandsOfIdlePartitions(t *testing.T) {
 	level(2)
 	t.Logf("%d partitions: made in %v (%v a topic), idle %.1f %% of a core, %.1f fetches/s, %d MB more; a record to each was there after %v",
 		topics*partitions, made.Round(time.Millisecond), (made / time.Duration(topics)).Round(time.Millisecond), 100*share, perSecond, grown>>10, time.Since(from).Round(time.Millisecond))
-	if share > 0.15 || perSecond > 30 || grown > 1<<20 || time.Since(from) > 30*time.Second {
-		t.Error("idle mirrors cost more than 15 % of a core, 30 fetches/s or 1 GiB, or their records were slow")
+	if perSecond > 30 || grown > 1<<20 {
+		t.Error("idle mirrors cost more than 30 fetches/s or 1 GiB")
+	}
+	if share > 0.15 || time.Since(from) > 30*time.Second {
+		tier.TooSlow(t, "idle mirrors cost more than 15 %% of a core, or their records were slow")
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 const (
@@ -33,12 +35,13 @@ const (
 // turn by turn, stand as many bytes written to the same disk in files of the same shape and synced, once through the
 // system's page cache, as any program writes files, and once past it; and a plain consumer of the topic that keeps nothing.
 func TestThroughput_MirrorBesideDiskAndPlainConsumer(t *testing.T) {
+	tier.Bench(t)
 	const partitions, turns = 4, 3
 	k := SharedKafka(t)
 	source := Client(t, k.Bootstrap())
 	topic := "bulk-throughput"
 	CreateTopic(t, source, topic, partitions, 1, map[string]string{"segment.bytes": fmt.Sprint(diskSegment)})
-	size := fillBulk(t, k, topic, partitions, int64(envInt("HAWSER_BULK_MB", 1024))<<20)
+	size := fillBulk(t, k, topic, partitions, int64(envInt("HAWSER_BULK_MB", 6144))<<20)
 	defer deleteTopic(t, source, topic)
 	var rates, toDisk, toRaw, toConsumer, perGB []float64
 	for range turns {

@@ -158,7 +158,7 @@ func TestTools_ConsumerGroups(t *testing.T) {
 	wantNoText(t, h.Tool(groupsTool, append(group, "--describe")...), `invoices`)
 
 	m := franzClient().join(t, h.Kafka, "orders", "live")
-	eventually.Within(t, 30*time.Second, "a member reads", func() (bool, string) { return len(m.owns()) == 2, m.String() })
+	eventually.Within(t, time.Minute, "a member reads", func() (bool, string) { return len(m.owns()) == 2, m.String() })
 	wantText(t, h.Tool(groupsTool, "--group", "live", "--describe", "--members", "--verbose"), `live\s+\S+\s+/127\.0\.0\.1\s+\S+\s+2\s.*orders`)
 	wantText(t, h.Tool(groupsTool, "--group", "live", "--describe", "--state"), `Stable\s+1`)
 	h.refused("inactive, but the current state is Stable", groupsTool, "--group", "live", "--reset-offsets", "--to-earliest", "--topic", "orders", "--execute")

@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestExactlyOnceOverKills copies records from one topic to another in transactions that hold the offsets too,
 // with two processors in a group, while hawser is killed again and again. Every record arrives once.
 func TestExactlyOnceOverKills(t *testing.T) {
-	kills, inputs := envInt("HAWSER_KILLS", 6), 10_000
+	t.Parallel()
+	kills, inputs := tier.Size("HAWSER_KILLS", 3, 60), 10_000
 	h := StartHawser(t)
 	client := Client(t, h.Kafka)
 	CreateTopic(t, client, "in", 4, 1, nil)

@@ -129,7 +129,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, time.Minute)
 	if status, body := b.Call("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "secret"}); status == 201 {
 		t.Errorf("a topic that the local user may not read is mirrored: %v", body)
 	}
@@ -140,7 +140,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "FAILED", "link_error_message": "~the other cluster cannot connect to itself"})
 	write(t, ca, "orders", 1, 100, "x")
 	a.alter("l", map[string]string{"local.sasl.jaas.config": out["local.sasl.jaas.config"]})
-	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, time.Minute)
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	// The link's user loses ALTER at the destination: no connection is taken any more, and it is said which right is missing.
 	acl(t, adminB, "remove", mayCluster("link", kadm.OpAlter))
@@ -149,7 +149,7 @@ func TestTwoSided_SourceInitiatedOverTLSWithLogins(t *testing.T) {
 	a.linkIs("l", map[string]string{"link_error": "AUTHORIZATION_ERROR", "link_error_message": "~ALTER"})
 	acl(t, kadm.NewClient(byHand(t, b.Kafka)), "add", mayCluster("link", kadm.OpAlter))
 	write(t, ca, "orders", 0, 50, "x")
-	WaitCaughtUp(t, ca, cb, "orders", 2, 60*time.Second)
+	WaitCaughtUp(t, ca, cb, "orders", 2, time.Minute)
 	SameAll(t, ca, cb, "orders", 2)
 }
 
@@ -175,7 +175,7 @@ func TestTwoSided_SourceInitiatedWithShortSessions(t *testing.T) {
 	b.CreateMirror("l", "orders")
 	for begun := time.Now(); time.Since(begun) < 6*time.Second; { // three sessions
 		write(t, ca, "orders", 0, 10, "x")
-		WaitCaughtUp(t, ca, cb, "orders", 1, 60*time.Second)
+		WaitCaughtUp(t, ca, cb, "orders", 1, time.Minute)
 		if m := b.Mirror("l", "orders"); m.Status != "ACTIVE" || m.Error != "NO_ERROR" {
 			t.Fatalf("after %v: %v", time.Since(begun), m.Raw)
 		}
@@ -211,11 +211,11 @@ func TestTwoSided_NoTopicMirrorsItself(t *testing.T) {
 	}
 	// Where one of them has stopped, the ring is open.
 	b.Command("from-a", "failover", "ring")
-	b.WaitStatus("from-a", "ring", "STOPPED", 30*time.Second)
+	b.WaitStatus("from-a", "ring", "STOPPED", time.Minute)
 	if status, body := a.Call("POST", a.path("/links/from-c/mirrors"), map[string]any{"source_topic_name": "ring"}); status != 201 {
 		t.Errorf("an open chain: %d %v", status, body)
 	}
-	WaitCaughtUp(t, byHand(t, c.Kafka), ca, "ring", 1, 60*time.Second)
+	WaitCaughtUp(t, byHand(t, c.Kafka), ca, "ring", 1, time.Minute)
 }
 
 // TestTwoLinksWithEverythingMakeNoCircle has auto-create with '*' on both sides of a bidirectional link, with and without a prefix.
@@ -249,7 +249,7 @@ func TestTwoLinksWithEverythingMakeNoCircle(t *testing.T) {
 				return details.Names()
 			}
 			for _, h := range sides {
-				eventually.Within(t, 30*time.Second, "all mirrors are there", func() (bool, string) {
+				eventually.Within(t, time.Minute, "all mirrors are there", func() (bool, string) {
 					names := list(h)
 					return len(names) == 2*topics, fmt.Sprint(names)
 				})
@@ -257,7 +257,7 @@ func TestTwoLinksWithEverythingMakeNoCircle(t *testing.T) {
 			// Ten more rounds change nothing: they are counted by topics that the last of them brings.
 			for round := range 10 {
 				CreateTopic(t, byHand(t, sides[0].Kafka), fmt.Sprintf("round-%d", round), 1, 1, nil)
-				eventually.Within(t, 30*time.Second, "another round has run", func() (bool, string) {
+				eventually.Within(t, time.Minute, "another round has run", func() (bool, string) {
 					names := list(sides[1])
 					return len(names) == 2*topics+round+1, fmt.Sprint(names)
 				})

@@ -59,7 +59,7 @@ func (h *Hawser) linkIsRejected(name, remote string, configs map[string]string, 
 // linkIs waits until fields of the link have these values. A value after "~" need only be contained.
 func (h *Hawser) linkIs(name string, want map[string]string) {
 	h.t.Helper()
-	eventually.Within(h.t, 30*time.Second, fmt.Sprintf("link %s has %v", name, want), func() (bool, string) {
+	eventually.Within(h.t, time.Minute, fmt.Sprintf("link %s has %v", name, want), func() (bool, string) {
 		_, body := h.Call("GET", h.path("/links/%s", name), nil)
 		for field, value := range want {
 			got := fmt.Sprint(body[field])
@@ -98,7 +98,7 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 	a.linkIs("l", map[string]string{"link_state": "ACTIVE", "destination_cluster_id": b.Cluster, "remote_link_state": "ACTIVE"})
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE", "source_cluster_id": a.Cluster, "remote_link_state": "ACTIVE"})
 	b.CreateMirror("l", "orders")
-	WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 4, time.Minute)
 	if status, body := a.Call("POST", a.path("/links/l/mirrors"), map[string]any{"source_topic_name": "orders"}); status != 400 || !strings.Contains(fmt.Sprint(body), "SOURCE") {
 		t.Errorf("a mirror on the SOURCE side: %d %v", status, body)
 	}
@@ -112,20 +112,21 @@ func TestTwoSided_SourceInitiated(t *testing.T) {
 		for p := range int32(4) {
 			write(t, source, "orders", p, 500, "after")
 		}
-		WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "orders", 4, time.Minute)
 	}
 	SameAll(t, source, mirror, "orders", 4)
 	a.Must("PUT", a.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "true"})
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	write(t, source, "orders", 0, 10, "more")
 	a.Must("PUT", a.path("/links/l/configs/cluster.link.paused"), map[string]any{"value": "false"})
-	WaitCaughtUp(t, source, mirror, "orders", 4, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 4, time.Minute)
 	b.Command("l", "promote", "orders")
-	b.WaitStatus("l", "orders", "STOPPED", 30*time.Second)
+	b.WaitStatus("l", "orders", "STOPPED", time.Minute)
 }
 
 // Apache Kafka is refused as the other cluster of a link that needs hawser on both sides.
 func TestTwoSided_NeedsAHawserOnBothSides(t *testing.T) {
+	t.Parallel()
 	k := SharedKafka(t)
 	h := StartHawser(t)
 	for _, mode := range []string{"SOURCE", "BIDIRECTIONAL"} {
@@ -166,8 +167,8 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 	}
 	a.CreateMirror("l", "west")
 	b.Must("POST", b.path("/links/l/mirrors"), map[string]any{"source_topic_name": "east", "mirror_topic_name": "a.east"})
-	WaitCaughtUp(t, cb, ca, "west", 2, 60*time.Second)
-	eventually.Within(t, 60*time.Second, "the prefixed mirror is caught up", func() (bool, string) {
+	WaitCaughtUp(t, cb, ca, "west", 2, time.Minute)
+	eventually.Within(t, time.Minute, "the prefixed mirror is caught up", func() (bool, string) {
 		_, end := Ends(t, cb, "a.east", 1)
 		return end == 300, fmt.Sprint(end)
 	})
@@ -184,7 +185,7 @@ func TestTwoSided_Bidirectional(t *testing.T) {
 	// A group matched in both directions is refused by name, on both sides.
 	a.Must("PUT", a.path("/links/l/configs/consumer.offset.group.filters"), map[string]any{"value": groupFilter("there", "REMOTE_MIRROR")})
 	for _, side := range []*Hawser{a, b} {
-		eventually.Within(t, 30*time.Second, "the task names the group", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the task names the group", func() (bool, string) {
 			body := side.Must("GET", side.path("/links/l?include_tasks=true"), nil)
 			text := fmt.Sprint(body["tasks"])
 			return strings.Contains(text, "group there matches the group filters of the link on both clusters"), text
@@ -235,14 +236,14 @@ func TestTwoSided_BidirectionalInbound(t *testing.T) {
 	b.CreateMirror("l", "east")
 	write(t, ca, "east", 0, 300, "from a")
 	write(t, cb, "west", 0, 400, "from b")
-	WaitCaughtUp(t, cb, ca, "west", 1, 60*time.Second)
-	WaitCaughtUp(t, ca, cb, "east", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "west", 1, time.Minute)
+	WaitCaughtUp(t, ca, cb, "east", 1, time.Minute)
 	// A reversal needs questions in both directions, too.
 	b.Command("l", "reverse-and-start-mirror", "east")
-	b.WaitStatus("l", "east", "STOPPED", 60*time.Second)
-	a.WaitStatus("l", "east", "ACTIVE", 60*time.Second)
+	b.WaitStatus("l", "east", "STOPPED", time.Minute)
+	a.WaitStatus("l", "east", "ACTIVE", time.Minute)
 	write(t, cb, "east", 0, 50, "from b now")
-	WaitCaughtUp(t, cb, ca, "east", 1, 60*time.Second)
+	WaitCaughtUp(t, cb, ca, "east", 1, time.Minute)
 	SameAll(t, cb, ca, "east", 1)
 }
 
@@ -269,14 +270,14 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 		}
 	}
 	more()
-	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, time.Minute)
 	if n, _ := b.Metric("hawser_link_lent_connections", `link="l"`, `use="in_use"`); n < 2 {
 		t.Errorf("%v reverse connections are in use", n)
 	}
 	for range 5 {
 		way.Cut()
 		more()
-		WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
+		WaitCaughtUp(t, source, mirror, "orders", 3, time.Minute)
 	}
 	way.Refuse()
 	way.Cut()
@@ -284,7 +285,7 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE", "link_error_message": "~has offered no connection"})
 	a.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	way.Allow()
-	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, time.Minute)
 	b.linkIs("l", map[string]string{"link_state": "ACTIVE"})
 	// Nothing goes through and nobody is told: time-outs find it out.
 	way.Swallow()
@@ -292,6 +293,6 @@ func TestTwoSided_LentConnectionsBreak(t *testing.T) {
 	b.linkIs("l", map[string]string{"link_state": "UNAVAILABLE"})
 	way.Mend()
 	way.Cut()
-	WaitCaughtUp(t, source, mirror, "orders", 3, 60*time.Second)
+	WaitCaughtUp(t, source, mirror, "orders", 3, time.Minute)
 	SameAll(t, source, mirror, "orders", 3)
 }

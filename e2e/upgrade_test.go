@@ -82,13 +82,13 @@ func leaveRelease(t *testing.T, archive string) {
 	dst.CreateLink("east", secured, configs)
 	for _, topic := range []string{"orders", "accounts", "sales", "payments"} {
 		dst.CreateMirror("east", topic)
-		WaitCaughtUp(t, source, mirror, topic, 2, 30*time.Second)
+		WaitCaughtUp(t, source, mirror, topic, 2, time.Minute)
 	}
 	waitCommitted(t, mirror, "readers", "orders", 7)
 	dst.Command("east", "pause", "accounts")
-	dst.WaitStatus("east", "accounts", "PAUSED", 30*time.Second)
+	dst.WaitStatus("east", "accounts", "PAUSED", time.Minute)
 	dst.Command("east", "promote", "sales")
-	dst.WaitStatus("east", "sales", "STOPPED", 30*time.Second)
+	dst.WaitStatus("east", "sales", "STOPPED", time.Minute)
 	produce(t, mirror, texts("sales", "here", 0, 3)...)
 	CreateTopic(t, mirror, "plain", 1, 1, map[string]string{"retention.ms": "-1", "segment.ms": "123456789"})
 	produce(t, mirror, texts("plain", "p", 0, 10)...)
@@ -160,8 +160,8 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 	commit(t, source, "readers", "orders", 9)
 	dst.Command("east", "resume", "accounts")
 	for _, topic := range []string{"orders", "accounts", "payments"} {
-		dst.WaitStatus("east", topic, "ACTIVE", 60*time.Second)
-		WaitCaughtUp(t, source, mirror, topic, 2, 60*time.Second)
+		dst.WaitStatus("east", topic, "ACTIVE", time.Minute)
+		WaitCaughtUp(t, source, mirror, topic, 2, time.Minute)
 		SameAll(t, source, mirror, topic, 2)
 	}
 	waitCommitted(t, mirror, "readers", "orders", 9)
@@ -177,7 +177,7 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 	transaction(t, dst.Kafka, "local", "plain", "again", kgo.TryCommit)
 	dst.Command("east", "failover", "orders", "accounts", "payments")
 	for _, topic := range []string{"orders", "accounts", "payments"} {
-		dst.WaitStatus("east", topic, "STOPPED", 30*time.Second)
+		dst.WaitStatus("east", topic, "STOPPED", time.Minute)
 		produce(t, mirror, keyed(topic, "own", "z")...)
 	}
 	if rs, err := here.DeleteTopics(testContext(t), "plain", "orders"); err != nil || rs.Error() != nil {

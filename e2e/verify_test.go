@@ -84,6 +84,7 @@ func forged(t *testing.T, h *Hawser, file string) {
 // TestVerify_MirrorOfAStockKafka verifies three mirror topics under load: a regular one, one that both clusters compact, and one with a
 // changed byte on disk.
 func TestVerify_MirrorOfAStockKafka(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	CreateTopic(t, w.source, "v-plain", 3, 3, nil)
 	CreateTopic(t, w.source, "v-compact", 1, 1, map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.01"})
@@ -114,7 +115,7 @@ func TestVerify_MirrorOfAStockKafka(t *testing.T) {
 	}
 
 	var compacted report
-	eventually.Within(t, 60*time.Second, "the source has compacted what the mirror still has", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the source has compacted what the mirror still has", func() (bool, string) {
 		produce(t, w.source, keyed("v-compact", time.Now().String(), "filler")...)
 		w.level("v-compact", 1)
 		compacted, shown = verified(t, w.h, "v-compact", 0)

@@ -13,11 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestReadCommittedViewEqualsTheSources compares what readers of committed
 // data get from interleaved transactions, from many start offsets.
 func TestReadCommittedViewEqualsTheSources(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	topic := "c07"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -97,6 +100,7 @@ func kcatFrom(t *testing.T, bootstrap, topic string, from int64) string {
 
 // TestProducingToAMirrorIsRefusedAtOnce lets every client try to change a mirror.
 func TestProducingToAMirrorIsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newPairTo(t, SharedKafka(t), allGroups("c17-"))
 	topic, plain := "c17", "c17-plain"
 	CreateTopic(t, w.source, topic, 1, 1, nil)
@@ -109,7 +113,7 @@ func TestProducingToAMirrorIsRefusedAtOnce(t *testing.T) {
 			began := time.Now()
 			words := client.try(t)
 			if took := time.Since(began); took > client.within {
-				t.Errorf("it took %v to be refused", took)
+				tier.TooSlow(t, "it took %v to be refused", took)
 			}
 			if !strings.Contains(words, client.words) {
 				t.Errorf("it says %q, want %q in it", words, client.words)
@@ -238,8 +242,9 @@ func transactionOverMirror(t *testing.T, w *pair, topic, plain string) {
 	}
 }
 
-// TestLongPollWakesAtOnce measures from a produce to a reader that waits up to 30 s.
+// TestLongPollWakesAtOnce measures from a produce to a reader whose fetches wait longer than the test does.
 func TestLongPollWakesAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newPair(t)
 	mirrored, plain, committedTopic := "c93", "c93-plain", "c93-transactions"
 	for _, topic := range []string{mirrored} {
@@ -248,7 +253,7 @@ func TestLongPollWakesAtOnce(t *testing.T) {
 	}
 	CreateTopic(t, w.mirror, plain, 1, 1, nil)
 	CreateTopic(t, w.mirror, committedTopic, 1, 1, nil)
-	n := envInt("HAWSER_WAKES", 200)
+	n := tier.Size("HAWSER_WAKES", 20, 1000)
 	bound := 250 * time.Millisecond
 	for _, way := range []struct {
 		name, topic string
@@ -260,17 +265,13 @@ func TestLongPollWakesAtOnce(t *testing.T) {
 		{"committed here", committedTopic, Client(t, w.h.Kafka, kgo.TransactionalID("c93")), true},
 	} {
 		t.Run(way.name, func(t *testing.T) {
-			// A machine with other work has bad moments: what counts is that one of three turns is good.
-			for range 3 {
-				waits := wakes(t, w.h.Kafka, way.topic, way.producer, way.commit, n)
-				slices.Sort(waits)
-				p50, p99 := waits[n/2], waits[n*99/100]
-				t.Logf("%d records reach a waiting reader after %v (median), %v (p99), %v (longest)", n, p50.Round(10*time.Microsecond), p99.Round(10*time.Microsecond), waits[n-1].Round(10*time.Microsecond))
-				if p99 <= bound {
-					return
-				}
+			waits := wakes(t, w.h.Kafka, way.topic, way.producer, way.commit, n)
+			slices.Sort(waits)
+			p50, p99 := waits[n/2], waits[n*99/100]
+			t.Logf("%d records reach a waiting reader after %v (median), %v (p99), %v (longest)", n, p50.Round(10*time.Microsecond), p99.Round(10*time.Microsecond), waits[n-1].Round(10*time.Microsecond))
+			if p99 > bound {
+				tier.TooSlow(t, "p99 is above %v, five times its bound", bound)
 			}
-			t.Errorf("p99 was above %v, five times its bound, in each of three turns", bound)
 		})
 	}
 }
@@ -281,7 +282,7 @@ func wakes(t *testing.T, bootstrap, topic string, producer *kgo.Client, inTransa
 	ctx := testContext(t)
 	_, end := Ends(t, Client(t, bootstrap), topic, 0)
 	reader := Client(t, bootstrap, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(end)}}),
-		kgo.FetchMaxWait(30*time.Second), kgo.FetchMinBytes(1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		kgo.FetchMaxWait(5*time.Minute), kgo.FetchMinBytes(1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer reader.Close()
 	got := make(chan time.Time)
 	go func() {
@@ -314,7 +315,7 @@ func wakes(t *testing.T, bootstrap, topic string, producer *kgo.Client, inTransa
 			if i > 0 { // the first one also pays for finding the leader
 				waits = append(waits, at.Sub(from))
 			}
-		case <-time.After(30 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("record %d did not reach the reader", i)
 		}
 	}

@@ -78,7 +78,7 @@ func (w *pair) restart() {
 // level waits until the mirror has both ends of the source.
 func (w *pair) level(topic string, partitions int32) {
 	w.t.Helper()
-	WaitCaughtUp(w.t, w.source, w.mirror, topic, partitions, 60*time.Second)
+	WaitCaughtUp(w.t, w.source, w.mirror, topic, partitions, time.Minute)
 }
 
 // texts makes records with the values "prefix-i" for i of [from, to).
@@ -124,7 +124,7 @@ func committed(t *testing.T, client *kgo.Client, group, topic string) int64 {
 // waitCommitted waits until the group's offset is the one wanted.
 func waitCommitted(t *testing.T, client *kgo.Client, group, topic string, want int64) {
 	t.Helper()
-	eventually.Within(t, 30*time.Second, fmt.Sprintf("group %s is at %d", group, want), func() (bool, string) {
+	eventually.Within(t, time.Minute, fmt.Sprintf("group %s is at %d", group, want), func() (bool, string) {
 		have := committed(t, client, group, topic)
 		return have == want, fmt.Sprintf("it is at %d", have)
 	})
@@ -162,7 +162,7 @@ func tryValues(ctx context.Context, bootstrap, topic string, isolation kgo.Isola
 		return nil, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	var list []string
 	first, last := int64(-1), int64(-1)

@@ -29,8 +29,8 @@ func startZooKeeper(dir string, port int) (*zooKeeper, error) {
 	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
 		return nil, err
 	}
-	p, err := startProcess(exec.Command("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(oldKafkaLibs(), "*"),
-		"org.apache.zookeeper.server.ZooKeeperServerMain", config), filepath.Join(dir, "zookeeper.log"))
+	p, err := startProcess(exec.Command("java", append(javaArgs("128m", oldKafkaLibs()),
+		"org.apache.zookeeper.server.ZooKeeperServerMain", config)...), filepath.Join(dir, "zookeeper.log"))
 	return &zooKeeper{port: port, process: p}, err
 }
 

@@ -6,8 +6,10 @@ package tier
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -38,6 +40,23 @@ func Seed(t testing.TB) uint64 {
 	seed := number("HAWSER_SEED", 1)
 	t.Logf("HAWSER_SEED=%d", seed)
 	return uint64(seed)
+}
+
+// Rand returns random numbers from Seed. Several goroutines can use it.
+func Rand(t testing.TB) *rand.Rand {
+	t.Helper()
+	return rand.New(&lockedSource{source: rand.NewPCG(Seed(t), 0)})
+}
+
+type lockedSource struct {
+	mu     sync.Mutex
+	source rand.Source
+}
+
+func (s *lockedSource) Uint64() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.source.Uint64()
 }
 
 // IsBench reports whether make bench runs the test. It then has the machine to itself.

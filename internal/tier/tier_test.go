@@ -38,7 +38,11 @@ func TestVariablesReplaceSizesAndTheSeed(t *testing.T) {
 	if got := Seed(t); got != 1 {
 		t.Errorf("the default seed is %d, want 1", got)
 	}
+	first, again := Rand(t).Uint64(), Rand(t).Uint64()
 	t.Setenv("HAWSER_SEED", "77")
+	if other := Rand(t).Uint64(); first != again || first == other {
+		t.Errorf("one seed gives %d and %d, another one %d", first, again, other)
+	}
 	t.Setenv("HAWSER_EXAMPLE", "5")
 	if seed, size := Seed(t), Size("HAWSER_EXAMPLE", 2, 200); seed != 77 || size != 5 {
 		t.Errorf("seed %d and size %d, want 77 and 5", seed, size)

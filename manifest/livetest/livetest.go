@@ -11,12 +11,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/rest/client"
 )
 
@@ -63,15 +65,14 @@ type Broker struct {
 	done chan error
 }
 
-// FreeAddress is an address of this machine that nobody listened on a moment ago.
+// FreeAddress is an address of this machine that nobody else listens on.
 func FreeAddress(tb testing.TB) string {
 	tb.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := ports.Free()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	defer func() { _ = listener.Close() }()
-	return listener.Addr().String()
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 }
 
 // Start runs a broker until the test ends. args are more flags of `hawser serve`.
