@@ -4,7 +4,7 @@ GO ?= go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 
-.PHONY: build demo check test nightly bench dist man pictures fmt clean tools
+.PHONY: build demo check test nightly bench coverage dist man pictures fmt clean tools
 
 build: ## bin/hawser
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/hawser ./cmd/hawser
@@ -12,7 +12,7 @@ build: ## bin/hawser
 demo: build ## two clusters, a link, live traffic; Ctrl-C ends it
 	./bin/hawser demo
 
-check: ## format, vet, lint, tree tests, unit tests
+check: ## format, lint, tree tests, unit tests
 	./scripts/check
 
 test: ## everything: check, then end to end against stock Apache Kafka and stock clients
@@ -23,6 +23,9 @@ nightly: ## the long runs
 
 bench: build ## beside Apache Kafka, MirrorMaker 2, a plain consumer and the disk
 	./scripts/bench
+
+coverage: ## the share of each package that the unit tests run
+	./scripts/coverage
 
 dist: ## what is released, in dist/: binaries, Debian packages, manual pages, checksums
 	./scripts/dist

@@ -158,7 +158,7 @@ func TestConformance_EveryPromiseWasShown(t *testing.T) {
 	}
 	outcome := map[string]string{}
 	for _, path := range strings.Split(*conformanceEvents, ",") {
-		maps.Copy(outcome, readEvents(t, path)) // the last file is of second tries
+		maps.Copy(outcome, readEvents(t, path))
 	}
 	promises, _ := readConformance(t)
 	for _, row := range promises {

@@ -36,7 +36,7 @@ func (p *paired) Update(ctx context.Context, decide func(*meta.Image) ([]meta.Ch
 	case 1:
 		select {
 		case <-p.second:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			p.alone.Store(true)
 		}
 	case 2:

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/hawserio/hawser/internal/distance"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
@@ -266,7 +267,7 @@ func TestABrokerThatDoesNotAnswerIsNamed(t *testing.T) {
 			t.Errorf("%s %s: %d %s", asked.method, asked.path, code, text)
 		}
 		if took := time.Since(begun); took > 8*time.Second {
-			t.Errorf("%s %s took %v", asked.method, asked.path, took)
+			tier.TooSlow(t, "%s %s took %v", asked.method, asked.path, took)
 		}
 	}
 	_, results := produceByREST(t, s.brokers[0], "t", strings.NewReader(`{"partition_id":1,"value":{"type":"STRING","data":"x"}}`))

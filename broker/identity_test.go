@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
@@ -140,13 +138,7 @@ func load(ctx context.Context, t *testing.T, s *site) {
 // reports the cause, and continues when A is back. HAWSER_CLUSTER_TURNS is the number of turns of B.
 func TestAnotherClusterAtTheAddressIsNotCopied(t *testing.T) {
 	t.Parallel()
-	turns := 5
-	if text := os.Getenv("HAWSER_CLUSTER_TURNS"); text != "" {
-		var err error
-		if turns, err = strconv.Atoi(text); err != nil {
-			t.Fatal(err)
-		}
-	}
+	turns, random := tier.Size("HAWSER_CLUSTER_TURNS", 5, 50), tier.Rand(t)
 	o := newOneAddress(t)
 	o.d.status("t", "ACTIVE")
 	o.d.status("of-A", "ACTIVE")
@@ -159,7 +151,7 @@ func TestAnotherClusterAtTheAddressIsNotCopied(t *testing.T) {
 		writers.Go(func() { load(ctx, t, s) })
 	}
 	for turn := range turns {
-		for range rand.IntN(4) { // too short to be noticed: requests are tried again at the other cluster
+		for range random.IntN(4) { // too short to be noticed: requests are tried again at the other cluster
 			o.at.Move(o.b.b.KafkaAddress())
 			o.at.Move(o.a.b.KafkaAddress())
 		}

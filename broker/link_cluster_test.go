@@ -3,7 +3,6 @@ package broker_test
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"reflect"
 	"runtime"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -115,7 +115,6 @@ func (s *site) rotate(pick func() bool) {
 }
 
 func everyPartition() bool { return true }
-func somePartitions() bool { return rand.IntN(2) == 0 }
 
 func configs(pairs ...string) (list []api.ConfigData) {
 	for pair := range slices.Chunk(pairs, 2) {
@@ -131,6 +130,8 @@ func TestSeveralBrokersMovePartitionsInEveryProcedure(t *testing.T) {
 	a, b := twoSites(t)
 	a.create("t", partitions)
 	b.mirror("t")
+	random := tier.Rand(t)
+	somePartitions := func() bool { return random.IntN(2) == 0 }
 	command := func(s *site, verb, status string) {
 		t.Helper()
 		eventually.Within(t, time.Minute, verb+" is accepted", func() (bool, string) {

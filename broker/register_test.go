@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/meta/metatest"
 )
 
@@ -42,7 +43,7 @@ func TestASecondBrokerOnOneEtcdIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if took := time.Since(begun); took > 8*time.Second {
-		t.Errorf("a start after an orderly stop took %v", took)
+		tier.TooSlow(t, "a start after an orderly stop took %v", took)
 	}
 	if err := b.Close(t.Context()); err != nil {
 		t.Error(err)

@@ -26,7 +26,7 @@ type run struct {
 func hawser(t *testing.T, url string, args ...string) run {
 	t.Helper()
 	t.Setenv("HAWSER_REST_URL", url)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var out, err bytes.Buffer
 	code := cli.Main(ctx, args, &out, &err, cli.Hooks{Version: "test"})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/commitlog"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/store/disk"
@@ -380,7 +381,7 @@ func TestThousandPartitionsOpenWithoutScans(t *testing.T) {
 		t.Errorf("%d files are open", more)
 	}
 	if took > 5*time.Second {
-		t.Errorf("opening took %v", took)
+		tier.TooSlow(t, "opening took %v", took)
 	}
 	for i, l := range logs {
 		if l.EndOffset() != 3 {

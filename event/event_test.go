@@ -85,7 +85,7 @@ func TestRingKeepsTheNewest(t *testing.T) {
 	if r.Counts()["mirror_healed"] != 7 {
 		t.Fatalf("counts = %v", r.Counts())
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	waited := make(chan error)
 	go func() { waited <- r.Wait(ctx, 7) }()

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/cluster"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -133,7 +135,7 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	if err == nil {
 		err = w.checkRecords(in.Records)
 	}
-	if err == nil {
+	if err == nil && !plantedLoss(p, in.Records) {
 		done, err = p.Append(ctx, batch.Batches(in.Records), w.confirm(ctx, t, in.Partition))
 	}
 	if err != nil {
@@ -147,6 +149,13 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(done.Base), done.LogAppendTime, int64(done.LogStart)
 	w.waiting = append(w.waiting, unsynced{p, done.Next, len(w.resp.Topics), at})
 	return out
+}
+
+var lossPlanted atomic.Bool
+
+// plantedLoss is true for one batch of one record, if that fault is planted. The batch is then acknowledged but not appended.
+func plantedLoss(p *partition.Partition, b batch.Batch) bool {
+	return plant.On("acknowledged-record-lost") && b.Count() == 1 && !b.IsTransactional() && p.Offsets().LogEnd == 0 && !lossPlanted.Swap(true)
 }
 
 // fail writes an error into the response of a partition.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // The buffers of large requests count toward the memory limit of all requests.
@@ -77,6 +78,6 @@ func TestStalledRequestsDoNotBlockOthers(t *testing.T) {
 		t.Fatal("zeros are no batch")
 	}
 	if took := time.Since(begun); took > reserveTimeout/2 {
-		t.Errorf("a request waited %v for clients that send nothing", took)
+		tier.TooSlow(t, "a request waited %v for clients that send nothing", took)
 	}
 }

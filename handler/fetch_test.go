@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -59,7 +60,7 @@ func TestLongPollWakesAtOnce(t *testing.T) {
 	w.make("t", 1, nil)
 	reader, writer := w.dial(), w.dial()
 	for i := range 20 {
-		rq := fetchRequest("t", int64(i), 30*time.Second)
+		rq := fetchRequest("t", int64(i), time.Hour) // only the record can end it before the deadline of the read
 		rq.SetVersion(12)
 		reader.write(rq)
 		started := time.Now()
@@ -73,7 +74,7 @@ func TestLongPollWakesAtOnce(t *testing.T) {
 			t.Fatalf("round %d: error %d, %d bytes", i, p.ErrorCode, len(p.RecordBatches))
 		}
 		if waited := time.Since(started); waited > 5*time.Second {
-			t.Fatalf("round %d: the waiting fetch was woken after %v", i, waited)
+			tier.TooSlow(t, "round %d: the waiting fetch was woken after %v", i, waited)
 		}
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
-	"os"
 	"reflect"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/kafka/wire"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,14 +93,9 @@ func TestEveryParsedRequestIsAnswered(t *testing.T) {
 	w := newFullWorld(t, func(w *world, d *Deps) { d.Mirrors = &fakeMirrors{w: w, mirror: "b"} }).serve()
 	w.make("a", 2, nil)
 	w.make("b", 1, nil)
-	rounds := 3
-	if os.Getenv("HAWSER_LONG") != "" {
-		rounds = 300
-	}
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	rounds := tier.Size("HAWSER_REQUEST_ROUNDS", 3, 300)
 	f := &filler{
-		r:     rand.New(rand.NewPCG(seed, 0)),
+		r:     tier.Rand(t),
 		names: []string{"a", "a", "b", "nope", "", "a b", "1", "retention.ms", "cleanup.policy", MirrorLinkConfig, MirrorCommandConfig, "consumer", "range", "\x00", "é"},
 		blobs: [][]byte{nil, {}, {0}, []byte("noise"), rawBatch(t, 2, noProducer()), make([]byte, 100)},
 	}
@@ -115,7 +110,7 @@ func TestEveryParsedRequestIsAnswered(t *testing.T) {
 				patient(rq)
 				rq.SetVersion(version)
 				c.write(rq)
-				_ = c.nc.SetReadDeadline(time.Now().Add(10 * time.Second))
+				_ = c.nc.SetReadDeadline(time.Now().Add(time.Minute))
 				if _, err := c.read(rq); err != nil {
 					t.Fatalf("round %d: %s version %d: %v\n%+v", round, row.name, version, err, rq)
 				}

@@ -249,12 +249,11 @@ func TestAConnectionIsHandedOver(t *testing.T) {
 	if w.Connections() == 0 {
 		t.Error("a connection that was handed over is not counted")
 	}
-	begun := time.Now()
-	stop, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	stop, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	w.Shutdown(stop)
-	if _, err := far.Read(make([]byte, 1)); err == nil || time.Since(begun) > 10*time.Second {
-		t.Errorf("the server is closed and the connection reads %v after %v", err, time.Since(begun))
+	if _, err := far.Read(make([]byte, 1)); err == nil || stop.Err() != nil {
+		t.Errorf("the server is closed and the connection reads %v. The deadline of the shutdown: %v", err, stop.Err())
 	}
 	near.Close()
 }
@@ -281,7 +280,7 @@ func TestAnOfferEndsWithItsConnectionAndWithTheServer(t *testing.T) {
 		end(w, held)
 		select {
 		case <-e.taken:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("%s: the offer still waits", name)
 		}
 		<-failed

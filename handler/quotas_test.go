@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/quota"
@@ -86,7 +87,7 @@ func TestThrottledProducerIsAnsweredThenMuted(t *testing.T) {
 	rq := produceRequest(t, "orders", -1, rawBatch(t, 1, noProducer()))
 	resp := ask[*kmsg.ProduceResponse](c, 9, rq)
 	if got := time.Since(begun); got >= rested {
-		t.Errorf("the answer itself was held back for %v", got)
+		tier.TooSlow(t, "the answer itself was held back for %v", got)
 	}
 	if resp.ThrottleMillis != int32(rested.Milliseconds()) {
 		t.Errorf("the answer says to rest %d ms", resp.ThrottleMillis)

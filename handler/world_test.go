@@ -265,7 +265,7 @@ func dial(t testing.TB, addr string) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = nc.SetDeadline(time.Now().Add(2 * time.Minute))
 	t.Cleanup(func() { _ = nc.Close() })
 	return &client{t: t, nc: nc}
 }

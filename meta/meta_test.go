@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -56,7 +57,7 @@ func TestUpdatePartitionsOfAThousandTopics(t *testing.T) {
 	t.Logf("10,000 partitions of 1,000 topics in %v", took)
 	// The whole failover of as many has 2 s (DESIGN section 9); asserted at five times.
 	if took > 10*time.Second {
-		t.Errorf("took %v", took)
+		tier.TooSlow(t, "took %v", took)
 	}
 }
 

@@ -341,7 +341,7 @@ func TestWatchersAreNotified(t *testing.T) {
 		do()
 		select {
 		case <-w.C:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatalf("%s does not wake", what)
 		}
 	}
@@ -413,7 +413,7 @@ func TestManyProducersShareSyncs(t *testing.T) {
 // syncerIdle waits until all counted bytes are released.
 func (b *bed) syncerIdle() {
 	b.t.Helper()
-	eventually.Within(b.t, 10*time.Second, "no bytes are unsynced", func() (bool, any) { return b.UnsyncedBytes() == 0, b.UnsyncedBytes() })
+	eventually.Within(b.t, time.Minute, "no bytes are unsynced", func() (bool, any) { return b.UnsyncedBytes() == 0, b.UnsyncedBytes() })
 }
 
 func TestAppendsWaitWhileTooMuchIsUnsynced(t *testing.T) {

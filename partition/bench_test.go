@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -160,7 +161,7 @@ func TestStopOfManyPartitions(t *testing.T) {
 	began := time.Now()
 	bed.must(bed.StopMirrors(t.Context(), topics, "link"))
 	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("500 partitions took %v", took)
+		tier.TooSlow(t, "500 partitions took %v", took)
 	}
 	for _, topic := range topics {
 		p := bed.Get(kafka.PartitionID{Topic: topic})

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/commitlog/retain"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -498,10 +498,8 @@ func TestManyKeysAreCompactedInSeveralPasses(t *testing.T) {
 // TestCompactionUnderCrashes updates keys at random and compacts all the time, with a store that crashes at any operation. After each crash, the
 // newest visible record of each key must be there, at its offset.
 func TestCompactionUnderCrashes(t *testing.T) {
-	updates, keys := 200_000/slowdown, 2_000/slowdown
-	if os.Getenv("HAWSER_COMPACT_FULL") != "" {
-		updates, keys = 1_000_000, 10_000
-	}
+	updates := tier.Size("HAWSER_COMPACT_UPDATES", 200_000, 1_000_000) / slowdown
+	keys := updates / 100
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { compactUnderCrashes(t, seed, updates/3, keys) })
 	}

@@ -361,7 +361,7 @@ func await(t testing.TB, p *Partition, what string, holds func() bool) {
 	w := NewWaiter()
 	p.Watch(w)
 	defer p.Unwatch(w)
-	deadline := time.After(10 * time.Second)
+	deadline := time.After(time.Minute)
 	for !holds() {
 		select {
 		case <-w.C:

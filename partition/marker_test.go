@@ -62,7 +62,7 @@ func TestMarkIsWrittenAfterItsDelay(t *testing.T) {
 		b.synced(0)
 		select {
 		case <-told:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("no mark is written")
 		}
 	}

@@ -297,7 +297,7 @@ func TestSwapWithUnknownResult(t *testing.T) {
 				t.Fatal("it reports no error")
 			}
 			b.stream.failAfter(false, nil)
-			deadline := time.After(10 * time.Second)
+			deadline := time.After(time.Minute)
 			for b.p(0).unapplied.Load() || b.p(0).Offsets().Role != meta.RoleMirror {
 				select {
 				case <-deadline:

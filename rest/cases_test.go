@@ -2,13 +2,13 @@ package rest_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/resttest"
@@ -280,10 +280,10 @@ func TestSameNameAgain(t *testing.T) {
 func TestConfigsInAnyOrder(t *testing.T) {
 	pairs := []string{`{"name":"bootstrap.servers","value":"a:1"}`, `{"name":"acl.filters","value":"x"}`, `{"name":"sasl.mechanism","value":"PLAIN"}`,
 		`{"name":"security.protocol","value":"SASL_SSL"}`, `{"name":"sasl.jaas.config","value":"secret"}`}
-	want := ""
+	want, random := "", tier.Rand(t)
 	for range 20 {
 		c := resttest.New(t)
-		rand.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
+		random.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
 		mustDo(t, c, 201, "POST", base+"/links?link_name=l", `{"configs":[`+strings.Join(pairs, ",")+`]}`)
 		got := mustDo(t, c, 200, "GET", base+"/links/l/configs", "")
 		if want != "" && got != want {

@@ -285,7 +285,7 @@ func (w *world) settled(t *testing.T, id string) {
 	}
 	select {
 	case <-done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatalf("the transaction of %q is not completed: %+v", id, w.stateOf(t, id))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -25,6 +26,6 @@ func TestLastCaughtUpCostsLittle(t *testing.T) {
 		}
 	}
 	if took := time.Since(begun); took > time.Second {
-		t.Errorf("a list of %d mirror topics would take %v", partitions, took)
+		tier.TooSlow(t, "a list of %d mirror topics would take %v", partitions, took)
 	}
 }

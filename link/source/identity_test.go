@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -181,7 +182,7 @@ func TestClusterCheckHasATimeout(t *testing.T) {
 		t.Errorf("class %s: %v", class, err)
 	}
 	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("it took %v", took)
+		tier.TooSlow(t, "it took %v", took)
 	}
 }
 

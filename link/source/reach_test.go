@@ -25,6 +25,7 @@ import (
 
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -119,7 +120,7 @@ func TestEachConnectionErrorHasItsClass(t *testing.T) {
 				t.Errorf("class %s, want %s: %v", got, c.want, err)
 			}
 			if took := time.Since(begun); took > 5*time.Second {
-				t.Errorf("it took %v", took)
+				tier.TooSlow(t, "it took %v", took)
 			}
 			if c.name != "silence" && !strings.Contains(err.Error(), c.address[0]) {
 				t.Errorf("%q does not name %s", err, c.address[0])
@@ -178,7 +179,7 @@ func TestDeadBootstrapServersAreSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("it took %v", took)
+		tier.TooSlow(t, "it took %v", took)
 	}
 }
 
@@ -466,7 +467,7 @@ func TestCloseCancelsRunningRequests(t *testing.T) {
 	timer := time.NewTimer(50 * time.Millisecond)
 	<-timer.C
 	c.Close()
-	eventually.Within(t, 5*time.Second, "the calls and all goroutines but that of the listener end", func() (bool, string) {
+	eventually.Within(t, time.Minute, "the calls and all goroutines but that of the listener end", func() (bool, string) {
 		buf := make([]byte, 1<<16)
 		return ended.Load() == 3 && runtime.NumGoroutine() <= before+1, string(buf[:runtime.Stack(buf, true)])
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -107,7 +108,7 @@ func TestInvalidResponseLengthIsRejectedImmediately(t *testing.T) {
 		t.Errorf("metadata that claims 64 MiB: %v", err)
 	}
 	if took := time.Since(begun); took > 20*time.Second {
-		t.Errorf("refused after %v", took)
+		tier.TooSlow(t, "refused after %v", took)
 	}
 }
 
@@ -148,7 +149,7 @@ func TestStalledResponseFailsBeforeTheRequestTimeout(t *testing.T) {
 		t.Errorf("an answer of which the end never comes: %v", err)
 	}
 	if took := time.Since(begun); took > 3500*time.Millisecond {
-		t.Errorf("noticed after %v of a request time-out of 4 s", took)
+		tier.TooSlow(t, "noticed after %v of a request time-out of 4 s", took)
 	}
 	f.set(func(length uint32) uint32 { return length })
 	if got, err := fetchOnce(t, cluster, 1<<20); err != nil || len(got) != 1 || len(got[0].Batches) == 0 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/controller"
 )
@@ -83,7 +83,7 @@ func (k *kubernetes) reconcile(t *testing.T, o *controller.Operator, f *fuse, na
 	return false
 }
 
-// TestACrashBetweenAnyTwoSteps stops the operator after each of its changes, and starts a new one. Without HAWSER_LONG, it tries every
+// TestACrashBetweenAnyTwoSteps stops the operator after each of its changes, and starts a new one. In make test, it tries every
 // third change.
 func TestACrashBetweenAnyTwoSteps(t *testing.T) {
 	k := start(t)
@@ -93,7 +93,7 @@ func TestACrashBetweenAnyTwoSteps(t *testing.T) {
 	k.kubectl(t, hawserYAML("crashing", "hawser:1"), "apply", "-f", "-")
 	const many = 1 << 30
 	stride := 3
-	if os.Getenv("HAWSER_LONG") != "" {
+	if tier.IsNightly() {
 		stride = 1
 	}
 	for changes, crashes := 1, 2; crashes > 0; changes += stride {

@@ -1,5 +1,5 @@
 // Command results reads go test -json events: it prints go test's own summary
-// lines, or the output of what failed, or the slowest tests, or what to run a second time.
+// lines, or the output of what failed, or the slowest tests.
 package main
 
 import (
@@ -27,16 +27,7 @@ func main() {
 	fail := flag.Bool("fail", false, "print the output of failed tests and the summary")
 	summary := flag.Bool("summary", false, "print the packages' closing lines")
 	top := flag.Int("top", 0, "print the n slowest tests")
-	again := flag.Int("again", 0, "print, for each package, a pattern of its failed tests; an error if they are more than n, or if "+
-		"more than tests failed")
 	flag.Parse()
-	if *again > 0 {
-		if err := printAgain(flag.Args(), *again); err != nil {
-			fmt.Fprintln(os.Stderr, "results:", err)
-			os.Exit(1)
-		}
-		return
-	}
 	var tests []timed
 	for _, path := range flag.Args() {
 		found, err := read(path, *fail, *summary)
@@ -71,11 +62,13 @@ func read(path string, fail, summary bool) ([]timed, error) {
 	for lines.Scan() {
 		var e event
 		if json.Unmarshal(lines.Bytes(), &e) != nil {
-			fmt.Println(lines.Text()) // a build failure is plain text
+			fmt.Println(lines.Text())
 			continue
 		}
 		key := e.Package + "." + e.Test
 		switch {
+		case e.Action == "build-output" && fail:
+			fmt.Print(e.Output)
 		case e.Action == "output":
 			output[key] = append(output[key], e.Output)
 			isSummary := e.Test == "" && (strings.HasPrefix(e.Output, "ok ") || strings.HasPrefix(e.Output, "FAIL") ||

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
@@ -148,8 +149,11 @@ func TestAThousandPartitionsAreTakenOverInSeconds(t *testing.T) {
 	check(t, b.Adopt(t.Context(), from, ids))
 	took := time.Since(begun)
 	t.Logf("1,000 partitions after %d flushes: %v, %d requests", rounds, took, requests.Load())
-	if took > 10*time.Second || requests.Load() > 1000 {
-		t.Errorf("taking over took %v and %d requests", took, requests.Load())
+	if took > 10*time.Second {
+		tier.TooSlow(t, "taking over took %v", took)
+	}
+	if requests.Load() > 1000 {
+		t.Errorf("taking over took %d requests", requests.Load())
 	}
 	cloud.SetFault(nil)
 	holds(t, b, ids[999], strings.Repeat("0123456789", rounds))

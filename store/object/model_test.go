@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
@@ -573,18 +572,9 @@ func (m *model) finish() {
 
 // TestSeveralJournals runs the model under many seeds.
 func TestSeveralJournals(t *testing.T) {
-	seeds := 50
-	if testing.Short() {
-		seeds = 10
-	}
-	if os.Getenv("HAWSER_LONG") != "" {
-		seeds = 500
-	}
-	if n, err := strconv.Atoi(os.Getenv("HAWSER_JOURNAL_RUNS")); err == nil {
-		seeds = n
-	}
+	seeds, first := tier.Size("HAWSER_JOURNAL_RUNS", 50, 500), tier.Seed(t)-1
 	seen := map[string]int{}
-	for seed := range uint64(seeds) {
+	for seed := first; seed < first+uint64(seeds); seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { runModel(t, seed, 300, seen) }) {
 			return
 		}

@@ -61,13 +61,14 @@ func TestKilledBrokersLoseNothingSettled(t *testing.T) {
 			for i := range files {
 				files[i] = &written{id: kafka.PartitionID{Topic: kafka.TopicID{1}, Partition: int32(i)}, rng: rand.New(rand.NewPCG(seed, uint64(i)))}
 			}
+			moments := rand.New(rand.NewPCG(seed, 2))
 			for range 6 {
 				st := openDespiteFaults(t, cloud)
 				var writers sync.WaitGroup
 				for _, f := range files {
 					writers.Go(func() { f.goOn(t, st) })
 				}
-				time.Sleep(time.Duration(20+rand.IntN(60)) * time.Millisecond) // the kill comes at any moment: the next broker opens now
+				time.Sleep(time.Duration(20+moments.IntN(60)) * time.Millisecond) // the kill comes at any moment: the next broker opens now
 				next := openDespiteFaults(t, cloud)
 				writers.Wait() // they are fenced
 				for _, f := range files {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
@@ -204,7 +205,7 @@ func TestASweepOfManyObjectsIsQuick(t *testing.T) {
 	begun := cpuTime(t)
 	check(t, st.Sweep(t.Context()))
 	if took := cpuTime(t) - begun; took > 5*time.Second {
-		t.Errorf("the sweep took %v of CPU time", took)
+		tier.TooSlow(t, "the sweep took %v of CPU time", took)
 	}
 }
 

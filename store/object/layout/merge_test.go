@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -75,7 +76,7 @@ func TestAMergeOfManyExtentsIsAppliedQuickly(t *testing.T) {
 		t.Fatal(err)
 	}
 	if took := cpuTime(t) - begun; took > 5*time.Second {
-		t.Errorf("the merge took %v of CPU time", took)
+		tier.TooSlow(t, "the merge took %v of CPU time", took)
 	}
 	if want := (Extent{Object: 3, Len: extents * size}); len(file.Extents) != 1 || file.Extents[0] != want {
 		t.Errorf("the file has %d extents, the first is %+v", len(file.Extents), file.Extents[0])
