@@ -4,6 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"bytes"
+	"cmp"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
@@ -112,8 +115,46 @@ func (c *cluster) ask(to *cluster, rq *protocol.Request) ([]byte, error) {
 	case to.plain != nil:
 		return nil, protocol.ErrNotHawser
 	}
-	w, what := c.w, questions[rq.Ask.Key]
 	one := &call{from: c, to: to, reply: make(chan reply, 1)}
+	if w := c.w; rq.Ask.Key == protocol.Lineage && !w.opts.Basic {
+		w.sleeps.Load()
+		w.posting.Lock()
+		w.posted = append(w.posted, posted{one, rq})
+		w.posting.Unlock()
+	} else {
+		w.sendQuestion(one, rq)
+	}
+	select {
+	case answer := <-one.reply:
+		return answer.body, answer.err
+	case <-c.ctx.Done():
+		return nil, errDead
+	}
+}
+
+// posted is a question that is sent when all goroutines wait. A reversal asks for the source's logs in the background, on several goroutines
+// at once. Their order must not depend on the scheduler of Go.
+type posted struct {
+	*call
+	rq *protocol.Request
+}
+
+func (w *world) sendPosted() {
+	w.posting.Lock()
+	list := w.posted
+	w.posted = nil
+	w.posting.Unlock()
+	slices.SortFunc(list, func(a, b posted) int {
+		return cmp.Or(a.from.index-b.from.index, a.to.index-b.to.index, bytes.Compare(a.rq.Ask.Body, b.rq.Ask.Body))
+	})
+	for _, one := range list {
+		w.sendQuestion(one.call, one.rq)
+	}
+}
+
+// sendQuestion puts a question into the net. Its answer, or its loss, finishes the call.
+func (w *world) sendQuestion(one *call, rq *protocol.Request) {
+	c, to, what := one.from, one.to, questions[rq.Ask.Key]
 	w.calls = append(w.calls, one)
 	lost := func() { w.finish(one, reply{err: errLost}) }
 	w.sendCall(c, to, what, func() {
@@ -134,12 +175,6 @@ func (c *cluster) ask(to *cluster, rq *protocol.Request) ([]byte, error) {
 			c.handOverAnswered(to, answer, back, lost)
 		}
 	}, lost)
-	select {
-	case answer := <-one.reply:
-		return answer.body, answer.err
-	case <-c.ctx.Done():
-		return nil, errDead
-	}
 }
 
 // wired is an error as it comes over the wire: a code with words.

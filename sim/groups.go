@@ -10,7 +10,7 @@ import (
 type commit struct {
 	offset kafka.Offset
 	synced bool // by a link's copy; else by a consumer here
-	cut    bool // a truncation went below it, and the clamp is still to come
+	cut    bool // it may be above the end, as after a truncation, and the clamp is still to come
 }
 
 var groupNames = []string{"g1", "g2"}

@@ -75,6 +75,9 @@ func (c *cluster) buildImage() *meta.Image {
 	add := func(t *meta.Topic, parts meta.Partitions) {
 		img.Topics[t.ID], img.TopicIDs[t.Name], img.Partitions[t.ID] = t, t.ID, &parts
 	}
+	if c.w.several() {
+		addInternalTopics(add)
+	}
 	for _, q := range c.kept {
 		add(&q.Topic, q.parts)
 	}

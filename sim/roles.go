@@ -30,18 +30,20 @@ func (s *shell) newRoles() {
 		OpenTopic: s.openTopic, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: c.now, NewID: c.newQuarantineID,
 		InOrder: true,
 	}
-	broker := &rolechange.Broker{Broker: &shared, Runner: func(link kafka.TopicID) *rolechange.Runner { return s.roles[link] }}
+	coordinating := s.asBroker(coordinatingNode, shared, true)
+	broker := &rolechange.Broker{Broker: coordinating, Ahead: !c.w.opts.Basic,
+		Runner: func(link kafka.TopicID) *rolechange.Runner { return s.roles[link] }}
 	stopping := shared
 	stopping.Groups = pausing{coordinator{s}}
-	s.stops = failover.Stops{Broker: &stopping, Link: stopLink{s}, Name: c.name}
+	s.stops = failover.Stops{Broker: s.asBroker(coordinatingNode, stopping, true), Link: stopLink{s}, Name: c.name}
 	s.recopy = map[kafka.TopicID]*recopy.Runner{}
-	s.deletions = recopy.NewDeletions(&shared, copyLink{s}, c.name)
-	s.promotions = failover.Promotions{Broker: &shared, Link: stopLink{s}, Name: c.name}
+	s.deletions = recopy.NewDeletions(s.asBroker(coordinatingNode, shared, false), copyLink{s}, c.name)
+	s.promotions = failover.Promotions{Broker: coordinating, Link: stopLink{s}, Name: c.name}
 	s.roles = map[kafka.TopicID]*rolechange.Runner{}
 	for _, other := range c.w.clusters {
 		if other != c {
 			id := linkID(c, other)
-			s.recopy[id] = recopy.NewRunner(&shared, copyLink{s}, id, c.name)
+			s.recopy[id] = recopy.NewRunner(s.asBroker(leadingNode, shared, false), copyLink{s}, id, c.name)
 			s.roles[id] = rolechange.NewRunner(broker, &roleLink{s: s, other: other, id: id}, id, c.name+other.name)
 		}
 	}
@@ -163,6 +165,9 @@ func (g coordinator) Renew(string, []group.Synced) {}
 
 func (g coordinator) Clamp(_ context.Context, _ string, ends []kafka.Offset) (lowered int, err error) {
 	defer caught(&err)
+	if err := g.s.checkDue("lower group offsets", false); err != nil {
+		return 0, err
+	}
 	g.s.c.clamp(ends)
 	return 0, nil
 }
@@ -203,6 +208,9 @@ type partitions struct {
 var _ local.Partitions = partitions{}
 
 func (p partitions) FrozenBecomeMirror(ctx context.Context, topic kafka.TopicID, id, source string, ends []kafka.Offset) error {
+	if err := p.s.checkDue("truncate partitions", true); err != nil {
+		return err
+	}
 	c, rec := p.s.c, p.s.c.topic.rec
 	if rec.RoleChange.Restore {
 		c.w.excuse(c, rec.RoleChange)

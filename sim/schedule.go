@@ -274,6 +274,10 @@ func (w *world) further(c *cluster) func() {
 		if source.owner != nil {
 			return source.shell.work
 		}
+	case 2:
+		if at < 0 && c.shell.changing && !w.opts.Basic { // it waits for the timer of a question in the background
+			return func() { w.pass(50 * time.Millisecond) }
+		}
 	}
 	return c.shell.work
 }
@@ -381,6 +385,9 @@ func (w *world) groups(c *cluster) func() {
 			c.plain.commits[group][p] = to
 		} else if c.state().Writable() {
 			c.setCommit(group, p, commit{offset: to})
+		} else if !w.opts.Basic && (c.state() == mirror.Active || c.state() == mirror.Paused) && w.chance(4) {
+			w.log("%s: an operator sets group %s above the end of %s-%d", c.name, group, topicName, p)
+			c.setCommit(group, p, commit{offset: e.end + 1 + to, cut: true})
 		}
 	}
 }

@@ -15,6 +15,7 @@ type shell struct {
 	followers                              map[int32]*follower
 	roles                                  map[kafka.TopicID]*rolechange.Runner // by link
 	changing, stopping, promoting, copying bool                                 // a step of that waits for a message
+	locked                                 bool                                 // a call between the brokers is changing the topic
 	stops                                  failover.Stops
 	promotions                             failover.Promotions
 	closed                                 []int32                          // partitions that were stopped in this event

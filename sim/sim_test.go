@@ -133,7 +133,7 @@ func TestRareSchedules(t *testing.T) {
 		904022: "records arrive after a long outage, just before a failover",
 		979459: "a topic that may lack deletions becomes the source of one that was copied again",
 	} {
-		if r := runOne(t, Options{Seed: seed, Events: eventsEach}); r.Err != nil {
+		if r := runOne(t, Options{Seed: seed, Events: eventsEach, Basic: true}); r.Err != nil {
 			t.Errorf("seed %d, in which %s: %v", seed, what, r.Err)
 		}
 	}

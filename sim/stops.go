@@ -168,6 +168,9 @@ func (s *shell) promote() {
 
 // StopMirrors notes which partitions were closed before, so that the end of the event finds what must hold of them now.
 func (p partitions) StopMirrors(ctx context.Context, topics []kafka.TopicID, link string) error {
+	if err := p.s.checkDue("open partitions", false); err != nil {
+		return err
+	}
 	var closed []int32
 	for n, entry := range p.s.c.topic.parts.List {
 		if entry.Role != meta.RoleOpen && entry.Frozen == nil {
@@ -201,6 +204,12 @@ func (s *shell) checkStopped(closed []int32) {
 		if entry.Role != meta.RoleOpen || entry.Stop == nil {
 			c.w.violate("D1", "%s-%d on %s is fenced without a stop point", topicName, p, c.name)
 			return
+		}
+		for _, group := range groupNames {
+			if list := c.topic.groups[group]; int(p) < len(list) && list[p].cut && list[p].offset > entry.Stop.Offset {
+				c.w.violate("G1", "group %s is at %d of %s-%d on %s, and would skip the records written from %d on", group, list[p].offset,
+					topicName, p, c.name, entry.Stop.Offset)
+			}
 		}
 		if o.LastStable < entry.Stop.Offset { // a producer may have begun a new transaction since
 			c.w.violate("D9", "%s-%d on %s has an open transaction behind its stop: %d of %d", topicName, p, c.name, o.LastStable, o.HighWatermark)

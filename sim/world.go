@@ -5,6 +5,7 @@
 // Around the real code is a thin shell instead of the network, the clients and the goroutines of package link:
 //   - call.go runs real code that asks another cluster, and carries its questions; record.go, roles.go, stops.go and recopy.go are what that
 //     code gets of a cluster;
+//   - several.go gives some clusters two brokers, and carries the calls of link/leaders between them;
 //   - follow.go models link/fetcher's loop and repairs, one question at a time, deciding by plan.Align, plan.FindShared and plan.Compare;
 //   - groups.go models link/task's copy of group offsets and the group coordinator's clamp, deciding by plan.CopyOffsets;
 //   - plain.go is an unmodified Kafka with unclean elections; txn.go is package txn's coordinator.
@@ -27,6 +28,8 @@ type Options struct {
 	Seed   uint64
 	Events int  // events before the faults end; the healing comes on top
 	Trace  bool // tell what happens, line by line; a schedule that has failed is run once more to be seen
+	// Basic gives each cluster one broker, and turns rolechange.Broker.Ahead off. Seeds that were recorded so keep their schedules.
+	Basic bool
 }
 
 // Result is the outcome of a schedule.
@@ -50,6 +53,8 @@ type world struct {
 	clusters   []*cluster
 	messages   []*message
 	calls      []*call
+	posting    sync.Mutex
+	posted     []posted // guarded by posting
 	resting    sync.Mutex
 	free       []chan func()                  // goroutines that wait for a function to run
 	old        [8]func()                      // answers that come again
@@ -174,7 +179,10 @@ func (w *world) try(do func()) {
 }
 
 // settle waits until background work is idle, such as syncs and the publishing of epochs.
-func (w *world) settle() { synctest.Wait() }
+func (w *world) settle() {
+	synctest.Wait()
+	w.sendPosted()
+}
 
 // pass lets time pass, so that what only waits for time happens.
 func (w *world) pass(d time.Duration) {

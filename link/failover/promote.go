@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/local"
@@ -89,7 +90,7 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	for _, p := range list {
 		obstacles := plan.PromoteObstacles(p.Facts)
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
-		if len(obstacles) == 0 {
+		if len(obstacles) == 0 || plant.On("promoted-with-lag") {
 			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p.Mirror.Rec
 		}
 	}

@@ -50,7 +50,11 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	stopping = s.only(stopping, "stop fetching", err, func(m stored.Mirror) bool { return stops[m.Topic.ID] != nil })
 	ready, lasts, skipped := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
-	if err := s.Link.MarkMissed(ctx, ready); err != nil {
+	unchecked := ready
+	if plant.On("stop-hides-deletions") {
+		unchecked = nil
+	}
+	if err := s.Link.MarkMissed(ctx, unchecked); err != nil {
 		return // tried again
 	}
 	done, offline := s.open(ctx, ready, skipped)
@@ -125,7 +129,7 @@ func (s *Stops) clamp(ctx context.Context, stopping []stored.Mirror) (
 	failed := map[kafka.TopicID]bool{}
 	for _, c := range todo {
 		switch topic := c.Mirror.Topic; {
-		case c.Err != nil:
+		case c.Err != nil && !plant.On("failed-clamp-ignored"):
 			failed[topic.ID] = true
 			s.failed([]kafka.TopicID{topic.ID}, "clamp group offsets of topic "+topic.Name, c.Err)
 		case c.Lowered > 0:
@@ -186,7 +190,7 @@ func (s *Stops) open(ctx context.Context, ready []stored.Mirror, skipped []kafka
 			err = leaders.Stop(ctx, s.Broker, s.ID, skipped, m)
 			states, _ = leaders.States(ctx, s.Broker, leaders.Of(m))
 		}
-		if err != nil && !states.Every(m.Topic, openOrOffline) {
+		if err != nil && !states.Every(m.Topic, openOrOffline) && !plant.On("stopped-before-open") {
 			s.failed([]kafka.TopicID{m.Topic.ID}, "fence the partitions", err)
 			continue
 		}

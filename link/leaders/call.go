@@ -80,9 +80,13 @@ func (c Call[S, In, Out]) Others(ctx context.Context, site S, in In) ([]Out, err
 
 func (c Call[S, In, Out]) each(ctx context.Context, site S, nodes []int32, in In) (list []Out, _ error) {
 	outs, errs := make([]Out, len(nodes)), make([]error, len(nodes))
+	b, _ := site.Site()
 	var calls sync.WaitGroup
 	for i, node := range nodes {
 		calls.Go(func() { outs[i], errs[i] = c.On(ctx, site, node, in) })
+		if b.InOrder {
+			calls.Wait()
+		}
 	}
 	calls.Wait()
 	for i, out := range outs {
@@ -173,10 +177,20 @@ func whileMoving(ctx context.Context, b *local.Broker, do func() error) error {
 		if !Moving(err) || time.Since(begun) > moveTime {
 			return err
 		}
-		select {
-		case <-time.After(movePause):
-		case <-ctx.Done():
+		if awaitMove(ctx, b) != nil {
 			return err
 		}
+	}
+}
+
+func awaitMove(ctx context.Context, b *local.Broker) error {
+	if b.AwaitMove != nil {
+		return b.AwaitMove()
+	}
+	select {
+	case <-time.After(movePause):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/plan"
@@ -56,7 +57,7 @@ func (c coordinated[In, Out]) ask(ctx context.Context, b *local.Broker, in In) (
 	img := b.Metadata.Image()
 	if topic := img.Topics[img.TopicIDs[c.topic]]; topic != nil {
 		for p := range topic.Partitions {
-			if !served[p] {
+			if !served[p] && !plant.On("moving-coordinator-skipped") {
 				return values, errNoLeader(c.topic, p)
 			}
 		}

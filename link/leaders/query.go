@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/stored"
@@ -100,7 +101,7 @@ func (q Query[S, In, V]) Await(ctx context.Context, site S, ranges []Range, in I
 func missing[V any](b *local.Broker, all Parts[V], ranges []Range) error {
 	for _, r := range ranges {
 		for p := r.First; p < r.End; p++ {
-			if _, known := all[r.Topic][p]; known {
+			if _, known := all[r.Topic][p]; known || plant.On("moving-partition-skipped") {
 				continue
 			}
 			switch img := b.Metadata.Image(); {

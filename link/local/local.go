@@ -36,8 +36,10 @@ type Broker struct {
 	// Cluster is the brokers that share the partitions. It is nil if this broker has all of them. Partitions, Groups and Transactions are
 	// only those of this broker: package leaders reaches all.
 	Cluster Cluster
-	// InOrder makes new partitions begin one after the other, so that the simulator can repeat a schedule.
-	InOrder bool
+	// InOrder and AwaitMove let the simulator repeat a schedule. With InOrder, brokers are called and new partitions begin one after the
+	// other. AwaitMove replaces the pause before a call is repeated because of a move. An error ends the repetitions.
+	InOrder   bool
+	AwaitMove func() error
 }
 
 // UpdateMirrors changes mirror records; see stored.Update.

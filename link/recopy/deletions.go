@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/local"
@@ -77,7 +78,7 @@ func (d *Deletions) Watch(ctx context.Context, mirrors []stored.Mirror) (stored 
 	err := d.broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {
 		found := store[rec.Topic]
 		rec.CaughtUpMs = found.at.UnixMilli()
-		if p := found.problem; p.Code != "" && (rec.Recopy == nil || rec.Recopy.Damaged) { // a repair copies only some partitions
+		if p := found.problem; p.Code != "" && !plant.On("outage-unreported") && (rec.Recopy == nil || rec.Recopy.Damaged) { // a repair copies only some partitions
 			rec.Error, rec.ErrorText = p.Code, p.Text
 		}
 		return true

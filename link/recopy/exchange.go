@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/compare"
 	"github.com/hawserio/hawser/link/leaders"
@@ -64,7 +65,7 @@ func (c *Runner) takePlaces(ctx context.Context, m stored.Mirror) (busy bool) {
 			return true
 		}
 	}
-	if len(pairs) > 0 && left == 0 && c.decides(m) {
+	if len(pairs) > 0 && (left == 0 || plant.On("recopy-ends-early")) && c.decides(m) {
 		c.finish(ctx, m)
 	}
 	return busy

@@ -52,6 +52,7 @@ func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []plan.Problem {
 	if problems := r.lastMetadata(ctx, m); len(problems) > 0 {
 		return problems
 	}
+	r.forgetAhead(m.Topic.ID) // that of an earlier reversal, if this one has followed without a pause
 	ctx, end := context.WithCancel(ctx)
 	a := &ahead{roleChange: m.Rec.RoleChange.ID, news: make(chan struct{}, 1), called: make(chan struct{}, 1), end: end}
 	r.mu.Lock()
@@ -181,7 +182,11 @@ func (r *Runner) peek(ctx context.Context, m stored.Mirror, a *ahead, at []time.
 			case <-ctx.Done():
 			case <-t.C:
 			}
-			logs, err := r.remoteLogs(ctx, m, len(below), below)
+			var logs []plan.LogFacts
+			err := ctx.Err()
+			if err == nil {
+				logs, err = r.remoteLogs(ctx, m, len(below), below)
+			}
 			r.mu.Lock()
 			a.peeks--
 			if err == nil && (a.logs == nil || ended(logs) >= ended(a.logs)) {

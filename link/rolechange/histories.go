@@ -18,7 +18,6 @@ import (
 // remoteLogs asks for the histories of the other topic's first n partitions, in as many questions as it takes. below limits the batches
 // that are described.
 func (r *Runner) remoteLogs(ctx context.Context, m stored.Mirror, n int, below []kafka.Offset) ([]plan.LogFacts, error) {
-	own, remote := r.clusters()
 	var list []plan.LogFacts
 	for len(list) < n {
 		rq := protocol.LineageRequest{First: int32(len(list))}
@@ -32,6 +31,7 @@ func (r *Runner) remoteLogs(ctx context.Context, m stored.Mirror, n int, below [
 		if len(answer.Logs) == 0 {
 			return nil, kafka.Errorf(kafka.InvalidRequest, "The other cluster shows %d partitions of %d.", len(list), n)
 		}
+		own, remote := r.clusters()
 		for _, l := range answer.Logs {
 			list = append(list, facts(l, remote, own))
 		}

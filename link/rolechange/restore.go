@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
@@ -157,7 +158,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m stored.Mirror) 
 			return restLong, &failure{errcode.OfPeer(err), "confirm the restore with the other cluster", err}
 		}
 	}
-	if slices.ContainsFunc(m.Rec.RoleChange.Cuts, func(c meta.RestoreCut) bool { return !c.Kept }) {
+	if slices.ContainsFunc(m.Rec.RoleChange.Cuts, func(c meta.RestoreCut) bool { return !c.Kept }) && !plant.On("quarantine-skipped") {
 		if err := r.quarantine(ctx, img, m); err != nil {
 			return restLong, &failure{string(mirror.InternalError), "copy the records that will be removed", err}
 		}
@@ -196,6 +197,9 @@ func (r *Runner) truncate(ctx context.Context, img *meta.Image, m stored.Mirror)
 	groups, tos := make([]kafka.Offset, len(m.Rec.RoleChange.Cuts)), make([]kafka.Offset, len(m.Rec.RoleChange.Cuts))
 	for p, c := range m.Rec.RoleChange.Cuts {
 		groups[p], tos[p] = c.Groups, c.To
+		if plant.On("restore-keeps-offsets") {
+			groups[p] = c.End
+		}
 	}
 	lowered, err := leaders.Clamp(ctx, r.broker.Broker, m, groups)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
@@ -135,7 +136,7 @@ func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duratio
 	switch {
 	case err != nil && isFinal(err):
 		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster does not complete the reversal", err})
-	case err != nil:
+	case err != nil && !plant.On("hand-over-assumed"):
 		return restLong, &failure{errcode.OfPeer(err), "complete the reversal on the source cluster", err}
 	}
 	if r.lacksRecords(ctx, m) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/leaders"
@@ -251,7 +252,7 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m stored.Mirror) (
 	if err != nil {
 		return restLong, err
 	}
-	if len(open) > 0 {
+	if len(open) > 0 && !plant.On("transactions-left-open") {
 		age := r.broker.Now().UnixMilli() - m.Rec.RoleChange.SinceMs
 		if age >= 0 && age < r.link.Grace().Milliseconds() {
 			return restShort, nil
@@ -390,7 +391,7 @@ func (r *Runner) cleanUp(ctx context.Context, img *meta.Image, m stored.Mirror) 
 		}
 		r.link.Wake()
 	}
-	if m.Rec.RoleChange.Release {
+	if m.Rec.RoleChange.Release && !plant.On("hold-never-released") {
 		return r.release(ctx, m)
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -100,7 +99,7 @@ func (p *process) update(ctx context.Context, topic kafka.TopicID, decide func(*
 		return err
 	}
 	found, err := ask(ctx, p, "entries", func() (*meta.Image, error) {
-		if p.etcd.image.Partitions[topic] == before && (p.registered() || plant.On("write-without-registration")) {
+		if p.etcd.image.Partitions[topic] == before && p.registered() {
 			p.putTopic(p, topic, next)
 		}
 		return p.etcd.image, nil
