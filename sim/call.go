@@ -2,6 +2,8 @@ package sim
 
 import (
 	"errors"
+	"fmt"
+	"runtime/debug"
 	"slices"
 
 	"bytes"
@@ -19,20 +21,17 @@ import (
 
 // run runs code of the cluster up to its end, or to where it waits for another cluster.
 func (c *cluster) run(do func()) {
-	var broken any
 	c.w.begin(func() {
 		defer func() {
+			// It can panic long after run has returned, when an answer resumes it.
 			stop := recover()
-			if _, is := stop.(crashed); !is {
-				broken = stop
+			if _, is := stop.(crashed); stop != nil && !is {
+				c.w.broken.CompareAndSwap(nil, new(fmt.Sprintf("%v\n%s", stop, debug.Stack())))
 			}
 		}()
 		do()
 	})
 	c.w.settle()
-	if broken != nil {
-		panic(broken)
-	}
 	c.alive()
 }
 

@@ -167,14 +167,17 @@ func (n member) Call(_ context.Context, to int32, name string, link kafka.TopicI
 	return json.Unmarshal(response, out)
 }
 
-// checkDue fails the schedule if a step reaches the partitions after its topic was deleted, or after its role change was forgotten.
+// checkDue refuses a step that reaches the partitions after its topic was deleted, or after its role change was forgotten. Between brokers,
+// link/leaders must have refused it before.
 func (s *shell) checkDue(step string, ofRoleChange bool) error {
 	t := s.c.topic
 	if t != nil && (!ofRoleChange || t.rec != nil && t.rec.RoleChange != nil) {
 		return nil
 	}
-	s.c.w.violate("LateCallsChangeNothing", "%s is asked to %s, although nothing needs that any more", s.c.name, step)
-	return kafka.FencedStateEpoch
+	if s.c.w.several() {
+		s.c.w.violate("LateCallsChangeNothing", "%s is asked to %s, although nothing needs that any more", s.c.name, step)
+	}
+	return kafka.UnknownTopicID
 }
 
 // changes reports whether a call changes anything. Nobody would notice if one that only reads arrived late.

@@ -47,6 +47,7 @@ const clustersMax = 3
 type world struct {
 	// sleeps shows the race detector that goroutines that a timer wakes run after the schedule has begun to sleep.
 	sleeps     atomic.Int64
+	broken     atomic.Pointer[string] // the first panic of the real code
 	opts       Options
 	random     *rand.Rand
 	profile    profile
@@ -181,6 +182,9 @@ func (w *world) try(do func()) {
 // settle waits until background work is idle, such as syncs and the publishing of epochs.
 func (w *world) settle() {
 	synctest.Wait()
+	if text := w.broken.Load(); text != nil {
+		w.violate("NoPanic", "%s", *text)
+	}
 	w.sendPosted()
 }
 
