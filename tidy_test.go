@@ -52,7 +52,7 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
+var testOnly = []string{"auth/authtest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{

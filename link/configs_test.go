@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
@@ -28,44 +29,48 @@ func (r *rig) stalled() *runner {
 }
 
 func TestNewMirrorUsesLinkConfigsThatWereJustChanged(t *testing.T) {
-	r := newRig(t)
-	r.source.topic("t", 1)
-	r.source.end("t", 0, 50)
-	r.link("l", settings.KeyStartSpec, "latest")
-	r.stalled()
-	r.set(settings.KeyStartSpec, "earliest")
-	r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
-	if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "t"}); err != nil {
-		t.Fatal(err)
-	}
-	if start := r.part("t", 0).Offsets().LogStart; start != 0 {
-		t.Errorf("the mirror begins at %d, want 0", start)
-	}
-	if value, is := r.meta.Image().TopicByName("t").Configs["retention.ms"]; is {
-		t.Errorf("retention.ms=%s was synced", value)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.source.topic("t", 1)
+		r.source.end("t", 0, 50)
+		r.link("l", settings.KeyStartSpec, "latest")
+		r.stalled()
+		r.set(settings.KeyStartSpec, "earliest")
+		r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
+		if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "t"}); err != nil {
+			t.Fatal(err)
+		}
+		if start := r.part("t", 0).Offsets().LogStart; start != 0 {
+			t.Errorf("the mirror begins at %d, want 0", start)
+		}
+		if value, is := r.meta.Image().TopicByName("t").Configs["retention.ms"]; is {
+			t.Errorf("retention.ms=%s was synced", value)
+		}
+	})
 }
 
 // No later run would correct the value, and the mirror topic would delete records that it was told to keep.
 func TestSyncKeepsAConfigThatWasJustExcluded(t *testing.T) {
-	r := newRig(t)
-	r.source.topic("t", 1)
-	r.link("l")
-	r.mirror("l", "t")
-	run := r.stalled()
-	r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
-	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
-		topic := *img.TopicByName("t")
-		topic.Configs = merged(topic.Configs, map[string]string{"retention.ms": "-1"})
-		return []meta.Change{meta.PutTopic(&topic)}, nil
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.source.topic("t", 1)
+		r.link("l")
+		r.mirror("l", "t")
+		run := r.stalled()
+		r.set(settings.KeyConfigInclude, strings.Join(config.AlwaysSynced(), ","))
+		err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
+			topic := *img.TopicByName("t")
+			topic.Configs = merged(topic.Configs, map[string]string{"retention.ms": "-1"})
+			return []meta.Change{meta.PutTopic(&topic)}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if problems := run.tasks.SyncConfigs(t.Context(), stored.Mirrors(r.meta.Image(), run.id)[0]); len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		if value := r.meta.Image().TopicByName("t").Configs["retention.ms"]; value != "-1" {
+			t.Errorf("retention.ms is %s, want -1", value)
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if problems := run.tasks.SyncConfigs(t.Context(), stored.Mirrors(r.meta.Image(), run.id)[0]); len(problems) > 0 {
-		t.Fatal(problems)
-	}
-	if value := r.meta.Image().TopicByName("t").Configs["retention.ms"]; value != "-1" {
-		t.Errorf("retention.ms is %s, want -1", value)
-	}
 }

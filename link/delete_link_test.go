@@ -3,34 +3,39 @@ package link
 import (
 	"testing"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/link/plan"
 )
 
 func TestLoopIsRefusedAfterItsLinkWasDeleted(t *testing.T) {
-	r := newRig(t)
-	r.link("l")
-	run := r.links.runner(r.meta.Image().LinkIDs["l"])
-	if err := r.links.Delete(t.Context(), "l", false, false); err != nil {
-		t.Fatal(err)
-	}
-	configs := map[string]string{
-		plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: r.meta.Image().Cluster.ID, plan.ConfigMirrorSourceTopic: "t",
-	}
-	if err := run.refuseLoop(t.Context(), "t", "t", configs); kindOf(err) != NotFound {
-		t.Errorf("got %v, want that the link does not exist", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.link("l")
+		run := r.links.runner(r.meta.Image().LinkIDs["l"])
+		if err := r.links.Delete(t.Context(), "l", false, false); err != nil {
+			t.Fatal(err)
+		}
+		configs := map[string]string{
+			plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: r.meta.Image().Cluster.ID, plan.ConfigMirrorSourceTopic: "t",
+		}
+		if err := run.refuseLoop(t.Context(), "t", "t", configs); kindOf(err) != NotFound {
+			t.Errorf("got %v, want that the link does not exist", err)
+		}
+	})
 }
 
 // A forced deletion waits for its failovers. Another one can finish meanwhile, and the name can be used again.
 func TestLateDeletionKeepsANewLinkWithTheSameName(t *testing.T) {
-	r := newRig(t)
-	r.link("l")
-	late := deletion{r.links, r.meta.Image().LinkByName("l")}
-	if err := r.links.Delete(t.Context(), "l", false, false); err != nil {
-		t.Fatal(err)
-	}
-	r.link("l")
-	if _, err := late.removeSome(t.Context()); err != nil || r.meta.Image().LinkByName("l") == nil {
-		t.Errorf("the new link was deleted, or the deletion failed: %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.link("l")
+		late := deletion{r.links, r.meta.Image().LinkByName("l")}
+		if err := r.links.Delete(t.Context(), "l", false, false); err != nil {
+			t.Fatal(err)
+		}
+		r.link("l")
+		if _, err := late.removeSome(t.Context()); err != nil || r.meta.Image().LinkByName("l") == nil {
+			t.Errorf("the new link was deleted, or the deletion failed: %v", err)
+		}
+	})
 }

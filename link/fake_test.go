@@ -24,11 +24,17 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// rig is a cluster with real metadata, and a source, partitions, group offsets and
+// rigMetadata is in memory, or in etcd for the tests with the real packages.
+type rigMetadata interface {
+	Metadata
+	UpdatePartitions(ctx context.Context, topics []kafka.TopicID, decide func(*meta.Partitions) (*meta.Partitions, error)) error
+}
+
+// rig is a cluster with metadata in memory, and a source, partitions, group offsets and
 // fetching that are scripted. What must never happen is checked where it would.
 type rig struct {
 	t       testing.TB
-	meta    *meta.Meta
+	meta    rigMetadata
 	parts   *fakeParts
 	commits *fakeCommits
 	source  *fakeSource
@@ -45,16 +51,10 @@ type rig struct {
 	trace      []string
 }
 
-// The tests run side by side: they wait for each other's metadata more than they compute.
-func newRig(t *testing.T) *rig {
+// newRig works in a bubble; see package bubble.
+func newRig(t testing.TB) *rig {
 	t.Helper()
-	t.Parallel()
-	return newSerialRig(t)
-}
-
-func newSerialRig(t testing.TB) *rig {
-	t.Helper()
-	r := &rig{t: t, meta: metatest.New(t), source: newFakeSource()}
+	r := &rig{t: t, meta: metatest.NewMemory(t), source: newFakeSource()}
 	r.parts = &fakeParts{rig: r, list: map[kafka.PartitionID]*fakePart{}}
 	r.commits = &fakeCommits{rig: r, list: map[string]map[kafka.TopicPartition]group.Synced{}, members: map[string]bool{}}
 	r.start()
@@ -146,7 +146,7 @@ func (r *rig) pool() *fakePool {
 // eventually waits until ok holds.
 func (r *rig) eventually(what string, ok func() bool) {
 	r.t.Helper()
-	deadline := time.After(15 * time.Second)
+	deadline := time.After(time.Minute)
 	for !ok() {
 		select {
 		case <-deadline:
@@ -159,7 +159,7 @@ func (r *rig) eventually(what string, ok func() bool) {
 // state waits until a topic's stored state is s.
 func (r *rig) state(topic string, s mirror.State) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
 	defer cancel()
 	var last string
 	r.meta.Watch(ctx, func(_, img *meta.Image) {

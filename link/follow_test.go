@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -11,15 +12,17 @@ import (
 // The watch hands out an image that was the newest when it looked. Where a link was made meanwhile, and followed by who made it, that image lacked
 // it: the link was ended and begun again, and a mirror made just then heard "client closed" or "not running yet".
 func TestALateImageEndsNoLink(t *testing.T) {
-	r := newRig(t)
-	late := r.meta.Image()
-	r.link("l")
-	id := r.meta.Image().LinkIDs["l"]
-	run := r.links.runner(id)
-	r.links.follow(late)
-	if now := r.links.runner(id); now != run || run == nil {
-		t.Errorf("the link runs as %p, then as %p", run, now)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		late := r.meta.Image()
+		r.link("l")
+		id := r.meta.Image().LinkIDs["l"]
+		run := r.links.runner(id)
+		r.links.follow(late)
+		if now := r.links.runner(id); now != run || run == nil {
+			t.Errorf("the link runs as %p, then as %p", run, now)
+		}
+	})
 }
 
 func TestLinksAreWokenOnlyByWhatIsTheirs(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
@@ -90,7 +91,10 @@ func (r *rig) holdFor(a *rig, n int64) error {
 }
 
 // gone makes the other cluster answer nothing any more.
-func (r *rig) gone() { r.source.change(func(s *fakeSource) { s.err = errors.New("scripted silence") }) }
+func (r *rig) gone() {
+	time.Sleep(time.Millisecond) // later than the last response
+	r.source.change(func(s *fakeSource) { s.err = errors.New("scripted silence") })
+}
 
 func (r *rig) record(topic string) *meta.Mirror {
 	img := r.meta.Image()
@@ -111,24 +115,28 @@ func told(t *testing.T, what, text string, words ...string) {
 // cluster returns, its restore changes nothing until it is started again (rule T1).
 func TestForcedFailoverReleasesATopic(t *testing.T) {
 	for _, compared := range []bool{false, true} {
-		t.Run(fmt.Sprintf("histories compared before: %v", compared), func(t *testing.T) { holdReleased(t, compared) })
+		t.Run(fmt.Sprintf("histories compared before: %v", compared), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) { holdReleased(t, compared) })
+		})
 	}
 }
 
 func TestOnlyReleaseReleasesATopic(t *testing.T) {
-	a, b := disaster(t)
-	b.hold(a)
-	b.gone()
-	for _, cmd := range []Command{{TwoWriters: true}, {Release: true}} {
-		cmd.Verb, cmd.Topics = Failover, []string{"t"}
-		list, err := b.links.Command(t.Context(), "l", cmd)
-		if err != nil {
-			t.Fatal(err)
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		b.hold(a)
+		b.gone()
+		for _, cmd := range []Command{{TwoWriters: true}, {Release: true}} {
+			cmd.Verb, cmd.Topics = Failover, []string{"t"}
+			list, err := b.links.Command(t.Context(), "l", cmd)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if out := list[0]; (out.Code == 0) != cmd.Release || (out.Released != nil) != cmd.Release || (b.record("t").Hold == nil) != cmd.Release {
+				t.Errorf("%+v: %+v, and the hold is %+v", cmd, out, b.record("t").Hold)
+			}
 		}
-		if out := list[0]; (out.Code == 0) != cmd.Release || (out.Released != nil) != cmd.Release || (b.record("t").Hold == nil) != cmd.Release {
-			t.Errorf("%+v: %+v, and the hold is %+v", cmd, out, b.record("t").Hold)
-		}
-	}
+	})
 }
 
 // forced fails a topic over by force.
@@ -226,111 +234,121 @@ func holdReleased(t *testing.T, compared bool) {
 
 // Rule T10: the other side's topic is another one than when the restore was ordered. Its hold is none, and is given back.
 func TestHoldOfARecreatedTopicIsReleased(t *testing.T) {
-	a, b := disaster(t)
-	_, rec, _ := a.links.named("l")
-	o := newExecution(a.links, rec, Command{Verb: TruncateAndRestore}, mirror.RestoreAsked)
-	o.outcomes["t"] = &Outcome{}
-	o.ids = []kafka.TopicID{a.meta.Image().TopicIDs["t"]}
-	o.restores[o.ids[0]] = &rolechange.PlannedRestore{Source: "t", SourceID: kafka.NewTopicID()}
-	if err := o.storeAll(t.Context(), a.links.runner(rec.ID)); err != nil {
-		t.Fatal(err)
-	}
-	a.eventually("A is an ordinary topic as before", func() bool { return a.record("t") == nil && a.part("t", 0).Offsets().Role == meta.RoleOpen })
-	b.eventually("the hold is given back", func() bool { return b.record("t").Hold == nil })
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		_, rec, _ := a.links.named("l")
+		o := newExecution(a.links, rec, Command{Verb: TruncateAndRestore}, mirror.RestoreAsked)
+		o.outcomes["t"] = &Outcome{}
+		o.ids = []kafka.TopicID{a.meta.Image().TopicIDs["t"]}
+		o.restores[o.ids[0]] = &rolechange.PlannedRestore{Source: "t", SourceID: kafka.NewTopicID()}
+		if err := o.storeAll(t.Context(), a.links.runner(rec.ID)); err != nil {
+			t.Fatal(err)
+		}
+		a.eventually("A is an ordinary topic as before", func() bool { return a.record("t") == nil && a.part("t", 0).Offsets().Role == meta.RoleOpen })
+		b.eventually("the hold is given back", func() bool { return b.record("t").Hold == nil })
+	})
 }
 
 // A link whose topics are held is deleted only with force (rule T1).
 func TestForcedLinkDeletionReleasesTopics(t *testing.T) {
-	a, b := disaster(t)
-	b.hold(a)
-	b.gone()
-	if err := b.links.Delete(t.Context(), "l", false, true); kindOf(err) != InUse {
-		t.Errorf("the dry run of the deletion: %v", err)
-	}
-	if err := b.links.Delete(t.Context(), "l", true, false); err != nil {
-		t.Fatal(err)
-	}
-	if b.record("t") != nil {
-		t.Error("the record is still there")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		b.hold(a)
+		b.gone()
+		if err := b.links.Delete(t.Context(), "l", false, true); kindOf(err) != InUse {
+			t.Errorf("the dry run of the deletion: %v", err)
+		}
+		if err := b.links.Delete(t.Context(), "l", true, false); err != nil {
+			t.Fatal(err)
+		}
+		if b.record("t") != nil {
+			t.Error("the record is still there")
+		}
+	})
 }
 
 // One whose restore is over, unheard, is found out and stands in nobody's way (rule T1).
 func TestAFinishedRestoreBlocksNothing(t *testing.T) {
-	a, b := disaster(t)
-	b.hold(a)
-	if err := b.links.CheckDeletion(t.Context(), b.meta.Image().TopicIDs["t"]); err != nil {
-		t.Errorf("deleting the topic: %v", err)
-	}
-	b.hold(a)
-	if err := b.links.Delete(t.Context(), "l", false, true); err != nil {
-		t.Errorf("deleting the link: %v", err)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		b.hold(a)
+		if err := b.links.CheckDeletion(t.Context(), b.meta.Image().TopicIDs["t"]); err != nil {
+			t.Errorf("deleting the topic: %v", err)
+		}
+		b.hold(a)
+		if err := b.links.Delete(t.Context(), "l", false, true); err != nil {
+			t.Errorf("deleting the link: %v", err)
+		}
+	})
 }
 
 // Nor does it keep the topic from being restored again, and once that has the hold, the one before gets none (rule T1).
 func TestALateHoldDoesNotBlockTheNextRestore(t *testing.T) {
-	a, b := disaster(t)
-	id := a.meta.Image().TopicIDs["t"]
-	for _, n := range []int64{1, 1, 3} {
-		if err := b.holdFor(a, n); err != nil || b.record("t").Hold.ID != plan.RoleChangeID(id, n) {
-			t.Fatalf("the hold to restore %d: %v, %+v", n, err, b.record("t").Hold)
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		id := a.meta.Image().TopicIDs["t"]
+		for _, n := range []int64{1, 1, 3} {
+			if err := b.holdFor(a, n); err != nil || b.record("t").Hold.ID != plan.RoleChangeID(id, n) {
+				t.Fatalf("the hold to restore %d: %v, %+v", n, err, b.record("t").Hold)
+			}
 		}
-	}
-	if err := b.holdFor(a, 2); err == nil || b.record("t").Hold.ID != plan.RoleChangeID(id, 3) {
-		t.Errorf("the hold to restore 2 after that to restore 3: %v", err)
-	}
+		if err := b.holdFor(a, 2); err == nil || b.record("t").Hold.ID != plan.RoleChangeID(id, 3) {
+			t.Errorf("the hold to restore 2 after that to restore 3: %v", err)
+		}
+	})
 }
 
 // A reversal that is ordered as soon as a restore shows ACTIVE waits until the hold was given back; it is refused only where it cannot be.
 func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
-	a, b := disaster(t)
-	img := a.meta.Image()
-	id, roleChange := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
-	b.hold(a)
-	asked, heard := make(chan struct{}, 100), make(chan struct{})
-	a.source.change(func(s *fakeSource) {
-		s.asked = func(key protocol.Key) error {
-			if key != protocol.Release {
-				return nil
+	bubble.Test(t, func(t *testing.T) {
+		a, b := disaster(t)
+		img := a.meta.Image()
+		id, roleChange := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
+		b.hold(a)
+		asked, heard := make(chan struct{}, 100), make(chan struct{})
+		a.source.change(func(s *fakeSource) {
+			s.asked = func(key protocol.Key) error {
+				if key != protocol.Release {
+					return nil
+				}
+				select {
+				case <-heard:
+					return nil
+				case asked <- struct{}{}:
+				default:
+				}
+				return errors.New("scripted silence")
 			}
-			select {
-			case <-heard:
-				return nil
-			case asked <- struct{}{}:
-			default:
+		})
+		restored := &meta.Mirror{
+			Topic: id, Link: img.LinkIDs["l"], SourceTopic: "t", SourceTopicID: b.meta.Image().TopicIDs["t"], State: mirror.Active.String(), RoleChanges: 1,
+			RoleChange: &meta.RoleChange{ID: roleChange, Restore: true, Release: true},
+		}
+		if err := a.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutMirror(restored)}, nil }); err != nil {
+			t.Fatal(err)
+		}
+		<-asked
+		brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		out, err := a.links.Command(brief, "l", Command{Verb: ReverseAndStart, Topics: []string{"t"}, ValidateOnly: true})
+		if err != nil || out[0].Code != 400 || !strings.Contains(out[0].Text, "does not know yet") {
+			t.Errorf("while the hold cannot be given back: %+v, %v", out, err)
+		}
+		done := make(chan Outcome)
+		go func() {
+			out, err := a.links.Command(t.Context(), "l", Command{Verb: ReverseAndStart, Topics: []string{"t"}, ValidateOnly: true})
+			if err != nil {
+				t.Error(err)
+				out = []Outcome{{}}
 			}
-			return errors.New("scripted silence")
+			done <- out[0]
+		}()
+		<-asked
+		close(heard)
+		if out := <-done; out.Code != 0 {
+			t.Errorf("once it is given back: %+v", out)
 		}
 	})
-	restored := &meta.Mirror{
-		Topic: id, Link: img.LinkIDs["l"], SourceTopic: "t", SourceTopicID: b.meta.Image().TopicIDs["t"], State: mirror.Active.String(), RoleChanges: 1,
-		RoleChange: &meta.RoleChange{ID: roleChange, Restore: true, Release: true},
-	}
-	if err := a.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutMirror(restored)}, nil }); err != nil {
-		t.Fatal(err)
-	}
-	<-asked
-	brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	out, err := a.links.Command(brief, "l", Command{Verb: ReverseAndStart, Topics: []string{"t"}, ValidateOnly: true})
-	if err != nil || out[0].Code != 400 || !strings.Contains(out[0].Text, "does not know yet") {
-		t.Errorf("while the hold cannot be given back: %+v, %v", out, err)
-	}
-	done := make(chan Outcome)
-	go func() {
-		out, err := a.links.Command(t.Context(), "l", Command{Verb: ReverseAndStart, Topics: []string{"t"}, ValidateOnly: true})
-		if err != nil {
-			t.Error(err)
-			out = []Outcome{{}}
-		}
-		done <- out[0]
-	}()
-	<-asked
-	close(heard)
-	if out := <-done; out.Code != 0 {
-		t.Errorf("once it is given back: %+v", out)
-	}
 }
 
 // The lineage shows truncations after a completed reversal. Each link has one such record, with a size limit (rule R1).

@@ -10,7 +10,7 @@ import (
 )
 
 func TestPlantedSkippedClampIsFound(t *testing.T) {
-	r := newSerialRig(t)
+	r := newRig(t)
 	t.Cleanup(plant.Put("clamp-skipped"))
 	found := lateSync(r)
 	if found == "" && len(r.violated()) == 0 {
@@ -20,7 +20,7 @@ func TestPlantedSkippedClampIsFound(t *testing.T) {
 }
 
 func TestPlantedActBeforeStoreIsFound(t *testing.T) {
-	r := newSerialRig(t)
+	r := newRig(t)
 	t.Cleanup(plant.Put("act-before-store"))
 	r.source.topic("t", 1)
 	r.link("l")

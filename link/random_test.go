@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
@@ -20,7 +21,9 @@ import (
 func TestRandomLivesEndStopped(t *testing.T) {
 	for range 3 {
 		seed := rand.Uint64()
-		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
+		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
+		})
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
@@ -345,7 +346,7 @@ func TestFailoverBudgetWithTheRealPackages(t *testing.T) {
 	took := time.Since(begun)
 	t.Logf("%d topics, %d partitions, %d groups, %d open transactions: answered after %v, last partition open after %v", topics, topics*partitions, groups, topics, answered, took)
 	if took > 10*time.Second {
-		t.Errorf("took %v", took)
+		tier.TooSlow(t, "took %v", took)
 	}
 	for i := range topics {
 		r.state(fmt.Sprintf("t%04d", i), mirror.Stopped)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
@@ -172,74 +173,78 @@ func (r *rig) noCopies() {
 
 // TestMirrorIsCopiedAgain has copies grow, be compared and take the mirror's place, over a restart; the mark is there until the last is in its place.
 func TestMirrorIsCopiedAgain(t *testing.T) {
-	r := marked(t, 2)
-	r.commits.set("g", "keys", 0, 7)
-	c := r.copied(0)
-	r.copied(1)
-	c.grow(4)
-	r.eventually("it says how far it is", func() bool {
-		m, _ := r.links.Mirror("l", "keys")
-		again := m.Lags[0].Recopy
-		return m.Status == "ACTIVE" && m.Err == string(mirror.DeletionsMissed) && strings.Contains(m.ErrText, "0 of 2 partitions are complete") &&
-			again != nil && *again == RecopyLag{RecopyCopying, 4, 10}
-	})
-	pool, name := r.copyPool(), kafka.TopicPartition{Topic: "keys (copy)"}
-	pool.mu.Lock()
-	pool.status[name] = fetcher.Status{SourceEnd: 12, Compared: true, LastContact: time.Now()}
-	pool.mu.Unlock()
-	c.grow(10)
-	looks := pool.looked()
-	r.eventually("it is looked at twice more", func() bool { return pool.looked() > looks+2 })
-	if m, _ := r.links.Mirror("l", "keys"); m.Lags[0].Recopy == nil || m.Lags[0].Recopy.State != RecopyCopying {
-		t.Errorf("a copy that is behind its source is %+v", m.Lags[0].Recopy)
-	}
-	pool.mu.Lock()
-	delete(pool.status, name)
-	pool.mu.Unlock()
-	r.eventually("the first is in its place", func() bool {
-		m, _ := r.links.Mirror("l", "keys")
-		return m.Lags[0].Recopy != nil && m.Lags[0].Recopy.State == RecopyDone && m.Err == string(mirror.DeletionsMissed)
-	})
-	id := r.recopy().ID
-	r.obeyed("l", Pause, "keys")
-	r.status("keys", "PAUSED")
-	r.obeyed("l", Resume, "keys")
-	if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) {
-		t.Errorf("pause and resume took the mark of a copy under way away: %s", m.Err)
-	}
-	r.restart()
-	r.copied(1).grow(11)
-	r.eventually("the mark is gone", func() bool {
-		m, _ := r.links.Mirror("l", "keys")
-		return m.Status == "ACTIVE" && m.Err == "NO_ERROR" && m.Lags[1].Recopy == nil && r.recopy() == nil
-	})
-	r.noCopies()
-	img := r.meta.Image()
-	for p, state := range img.Partitions[img.TopicIDs["keys"]].List {
-		if state.Home != id || state.Role != meta.RoleMirror {
-			t.Errorf("partition %d is %+v", p, state)
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, 2)
+		r.commits.set("g", "keys", 0, 7)
+		c := r.copied(0)
+		r.copied(1)
+		c.grow(4)
+		r.eventually("it says how far it is", func() bool {
+			m, _ := r.links.Mirror("l", "keys")
+			again := m.Lags[0].Recopy
+			return m.Status == "ACTIVE" && m.Err == string(mirror.DeletionsMissed) && strings.Contains(m.ErrText, "0 of 2 partitions are complete") &&
+				again != nil && *again == RecopyLag{RecopyCopying, 4, 10}
+		})
+		pool, name := r.copyPool(), kafka.TopicPartition{Topic: "keys (copy)"}
+		pool.mu.Lock()
+		pool.status[name] = fetcher.Status{SourceEnd: 12, Compared: true, LastContact: time.Now()}
+		pool.mu.Unlock()
+		c.grow(10)
+		looks := pool.looked()
+		r.eventually("it is looked at twice more", func() bool { return pool.looked() > looks+2 })
+		if m, _ := r.links.Mirror("l", "keys"); m.Lags[0].Recopy == nil || m.Lags[0].Recopy.State != RecopyCopying {
+			t.Errorf("a copy that is behind its source is %+v", m.Lags[0].Recopy)
 		}
-	}
-	if at, _ := r.commits.get("g", "keys", 0); at != 7 {
-		t.Errorf("the group stands at %d", at)
-	}
+		pool.mu.Lock()
+		delete(pool.status, name)
+		pool.mu.Unlock()
+		r.eventually("the first is in its place", func() bool {
+			m, _ := r.links.Mirror("l", "keys")
+			return m.Lags[0].Recopy != nil && m.Lags[0].Recopy.State == RecopyDone && m.Err == string(mirror.DeletionsMissed)
+		})
+		id := r.recopy().ID
+		r.obeyed("l", Pause, "keys")
+		r.status("keys", "PAUSED")
+		r.obeyed("l", Resume, "keys")
+		if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) {
+			t.Errorf("pause and resume took the mark of a copy under way away: %s", m.Err)
+		}
+		r.restart()
+		r.copied(1).grow(11)
+		r.eventually("the mark is gone", func() bool {
+			m, _ := r.links.Mirror("l", "keys")
+			return m.Status == "ACTIVE" && m.Err == "NO_ERROR" && m.Lags[1].Recopy == nil && r.recopy() == nil
+		})
+		r.noCopies()
+		img := r.meta.Image()
+		for p, state := range img.Partitions[img.TopicIDs["keys"]].List {
+			if state.Home != id || state.Role != meta.RoleMirror {
+				t.Errorf("partition %d is %+v", p, state)
+			}
+		}
+		if at, _ := r.commits.get("g", "keys", 0); at != 7 {
+			t.Errorf("the group stands at %d", at)
+		}
+	})
 }
 
 // TestCopiedAgainAFewAtATime expects no more copies at once than the bound says.
 func TestCopiedAgainAFewAtATime(t *testing.T) {
-	r := marked(t, recopy.AtOnce+2)
-	for p := range int32(recopy.AtOnce) {
-		r.copied(p)
-	}
-	m, err := r.links.Mirror("l", "keys")
-	if err != nil || m.Lags[recopy.AtOnce].Recopy == nil || m.Lags[recopy.AtOnce].Recopy.State != RecopyWaiting {
-		t.Errorf("the next one is %+v (%v)", m.Lags[recopy.AtOnce].Recopy, err)
-	}
-	r.copied(1).grow(10)
-	r.copied(recopy.AtOnce)
-	if again := r.recopy(); r.parts.get(kafka.PartitionID{Topic: again.ID, Partition: recopy.AtOnce + 1}) != nil {
-		t.Error("one too many is copied")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, recopy.AtOnce+2)
+		for p := range int32(recopy.AtOnce) {
+			r.copied(p)
+		}
+		m, err := r.links.Mirror("l", "keys")
+		if err != nil || m.Lags[recopy.AtOnce].Recopy == nil || m.Lags[recopy.AtOnce].Recopy.State != RecopyWaiting {
+			t.Errorf("the next one is %+v (%v)", m.Lags[recopy.AtOnce].Recopy, err)
+		}
+		r.copied(1).grow(10)
+		r.copied(recopy.AtOnce)
+		if again := r.recopy(); r.parts.get(kafka.PartitionID{Topic: again.ID, Partition: recopy.AtOnce + 1}) != nil {
+			t.Error("one too many is copied")
+		}
+	})
 }
 
 // TestNotCopiedAgain lists what keeps the mark: no room, a command not to, and a copy that is none.
@@ -253,33 +258,41 @@ func TestNotCopiedAgain(t *testing.T) {
 		r.noCopies()
 	}
 	t.Run("no room", func(t *testing.T) {
-		r := newRig(t)
-		r.parts.full = kafka.Errorf(kafka.KafkaStorageError, "the disk is small")
-		r.source.topic("keys", 1, "cleanup.policy", "compact")
-		r.link("l")
-		r.mirror("l", "keys")
-		r.mark()
-		stays(t, r, "there is not enough disk space: the disk is small")
+		bubble.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.parts.full = kafka.Errorf(kafka.KafkaStorageError, "the disk is small")
+			r.source.topic("keys", 1, "cleanup.policy", "compact")
+			r.link("l")
+			r.mirror("l", "keys")
+			r.mark()
+			stays(t, r, "there is not enough disk space: the disk is small")
+		})
 	})
 	t.Run("not allowed", func(t *testing.T) {
-		r := marked(t, 1, settings.KeyRecopy, "false")
-		stays(t, r, "it was away")
+		bubble.Test(t, func(t *testing.T) {
+			r := marked(t, 1, settings.KeyRecopy, "false")
+			stays(t, r, "it was away")
+		})
 	})
 	t.Run("forbidden meanwhile", func(t *testing.T) {
-		r := marked(t, 1)
-		r.copied(0)
-		if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyRecopy, Value: new("false")}}, false); err != nil {
-			t.Fatal(err)
-		}
-		stays(t, r, "it was away")
+		bubble.Test(t, func(t *testing.T) {
+			r := marked(t, 1)
+			r.copied(0)
+			if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyRecopy, Value: new("false")}}, false); err != nil {
+				t.Fatal(err)
+			}
+			stays(t, r, "it was away")
+		})
 	})
 	t.Run("other records", func(t *testing.T) {
-		r := marked(t, 1)
-		c := r.copied(0)
-		r.part("keys", 0).Verifiable = held{recordsOf(t, "one")}
-		c.Verifiable = held{recordsOf(t, "another")}
-		c.grow(10)
-		stays(t, r, "1 records differ from the mirror's, the first at offset 0")
+		bubble.Test(t, func(t *testing.T) {
+			r := marked(t, 1)
+			c := r.copied(0)
+			r.part("keys", 0).Verifiable = held{recordsOf(t, "one")}
+			c.Verifiable = held{recordsOf(t, "another")}
+			c.grow(10)
+			stays(t, r, "1 records differ from the mirror's, the first at offset 0")
+		})
 	})
 }
 
@@ -293,80 +306,88 @@ func recordsOf(t *testing.T, value string) batch.Batches {
 
 // A failover does not wait for a copy. The copy is removed, and the warning stays.
 func TestStoppedWhileItIsCopiedAgain(t *testing.T) {
-	r := marked(t, 2)
-	r.copied(0).grow(10)
-	r.eventually("one is in its place", func() bool {
-		m, _ := r.links.Mirror("l", "keys")
-		return m.Lags[0].Recopy != nil && m.Lags[0].Recopy.State == RecopyDone
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, 2)
+		r.copied(0).grow(10)
+		r.eventually("one is in its place", func() bool {
+			m, _ := r.links.Mirror("l", "keys")
+			return m.Lags[0].Recopy != nil && m.Lags[0].Recopy.State == RecopyDone
+		})
+		begun := time.Now()
+		r.obeyed("l", Failover, "keys")
+		r.status("keys", "STOPPED")
+		t.Logf("stopped after %v", time.Since(begun))
+		// STOPPED is shown a moment before it is stored, and with it the words.
+		r.eventually("it says that it was stopped while it was copied", func() bool {
+			m, _ := r.links.Mirror("l", "keys")
+			return m.Err == string(mirror.DeletionsMissed) && strings.Contains(m.ErrText, "stopped while it was being copied")
+		})
+		r.noCopies()
 	})
-	begun := time.Now()
-	r.obeyed("l", Failover, "keys")
-	r.status("keys", "STOPPED")
-	t.Logf("stopped after %v", time.Since(begun))
-	// STOPPED is shown a moment before it is stored, and with it the words.
-	r.eventually("it says that it was stopped while it was copied", func() bool {
-		m, _ := r.links.Mirror("l", "keys")
-		return m.Err == string(mirror.DeletionsMissed) && strings.Contains(m.ErrText, "stopped while it was being copied")
-	})
-	r.noCopies()
 }
 
 // TestLinkDeletedWhileItIsCopiedAgain expects nothing of the copy to stay.
 func TestLinkDeletedWhileItIsCopiedAgain(t *testing.T) {
-	r := marked(t, 1)
-	r.copied(0)
-	if err := r.links.Delete(t.Context(), "l", true, false); err != nil {
-		t.Fatal(err)
-	}
-	r.noCopies()
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, 1)
+		r.copied(0)
+		if err := r.links.Delete(t.Context(), "l", true, false); err != nil {
+			t.Fatal(err)
+		}
+		r.noCopies()
+	})
 }
 
 // Only a copy of the source brings the deletions back (rule T3).
 func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
-	r := marked(t, 1, settings.KeyRecopy, "false")
-	wantMark := func(when string) {
-		t.Helper()
-		if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) || !strings.Contains(m.ErrText, "it was away") {
-			t.Errorf("%s: error %s, %q", when, m.Err, m.ErrText)
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, 1, settings.KeyRecopy, "false")
+		wantMark := func(when string) {
+			t.Helper()
+			if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) || !strings.Contains(m.ErrText, "it was away") {
+				t.Errorf("%s: error %s, %q", when, m.Err, m.ErrText)
+			}
 		}
-	}
-	r.obeyed("l", Pause, "keys")
-	r.obeyed("l", Resume, "keys")
-	wantMark("paused and resumed")
-	rec := *r.meta.Image().Mirrors[r.meta.Image().TopicIDs["keys"]]
-	stored.SetError(&rec, "CORRUPT_BATCH", "another error")
-	if rec.Error != "CORRUPT_BATCH" {
-		t.Errorf("error %s", rec.Error)
-	}
-	if stored.ClearError(&rec); rec.Error != string(mirror.DeletionsMissed) || rec.ErrorText != "it was away" || rec.Missed != "" {
-		t.Errorf("after another error: %+v", rec)
-	}
-	r.part("keys", 0).setErr(errDamaged)
-	r.obeyed("l", Failover, "keys")
-	r.eventually("the offline partition is shown", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == "STORAGE_ERROR" })
-	r.part("keys", 0).setErr(nil)
-	r.links.runner(r.meta.Image().LinkIDs["l"]).Wake()
-	r.eventually("the mark is back", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == string(mirror.DeletionsMissed) })
-	wantMark("stopped")
+		r.obeyed("l", Pause, "keys")
+		r.obeyed("l", Resume, "keys")
+		wantMark("paused and resumed")
+		rec := *r.meta.Image().Mirrors[r.meta.Image().TopicIDs["keys"]]
+		stored.SetError(&rec, "CORRUPT_BATCH", "another error")
+		if rec.Error != "CORRUPT_BATCH" {
+			t.Errorf("error %s", rec.Error)
+		}
+		if stored.ClearError(&rec); rec.Error != string(mirror.DeletionsMissed) || rec.ErrorText != "it was away" || rec.Missed != "" {
+			t.Errorf("after another error: %+v", rec)
+		}
+		r.part("keys", 0).setErr(errDamaged)
+		r.obeyed("l", Failover, "keys")
+		r.eventually("the offline partition is shown", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == "STORAGE_ERROR" })
+		r.part("keys", 0).setErr(nil)
+		r.links.runner(r.meta.Image().LinkIDs["l"]).Wake()
+		r.eventually("the mark is back", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == string(mirror.DeletionsMissed) })
+		wantMark("stopped")
+	})
 }
 
 // A topic stays ACTIVE after a refused reversal, and shows the refusal until the next command.
 func TestAMirrorThatShowsAnotherErrorIsCopiedAgain(t *testing.T) {
-	r := marked(t, 1, settings.KeyRecopy, "false")
-	err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
-		rec, link := *img.Mirrors[img.TopicIDs["keys"]], *img.Links[img.LinkIDs["l"]]
-		stored.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
-		link.Configs = maps.Clone(link.Configs)
-		delete(link.Configs, settings.KeyRecopy)
-		return []meta.Change{meta.PutMirror(&rec), meta.PutLink(&link)}, nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.copied(0).grow(10)
-	r.eventually("the mark is gone", func() bool {
-		img := r.meta.Image()
-		rec := img.Mirrors[img.TopicIDs["keys"]]
-		return rec.Recopy == nil && rec.Missed == "" && rec.Error == "REMOTE_LINK_NOT_FOUND"
+	bubble.Test(t, func(t *testing.T) {
+		r := marked(t, 1, settings.KeyRecopy, "false")
+		err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
+			rec, link := *img.Mirrors[img.TopicIDs["keys"]], *img.Links[img.LinkIDs["l"]]
+			stored.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
+			link.Configs = maps.Clone(link.Configs)
+			delete(link.Configs, settings.KeyRecopy)
+			return []meta.Change{meta.PutMirror(&rec), meta.PutLink(&link)}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.copied(0).grow(10)
+		r.eventually("the mark is gone", func() bool {
+			img := r.meta.Image()
+			rec := img.Mirrors[img.TopicIDs["keys"]]
+			return rec.Recopy == nil && rec.Missed == "" && rec.Error == "REMOTE_LINK_NOT_FOUND"
+		})
 	})
 }

@@ -3,6 +3,7 @@
 package distance
 
 import (
+	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ const (
 type Line struct {
 	target   string
 	listener net.Listener
+	dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	trip     atomic.Int64 // ns
 	window   atomic.Int64 // bytes that a connection has under way at most
 	drops    atomic.Bool  // full-size packets
@@ -35,11 +37,17 @@ type Line struct {
 
 // New listens on loopback before a target. A connection carries one window in a round trip.
 func New(target string, roundTrip time.Duration, window int) (*Line, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return NewOn(net.Listen, (&net.Dialer{Timeout: 5 * time.Second}).DialContext, target, roundTrip, window)
+}
+
+// NewOn is New on another network, such as a bubble.Network.
+func NewOn(listen func(network, address string) (net.Listener, error), dial func(ctx context.Context, network, address string) (net.Conn, error),
+	target string, roundTrip time.Duration, window int) (*Line, error) {
+	listener, err := listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	l := &Line{target: target, listener: listener, open: make(map[net.Conn]bool)}
+	l := &Line{target: target, listener: listener, dial: dial, open: make(map[net.Conn]bool)}
 	l.Set(roundTrip, window)
 	go l.accept()
 	return l, nil
@@ -103,7 +111,7 @@ func (l *Line) serve(near net.Conn) {
 	l.mu.Lock()
 	target := l.target
 	l.mu.Unlock()
-	far, err := net.DialTimeout("tcp", target, 5*time.Second)
+	far, err := l.dial(context.Background(), "tcp", target)
 	if err != nil {
 		near.Close()
 		return

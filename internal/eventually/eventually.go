@@ -10,11 +10,17 @@ import (
 // reserve is the time that a test has for its clean-up before go test ends the whole run.
 const reserve = 10 * time.Second
 
+// started is real time. The clock of testing/synctest begins in the year 2000.
+var started = time.Now()
+
+// inBubble reports whether the test has the clock of testing/synctest. Asking for its deadline would panic then.
+func inBubble() bool { return time.Now().Before(started) }
+
 // Within calls ok until it returns true. After the limit, it fails the test with the last value that ok returned.
 func Within[S any](t testing.TB, limit time.Duration, what string, ok func() (done bool, seen S)) {
 	t.Helper()
 	deadline := time.Now().Add(limit)
-	if run, is := t.(interface{ Deadline() (time.Time, bool) }); is {
+	if run, is := t.(interface{ Deadline() (time.Time, bool) }); is && !inBubble() {
 		if end, set := run.Deadline(); set && end.Add(-reserve).Before(deadline) {
 			deadline = end.Add(-reserve)
 		}

@@ -3,10 +3,12 @@ package fetcher_test
 import (
 	"bytes"
 	"context"
+	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -18,6 +20,7 @@ import (
 type bench struct {
 	*testing.T
 	ctx     context.Context
+	network network
 	stub    *stubtest.Cluster
 	cluster *source.Cluster
 	pool    *fetcher.Pool
@@ -28,19 +31,35 @@ type bench struct {
 	changed chan struct{}
 }
 
-// newBench returns a bench for a test that runs in parallel with others.
+// newBench must be called in a bubble; see package bubble.
 func newBench(t *testing.T, brokers int, change func(*fetcher.Config)) *bench {
 	t.Helper()
-	t.Parallel()
-	return newLoneBench(t, brokers, change)
+	return newBenchOn(t, &bubble.Network{}, brokers, change)
 }
 
-func newLoneBench(t *testing.T, brokers int, change func(*fetcher.Config)) *bench {
+type network interface {
+	Listen(network, address string) (net.Listener, error)
+	Dial(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// loopback is the network of a test that measures real time.
+type loopback struct{}
+
+func (loopback) Listen(network, address string) (net.Listener, error) {
+	return net.Listen(network, address)
+}
+
+func (loopback) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return (&net.Dialer{}).DialContext(ctx, network, address)
+}
+
+func newBenchOn(t *testing.T, on network, brokers int, change func(*fetcher.Config)) *bench {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	t.Cleanup(cancel)
-	b := &bench{T: t, ctx: ctx, stub: stubtest.NewCluster(t, brokers), changed: make(chan struct{})}
-	b.cluster = dial(t, b.stub)
+	b := &bench{T: t, ctx: ctx, network: on, changed: make(chan struct{})}
+	b.stub = stubtest.NewClusterOn(t, b.network.Listen, brokers)
+	b.cluster = b.dial(source.Config{RequestTimeout: 5 * time.Second})
 	cfg := fetcher.Config{MaxWait: 200 * time.Millisecond, Backoff: 100 * time.Millisecond, MetadataAge: time.Second}
 	if change != nil {
 		change(&cfg)
@@ -50,13 +69,15 @@ func newLoneBench(t *testing.T, brokers int, change func(*fetcher.Config)) *benc
 	return b
 }
 
-func dial(t *testing.T, stub *stubtest.Cluster) *source.Cluster {
-	t.Helper()
-	c, err := source.Dial(source.Config{Bootstrap: stub.Bootstrap(), RequestTimeout: 5 * time.Second})
+// dial connects to the stub.
+func (b *bench) dial(cfg source.Config) *source.Cluster {
+	b.Helper()
+	cfg.Bootstrap, cfg.Dial = b.stub.Bootstrap(), b.network.Dial
+	c, err := source.Dial(cfg)
 	if err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
-	t.Cleanup(c.Close)
+	b.Cleanup(c.Close)
 	return c
 }
 

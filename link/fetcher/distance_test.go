@@ -3,13 +3,14 @@ package fetcher_test
 import (
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/internal/distance"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/fetcher"
@@ -23,17 +24,12 @@ import (
 func (b *bench) farCluster(roundTrip time.Duration, window int, timeout time.Duration) (*source.Cluster, *distance.Line) {
 	b.Helper()
 	broker := b.stub.Broker(1).Address()
-	line, err := distance.New(broker, roundTrip, window)
+	line, err := distance.NewOn(b.network.Listen, b.network.Dial, broker, roundTrip, window)
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(line.Close)
-	cluster, err := source.Dial(source.Config{Bootstrap: []string{broker}, Map: map[string]string{broker: line.Addr()}, RequestTimeout: timeout})
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(cluster.Close)
-	return cluster, line
+	return b.dial(source.Config{Map: map[string]string{broker: line.Addr()}, RequestTimeout: timeout}), line
 }
 
 // far returns a new pool that reaches broker 1 of the stub over a long distance.
@@ -66,7 +62,8 @@ func (b *bench) fill(partitions int32, bytes, size int) (list []fetcher.Assignme
 func overOne(t *testing.T, roundTrip time.Duration, window, bytes int) time.Duration {
 	t.Helper()
 	const part = 4
-	server, err := net.Listen("tcp", "127.0.0.1:0")
+	var network bubble.Network
+	server, err := network.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,13 +74,13 @@ func overOne(t *testing.T, roundTrip time.Duration, window, bytes int) time.Dura
 			_, _ = conn.Write(make([]byte, bytes/part))
 		}
 	}()
-	line, err := distance.New(server.Addr().String(), roundTrip, window)
+	line, err := distance.NewOn(network.Listen, network.Dial, server.Addr().String(), roundTrip, window)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer line.Close()
 	begun := time.Now()
-	conn, err := net.Dial("tcp", line.Addr())
+	conn, err := network.Dial(t.Context(), "tcp", line.Addr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,8 +91,7 @@ func overOne(t *testing.T, roundTrip time.Duration, window, bytes int) time.Dura
 	return part * time.Since(begun)
 }
 
-// TestDistance_BacklogsAreFetchedInParallel compares the time with that of one connection, which is limited to one window per round trip. The
-// windows are so small that other load on the machine matters little.
+// TestDistance_BacklogsAreFetchedInParallel compares the time with that of one connection, which is limited to one window per round trip.
 func TestDistance_BacklogsAreFetchedInParallel(t *testing.T) {
 	for _, c := range []struct {
 		trip       time.Duration
@@ -112,9 +108,9 @@ func TestDistance_BacklogsAreFetchedInParallel(t *testing.T) {
 		{160 * time.Millisecond, 256 << 10, 1, 12 << 20, 64 << 10},
 	} {
 		t.Run(fmt.Sprintf("%v_%d_partitions_%d_KiB_batches", c.trip, c.partitions, c.batch>>10), func(t *testing.T) {
-			b := newBench(t, 1, nil)
-			list, targets := b.fill(c.partitions, c.bytes/int(c.partitions), c.batch)
-			for try := 1; ; try++ { // retry, because the machine may be busy
+			bubble.Test(t, func(t *testing.T) {
+				b := newBench(t, 1, nil)
+				list, targets := b.fill(c.partitions, c.bytes/int(c.partitions), c.batch)
 				pool, line := b.far(c.trip, c.window, 10*time.Second)
 				begun := time.Now()
 				pool.Assign(list)
@@ -130,130 +126,130 @@ func TestDistance_BacklogsAreFetchedInParallel(t *testing.T) {
 				if most := line.Most(); most > 64+4 {
 					t.Errorf("%d connections were open at once", most)
 				}
-				if took <= alone*7/10 {
-					break
-				}
-				if try == 2 {
+				if took > alone*7/10 {
 					t.Errorf("%v for what one connection carries in %v", took, alone)
-					break
 				}
-				pool.Close()
-				for i := range list {
-					targets[i] = stubtest.NewTarget(0)
-					list[i].Target = targets[i]
+				b.mu.Lock()
+				defer b.mu.Unlock()
+				if len(b.events) > 0 {
+					t.Errorf("events: %v", b.events)
 				}
-			}
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			if len(b.events) > 0 {
-				t.Errorf("events: %v", b.events)
-			}
+			})
 		})
 	}
 }
 
 // TestDistance_FirstRecordsArriveSoon uses a connection that needs half a minute for a normal response, as with packet loss.
 func TestDistance_FirstRecordsArriveSoon(t *testing.T) {
-	b := newBench(t, 1, nil)
-	list, targets := b.fill(1, 16<<20, 16<<10)
-	pool, _ := b.far(80*time.Millisecond, 16<<10, 30*time.Second)
-	begun := time.Now()
-	pool.Assign(list)
-	if !targets[0].Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd > 0 }) {
-		t.Fatal("nothing arrives")
-	}
-	if took := time.Since(begun); took > 4*time.Second {
-		t.Errorf("the first record arrived after %v", took)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		list, targets := b.fill(1, 16<<20, 16<<10)
+		pool, _ := b.far(80*time.Millisecond, 16<<10, 30*time.Second)
+		begun := time.Now()
+		pool.Assign(list)
+		if !targets[0].Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd > 0 }) {
+			t.Fatal("nothing arrives")
+		}
+		if took := time.Since(begun); took > 4*time.Second {
+			t.Errorf("the first record arrived after %v", took)
+		}
+	})
 }
 
 // TestDistance_UnusedConnectionsAreClosed counts the connections after a backlog was copied.
 func TestDistance_UnusedConnectionsAreClosed(t *testing.T) {
-	b := newBench(t, 1, nil)
-	list, targets := b.fill(1, 8<<20, 16<<10)
-	pool, line := b.far(20*time.Millisecond, 64<<10, 10*time.Second)
-	pool.Assign(list)
-	b.reach(targets[0], 512)
-	if most := line.Most(); most < 5 {
-		t.Errorf("only %d connections were open at once", most)
-	}
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for line.Open() > 3 {
-		select {
-		case <-look.C:
-		case <-b.ctx.Done():
-			t.Fatalf("%d connections are still open", line.Open())
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		list, targets := b.fill(1, 8<<20, 16<<10)
+		pool, line := b.far(20*time.Millisecond, 64<<10, 10*time.Second)
+		pool.Assign(list)
+		b.reach(targets[0], 512)
+		if most := line.Most(); most < 5 {
+			t.Errorf("only %d connections were open at once", most)
 		}
-	}
-	b.stub.Partition(zero).Produce(1, "after")
-	b.reach(targets[0], 513)
+		look := time.NewTicker(50 * time.Millisecond)
+		defer look.Stop()
+		for line.Open() > 3 {
+			select {
+			case <-look.C:
+			case <-b.ctx.Done():
+				t.Fatalf("%d connections are still open", line.Open())
+			}
+		}
+		b.stub.Partition(zero).Produce(1, "after")
+		b.reach(targets[0], 513)
+	})
 }
 
 // TestDistance_DroppedFullSizePacketsAreNamed loses long responses, and delivers short ones.
 func TestDistance_DroppedFullSizePacketsAreNamed(t *testing.T) {
-	b := newBench(t, 1, nil)
-	list, targets := b.fill(1, 1<<10, 1<<10)
-	pool, line := b.far(5*time.Millisecond, 64<<10, 500*time.Millisecond)
-	pool.Assign(list)
-	b.reach(targets[0], 1)
-	line.DropFullSize(true)
-	b.stub.Partition(zero).Produce(1, strings.Repeat("x", 100<<10))
-	fault, _ := b.await(fetcher.Failed, 0)
-	if fault.Fault != plan.SourceUnreachable || !strings.Contains(fault.Err.Error(), "MTU") {
-		t.Errorf("fault is %v", fault)
-	}
-	if s := pool.Status(zero); s.LagRecords == 0 {
-		t.Errorf("a mirror that lacks a record shows %+v", s)
-	}
-	line.DropFullSize(false)
-	b.reach(targets[0], 2)
-	b.await(fetcher.Healed, 0)
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		list, targets := b.fill(1, 1<<10, 1<<10)
+		pool, line := b.far(5*time.Millisecond, 64<<10, 500*time.Millisecond)
+		pool.Assign(list)
+		b.reach(targets[0], 1)
+		line.DropFullSize(true)
+		b.stub.Partition(zero).Produce(1, strings.Repeat("x", 100<<10))
+		fault, _ := b.await(fetcher.Failed, 0)
+		if fault.Fault != plan.SourceUnreachable || !strings.Contains(fault.Err.Error(), "MTU") {
+			t.Errorf("fault is %v", fault)
+		}
+		if s := pool.Status(zero); s.LagRecords == 0 {
+			t.Errorf("a mirror that lacks a record shows %+v", s)
+		}
+		line.DropFullSize(false)
+		b.reach(targets[0], 2)
+		b.await(fetcher.Healed, 0)
+	})
 }
 
 // TestDistance_ReaderUsesSeveralConnections reads a partition in order without mirroring it, as a verification does.
 func TestDistance_ReaderUsesSeveralConnections(t *testing.T) {
-	b := newBench(t, 1, nil)
-	const bytes, trip, window = 8 << 20, 80 * time.Millisecond, 128 << 10
-	b.fill(1, bytes, 16<<10)
-	alone := overOne(t, trip, window, bytes)
-	cluster, line := b.farCluster(trip, window, 10*time.Second)
-	leaders, err := cluster.Leaders(b.ctx, "t", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	read := func(from, to kafka.Offset) (all batch.Batches, err error) {
-		want := fetcher.Want{TopicPartition: zero, TopicID: topicID, Offset: from, CurrentEpoch: leaders.List[0].Epoch}
-		r := fetcher.NewReader(b.ctx, cluster, 1, want, to, 16<<20)
-		defer r.Close()
-		for {
-			got, err := r.Next()
-			if err != nil || got == nil {
-				return all, err
-			}
-			all = append(all, got...)
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		const bytes, trip, window = 8 << 20, 80 * time.Millisecond, 128 << 10
+		b.fill(1, bytes, 16<<10)
+		alone := overOne(t, trip, window, bytes)
+		cluster, line := b.farCluster(trip, window, 10*time.Second)
+		leaders, err := cluster.Leaders(b.ctx, "t", false)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	begun := time.Now()
-	all, err := read(0, 512)
-	if want := b.stub.Partition(zero).Bytes(); err != nil || string(all) != string(want) {
-		t.Fatalf("%d bytes were read of %d: %v", len(all), len(want), err)
-	}
-	took := time.Since(begun)
-	t.Logf("%v, one connection takes %v, at most %d were open", took, alone, line.Most())
-	if took > alone*7/10 {
-		t.Errorf("%v for what one connection carries in %v", took, alone)
-	}
-	b.stub.Partition(zero).Trim(100)
-	if _, err := read(50, 512); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
-		t.Errorf("reading what was removed: %v", err)
-	}
+		read := func(from, to kafka.Offset) (all batch.Batches, err error) {
+			want := fetcher.Want{TopicPartition: zero, TopicID: topicID, Offset: from, CurrentEpoch: leaders.List[0].Epoch}
+			r := fetcher.NewReader(b.ctx, cluster, 1, want, to, 16<<20)
+			defer r.Close()
+			for {
+				got, err := r.Next()
+				if err != nil || got == nil {
+					return all, err
+				}
+				all = append(all, got...)
+			}
+		}
+		begun := time.Now()
+		all, err := read(0, 512)
+		if want := b.stub.Partition(zero).Bytes(); err != nil || string(all) != string(want) {
+			t.Fatalf("%d bytes were read of %d: %v", len(all), len(want), err)
+		}
+		took := time.Since(begun)
+		t.Logf("%v, one connection takes %v, at most %d were open", took, alone, line.Most())
+		if took > alone*7/10 {
+			t.Errorf("%v for what one connection carries in %v", took, alone)
+		}
+		b.stub.Partition(zero).Trim(100)
+		if _, err := read(50, 512); kafka.CodeOf(err) != kafka.OffsetOutOfRange {
+			t.Errorf("reading what was removed: %v", err)
+		}
+	})
 }
 
 // TestDistance_DistantLinksDoNotDelayANearOne measures the delay of single records to a near mirror, before and while 64 distant links catch up.
 func TestDistance_DistantLinksDoNotDelayANearOne(t *testing.T) {
+	tier.Bench(t)
 	const links, memory = 64, 256 << 20
-	near := newLoneBench(t, 1, nil)
+	near := newBenchOn(t, loopback{}, 1, nil)
 	near.stub.Create("t", topicID, 1)
 	target := near.mirror(topicID, zero)[0]
 	end := kafka.Offset(0)
@@ -272,7 +268,7 @@ func TestDistance_DistantLinksDoNotDelayANearOne(t *testing.T) {
 	lag() // the connections are open from now on
 	before := lag()
 
-	far := newLoneBench(t, 1, nil)
+	far := newBenchOn(t, loopback{}, 1, nil)
 	far.fill(1, 4<<20, 16<<10)
 	cluster, line := far.farCluster(80*time.Millisecond, 16<<10, 10*time.Second)
 	var targets []*stubtest.Target

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -22,13 +23,15 @@ func (o *overtaken) FollowLogStart(ctx context.Context, generation int64, source
 }
 
 func TestLogStartIsMovedAgainAfterANewGeneration(t *testing.T) {
-	b := newBench(t, 1, nil)
-	b.stub.Create("t", topicID, 1)
-	b.stub.Partition(zero).Produce(10, "v")
-	b.stub.Partition(zero).Produce(10, "v")
-	target := &overtaken{Target: stubtest.NewTarget(0)}
-	b.pool.Assign([]fetcher.Assignment{{Source: zero, SourceID: topicID, Mirror: zero, Target: target}})
-	b.reach(target.Target, 20)
-	b.stub.Partition(zero).Trim(10)
-	b.startsAt(target.Target, 10)
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		b.stub.Create("t", topicID, 1)
+		b.stub.Partition(zero).Produce(10, "v")
+		b.stub.Partition(zero).Produce(10, "v")
+		target := &overtaken{Target: stubtest.NewTarget(0)}
+		b.pool.Assign([]fetcher.Assignment{{Source: zero, SourceID: topicID, Mirror: zero, Target: target}})
+		b.reach(target.Target, 20)
+		b.stub.Partition(zero).Trim(10)
+		b.startsAt(target.Target, 10)
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
@@ -110,36 +111,38 @@ func TestSingleWrongResponseHasNoEffect(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := newBench(t, 2, nil)
-			b.stub.Create("t", topicID, 1)
-			b.stub.Partition(zero).Produce(10, "v")
-			target := b.mirror(topicID, zero)[0]
-			b.reach(target, 10)
-			lie := &once{most: 1}
-			b.stub.Lie(func(resp kmsg.Response) { lie.tell(func() bool { return c.lie(resp) }) })
-			if c.hangUp {
-				b.stub.Broker(1).HangUp()
-			} else {
-				b.stub.Partition(zero).Produce(10, "w")
-			}
-			lie.await(t)
-			b.stub.Partition(zero).Produce(10, "x")
-			end := kafka.Offset(30)
-			if c.hangUp {
-				end = 20
-			}
-			b.reach(target, end)
-			b.same(target, zero)
-			if o := target.Offsets(); o.LogStart != 0 {
-				t.Errorf("the mirror begins at %d now", o.LogStart)
-			}
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			for _, e := range b.events {
-				if e.Kind != fetcher.Failed || e.Fault != plan.SourceUnreachable && e.Fault != plan.CorruptBatch {
-					t.Errorf("the mirror showed %+v", e)
+			bubble.Test(t, func(t *testing.T) {
+				b := newBench(t, 2, nil)
+				b.stub.Create("t", topicID, 1)
+				b.stub.Partition(zero).Produce(10, "v")
+				target := b.mirror(topicID, zero)[0]
+				b.reach(target, 10)
+				lie := &once{most: 1}
+				b.stub.Lie(func(resp kmsg.Response) { lie.tell(func() bool { return c.lie(resp) }) })
+				if c.hangUp {
+					b.stub.Broker(1).HangUp()
+				} else {
+					b.stub.Partition(zero).Produce(10, "w")
 				}
-			}
+				lie.await(t)
+				b.stub.Partition(zero).Produce(10, "x")
+				end := kafka.Offset(30)
+				if c.hangUp {
+					end = 20
+				}
+				b.reach(target, end)
+				b.same(target, zero)
+				if o := target.Offsets(); o.LogStart != 0 {
+					t.Errorf("the mirror begins at %d now", o.LogStart)
+				}
+				b.mu.Lock()
+				defer b.mu.Unlock()
+				for _, e := range b.events {
+					if e.Kind != fetcher.Failed || e.Fault != plan.SourceUnreachable && e.Fault != plan.CorruptBatch {
+						t.Errorf("the mirror showed %+v", e)
+					}
+				}
+			})
 		})
 	}
 }
@@ -171,39 +174,41 @@ func TestWrongEpochsOfTheSourceTruncateNothing(t *testing.T) {
 	for name, lie := range map[string]func(kmsg.Response){"zeros": zeros, "no API": withoutEpochs} {
 		for _, trimmed := range []kafka.Offset{0, 50} {
 			t.Run(name, func(t *testing.T) {
-				b := newBench(t, 2, func(cfg *fetcher.Config) { cfg.KeepHoles = true })
-				b.stub.Lie(lie)
-				b.stub.Create("t", topicID, 1)
-				p := b.stub.Partition(zero)
-				for range 10 {
-					p.Produce(10, "v")
-				}
-				target := b.mirror(topicID, zero)[0]
-				b.reach(target, 100)
-				kept := target.Batches()
-				p.Trim(trimmed)
-				// The source reports that the mirror has diverged, as a broker does with a new leader epoch.
-				b.stub.Lie(func(resp kmsg.Response) {
-					lie(resp)
-					fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool {
-						if len(p.RecordBatches) == 0 {
-							p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = 0, 0
-							b.stub.Lie(lie)
-						}
-						return true
+				bubble.Test(t, func(t *testing.T) {
+					b := newBench(t, 2, func(cfg *fetcher.Config) { cfg.KeepHoles = true })
+					b.stub.Lie(lie)
+					b.stub.Create("t", topicID, 1)
+					p := b.stub.Partition(zero)
+					for range 10 {
+						p.Produce(10, "v")
+					}
+					target := b.mirror(topicID, zero)[0]
+					b.reach(target, 100)
+					kept := target.Batches()
+					p.Trim(trimmed)
+					// The source reports that the mirror has diverged, as a broker does with a new leader epoch.
+					b.stub.Lie(func(resp kmsg.Response) {
+						lie(resp)
+						fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool {
+							if len(p.RecordBatches) == 0 {
+								p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = 0, 0
+								b.stub.Lie(lie)
+							}
+							return true
+						})
 					})
+					p.Lead(2, 1)
+					p.Produce(10, "after")
+					b.reach(target, 110)
+					if got := target.Batches(); len(got) < len(kept) || !slices.Equal(got[:len(kept)], kept) {
+						t.Errorf("of %d bytes that the mirror had, it has %d", len(kept), len(got))
+					}
+					b.mu.Lock()
+					defer b.mu.Unlock()
+					if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Kind == fetcher.Truncated }) {
+						t.Errorf("the mirror was cut: %v", b.events)
+					}
 				})
-				p.Lead(2, 1)
-				p.Produce(10, "after")
-				b.reach(target, 110)
-				if got := target.Batches(); len(got) < len(kept) || !slices.Equal(got[:len(kept)], kept) {
-					t.Errorf("of %d bytes that the mirror had, it has %d", len(kept), len(got))
-				}
-				b.mu.Lock()
-				defer b.mu.Unlock()
-				if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Kind == fetcher.Truncated }) {
-					t.Errorf("the mirror was cut: %v", b.events)
-				}
 			})
 		}
 	}
@@ -211,53 +216,57 @@ func TestWrongEpochsOfTheSourceTruncateNothing(t *testing.T) {
 
 // TestInconsistentTopicIDNeedsConfirmation: a broker can return this error for a moment, until it knows a topic.
 func TestInconsistentTopicIDNeedsConfirmation(t *testing.T) {
-	b := newBench(t, 2, nil)
-	b.stub.Create("t", topicID, 1)
-	p := b.stub.Partition(zero)
-	p.Produce(10, "v")
-	target := b.mirror(topicID, zero)[0]
-	b.reach(target, 10)
-	wrong := &once{most: 8}
-	b.stub.Lie(func(resp kmsg.Response) {
-		wrong.tell(func() bool {
-			switch answer := resp.(type) {
-			case *kmsg.FetchResponse:
-				return fetchedOf(answer, func(p *kmsg.FetchResponseTopicPartition) bool {
-					p.ErrorCode, p.RecordBatches = int16(kafka.OffsetOutOfRange), nil
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 2, nil)
+		b.stub.Create("t", topicID, 1)
+		p := b.stub.Partition(zero)
+		p.Produce(10, "v")
+		target := b.mirror(topicID, zero)[0]
+		b.reach(target, 10)
+		wrong := &once{most: 8}
+		b.stub.Lie(func(resp kmsg.Response) {
+			wrong.tell(func() bool {
+				switch answer := resp.(type) {
+				case *kmsg.FetchResponse:
+					return fetchedOf(answer, func(p *kmsg.FetchResponseTopicPartition) bool {
+						p.ErrorCode, p.RecordBatches = int16(kafka.OffsetOutOfRange), nil
+						return true
+					})
+				case *kmsg.ListOffsetsResponse:
+					answer.Topics[0].Partitions[0].ErrorCode = int16(kafka.InconsistentTopicID)
 					return true
-				})
-			case *kmsg.ListOffsetsResponse:
-				answer.Topics[0].Partitions[0].ErrorCode = int16(kafka.InconsistentTopicID)
-				return true
-			}
-			return false
+				}
+				return false
+			})
 		})
+		p.Lead(2, 1)
+		wrong.await(t)
+		p.Produce(10, "after")
+		b.reach(target, 20)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Fault == plan.TopicIDChanged }) {
+			t.Errorf("the topic is called another one: %v", b.events)
+		}
 	})
-	p.Lead(2, 1)
-	wrong.await(t)
-	p.Produce(10, "after")
-	b.reach(target, 20)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if slices.ContainsFunc(b.events, func(e fetcher.Event) bool { return e.Fault == plan.TopicIDChanged }) {
-		t.Errorf("the topic is called another one: %v", b.events)
-	}
 }
 
 // The source rejects each fetch, but its offsets and epochs say that nothing is wrong.
 func TestEndlessOffsetOutOfRangeIsShown(t *testing.T) {
-	b := newBench(t, 1, nil)
-	b.stub.Create("t", topicID, 1)
-	b.stub.Partition(zero).Produce(10, "v")
-	b.stub.Lie(func(resp kmsg.Response) {
-		fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool {
-			p.ErrorCode, p.RecordBatches = int16(kafka.OffsetOutOfRange), nil
-			return true
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, nil)
+		b.stub.Create("t", topicID, 1)
+		b.stub.Partition(zero).Produce(10, "v")
+		b.stub.Lie(func(resp kmsg.Response) {
+			fetchedOf(resp, func(p *kmsg.FetchResponseTopicPartition) bool {
+				p.ErrorCode, p.RecordBatches = int16(kafka.OffsetOutOfRange), nil
+				return true
+			})
 		})
+		target := b.mirror(topicID, zero)[0]
+		eventually.True(t, "a fault is shown", func() bool { return b.pool.Status(zero).Fault == plan.SourceUnreachable })
+		b.stub.Lie(nil)
+		b.reach(target, 10)
+		eventually.True(t, "the fault ends", func() bool { return b.pool.Status(zero).Fault == plan.NoFault })
 	})
-	target := b.mirror(topicID, zero)[0]
-	eventually.True(t, "a fault is shown", func() bool { return b.pool.Status(zero).Fault == plan.SourceUnreachable })
-	b.stub.Lie(nil)
-	b.reach(target, 10)
-	eventually.True(t, "the fault ends", func() bool { return b.pool.Status(zero).Fault == plan.NoFault })
 }

@@ -37,3 +37,13 @@ func Open(t testing.TB, cfg meta.Config) *meta.Meta {
 	})
 	return m
 }
+
+// NewMemory returns metadata without etcd.
+func NewMemory(t testing.TB) *meta.Memory {
+	t.Helper()
+	m, err := meta.NewMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}

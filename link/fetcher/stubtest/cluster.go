@@ -47,17 +47,23 @@ type part struct {
 	deny    kafka.ErrorCode
 }
 
-// NewCluster starts the brokers 1 to n. They stop when the test ends.
-func NewCluster(t interface {
+// test is what a cluster uses of testing.TB.
+type test interface {
 	Cleanup(func())
 	Fatal(...any)
-}, n int) *Cluster {
+}
+
+// NewCluster starts the brokers 1 to n on loopback. They stop when the test ends.
+func NewCluster(t test, n int) *Cluster { return NewClusterOn(t, net.Listen, n) }
+
+// NewClusterOn is NewCluster on another network, such as a bubble.Network.
+func NewClusterOn(t test, listen func(network, address string) (net.Listener, error), n int) *Cluster {
 	c := &Cluster{
 		ID: "stub", changed: make(chan struct{}), topics: make(map[string]*topic), brokers: make(map[int32]*Broker),
 		fetches: make(map[kafka.TopicPartition][]time.Time), requests: make(map[int16]int),
 	}
 	for id := range int32(n) {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
