@@ -59,7 +59,7 @@ func (g *guard) Begin(mechanism string) (handler.Exchange, error) {
 // The configs for TLS and logins.
 var (
 	tlsKeys = []string{"ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location", "ssl.keystore.password",
-		"ssl.key.password",
+		"ssl.key.password", "hawser.ssl.key.location",
 		"ssl.truststore.certificates", "ssl.truststore.location", "ssl.truststore.password", "ssl.client.auth", "ssl.enabled.protocols",
 		"ssl.cipher.suites", "ssl.principal.mapping.rules"}
 	loginKeys = []string{"sasl.enabled.mechanisms", "sasl.jaas.config"}

@@ -63,7 +63,7 @@ func (b *Broker) peerOptions() ([]peers.Option, error) {
 		Protocol: protocol, Mechanism: mechanism, JAAS: v.ListenerText(listener, mechanism, "sasl.jaas.config"),
 		KeyStore: stores.Store{
 			Certificates: text("ssl.keystore.certificate.chain"), Key: text("ssl.keystore.key"), Location: text("ssl.keystore.location"),
-			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password"),
+			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password"), KeyLocation: text("hawser.ssl.key.location"),
 		},
 		TrustStore:  trustStore(text),
 		NoHostCheck: text("ssl.endpoint.identification.algorithm") == "",

@@ -121,7 +121,7 @@ func tlsOf(v config.Values, g *guard) (*tls.Config, *auth.Mapping, error) {
 	made, err := auth.NewTLS(auth.TLSConfig{
 		KeyStore: stores.Store{
 			Certificates: text("ssl.keystore.certificate.chain"), Key: text("ssl.keystore.key"), Location: text("ssl.keystore.location"),
-			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password"),
+			Password: text("ssl.keystore.password"), KeyPassword: text("ssl.key.password"), KeyLocation: text("hawser.ssl.key.location"),
 		},
 		TrustStore: trustStore(text),
 		ClientAuth: clientAuth, Ciphers: v.ListenerList(listener, "ssl.cipher.suites"), Protocols: strings.Split(strings.ReplaceAll(text("ssl.enabled.protocols"), " ", ""), ","),

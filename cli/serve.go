@@ -38,7 +38,7 @@ type DemoOptions struct {
 
 func (a *app) serve() *cobra.Command {
 	var opts ServeOptions
-	var file, bucket string
+	var file, late, bucket string
 	var set []string
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -54,6 +54,9 @@ func (a *app) serve() *cobra.Command {
 			}
 			var err error
 			if opts.Settings, err = serveSettings(file, set, bucket); err != nil {
+				return err
+			}
+			if err := a.awaitConfig(cmd.Context(), late, opts.Settings); err != nil {
 				return err
 			}
 			if err := opts.fromSettings(cmd.Flags().Changed); err != nil {
@@ -86,6 +89,8 @@ func (a *app) serve() *cobra.Command {
 	flags.BoolVar(&opts.ForgetSecrets, "forget-secrets", false,
 		"start without the lost encryption key file. Links lose their stored credentials.")
 	flags.StringVar(&file, "config", "", "properties `file` with broker configs, like Kafka's server.properties")
+	flags.StringVar(&late, "wait-for-config", "", "properties `file` that another program writes. The broker starts when the file has content. "+
+		"Overrides --set.")
 	flags.StringVar(&bucket, "store", "", "`URL` of a bucket to store all records in, for example s3://BUCKET/PREFIX?endpoint=https://HOST:PORT "+
 		"(default: store them in --data)")
 	flags.StringArrayVar(&set, "set", nil, "broker config as `key=value`. Overrides --config. Can be repeated.")

@@ -155,6 +155,9 @@ func brokerSecurityKeys() []Key {
 		{Name: "ssl.keystore.location", Type: String, Unset: true,
 			Doc: "PEM, JKS or PKCS12 file with the private key and certificate chain of the broker. Use it instead of ssl.keystore.key and " +
 				"ssl.keystore.certificate.chain. Changes to the file are loaded automatically."},
+		{Name: "hawser.ssl.key.location", Type: String, Unset: true, Fixed: true,
+			Doc: "PEM file with the private key, if the PEM file of ssl.keystore.location has only the certificates. It is loaded again when " +
+				"that file changes."},
 		{Name: "ssl.keystore.password", Type: Password, Unset: true, Doc: "Password of a JKS or PKCS12 key store."},
 		Key{Name: "ssl.keystore.type", Type: String, Default: "JKS",
 			Doc: "Format of the key store. hawser detects the format of the file and ignores this value."}.with(oneOf("JKS", "PKCS12", "PEM")),

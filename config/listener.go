@@ -33,7 +33,7 @@ func withListeners(t *Table) *Table {
 func perListener(name string) bool {
 	return strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "connections.") ||
 		strings.HasPrefix(name, "max.connection") || strings.HasPrefix(name, "hawser.sasl.") ||
-		name == "principal.builder.class"
+		strings.HasPrefix(name, "hawser.ssl.") || name == "principal.builder.class"
 }
 
 // ListenerText returns the value for a listener: its own, otherwise that of the broker. mechanism can be empty.

@@ -28,6 +28,7 @@ type Store struct {
 	Certificates string // PEM text: the chain of a key store, or the CA certificates of a trust store
 	Key          string // PEM text; if empty, Certificates has the key too
 	Location     string // a file, used if Certificates is empty
+	KeyLocation  string // a PEM file with the key, if the file at Location has only the chain
 	Password     string // of the file
 	KeyPassword  string // of the key in the file; if empty, Password
 }
@@ -50,6 +51,12 @@ func (s Store) KeyPair() (tls.Certificate, error) {
 	chain, key := s.Certificates, s.Key
 	if raw != nil {
 		chain, key = string(raw), string(raw)
+	}
+	if raw != nil && s.KeyLocation != "" {
+		if raw, err = (Store{Location: s.KeyLocation}).file(); err != nil {
+			return tls.Certificate{}, err
+		}
+		key = string(raw)
 	}
 	return readPair(chain, key, s.keyPassword())
 }

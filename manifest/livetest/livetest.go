@@ -22,8 +22,8 @@ import (
 	"github.com/hawserio/hawser/rest/client"
 )
 
-// binary is $HAWSER_BINARY, or built from this tree once.
-var binary = sync.OnceValues(func() (string, error) {
+// Build returns $HAWSER_BINARY, or builds hawser from this tree once.
+var Build = sync.OnceValues(func() (string, error) {
 	if name := os.Getenv("HAWSER_BINARY"); name != "" {
 		return name, nil
 	}
@@ -44,7 +44,7 @@ var binary = sync.OnceValues(func() (string, error) {
 // Binary is the hawser binary under test.
 func Binary(tb testing.TB) string {
 	tb.Helper()
-	name, err := binary()
+	name, err := Build()
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package controller_test
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
@@ -56,8 +57,9 @@ func (k *kubernetes) process(t *testing.T, changes int) (*controller.Operator, *
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &controller.Operator{Client: c, Secrets: c, Recorder: events.NewFakeRecorder(1000), URL: controller.ServiceURL, Transport: fused{f, k.transport()},
-		Poll: time.Second, Soon: time.Millisecond}, f
+	return &controller.Operator{Client: c, Uncached: c, Recorder: &events.FakeRecorder{},
+		Transport: func(secured *tls.Config) http.RoundTripper { return fused{f, k.transport(secured)} },
+		Poll:      time.Second, Soon: time.Millisecond}, f
 }
 
 // reconcile calls the reconcilers of a link and its mirror topic until so, or until the operator crashes.
@@ -89,7 +91,7 @@ func TestACrashBetweenAnyTwoSteps(t *testing.T) {
 	k := start(t)
 	source, here := livetest.Start(t), livetest.Start(t, "--set", "hawser.http.hosts=crashing.streaming.svc")
 	source.Hawser("topic", "create", "orders")
-	k.put(t, "crashing", here)
+	k.put("crashing", here)
 	k.kubectl(t, hawserYAML("crashing", "hawser:1"), "apply", "-f", "-")
 	const many = 1 << 30
 	stride := 3
@@ -110,12 +112,10 @@ metadata: {name: %[1]s}
 spec: {link: %[1]s, topic: %[1]s.orders, sourceTopic: orders, status: Paused}
 `, name, source.Kafka), "apply", "-f", "-")
 		paused := func() bool {
-			got, _ := k.try("", "get", "mirrortopic", name, "-o", "jsonpath={.status.status}"+isReady)
-			return got == "PAUSEDTrue"
+			return k.get(t, "mirrortopic/"+name, "{.status.status}"+isReady) == "PAUSEDTrue"
 		}
 		gone := func() bool {
-			_, err := k.try("", "get", "clusterlink", name)
-			return err != nil
+			return k.get(t, "clusterlink/"+name, "") == "gone"
 		}
 		for _, goal := range []func() bool{paused, gone} {
 			o, f := k.process(t, changes)

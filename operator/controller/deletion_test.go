@@ -15,7 +15,7 @@ func TestDeletingAMirrorTopic(t *testing.T) {
 	source.Hawser("topic", "create", "orders")
 	source.Hawser("topic", "create", "payments")
 	here.Hawser("topic", "create", "plain")
-	k.put(t, name, here)
+	k.put(name, here)
 	apply := func(kind, spec string) {
 		k.kubectl(t, "apiVersion: hawser.io/v1alpha1\nkind: "+kind+"\nmetadata: {name: "+name+"}\nspec: "+spec+"\n", "apply", "-f", "-")
 	}
@@ -23,15 +23,13 @@ func TestDeletingAMirrorTopic(t *testing.T) {
 	mirror := func(spec, reason string) {
 		apply("MirrorTopic", spec)
 		k.reconcile(t, operator, f, name, func() bool {
-			got, _ := k.try("", "get", "mirrortopic", name, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].reason}`)
-			return got == reason
+			return k.get(t, "mirrortopic/"+name, "{.status.conditions[0].reason}") == reason
 		})
 	}
 	remove := func(kind string) {
 		k.kubectl(t, "", "delete", kind, name, "--wait=false")
 		k.reconcile(t, operator, f, name, func() bool {
-			_, err := k.try("", "get", kind, name)
-			return err != nil
+			return k.get(t, kind+"/"+name, "") == "gone"
 		})
 	}
 	k.kubectl(t, hawserYAML(name, "hawser:1"), "apply", "-f", "-")

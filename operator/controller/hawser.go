@@ -2,20 +2,15 @@ package controller
 
 import (
 	"context"
-	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
 )
-
-// owner is the name under which the operator applies fields.
-const owner = "hawser-operator"
 
 type hawserReconciler struct{ *Operator }
 
@@ -35,79 +30,62 @@ func (r *hawserReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	before := h.DeepCopy()
 	working, err := r.make(ctx, &h)
 	condition(&h.Status.Conditions, h.Generation, err, working)
-	if changed := r.Status().Patch(ctx, &h, client.MergeFrom(before)); changed != nil {
+	// The lock keeps an outdated copy from overwriting the list of leaving brokers.
+	changed := r.Status().Patch(ctx, &h, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	if apierrors.IsConflict(changed) {
+		return r.outcome(&h, changed, "")
+	}
+	if changed != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(changed)
 	}
 	return r.outcome(&h, err, working)
 }
 
-// make applies the Service and the StatefulSet, and reads the state of the broker. working says what it waits for.
+// make takes the next steps to the cluster of the spec. working says what it waits for.
 func (r *hawserReconciler) make(ctx context.Context, h *v1alpha1.Hawser) (working string, err error) {
-	version := ""
-	if name := h.Spec.ConfigSecret; name != "" {
-		secret, err := r.secret(ctx, h.Namespace, name)
-		if err != nil {
-			return "", err
-		}
-		if secret[configFile] == nil {
-			return "", problemf("WrongSecret", "Secret %q has no key %s. Add it, with broker configs as key=value lines", name, configFile)
-		}
-		version = digest(secret[configFile])
-	}
-	if err := r.apply(ctx, h, serviceOf(h)); err != nil {
-		return "", err
-	}
-	h.Status.BootstrapServers = advertised(h)
-	running, err := r.run(ctx, h, version)
+	given, err := r.readSecrets(ctx, h)
 	if err != nil {
 		return "", err
 	}
-	if !running {
-		return "the broker is starting. 'kubectl describe pods -l app.kubernetes.io/instance=" + h.Name + "' shows why, if it takes long", nil
+	if err := r.applyServices(ctx, h); err != nil {
+		return "", err
+	}
+	if working, err = r.run(ctx, h, podOf(h, given)); err != nil || working != "" {
+		return working, err
 	}
 	c, err := r.connect(ctx, h)
 	if err != nil {
 		return "", err
 	}
-	h.Status.ClusterID, err = c.ClusterID(ctx)
-	return "", err
+	if h.Status.ClusterID, err = c.ClusterID(ctx); err != nil {
+		return "", err
+	}
+	return "", r.applyMonitor(ctx, h, given)
 }
 
-// run applies the StatefulSet, or the Deployment, and reports whether its pod is ready and up to date.
-func (r *hawserReconciler) run(ctx context.Context, h *v1alpha1.Hawser, version string) (bool, error) {
-	key := client.ObjectKeyFromObject(h)
-	if h.Spec.Bucket != nil {
-		if err := r.apply(ctx, h, deploymentOf(h, version)); err != nil {
-			return false, err
+// run applies the StatefulSet or the Deployment, and looks after its pods.
+func (r *hawserReconciler) run(ctx context.Context, h *v1alpha1.Hawser, pod corev1.PodTemplateSpec) (working string, err error) {
+	switch {
+	case isCluster(h):
+		return r.runCluster(ctx, h, pod)
+	case h.Spec.Bucket == nil:
+		set := diskSetOf(h, pod)
+		if err := r.apply(ctx, h, set); err != nil {
+			return "", err
 		}
-		var now appsv1.Deployment
-		err := r.Get(ctx, key, &now)
-		return now.Status.ObservedGeneration >= now.Generation && now.Status.ReadyReplicas > 0 && now.Status.UpdatedReplicas > 0, client.IgnoreNotFound(err)
+		return r.tend(ctx, h, set)
 	}
-	if err := r.apply(ctx, h, statefulSetOf(h, version)); err != nil {
-		return false, err
+	deployment := deploymentOf(h, pod)
+	if err := r.apply(ctx, h, deployment); err != nil {
+		return "", err
 	}
-	var now appsv1.StatefulSet
-	err := r.Get(ctx, key, &now)
-	return now.Status.ObservedGeneration >= now.Generation && now.Status.ReadyReplicas > 0 && now.Status.UpdateRevision == now.Status.CurrentRevision,
-		client.IgnoreNotFound(err)
-}
-
-// apply has the API server merge an object with what is there, as `kubectl apply --server-side` does.
-func (r *hawserReconciler) apply(ctx context.Context, h *v1alpha1.Hawser, object client.Object) error {
-	if err := ctrl.SetControllerReference(h, object, r.Scheme()); err != nil {
-		return fmt.Errorf("own the %T: %w", object, err)
-	}
-	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(object)
+	brokers, err := r.brokers(ctx, h, "")
 	if err != nil {
-		return fmt.Errorf("write the %T: %w", object, err)
+		return "", err
 	}
-	delete(fields, "status")
-	u := &unstructured.Unstructured{Object: fields}
-	err = r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(owner), client.ForceOwnership)
-	if apierrors.IsInvalid(err) {
-		return problemf("Invalid", "Kubernetes refuses the %s of this Hawser: %v. Correct the spec. The size and class of the storage cannot be changed here",
-			object.GetObjectKind().GroupVersionKind().Kind, err)
+	if now := deployment.Status; now.ObservedGeneration < deployment.Generation || now.UpdatedReplicas == 0 {
+		return "the broker is being replaced", nil
 	}
-	return err
+	_, working = nextRestart(brokers, 1)
+	return working, nil
 }

@@ -2,6 +2,8 @@ package controller_test
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,47 +16,77 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/jsonpath"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
+	"github.com/hawserio/hawser/operator/kubetest"
 )
 
-// namespace is where the test installs the operator and its resources.
+// namespace is that of the docs. No operator runs there: its tests call the reconcilers.
 const namespace = "streaming"
 
-// kubernetes is a real API server and controller manager. The test starts broker processes in place of pods.
+// kubernetes is a namespace of a real API server with a controller manager.
 type kubernetes struct {
 	client.Client
+	namespace  string
 	config     *rest.Config
 	kubeconfig string
 	bin        string
-	stop       func()
-
-	mu      sync.Mutex
-	brokers map[string]*livetest.Broker // by Hawser; guarded by mu
-	pods    map[string]string           // uid of the pod that each broker runs for; guarded by mu
+	nodes      *kubetest.Nodes // nil if this machine cannot run pods
+	public     certificate     // of servers under .example. Pods trust it
+	brokers    *sync.Map       // *livetest.Broker by Hawser, for those without a pod
 }
 
 var (
 	shared     *kubernetes
 	sharedOnce sync.Once
+	stops      []func()
+	isolated   bool
 )
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(logr.Discard()) // events and conditions say what matters
+	isolated = os.Getenv("HAWSER_KUBERNETES") != "" && kubetest.Isolate(buildImages)
 	code := m.Run()
-	if shared != nil {
-		shared.stop()
+	for i := len(stops) - 1; i >= 0; i-- {
+		stops[i]()
 	}
 	os.Exit(code)
+}
+
+// buildImages builds the programs of both images, while Go can still download modules.
+func buildImages() error {
+	if err := os.Setenv("CGO_ENABLED", "0"); err != nil { // the images have no C library
+		return err
+	}
+	broker, err := livetest.Build()
+	if err != nil {
+		return err
+	}
+	operator, err := filepath.Abs("../../bin/hawser-operator")
+	if err != nil {
+		return err
+	}
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", operator, "../cmd/hawser-operator").CombinedOutput(); err != nil {
+		return fmt.Errorf("build the operator: %w: %s", err, out)
+	}
+	return errors.Join(os.Setenv("HAWSER_BINARY", broker), os.Setenv("HAWSER_OPERATOR", operator))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // start gives all tests the same API server.
@@ -73,63 +105,61 @@ func start(t *testing.T) *kubernetes {
 
 func boot(t *testing.T, bin string) *kubernetes {
 	t.Helper()
-	environment := &envtest.Environment{BinaryAssetsDirectory: bin, ControlPlaneStopTimeout: 20 * time.Second, ControlPlaneStartTimeout: 3 * time.Minute}
+	environment := &envtest.Environment{BinaryAssetsDirectory: bin, ControlPlaneStopTimeout: 20 * time.Second, ControlPlaneStartTimeout: 3 * time.Minute,
+		UseExistingCluster: new(false), CRDDirectoryPaths: []string{"testdata"}, CRDInstallOptions: envtest.CRDInstallOptions{MaxTime: time.Minute}}
+	if server := environment.ControlPlane.GetAPIServer(); isolated {
+		server.Address, server.Port = kubetest.Host, kubetest.APIPort
+	}
 	config, err := environment.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
-	scheme := runtime.NewScheme()
-	if err := clientgoscheme.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-	if err := v1alpha1.AddToScheme(scheme); err != nil {
-		t.Fatal(err)
-	}
-	c, err := client.New(config, client.Options{Scheme: scheme})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	dir, err := os.MkdirTemp("", "hawser-operator")
-	if err != nil {
-		t.Fatal(err)
-	}
-	k := &kubernetes{Client: c, config: config, bin: bin, kubeconfig: filepath.Join(dir, "kubeconfig"), brokers: map[string]*livetest.Broker{}, pods: map[string]string{}}
-	if err := os.WriteFile(k.kubeconfig, environment.KubeConfig, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	stops = append(stops, func() { _, _ = environment.Stop(), os.RemoveAll(dir) })
+	must(t, err)
+	scheme := runtime.NewScheme()
+	must(t, errors.Join(clientgoscheme.AddToScheme(scheme), v1alpha1.AddToScheme(scheme)))
+	c, err := client.New(config, client.Options{Scheme: scheme})
+	must(t, err)
+	k := &kubernetes{Client: c, namespace: namespace, config: config, bin: bin, kubeconfig: filepath.Join(dir, "kubeconfig"), brokers: &sync.Map{}}
+	must(t, os.WriteFile(k.kubeconfig, environment.KubeConfig, 0o600))
+	// The image of these manifests cannot be pulled.
+	k.documented(t, "kubectl create namespace")
+	k.documented(t, "kubectl apply --server-side -f operator/manifests")
+	k.kubectl(t, "", "wait", "--for=condition=Established", "--timeout=60s", "crd/hawsers.hawser.io", "crd/clusterlinks.hawser.io", "crd/mirrortopics.hawser.io")
 	manager := exec.Command(filepath.Join(bin, "kube-controller-manager"), "--kubeconfig="+k.kubeconfig, "--leader-elect=false", "--secure-port=0",
-		"--controllers=statefulset,garbage-collector-controller,namespace-controller")
-	if err := manager.Start(); err != nil {
-		t.Fatal(err)
+		"--controllers=statefulset,deployment,replicaset,disruption,garbagecollector,namespace,pvc-protection")
+	must(t, manager.Start())
+	stops = append(stops, func() { _, _ = manager.Process.Kill(), manager.Wait() })
+	if isolated {
+		broker := os.Getenv("HAWSER_BINARY")
+		k.public = newCertificate(t, "*.example")
+		k.nodes = &kubetest.Nodes{Dir: dir, Roots: k.public.cert, Images: map[string]string{"registry.example/hawser:0.1.0": broker,
+			"registry.example/hawser:0.2.0": broker, "registry.example/hawser-operator:0.1.0": os.Getenv("HAWSER_OPERATOR")}}
+		stop, err := k.nodes.Start(config)
+		must(t, err)
+		stops = append(stops, stop)
 	}
-	k.stop = func() {
-		_ = manager.Process.Kill()
-		_ = manager.Wait()
-		_ = environment.Stop()
-		_ = os.RemoveAll(dir)
-	}
-	if err := k.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}); err != nil {
-		t.Fatal(err)
-	}
-	k.install(t)
 	return k
 }
 
-// install renders the chart and applies it, as users do.
-func (k *kubernetes) install(t *testing.T) {
+// withPods is start for a test that runs pods in a namespace.
+func withPods(t *testing.T, name string) *kubernetes {
 	t.Helper()
-	chart := exec.Command(filepath.Join(k.bin, "helm"), "template", "hawser-operator", "../chart/hawser-operator", "--include-crds", "--namespace", namespace)
-	rendered, err := chart.Output()
-	if err != nil {
-		t.Fatalf("render the chart: %v", err)
+	k := *start(t)
+	if k.nodes == nil {
+		t.Skip("pods need Linux, root, and the programs unshare and ip")
 	}
-	k.kubectl(t, string(rendered), "apply", "--server-side", "-f", "-")
-	k.kubectl(t, "", "wait", "--for=condition=Established", "--timeout=60s", "crd/hawsers.hawser.io", "crd/clusterlinks.hawser.io", "crd/mirrortopics.hawser.io")
+	k.namespace = name
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(k.nodes.Logs(name))
+		}
+	})
+	return &k
 }
 
 // try runs kubectl.
 func (k *kubernetes) try(input string, args ...string) (string, error) {
-	cmd := exec.Command(filepath.Join(k.bin, "kubectl"), append([]string{"--kubeconfig", k.kubeconfig, "--namespace", namespace}, args...)...)
+	cmd := exec.Command(filepath.Join(k.bin, "kubectl"), append([]string{"--kubeconfig", k.kubeconfig, "--namespace", k.namespace, "--cache-dir", k.kubeconfig + ".cache"}, args...)...)
 	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -144,121 +174,74 @@ func (k *kubernetes) kubectl(t *testing.T, input string, args ...string) string 
 	return out
 }
 
-// runPods is the kubelet of the test: it runs a broker for each pod, with the flags of the pod at addresses of this machine.
-func (k *kubernetes) runPods(ctx context.Context, t *testing.T) {
-	for ctx.Err() == nil {
-		var pods corev1.PodList
-		if err := k.List(ctx, &pods, client.InNamespace(namespace), client.MatchingLabels{"app.kubernetes.io/name": "hawser"}); err == nil {
-			for i := range pods.Items {
-				k.runPod(ctx, t, &pods.Items[i])
-			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
-}
-
-func (k *kubernetes) runPod(ctx context.Context, t *testing.T, pod *corev1.Pod) {
-	name := pod.Labels["app.kubernetes.io/instance"]
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !pod.DeletionTimestamp.IsZero() || k.pods[name] == string(pod.UID) {
-		return
-	}
-	var args []string
-	for i, arg := range pod.Spec.Containers[0].Args {
-		if arg == "--set" {
-			args = append(args, arg, pod.Spec.Containers[0].Args[i+1])
-		}
-		if arg == "--config" {
-			args = append(args, arg, k.mounted(ctx, t, pod, pod.Spec.Containers[0].Args[i+1]))
-		}
-	}
-	if b := k.brokers[name]; b != nil {
-		b.Stop()
-		b.SetArgs(args...)
-		b.Restart()
-	} else {
-		k.brokers[name] = livetest.Start(t, args...)
-	}
-	k.pods[name] = string(pod.UID)
-	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue,
-		LastTransitionTime: metav1.Now()}}}
-	if err := k.Status().Update(ctx, pod); err != nil {
-		k.pods[name] = "" // it changed meanwhile: look again
-	}
-}
-
-// mounted writes the file that a pod has from a Secret, and returns its name on this machine.
-func (k *kubernetes) mounted(ctx context.Context, t *testing.T, pod *corev1.Pod, file string) string {
-	var secret corev1.Secret
-	for _, mount := range pod.Spec.Containers[0].VolumeMounts {
-		for _, volume := range pod.Spec.Volumes {
-			if mount.MountPath != filepath.Dir(file) || volume.Name != mount.Name || volume.Secret == nil {
-				continue
-			}
-			if err := k.Get(ctx, client.ObjectKey{Namespace: namespace, Name: volume.Secret.SecretName}, &secret); err != nil {
-				t.Error(err)
-			}
-		}
-	}
-	name := filepath.Join(t.TempDir(), filepath.Base(file))
-	if err := os.WriteFile(name, secret.Data[filepath.Base(file)], 0o600); err != nil {
-		t.Error(err)
-	}
-	return name
-}
-
-// transport is the network of the test: the name of a Service leads to the broker of its Hawser.
-func (k *kubernetes) transport() http.RoundTripper {
-	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+// transport leads the name of a Service to the broker that was put there, if there is one.
+func (k *kubernetes) transport(secured *tls.Config) http.RoundTripper {
+	return &http.Transport{DisableKeepAlives: true, TLSClientConfig: secured, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		name, _, _ := strings.Cut(address, ".")
-		b := k.broker(name)
-		if b == nil {
+		if b, is := k.brokers.Load(name); is {
+			address = strings.TrimPrefix(b.(*livetest.Broker).URL, "http://")
+		} else if !isolated {
 			return nil, fmt.Errorf("no pod runs for %s", address)
 		}
-		return (&net.Dialer{}).DialContext(ctx, network, strings.TrimPrefix(b.URL, "http://"))
+		return (&net.Dialer{}).DialContext(ctx, network, address)
 	}}
 }
 
-func (k *kubernetes) broker(name string) *livetest.Broker {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.brokers[name]
-}
+// put makes a broker the one of a Hawser without a pod.
+func (k *kubernetes) put(name string, b *livetest.Broker) { k.brokers.Store(name, b) }
 
-// put makes a broker the one of a Hawser without a pod, and deletes the Hawser when the test ends. Otherwise, the operator of a later
-// test would create its pod, and runPod would restart a broker that nobody stops.
-func (k *kubernetes) put(t *testing.T, name string, b *livetest.Broker) {
-	t.Cleanup(func() {
-		k.kubectl(t, "", "delete", "hawser", name, "--ignore-not-found", "--timeout=60s")
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		delete(k.brokers, name)
-	})
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.brokers[name] = b
-}
-
-// until waits for a JSONPath of a resource.
-func (k *kubernetes) until(t *testing.T, resource, path, want string) {
+// get returns a JSONPath of KIND/NAME, or "gone". Unlike kubectl, it is cheap enough to be called in a loop.
+func (k *kubernetes) get(t *testing.T, resource, path string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	got := ""
-	for got != want {
-		got, _ = k.try("", "get", resource, "-o", "jsonpath="+path)
-		select {
-		case <-ctx.Done():
-			described, _ := k.try("", "describe", resource)
+	name, object, _ := strings.Cut(resource, "/")
+	if ours := map[string]bool{"hawser": true, "clusterlink": true, "mirrortopic": true}; ours[name] {
+		name += "s.hawser.io"
+	}
+	kind, err := k.RESTMapper().KindFor(schema.ParseGroupResource(name).WithVersion(""))
+	must(t, err)
+	found := &unstructured.Unstructured{}
+	found.SetGroupVersionKind(kind)
+	if err := k.Get(t.Context(), client.ObjectKey{Namespace: k.namespace, Name: object}, found); err != nil {
+		must(t, client.IgnoreNotFound(err))
+		return "gone"
+	}
+	query := jsonpath.New("").AllowMissingKeys(true)
+	var out strings.Builder
+	must(t, errors.Join(query.Parse(path), query.Execute(&out, found.Object)))
+	return out.String()
+}
+
+// until waits until a JSONPath of a resource contains a text. It calls meanwhile before each look.
+func (k *kubernetes) until(t *testing.T, resource, path, want string, meanwhile ...func()) {
+	t.Helper()
+	for deadline := time.Now().Add(4 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		for _, do := range meanwhile {
+			do()
+		}
+		got := k.get(t, resource, path)
+		if strings.Contains(got, want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			described, _ := k.try("", "get", resource, "-o", "jsonpath={.status}")
 			t.Fatalf("%s of %s is %q, not %q:\n%s", path, resource, got, want, described)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
+
+// settled waits until the operator has carried out the newest spec of a Hawser.
+func (k *kubernetes) settled(t *testing.T, name string, meanwhile ...func()) {
+	t.Helper()
+	generation := k.get(t, "hawser/"+name, "{.metadata.generation}")
+	k.until(t, "hawser/"+name, isReady+"{.status.conditions[0].observedGeneration}", "True"+generation, meanwhile...)
+}
+
+func (k *kubernetes) patch(t *testing.T, resource, spec string) {
+	t.Helper()
+	k.kubectl(t, "", "patch", resource, "--type=merge", "-p", `{"spec":`+spec+`}`)
+}
+
+const says = `{.status.conditions[0].reason}: {.status.conditions[0].message}`
 
 const isReady = `{.status.conditions[?(@.type=="Ready")].status}`
 

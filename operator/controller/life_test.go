@@ -2,131 +2,93 @@ package controller_test
 
 import (
 	"bytes"
-	"context"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
-
-	"k8s.io/client-go/rest"
-	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
-	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/hawserio/hawser/manifest/livetest"
-	"github.com/hawserio/hawser/operator/controller"
+	"github.com/hawserio/hawser/operator/kubetest"
 )
 
-// operate runs the operator with the rights that the chart gives it, and no others.
-func (k *kubernetes) operate(t *testing.T) {
-	t.Helper()
-	config := rest.CopyConfig(k.config)
-	config.Impersonate = rest.ImpersonationConfig{UserName: "system:serviceaccount:" + namespace + ":hawser-operator",
-		Groups: []string{"system:serviceaccounts", "system:authenticated"}}
-	mgr, err := ctrl.NewManager(config, ctrl.Options{Scheme: k.Scheme(), Metrics: server.Options{BindAddress: "0"}, LeaderElection: true,
-		LeaderElectionID: "hawser-operator", LeaderElectionNamespace: namespace, LeaderElectionReleaseOnCancel: true,
-		Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	operator := &controller.Operator{Client: mgr.GetClient(), Secrets: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder("hawser-operator"),
-		URL: controller.ServiceURL, Transport: k.transport(), Poll: time.Second, Soon: 100 * time.Millisecond}
-	if err := operator.Setup(mgr); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- mgr.Start(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("the operator ended with %v", err)
-		}
-	})
-}
-
-// TestFromYAMLToAMirror goes through the life of a cluster: install, mirror, change, upgrade, and delete the link.
+// TestFromYAMLToAMirror follows the docs through the life of a broker with a disk: install, mirror, change, upgrade, and delete the link.
 func TestFromYAMLToAMirror(t *testing.T) {
-	k := start(t)
-	source := livetest.Start(t)
+	t.Parallel()
+	k := withPods(t, "disk")
+	cert, key := k.public.files(t)
+	source := livetest.Start(t, "--set", "listeners=PLAINTEXT://127.0.0.1:0,SASL_SSL://"+kubetest.Host+":9094",
+		"--set", "advertised.listeners=SASL_SSL://broker-1.example:9094", "--set", "hawser.http.authentication=none",
+		"--set", "ssl.keystore.location="+cert, "--set", "hawser.ssl.key.location="+key,
+		"--set", `sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_link="change-me";`)
 	source.Hawser("topic", "create", "orders", "--partitions", "2")
 	source.Produce("orders", "one")
-	pods, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	go k.runPods(pods, t)
-	k.operate(t)
-
-	k.kubectl(t, hawserYAML("dr", "hawser:1")+`---
-apiVersion: v1
-kind: Secret
-metadata: {name: prod}
-stringData: {ssl.truststore.password: very-secret}
----
-apiVersion: hawser.io/v1alpha1
-kind: ClusterLink
-metadata: {name: from-prod}
-spec: {hawser: dr, configSecret: prod, config: {bootstrap.servers: '`+source.Kafka+`', consumer.offset.sync.ms: '5000'}}
----
-apiVersion: hawser.io/v1alpha1
-kind: MirrorTopic
-metadata: {name: orders}
-spec: {link: from-prod}
-`, "apply", "-f", "-")
-	k.until(t, "mirrortopic/orders", "{.status.status}", "ACTIVE")
-	k.until(t, "mirrortopic/orders", isReady, "True")
-	k.until(t, "clusterlink/from-prod", "{.status.mirrorTopics}", "1")
-	k.until(t, "hawser/dr", isReady, "True")
-	dr := k.broker("dr")
-	if got := dr.Hawser("config", "describe", "--broker", "1"); !strings.Contains(got, "log.retention.hours") {
-		t.Errorf("the config of the Hawser did not reach the broker: %s", got)
-	}
-	for resource, columns := range map[string]string{"hawser": "READY BOOTSTRAP IMAGE AGE", "clusterlink": "HAWSER STATE MIRRORS READY AGE",
-		"mirrortopic": "LINK WANTED STATUS LAG READY AGE"} {
-		if got := strings.Join(strings.Fields(k.kubectl(t, "", "get", resource)), " "); !strings.Contains(got, columns) {
-			t.Errorf("kubectl get %s shows %s", resource, got)
+	k.install(t)
+	k.documented(t, "kubectl apply -n streaming -f operator/examples/mirror.yaml")
+	k.settled(t, "dr")
+	k.until(t, "mirrortopic/orders", "{.status.status}"+isReady, "ACTIVETrue")
+	got := strings.Join(strings.Fields(k.documented(t, "kubectl get -n streaming hawsers,")), " ")
+	for _, columns := range []string{"READY BROKERS BOOTSTRAP IMAGE", "HAWSER STATE MIRRORS READY", "LINK WANTED STATUS LAG READY"} {
+		if !strings.Contains(got, columns) {
+			t.Errorf("kubectl get shows %s", got)
 		}
 	}
 
-	// Drift, and a change of the resource.
-	dr.Hawser("mirror", "pause", "orders")
-	k.until(t, "mirrortopic/orders", "{.status.status}", "ACTIVE")
-	k.kubectl(t, "", "patch", "mirrortopic", "orders", "--type=merge", "-p", `{"spec":{"status":"Paused"}}`)
+	// A change of the resource, and drift.
+	dr := &outside{t, "http://dr.disk.svc:8090"}
+	k.documented(t, `kubectl patch -n streaming mirrortopic orders --type=merge -p '{"spec":{"status":"Paused"`)
 	k.until(t, "mirrortopic/orders", "{.status.status}", "PAUSED")
-	k.kubectl(t, "", "patch", "mirrortopic", "orders", "--type=merge", "-p", `{"spec":{"status":"Active"}}`)
+	k.patch(t, "mirrortopic/orders", `{"status":"Active"}`)
 	k.until(t, "mirrortopic/orders", "{.status.status}", "ACTIVE")
+	dr.hawser("", "mirror", "pause", "orders")
+	dr.until("ACTIVE", "mirror", "list")
 
-	// An upgrade restarts the broker on its data.
-	pod := k.kubectl(t, "", "get", "pod", "dr-0", "-o", "jsonpath={.metadata.uid}")
-	k.kubectl(t, hawserYAML("dr", "hawser:2"), "apply", "-f", "-")
-	k.until(t, "pod/dr-0", "{.spec.containers[0].image}", "hawser:2")
-	k.until(t, "hawser/dr", isReady, "True")
-	if again := k.kubectl(t, "", "get", "pod", "dr-0", "-o", "jsonpath={.metadata.uid}"); again == pod {
-		t.Error("the upgrade did not replace the pod")
+	// A corrected image replaces the broken pod. Without a policy, kubelet opens the key file to the group for the next pod.
+	k.patch(t, "hawser/dr", `{"image":"registry.example/hawser:typo"}`)
+	k.until(t, "hawser/dr", says, "pod dr-0 is not ready: ErrImagePull")
+	k.patch(t, "hawser/dr", `{"image":"registry.example/hawser:0.1.0","config":{"log.retention.hours":"soon"}}`)
+	k.until(t, "hawser/dr", says, "log.retention.hours")
+	k.patch(t, "hawser/dr", `{"config":{"log.retention.hours":"24","broker.rack":"$(KUBERNETES_SERVICE_PORT)$$"},"serviceType":"LoadBalancer",
+		"serviceMonitor":{"interval":"10s"},"pod":{"securityContext":{"runAsNonRoot":true,"runAsUser":65532,"fsGroup":65532,"seccompProfile":{"type":"RuntimeDefault"}}}}`)
+	k.settled(t, "dr")
+	dr.url = "http://dr-http.disk.svc:8090"
+	dr.until("$(KUBERNETES_SERVICE_PORT)$$", "broker", "list")
+	k.until(t, "servicemonitors.monitoring.coreos.com/dr", "{.spec.selector.matchLabels}", "hawser.io/http")
+
+	reaches := func(port string) bool {
+		conn, err := net.Dial("tcp", "dr.disk.lb.example:"+port)
+		return err == nil && conn.Close() == nil
 	}
-	k.until(t, "mirrortopic/orders", isReady, "True")
+	if !reaches("9092") || reaches("8090") {
+		t.Errorf("the load balancer has the ports %s", k.get(t, "services/dr", "{.spec.ports[*].port}"))
+	}
 
 	// The source is gone, and the link is deleted: the mirror topic fails over first.
+	dr.until("one", "consume", "orders", "--from-beginning", "--exit-at-end")
 	source.Kill()
-	k.kubectl(t, "", "delete", "clusterlink", "from-prod", "--timeout=60s")
-	if got := dr.Hawser("link", "list"); strings.Contains(got, "from-prod") {
+	k.kubectl(t, "", "delete", "clusterlink", "from-prod", "--timeout=180s")
+	if got := dr.hawser("", "link", "list"); strings.Contains(got, "from-prod") {
 		t.Errorf("the link is still there: %s", got)
 	}
-	dr.Produce("orders", "two")
-	if got := dr.Hawser("consume", "orders", "--from-beginning", "--exit-at-end"); !strings.Contains(got, "one") || !strings.Contains(got, "two") {
-		t.Errorf("the topic has %s", got)
-	}
-	events := k.kubectl(t, "", "get", "events", "-o", "jsonpath={range .items[*]}{.reason} {.message}{\"\\n\"}{end}")
+	dr.hawser("two\n", "produce", "orders")
+	dr.until("two", "consume", "orders", "--from-beginning", "--exit-at-end")
 	for _, want := range []string{"Created create link", "Created create mirror topic", `FailedOver failover mirror topic "orders"`, "Deleted delete link"} {
-		if !strings.Contains(events, want) {
-			t.Errorf("no event says %q:\n%s", want, events)
+		if events := k.eventsWith(t, want); strings.Contains(events, "change-me") {
+			t.Errorf("an event has a secret:\n%s", events)
 		}
 	}
-	if strings.Contains(events, "very-secret") {
-		t.Error("an event has a secret")
-	}
-	k.kubectl(t, "", "delete", "mirrortopic", "orders", "--timeout=60s")
-	k.kubectl(t, "", "delete", "hawser", "dr", "--timeout=60s")
+
+	k.patch(t, "hawser/dr", `{"exposeHTTP":true,"serviceMonitor":null}`)
+	k.until(t, "services/dr", "{.spec.ports[*].port}", "9092 8090")
+	k.until(t, "services/dr-http", "", "gone")
+	k.until(t, "servicemonitors.monitoring.coreos.com/dr", "", "gone")
+
+	// Without an operator, only the command of the docs releases a resource.
+	k.documented(t, "kubectl apply --server-side --force-conflicts -f operator/chart")
+	k.documented(t, "helm upgrade")
+	k.documented(t, "helm uninstall")
+	k.documented(t, "kubectl patch -n streaming mirrortopic orders --type=json")
+	k.kubectl(t, "", "delete", "mirrortopic/orders", "hawser/dr", "--timeout=180s")
 }
 
 // TestManifests compares the plain manifests with the chart that they are rendered from.

@@ -18,7 +18,7 @@ func TestMistakesInResources(t *testing.T) {
 	here := livetest.Start(t, "--set", "hawser.http.hosts=wrong.streaming.svc")
 	source.Hawser("topic", "create", "orders")
 	here.Hawser("topic", "create", "plain")
-	k.put(t, "wrong", here)
+	k.put("wrong", here)
 	head := func(kind, spec string) string {
 		return "apiVersion: hawser.io/v1alpha1\nkind: " + kind + "\nmetadata: {name: mistake}\nspec: " + spec + "\n"
 	}
@@ -28,7 +28,10 @@ func TestMistakesInResources(t *testing.T) {
 		{"Hawser", "{}", "spec.image", "Required value"},
 		{"Hawser", "{image: x, serviceType: Public}", "Unsupported value", "LoadBalancer"},
 		{"Hawser", "{image: x, storage: {size: big}}", "spec.storage.size", "should match"},
-		{"Hawser", "{image: x, replicas: 3}", "unknown field", "spec.replicas"},
+		{"Hawser", "{image: x, replicas: 3}", "several brokers need a bucket", "Set bucket"},
+		{"Hawser", "{image: x, external: {type: NodePort}}", "external needs bucket and replicas", "serviceType"},
+		{"Hawser", "{image: x, securityProtocol: SASL_SSL}", "needs a certificate", "Set tls"},
+		{"Hawser", "{image: x, replicas: 2, advertise: 'a:1', bucket: {url: 's3://b', etcd: [e]}}", "its own address", "Use external"},
 		{"ClusterLink", "{}", "spec.hawser", "Required value"},
 		{"ClusterLink", "{hawser: ''}", "spec.hawser", "at least 1 chars long"},
 		{"ClusterLink", "{hawser: wrong, config: {a: 1}}", "config.a", "must be of type string"},
@@ -72,7 +75,7 @@ func TestMistakesInResources(t *testing.T) {
 			k.kubectl(t, head("MirrorTopic", row.mirror), "create", "-f", "-")
 			_, _ = mirrors.Reconcile(t.Context(), key)
 		}
-		got := k.kubectl(t, "", "get", kind, "mistake", "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].message}`)
+		got := k.get(t, kind+"/mistake", says)
 		if !strings.Contains(got, row.says) || !strings.Contains(got, row.todo) {
 			t.Errorf("%s%s: the condition says %q", row.link, row.mirror, got)
 		}
@@ -82,7 +85,7 @@ func TestMistakesInResources(t *testing.T) {
 		}{{"mirrortopic", mirrors}, {"clusterlink", links}} {
 			k.kubectl(t, "", "delete", r.kind, "mistake", "--ignore-not-found", "--wait=false")
 			for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-				if _, err := k.try("", "get", r.kind, "mistake"); err != nil {
+				if k.get(t, r.kind+"/mistake", "") == "gone" {
 					break
 				}
 				_, _ = r.do.Reconcile(t.Context(), key)
@@ -102,11 +105,7 @@ spec:
   config: {hawser.http.hosts: proxy.example}
   bucket: {url: 's3://records/dr?endpoint=https://s3.example', etcd: ['etcd-0:2379', 'etcd-1:2379'], credentialsSecret: s3}
 `, "create", "-f", "-")
-	operator, _ := k.process(t, 1<<30)
-	hawsers, _, _ := operator.Reconcilers()
-	if _, err := hawsers.Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKey{Namespace: namespace, Name: "cloud"}}); err != nil {
-		t.Fatal(err)
-	}
+	k.until(t, "deployments.apps/cloud", "{.metadata.name}", "cloud", k.reconciler(t, "cloud"))
 	got := k.kubectl(t, "", "get", "deployment", "cloud", "-o", "jsonpath={.spec.strategy.type} {.spec.template.spec.containers[0].args} {.spec.template.spec.containers[0].envFrom} {.spec.template.spec.volumes}")
 	for _, want := range []string{"Recreate", "hawser.store.url=s3://records/dr?endpoint=https://s3.example", "hawser.metadata.endpoints=etcd-0:2379,etcd-1:2379",
 		"hawser.store.cache.bytes=8589934592", "hawser.http.hosts=proxy.example,cloud,cloud.streaming,cloud.streaming.svc", `"name":"s3"`, "emptyDir"} {

@@ -4,6 +4,8 @@ package controller
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -36,19 +38,21 @@ const (
 // Operator is what the three reconcilers share.
 type Operator struct {
 	client.Client
-	Secrets  client.Reader // reads Secrets by name, and caches none
+	// Uncached reads what the operator must not watch, such as Secrets, and what must not be outdated, such as pods.
+	Uncached client.Reader
 	Recorder events.EventRecorder
-	// URL is where the REST API of a Hawser is.
-	URL func(*v1alpha1.Hawser) string
-	// Transport reaches it; nil is http.DefaultTransport.
-	Transport http.RoundTripper
+	// Transport reaches the REST API of a Hawser. Its argument is nil for plain HTTP.
+	Transport func(*tls.Config) http.RoundTripper
 	// Poll is the time between two looks at a cluster, which does not say when something changes. Soon is the same while a change is on its way.
 	Poll, Soon time.Duration
 }
 
-// ServiceURL is the REST API behind the Service of a Hawser.
-func ServiceURL(h *v1alpha1.Hawser) string {
-	return fmt.Sprintf("http://%s.%s.svc:%d", h.Name, h.Namespace, httpPort)
+// Direct is the Transport of an operator that runs in Kubernetes.
+func Direct(secured *tls.Config) http.RoundTripper {
+	if secured == nil {
+		return http.DefaultTransport
+	}
+	return &http.Transport{TLSClientConfig: secured, DisableKeepAlives: true} // it is used for one reconciliation
 }
 
 // Setup starts the reconcilers with a manager.
@@ -86,7 +90,11 @@ func (o *Operator) hawser(ctx context.Context, namespace, name string) (*v1alpha
 
 // connect makes a client of the REST API of a Hawser.
 func (o *Operator) connect(ctx context.Context, h *v1alpha1.Hawser) (*rest.Client, error) {
-	opts := rest.Options{UserAgent: "hawser-operator", HTTP: &http.Client{Timeout: requestTime, Transport: o.Transport}}
+	secured, err := o.trust(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	opts := rest.Options{UserAgent: "hawser-operator", HTTP: &http.Client{Timeout: requestTime, Transport: o.Transport(secured)}}
 	if h.Spec.CredentialsSecret != "" {
 		secret, err := o.secret(ctx, h.Namespace, h.Spec.CredentialsSecret)
 		if err != nil {
@@ -97,12 +105,31 @@ func (o *Operator) connect(ctx context.Context, h *v1alpha1.Hawser) (*rest.Clien
 			return nil, problemf("WrongSecret", "Secret %q has no key username. Add username and password", h.Spec.CredentialsSecret)
 		}
 	}
-	return rest.New(o.URL(h), opts)
+	return rest.New(httpURL(h), opts)
+}
+
+// trust returns how to check the certificate of a Hawser, or nil if it has none.
+func (o *Operator) trust(ctx context.Context, h *v1alpha1.Hawser) (*tls.Config, error) {
+	if h.Spec.TLS == nil {
+		return nil, nil
+	}
+	secret, err := o.secret(ctx, h.Namespace, h.Spec.TLS.Secret)
+	if err != nil {
+		return nil, err
+	}
+	secured := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: serviceHost(h, h.Name)}
+	if authority := secret[caKey]; len(authority) > 0 {
+		secured.RootCAs = x509.NewCertPool()
+		if !secured.RootCAs.AppendCertsFromPEM(authority) {
+			return nil, problemf("WrongSecret", "%s of Secret %q has no PEM certificate. Correct or remove it", caKey, h.Spec.TLS.Secret)
+		}
+	}
+	return secured, nil
 }
 
 func (o *Operator) secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
 	var secret corev1.Secret
-	err := o.Secrets.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &secret)
+	err := o.Uncached.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &secret)
 	if apierrors.IsNotFound(err) {
 		return nil, problemf("MissingSecret", "Secret %q does not exist in the namespace %s. Create it", name, namespace)
 	}

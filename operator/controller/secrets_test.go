@@ -1,11 +1,9 @@
 package controller_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -13,9 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/hawserio/hawser/manifest/livetest"
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
-	"github.com/hawserio/hawser/operator/controller"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 )
@@ -25,7 +21,8 @@ const guarded = "guarded"
 
 // guardedConfig is a server.properties with the users admin and operator.
 func guardedConfig(password string) map[string]string {
-	return map[string]string{"server.properties": `listeners=SASL_PLAINTEXT://127.0.0.1:0
+	return map[string]string{"server.properties": `listeners=SASL_PLAINTEXT://0.0.0.0:9092
+advertised.listeners=SASL_PLAINTEXT://guarded.streaming.svc:9092
 sasl.enabled.mechanisms=PLAIN
 listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ` +
 		`user_admin="admin-secret" user_operator="` + password + `";
@@ -37,7 +34,7 @@ super.users=User:admin
 // putSecret creates or replaces a Secret.
 func (k *kubernetes) putSecret(t *testing.T, name string, data map[string]string) {
 	t.Helper()
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}, StringData: data}
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: k.namespace, Name: name}, StringData: data}
 	if err := client.IgnoreNotFound(k.Delete(t.Context(), secret)); err != nil {
 		t.Fatal(err)
 	}
@@ -54,36 +51,19 @@ func saying(conditions []metav1.Condition) string {
 	return ""
 }
 
-// hawserSays reconciles a Hawser and runs its pod, until its condition has a text.
-func (k *kubernetes) hawserSays(t *testing.T, o *controller.Operator, name, text string) {
-	t.Helper()
+// reconciler returns a function that reconciles a Hawser once.
+func (k *kubernetes) reconciler(t *testing.T, name string) func() {
+	o, _ := k.process(t, 1<<30)
 	hawsers, _, _ := o.Reconcilers()
-	key := client.ObjectKey{Namespace: namespace, Name: name}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	said := ""
-	defer func() {
-		if t.Failed() {
-			t.Logf("the Hawser says %s", said)
-		}
-	}()
-	livetest.Until(ctx, t, "the Hawser says "+text, func() bool {
-		var pod corev1.Pod
-		if k.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name + "-0"}, &pod) == nil {
-			k.runPod(ctx, t, &pod)
-		}
-		_, _ = hawsers.Reconcile(ctx, reconcile.Request{NamespacedName: key})
-		var h v1alpha1.Hawser
-		_ = k.Get(ctx, key, &h) // without it, there is no condition
-		said = saying(h.Status.Conditions)
-		return strings.Contains(said, text)
-	})
+	return func() {
+		_, _ = hawsers.Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKey{Namespace: k.namespace, Name: name}}) // the condition has it
+	}
 }
 
 // grant allows operations to the user of the operator.
-func grant(t *testing.T, b *livetest.Broker, kind, name string, operations ...string) {
+func grant(t *testing.T, kind, name string, operations ...string) {
 	t.Helper()
-	admin, err := rest.New(b.URL, rest.Options{User: "admin", Password: "admin-secret"})
+	admin, err := rest.New("http://guarded.streaming.svc:8090", rest.Options{User: "admin", Password: "admin-secret"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,31 +79,41 @@ func grant(t *testing.T, b *livetest.Broker, kind, name string, operations ...st
 
 // TestTheSecretsOfAHawser runs a broker whose users are in configSecret, and lets the operator log in with credentialsSecret.
 func TestTheSecretsOfAHawser(t *testing.T) {
-	k := start(t)
-	k.put(t, guarded, nil)
+	t.Parallel()
+	k := withPods(t, namespace)
+	step := k.reconciler(t, guarded)
+	hawserSays := func(text string) {
+		t.Helper()
+		k.until(t, "hawser/"+guarded, says, text, step)
+	}
 	o, f := k.process(t, 1<<30)
 	resource := func(kind, spec string) string {
 		return fmt.Sprintf("---\napiVersion: hawser.io/v1alpha1\nkind: %s\nmetadata: {name: %s}\nspec: %s\n", kind, guarded, spec)
 	}
-	k.kubectl(t, resource("Hawser", "{image: 'hawser:1', configSecret: users, credentialsSecret: login}"), "create", "-f", "-")
-	k.hawserSays(t, o, guarded, `MissingSecret: Secret "users" does not exist`)
+	k.kubectl(t, resource("Hawser", "{image: 'registry.example/hawser:0.1.0', configSecret: users, credentialsSecret: login}"), "create", "-f", "-")
+	hawserSays(`MissingSecret: Secret "users" does not exist`)
 	k.putSecret(t, "users", map[string]string{"hawser.properties": "x"})
-	k.hawserSays(t, o, guarded, `WrongSecret: Secret "users" has no key server.properties`)
+	hawserSays(`WrongSecret: Secret "users" has no key server.properties`)
 	k.putSecret(t, "users", guardedConfig("first-secret"))
-	k.hawserSays(t, o, guarded, `MissingSecret: Secret "login" does not exist`)
+	hawserSays(`MissingSecret: Secret "login" does not exist`)
 	k.putSecret(t, "login", map[string]string{"user": "operator"})
-	k.hawserSays(t, o, guarded, `WrongSecret: Secret "login" has no key username`)
+	hawserSays(`WrongSecret: Secret "login" has no key username`)
 	k.putSecret(t, "login", map[string]string{"username": "operator", "password": "second-secret"})
-	k.hawserSays(t, o, guarded, "Refused: Authentication failed")
+	hawserSays("Refused: Authentication failed")
 	k.putSecret(t, "users", guardedConfig("second-secret")) // restarts the broker
-	k.hawserSays(t, o, guarded, "Ready: ")
+	hawserSays("Ready: ")
 	if got := k.kubectl(t, "", "get", "hawser/"+guarded, "statefulset/"+guarded, "-o", "yaml"); strings.Contains(got, "second-secret") {
 		t.Errorf("a password is outside its Secret:\n%s", got)
 	}
 
-	source := livetest.Start(t)
+	// The operator would replace the listener that has the login.
+	k.patch(t, "hawser/"+guarded, `{"securityProtocol":"PLAINTEXT"}`)
+	hawserSays("ConflictingConfig: the operator sets advertised.listeners")
+	k.patch(t, "hawser/"+guarded, `{"securityProtocol":null}`)
+
+	source := startSource(t)
 	source.Hawser("topic", "create", "orders")
-	grant(t, k.broker(guarded), "CLUSTER", "kafka-cluster", "ALTER")
+	grant(t, "CLUSTER", "kafka-cluster", "ALTER")
 	k.kubectl(t, resource("ClusterLink", "{hawser: guarded, config: {bootstrap.servers: '"+source.Kafka+"'}}")+
 		resource("MirrorTopic", "{link: guarded, topic: orders, status: Paused, deletionPolicy: Delete}"), "create", "-f", "-")
 	key := client.ObjectKey{Namespace: namespace, Name: guarded}
@@ -135,8 +125,8 @@ func TestTheSecretsOfAHawser(t *testing.T) {
 	}
 	mirrorSays("Refused: User:operator is not allowed to DESCRIBE on TOPIC")
 	// These are the other permissions that docs/kubernetes.md names.
-	grant(t, k.broker(guarded), "CLUSTER", "kafka-cluster", "ALTER_CONFIGS")
-	grant(t, k.broker(guarded), "TOPIC", "orders", "CREATE", "DELETE", "ALTER", "ALTER_CONFIGS")
+	grant(t, "CLUSTER", "kafka-cluster", "ALTER_CONFIGS")
+	grant(t, "TOPIC", "orders", "CREATE", "DELETE", "ALTER", "ALTER_CONFIGS")
 	mirrorSays("PAUSED Ready: ")
 	for _, object := range []client.Object{&v1alpha1.MirrorTopic{}, &v1alpha1.ClusterLink{}} {
 		object.SetNamespace(namespace)

@@ -4,7 +4,7 @@ kind: Hawser
 metadata:
   name: dr
 spec:
-  image: hawser:0.1.0
+  image: registry.example/hawser:0.1.0
   storage: {size: 100Gi}
 ---
 apiVersion: v1

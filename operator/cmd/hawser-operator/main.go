@@ -2,6 +2,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
@@ -60,15 +62,36 @@ func run(o options) error {
 	}
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme: scheme, Cache: cache.Options{DefaultNamespaces: only}, Metrics: server.Options{BindAddress: o.metrics}, HealthProbeBindAddress: o.probes,
-		LeaderElection: o.leader, LeaderElectionID: "hawser-operator", LeaderElectionReleaseOnCancel: true,
+		LeaderElection: o.leader, LeaderElectionID: "hawser-operator", LeaderElectionReleaseOnCancel: true, GracefulShutdownTimeout: new(stopTime),
 	})
 	if err != nil {
 		return fmt.Errorf("connect to Kubernetes: %w", err)
 	}
-	operator := &controller.Operator{Client: mgr.GetClient(), Secrets: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder("hawser-operator"),
-		URL: controller.ServiceURL, Poll: o.poll, Soon: time.Second}
+	operator := &controller.Operator{Client: mgr.GetClient(), Uncached: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder("hawser-operator"),
+		Transport: controller.Direct, Poll: o.poll, Soon: time.Second}
 	if err := errors.Join(operator.Setup(mgr), mgr.AddHealthzCheck("ping", healthz.Ping), mgr.AddReadyzCheck("ping", healthz.Ping)); err != nil {
 		return err
 	}
-	return mgr.Start(ctrl.SetupSignalHandler())
+	return errors.Join(mgr.Start(ctrl.SetupSignalHandler()), release(mgr))
+}
+
+// stopTime is the time for each of the two steps of a shutdown. Kubernetes waits 30 s for both.
+const stopTime = 10 * time.Second
+
+// release lets Kubernetes finish the deletion of the operator's own namespace.
+func release(mgr ctrl.Manager) error {
+	own := os.Getenv("POD_NAMESPACE")
+	if own == "" {
+		return nil
+	}
+	uncached, err := client.New(mgr.GetConfig(), client.Options{Scheme: mgr.GetScheme(), Mapper: mgr.GetRESTMapper()})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), stopTime)
+	defer cancel()
+	if err := controller.ReleaseNamespace(ctx, uncached, own); err != nil {
+		return fmt.Errorf("release the resources of namespace %s: %w", own, err)
+	}
+	return nil
 }

@@ -16,6 +16,11 @@ spec:
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}
+      {{- range $name := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- with index $.Values $name }}
+      {{ $name }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -29,6 +34,7 @@ spec:
             {{- if not .Values.allNamespaces }}
             - --namespace={{ .Release.Namespace }}
             {{- end }}
+          env: [{name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]
           ports: [{name: health, containerPort: 8081}]
           livenessProbe: {httpGet: {path: /healthz, port: health}}
           readinessProbe: {httpGet: {path: /readyz, port: health}}

@@ -1,0 +1,143 @@
+package controller
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/hawserio/hawser/operator/api/v1alpha1"
+)
+
+// httpLabel marks the Service through which the operator and Prometheus reach the HTTP port.
+const httpLabel = "hawser.io/http"
+
+func serviceHost(h *v1alpha1.Hawser, service string) string {
+	return service + "." + h.Namespace + ".svc"
+}
+
+// brokersService gives each pod of a cluster its name in DNS.
+func brokersService(h *v1alpha1.Hawser) string { return h.Name + "-brokers" }
+
+// externalService is the Service outside of Kubernetes for the broker with this ID, or for bootstrap.
+func externalService(h *v1alpha1.Hawser, id string) string { return h.Name + "-" + id }
+
+const bootstrap = "bootstrap"
+
+// httpService is the Service with the HTTP port. The port has no login by default, so it leaves Kubernetes only on request.
+func httpService(h *v1alpha1.Hawser) string {
+	if cmp.Or(h.Spec.ServiceType, corev1.ServiceTypeClusterIP) == corev1.ServiceTypeClusterIP || h.Spec.ExposeHTTP {
+		return h.Name
+	}
+	return h.Name + "-http"
+}
+
+func httpScheme(h *v1alpha1.Hawser) string {
+	if h.Spec.TLS != nil {
+		return "https"
+	}
+	return "http"
+}
+
+func httpURL(h *v1alpha1.Hawser) string {
+	return httpScheme(h) + "://" + hostPort(serviceHost(h, httpService(h)), httpPort)
+}
+
+func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+
+// advertised is where Kafka clients connect first.
+func advertised(h *v1alpha1.Hawser) string {
+	return cmp.Or(h.Spec.Advertise, hostPort(serviceHost(h, h.Name), kafkaPort))
+}
+
+func serviceOf(h *v1alpha1.Hawser, name string, kind corev1.ServiceType, ports ...corev1.ServicePort) *corev1.Service {
+	return &corev1.Service{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"}, ObjectMeta: metaOf(h, name),
+		Spec: corev1.ServiceSpec{Type: kind, Selector: labelsOf(h), Ports: ports}}
+}
+
+func servicePort(name string, number int32) corev1.ServicePort {
+	return corev1.ServicePort{Name: name, Port: number, TargetPort: intstr.FromString(name), Protocol: corev1.ProtocolTCP}
+}
+
+// servicesOf returns all Services of a Hawser.
+func servicesOf(h *v1alpha1.Hawser) []*corev1.Service {
+	main := serviceOf(h, h.Name, cmp.Or(h.Spec.ServiceType, corev1.ServiceTypeClusterIP), servicePort("kafka", kafkaPort))
+	main.Annotations = h.Spec.ServiceAnnotations
+	all := []*corev1.Service{main}
+	if httpService(h) != h.Name {
+		all = append(all, serviceOf(h, httpService(h), corev1.ServiceTypeClusterIP))
+	}
+	http := all[len(all)-1]
+	http.Spec.Ports, http.Labels[httpLabel] = append(http.Spec.Ports, servicePort("http", httpPort)), "true"
+	if isCluster(h) {
+		// Brokers connect to a broker before it is ready, and while it stops.
+		brokers := serviceOf(h, brokersService(h), corev1.ServiceTypeClusterIP, servicePort("kafka", kafkaPort))
+		brokers.Spec.ClusterIP, brokers.Spec.PublishNotReadyAddresses = corev1.ClusterIPNone, true
+		all = append(all, brokers)
+	}
+	if h.Spec.External == nil {
+		return all
+	}
+	all = append(all, externalServiceOf(h, bootstrap))
+	// A broker keeps its address until it is removed, because clients need it while it is drained.
+	last := max(*h.Spec.Replicas, valueOf(h.Status.Brokers), slices.Max(append([]int32{0}, h.Status.Leaving...)))
+	for id := 1; id <= int(last); id++ {
+		all = append(all, externalServiceOf(h, strconv.Itoa(id)))
+	}
+	return all
+}
+
+func valueOf(count *int32) int32 {
+	if count == nil {
+		return 0
+	}
+	return *count
+}
+
+func externalServiceOf(h *v1alpha1.Hawser, id string) *corev1.Service {
+	e := h.Spec.External
+	s := serviceOf(h, externalService(h, id), e.Type, servicePort("external", externalPort))
+	if id != bootstrap {
+		s.Spec.Selector[appsv1.PodIndexLabel], s.Spec.PublishNotReadyAddresses = id, true
+	}
+	if e.Type == corev1.ServiceTypeLoadBalancer {
+		s.Spec.LoadBalancerSourceRanges = e.SourceRanges
+	}
+	s.Annotations = map[string]string{}
+	for name, value := range e.Annotations {
+		s.Annotations[name] = strings.ReplaceAll(value, "{id}", id)
+	}
+	return s
+}
+
+// applyServices applies the Services of a Hawser, and deletes those that it does not need any more.
+func (r *hawserReconciler) applyServices(ctx context.Context, h *v1alpha1.Hawser) error {
+	wanted := map[string]bool{}
+	for _, s := range servicesOf(h) {
+		if err := r.apply(ctx, h, s); err != nil {
+			return err
+		}
+		wanted[s.Name] = true
+	}
+	h.Status.BootstrapServers = advertised(h)
+	var all corev1.ServiceList
+	if err := r.Uncached.List(ctx, &all, client.InNamespace(h.Namespace), client.MatchingLabels(labelsOf(h))); err != nil {
+		return err
+	}
+	for i := range all.Items {
+		if s := &all.Items[i]; !wanted[s.Name] && metav1.IsControlledBy(s, h) {
+			if err := client.IgnoreNotFound(r.Delete(ctx, s)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
