@@ -436,7 +436,7 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		CreatesAtOnce:     min(store.AtOnce(b.store, 0), createsInBucket),
 		MemoryMax:         b.values.Int("hawser.link.memory.bytes"),
 		Transactions:      b.txns,
-		Journal:           noted,
+		RPOFile:           noted,
 		Sign:              func(text []byte) (string, error) { return api.SignReport(b.meta.SigningKey(), text) },
 		Version:           b.cfg.Version,
 		Local:             b.localListener,

@@ -17,19 +17,19 @@ type fingerprint struct {
 	start, end kafka.Offset
 	bytes      int64
 	sum        [sha256.Size]byte
-	batches    []mark
+	batches    []batchHash
 }
 
-// mark is the start of a batch and the hash of its bytes.
-type mark struct {
+// batchHash is the start of a batch and the hash of its bytes.
+type batchHash struct {
 	base kafka.Offset
 	sum  [sha256.Size]byte
 }
 
-// marks are the end offsets of the partitions.
-type marks [partitions]int64
+// endOffsets are the end offsets of the partitions.
+type endOffsets [partitions]int64
 
-func (m marks) total() int64 {
+func (m endOffsets) total() int64 {
 	var sum int64
 	for _, end := range m {
 		sum += end
@@ -37,7 +37,7 @@ func (m marks) total() int64 {
 	return sum
 }
 
-func (t *tour) ends(ctx context.Context) (east, west marks, err error) {
+func (t *tour) ends(ctx context.Context) (east, west endOffsets, err error) {
 	if _, east, err = t.endsOf(ctx, t.east); err != nil {
 		return east, west, err
 	}
@@ -52,7 +52,7 @@ func reach(c *cluster) (*source.Cluster, error) {
 	})
 }
 
-func (t *tour) endsOf(ctx context.Context, c *cluster) (starts, ends marks, err error) {
+func (t *tour) endsOf(ctx context.Context, c *cluster) (starts, ends endOffsets, err error) {
 	reader, err := reach(c)
 	if err != nil {
 		return starts, ends, err
@@ -172,5 +172,5 @@ func (f *fingerprint) read(ctx context.Context, reader *source.Cluster, partitio
 
 func (f *fingerprint) add(b batch.Batch) {
 	f.bytes += int64(len(b))
-	f.batches = append(f.batches, mark{b.BaseOffset(), sha256.Sum256(b)})
+	f.batches = append(f.batches, batchHash{b.BaseOffset(), sha256.Sum256(b)})
 }

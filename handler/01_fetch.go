@@ -230,7 +230,7 @@ func (f *fetching) unwatch() {
 	}
 }
 
-// readChanged reads partitions again if their marks have changed.
+// readChanged reads partitions again if their offsets have changed.
 func (f *fetching) readChanged() {
 	for i := range f.parts {
 		part := &f.parts[i]

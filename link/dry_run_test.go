@@ -12,7 +12,7 @@ import (
 // Rule T3: a writable topic is not copied again, so it keeps the deleted keys.
 func TestADryRunWarnsOfMissedDeletions(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 1, settings.KeyRecopy, "false")
+		r := warned(t, 1, settings.KeyRecopy, "false")
 		check := func(when string, warnings int) {
 			t.Helper()
 			for verb, want := range map[Verb]int{Promote: warnings, Failover: warnings, ReverseAndStart: warnings, ReverseAndPause: warnings, Pause: 0} {
@@ -22,13 +22,13 @@ func TestADryRunWarnsOfMissedDeletions(t *testing.T) {
 				}
 			}
 		}
-		check("with the mark", 1)
+		check("with the warning", 1)
 		rec := *r.record("keys")
 		stored.SetError(&rec, string(mirror.InvalidRequest), "a reversal was refused")
 		r.put(rec)
 		check("while another error is shown", 1)
 		rec.Missed = ""
 		r.put(rec)
-		check("without the mark", 0)
+		check("without the warning", 0)
 	})
 }

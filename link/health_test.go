@@ -248,7 +248,7 @@ func TestGroupOffsetsAreClampedToATruncation(t *testing.T) {
 	})
 }
 
-// lastSeen is a journal whose newest entries are from one moment.
+// lastSeen is an RPO file whose newest entries are from one moment.
 type lastSeen struct{ at time.Time }
 
 func (lastSeen) Append([]rpo.Entry) error { return nil }
@@ -276,7 +276,7 @@ func TestOffsetsAreLoweredAfterALongOutage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.journal = lastSeen{crash}
+		r.rpoFile = lastSeen{crash}
 		r.restart()
 		r.eventually("the offset above the truncation is lowered", func() bool { o, _ := r.commits.get("g", "t", 0); return o == 100 })
 		if o, _ := r.commits.get("g", "t", 1); o != 150 {

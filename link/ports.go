@@ -42,8 +42,8 @@ type Env struct {
 	Now     func() time.Time
 	// Sign returns a signed report of a verification: a compact JWS over the text. If it is nil, reports are not signed.
 	Sign func(text []byte) (string, error)
-	// Journal keeps over restarts how old mirror topics are; nil for none.
-	Journal Journal
+	// RPOFile keeps the RPO of mirror topics across restarts; nil for none.
+	RPOFile RPOFile
 
 	// Cluster is the brokers that share the partitions. If it is nil, this one has all of them.
 	Cluster Cluster
@@ -64,7 +64,7 @@ type (
 	Groups          = local.Groups
 	Source          = source.Client
 	Pool            = progress.Pool
-	Journal         = progress.Journal
+	RPOFile         = progress.RPOFile
 	Listener        = connection.Listener
 )
 

@@ -56,9 +56,9 @@ func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) 
 	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText = found.Judged, found.CaughtUp, found.Text
 }
 
-// MarkMissed implements failover.StopLink.
-func (l procedureLink) MarkMissed(ctx context.Context, stopping []stored.Mirror) error {
-	return l.runner.deletions.Mark(ctx, stopping)
+// WarnOfDeletions implements failover.StopLink.
+func (l procedureLink) WarnOfDeletions(ctx context.Context, stopping []stored.Mirror) error {
+	return l.runner.deletions.Warn(ctx, stopping)
 }
 
 // Report implements failover.StopLink.

@@ -94,8 +94,8 @@ func (p *fakePool) isClosed() bool {
 	return p.closed
 }
 
-// marked is a mirror of a compacted topic of n partitions that may have missed deletions and ends at offset 10.
-func marked(t *testing.T, n int32, more ...string) *rig {
+// warned is a mirror of a compacted topic of n partitions that may have missed deletions and ends at offset 10.
+func warned(t *testing.T, n int32, more ...string) *rig {
 	r := newRig(t)
 	r.source.topic("keys", n, "cleanup.policy", "compact")
 	r.link("l", more...)
@@ -104,11 +104,11 @@ func marked(t *testing.T, n int32, more ...string) *rig {
 		r.part("keys", p).Verifiable = held{}
 		r.part("keys", p).grow(10)
 	}
-	r.mark()
+	r.warn()
 	return r
 }
 
-func (r *rig) mark() {
+func (r *rig) warn() {
 	r.t.Helper()
 	err := r.meta.Update(r.t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 		rec := *img.Mirrors[img.TopicIDs["keys"]]
@@ -171,10 +171,10 @@ func (r *rig) noCopies() {
 	})
 }
 
-// TestMirrorIsCopiedAgain has copies grow, be compared and take the mirror's place, over a restart; the mark is there until the last is in its place.
+// TestMirrorIsCopiedAgain has copies grow, be compared and take the mirror's place, over a restart; the warning is there until the last is in its place.
 func TestMirrorIsCopiedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 2)
+		r := warned(t, 2)
 		r.commits.set("g", "keys", 0, 7)
 		c := r.copied(0)
 		r.copied(1)
@@ -207,11 +207,11 @@ func TestMirrorIsCopiedAgain(t *testing.T) {
 		r.status("keys", "PAUSED")
 		r.obeyed("l", Resume, "keys")
 		if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) {
-			t.Errorf("pause and resume took the mark of a copy under way away: %s", m.Err)
+			t.Errorf("pause and resume took the warning of a copy under way away: %s", m.Err)
 		}
 		r.restart()
 		r.copied(1).grow(11)
-		r.eventually("the mark is gone", func() bool {
+		r.eventually("the warning is gone", func() bool {
 			m, _ := r.links.Mirror("l", "keys")
 			return m.Status == "ACTIVE" && m.Err == "NO_ERROR" && m.Lags[1].Recopy == nil && r.recopy() == nil
 		})
@@ -231,7 +231,7 @@ func TestMirrorIsCopiedAgain(t *testing.T) {
 // TestCopiedAgainAFewAtATime expects no more copies at once than the bound says.
 func TestCopiedAgainAFewAtATime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, recopy.AtOnce+2)
+		r := warned(t, recopy.AtOnce+2)
 		for p := range int32(recopy.AtOnce) {
 			r.copied(p)
 		}
@@ -247,7 +247,7 @@ func TestCopiedAgainAFewAtATime(t *testing.T) {
 	})
 }
 
-// TestNotCopiedAgain lists what keeps the mark: no room, a command not to, and a copy that is none.
+// TestNotCopiedAgain lists what keeps the warning: no room, a command not to, and a copy that is none.
 func TestNotCopiedAgain(t *testing.T) {
 	stays := func(t *testing.T, r *rig, words string) {
 		t.Helper()
@@ -264,19 +264,19 @@ func TestNotCopiedAgain(t *testing.T) {
 			r.source.topic("keys", 1, "cleanup.policy", "compact")
 			r.link("l")
 			r.mirror("l", "keys")
-			r.mark()
+			r.warn()
 			stays(t, r, "there is not enough disk space: the disk is small")
 		})
 	})
 	t.Run("not allowed", func(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
-			r := marked(t, 1, settings.KeyRecopy, "false")
+			r := warned(t, 1, settings.KeyRecopy, "false")
 			stays(t, r, "it was away")
 		})
 	})
 	t.Run("forbidden meanwhile", func(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
-			r := marked(t, 1)
+			r := warned(t, 1)
 			r.copied(0)
 			if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyRecopy, Value: new("false")}}, false); err != nil {
 				t.Fatal(err)
@@ -286,7 +286,7 @@ func TestNotCopiedAgain(t *testing.T) {
 	})
 	t.Run("other records", func(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
-			r := marked(t, 1)
+			r := warned(t, 1)
 			c := r.copied(0)
 			r.part("keys", 0).Verifiable = held{recordsOf(t, "one")}
 			c.Verifiable = held{recordsOf(t, "another")}
@@ -307,7 +307,7 @@ func recordsOf(t *testing.T, value string) batch.Batches {
 // A failover does not wait for a copy. The copy is removed, and the warning stays.
 func TestStoppedWhileItIsCopiedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 2)
+		r := warned(t, 2)
 		r.copied(0).grow(10)
 		r.eventually("one is in its place", func() bool {
 			m, _ := r.links.Mirror("l", "keys")
@@ -329,7 +329,7 @@ func TestStoppedWhileItIsCopiedAgain(t *testing.T) {
 // TestLinkDeletedWhileItIsCopiedAgain expects nothing of the copy to stay.
 func TestLinkDeletedWhileItIsCopiedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 1)
+		r := warned(t, 1)
 		r.copied(0)
 		if err := r.links.Delete(t.Context(), "l", true, false); err != nil {
 			t.Fatal(err)
@@ -339,10 +339,10 @@ func TestLinkDeletedWhileItIsCopiedAgain(t *testing.T) {
 }
 
 // Only a copy of the source brings the deletions back (rule T3).
-func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
+func TestTheWarningOutlivesPausesAndOtherErrors(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 1, settings.KeyRecopy, "false")
-		wantMark := func(when string) {
+		r := warned(t, 1, settings.KeyRecopy, "false")
+		wantWarning := func(when string) {
 			t.Helper()
 			if m, _ := r.links.Mirror("l", "keys"); m.Err != string(mirror.DeletionsMissed) || !strings.Contains(m.ErrText, "it was away") {
 				t.Errorf("%s: error %s, %q", when, m.Err, m.ErrText)
@@ -350,7 +350,7 @@ func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
 		}
 		r.obeyed("l", Pause, "keys")
 		r.obeyed("l", Resume, "keys")
-		wantMark("paused and resumed")
+		wantWarning("paused and resumed")
 		rec := *r.meta.Image().Mirrors[r.meta.Image().TopicIDs["keys"]]
 		stored.SetError(&rec, "CORRUPT_BATCH", "another error")
 		if rec.Error != "CORRUPT_BATCH" {
@@ -364,15 +364,15 @@ func TestTheMarkOutlivesPausesAndOtherErrors(t *testing.T) {
 		r.eventually("the offline partition is shown", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == "STORAGE_ERROR" })
 		r.part("keys", 0).setErr(nil)
 		r.links.runner(r.meta.Image().LinkIDs["l"]).Wake()
-		r.eventually("the mark is back", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == string(mirror.DeletionsMissed) })
-		wantMark("stopped")
+		r.eventually("the warning is back", func() bool { m, _ := r.links.Mirror("l", "keys"); return m.Err == string(mirror.DeletionsMissed) })
+		wantWarning("stopped")
 	})
 }
 
 // A topic stays ACTIVE after a refused reversal, and shows the refusal until the next command.
 func TestAMirrorThatShowsAnotherErrorIsCopiedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := marked(t, 1, settings.KeyRecopy, "false")
+		r := warned(t, 1, settings.KeyRecopy, "false")
 		err := r.meta.Update(t.Context(), func(img *meta.Image) ([]meta.Change, error) {
 			rec, link := *img.Mirrors[img.TopicIDs["keys"]], *img.Links[img.LinkIDs["l"]]
 			stored.SetError(&rec, "REMOTE_LINK_NOT_FOUND", "refused")
@@ -384,7 +384,7 @@ func TestAMirrorThatShowsAnotherErrorIsCopiedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.copied(0).grow(10)
-		r.eventually("the mark is gone", func() bool {
+		r.eventually("the warning is gone", func() bool {
 			img := r.meta.Image()
 			rec := img.Mirrors[img.TopicIDs["keys"]]
 			return rec.Recopy == nil && rec.Missed == "" && rec.Error == "REMOTE_LINK_NOT_FOUND"

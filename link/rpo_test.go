@@ -18,7 +18,7 @@ func TestHowOldAPausedMirrorIsOutlivesARestart(t *testing.T) {
 		r := newRig(t)
 		noted := rpo.Open(rpo.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
 		t.Cleanup(func() { _ = noted.Close() })
-		r.journal = noted
+		r.rpoFile = noted
 		r.restart()
 		r.source.topic("t", 1)
 		r.link("l")
@@ -41,7 +41,7 @@ func TestHowOldAMirrorIsOutlivesARestart(t *testing.T) {
 		r := newRig(t)
 		noted := rpo.Open(rpo.Config{Path: filepath.Join(t.TempDir(), "j"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
 		t.Cleanup(func() { _ = noted.Close() })
-		r.journal = noted
+		r.rpoFile = noted
 		r.restart()
 		r.source.topic("t", 1)
 		r.link("l")

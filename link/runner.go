@@ -60,7 +60,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 		duty: duty{looks: newLooks()}, notes: newNotes(),
 	}
 	r.remote = connection.New(ls.local, rec, r)
-	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.Journal)
+	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
 	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: func() (fetcher.Source, error) { return r.remote.Source() }}
 	r.creation = newCreation(r)
 	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, rec.ID, rec.Name)

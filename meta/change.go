@@ -238,12 +238,12 @@ func (m *Meta) encode(k recordKey, v any) ([]byte, error) {
 	return value, nil
 }
 
-// encodeTrimmed reduces the record of a topic with very many partitions. It keeps fewer marks, so a restore can compare fewer
+// encodeTrimmed reduces the record of a topic with very many partitions. It keeps fewer fingerprints, so a restore can compare fewer
 // batches and may have to copy more.
 func (m *Meta) encodeTrimmed(k recordKey, p *Partitions) ([]byte, error) {
 	p = p.clone()
 	for n := 32; ; n /= 2 {
-		p.trimMarks(n)
+		p.trimFingerprints(n)
 		value, err := wrap(m.schema[k.kind].version, p)
 		if err == nil && m.embedded == nil {
 			value, err = pack(value)

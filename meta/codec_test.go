@@ -134,16 +134,16 @@ func TestApplyDoesNotTouchTheImageItBeganWith(t *testing.T) {
 	}
 }
 
-func FuzzUnpackMarks(f *testing.F) {
-	f.Add(packMarks([]BatchMark{{Base: 1, Epoch: 2, CRC: 3}, {Base: 100, Epoch: 2, CRC: 4}}))
+func FuzzUnpackFingerprints(f *testing.F) {
+	f.Add(packFingerprints([]Fingerprint{{Base: 1, Epoch: 2, CRC: 3}, {Base: 100, Epoch: 2, CRC: 4}}))
 	f.Fuzz(func(t *testing.T, text string) {
-		marks, err := unpackMarks(text)
+		fingerprints, err := unpackFingerprints(text)
 		if err != nil {
 			return
 		}
-		again, err := unpackMarks(packMarks(marks))
-		if err != nil || !reflect.DeepEqual(again, marks) {
-			t.Fatalf("%v came back as %v, %v", marks, again, err)
+		again, err := unpackFingerprints(packFingerprints(fingerprints))
+		if err != nil || !reflect.DeepEqual(again, fingerprints) {
+			t.Fatalf("%v came back as %v, %v", fingerprints, again, err)
 		}
 	})
 }

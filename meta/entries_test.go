@@ -12,7 +12,7 @@ import (
 func stoppedPartitions(n int) *Partitions {
 	p := &Partitions{Topic: kafka.TopicID{1}}
 	for i := range n {
-		stop := &StopPoint{Offset: kafka.Offset(i), Link: `"},{\`, LastBatches: []BatchMark{{Base: 1, CRC: 2}}}
+		stop := &StopPoint{Offset: kafka.Offset(i), Link: `"},{\`, LastBatches: []Fingerprint{{Base: 1, CRC: 2}}}
 		p.List = append(p.List, Partition{Role: RoleOpen, Stop: stop, Handover: json.RawMessage(`{"a":[{}]}`)})
 	}
 	return p

@@ -46,7 +46,7 @@ func TestUpdatePartitionsOfAThousandTopics(t *testing.T) {
 	err := m.UpdatePartitions(t.Context(), ids, func(p *meta.Partitions) (*meta.Partitions, error) {
 		for i := range p.List {
 			p.List[i].Epoch++
-			p.List[i].Stop = &meta.StopPoint{Offset: 77, LastBatches: make([]meta.BatchMark, 64)}
+			p.List[i].Stop = &meta.StopPoint{Offset: 77, LastBatches: make([]meta.Fingerprint, 64)}
 		}
 		return p, nil
 	})
@@ -70,11 +70,11 @@ func TestStatesOfVeryManyPartitionsFit(t *testing.T) {
 	}
 	err := m.UpdatePartitions(t.Context(), []kafka.TopicID{id}, func(p *meta.Partitions) (*meta.Partitions, error) {
 		for i := range p.List {
-			marks := make([]meta.BatchMark, 64)
-			for j := range marks {
-				marks[j] = meta.BatchMark{Base: kafka.Offset(j), CRC: uint32(j) * 0x9e3779b9}
+			fingerprints := make([]meta.Fingerprint, 64)
+			for j := range fingerprints {
+				fingerprints[j] = meta.Fingerprint{Base: kafka.Offset(j), CRC: uint32(j) * 0x9e3779b9}
 			}
-			p.List[i].Stop = &meta.StopPoint{Offset: 64, LastBatches: marks}
+			p.List[i].Stop = &meta.StopPoint{Offset: 64, LastBatches: fingerprints}
 		}
 		return p, nil
 	})
@@ -83,9 +83,9 @@ func TestStatesOfVeryManyPartitionsFit(t *testing.T) {
 	}
 	got := m.Image().Partitions[id].List[4999].Stop.LastBatches
 	if len(got) == 0 || got[len(got)-1].Base != 63 {
-		t.Fatalf("newest marks are not kept: %v", got)
+		t.Fatalf("newest fingerprints are not kept: %v", got)
 	}
-	t.Logf("%d of 64 marks kept", len(got))
+	t.Logf("%d of 64 fingerprints kept", len(got))
 }
 
 // A mirror of as many partitions as a topic may have can be stopped, also after ten turns of source and mirror.
@@ -112,9 +112,9 @@ func fitMostPartitions(t *testing.T, m *meta.Meta) {
 	err := m.UpdatePartitions(t.Context(), []kafka.TopicID{id}, func(p *meta.Partitions) (*meta.Partitions, error) {
 		for i := range p.List {
 			at := kafka.Offset(1_000_000_000 + i)
-			p.List[i].Stop = &meta.StopPoint{Offset: at, Epoch: 4096, LastBatches: make([]meta.BatchMark, 64)}
+			p.List[i].Stop = &meta.StopPoint{Offset: at, Epoch: 4096, LastBatches: make([]meta.Fingerprint, 64)}
 			for n := range p.List[i].Stop.LastBatches {
-				p.List[i].Stop.LastBatches[n] = meta.BatchMark{Base: at - kafka.Offset(n), Epoch: 4096, CRC: uint32(i*64+n) * 2654435761}
+				p.List[i].Stop.LastBatches[n] = meta.Fingerprint{Base: at - kafka.Offset(n), Epoch: 4096, CRC: uint32(i*64+n) * 2654435761}
 			}
 			for n := range 10 {
 				p.List[i].Lineage = append(p.List[i].Lineage, meta.Lineage{Start: at, Epoch: kafka.LeaderEpoch(4096 * (n + 1)), Cluster: "ABCDEFGHIJKLMNOPQRSTUV"})

@@ -127,14 +127,14 @@ type StopPoint struct {
 	Epoch  kafka.LeaderEpoch `json:"epoch"`
 	Link   string            `json:"link"` // id of the link it stopped from
 	// LastBatches is the last 64 batches at most below Offset, newest last (rule T5).
-	LastBatches []BatchMark `json:"last_batches,omitempty"`
+	LastBatches []Fingerprint `json:"last_batches,omitempty"`
 	// AwayMs is for how long, in ms, the mirror had not held all records of its source when it stopped. Retention does not count
 	// this time for the records below Offset.
 	AwayMs int64 `json:"away_ms,omitempty"`
 }
 
-// BatchMark identifies a batch.
-type BatchMark struct {
+// Fingerprint identifies a batch.
+type Fingerprint struct {
 	Base  kafka.Offset      `json:"base"`
 	Epoch kafka.LeaderEpoch `json:"epoch"`
 	CRC   uint32            `json:"crc"`

@@ -89,9 +89,9 @@ func (p *Partition) validate(ctx context.Context, bs batch.Batches) (incoming, e
 
 // openForAppend returns the reason why a producer cannot append now, or nil.
 func (p *Partition) openForAppend() error {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	m := &p.marks
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	m := &p.visible
 	switch {
 	case m.err != nil:
 		return m.err
@@ -282,20 +282,20 @@ func (p *Partition) write(bs batch.Batches) error {
 }
 
 // applied updates the producer state with a batch that is now in the log. If the batch ended a transaction, it also updates the
-// marks. It needs mu.
+// visible offsets. It needs mu.
 func (p *Partition) applied(b batch.Batch, nowMs int64) {
 	ended, ok := p.derived.take(b, nowMs)
 	if !ok {
 		return
 	}
-	p.marks.mu.Lock()
-	p.marks.ended = append(p.marks.ended, ended)
-	p.marks.mu.Unlock()
+	p.visible.mu.Lock()
+	p.visible.ended = append(p.visible.ended, ended)
+	p.visible.mu.Unlock()
 }
 
 // grown shows the new log end after an append. It needs mu.
 func (p *Partition) grown() {
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	m.logEnd = p.end()
 	m.logStart = p.log.StartOffset()

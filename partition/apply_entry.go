@@ -143,11 +143,11 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 	return nil
 }
 
-// refresh rebuilds the marks from the log after changes other than appends. reopen updates the gates.
+// refresh rebuilds the offsets from the log after changes other than appends. reopen updates the gates.
 func (p *Partition) refresh() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	truncated := p.end() < m.logEnd
 	m.logStart, m.logEnd = p.log.StartOffset(), p.end()

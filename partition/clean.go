@@ -59,13 +59,13 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 	if !policy.Compact || p.Err() != nil {
 		return retain.Dirt{}, false
 	}
-	marks := p.Offsets()
-	if marks.Role != meta.RoleOpen && marks.Role != meta.RoleMirror {
+	offsets := p.Offsets()
+	if offsets.Role != meta.RoleOpen && offsets.Role != meta.RoleMirror {
 		return retain.Dirt{}, false
 	}
-	stable := marks.LastStable
+	stable := offsets.LastStable
 	if plantCleanedAboveStable {
-		stable = marks.HighWatermark
+		stable = offsets.HighWatermark
 	}
 	d = policy.Dirt(p.segments(), p.log.DirtyFrom(), stable, now.UnixMilli())
 	return d, policy.Worth(d)
@@ -331,9 +331,9 @@ func (c *cleaning) finish(to kafka.Offset) error {
 	}
 	dropped := len(p.derived.aborted) - len(kept)
 	p.derived.aborted = kept
-	p.marks.mu.Lock()
-	p.marks.aborted = kept
-	p.marks.mu.Unlock()
+	p.visible.mu.Lock()
+	p.visible.aborted = kept
+	p.visible.mu.Unlock()
 	end, content := p.derived.end, p.derived.encode()
 	p.mu.Unlock()
 	c.done.AbortedDropped += dropped

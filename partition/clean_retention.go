@@ -31,7 +31,7 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 		return Removed{}, nil
 	}
 	entry := p.Entry()
-	bounds := retain.Marks{}
+	bounds := retain.Limits{}
 	switch {
 	case entry.Role == meta.RoleMirror:
 		if retains := p.owner.cfg.SourceRetains; retains != nil && retains(p.id.Topic) {
@@ -42,11 +42,11 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 	case entry.Stop != nil:
 		bounds.Mirrored, bounds.AwayMs = entry.Stop.Offset, entry.Stop.AwayMs
 	}
-	marks := p.Offsets()
-	bounds.LogStart, bounds.HighWatermark = marks.LogStart, marks.HighWatermark
+	offsets := p.Offsets()
+	bounds.LogStart, bounds.HighWatermark = offsets.LogStart, offsets.HighWatermark
 	segments := p.segments()
 	start := policy.Start(segments, bounds, now.UnixMilli())
-	if start <= marks.LogStart {
+	if start <= offsets.LogStart {
 		return Removed{}, nil
 	}
 	if err := p.moveStart(start); err != nil {
@@ -60,7 +60,7 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 		}
 	}
 	p.owner.cfg.Logger.Info("retention deleted records and moved the log start", "topic", p.name.Topic, "partition", p.name.Partition,
-		"from", marks.LogStart, "to", start, "segments", removed.Segments, "bytes", removed.Bytes)
+		"from", offsets.LogStart, "to", start, "segments", removed.Segments, "bytes", removed.Bytes)
 	return removed, nil
 }
 

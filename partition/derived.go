@@ -16,7 +16,7 @@ const recentMax = 64
 type derived struct {
 	producers
 	aborted abortedIndex
-	recent  []meta.BatchMark // the last batches, newest last; up to 2*recentMax before old ones are dropped
+	recent  []meta.Fingerprint // the last batches, newest last; up to 2*recentMax before old ones are dropped
 	// recent has every batch from recentFrom on.
 	recentFrom kafka.Offset
 	end        kafka.Offset // exclusive
@@ -33,7 +33,7 @@ func (d *derived) take(b batch.Batch, nowMs int64) (ended decided, ok bool) {
 		d.recent = d.recent[:copy(d.recent, d.recent[recentMax:])]
 		d.recentFrom = d.recent[0].Base
 	}
-	d.recent = append(d.recent, meta.BatchMark{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()})
+	d.recent = append(d.recent, meta.Fingerprint{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()})
 	d.end = b.NextOffset()
 	if ended, ok = d.apply(b, nowMs); ok && ended.aborted {
 		d.aborted.add(ended, d.firstOpen())
@@ -71,9 +71,9 @@ func (d *derived) replayJumps(jumps []meta.Jump, upTo kafka.Offset) {
 	}
 }
 
-// marks returns the last n batches, newest last, or all batches of a log that starts at start and has fewer. The caller owns the
+// fingerprints returns the last n batches, newest last, or all batches of a log that starts at start and has fewer. The caller owns the
 // result. ok is false if they are unknown.
-func (d *derived) marks(n int, start kafka.Offset) (marks []meta.BatchMark, ok bool) {
+func (d *derived) fingerprints(n int, start kafka.Offset) (fingerprints []meta.Fingerprint, ok bool) {
 	if len(d.recent) < n && d.recentFrom > start {
 		return nil, false
 	}

@@ -22,7 +22,7 @@ func firstRecords(b *testing.B, markDelay time.Duration) {
 	for b.Loop() {
 		began, used := time.Now(), processorTime(b)
 		bed := newBed(b, meta.RoleOpen, partitions)
-		bed.Owner.marker.delay = markDelay
+		bed.Owner.markWriter.delay = markDelay
 		made1, cpuMade = made1+time.Since(began), cpuMade+processorTime(b)-used
 		began, used = time.Now(), processorTime(b)
 		var running sync.WaitGroup
@@ -38,7 +38,7 @@ func firstRecords(b *testing.B, markDelay time.Duration) {
 		running.Wait()
 		wrote, cpuWrote = wrote+time.Since(began), cpuWrote+processorTime(b)-used
 		used = processorTime(b)
-		bed.Owner.marker.pay()
+		bed.Owner.markWriter.pay()
 		cpuMarked += processorTime(b) - used
 		b.StopTimer()
 		bed.must(bed.Owner.Delete(bed.topic.ID, partitions))

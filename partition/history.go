@@ -11,26 +11,26 @@ import (
 	"github.com/hawserio/hawser/store"
 )
 
-// Mark identifies a batch, to compare two histories (rule T5).
-type Mark struct {
-	Base, Next kafka.Offset // the end is exclusive; NoOffset for marks that were stored with a stop point
+// Fingerprint identifies a batch, to compare two histories (rule T5).
+type Fingerprint struct {
+	Base, Next kafka.Offset // the end is exclusive; NoOffset for fingerprints that were stored with a stop point
 	Epoch      kafka.LeaderEpoch
 	CRC        uint32
 }
 
-// marksKept is how many batches below an offset are compared.
-const marksKept = 64
+// fingerprintsKept is how many batches below an offset are compared.
+const fingerprintsKept = 64
 
 // History says where the records of a partition came from.
 type History struct {
-	Start, End kafka.Offset
-	CleanedTo  kafka.Offset // see Partition.CleanedTo
-	Entry      meta.Partition
-	Epochs     []kafka.EpochStart
-	Marks      []Mark // of the last batches below the requested offset, rising
+	Start, End   kafka.Offset
+	CleanedTo    kafka.Offset // see Partition.CleanedTo
+	Entry        meta.Partition
+	Epochs       []kafka.EpochStart
+	Fingerprints []Fingerprint `json:"Marks"` // of the last batches below the requested offset, rising. Brokers send it by that name
 }
 
-// History describes a partition, with marks of the last batches that begin below an offset. With 0, it returns no marks.
+// History describes a partition, with fingerprints of the last batches that begin below an offset. With 0, it returns no fingerprints.
 func (o *Owner) History(id kafka.PartitionID, below kafka.Offset) (History, error) {
 	p := o.Get(id)
 	if p == nil {
@@ -48,21 +48,21 @@ func (o *Owner) History(id kafka.PartitionID, below kafka.Offset) (History, erro
 		// These were stored at the stop, before any compaction.
 		for _, m := range stop.LastBatches {
 			if m.Base < below {
-				h.Marks = append(h.Marks, Mark{m.Base, kafka.NoOffset, m.Epoch, m.CRC})
+				h.Fingerprints = append(h.Fingerprints, Fingerprint{m.Base, kafka.NoOffset, m.Epoch, m.CRC})
 			}
 		}
 	}
-	if len(h.Marks) > 0 && h.CleanedTo > h.Marks[0].Base {
+	if len(h.Fingerprints) > 0 && h.CleanedTo > h.Fingerprints[0].Base {
 		return h, nil
 	}
 	var err error
-	h.Marks, err = p.MarksBelow(below, marksKept)
+	h.Fingerprints, err = p.FingerprintsBelow(below, fingerprintsKept)
 	return h, err
 }
 
-// MarksBelow returns at most n of the last batches that begin below the offset, rising and without gaps. It leaves out batches that
+// FingerprintsBelow returns at most n of the last batches that begin below the offset, rising and without gaps. It leaves out batches that
 // a compaction may have rewritten, and all batches before them.
-func (p *Partition) MarksBelow(below kafka.Offset, n int) ([]Mark, error) {
+func (p *Partition) FingerprintsBelow(below kafka.Offset, n int) ([]Fingerprint, error) {
 	if err := p.Err(); err != nil {
 		return nil, err
 	}
@@ -70,14 +70,14 @@ func (p *Partition) MarksBelow(below kafka.Offset, n int) ([]Mark, error) {
 	clean := max(start, p.log.CleanedTo())
 	for back := kafka.Offset(n); ; back *= 16 {
 		from := max(clean, end-back)
-		var found []Mark
+		var found []Fingerprint
 		if from < end {
 			err := p.log.Scan(from, true, func(b batch.Batch) error {
 				switch {
 				case b.BaseOffset() >= end:
 					return errNothingToDo // far enough
 				case b.BaseOffset() >= clean:
-					found = append(found, Mark{b.BaseOffset(), b.NextOffset(), b.LeaderEpoch(), b.CRC()})
+					found = append(found, Fingerprint{b.BaseOffset(), b.NextOffset(), b.LeaderEpoch(), b.CRC()})
 				}
 				return nil
 			})

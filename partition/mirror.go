@@ -159,7 +159,7 @@ func (p *Partition) appendMirrored(m Mirrored, r run) error {
 	if err := p.write(r.bytes); err != nil {
 		return err
 	}
-	marks := &p.marks
+	shown := &p.visible
 	top, nowMs := kafka.NoEpoch, p.now().UnixMilli()
 	for b, err := range r.bytes.All() {
 		if err != nil {
@@ -170,11 +170,11 @@ func (p *Partition) appendMirrored(m Mirrored, r run) error {
 			// This must happen before the new end is visible. Otherwise, a running sync could move the high watermark past it (rule
 			// E4).
 			top = epoch
-			marks.mu.Lock()
+			shown.mu.Lock()
 			if !plantGateMissing {
-				marks.addGate(epoch, b.BaseOffset())
+				shown.addGate(epoch, b.BaseOffset())
 			}
-			marks.mu.Unlock()
+			shown.mu.Unlock()
 		}
 	}
 	p.grown()

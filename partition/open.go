@@ -108,9 +108,9 @@ func (o *Owner) closedPartition(id kafka.PartitionID, topic string, cfg *TopicCo
 		at:         entry.LogID(id),
 	}
 	p.cfg.Store(cfg)
-	p.marks.entry = entry
-	p.marks.frozen = true
-	p.marks.firstOpen = kafka.NoOffset
+	p.visible.entry = entry
+	p.visible.frozen = true
+	p.visible.firstOpen = kafka.NoOffset
 	return p
 }
 

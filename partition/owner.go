@@ -80,7 +80,7 @@ type Owner struct {
 	store      store.Store
 	storer     *storer
 	syncer     *syncer
-	marker     *marker
+	markWriter *markWriter
 	syncTimes  event.Histogram
 	reconciler *reconciler
 	decoding   chan struct{} // has a value for each compressed batch that is being checked
@@ -122,7 +122,7 @@ func NewOwner(cfg Config, st store.Store, stream Stream) *Owner {
 	if cfg.Workers == 0 {
 		cfg.Workers = store.AtOnce(st, syncWorkers)
 	}
-	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg), marker: newMarker(cfg.MarkDelay),
+	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg), markWriter: newMarkWriter(cfg.MarkDelay),
 		partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
 		sizes: map[kafka.TopicID]int{}}
 	o.decoding = make(chan struct{}, max(4, 2*runtime.GOMAXPROCS(0)))
@@ -270,7 +270,7 @@ func (o *Owner) Close() error {
 	o.mu.Unlock()
 	o.reconciler.close()
 	o.syncer.close()
-	o.marker.close()
+	o.markWriter.close()
 	leaving := kafka.Errorf(kafka.NotLeaderForPartition, "The broker is shutting down.")
 	return o.inParallel(o.all(nil), func(p *Partition) error { return p.close(leaving) })
 }

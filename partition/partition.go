@@ -8,7 +8,7 @@
 // A transition changes the role of a partition or truncates its log. It stops appends, syncs, stores the new entry, applies it, and
 // accepts appends again. If a crash interrupts it, the next Open applies the entry.
 //
-// Locks, in the order in which they are taken: Partition.cleaning, Partition.transition, Partition.syncing, Partition.mu, marks.mu.
+// Locks, in the order in which they are taken: Partition.cleaning, Partition.transition, Partition.syncing, Partition.mu, visible.mu.
 // Inside them: syncer.mu, marker.mu and storer.mu.
 package partition
 
@@ -29,14 +29,14 @@ import (
 
 // Partition is an open partition. All methods can be called concurrently.
 type Partition struct {
-	id    kafka.PartitionID
-	name  kafka.TopicPartition
-	owner *Owner
-	log   *commitlog.Log // nil if it could not be opened; marks.err then has the reason
-	cfg   atomic.Pointer[TopicConfig]
-	marks marks
-	dirty dirtiness // guarded by syncer.mu
-	owing bool      // a mark must be written; guarded by marker.mu
+	id      kafka.PartitionID
+	name    kafka.TopicPartition
+	owner   *Owner
+	log     *commitlog.Log // nil if it could not be opened; visible.err then has the reason
+	cfg     atomic.Pointer[TopicConfig]
+	visible visible
+	dirty   dirtiness // guarded by syncer.mu
+	owing   bool      // a mark must be written; guarded by markWriter.mu
 
 	lacked atomic.Bool // it could not be opened because of missing disk space or file descriptors, and can be retried; set before others can see it
 	again  bool        // it is being retried; as lacked
@@ -75,7 +75,7 @@ type Partition struct {
 	replacement *newLog
 }
 
-// Offsets has the marks of a partition at one moment.
+// Offsets is the state of a partition at one moment.
 type Offsets struct {
 	LogStart      kafka.Offset      // first offset that can be read
 	LastStable    kafka.Offset      // exclusive end for read_committed
@@ -93,10 +93,10 @@ func (p *Partition) ID() kafka.PartitionID { return p.id }
 // Name has the name that the topic had when it was opened.
 func (p *Partition) Name() kafka.TopicPartition { return p.name }
 
-// Offsets returns the marks.
+// Offsets returns the present state.
 func (p *Partition) Offsets() Offsets {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
 	o := p.offsets()
 	if p.log != nil {
 		o.Size = p.log.Size()
@@ -107,14 +107,14 @@ func (p *Partition) Offsets() Offsets {
 // Shown returns Offsets without the size, and the reason if the partition is offline. It is fast, because it is called often for
 // many partitions.
 func (p *Partition) Shown() (Offsets, error) {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	return p.offsets(), p.marks.err
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	return p.offsets(), p.visible.err
 }
 
-// offsets has everything except the size, which needs a look at every segment. It needs marks.mu.
+// offsets has everything except the size, which needs a look at every segment. It needs visible.mu.
 func (p *Partition) offsets() Offsets {
-	m := &p.marks
+	m := &p.visible
 	o := Offsets{
 		LogStart:      m.logStart,
 		LastStable:    m.stable,
@@ -132,16 +132,16 @@ func (p *Partition) offsets() Offsets {
 
 // Entry returns the entry as last stored. Do not change it.
 func (p *Partition) Entry() meta.Partition {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	return p.marks.entry
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	return p.visible.entry
 }
 
 // Err returns the reason if the partition is offline, otherwise nil.
 func (p *Partition) Err() error {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	return p.marks.err
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	return p.visible.err
 }
 
 // Appended says where batches were stored.

@@ -225,15 +225,15 @@ func TestSnapshotEqualsReplayedState(t *testing.T) {
 		if !reflect.DeepEqual(d.byID, again.byID) || !slices.Equal(d.open, again.open) || !slices.Equal(d.aborted, again.aborted) {
 			t.Fatalf("seed %d: the state differs after a snapshot", seed)
 		}
-		if !slices.Equal(lastMarks(d), lastMarks(again)) || d.end != again.end {
+		if !slices.Equal(lastFingerprints(d), lastFingerprints(again)) || d.end != again.end {
 			t.Fatalf("seed %d: the last batches differ after a snapshot", seed)
 		}
 	}
 }
 
-func lastMarks(d *derived) []meta.BatchMark {
-	marks, _ := d.marks(recentMax, d.recentFrom)
-	return marks
+func lastFingerprints(d *derived) []meta.Fingerprint {
+	fingerprints, _ := d.fingerprints(recentMax, d.recentFrom)
+	return fingerprints
 }
 
 func TestDamagedSnapshotsAreRejected(t *testing.T) {

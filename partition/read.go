@@ -35,7 +35,7 @@ type Aborted struct {
 	FirstOffset kafka.Offset
 }
 
-// view is a consistent copy of the marks.
+// view is a consistent copy of the offsets.
 type view struct {
 	Offsets
 	cuts        []meta.Cut
@@ -45,9 +45,9 @@ type view struct {
 }
 
 func (p *Partition) view() (view, error) {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	m := &p.marks
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	m := &p.visible
 	if m.err != nil {
 		return view{}, m.err
 	}
@@ -78,7 +78,7 @@ func (v *view) checkEpoch(current kafka.LeaderEpoch, name kafka.TopicPartition) 
 // Read returns immediately with the available batches, possibly none. Errors are kafka.Error: OFFSET_OUT_OF_RANGE,
 // FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH or KAFKA_STORAGE_ERROR.
 func (p *Partition) Read(r Read) (Answer, error) {
-	// A truncation between reading the marks and reading the log could return unsynced records. In that case, try again.
+	// A truncation between reading the offsets and reading the log could return unsynced records. In that case, try again.
 	const tries = 4
 	for range tries {
 		v, err := p.view()

@@ -73,7 +73,7 @@ func valuesOf(t testing.TB, batches []batch.Batch) (values []string) {
 	return values
 }
 
-// TestCopyReplacesTheMirror checks that readers continue at their offsets, open reads stay valid, and the marks of the mirror do not change.
+// TestCopyReplacesTheMirror checks that readers continue at their offsets, open reads stay valid, and the offsets of the mirror do not change.
 func TestCopyReplacesTheMirror(t *testing.T) {
 	b := newBed(t, meta.RoleMirror, 1)
 	was, is := tombstoned(t)

@@ -25,8 +25,8 @@ func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.O
 		p.mu.Lock()
 		ended = len(p.derived.open)
 		p.mu.Unlock()
-		marks := p.Offsets()
-		from, start = marks.LogEnd, marks.LogStart
+		offsets := p.Offsets()
+		from, start = offsets.LogEnd, offsets.LogStart
 		switch {
 		case offset < from:
 			return kafka.Errorf(kafka.InvalidRequest, "Partition %s ends at %d and cannot skip back to %d.", p.name, from, offset)
@@ -113,15 +113,15 @@ type truncation struct {
 
 // planTruncation computes where a truncation to offset ends. Appends must have stopped.
 func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
-	marks := p.Offsets()
-	if offset >= marks.LogEnd {
-		return truncation{kept: marks.LogEnd}, errNothingToDo
+	offsets := p.Offsets()
+	if offset >= offsets.LogEnd {
+		return truncation{kept: offsets.LogEnd}, errNothingToDo
 	}
 	if offset < 0 {
 		return truncation{}, kafka.Errorf(kafka.InvalidRequest, "Partition %s cannot be truncated to offset %d.", p.name, offset)
 	}
-	c := truncation{at: offset, logEnd: marks.LogEnd, visible: offset < marks.HighWatermark, last: p.log.LastEpoch(), epoch: marks.Epoch}
-	if c.at > marks.LogStart {
+	c := truncation{at: offset, logEnd: offsets.LogEnd, visible: offset < offsets.HighWatermark, last: p.log.LastEpoch(), epoch: offsets.Epoch}
+	if c.at > offsets.LogStart {
 		var err error
 		if c.at, err = p.endBelow(c.at); err != nil {
 			return truncation{}, p.storageError("find the offset to truncate to", err)
@@ -133,7 +133,7 @@ func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
 		c.at, c.whole = 0, true
 	}
 	c.entry = meta.Cut{Offset: c.at, Last: kafka.NoEpoch, Dead: deadEpochs(p.log.Epochs(), c.at), AtMs: p.now().UnixMilli()}
-	if c.at > marks.LogStart {
+	if c.at > offsets.LogStart {
 		c.entry.Last = p.log.EpochAt(c.at - 1)
 	}
 	return c, nil
@@ -197,16 +197,16 @@ func (c truncation) apply(now meta.Partition) meta.Partition {
 // BecomeMirror makes an empty partition of a new topic a mirror that starts at offset start.
 func (p *Partition) BecomeMirror(ctx context.Context, start kafka.Offset) error {
 	w := &transition{p: p, prepare: func() error {
-		marks, entry := p.Offsets(), p.Entry()
+		offsets, entry := p.Offsets(), p.Entry()
 		switch {
 		case start < 0:
 			return kafka.Errorf(kafka.InvalidRequest, "Partition %s cannot start at offset %d.", p.name, start)
-		case marks.LogStart == start && marks.LogEnd == start && entry.Role == meta.RoleMirror:
+		case offsets.LogStart == start && offsets.LogEnd == start && entry.Role == meta.RoleMirror:
 			return errNothingToDo
-		case marks.LogStart != marks.LogEnd || p.log.Size() > 0:
+		case offsets.LogStart != offsets.LogEnd || p.log.Size() > 0:
 			return kafka.Errorf(kafka.InvalidRequest, "Partition %s has records and cannot become a new mirror partition.", p.name)
-		case marks.LogEnd > start:
-			return kafka.Errorf(kafka.InvalidRequest, "Partition %s already starts at offset %d, above %d.", p.name, marks.LogEnd, start)
+		case offsets.LogEnd > start:
+			return kafka.Errorf(kafka.InvalidRequest, "Partition %s already starts at offset %d, above %d.", p.name, offsets.LogEnd, start)
 		}
 		return nil
 	}}

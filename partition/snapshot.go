@@ -135,7 +135,7 @@ func decodeDerived(content []byte) (*derived, error) {
 		if r.bad {
 			break
 		}
-		d.recent = append(d.recent, meta.BatchMark{
+		d.recent = append(d.recent, meta.Fingerprint{
 			Base: kafka.Offset(r.int64()), Epoch: kafka.LeaderEpoch(r.int32()), CRC: uint32(r.int32()),
 		})
 	}

@@ -18,13 +18,13 @@ func (p *Partition) DeleteRecords(to kafka.Offset) (logStart kafka.Offset, err e
 		}
 		return kafka.NoOffset, err
 	}
-	marks := p.Offsets()
+	offsets := p.Offsets()
 	if to == kafka.NoOffset {
-		to = marks.HighWatermark
+		to = offsets.HighWatermark
 	}
-	if to < 0 || to > marks.HighWatermark {
+	if to < 0 || to > offsets.HighWatermark {
 		return kafka.NoOffset, kafka.Errorf(kafka.OffsetOutOfRange, "Offset %d of partition %s is negative or above the high watermark %d.",
-			to, p.name, marks.HighWatermark)
+			to, p.name, offsets.HighWatermark)
 	}
 	if err := p.moveStart(to); err != nil {
 		return kafka.NoOffset, err
@@ -72,7 +72,7 @@ func (p *Partition) moveStartNow(to kafka.Offset) error {
 		return p.storageError("move the log start", err)
 	}
 	p.derived.dropBelow(p.log.StartOffset())
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	if m.entry.Role == meta.RoleMirror {
 		p.derived.forgetGone(p.log.StartOffset())

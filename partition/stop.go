@@ -13,11 +13,11 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// marksBytes limits the size of the batch marks in the stop points of one topic, and markBytes is the size of one. All entries of a
+// fingerprintsBytes limits the size of the fingerprints in the stop points of one topic, and fingerprintBytes is the size of one. All entries of a
 // topic are in one record of at most 1.5 MiB (rule M2).
 const (
-	marksBytes = 512 << 10
-	markBytes  = 64
+	fingerprintsBytes = 512 << 10
+	fingerprintBytes  = 64
 )
 
 // StopMirrors stops mirroring on all partitions of the topics and makes them writable (rule D1). It stops appends, syncs, and stores
@@ -41,8 +41,8 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 	}
 	transitions := make([]*transition, 0, len(list))
 	for _, p := range list {
-		marks := min(recentMax, max(4, marksBytes/markBytes/max(o.size(p.id.Topic), 1)))
-		transitions = append(transitions, p.stopTransition(link, marks))
+		fingerprints := min(recentMax, max(4, fingerprintsBytes/fingerprintBytes/max(o.size(p.id.Topic), 1)))
+		transitions = append(transitions, p.stopTransition(link, fingerprints))
 	}
 	var missing []error
 	for _, t := range topics {
@@ -59,7 +59,7 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 }
 
 // stopTransition returns the transition that stops one mirror partition, with at most this many of its last batches in the stop point.
-func (p *Partition) stopTransition(link string, marks int) *transition {
+func (p *Partition) stopTransition(link string, fingerprints int) *transition {
 	var stop meta.StopPoint
 	random := p.owner.cfg.Random()
 	w := &transition{p: p, stops: true, prepare: func() (err error) {
@@ -68,7 +68,7 @@ func (p *Partition) stopTransition(link string, marks int) *transition {
 			return errNothingToDo // the stored stop point stays; its markers were written before the partition accepted writes
 		}
 		if entry.Frozen == nil {
-			stop, err = p.stopPoint(link, marks)
+			stop, err = p.stopPoint(link, fingerprints)
 		}
 		return err
 	}}
@@ -92,19 +92,19 @@ func (p *Partition) stopTransition(link string, marks int) *transition {
 }
 
 // stopPoint describes where mirroring stops. Appends must have stopped, and everything must be synced.
-func (p *Partition) stopPoint(link string, marks int) (meta.StopPoint, error) {
+func (p *Partition) stopPoint(link string, fingerprints int) (meta.StopPoint, error) {
 	away := p.away()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds()}
 	var err error
 	var known bool
-	if stop.LastBatches, known = p.derived.marks(marks, p.log.StartOffset()); !known {
-		stop.LastBatches, err = p.lastBatches(marks)
+	if stop.LastBatches, known = p.derived.fingerprints(fingerprints, p.log.StartOffset()); !known {
+		stop.LastBatches, err = p.lastBatches(fingerprints)
 	}
 	// Batches that compaction may have rewritten prove nothing (rule T5).
 	cleaned := p.log.CleanedTo()
-	stop.LastBatches = slices.DeleteFunc(stop.LastBatches, func(m meta.BatchMark) bool { return m.Base < cleaned })
+	stop.LastBatches = slices.DeleteFunc(stop.LastBatches, func(m meta.Fingerprint) bool { return m.Base < cleaned })
 	return stop, err
 }
 
@@ -122,14 +122,14 @@ func (p *Partition) away() time.Duration {
 
 // lastBatches reads the headers of the last n batches. It searches backwards in growing steps, so that it does not read a long log
 // completely.
-func (p *Partition) lastBatches(n int) ([]meta.BatchMark, error) {
+func (p *Partition) lastBatches(n int) ([]meta.Fingerprint, error) {
 	start, end := p.log.StartOffset(), p.log.EndOffset()
 	for back := kafka.Offset(n); ; back *= 16 {
 		from := max(start, end-back)
-		var found []meta.BatchMark
+		var found []meta.Fingerprint
 		if from < end {
 			err := p.log.Scan(from, true, func(b batch.Batch) error {
-				found = append(found, meta.BatchMark{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()})
+				found = append(found, meta.Fingerprint{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()})
 				return nil
 			})
 			if err != nil {

@@ -86,9 +86,9 @@ func TestStopAbortsOpenTransactions(t *testing.T) {
 		t.Errorf("%d committed records, want 7", got)
 	}
 	entry := b.p(0).Entry()
-	marks := entry.Stop.LastBatches
-	if len(marks) != 5 || marks[4].Base != 14 || marks[4].Epoch != 6 || marks[0].Base != 0 {
-		t.Errorf("last batches %+v", marks)
+	fingerprints := entry.Stop.LastBatches
+	if len(fingerprints) != 5 || fingerprints[4].Base != 14 || fingerprints[4].Epoch != 6 || fingerprints[0].Base != 0 {
+		t.Errorf("last batches %+v", fingerprints)
 	}
 	if l := entry.Lineage; len(l) != 1 || l[0] != (meta.Lineage{Start: 20, Epoch: entry.Epoch, Cluster: "cluster-b"}) {
 		t.Errorf("lineage %+v", l)
@@ -315,14 +315,14 @@ func TestStopPointHasTheLastBatches(t *testing.T) {
 	}
 	b.reopen()
 	b.must(b.stop())
-	marks := b.p(0).Entry().Stop.LastBatches
-	if len(marks) != recentMax || marks[0].Base != 136*3 || marks[recentMax-1].Base != 199*3 {
-		t.Fatalf("%d marks: %+v", len(marks), marks)
+	fingerprints := b.p(0).Entry().Stop.LastBatches
+	if len(fingerprints) != recentMax || fingerprints[0].Base != 136*3 || fingerprints[recentMax-1].Base != 199*3 {
+		t.Fatalf("%d fingerprints: %+v", len(fingerprints), fingerprints)
 	}
 	// They are the same when they are read from the log.
 	p := b.p(0)
 	read, err := p.lastBatches(recentMax)
-	if err != nil || !slices.Equal(read, marks) {
+	if err != nil || !slices.Equal(read, fingerprints) {
 		t.Errorf("read from the log: %v, %v", read, err)
 	}
 }

@@ -256,12 +256,12 @@ func (o *Owner) reconcile(list []*Partition) (left []*Partition) {
 
 // raise returns the change that publishes the epochs of all gates, nil for none.
 func (p *Partition) raise() *change {
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
-	if len(p.marks.gates) == 0 {
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
+	if len(p.visible.gates) == 0 {
 		return nil
 	}
-	epoch := p.marks.gates[len(p.marks.gates)-1].Epoch
+	epoch := p.visible.gates[len(p.visible.gates)-1].Epoch
 	return &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) {
 		now.Epoch = max(now.Epoch, epoch)
 		return now, nil

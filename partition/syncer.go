@@ -292,12 +292,12 @@ func (s *syncer) close() {
 
 // syncLog makes appended batches durable. The mark is written now or soon.
 func (p *Partition) syncLog() (kafka.Offset, error) {
-	if p.owner.marker.delay <= 0 {
+	if p.owner.markWriter.delay <= 0 {
 		return p.log.Sync()
 	}
 	synced, owed, err := p.log.SyncBytes()
 	if owed {
-		p.owner.marker.owe(p)
+		p.owner.markWriter.owe(p)
 	}
 	return synced, err
 }
@@ -319,7 +319,7 @@ func (p *Partition) syncOnce() {
 		p.fail(p.diskError("sync the log", err))
 		return
 	}
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	m.synced = max(synced, m.synced)
 	err = m.move()

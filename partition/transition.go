@@ -128,9 +128,9 @@ func (p *Partition) stopAppends() {
 	p.mu.Lock()
 	defer p.mu.Unlock() // producers check frozen with mu, so none of them is between its check and its write
 	p.shut = true
-	p.marks.mu.Lock()
-	p.marks.frozen = true
-	p.marks.mu.Unlock()
+	p.visible.mu.Lock()
+	p.visible.frozen = true
+	p.visible.mu.Unlock()
 }
 
 // reopen accepts appends again from producers or fetchers, according to the role in the entry.
@@ -138,11 +138,11 @@ func (p *Partition) reopen() {
 	p.mu.Lock()
 	p.shut = false
 	p.mu.Unlock()
-	p.marks.mu.Lock()
-	p.marks.frozen = false
-	gated := len(p.marks.gates) > 0
-	p.marks.wake()
-	p.marks.mu.Unlock()
+	p.visible.mu.Lock()
+	p.visible.frozen = false
+	gated := len(p.visible.gates) > 0
+	p.visible.wake()
+	p.visible.mu.Unlock()
 	if gated {
 		p.owner.reconciler.add(p)
 	}

@@ -16,10 +16,10 @@ func TestNoAppendBeginsWhileAppendsAreStopped(t *testing.T) {
 	p := newBed(t, meta.RoleOpen, 1).p(0)
 	var stopping sync.WaitGroup
 	defer stopping.Wait()
-	p.marks.mu.RLock()
-	defer p.marks.mu.RUnlock()
+	p.visible.mu.RLock()
+	defer p.visible.mu.RUnlock()
 	stopping.Go(p.stopAppends)
-	eventually.True(t, "stopAppends waits for the marks", func() bool { return hasWriter(&p.marks.mu) })
+	eventually.True(t, "stopAppends waits for the offsets", func() bool { return hasWriter(&p.visible.mu) })
 	if p.mu.TryLock() {
 		p.mu.Unlock()
 		t.Error("an append can begin")

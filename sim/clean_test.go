@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// A mirror of a compacted topic returns after two hours and catches up quickly. The link must mark it before the final checks run.
+// A mirror of a compacted topic returns after two hours and catches up quickly. The link must warn of it before the final checks run.
 func TestEndWaitsForWhatIsToldOfDeletions(t *testing.T) {
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {

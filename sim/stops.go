@@ -28,8 +28,8 @@ func (l stopLink) Note(_ kafka.TopicID, problems []plan.Problem) {
 	}
 }
 
-func (l stopLink) MarkMissed(ctx context.Context, stopping []stored.Mirror) error {
-	return l.s.deletions.Mark(ctx, stopping)
+func (l stopLink) WarnOfDeletions(ctx context.Context, stopping []stored.Mirror) error {
+	return l.s.deletions.Warn(ctx, stopping)
 }
 
 func (l stopLink) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {

@@ -34,7 +34,7 @@ type Leader struct {
 // remoteReader is another broker. It is notified once of the next change of each partition that it has read.
 type remoteReader struct {
 	waiter *partition.Waiter
-	told   map[*partition.Partition]marks
+	told   map[*partition.Partition]offsets
 	until  time.Time // it counts as working until then
 	// redirected are the partitions whose consumers were sent to it.
 	redirected map[*partition.Partition]bool
@@ -52,7 +52,7 @@ func (l *Leader) reader(node int32) (*remoteReader, error) {
 		if len(l.readers) == readersMost {
 			return nil, kafka.Errorf(kafka.BrokerNotAvailable, "More than %d brokers read from this one.", readersMost)
 		}
-		l.readers[node] = &remoteReader{waiter: partition.NewWaiter(), told: map[*partition.Partition]marks{}, until: time.Now(),
+		l.readers[node] = &remoteReader{waiter: partition.NewWaiter(), told: map[*partition.Partition]offsets{}, until: time.Now(),
 			redirected: map[*partition.Partition]bool{}}
 	}
 	return l.readers[node], nil
@@ -88,7 +88,7 @@ func (l *Leader) Locate(_ context.Context, q Question) ([]Located, error) {
 func (l *Leader) describe(answer partition.Answer) Located {
 	slice := answer.Slice
 	defer slice.Close()
-	out := Located{Marks: marksOf(answer.Offsets)}
+	out := Located{Offsets: offsetsOf(answer.Offsets)}
 	if answer.Diverging {
 		out.Diverging = &diverging{answer.DivergingEpoch, answer.DivergingEnd}
 	}
@@ -113,7 +113,7 @@ func (l *Leader) watch(r *remoteReader, p *partition.Partition) {
 	if _, watched := r.told[p]; !watched {
 		p.Watch(r.waiter)
 		now, _ := p.Shown() // the read reports the error
-		r.told[p] = marksOf(now)
+		r.told[p] = offsetsOf(now)
 	}
 }
 
@@ -154,7 +154,7 @@ func (l *Leader) changed(r *remoteReader) (ids []kafka.PartitionID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for p, told := range r.told {
-		if now, err := p.Shown(); err != nil || marksOf(now) != told {
+		if now, err := p.Shown(); err != nil || offsetsOf(now) != told {
 			p.Unwatch(r.waiter)
 			delete(r.told, p)
 			ids = append(ids, p.ID())

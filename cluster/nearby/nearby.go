@@ -45,23 +45,23 @@ type Question struct {
 // Located is the leader's response for one partition. The records are either in Places or in Records.
 type Located struct {
 	Code      kafka.ErrorCode     `json:"code,omitempty"`
-	Marks     marks               `json:"marks"`
+	Offsets   offsets             `json:"marks"`
 	Aborted   []partition.Aborted `json:"aborted,omitempty"`
 	Diverging *diverging          `json:"diverging,omitempty"`
 	Places    []object.Place      `json:"places,omitempty"`
 	Records   []byte              `json:"records,omitempty"`
 }
 
-// marks are the offsets of a partition that consumers see, as in partition.Offsets.
-type marks struct {
+// offsets are the offsets of a partition that consumers see, as in partition.Offsets.
+type offsets struct {
 	LogStart      kafka.Offset      `json:"start"`
 	LastStable    kafka.Offset      `json:"stable"`
 	HighWatermark kafka.Offset      `json:"end"`
 	Epoch         kafka.LeaderEpoch `json:"epoch"`
 }
 
-func marksOf(o partition.Offsets) marks {
-	return marks{o.LogStart, o.LastStable, o.HighWatermark, o.Epoch}
+func offsetsOf(o partition.Offsets) offsets {
+	return offsets{o.LogStart, o.LastStable, o.HighWatermark, o.Epoch}
 }
 
 // diverging is where the history of a consumer leaves that of the log (exclusive end).

@@ -26,7 +26,7 @@ func (*farLeader) Leader(kafka.PartitionID) (int32, int32, bool) { return 1, 0, 
 func (l *farLeader) call(ctx context.Context, _ int32, method string, _, out any) error {
 	if method == CallLocate {
 		l.locates++
-		*out.(*[]Located) = []Located{{Marks: marks{HighWatermark: 5}}}
+		*out.(*[]Located) = []Located{{Offsets: offsets{HighWatermark: 5}}}
 		l.during()
 		return nil
 	}

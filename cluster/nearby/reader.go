@@ -36,7 +36,7 @@ type Reader struct {
 
 // lastHeard lets consumers wait at the end of a partition without calls to its leader.
 type lastHeard struct {
-	marks
+	offsets
 	valid bool
 }
 
@@ -76,7 +76,7 @@ func (r *Reader) Read(ctx context.Context, wants []Want, isolation kafka.Isolati
 			known[w.ID] = &lastHeard{}
 		}
 		if heard := known[w.ID]; heard.hasNothingFor(w, isolation) {
-			results[i] = r.result(&Located{Marks: heard.marks})
+			results[i] = r.result(&Located{Offsets: heard.offsets})
 			continue
 		}
 		if calls[node] == nil {
@@ -116,7 +116,7 @@ func (r *Reader) ask(ctx context.Context, node int32, q Question, a *asking) {
 	for i := range list {
 		*a.results[i] = r.result(&list[i])
 		// If a change was reported during the call, this entry is no longer in the map.
-		*a.heard[i] = lastHeard{list[i].Marks, list[i].Code == kafka.None}
+		*a.heard[i] = lastHeard{list[i].Offsets, list[i].Code == kafka.None}
 	}
 }
 
@@ -124,7 +124,7 @@ func (r *Reader) result(l *Located) (out Result) {
 	if l.Code != kafka.None {
 		return Result{Err: l.Code}
 	}
-	m := l.Marks
+	m := l.Offsets
 	out.Offsets = partition.Offsets{LogStart: m.LogStart, LastStable: m.LastStable, HighWatermark: m.HighWatermark, Epoch: m.Epoch}
 	out.Aborted = l.Aborted
 	if d := l.Diverging; d != nil {

@@ -39,8 +39,8 @@ func (s Segment) time() (ms int64, known bool) {
 	return 0, false
 }
 
-// Marks limits what can be removed.
-type Marks struct {
+// Limits says what can be removed.
+type Limits struct {
 	LogStart      kafka.Offset
 	HighWatermark kafka.Offset // exclusive end of what consumers can see; nothing above it is removed
 	// Segments that begin below Mirrored count as younger by AwayMs, because their source was disconnected for this time.
@@ -51,8 +51,8 @@ type Marks struct {
 // Start returns the new log start, at least the current one: after the oldest segments that are too old or too large in total (as in
 // UnifiedLog.deleteOldSegments). Only complete segments below the high watermark are removed, even the newest one. A segment of
 // unknown age is as old as the next one. segments has all segments of the log, oldest first.
-func (p Policy) Start(segments []Segment, marks Marks, nowMs int64) kafka.Offset {
-	start := marks.LogStart
+func (p Policy) Start(segments []Segment, limits Limits, nowMs int64) kafka.Offset {
+	start := limits.LogStart
 	if !p.Delete {
 		return start
 	}
@@ -61,13 +61,13 @@ func (p Policy) Start(segments []Segment, marks Marks, nowMs int64) kafka.Offset
 		size += s.Bytes
 	}
 	for i, s := range segments {
-		if s.Next > marks.HighWatermark {
+		if s.Next > limits.HighWatermark {
 			break
 		}
 		tooMuch := p.RetentionBytes >= 0 && size-s.Bytes >= p.RetentionBytes
 		at := nowMs
-		if s.Base < marks.Mirrored {
-			at -= marks.AwayMs
+		if s.Base < limits.Mirrored {
+			at -= limits.AwayMs
 		}
 		if !tooMuch && !p.expired(segments[i:], at) {
 			break

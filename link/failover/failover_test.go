@@ -66,7 +66,7 @@ func (f *fake) Update(_ context.Context, decide func(*meta.Image) ([]meta.Change
 func (*fake) Mirror(kafka.PartitionID) local.MirrorPartition             { return openPart{} }
 func (*fake) StopMirrors(context.Context, []kafka.TopicID, string) error { return nil }
 func (*fake) Note(kafka.TopicID, []plan.Problem)                         {}
-func (*fake) MarkMissed(context.Context, []stored.Mirror) error          { return nil }
+func (*fake) WarnOfDeletions(context.Context, []stored.Mirror) error     { return nil }
 func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
 func (*fake) Blocked() (plan.Problem, bool)                              { return plan.Problem{}, false }
 func (*fake) CheckRecords(_ context.Context, p *Promotion)               { p.Facts.CaughtUp = true }

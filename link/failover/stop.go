@@ -22,8 +22,8 @@ import (
 type StopLink interface {
 	// Note replaces the problems that are shown for a topic.
 	Note(topic kafka.TopicID, problems []plan.Problem)
-	// MarkMissed marks topics that may lack deletions. Once they accept writes, nobody can find that out.
-	MarkMissed(ctx context.Context, stopping []stored.Mirror) error
+	// WarnOfDeletions stores a warning for topics that may lack deletions. Once they accept writes, nobody can find that out.
+	WarnOfDeletions(ctx context.Context, stopping []stored.Mirror) error
 	// Halt returns when no broker fetches the topics, with what each of them lacks. The error says why topics are missing in the result.
 	// Report tells what they lacked once they are stopped.
 	Halt(ctx context.Context, stopping []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error)
@@ -54,7 +54,7 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	if plant.On("stop-hides-deletions") {
 		unchecked = nil
 	}
-	if err := s.Link.MarkMissed(ctx, unchecked); err != nil {
+	if err := s.Link.WarnOfDeletions(ctx, unchecked); err != nil {
 		return // tried again
 	}
 	done, offline := s.open(ctx, ready, skipped)

@@ -25,7 +25,7 @@ const (
 type RecopyFacts struct {
 	State   mirror.State
 	Paused  bool // by a command, or the link is paused or cannot fetch
-	Marked  bool // it has the mark DELETIONS_MAY_BE_MISSING
+	Warned  bool // it has the warning DELETIONS_MAY_BE_MISSING
 	Begun   bool // a copy is stored in metadata
 	Allowed bool // by the configs of the link
 	Damaged bool // a partition has a damaged log
@@ -42,7 +42,7 @@ func Recopy(f RecopyFacts) RecopyStep {
 		return RecopyContinue
 	case f.Begun && f.Repairs && repairable:
 		return RecopyHold
-	case !f.Begun && f.Marked && f.Allowed && f.State == mirror.Active && !f.Paused:
+	case !f.Begun && f.Warned && f.Allowed && f.State == mirror.Active && !f.Paused:
 		return RecopyBegin
 	case !f.Begun:
 		return RecopyNothing

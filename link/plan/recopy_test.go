@@ -9,20 +9,20 @@ import (
 
 // TestWhetherAMirrorIsCopiedAgain checks the decisions about mirror topics that may lack deletions.
 func TestWhetherAMirrorIsCopiedAgain(t *testing.T) {
-	well := RecopyFacts{State: mirror.Active, Marked: true, Allowed: true}
+	well := RecopyFacts{State: mirror.Active, Warned: true, Allowed: true}
 	for _, c := range []struct {
 		name   string
 		change func(*RecopyFacts)
 		want   RecopyStep
 	}{
 		{"marked", func(*RecopyFacts) {}, RecopyBegin},
-		{"not marked", func(f *RecopyFacts) { f.Marked = false }, RecopyNothing},
+		{"no warning", func(f *RecopyFacts) { f.Warned = false }, RecopyNothing},
 		{"forbidden", func(f *RecopyFacts) { f.Allowed = false }, RecopyNothing},
 		{"halted", func(f *RecopyFacts) { f.Paused = true }, RecopyNothing},
 		{"paused", func(f *RecopyFacts) { f.State = mirror.Paused }, RecopyNothing},
 		{"stopped", func(f *RecopyFacts) { f.State = mirror.Stopped }, RecopyNothing},
 		{"begun", func(f *RecopyFacts) { f.Begun = true }, RecopyContinue},
-		{"begun, mark overwritten", func(f *RecopyFacts) { f.Begun, f.Marked = true, false }, RecopyContinue},
+		{"begun, warning overwritten", func(f *RecopyFacts) { f.Begun, f.Warned = true, false }, RecopyContinue},
 		{"begun, paused", func(f *RecopyFacts) { f.Begun, f.State = true, mirror.Paused }, RecopyHold},
 		{"begun, halted", func(f *RecopyFacts) { f.Begun, f.Paused = true, true }, RecopyHold},
 		{"begun, failed", func(f *RecopyFacts) { f.Begun, f.State = true, mirror.Failed }, RecopyHold},
@@ -31,10 +31,10 @@ func TestWhetherAMirrorIsCopiedAgain(t *testing.T) {
 		{"begun, stopping", func(f *RecopyFacts) { f.Begun, f.State = true, mirror.Stopping }, RecopyHold},
 		{"begun, stopped", func(f *RecopyFacts) { f.Begun, f.State = true, mirror.Stopped }, RecopyDrop},
 		{"begun, being restored", func(f *RecopyFacts) { f.Begun, f.State = true, mirror.PendingRestore }, RecopyDrop},
-		{"damaged", func(f *RecopyFacts) { f.Damaged, f.Marked, f.Allowed = true, false, false }, RecopyBegin},
-		{"damaged, promoting", func(f *RecopyFacts) { f.Damaged, f.Marked, f.State = true, false, mirror.PendingStopped }, RecopyBegin},
-		{"damaged, halted", func(f *RecopyFacts) { f.Damaged, f.Marked, f.Paused = true, false, true }, RecopyNothing},
-		{"damaged, stopped", func(f *RecopyFacts) { f.Damaged, f.Marked, f.State = true, false, mirror.Stopped }, RecopyNothing},
+		{"damaged", func(f *RecopyFacts) { f.Damaged, f.Warned, f.Allowed = true, false, false }, RecopyBegin},
+		{"damaged, promoting", func(f *RecopyFacts) { f.Damaged, f.Warned, f.State = true, false, mirror.PendingStopped }, RecopyBegin},
+		{"damaged, halted", func(f *RecopyFacts) { f.Damaged, f.Warned, f.Paused = true, false, true }, RecopyNothing},
+		{"damaged, stopped", func(f *RecopyFacts) { f.Damaged, f.Warned, f.State = true, false, mirror.Stopped }, RecopyNothing},
 		{"repaired, promoting", func(f *RecopyFacts) {
 			f.Begun, f.Repairs, f.Allowed, f.State = true, true, false, mirror.PendingStopped
 		}, RecopyContinue},

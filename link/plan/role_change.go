@@ -370,8 +370,8 @@ func Drained(ends, synced []kafka.Offset) (done, beyond bool, text string) {
 // was restored and the mirror has not been compared since. Batches that may have been compacted on either side do not count.
 func OtherTail(mirror, source LogFacts, end kafka.Offset) bool {
 	clean := max(mirror.CleanedTo, source.CleanedTo)
-	mirror.Marks, source.Marks = marksFrom(mirror.Marks, clean), marksFrom(source.Marks, clean)
-	if len(mirror.Marks) == 0 || len(source.Marks) == 0 || plant.On("tail-not-compared") || plant.On("drained-early") {
+	mirror.Fingerprints, source.Fingerprints = fingerprintsFrom(mirror.Fingerprints, clean), fingerprintsFrom(source.Fingerprints, clean)
+	if len(mirror.Fingerprints) == 0 || len(source.Fingerprints) == 0 || plant.On("tail-not-compared") || plant.On("drained-early") {
 		return false
 	}
 	_, _, same := agree(mirror, source, end)

@@ -16,9 +16,9 @@ type Minted struct {
 	Cluster string
 }
 
-// BatchMark identifies a batch, to compare the batches below a truncation. Lists of them are rising and without gaps, and have no batch
+// Fingerprint identifies a batch, to compare the batches below a truncation. Lists of them are rising and without gaps, and have no batch
 // that may have been compacted (rule T5).
-type BatchMark struct {
+type Fingerprint struct {
 	Base  kafka.Offset
 	Next  kafka.Offset // exclusive end; NoOffset if unknown, as in stop points
 	Epoch kafka.LeaderEpoch
@@ -27,11 +27,11 @@ type BatchMark struct {
 
 // LogFacts has the facts about one copy of a partition.
 type LogFacts struct {
-	Start, End kafka.Offset
-	CleanedTo  kafka.Offset // exclusive end of the records that compaction has used as newer values
-	Stop       kafka.Offset // the stored stop point, NoOffset for none
-	Epochs     []Minted     // rising
-	Marks      []BatchMark  // the last ones below the truncation; read after Common has returned its offset
+	Start, End   kafka.Offset
+	CleanedTo    kafka.Offset  // exclusive end of the records that compaction has used as newer values
+	Stop         kafka.Offset  // the stored stop point, NoOffset for none
+	Epochs       []Minted      // rising
+	Fingerprints []Fingerprint // the last ones below the truncation; read after Common has returned its offset
 }
 
 // Cut is what a restore does to one partition.
@@ -115,7 +115,7 @@ func sameEpoch(a, b Minted) bool {
 }
 
 // FindTruncation decides what a restore does to a partition, so that mine becomes a prefix of peer. common is the result of Common, and
-// the marks are of batches below it. The truncation is at most at a batch boundary that both logs have (rule T4). If the common history
+// the fingerprints are of batches below it. The truncation is at most at a batch boundary that both logs have (rule T4). If the common history
 // cannot be proven, or if compaction has used the truncated records, the partition is copied again (rules T2, T5). unseen means that
 // compaction on the other cluster may have removed tombstones that this log never had (rule T3).
 func FindTruncation(mine, peer LogFacts, common kafka.Offset, unseen bool) Cut {
@@ -180,13 +180,13 @@ func surelyCommon(mine, peer LogFacts) kafka.Offset {
 	return end
 }
 
-// agree compares the batches below the truncation of which both logs have marks. to is the highest end of a batch that both have, at most
+// agree compares the batches below the truncation of which both logs have fingerprints. to is the highest end of a batch that both have, at most
 // common.
 func agree(mine, peer LogFacts, common kafka.Offset) (to kafka.Offset, compared int, same bool) {
-	floor := max(mine.Start, peer.Start, lowest(mine.Marks), lowest(peer.Marks))
+	floor := max(mine.Start, peer.Start, lowest(mine.Fingerprints), lowest(peer.Fingerprints))
 	below := common
-	var ours []BatchMark
-	for _, m := range mine.Marks {
+	var ours []Fingerprint
+	for _, m := range mine.Fingerprints {
 		switch {
 		case m.Base < floor:
 		case m.Next > common:
@@ -195,8 +195,8 @@ func agree(mine, peer LogFacts, common kafka.Offset) (to kafka.Offset, compared 
 			ours = append(ours, m)
 		}
 	}
-	theirs := map[kafka.Offset]BatchMark{}
-	for _, m := range peer.Marks {
+	theirs := map[kafka.Offset]Fingerprint{}
+	for _, m := range peer.Fingerprints {
 		if m.Base >= floor && m.Base < below {
 			theirs[m.Base] = m
 		}
@@ -215,19 +215,19 @@ func agree(mine, peer LogFacts, common kafka.Offset) (to kafka.Offset, compared 
 	return to, compared, compared == len(theirs)
 }
 
-// marksFrom returns the marks of batches that begin at or above an offset.
-func marksFrom(marks []BatchMark, at kafka.Offset) []BatchMark {
-	for i, m := range marks {
+// fingerprintsFrom returns the fingerprints of batches that begin at or above an offset.
+func fingerprintsFrom(fingerprints []Fingerprint, at kafka.Offset) []Fingerprint {
+	for i, m := range fingerprints {
 		if m.Base >= at {
-			return marks[i:]
+			return fingerprints[i:]
 		}
 	}
 	return nil
 }
 
-func lowest(marks []BatchMark) kafka.Offset {
-	if len(marks) == 0 {
+func lowest(fingerprints []Fingerprint) kafka.Offset {
+	if len(fingerprints) == 0 {
 		return 0
 	}
-	return marks[0].Base
+	return fingerprints[0].Base
 }

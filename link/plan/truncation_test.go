@@ -14,11 +14,11 @@ func minted(cluster string, pairs ...int64) []Minted {
 	return list
 }
 
-// batchesTo returns marks of batches with ten records each in [from, to). Another salt means another history.
-func batchesTo(from, to kafka.Offset, epoch kafka.LeaderEpoch, salt uint32) []BatchMark {
-	var list []BatchMark
+// batchesTo returns fingerprints of batches with ten records each in [from, to). Another salt means another history.
+func batchesTo(from, to kafka.Offset, epoch kafka.LeaderEpoch, salt uint32) []Fingerprint {
+	var list []Fingerprint
 	for base := from; base < to; base += 10 {
-		list = append(list, BatchMark{base, base + 10, epoch, uint32(base) + salt})
+		list = append(list, Fingerprint{base, base + 10, epoch, uint32(base) + salt})
 	}
 	return list
 }
@@ -72,8 +72,8 @@ func TestLineageNamesTheClusterOfEachEpoch(t *testing.T) {
 
 // Checks the rules T2, T3, T4 and T5. In each row, the mirror stopped at 100, and mine continued to 150.
 func TestTruncationOrFullCopy(t *testing.T) {
-	mine := LogFacts{End: 150, Stop: kafka.NoOffset, Epochs: minted("A", 0, 3), Marks: batchesTo(0, 100, 3, 7)}
-	peer := LogFacts{End: 300, Stop: 100, Epochs: append(minted("", 0, 3), minted("B", 100, 8195)...), Marks: batchesTo(0, 100, 3, 7)}
+	mine := LogFacts{End: 150, Stop: kafka.NoOffset, Epochs: minted("A", 0, 3), Fingerprints: batchesTo(0, 100, 3, 7)}
+	peer := LogFacts{End: 300, Stop: 100, Epochs: append(minted("", 0, 3), minted("B", 100, 8195)...), Fingerprints: batchesTo(0, 100, 3, 7)}
 	for _, row := range []struct {
 		name   string
 		change func(mine, peer *LogFacts)
@@ -85,16 +85,16 @@ func TestTruncationOrFullCopy(t *testing.T) {
 		{"histories part at 100", func(*LogFacts, *LogFacts) {}, 100, false, 100, 100},
 		{"T4: the cut is rounded down to a boundary", func(*LogFacts, *LogFacts) {}, 97, false, 90, 90},
 		{"T2: the cleaner used the tail", func(m, _ *LogFacts) { m.CleanedTo = 121 }, 100, false, kafka.NoOffset, 100},
-		{"T2: the cleaner stayed below the cut", func(m, _ *LogFacts) { m.CleanedTo, m.Marks = 90, batchesTo(90, 100, 3, 7) }, 100, false, 100, 100},
+		{"T2: the cleaner stayed below the cut", func(m, _ *LogFacts) { m.CleanedTo, m.Fingerprints = 90, batchesTo(90, 100, 3, 7) }, 100, false, 100, 100},
 		{"T3: deletions may be missing", func(*LogFacts, *LogFacts) {}, 100, true, kafka.NoOffset, 100},
-		{"T5: a batch differs", func(_, p *LogFacts) { p.Marks = batchesTo(0, 100, 3, 8) }, 100, false, kafka.NoOffset, 0},
-		{"T5: a batch is missing", func(_, p *LogFacts) { p.Marks = append(p.Marks[:5:5], p.Marks[6:]...) }, 100, false, kafka.NoOffset, 0},
-		{"T5: nothing left to compare", func(_, p *LogFacts) { p.Marks = nil; p.CleanedTo = 300 }, 100, false, kafka.NoOffset, 0},
-		{"T5: mine begins above the cut", func(m, _ *LogFacts) { m.Start, m.Marks = 120, nil }, 100, false, kafka.NoOffset, 120},
-		{"T5: the peer begins at the cut", func(_, p *LogFacts) { p.Start, p.Marks = 100, nil }, 100, false, kafka.NoOffset, 100},
-		{"T5: the peer begins above the stop point", func(_, p *LogFacts) { p.Start, p.Marks = 120, nil }, 100, false, kafka.NoOffset, 100},
-		{"the peer begins below the cut", func(_, p *LogFacts) { p.Start, p.Marks = 50, batchesTo(50, 100, 3, 7) }, 100, false, 100, 100},
-		{"nothing to compare, nothing to prove", func(m, p *LogFacts) { m.Marks, p.Marks = nil, nil }, 0, false, 0, 0},
+		{"T5: a batch differs", func(_, p *LogFacts) { p.Fingerprints = batchesTo(0, 100, 3, 8) }, 100, false, kafka.NoOffset, 0},
+		{"T5: a batch is missing", func(_, p *LogFacts) { p.Fingerprints = append(p.Fingerprints[:5:5], p.Fingerprints[6:]...) }, 100, false, kafka.NoOffset, 0},
+		{"T5: nothing left to compare", func(_, p *LogFacts) { p.Fingerprints = nil; p.CleanedTo = 300 }, 100, false, kafka.NoOffset, 0},
+		{"T5: mine begins above the cut", func(m, _ *LogFacts) { m.Start, m.Fingerprints = 120, nil }, 100, false, kafka.NoOffset, 120},
+		{"T5: the peer begins at the cut", func(_, p *LogFacts) { p.Start, p.Fingerprints = 100, nil }, 100, false, kafka.NoOffset, 100},
+		{"T5: the peer begins above the stop point", func(_, p *LogFacts) { p.Start, p.Fingerprints = 120, nil }, 100, false, kafka.NoOffset, 100},
+		{"the peer begins below the cut", func(_, p *LogFacts) { p.Start, p.Fingerprints = 50, batchesTo(50, 100, 3, 7) }, 100, false, 100, 100},
+		{"nothing to compare, nothing to prove", func(m, p *LogFacts) { m.Fingerprints, p.Fingerprints = nil, nil }, 0, false, 0, 0},
 		{"no lineage", func(*LogFacts, *LogFacts) {}, kafka.NoOffset, false, kafka.NoOffset, 0},
 	} {
 		m, p := mine, peer

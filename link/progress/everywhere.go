@@ -22,7 +22,7 @@ func (f *Partitions) Site() (*local.Broker, kafka.TopicID) { return f.broker, f.
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Partitions] {
-	return []leaders.Method[*Partitions]{progressQuery, compareQuery, endsQuery, haltQuery, journalCall}
+	return []leaders.Method[*Partitions]{progressQuery, compareQuery, endsQuery, haltQuery, entriesCall}
 }
 
 // progress is how far the fetcher of a partition is.

@@ -93,7 +93,7 @@ func (f *Partitions) awaitAssigned(ctx context.Context, revision int64) error {
 	return nil
 }
 
-// sharedEntries are new entries of one broker's journal.
+// sharedEntries are new entries of one broker's RPO file.
 type sharedEntries struct {
 	NowMs   int64 // by the clock of that broker
 	Entries []rpo.Entry
@@ -104,9 +104,9 @@ const (
 	shareMax     = 2 * time.Second
 )
 
-var journalCall = leaders.Call[*Partitions, sharedEntries, leaders.None]{Name: "fetching.journal",
+var entriesCall = leaders.Call[*Partitions, sharedEntries, leaders.None]{Name: "fetching.journal",
 	Here: func(_ context.Context, f *Partitions, in sharedEntries) (leaders.None, error) {
-		if f.journal == nil {
+		if f.rpoFile == nil {
 			return leaders.None{}, nil
 		}
 		// A clock that is ahead of this one must not make a partition look newer than it is.
@@ -116,7 +116,7 @@ var journalCall = leaders.Call[*Partitions, sharedEntries, leaders.None]{Name: "
 				*ms = max(*ms-ahead, 0)
 			}
 		}
-		err := f.journal.Append(in.Entries)
+		err := f.rpoFile.Append(in.Entries)
 		f.recallLate(in.Entries)
 		return leaders.None{}, err
 	}}
@@ -131,9 +131,9 @@ func (f *Partitions) recallLate(list []rpo.Entry) {
 	}
 }
 
-// passOn keeps what the fetchers knew of partitions that have left. The journal loop sends it to their new leaders.
+// passOn keeps what the fetchers knew of partitions that have left. saveLoop sends it to their new leaders.
 func (f *Partitions) passOn(img *meta.Image, pool Pool, before map[kafka.TopicPartition]assignment) {
-	if f.broker.Cluster == nil || f.journal == nil {
+	if f.broker.Cluster == nil || f.rpoFile == nil {
 		return
 	}
 	for tp, a := range before {
@@ -160,12 +160,12 @@ func (w *followed) takeLeft() (list []rpo.Entry) {
 	return list
 }
 
-// shareJournal sends entries to the other brokers. So the next leader of a partition knows its RPO, even if this broker and the source are gone.
-func (f *Partitions) shareJournal(ctx context.Context, list []rpo.Entry) error {
+// shareEntries sends entries to the other brokers. So the next leader of a partition knows its RPO, even if this broker and the source are gone.
+func (f *Partitions) shareEntries(ctx context.Context, list []rpo.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, shareMax)
 	defer cancel()
 	for some := range slices.Chunk(list, sharedAtOnce) {
-		if _, err := journalCall.Others(ctx, f, sharedEntries{f.broker.Now().UnixMilli(), some}); err != nil {
+		if _, err := entriesCall.Others(ctx, f, sharedEntries{f.broker.Now().UnixMilli(), some}); err != nil {
 			return err
 		}
 	}

@@ -45,15 +45,15 @@ type Pool interface {
 // NewPool makes a Pool.
 type NewPool func(fetcher.Source, fetcher.Config, func(fetcher.Event)) Pool
 
-// Journal is what links use of rpo.Journal.
-type Journal interface {
+// RPOFile is what links use of rpo.File.
+type RPOFile interface {
 	Append(list []rpo.Entry) error
 	Last(id kafka.PartitionID) []rpo.Entry
 }
 
 var (
 	_ Pool    = (*fetcher.Pool)(nil)
-	_ Journal = (*rpo.Journal)(nil)
+	_ RPOFile = (*rpo.File)(nil)
 )
 
 // Partitions is the mirror partitions of one link.
@@ -63,7 +63,7 @@ type Partitions struct {
 	id      kafka.TopicID // the link's
 	name    string        // the link's
 	newPool NewPool
-	journal Journal // nil for none
+	rpoFile RPOFile // nil for none
 
 	truncations truncations
 	findings    findings
@@ -84,9 +84,9 @@ type assignment struct {
 }
 
 // New makes the partitions of a link. Open begins to fetch them.
-func New(broker *local.Broker, link Link, id kafka.TopicID, name string, newPool NewPool, journal Journal) *Partitions {
+func New(broker *local.Broker, link Link, id kafka.TopicID, name string, newPool NewPool, rpoFile RPOFile) *Partitions {
 	return &Partitions{
-		broker: broker, link: link, id: id, name: name, newPool: newPool, journal: journal, assigned: map[kafka.TopicPartition]assignment{},
+		broker: broker, link: link, id: id, name: name, newPool: newPool, rpoFile: rpoFile, assigned: map[kafka.TopicPartition]assignment{},
 		truncations: truncations{list: map[kafka.TopicPartition]kafka.Offset{}},
 		findings:    findings{faulty: map[kafka.TopicPartition]bool{}, lost: map[kafka.TopicPartition]int64{}},
 		ends:        ends{list: map[kafka.TopicPartition]known{}},

@@ -48,7 +48,7 @@ func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset)
 const truncationsRecalled = 10 * time.Minute
 
 // recallTruncations notes the truncations whose committed offsets may not have been lowered before a restart or a move. It skips those
-// after which the partition has accepted writes: groups may have continued for days since, and the journal does not show that time.
+// after which the partition has accepted writes: groups may have continued for days since, and the RPO file does not show that time.
 func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicPartition, entry meta.Partition, cluster string) {
 	for _, cut := range entry.Cuts {
 		// A truncation removes the lineage from its offset on, so such an entry is newer.
@@ -59,13 +59,13 @@ func (f *Partitions) recallTruncations(id kafka.PartitionID, tp kafka.TopicParti
 	}
 }
 
-// lastRun is when the last run of the broker ended, as far as the journal knows. The broker may have been down for long since.
+// lastRun is when the last run of the broker ended, as far as the RPO file knows. The broker may have been down for long since.
 func (f *Partitions) lastRun(id kafka.PartitionID) time.Time {
 	now := f.broker.Now()
-	if f.journal == nil {
+	if f.rpoFile == nil {
 		return now
 	}
-	if list := f.journal.Last(id); len(list) > 0 {
+	if list := f.rpoFile.Last(id); len(list) > 0 {
 		return moment(list[0].At, now)
 	}
 	return now

@@ -11,7 +11,7 @@ const (
 	wordMax         = 32      // bytes of a word about a reversal
 	partitionsMax   = 200_000 // partitions of a topic
 	epochsMax       = 100_000 // leader epochs of a partition
-	marksMax        = 64      // batches of a partition (rule T5)
+	fingerprintsMax = 64      // batches of a partition (rule T5)
 	openMax         = 100     // open transactions listed
 )
 
@@ -81,7 +81,7 @@ type HoldAnswer struct {
 // LineageRequest asks for the histories of partitions from First on.
 type LineageRequest struct {
 	First int32
-	Below []kafka.Offset // by partition from First on: marks of the last batches that begin below it are wanted; empty for none
+	Below []kafka.Offset // by partition from First on: fingerprints of the last batches that begin below it are wanted; empty for none
 }
 
 // Minted is link/plan.Minted.
@@ -91,8 +91,8 @@ type Minted struct {
 	Cluster string
 }
 
-// Mark is link/plan.BatchMark.
-type Mark struct {
+// Fingerprint is link/plan.Fingerprint.
+type Fingerprint struct {
 	Base, Next kafka.Offset
 	Epoch      kafka.LeaderEpoch
 	CRC        uint32
@@ -105,7 +105,7 @@ type Log struct {
 	Born                        bool
 	Epochs                      []kafka.EpochStart
 	Entries                     []Minted
-	Marks                       []Mark
+	Fingerprints                []Fingerprint
 }
 
 // LineageAnswer has as many partitions as fit, at least one. The caller asks again for the others.
@@ -286,8 +286,8 @@ func (l Log) append(b []byte) []byte {
 	for _, m := range l.Entries {
 		b = wire.AppendString(wire.AppendInt32(wire.AppendInt64(b, int64(m.Start)), int32(m.Epoch)), m.Cluster)
 	}
-	b = wire.AppendInt32(b, int32(len(l.Marks)))
-	for _, m := range l.Marks {
+	b = wire.AppendInt32(b, int32(len(l.Fingerprints)))
+	for _, m := range l.Fingerprints {
 		b = wire.AppendInt64(wire.AppendInt64(b, int64(m.Base)), int64(m.Next))
 		b = wire.AppendInt32(wire.AppendInt32(b, int32(m.Epoch)), int32(m.CRC))
 	}
@@ -317,10 +317,10 @@ func readLog(in *wire.Reader) Log {
 		start := kafka.Offset(in.Int64())
 		l.Entries = append(l.Entries, Minted{Start: start, Epoch: kafka.LeaderEpoch(in.Int32()), Cluster: in.String(idMax)})
 	}
-	for range in.Count(marksMax, 24) {
-		m := Mark{Base: kafka.Offset(in.Int64()), Next: kafka.Offset(in.Int64())}
+	for range in.Count(fingerprintsMax, 24) {
+		m := Fingerprint{Base: kafka.Offset(in.Int64()), Next: kafka.Offset(in.Int64())}
 		m.Epoch, m.CRC = kafka.LeaderEpoch(in.Int32()), uint32(in.Int32())
-		l.Marks = append(l.Marks, m)
+		l.Fingerprints = append(l.Fingerprints, m)
 	}
 	return l
 }

@@ -38,7 +38,7 @@ func NewDeletions(broker *local.Broker, link Lags, name string) *Deletions {
 	return &Deletions{broker: broker, link: link, name: name, caughtUp: map[kafka.TopicID]plan.LastCaughtUp{}}
 }
 
-// Watch notes when mirror topics of compacted sources are caught up with them, and marks those that catch up again after the source may have
+// Watch notes when mirror topics of compacted sources are caught up with them, and stores a warning for those that catch up again after the source may have
 // removed tombstones (rule T3). Such a topic continues, and is copied again beside its present logs. Watch reports whether it stored anything.
 func (d *Deletions) Watch(ctx context.Context, mirrors []stored.Mirror) (stored bool) {
 	now := d.broker.Now()
@@ -141,9 +141,9 @@ func (d *Deletions) Last(m stored.Mirror) plan.LastCaughtUp {
 	return last
 }
 
-// Mark marks the stopping topics that may have missed deletions (rule T3). It must run before they accept writes, because this cannot
+// Warn stores a warning for the stopping topics that may have missed deletions (rule T3). It must run before they accept writes, because this cannot
 // be detected afterwards.
-func (d *Deletions) Mark(ctx context.Context, stopping []stored.Mirror) error {
+func (d *Deletions) Warn(ctx context.Context, stopping []stored.Mirror) error {
 	stopping = slices.DeleteFunc(slices.Clone(stopping), func(m stored.Mirror) bool {
 		return m.Rec.Error == string(mirror.DeletionsMissed) || !compacted(m)
 	})
@@ -176,7 +176,7 @@ func (d *Deletions) Mark(ctx context.Context, stopping []stored.Mirror) error {
 	return err
 }
 
-// missedAtStop reports whether a compacted mirror topic that is being stopped must be marked.
+// missedAtStop reports whether a compacted mirror topic that is being stopped needs the warning.
 func (d *Deletions) missedAtStop(m stored.Mirror, ends []kafka.Offset) (p plan.Problem, missed bool) {
 	if !slices.ContainsFunc(ends, func(end kafka.Offset) bool { return end != kafka.NoOffset }) {
 		return p, false // a source that was frozen for a reversal, or a stop that was carried out before
@@ -200,7 +200,7 @@ func logEnds(m stored.Mirror, states leaders.Parts[leaders.State]) []kafka.Offse
 
 const (
 	// tombstonesLeast is the minimum retention of tombstones that is assumed after a start. The time when a mirror was caught up is stored
-	// only once a minute, so with delete.retention.ms=0, each start would otherwise mark a mirror that was never behind.
+	// only once a minute, so with delete.retention.ms=0, each start would otherwise warn about a mirror that was never behind.
 	tombstonesLeast = 90 * time.Second
 	// tombstonesSeen is the same where this process has seen the mirror caught up, which it looks at every second. A cleaner
 	// removes a tombstone in its second run over it at the earliest, and each waits 15 s by default.

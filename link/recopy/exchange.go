@@ -144,7 +144,7 @@ func (c *Runner) swap(ctx context.Context, m stored.Mirror, one pair) error {
 	return err
 }
 
-// finish takes the mark away once all partitions are new.
+// finish removes the warning once all partitions are new.
 func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 	if m.Rec.Recopy.Damaged {
 		if states, _ := leaders.States(ctx, c.broker, leaders.Of(m)); !states.Every(m.Topic, func(s leaders.State) bool { return !s.Damaged }) {

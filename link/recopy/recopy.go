@@ -94,12 +94,12 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 	want := map[kafka.TopicPartition]target{}
 	var going []stored.Mirror
 	for _, m := range stored.Mirrors(c.broker.Metadata.Image(), c.id) {
-		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Marked: stored.MayLackDeletions(m.Rec),
+		f := plan.RecopyFacts{State: m.State, Paused: !fetches || m.Rec.Paused, Warned: stored.MayLackDeletions(m.Rec),
 			Begun: m.Rec.Recopy != nil, Allowed: allowed, Damaged: c.damaged(m), Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		switch plan.Recopy(f) {
 		case plan.RecopyBegin:
 			if f.Damaged || c.decides(m) {
-				c.begin(ctx, m, !f.Marked || !f.Allowed)
+				c.begin(ctx, m, !f.Warned || !f.Allowed)
 				busy = true
 			}
 		case plan.RecopyContinue:
@@ -108,7 +108,7 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 			c.drop(ctx, m, "")
 			busy = true
 		}
-		if !f.Begun && !f.Marked && !f.Damaged {
+		if !f.Begun && !f.Warned && !f.Damaged {
 			c.link.Explain(m.Topic.ID, "")
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// drop ends the copying of a topic. The topic stays marked. Sweep removes the copies.
+// drop ends the copying of a topic. The topic keeps its warning. Sweep removes the copies.
 func (c *Runner) drop(ctx context.Context, m stored.Mirror, why string) {
 	err := c.broker.UpdateMirrors(ctx, []kafka.TopicID{m.Topic.ID}, func(_ *meta.Image, rec *meta.Mirror) bool {
 		if rec.Recopy == nil || rec.Recopy.ID != m.Rec.Recopy.ID {

@@ -71,8 +71,8 @@ func facts(l protocol.Log, teller, asker string) plan.LogFacts {
 		first = ""
 	}
 	f.Epochs = plan.Lineage(l.Epochs, entries, first, asker)
-	for _, m := range l.Marks {
-		f.Marks = append(f.Marks, plan.BatchMark(m))
+	for _, m := range l.Fingerprints {
+		f.Fingerprints = append(f.Fingerprints, plan.Fingerprint(m))
 	}
 	return f
 }
@@ -119,8 +119,8 @@ func describeLog(h partition.History) protocol.Log {
 	for _, e := range h.Entry.Lineage {
 		log.Entries = append(log.Entries, protocol.Minted{Start: e.Start, Epoch: e.Epoch, Cluster: e.Cluster})
 	}
-	for _, m := range h.Marks {
-		log.Marks = append(log.Marks, protocol.Mark{Base: m.Base, Next: m.Next, Epoch: m.Epoch, CRC: m.CRC})
+	for _, m := range h.Fingerprints {
+		log.Fingerprints = append(log.Fingerprints, protocol.Fingerprint{Base: m.Base, Next: m.Next, Epoch: m.Epoch, CRC: m.CRC})
 	}
 	return log
 }

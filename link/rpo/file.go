@@ -1,165 +1,188 @@
+// Package rpo stores for each mirror partition the end offset of its source, its own synced end, and when it was last caught up. So the
+// RPO is known after a restart, even if the source is unreachable (rule X3). Mirroring works without the file.
 package rpo
 
 import (
-	"bufio"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io"
-	"io/fs"
+	"log/slog"
 	"os"
-	"path/filepath"
+	"slices"
+	"sync"
 
 	"github.com/hawserio/hawser/kafka"
 )
 
-// The file has a header and entries of equal size. Each has its own CRC-32C, so a damaged entry does not affect the others.
+// Entry is what was known of one mirror partition at one moment. Times are Unix milliseconds.
+type Entry struct {
+	Partition kafka.PartitionID // of the mirror
+	Epoch     kafka.LeaderEpoch // of the mirror's last batch below Applied; NoEpoch where there is none
+	SourceEnd kafka.Offset      // the source's high watermark when it was last heard, exclusive
+	Applied   kafka.Offset      // the mirror's synced end, exclusive
+	At        int64             // when it was noted
+	CaughtUp  int64             // the last moment at which all that the source had then was applied; 0 for unknown
+	Behind    int64             // when the oldest record that was not applied was first seen at the source; 0 for none
+}
+
 const (
-	magic     = "HWMJ"
-	version   = 1
-	entrySize = 72
-	sumAt     = entrySize - 4
-	// readMax bounds what is read of a file, from its end: no file of ours gets that long.
-	readMax = 1 << 30
+	// keptMax is how many entries of a partition outlive a rotation: the last one, and some before it, in case the mirror was truncated
+	// since the last.
+	keptMax = 4
+	// partitionsMax bounds what is kept in memory.
+	partitionsMax = 1 << 20
+	// rotateLeast is the size in bytes below which the file is not rotated.
+	rotateLeast = 1 << 20
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func seal(b []byte, at int) []byte {
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[at:], castagnoli))
+// Config says where an RPO file is.
+type Config struct {
+	Path string // of the file; beside it, while it is rotated, one with ".new" behind it
+	// Live reports whether a topic is a mirror still: entries of others go with the next rotation.
+	Live   func(topic kafka.TopicID) bool
+	Logger *slog.Logger
 }
 
-func sound(slot []byte) bool {
-	return binary.BigEndian.Uint32(slot[sumAt:]) == crc32.Checksum(slot[:sumAt], castagnoli)
+// File is an open RPO file. It is safe for concurrent use.
+type File struct {
+	cfg Config
+
+	mu     sync.Mutex // guards what follows
+	file   *os.File   // nil while the disk does not take it
+	size   int64
+	closed bool
+	last   map[kafka.PartitionID][]Entry // oldest first, at most keptMax
 }
 
-func head() []byte {
-	b := make([]byte, sumAt, entrySize)
-	copy(b, magic)
-	binary.BigEndian.PutUint16(b[len(magic):], version)
-	return seal(b, 0)
-}
-
-func (e Entry) append(b []byte) []byte {
-	at := len(b)
-	b = append(b, e.Partition.Topic[:]...)
-	b = binary.BigEndian.AppendUint32(b, uint32(e.Partition.Partition))
-	b = binary.BigEndian.AppendUint32(b, uint32(e.Epoch))
-	for _, n := range [...]int64{int64(e.SourceEnd), int64(e.Applied), e.At, e.CaughtUp, e.Behind} {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
-	b = append(b, 0, 0, 0, 0) // spare
-	return seal(b, at)
-}
-
-// parse reads a slot. ok is false if it is damaged or has impossible values.
-func parse(slot []byte) (e Entry, ok bool) {
-	copy(e.Partition.Topic[:], slot)
-	e.Partition.Partition = int32(binary.BigEndian.Uint32(slot[16:]))
-	e.Epoch = kafka.LeaderEpoch(binary.BigEndian.Uint32(slot[20:]))
-	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(slot[at:])) }
-	e.SourceEnd, e.Applied, e.At, e.CaughtUp, e.Behind = kafka.Offset(number(24)), kafka.Offset(number(32)), number(40), number(48), number(56)
-	ok = sound(slot) && e.Partition.Partition >= 0 && e.Epoch >= kafka.NoEpoch && e.SourceEnd >= 0 && e.Applied >= 0 && e.At > 0 &&
-		e.CaughtUp >= 0 && e.Behind >= 0
-	return e, ok
-}
-
-// read hands the entries of a file to take, in order, and counts those that are damaged. There may be no file.
-func read(path string, take func(Entry)) (damaged int, err error) {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
-	}
+// Open reads or creates the file. It skips damaged entries. If the whole file is unreadable or has a newer version, it renames it and
+// logs that. If the file cannot be written, each Append tries again, because this must not keep a broker from starting.
+func Open(cfg Config) *File {
+	j := &File{cfg: cfg, last: map[kafka.PartitionID][]Entry{}}
+	damaged, err := read(cfg.Path, j.remember)
 	if err != nil {
-		return 0, err
+		aside := cfg.Path + ".set-aside"
+		cfg.Logger.Warn("the RPO file cannot be read: RPOs are unknown until the source clusters respond",
+			"file", cfg.Path, "kept", aside, "error", errors.Join(err, os.Rename(cfg.Path, aside)))
 	}
-	defer f.Close()
-	if err := checkHead(f); err != nil {
-		return 0, err
+	if damaged > 0 {
+		cfg.Logger.Warn("damaged entries of the RPO file were skipped", "file", cfg.Path, "entries", damaged)
 	}
-	info, err := f.Stat()
-	if err != nil {
-		return 0, err
+	if err := j.rotate(nil); err != nil {
+		cfg.Logger.Warn("the RPO file cannot be written for now", "error", err)
 	}
-	if over := info.Size() - readMax; over > 0 {
-		if _, err := f.Seek(over/entrySize*entrySize, io.SeekStart); err != nil {
-			return 0, err
+	return j
+}
+
+// remember adds an entry. It replaces the last one if only the times differ. If there are too many, it drops the entry that is closest in time
+// to the one before. The caller holds mu.
+func (j *File) remember(e Entry) {
+	list, is := j.last[e.Partition]
+	if !is && len(j.last) >= partitionsMax {
+		return
+	}
+	if n := len(list); n > 0 && list[n-1].Applied == e.Applied && list[n-1].Epoch == e.Epoch {
+		list[n-1] = e
+		return
+	}
+	if len(list) == keptMax {
+		least := 1
+		for i := 2; i < len(list); i++ {
+			if list[i].At-list[i-1].At < list[least].At-list[least-1].At {
+				least = i
+			}
 		}
+		list = slices.Delete(list, least, least+1)
 	}
-	return scan(f, take)
+	j.last[e.Partition] = append(list, e)
 }
 
-// checkHead reads the header of a file, and returns an error if this version cannot use the file.
-func checkHead(in io.Reader) error {
-	slot := make([]byte, entrySize)
-	switch _, err := io.ReadFull(in, slot); {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the file is shorter than a journal header")
-	case err != nil:
-		return err
-	case string(slot[:len(magic)]) != magic || !sound(slot):
-		return errors.New("the file has no journal header")
+// Last is what is known of a partition, the newest first.
+func (j *File) Last(id kafka.PartitionID) []Entry {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	list := slices.Clone(j.last[id])
+	slices.Reverse(list)
+	return list
+}
+
+// Append writes and syncs entries. The log must be synced up to Applied, so that no entry is ahead of it. After an error, the entries may be
+// missing, but the file stays usable.
+func (j *File) Append(list []Entry) error {
+	if len(list) == 0 {
+		return nil
 	}
-	if v := binary.BigEndian.Uint16(slot[len(magic):]); v != version {
-		return fmt.Errorf("the file has version %d, and this hawser supports version %d. Use the newer hawser", v, version)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.closed {
+		return os.ErrClosed
+	}
+	if j.file == nil || j.size+int64(len(list))*entrySize > j.sizeMax() {
+		return j.rotate(list)
+	}
+	buf := make([]byte, 0, len(list)*entrySize)
+	for _, e := range list {
+		buf = e.append(buf)
+	}
+	// What is cut short here is written over by the next.
+	if _, err := j.file.WriteAt(buf, j.size); err != nil {
+		return fmt.Errorf("write the RPO file: %w", err)
+	}
+	if err := j.file.Sync(); err != nil {
+		return fmt.Errorf("sync the RPO file: %w", err)
+	}
+	j.size += int64(len(buf))
+	for _, e := range list {
+		j.remember(e)
 	}
 	return nil
 }
 
-// scan reads entries to the end.
-func scan(f io.Reader, take func(Entry)) (damaged int, err error) {
-	slot := make([]byte, entrySize)
-	for in := bufio.NewReaderSize(f, 256<<10); ; {
-		switch _, err := io.ReadFull(in, slot); {
-		case errors.Is(err, io.EOF):
-			return damaged, nil
-		case errors.Is(err, io.ErrUnexpectedEOF): // cut short by a crash
-			return damaged + 1, nil
-		case err != nil:
-			return damaged, err
-		}
-		e, ok := parse(slot)
-		if !ok {
-			damaged++
-			continue
-		}
-		take(e)
+// sizeMax is how large the file may get. It needs mu.
+func (j *File) sizeMax() int64 {
+	var kept int64
+	for _, list := range j.last {
+		kept += int64(len(list))
 	}
+	return max(rotateLeast, 4*kept*entrySize)
 }
 
-// replace atomically replaces the file at path with one that has these entries, and leaves it open.
-func replace(path string, list []Entry) (_ *os.File, size int64, err error) {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, f.Close())
-		}
-	}()
-	out := bufio.NewWriterSize(f, 256<<10)
-	// What bufio could not write, Flush says.
-	_, _ = out.Write(head())
-	var slot []byte
+// rotate replaces the file with one that has only the kept entries and the list. All callers except Open hold mu.
+func (j *File) rotate(list []Entry) error {
 	for _, e := range list {
-		slot = e.append(slot[:0])
-		_, _ = out.Write(slot)
+		j.remember(e)
 	}
-	if err := out.Flush(); err != nil {
-		return nil, 0, err
+	var all []Entry
+	for id, entries := range j.last {
+		if !j.cfg.Live(id.Topic) {
+			delete(j.last, id)
+			continue
+		}
+		all = append(all, entries...)
 	}
-	if err := f.Sync(); err != nil {
-		return nil, 0, err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return nil, 0, err
-	}
-	dir, err := os.Open(filepath.Dir(path))
+	file, size, err := replace(j.cfg.Path, all)
 	if err != nil {
-		return nil, 0, err
+		return fmt.Errorf("rotate the RPO file: %w", err)
 	}
-	err = dir.Sync()
-	return f, int64(len(list)+1) * entrySize, errors.Join(err, dir.Close())
+	old := j.file
+	j.file, j.size = file, size
+	if old != nil {
+		// Everything in it is in the new one, synced.
+		_ = old.Close()
+	}
+	return nil
+}
+
+// Close ends it.
+func (j *File) Close() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.closed = true
+	if j.file == nil {
+		return nil
+	}
+	err := j.file.Close()
+	j.file = nil
+	if err != nil {
+		return fmt.Errorf("close the RPO file: %w", err)
+	}
+	return nil
 }

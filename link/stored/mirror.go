@@ -112,12 +112,12 @@ func decide(img *meta.Image, ids []kafka.TopicID, change func(*meta.Image, *meta
 	return changes, events
 }
 
-// MayLackDeletions reports whether a mirror topic has the mark DELETIONS_MAY_BE_MISSING, also while it shows another error.
+// MayLackDeletions reports whether a mirror topic has the warning DELETIONS_MAY_BE_MISSING, also while it shows another error.
 func MayLackDeletions(rec *meta.Mirror) bool {
 	return rec.Error == string(mirror.DeletionsMissed) || rec.Missed != ""
 }
 
-// SetError shows an error of a mirror topic. The mark that deletions may be missing comes back after that error.
+// SetError shows an error of a mirror topic. The warning that deletions may be missing comes back after that error.
 func SetError(rec *meta.Mirror, code, text string) {
 	if rec.Error == string(mirror.DeletionsMissed) {
 		rec.Missed = rec.ErrorText
@@ -125,7 +125,7 @@ func SetError(rec *meta.Mirror, code, text string) {
 	rec.Error, rec.ErrorText = code, text
 }
 
-// ClearError ends an error of a mirror topic. The mark that deletions may be missing ends only when the topic was copied again.
+// ClearError ends an error of a mirror topic. The warning that deletions may be missing ends only when the topic was copied again.
 func ClearError(rec *meta.Mirror) {
 	switch {
 	case rec.Error == string(mirror.DeletionsMissed):

@@ -245,21 +245,21 @@ func testPartitions(t *testing.T, ctx context.Context, m *meta.Meta) {
 		}
 		must(t, m.Update(ctx, change(changes...)))
 	}
-	marks := make([]meta.BatchMark, 64)
-	for i := range marks {
-		marks[i] = meta.BatchMark{Base: kafka.Offset(1000 + 7*i), Epoch: kafka.LeaderEpoch(3 + i/9), CRC: uint32(i) * 0x1234567}
+	fingerprints := make([]meta.Fingerprint, 64)
+	for i := range fingerprints {
+		fingerprints[i] = meta.Fingerprint{Base: kafka.Offset(1000 + 7*i), Epoch: kafka.LeaderEpoch(3 + i/9), CRC: uint32(i) * 0x1234567}
 	}
 	must(t, m.UpdatePartitions(ctx, ids, func(p *meta.Partitions) (*meta.Partitions, error) {
 		for i := range p.List {
 			p.List[i].Epoch++
-			p.List[i].Stop = &meta.StopPoint{Offset: 77, Epoch: 5, Link: "l", LastBatches: marks}
+			p.List[i].Stop = &meta.StopPoint{Offset: 77, Epoch: 5, Link: "l", LastBatches: fingerprints}
 		}
 		return p, nil
 	}))
 	for _, id := range ids {
 		for _, p := range m.Image().Partitions[id].List {
 			if p.Epoch != 1 || p.Stop.Offset != 77 || p.Stop.Epoch != 5 || p.Stop.Link != "l" ||
-				fmt.Sprint(p.Stop.LastBatches) != fmt.Sprint(marks) {
+				fmt.Sprint(p.Stop.LastBatches) != fmt.Sprint(fingerprints) {
 				t.Fatalf("partition is %+v %+v", p, p.Stop)
 			}
 		}

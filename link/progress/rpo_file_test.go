@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/rpo"
 )
 
-// Rule X3: an entry of the journal counts only for the log that it was written for.
+// Rule X3: an entry of the RPO file counts only for the log that it was written for.
 func TestWhatIsRecalledIsOfThisLog(t *testing.T) {
 	now := time.UnixMilli(50_000)
 	epochs := []kafka.EpochStart{{Start: 0, Epoch: 1}, {Start: 100, Epoch: 4}}

@@ -14,35 +14,35 @@ import (
 )
 
 const (
-	// journalEvery is how often changes are written to the journal. After a restart, a mirror topic looks older by at most that time.
-	journalEvery = 5 * time.Second
-	// journalIdle is how often a mirror topic is written that stays caught up.
-	journalIdle = 10 * time.Second
+	// saveEvery is how often changes are written to the RPO file. After a restart, a mirror topic looks older by at most that time.
+	saveEvery = 5 * time.Second
+	// saveIdle is how often a mirror topic is written that stays caught up.
+	saveIdle = 10 * time.Second
 )
 
-// Run asks for ends and writes the journal until ctx ends.
+// Run asks for ends and writes the RPO file until ctx ends.
 func (f *Partitions) Run(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		f.askLoop(ctx)
 	}()
-	f.journalLoop(ctx)
+	f.saveLoop(ctx)
 	<-done
 }
 
-// journalLoop writes to the journal how old the link's mirror topics are, regularly and when ctx ends.
-func (f *Partitions) journalLoop(ctx context.Context) {
-	if f.journal == nil {
+// saveLoop writes to the RPO file how old the link's mirror topics are, regularly and when ctx ends.
+func (f *Partitions) saveLoop(ctx context.Context) {
+	if f.rpoFile == nil {
 		return
 	}
 	written := map[kafka.PartitionID]rpo.Entry{}
-	t := time.NewTicker(journalEvery)
+	t := time.NewTicker(saveEvery)
 	defer t.Stop()
 	failed := false
 	var informed []int32 // brokers that have all entries in written
 	for ctx.Err() == nil {
-		idle := journalIdle
+		idle := saveIdle
 		select {
 		case <-ctx.Done():
 			idle = 0
@@ -54,16 +54,16 @@ func (f *Partitions) journalLoop(ctx context.Context) {
 			clear(written)
 		}
 		list := append(f.followed.takeLeft(), f.changed(written, idle)...)
-		if err := f.journal.Append(list); err != nil {
+		if err := f.rpoFile.Append(list); err != nil {
 			if !failed {
-				f.broker.Logger.Warn("cannot write the RPO of mirror topics to the journal. After a restart they may look older than they are",
+				f.broker.Logger.Warn("cannot save the RPO of mirror topics. After a restart they may look older than they are",
 					"link", f.name, "error", err)
 			}
 			failed = true
 			continue
 		}
 		failed = false
-		if f.shareJournal(ctx, list) != nil {
+		if f.shareEntries(ctx, list) != nil {
 			continue // they are sent again
 		}
 		for _, e := range list {
@@ -106,7 +106,7 @@ func (f *Partitions) changed(written map[kafka.PartitionID]rpo.Entry, idle time.
 	return list
 }
 
-// entryOf describes a partition that is fetched. If the source was not heard since the start, the journal has all that is known.
+// entryOf describes a partition that is fetched. If the source was not heard since the start, the RPO file has all that is known.
 func (f *Partitions) entryOf(pool Pool, id kafka.PartitionID, tp kafka.TopicPartition, a assignment) (e rpo.Entry, heard bool) {
 	s := pool.Status(tp)
 	if s.SourceEnd < 0 || id.Topic.IsZero() {
@@ -144,7 +144,7 @@ func (f *Partitions) notFetched(img *meta.Image, fetched map[kafka.TopicPartitio
 	return list
 }
 
-// Recall reads from the metadata and the journal what was known before a restart.
+// Recall reads from the metadata and the RPO file what was known before a restart.
 func (f *Partitions) Recall() {
 	img := f.broker.Metadata.Image()
 	mirrors := stored.Mirrors(img, f.id)
@@ -163,13 +163,13 @@ func (f *Partitions) recallPartition(img *meta.Image, m stored.Mirror, p int32) 
 		return
 	}
 	f.recallTruncations(id, tp, entries.List[p], img.Cluster.ID)
-	if f.journal != nil {
+	if f.rpoFile != nil {
 		f.recallEnds(leaders.Led{ID: id, MirrorPartition: part}, tp.Topic)
 	}
 }
 
 func (f *Partitions) recallEnds(l leaders.Led, topic string) {
-	recalled, is := recall(f.journal.Last(l.ID), l.Offsets().HighWatermark, l.Epochs(), f.broker.Now())
+	recalled, is := recall(f.rpoFile.Last(l.ID), l.Offsets().HighWatermark, l.Epochs(), f.broker.Now())
 	if !is {
 		return
 	}

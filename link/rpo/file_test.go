@@ -14,7 +14,7 @@ import (
 
 func all(kafka.TopicID) bool { return true }
 
-func open(t *testing.T, path string, live func(kafka.TopicID) bool) (*Journal, *bytes.Buffer) {
+func open(t *testing.T, path string, live func(kafka.TopicID) bool) (*File, *bytes.Buffer) {
 	t.Helper()
 	var log bytes.Buffer
 	j := Open(Config{Path: path, Live: live, Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -26,7 +26,7 @@ func open(t *testing.T, path string, live func(kafka.TopicID) bool) (*Journal, *
 	return j, &log
 }
 
-func put(t *testing.T, j *Journal, list ...Entry) {
+func put(t *testing.T, j *File, list ...Entry) {
 	t.Helper()
 	if err := j.Append(list); err != nil {
 		t.Fatal(err)
@@ -37,8 +37,8 @@ func entry(topic kafka.TopicID, p int32, applied kafka.Offset, at int64) Entry {
 	return Entry{Partition: kafka.PartitionID{Topic: topic, Partition: p}, Epoch: 3, SourceEnd: applied + 5, Applied: applied, At: at, CaughtUp: at - 1, Behind: at - 2}
 }
 
-// TestTheJournalOutlivesACrash checks rule X3.
-func TestTheJournalOutlivesACrash(t *testing.T) {
+// TestTheFileOutlivesACrash checks rule X3.
+func TestTheFileOutlivesACrash(t *testing.T) {
 	path, topic := filepath.Join(t.TempDir(), "j"), kafka.NewTopicID()
 	j, _ := open(t, path, all)
 	put(t, j, entry(topic, 0, 10, 100), entry(topic, 1, 7, 100))
@@ -101,11 +101,11 @@ func TestDamagedEntriesArePassedOver(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoJournalIsSetAside(t *testing.T) {
+func TestWhatIsNoRPOFileIsSetAside(t *testing.T) {
 	newer := head()
 	newer[len(magic)+1] = 2
 	for name, content := range map[string][]byte{
-		"text": []byte(strings.Repeat("not a journal\n", 20)), "short": []byte("HW"), "empty": {}, "a newer version": seal(newer[:sumAt], 0),
+		"text": []byte(strings.Repeat("not an RPO file\n", 20)), "short": []byte("HW"), "empty": {}, "a newer version": seal(newer[:sumAt], 0),
 	} {
 		path, topic := filepath.Join(t.TempDir(), "j"), kafka.NewTopicID()
 		if err := os.WriteFile(path, content, 0o644); err != nil {
@@ -123,7 +123,7 @@ func TestWhatIsNoJournalIsSetAside(t *testing.T) {
 	}
 }
 
-func TestTheJournalIsBoundedAndForgetsTopics(t *testing.T) {
+func TestTheFileIsBoundedAndForgetsTopics(t *testing.T) {
 	path, topic, gone := filepath.Join(t.TempDir(), "j"), kafka.NewTopicID(), kafka.NewTopicID()
 	deleted := false
 	j, _ := open(t, path, func(id kafka.TopicID) bool { return id != gone || !deleted })
@@ -153,7 +153,7 @@ func TestTheJournalIsBoundedAndForgetsTopics(t *testing.T) {
 }
 
 // A disk that does not take the file holds nothing up, and is tried again.
-func TestAJournalThatCannotBeWrittenIsTriedAgain(t *testing.T) {
+func TestAFileThatCannotBeWrittenIsTriedAgain(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	path, topic := filepath.Join(dir, "j"), kafka.NewTopicID()
 	j, log := open(t, path, all)
@@ -169,7 +169,7 @@ func TestAJournalThatCannotBeWrittenIsTriedAgain(t *testing.T) {
 	put(t, j, entry(topic, 0, 2, 20))
 	again, _ := open(t, path, all)
 	if got := again.Last(kafka.PartitionID{Topic: topic}); len(got) == 0 || got[0].Applied != 2 {
-		t.Errorf("the journal has %+v", got)
+		t.Errorf("the file has %+v", got)
 	}
 	if err := j.Close(); err != nil {
 		t.Error(err)

@@ -44,11 +44,11 @@ func TestRecordsAreVisibleBeforeTheMarkIsWritten(t *testing.T) {
 		t.Fatalf("%s was written while somebody waited", name)
 	default:
 	}
-	b.Owner.marker.pay()
+	b.Owner.markWriter.pay()
 	if name := <-told; name != "log-synced" {
 		t.Fatalf("%s was written", name)
 	}
-	b.Owner.marker.pay() // no mark is due
+	b.Owner.markWriter.pay() // no mark is due
 	if len(told) > 0 {
 		t.Fatalf("%s was written again", <-told)
 	}
@@ -74,9 +74,9 @@ func TestNoMarkIsWrittenForDeletedPartitions(t *testing.T) {
 	b.synced(0)
 	b.must(b.Delete(b.topic.ID, 1))
 	told := hints(st)
-	b.Owner.marker.pay()
+	b.Owner.markWriter.pay()
 	b.must(b.Close())
-	b.Owner.marker.pay()
+	b.Owner.markWriter.pay()
 	if len(told) > 0 {
 		t.Fatalf("%s was written", <-told)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// marks is what readers see of a partition. It has its own lock, because Partition.mu is held during writes to disk.
-type marks struct {
+// visible is what readers see of a partition. It has its own lock, because Partition.mu is held during writes to disk.
+type visible struct {
 	mu sync.RWMutex // guards the following fields
 
 	entry  meta.Partition // as last stored; its lists are never changed in place
@@ -50,23 +50,23 @@ func NewWaiter() *Waiter { return &Waiter{C: make(chan struct{}, 1)} }
 
 // Watch notifies w when more may be readable, and when the role, epoch or error of the partition changes, until Unwatch.
 func (p *Partition) Watch(w *Waiter) {
-	p.marks.mu.Lock()
-	defer p.marks.mu.Unlock()
-	if p.marks.watchers == nil {
-		p.marks.watchers = map[*Waiter]struct{}{}
+	p.visible.mu.Lock()
+	defer p.visible.mu.Unlock()
+	if p.visible.watchers == nil {
+		p.visible.watchers = map[*Waiter]struct{}{}
 	}
-	p.marks.watchers[w] = struct{}{}
+	p.visible.watchers[w] = struct{}{}
 }
 
 // Unwatch ends Watch.
 func (p *Partition) Unwatch(w *Waiter) {
-	p.marks.mu.Lock()
-	defer p.marks.mu.Unlock()
-	delete(p.marks.watchers, w)
+	p.visible.mu.Lock()
+	defer p.visible.mu.Unlock()
+	delete(p.visible.watchers, w)
 }
 
 // wake notifies all watchers. The methods below need mu for writing.
-func (m *marks) wake() {
+func (m *visible) wake() {
 	for w := range m.watchers {
 		select {
 		case w.C <- struct{}{}:
@@ -76,8 +76,8 @@ func (m *marks) wake() {
 }
 
 // move updates high watermark and last stable offset after a change, and answers callers that waited for it. It returns an error if
-// the marks are not in order.
-func (m *marks) move() error {
+// the offsets are not in order.
+func (m *visible) move() error {
 	before := [2]kafka.Offset{m.highWatermark, m.stable}
 	m.highWatermark = min(m.synced, m.logEnd)
 	if len(m.gates) > 0 {
@@ -101,13 +101,13 @@ func (m *marks) move() error {
 	}
 	m.answerWaits()
 	if m.logStart > m.stable || m.stable > m.highWatermark || m.highWatermark > m.logEnd {
-		return fmt.Errorf("marks out of order: log start %d, last stable %d, high watermark %d, log end %d",
+		return fmt.Errorf("offsets out of order: log start %d, last stable %d, high watermark %d, log end %d",
 			m.logStart, m.stable, m.highWatermark, m.logEnd)
 	}
 	return nil
 }
 
-func (m *marks) answerWaits() {
+func (m *visible) answerWaits() {
 	if len(m.waits) == 0 {
 		return
 	}
@@ -121,7 +121,7 @@ func (m *marks) answerWaits() {
 }
 
 // failWaits returns an error to callers that wait for offsets above end (exclusive), which no longer exist.
-func (m *marks) failWaits(end kafka.Offset, err error) {
+func (m *visible) failWaits(end kafka.Offset, err error) {
 	m.waits = slices.DeleteFunc(m.waits, func(w *syncWait) bool {
 		if w.next <= end {
 			return false
@@ -132,7 +132,7 @@ func (m *marks) failWaits(end kafka.Offset, err error) {
 }
 
 // addGate notes an epoch of appended batches that is above the published one.
-func (m *marks) addGate(epoch kafka.LeaderEpoch, start kafka.Offset) {
+func (m *visible) addGate(epoch kafka.LeaderEpoch, start kafka.Offset) {
 	if epoch <= m.entry.Epoch {
 		return
 	}
@@ -144,13 +144,13 @@ func (m *marks) addGate(epoch kafka.LeaderEpoch, start kafka.Offset) {
 
 // hideBehind hides everything after a truncation as soon as its epoch is published, even before the log is truncated. Otherwise, a
 // reader with the new epoch could get records that are about to be removed.
-func (m *marks) hideBehind(cut kafka.Offset) {
+func (m *visible) hideBehind(cut kafka.Offset) {
 	m.logStart, m.synced, m.logEnd = min(m.logStart, cut), min(m.synced, cut), min(m.logEnd, cut)
 }
 
 // install applies an entry that has been stored.
 func (p *Partition) install(entry meta.Partition) {
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	changed := entry.Epoch != m.entry.Epoch || entry.Role != m.entry.Role || entry.Generation != m.entry.Generation
 	m.entry = entry
@@ -168,7 +168,7 @@ func (p *Partition) install(entry meta.Partition) {
 
 // fail takes the partition offline: every call returns err from now on.
 func (p *Partition) fail(err error) {
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	first := m.err == nil
 	if first {
@@ -191,7 +191,7 @@ func (p *Partition) failOn(err error) {
 
 // WaitSynced returns when everything below next (exclusive) is synced and visible.
 func (p *Partition) WaitSynced(ctx context.Context, next kafka.Offset) error {
-	m := &p.marks
+	m := &p.visible
 	m.mu.Lock()
 	if m.err != nil || next <= m.highWatermark {
 		defer m.mu.Unlock()

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// marker writes how far logs are synced, shortly after their syncs. Nobody waits for it. After a crash, this mark tells a torn write
+// markWriter writes how far logs are synced, shortly after their syncs. Nobody waits for it. After a crash, this mark tells a torn write
 // from corruption. The high watermark does not depend on it.
-type marker struct {
+type markWriter struct {
 	delay time.Duration // 0: each sync also writes the mark
 
 	mu    sync.Mutex // guards the following fields, and owing of each partition
@@ -18,15 +18,15 @@ type marker struct {
 	paying sync.Mutex // held while marks are written
 }
 
-func newMarker(delay time.Duration) *marker {
-	m := &marker{delay: delay}
+func newMarkWriter(delay time.Duration) *markWriter {
+	m := &markWriter{delay: delay}
 	m.timer = time.AfterFunc(time.Hour, m.pay)
 	m.timer.Stop()
 	return m
 }
 
 // owe writes the mark of p within the delay.
-func (m *marker) owe(p *Partition) {
+func (m *markWriter) owe(p *Partition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if p.owing || m.ended {
@@ -39,7 +39,7 @@ func (m *marker) owe(p *Partition) {
 }
 
 // pay writes all marks that are due.
-func (m *marker) pay() {
+func (m *markWriter) pay() {
 	m.paying.Lock()
 	defer m.paying.Unlock()
 	m.mu.Lock()
@@ -62,9 +62,9 @@ func (m *marker) pay() {
 	}
 }
 
-// close stops the marker after a running write. Other marks are not written, because logs that are closed in an orderly way need
+// close stops the markWriter after a running write. Other marks are not written, because logs that are closed in an orderly way need
 // none.
-func (m *marker) close() {
+func (m *markWriter) close() {
 	m.paying.Lock()
 	defer m.paying.Unlock()
 	m.mu.Lock()
