@@ -35,7 +35,7 @@ var answers = map[protocol.Key]func(question, context.Context) ([]byte, error){
 	protocol.DescribeAncestors: question.ancestors,
 }
 
-// Answer answers a request of the other cluster of a link. The caller has checked the permissions in peer's table. Errors are kafka.Error.
+// Answer answers a request of the other cluster of a link. The caller has checked the permissions that package protocol lists. Errors are kafka.Error.
 func (ls *Links) Answer(ctx context.Context, _ string, rq *protocol.Request) ([]byte, error) {
 	q, err := ls.questionOf(rq)
 	if err != nil {

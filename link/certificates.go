@@ -7,8 +7,8 @@ import (
 	"github.com/hawserio/hawser/link/settings"
 )
 
-// Certificates returns when the certificates end that links show to their other clusters, by the link's name. Links without one, or with one
-// that cannot be read, are not in it: their state says so.
+// Certificates returns when the client certificate of each link expires, by link name. Links without one, or with one
+// that cannot be read, are left out. Their state shows the error.
 func (ls *Links) Certificates() map[string]time.Time {
 	ends := map[string]time.Time{}
 	for _, rec := range ls.env.Metadata.Image().Links {

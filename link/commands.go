@@ -93,7 +93,7 @@ func selected(img *meta.Image, link *meta.Link, event mirror.Event, topics []str
 	if pattern == "" {
 		return topics, nil
 	}
-	// First without brackets around it: a pattern such as "a)|(b" would close them, and then match the beginnings of names.
+	// Compile it without brackets first. A pattern such as "a)|(b" would close them, and then match the beginnings of names.
 	_, err := regexp.Compile(pattern)
 	if err != nil {
 		return nil, badRequest("The pattern %q is not a valid regular expression: %v.", pattern, err)
@@ -133,7 +133,7 @@ type execution struct {
 	outcomes map[string]*Outcome
 	ids      []kafka.TopicID // of the topics that accept the command
 
-	// What was found out about topics beforehand:
+	// Results of the checks before the command is stored:
 	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
 	ended     map[kafka.TopicID]string // the reversal that the mirror topic has ended for this failover, after the hand-over
 	restores  map[kafka.TopicID]*rolechange.PlannedRestore
@@ -185,7 +185,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 	}
 }
 
-// already reports whether a mirror topic is STOPPED already, as promote and failover would make it. This does not count for a topic that a restore uses:
+// already reports whether a promotion or failover has nothing to do, because the topic is STOPPED. This does not count for a topic that a restore uses:
 // a failover may be meant to release it, which needs Release.
 func (e *execution) already(m stored.Mirror) bool {
 	stops := e.event == mirror.PromoteAsked || e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced
@@ -203,7 +203,7 @@ func (e *execution) command(m stored.Mirror) stored.Command {
 	}
 }
 
-// allowed says why a topic refuses the command.
+// allowed returns an error if the topic refuses the command.
 func (e *execution) allowed(m stored.Mirror) error {
 	return e.command(m).Check(e.ls.env.Metadata.Image(), m)
 }
@@ -246,7 +246,7 @@ func (e *execution) prove(ctx context.Context, img *meta.Image, names []string) 
 	}
 }
 
-// storeAll stores the command while the link starts no stop, and wakes the link. r is nil if the link does not run.
+// storeAll stores the command and wakes the link. No stop begins until all topics are stored. r is nil if the link does not run.
 func (e *execution) storeAll(ctx context.Context, r *runner) error {
 	if r == nil {
 		return e.store(ctx)
@@ -354,7 +354,7 @@ func (e *execution) openTransactions(img *meta.Image, names []string, states lea
 // actFirst is a planted fault: it acts before the state is stored.
 func (e *execution) actFirst(ctx context.Context) {
 	if e.event == mirror.FailoverAsked {
-		// Its error is what a crash would have hidden.
+		// The error is ignored, as after a crash.
 		_ = e.ls.env.Partitions.StopMirrors(ctx, e.ids, e.link.ID.String())
 	}
 }

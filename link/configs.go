@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Configs lists all of a link's configs, by name. Sensitive values never come out.
+// Configs lists all of a link's configs, by name. Sensitive values are left out.
 func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
 	_, rec, err := ls.named(name)
 	if err != nil {
@@ -43,7 +43,7 @@ func (ls *Links) Configs(name string) ([]ConfigEntry, error) {
 	return list, nil
 }
 
-// AlterConfigs changes a live link's configs: all or none. The running link takes them over at once.
+// AlterConfigs changes all the given configs of a link, or none. The running link applies them at once.
 func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterConfig, validateOnly bool) error {
 	_, rec, err := ls.named(name)
 	if err != nil {

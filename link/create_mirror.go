@@ -151,7 +151,7 @@ func nameFree(img *meta.Image, name string) error {
 	return nil
 }
 
-// taken says what the topic is that has a new mirror's name. A mirror that works is not to be deleted.
+// taken describes the topic that already has the name of a new mirror topic. It does not suggest deleting a working mirror topic.
 func taken(img *meta.Image, name string, id kafka.TopicID) error {
 	err := &Error{Kind: Exists, Code: string(mirror.TopicExists), Text: fmt.Sprintf("Topic '%s' already exists.", name),
 		Hint: "A mirror topic is always a new topic. Delete the existing one, or use a link with a prefix."}
@@ -230,7 +230,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID),
 	}
 	if plan.Compacts(made.topic.Configs["cleanup.policy"]) {
-		made.mirror.CaughtUpMs = now // what is deleted from now on is missed if it is away for too long (rule T3)
+		made.mirror.CaughtUpMs = now // the mirror topic misses later deletions if it does not fetch for too long (rule T3)
 	}
 	return made, nil
 }
@@ -289,7 +289,7 @@ func checkRead(ctx context.Context, src Source, name string) error {
 	return nil
 }
 
-// topicError words what the source says of a topic.
+// topicError turns the source's error for a topic into one for users.
 func topicError(name, right string, err error) error {
 	switch kafka.CodeOf(err) {
 	case kafka.UnknownTopicOrPartition, kafka.UnknownTopicID:
@@ -395,7 +395,7 @@ func (c *creation) Widen(ctx context.Context, id kafka.TopicID, partitions int32
 	return c.setUp(ctx, id)
 }
 
-// begin keeps finish away from a topic until the returned function is called.
+// begin registers a creation as running until the returned function is called. Otherwise, finish would treat it as interrupted.
 func (c *creation) begin(id kafka.TopicID) (done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -420,7 +420,7 @@ func (c *creation) unfinished(img *meta.Image, m stored.Mirror) bool {
 	})
 }
 
-// finish finishes what was interrupted.
+// finish completes the creations, and the additions of partitions, that were interrupted.
 func (c *creation) finish(ctx context.Context) {
 	missing := c.missing
 	c.missing = map[kafka.TopicID]time.Time{}

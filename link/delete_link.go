@@ -100,7 +100,7 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 // mirrorsAtOnce is how many mirror topics one transaction removes. Each needs two of the 60 changes that an update may have, and the link needs one.
 const mirrorsAtOnce = 25
 
-// withOrigin returns the topic with what its mirror record says about the source of its log (rule T4). That is nothing if the source has no topic ids:
+// withOrigin returns the topic with what its mirror record says about the source of its log (rule T4). It adds nothing if the source has no topic ids, because
 // then another topic of the same name would look like the same.
 func withOrigin(topic *meta.Topic, m *meta.Mirror, cluster string) *meta.Topic {
 	kept := *topic
@@ -125,7 +125,7 @@ func liveNames(img *meta.Image, id kafka.TopicID) []string {
 // namesShown bounds how many names one message lists.
 const namesShown = 20
 
-// some lists names, as many as are shown.
+// some joins up to namesShown names for a message.
 func some(names []string) string {
 	list := strings.Join(names[:min(len(names), namesShown)], ", ")
 	if len(names) > namesShown {

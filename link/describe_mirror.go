@@ -80,7 +80,7 @@ func (ls *Links) Mirror(link, topic string) (MirrorInfo, error) {
 const storedMax = time.Second
 
 // awaitStored waits for mirrors whose partitions accept records already while STOPPED is being stored. STOPPED is shown once it is stored,
-// so that the next command works, and no record is accepted while something else is shown.
+// so that the next command works. The wait keeps a writable topic from showing another status.
 func awaitStored(metadata Metadata, list []MirrorInfo) {
 	ctx, cancel := context.WithTimeout(context.Background(), storedMax)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// dryAskMax bounds how long a dry run waits for the source: it may be gone, and its operator in a hurry.
+// dryAskMax bounds how long a dry run waits for the source: it may be down, and the operator needs the result before a failover.
 const dryAskMax = 4 * time.Second
 
 // stops reports whether the command ends mirroring, now or once nothing is left to copy.
@@ -33,8 +33,8 @@ func (e *execution) warnings(m stored.Mirror) []Coded {
 		"writable. If you can, wait until the topic has been copied again and no longer shows DELETIONS_MAY_BE_MISSING."}}
 }
 
-// askEnds has a dry run of a command that ends mirroring ask the source what the mirrors lack, also while they or the link are paused.
-// It returns why that is unknown, by topic.
+// askEnds requests the source's end offsets for the dry run of a promotion or failover, also if the topics or the link are paused.
+// It returns an error for each topic whose end offsets stay unknown.
 func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string) map[kafka.TopicID]*plan.Problem {
 	r := e.ls.runner(e.link.ID)
 	if !e.cmd.ValidateOnly || !e.stops() || r == nil {
@@ -49,7 +49,7 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 	return r.partitions.RefreshEnds(ctx, list, dryAskMax)
 }
 
-// showUnheard says in a dry run that the source did not say what the mirror lacks, and what else a promotion would wait for.
+// showUnheard adds to a dry run that the lag is unknown because the source did not respond, and what else a promotion would wait for.
 func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *plan.Problem, h *heard) {
 	if unheard != nil {
 		out.Unheard = &Coded{unheard.Code, unheard.Text}

@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// tick is how often a link looks for changes that no event tells, such as faults that have lasted too long.
+	// tick is how often a link looks for changes that send no event, such as faults that have lasted too long.
 	tick = time.Second
 	// restMax is the longest delay for changes that are not urgent.
 	restMax = 100 * time.Millisecond
 )
 
-// looks repeats a look at what is stored.
+// looks runs a function that compares the link with the stored metadata, regularly and when it is woken.
 type looks struct {
 	wakes  chan struct{} // room for one
 	urgent chan struct{} // room for one: a command was stored
@@ -97,7 +97,7 @@ func (d *duty) end() {
 	d.ctx = nil
 }
 
-// coordinator returns the broker that does what is done once for a link: node is -1 while the link is moving to another one. here is true if it is
+// coordinator returns the broker that coordinates a link. node is -1 while the link is moving to another one. here is true if it is
 // this broker.
 func (ls *Links) coordinator(link kafka.TopicID) (node int32, here bool) {
 	if ls.env.Cluster == nil {
@@ -145,7 +145,7 @@ func (ls *Links) of(partition int32) (list []*runner) {
 	return list
 }
 
-// coordinates reports whether the once-part of a new link runs here. It needs mu.
+// coordinates reports whether this broker coordinates a link. It needs mu.
 func (ls *Links) coordinates(link kafka.TopicID) bool {
 	if ls.env.Cluster == nil {
 		return true

@@ -47,7 +47,7 @@ func unreachable(what string, err error) *Error {
 	return out
 }
 
-// internal words an error of this cluster.
+// internal turns an error of this cluster into one for users.
 func internal(what string, err error) *Error {
 	var given *Error
 	if errors.As(err, &given) {

@@ -52,7 +52,7 @@ const linkMemoryLeast = 4 << 20
 // news returns the links that changed between two images, or all. If 1,000 links checked all mirror topics after every change, creating them
 // would take minutes.
 func news(old, img *meta.Image) (links map[kafka.TopicID]bool, all bool) {
-	if old == nil || len(old.Links) != len(img.Links) { // each has its part of the memory
+	if old == nil || len(old.Links) != len(img.Links) { // each link's share of the memory changes
 		return nil, true
 	}
 	links = map[kafka.TopicID]bool{}
@@ -68,7 +68,7 @@ func news(old, img *meta.Image) (links map[kafka.TopicID]bool, all bool) {
 	}
 	differing(old.Topics, img.Topics, func(id kafka.TopicID, _ *meta.Topic) {
 		if !of(id) {
-			all = true // any of them may have waited for it, or for its end
+			all = true // any link may have waited for this change
 		}
 	})
 	differing(old.Partitions, img.Partitions, func(id kafka.TopicID, states *meta.Partitions) {
@@ -80,7 +80,7 @@ func news(old, img *meta.Image) (links map[kafka.TopicID]bool, all bool) {
 	return links, all
 }
 
-// differing calls f with every record that is not the same in both, old and new. Images share what did not change.
+// differing calls f with the old and the new version of each changed record. Unchanged records have the same pointer in both images.
 func differing[R any](old, img map[kafka.TopicID]*R, f func(kafka.TopicID, *R)) {
 	if reflect.ValueOf(old).Pointer() == reflect.ValueOf(img).Pointer() {
 		return

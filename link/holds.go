@@ -40,7 +40,7 @@ func (ls *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 	return Forbids(img, id)
 }
 
-// Forbids says why a topic must not be deleted, as things are stored.
+// Forbids returns an error if the stored metadata does not allow a topic to be deleted.
 func Forbids(img *meta.Image, id kafka.TopicID) error {
 	rec, topic := img.Mirrors[id], img.Topics[id]
 	if rec == nil || rec.Hold == nil || topic == nil {

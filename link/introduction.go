@@ -181,7 +181,7 @@ func notIntroduced(linkInfo protocol.LinkInfo, cluster string, err error) error 
 	return unreachable("read the link on the other cluster", err)
 }
 
-// forbidden is refused, with the kind of a missing permission if it is one.
+// forbidden is like refused, but gives a missing permission its own kind.
 func forbidden(err error) *Error {
 	out := refused(err)
 	if errcode.KafkaReason(err) == mirror.Authorization {

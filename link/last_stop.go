@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// lastStop sets what was stored of a partition when its mirror stopped.
+// lastStop fills in the lag and RPO that were stored for a partition when mirroring stopped.
 func lastStop(l *Lag, rec *meta.Mirror) {
 	p := int(l.Partition)
 	if p < len(rec.LastSourceFetchOffset) {
@@ -28,7 +28,7 @@ func lastStop(l *Lag, rec *meta.Mirror) {
 	}
 }
 
-// reportStops tells what mirrors lacked when they were stopped.
+// reportStops emits the lag that mirror topics had when they were stopped.
 func (r *runner) reportStops(stopped []stored.Mirror, stops map[kafka.TopicID]*meta.LastStop) {
 	img := r.ls.env.Metadata.Image()
 	var all []event.MirrorStopped

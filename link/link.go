@@ -130,7 +130,7 @@ type MirrorInfo struct {
 	storing bool // all partitions accept writes, and that is being stored
 }
 
-// LagUnknown is the lag of a partition whose source's end is not known now: the source is silent, or was never heard.
+// LagUnknown is the lag of a partition whose source's end is not known now: the source has not responded lately, or ever.
 const LagUnknown = progress.LagUnknown
 
 // MaxLag is the lag of the partition that is furthest behind, or LagUnknown if that of any partition is unknown.
@@ -145,17 +145,17 @@ func MaxLag(lags []Lag) int64 {
 	return most
 }
 
-// Lag is one partition's.
+// Lag is the lag and RPO of one mirror partition.
 type Lag struct {
 	Partition       int32
 	Records         int64        // at least 0, or LagUnknown. Of a stopped mirror: when it stopped
-	AtLeast         int64        // records that the source was known to have and the mirror lacks; what Records says, if that is known
+	AtLeast         int64        // the last known lag. It equals Records if that is known
 	LastSourceFetch kafka.Offset // -1 for never
 	Lost            int64
 	State           string // ACTIVE, IN_ERROR, PAUSED …, for people
 	Err             string
 	SourceEnd       kafka.Offset // the source's high watermark when last heard, exclusive; -1 for never
-	FetchedBytes    int64        // since the partition was last begun
+	FetchedBytes    int64        // since this broker last began to fetch the partition
 	LastContact     time.Time    // last answer of the source without error; zero for never
 	// CaughtUp is the last time for which all records of the source are on this disk, or zero if unknown. Its age is the RPO. Behind is
 	// when the oldest missing record was first seen at the source, or zero if none is missing.
@@ -170,7 +170,7 @@ type Lag struct {
 // RecopyLag is how much of a partition has been copied again because deletions may be missing (rule T3).
 type RecopyLag struct {
 	State RecopyState
-	// The copy holds what lies below Offset, and takes the mirror's place once it has all below End. Both are exclusive.
+	// The copy has the records below Offset, and replaces the mirror partition when it reaches End. Both are exclusive.
 	Offset, End kafka.Offset
 }
 
@@ -179,9 +179,9 @@ type RecopyState string
 
 // The states of a partition's copy.
 const (
-	RecopyWaiting RecopyState = "WAITING" // for others of its link, or its mirror does not fetch now
+	RecopyWaiting RecopyState = "WAITING" // other partitions of the link are copied first, or the topic is not fetched now
 	RecopyCopying RecopyState = "COPYING"
-	RecopyDone    RecopyState = "DONE" // the copy has the mirror's place
+	RecopyDone    RecopyState = "DONE" // the copy has replaced the mirror partition
 )
 
 // Verb is what a command does to mirror topics.
@@ -253,10 +253,10 @@ type Outcome struct {
 	Open      []OpenTransaction // of a failover: what it aborts, at most openShown
 	Released  *ReleasedTopic    // of a forced failover of a regular topic
 	Missing   []MissingACL      // of a dry run: missing permissions on the source cluster
-	Waits     []Coded           // of a dry run of promote: what it would wait for, beside what there is left to copy
-	Warnings  []Coded           // of a command that makes the topic writable: what stays wrong in it
+	Waits     []Coded           // of a dry run of promote: what it would wait for, apart from the lag
+	Warnings  []Coded           // of a command that makes the topic writable: problems that remain
 	Offline   []Offline         // of a failover: the partitions that it leaves offline
-	Unheard   *Coded            // of a dry run: why the source does not say what the mirror lacks; nil if it does
+	Unheard   *Coded            // of a dry run: why the source's end offsets are unknown; nil if they are known
 	Already   bool              // refused only because the mirror topic is STOPPED already
 }
 
@@ -277,7 +277,7 @@ type OpenTransaction struct {
 type Truncation struct {
 	Partition   int32
 	TruncatedTo kafka.Offset // exclusive end of what both sides have
-	Records     int64        // offsets above it: they go, and are quarantined
+	Records     int64        // number of offsets above it, which move to the quarantine topic
 	FullCopy    bool         // what is below is copied again as well
 	Why         string       // why it is
 }

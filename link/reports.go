@@ -17,13 +17,13 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Report is what a broker says of the mirror partitions that it leads.
+// Report has the status of the mirror partitions that one broker leads.
 type Report struct {
 	At    time.Time // by the clock of that broker
 	Parts []PartReport
 }
 
-// PartReport is what the leader of a mirror partition says of it.
+// PartReport is the status of one mirror partition on its leader.
 type PartReport struct {
 	Topic     kafka.TopicID
 	Partition int32
@@ -86,10 +86,10 @@ func (ls *Links) report(asked ReportAsked) Report {
 	return report
 }
 
-// heard is what the other brokers say of the mirror partitions that they lead.
+// heard has the reports of the other brokers.
 type heard struct {
 	parts   map[kafka.PartitionID]PartReport
-	missing string // why there is nothing of other partitions
+	missing string // why reports are missing
 }
 
 // hear asks the other brokers about mirror partitions. It returns nil if there are no other brokers.
@@ -185,7 +185,7 @@ func (ls *Links) Own() (links []Info, mirrors []MirrorInfo, coordinated map[stri
 	return links, mirrors, coordinated
 }
 
-// progress says how far the partitions of a topic are that is copied again, as far as this broker has them.
+// progress returns how much of this broker's partitions of a topic has been copied again.
 func (r *runner) progress(img *meta.Image, m stored.Mirror) map[int32]recopy.Progress {
 	if m.Rec.Recopy == nil || m.State == mirror.Stopped {
 		return nil

@@ -23,14 +23,14 @@ import (
 
 // Commands that change the roles of topics, or end such a change, ask the other cluster first.
 
-// each runs do for every topic that pick accepts, several at once. The functions judge one topic each, so none of them ends the others.
+// each runs do for every topic that pick accepts, several at once. The failure of one topic does not cancel the others.
 func (e *execution) each(ctx context.Context, img *meta.Image, names []string, pick func(stored.Mirror) bool,
 	do func(context.Context, *rolechange.Runner, stored.Mirror)) {
 	r := e.ls.runner(e.link.ID)
 	if r == nil {
 		return
 	}
-	var picked []stored.Mirror // all of them before the first is asked about: what is found changes what pick reads
+	var picked []stored.Mirror // pick all topics first, because do changes what pick reads
 	for _, name := range names {
 		if m, err := e.find(img, name); err == nil && pick(m) {
 			picked = append(picked, m)
@@ -48,7 +48,7 @@ func (e *execution) each(ctx context.Context, img *meta.Image, names []string, p
 }
 
 // askPeer asks the other cluster whether it would let topics be reversed, and whether topics that were handed over may be failed over (rule
-// R2). What it says against them is in refusal. Transactions that it would abort are added to open.
+// R2). Its objections are stored in refusal. Transactions that it would abort are added to open.
 func (e *execution) askPeer(ctx context.Context, img *meta.Image, names []string, open map[kafka.TopicID][]OpenTransaction) {
 	var mu sync.Mutex // guards open, e.ended and e.refusal
 	switch e.event {
@@ -90,7 +90,7 @@ func openThere(found []protocol.OpenTransaction) []OpenTransaction {
 	return list
 }
 
-// find finds the topic that a command means. A restore is for what the other cluster mirrored: a regular topic here, with a record or without.
+// find looks up the topic of a command. A restore also accepts a regular topic without a mirror record.
 func (e *execution) find(img *meta.Image, name string) (stored.Mirror, error) {
 	m, err := mirrorNamed(img, e.link, name)
 	if err == nil {
@@ -112,7 +112,7 @@ func (e *execution) find(img *meta.Image, name string) (stored.Mirror, error) {
 		return made, nil
 	}
 	if other := stored.NewMirror(rec, topic); other.State == mirror.Stopped {
-		return other, nil // of another link, and over
+		return other, nil // it was a mirror topic of another link, and has stopped
 	}
 	return m, fmt.Errorf("Topic '%s' is a mirror of another cluster link.", name)
 }

@@ -43,7 +43,7 @@ type runner struct {
 
 	notes  notes
 	here   looks         // of loop
-	duty   duty          // does what is done once for the link, while this broker coordinates it
+	duty   duty          // runs while this broker coordinates the link
 	checks chan struct{} // room for one: look at promotions now
 	copies chan struct{} // room for one: look at mirror topics that may have missed deletions now
 	cancel context.CancelFunc
@@ -84,7 +84,7 @@ type fetchLink struct {
 
 func (l fetchLink) Wake() { l.runner.Wake() }
 
-// start runs the link until ctx ends or close is called. coordinates says whether this broker does what is done once for it.
+// start runs the link until ctx ends or close is called. coordinates says whether this broker coordinates it.
 func (r *runner) start(ctx context.Context, coordinates bool) {
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.configure()
@@ -101,7 +101,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 	}
 }
 
-// coordinate begins what is done once for the link. duty.leave ends it.
+// coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run}
 	if !r.isAlone() {
@@ -189,7 +189,7 @@ func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []sto
 	}
 }
 
-// lookAfterMirrors finds what else there is to do for the link, and starts it.
+// lookAfterMirrors starts the coordinator's other work on mirror topics.
 func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) {
 	r.tasks.SyncFirst(ctx, mirrors)
 	if r.deletions.Watch(ctx, mirrors) {

@@ -63,7 +63,7 @@ func (r *runner) partViews(img *meta.Image, m stored.Mirror, h *heard) []partVie
 func (r *runner) view(img *meta.Image, m stored.Mirror, h *heard) view {
 	v := view{health: r.remote.Health(), writing: m.State == mirror.Stopping, uncopied: r.notes.explained(m.Topic.ID)}
 	if v.health.Since.IsZero() && (v.health.State == mirror.LinkUnavailable || v.health.State == mirror.LinkFailed) {
-		v.health.Since = r.partitions.LastCaughtUp() // from before the start: some seconds older than the failure at most
+		v.health.Since = r.partitions.LastCaughtUp() // from before the broker started. It is at most a few seconds before the failure
 	}
 	now, limits := r.ls.env.Now(), r.partitions.Limits()
 	var faults []plan.PartitionFault
@@ -95,7 +95,7 @@ func (v view) status(s mirror.State) string {
 	return mirror.Status(s, v.health.State, source)
 }
 
-// sinceMs is the Unix time in ms at which the status began that is shown. A status that is about the link or the source began with their failure. If
+// sinceMs returns when the shown status began, in Unix ms. A status that is about the link or the source began with their failure. If
 // that time is unknown, it is the time of the stored state.
 func (v view) sinceMs(status string, storedMs int64) int64 {
 	since := v.health.Since
@@ -150,7 +150,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 	l.State, l.Err = one.part.String(), cmp.Or(one.fault.Problem.Text, one.missing)
 	l.LastSourceFetch, l.SourceEnd, l.FetchedBytes, l.LastContact = s.LastFetched, s.SourceEnd, s.FetchedBytes, s.LastContact
 	if s.Fault == plan.TargetOffline {
-		return // nobody knows what a partition holds that is offline
+		return // the end offset of an offline partition is unknown
 	}
 	l.CaughtUp, l.Behind = s.CaughtUp, s.Behind
 	l.AtLeast = max(s.LagRecords, 0)

@@ -30,7 +30,7 @@ func (c *Cluster) Run(ctx context.Context) {
 		c.mu.Lock()
 		wait := plan.ProbeWait(c.contact, c.set.Health.Period)
 		c.mu.Unlock()
-		// The period runs from start to start: a check that timed out has used it up.
+		// The period is measured between the starts of two checks, so the next one follows a timeout at once.
 		t := time.NewTimer(max(wait-time.Since(begun), 50*time.Millisecond))
 		select {
 		case <-ctx.Done():

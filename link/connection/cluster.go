@@ -28,7 +28,7 @@ type Cluster struct {
 	checks   chan struct{} // room for one: check now
 
 	mu        sync.Mutex // guards the fields below
-	rec       *meta.Link // what set was read from
+	rec       *meta.Link // the record that set was parsed from
 	set       settings.Settings
 	err       error         // why the configs cannot be used
 	retry     time.Time     // when they are tried again
@@ -73,7 +73,7 @@ func (c *Cluster) Configure(rec *meta.Link, memory int64) (Change, bool) {
 	}
 	set, err := settings.Read(rec.Name, settings.All(rec))
 	set.Source.Logger, set.Fetch.MemoryMax = c.local.Logger, memory
-	// Once the link knows its source cluster, every connection checks that it leads there. Learning it makes new connections.
+	// Once the link knows its source cluster, every connection checks that it leads there. So the link connects again when it learns the ID.
 	set.Source.ClusterID = rec.RemoteClusterID
 	before := c.set
 	change := Change{First: c.rec == nil, Before: before, Now: set}

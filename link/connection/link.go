@@ -22,7 +22,7 @@ import (
 // askMax limits the time for one question to the other cluster.
 const askMax = 15 * time.Second
 
-// remoteLink is what the other cluster last said of the link there.
+// remoteLink is the link on the other cluster, as that cluster last described it.
 type remoteLink struct {
 	info    *protocol.LinkInfo // nil if there is none, or if the cluster has not said
 	problem plan.Problem       // why there is none, or why that is unknown; empty if all is well

@@ -32,7 +32,7 @@ type Listener struct {
 	Dial       string // host:port that reaches it from here
 }
 
-// Self is what this cluster says of itself.
+// Self describes this cluster to another one.
 func (l *Local) Self(img *meta.Image) protocol.Self {
 	return protocol.Self{Incarnation: img.Cluster.Incarnation, ProducerPrefix: int32(img.Cluster.ProducerPrefix), Version: l.Version}
 }
@@ -79,7 +79,7 @@ func distinct(own, other protocol.Self, id string) error {
 	return nil
 }
 
-// Connect connects to this cluster as a link does that opens reverse connections.
+// Connect connects to this cluster's own listener, for a link that opens reverse connections.
 func (l *Local) Connect(set settings.Settings) (source.Client, error) {
 	if l.Listener == nil {
 		return nil, errors.New("this cluster has no listener that a link could use")

@@ -56,7 +56,7 @@ type Promotions struct {
 	Name   string // the link's
 }
 
-// Check looks once at all of them.
+// Check runs the checks once for each PENDING_STOPPED topic in the list.
 func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	var list []*Promotion
 	for _, m := range mirrors {
@@ -71,7 +71,7 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 	}
 }
 
-// check looks once at some, in the order of rule G2: records, then configs and offsets as they are after that, then the records again, because
+// check checks some topics once, in the order of rule G2: records, then configs and offsets as they are after that, then the records again, because
 // the source may have been written to meanwhile.
 func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	if problem, is := c.Link.Blocked(); is {

@@ -25,7 +25,7 @@ type StopLink interface {
 	// WarnOfDeletions stores a warning for topics that may lack deletions. Once they accept writes, nobody can find that out.
 	WarnOfDeletions(ctx context.Context, stopping []stored.Mirror) error
 	// Halt returns when no broker fetches the topics, with what each of them lacks. The error says why topics are missing in the result.
-	// Report tells what they lacked once they are stopped.
+	// Report emits their lag after they have stopped.
 	Halt(ctx context.Context, stopping []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error)
 	Report(stopped []stored.Mirror, lacked map[kafka.TopicID]*meta.LastStop)
 }

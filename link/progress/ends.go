@@ -28,7 +28,7 @@ const (
 	heardFor = 5 * time.Second
 )
 
-// known is what is known of a source partition beside the fetcher's status: from before a restart, a pause or another connection, or because the
+// known has the end of a source partition if the fetcher does not: from before a restart, a pause or another connection, or because the
 // link asked. Without it, a paused mirror topic of a failed source would look up to date (rule X3).
 type known struct {
 	topic            kafka.TopicID
@@ -37,7 +37,7 @@ type known struct {
 	heard            time.Time    // when the source said so. It is zero if that was before a restart.
 }
 
-// refine completes the times of a status. They only become older by that.
+// refine completes the times of a status. It can only move them to the past.
 func (k known) refine(s *fetcher.Status, synced kafka.Offset) {
 	if k.caughtUp.After(s.CaughtUp) {
 		s.CaughtUp = k.caughtUp
@@ -51,7 +51,7 @@ func (k known) refine(s *fetcher.Status, synced kafka.Offset) {
 	}
 }
 
-// merge returns what is known once a fetcher's status is known as well.
+// merge returns k, updated with the status of a fetcher.
 func (k known) merge(s fetcher.Status, synced kafka.Offset) known {
 	k.refine(&s, synced)
 	k.caughtUp, k.behind = s.CaughtUp, s.Behind
@@ -154,7 +154,7 @@ func (f *Partitions) complete(s fetcher.Status, m stored.Mirror, tp kafka.TopicP
 	return s
 }
 
-// remember keeps what the pool knows of partitions that it is about to forget.
+// remember saves the status of partitions before they are removed from the pool.
 func (f *Partitions) remember(pool Pool, before, want map[kafka.TopicPartition]assignment) {
 	img := f.broker.Metadata.Image()
 	for tp, a := range before {

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/stored"
 )
 
-// What the coordinator of a link asks about whole mirror topics. Each leader answers for its partitions.
+// Requests of a link's coordinator about whole mirror topics. Each leader answers for its partitions.
 
 // Site implements leaders.Site.
 func (f *Partitions) Site() (*local.Broker, kafka.TopicID) { return f.broker, f.id }

@@ -15,7 +15,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// findings is what fetchers reported.
+// findings has the faults and the lost records that fetchers have reported.
 type findings struct {
 	mu     sync.Mutex                     // guards the fields below
 	faulty map[kafka.TopicPartition]bool  // partitions with a fault
@@ -151,7 +151,7 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 		if !m.State.Fetches() {
 			continue
 		}
-		// Without its source, every partition has a fault that cannot fail it. Describing all of them would slow the failover down.
+		// While the source is down, every partition has a fault, but none that leads to FAILED. Describing all of them would slow the failover down.
 		if j := f.judgeOnly(m, plan.CanFail); j.Judgement == plan.Fail {
 			failed[m.Topic.ID] = j.Problem
 		}

@@ -15,7 +15,7 @@ import (
 
 // In a cluster, partitions come and go while the link runs.
 
-// followed is the metadata that fetching has followed.
+// followed records which revision of the metadata the last Assign has used.
 type followed struct {
 	away   map[kafka.TopicID][]bool // which mirror partitions were not open here at the last Assign, which alone uses it
 	leaves chan struct{}            // room for one: left has entries
@@ -121,7 +121,7 @@ var entriesCall = leaders.Call[*Partitions, sharedEntries, leaders.None]{Name: "
 		return leaders.None{}, err
 	}}
 
-// recallLate uses entries of partitions that have arrived before them, unless more is known here already.
+// recallLate applies entries that arrive after their partition has moved here, unless this broker has newer values.
 func (f *Partitions) recallLate(list []rpo.Entry) {
 	img := f.broker.Metadata.Image()
 	for _, e := range list {

@@ -1,4 +1,4 @@
-// Package progress has the mirror partitions of a link fetched, and says how far each of them is: its lag, its RPO and its errors. This is work
+// Package progress assigns the mirror partitions of a link to fetchers, and tracks for each one its lag, its RPO and its errors. This is work
 // for each partition, so in a cluster it belongs to the partition's leader. Work that is done once for a link is in packages task, failover,
 // rolechange and recopy.
 package progress
@@ -73,10 +73,10 @@ type Partitions struct {
 	mu       sync.Mutex // guards the fields below
 	pool     Pool       // nil while there is no connection
 	assigned map[kafka.TopicPartition]assignment
-	shared   func(fetcher.Config) fetcher.Config // what is left of the configs beside other fetching; nil for all
+	shared   func(fetcher.Config) fetcher.Config // reduces the limits while topics are copied again; nil otherwise
 }
 
-// assignment is what makes an Assign necessary when it changes.
+// assignment has the values of a partition whose change requires a new Assign.
 type assignment struct {
 	source kafka.TopicPartition
 	id     kafka.TopicID
@@ -159,7 +159,7 @@ func (f *Partitions) share(cfg fetcher.Config) fetcher.Config {
 	return f.shared(cfg)
 }
 
-// Assign has exactly those partitions fetched that are to be fetched. When it returns, no response is in flight to any other.
+// Assign gives the pool the partitions that must be fetched now. When it returns, nothing more is appended to any other partition.
 func (f *Partitions) Assign(img *meta.Image, mirrors []stored.Mirror) {
 	defer f.followed.reach(img.Revision)
 	f.noteMoves(img, mirrors)
@@ -181,7 +181,7 @@ func (f *Partitions) Assign(img *meta.Image, mirrors []stored.Mirror) {
 		return
 	}
 	f.passOn(img, pool, before)
-	f.remember(pool, before, want) // before the change, so that status always finds either the pool's word or this
+	f.remember(pool, before, want) // before the change, so that Status always finds the values in the pool or here
 	f.mu.Lock()
 	f.assigned = want
 	f.mu.Unlock()

@@ -43,7 +43,7 @@ func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset)
 	f.link.Wake()
 }
 
-// truncationsRecalled is for how long before the end of the last run a start lowers committed offsets again. A crash may have prevented that then. Doing it
+// truncationsRecalled is the time before the last shutdown whose truncations lower committed offsets again, because a crash may have prevented it. Doing it
 // twice makes consumers read some records again, and never makes them skip any.
 const truncationsRecalled = 10 * time.Minute
 

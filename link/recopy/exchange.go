@@ -180,7 +180,7 @@ func (c *Runner) finish(ctx context.Context, m stored.Mirror) {
 		return
 	}
 	if missed {
-		// Once more would take as long.
+		// Another copy would take just as long.
 		c.resting[m.Topic.ID] = c.broker.Now().Add(recopyRest)
 	}
 	c.link.Explain(m.Topic.ID, "")

@@ -97,7 +97,7 @@ func (c *Runner) open(ctx context.Context, m stored.Mirror, one *pair) error {
 	return nil
 }
 
-// assign has exactly these copies fetched.
+// assign gives the pool exactly these copies to fetch.
 func (c *Runner) assign(want map[kafka.TopicPartition]target) {
 	over := c.link.Connection()
 	if c.pool != nil && (c.over != over || len(want) == 0) {

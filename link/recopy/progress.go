@@ -13,7 +13,7 @@ import (
 // pair is a mirror's partition with its copy's.
 type pair struct {
 	id, copied kafka.PartitionID
-	taken      bool // the copy has the mirror's place
+	taken      bool // the copy has replaced the mirror partition
 	damaged    bool // the mirror's log is
 	left       bool // it is not to be copied, as only damaged ones are
 	moved      bool // the mirror partition has come to this broker without its copy

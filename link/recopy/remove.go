@@ -37,7 +37,7 @@ func (c *Runner) drop(ctx context.Context, m stored.Mirror, why string) {
 	}
 }
 
-// Sweep removes copies that are not needed any more, because the link has dropped them or their topic is not a mirror topic any more. They are
+// Sweep removes unused copies, because the link has dropped them or their topic is not a mirror topic any more. They are
 // not fetched.
 func Sweep(ctx context.Context, b *local.Broker, link kafka.TopicID) {
 	img := b.Metadata.Image()

@@ -24,7 +24,7 @@ type Question struct {
 // names reports whether the question names a topic.
 func (q Question) names(topic string) bool { return slices.Contains(q.Topics, topic) }
 
-// answers is who answers which key.
+// answers has the method that answers each key.
 var answers = map[protocol.Key]func(*Runner, context.Context, Question) ([]byte, error){
 	protocol.Freeze:          (*Runner).answerFreeze,
 	protocol.DescribeFreeze:  (*Runner).answerDescribeFreeze,
@@ -43,7 +43,7 @@ func (r *Runner) Answer(ctx context.Context, q Question) ([]byte, error) {
 	return answers[q.Ask.Key](r, ctx, q)
 }
 
-// asked finds the topic of an id that a question is about. Its record is nil if it was never in the hands of a link.
+// asked finds the topic of an id that a question is about. Its record is nil if it was never a mirror topic.
 func (r *Runner) asked(q Question, id kafka.TopicID) (stored.Mirror, error) {
 	topic := q.Image.Topics[id]
 	if topic == nil || !q.names(topic.Name) {

@@ -59,7 +59,7 @@ func (r *Runner) localLogs(ctx context.Context, m stored.Mirror, below []kafka.O
 	return list, err
 }
 
-// facts is a history that one cluster tells another, in the words of link/plan.
+// facts converts a history from the form of package protocol to that of package plan.
 func facts(l protocol.Log, teller, asker string) plan.LogFacts {
 	f := plan.LogFacts{Start: l.Start, End: l.End, CleanedTo: l.CleanedTo, Stop: l.Stop}
 	entries := make([]plan.Minted, len(l.Entries))
@@ -107,7 +107,7 @@ func (r *Runner) answerLineage(ctx context.Context, q Question) ([]byte, error) 
 	return answer.Encode(), nil
 }
 
-// describeLog is the history of a partition of this cluster, as it is told.
+// describeLog converts the history of a partition to the form of package protocol.
 func describeLog(h partition.History) protocol.Log {
 	log := protocol.Log{
 		Start: h.Start, End: h.End, CleanedTo: h.CleanedTo, Stop: kafka.NoOffset, Epochs: h.Epochs,

@@ -89,7 +89,7 @@ func (r *Runner) freezeForRestore(ctx context.Context, m stored.Mirror) error {
 	return nil
 }
 
-// takeOverFreeze freezes for a restore what is still frozen for the reversal that the restore ended.
+// takeOverFreeze passes partitions that are still frozen for a reversal to the restore that has ended this reversal.
 func (r *Runner) takeOverFreeze(ctx context.Context, m stored.Mirror) error {
 	if m.Rec.RoleChange.From == "" {
 		return nil

@@ -358,7 +358,7 @@ func (r *Runner) endCommits(ctx context.Context, m stored.Mirror) {
 	}
 }
 
-// reopen makes a frozen topic writable again: nothing came of the role change.
+// reopen makes a frozen topic writable again, because its role change was canceled.
 func (r *Runner) reopen(ctx context.Context, m stored.Mirror) error {
 	err := r.acting(m, func() error {
 		if err := r.takeOverFreeze(ctx, m); err != nil {

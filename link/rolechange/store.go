@@ -145,7 +145,7 @@ func ask[A any](ctx context.Context, r *Runner, key protocol.Key, topic string, 
 	return answer, nil
 }
 
-// nothing reads an answer that only says yes.
+// nothing decodes a response without a body.
 func nothing([]byte) (struct{}, error) { return struct{}{}, nil }
 
 // isFinal reports whether the other cluster said no and will not say anything else when it is asked again.

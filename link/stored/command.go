@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Command is a command to one mirror topic, with what was found out for it beforehand. It decides what the command does to the topic's
+// Command is a command to one mirror topic, with the results of its checks. It decides what the command does to the topic's
 // record.
 type Command struct {
 	Event  mirror.Event
@@ -22,7 +22,7 @@ type Command struct {
 	Ended  bool       // the other cluster has ended the reversal of a topic that was handed over
 	// TwoWriters forces the failover of a topic that was handed over, and Release that of a regular topic that a restore uses.
 	TwoWriters, Release bool
-	// Refusal is what the other cluster, or its state, has against the command.
+	// Refusal is the reason why the other cluster, or its state, does not allow the command.
 	Refusal error
 }
 
@@ -105,8 +105,8 @@ func (c Command) Apply(rec *meta.Mirror, state mirror.State, nowMs int64) bool {
 	return true
 }
 
-// Restorable is a topic that was never in the hands of a link, as a restore changes it. An earlier restore that came to nothing took its
-// record away, so role changes are counted from the time on: none gets the id of an earlier one.
+// Restorable returns a mirror record for restoring a topic that has none. An earlier restore that was canceled took its
+// record away. So the count of role changes starts at the current time, and no ID is used twice.
 func Restorable(topic *meta.Topic, link kafka.TopicID, nowMs int64) Mirror {
 	rec := &meta.Mirror{Topic: topic.ID, Link: link, State: mirror.Stopped.String(), RoleChanges: nowMs}
 	return Mirror{Rec: rec, Topic: topic, State: mirror.Stopped}

@@ -19,7 +19,7 @@ import (
 
 // Mirror is the record of a mirror topic, with its topic.
 type Mirror struct {
-	Rec   *meta.Mirror // nil for a topic that was never in the hands of a link
+	Rec   *meta.Mirror // nil for a topic that was never a mirror topic
 	Topic *meta.Topic
 	State mirror.State
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Taken finds the topic that keeps a name from being used: the topic of that name, or one whose name differs only in '.' and '_'. It returns
+// Taken finds the topic that conflicts with a name: the topic of that name, or one whose name differs only in '.' and '_'. It returns
 // "" if there is none.
 func Taken(img *meta.Image, name string) string {
 	if _, is := img.TopicIDs[name]; is {

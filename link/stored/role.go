@@ -11,7 +11,7 @@ import (
 
 // This file converts the record of a topic to the facts that link/plan needs for role changes, and updates the record.
 
-// Facts is what the other cluster's requests are judged by. A topic without a record is a regular one.
+// Facts returns the facts for deciding on a request of the other cluster. A topic without a record is a regular one.
 func Facts(m Mirror) plan.SideFacts {
 	f := plan.SideFacts{Topic: m.Topic.Name, State: m.State}
 	if m.Rec == nil {
@@ -27,7 +27,7 @@ func Facts(m Mirror) plan.SideFacts {
 	return f
 }
 
-// RoleFacts is what a cluster says of the reversals that it has started.
+// RoleFacts returns the facts for describing a reversal that this cluster has started.
 func RoleFacts(m Mirror) plan.RoleChangeFacts {
 	f := plan.RoleChangeFacts{State: m.State, Topic: m.Rec.Topic, RoleChanges: m.Rec.RoleChanges, Stopped: m.Rec.RoleChangesStopped, Recorded: true}
 	if t := m.Rec.RoleChange; t != nil && !t.Restore {
@@ -36,7 +36,7 @@ func RoleFacts(m Mirror) plan.RoleChangeFacts {
 	return f
 }
 
-// HoldFacts is what a request to hold a topic for a restore is judged by. The request came over a link. found are ancestors that the record
+// HoldFacts returns the facts for deciding on a request to hold a topic for a restore. The request came over a link. found are ancestors that the record
 // does not list.
 func HoldFacts(img *meta.Image, topic *meta.Topic, link kafka.TopicID, found []meta.Ancestor) plan.HoldFacts {
 	rec := img.Mirrors[topic.ID]

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/stored"
 )
 
-// firstSyncs is which mirror topics have caught up with their sources since the link was started. One goroutine uses it.
+// firstSyncs records which mirror topics have caught up with their sources since the link was started. One goroutine uses it.
 type firstSyncs struct {
 	caughtUp map[kafka.TopicID]bool
 	due      bool // some have, and no sync of offsets was started since
@@ -43,7 +43,7 @@ func (t *Tasks) SyncFirst(ctx context.Context, mirrors []stored.Mirror) {
 }
 
 const (
-	// toldFor is how long a group's commits on a mirror topic are not reported again. Some consumers commit every few seconds.
+	// toldFor is the minimum time between two events about a group's commits on a mirror topic. Some consumers commit every few seconds.
 	toldFor = 10 * time.Minute
 	// toldMax is how many of them are remembered at most.
 	toldMax = 10_000
@@ -64,7 +64,7 @@ func (t *Tasks) SyncsOffsets(group string) bool {
 	return is && t.offsetConditions().Runs() && set.Filters.MatchLocal(source)
 }
 
-// tellOnce reports whether something was not reported lately.
+// tellOnce reports whether an event may be emitted, which is once within toldFor.
 func (t *Tasks) tellOnce(what string) bool {
 	now := t.broker.Now()
 	t.mu.Lock()

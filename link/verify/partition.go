@@ -83,7 +83,7 @@ func (j *verifying) compare(ctx context.Context) error {
 		side, at, done := j.comparison.Next()
 		switch {
 		case done && j.comparison.Waiting() > 0 && extended < verifyExtends:
-			// What a cleaner took away may be superseded above the end.
+			// A record that compaction removed may have a newer value above the end.
 			extended++
 			if err := j.extend(ctx); err != nil {
 				return err

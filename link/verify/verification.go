@@ -54,7 +54,7 @@ type Part struct {
 	// SHA256 is that of the identical batches' bytes, in order: of all of the range if the verdict is IDENTICAL.
 	SHA256      string               `json:"sha256"`
 	Records     int64                `json:"records_compared"`  // where cleaners have made the batches different
-	Explained   int64                `json:"records_explained"` // removed with reason at one side
+	Explained   int64                `json:"records_explained"` // records that compaction correctly removed on one side
 	Differences int64                `json:"differences"`
 	First       []compare.Difference `json:"first_differences"` // 20 at most
 	Error       string               `json:"error"`             // why it is incomplete
