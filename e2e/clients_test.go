@@ -9,13 +9,16 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -25,9 +28,6 @@ type reading struct {
 	records   []string        // a line each
 	positions map[int32]int64 // of each partition; nil for a client that does not tell
 }
-
-// consoleSilence is after how long without a record the console consumer ends, its start included.
-const consoleSilence = 10 * time.Second
 
 // otherClients compares, for every shape, what each client reads from the source and from the mirror. No client may
 // leave a record out that franz-go reads, nor stop before the end.
@@ -195,40 +195,41 @@ func byPartition(lines []string) []string {
 	return lines
 }
 
-// consoleReads runs Kafka's console consumer once over all topics, as a group. Where the group stands
-// afterwards is how far it read.
+// consoleReads runs Kafka's console consumer over all topics, as a group, until the group has committed the end of each partition. The
+// consumer prints records before it commits them.
 func consoleReads(t *testing.T, bootstrap string, all []shape) map[string]reading {
 	var names []string
 	for _, s := range all {
-		names = append(names, regexp.QuoteMeta(s.topic))
+		names = append(names, s.topic)
 	}
 	const group = "spine-console"
-	cmd := javaProgram(t, "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", bootstrap, "--include", strings.Join(names, "|"),
-		"--group", group, "--from-beginning", "--isolation-level", "read_committed", "--timeout-ms", fmt.Sprint(consoleSilence.Milliseconds()), "--formatter", "LineFormatter")
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("console consumer: %v\n%s", err, errs.String())
-	}
-	byTopic := linesByTopic(string(out))
+	cmd := javaProgram(t, consumerTool, "--bootstrap-server", bootstrap, "--include", strings.Join(names, "|"), "--group", group, "--from-beginning",
+		"--isolation-level", "read_committed", "--consumer-property", "auto.commit.interval.ms=200", "--formatter", "LineFormatter")
+	var out bytes.Buffer
+	cmd.Stdout = &out
+	consumer, err := startProcess(cmd, filepath.Join(t.TempDir(), "log"))
+	fatal(t, err)
 	admin := kadm.NewClient(Client(t, bootstrap))
-	committed, err := admin.FetchOffsets(testContext(t), group)
-	if err != nil {
-		t.Fatalf("ask where the console consumer stopped: %v\n%s", err, errs.String())
-	}
-	found := map[string]reading{}
-	for _, s := range all {
-		r := reading{records: byTopic[s.topic], positions: map[int32]int64{}}
-		for p := range s.partitions {
-			if o, ok := committed.Lookup(s.topic, p); ok {
-				r.positions[p] = o.At
+	ends, err := admin.ListEndOffsets(testContext(t), names...)
+	fatal(t, cmp.Or(err, ends.Error()))
+	eventually.Within(t, 3*time.Minute, "the console consumer has read everything", func() (bool, string) {
+		committed, err := admin.FetchOffsets(testContext(t), group)
+		var behind []string
+		ends.Each(func(end kadm.ListedOffset) {
+			if at, is := committed.Lookup(end.Topic, end.Partition); !is || at.At != end.Offset {
+				behind = append(behind, fmt.Sprintf("%s-%d is at %d of %d", end.Topic, end.Partition, at.At, end.Offset))
 			}
-		}
-		found[s.topic] = r
-	}
+		})
+		log, _ := os.ReadFile(consumer.log)
+		return len(behind) == 0, fmt.Sprint(behind, err, string(log))
+	})
+	fatal(t, consumer.end(syscall.SIGTERM, time.Minute))
 	if _, err := admin.DeleteGroup(testContext(t), group); err != nil {
 		t.Errorf("delete the console consumer's group: %v", err)
+	}
+	found := map[string]reading{}
+	for topic, records := range linesByTopic(out.String()) {
+		found[topic] = reading{records: records}
 	}
 	return found
 }

@@ -24,24 +24,28 @@ func (p *Page) WaitFor(ctx context.Context, text string) error {
 
 // Click clicks the middle of the visible button, link, field or label with a name, as a person does with a mouse. The name is the text, or
 // the aria-label if there is one. A name that ends with * is a prefix.
+//
+// The page can move the element while the mouse is on its way. Such a click has no effect, and Click aims again.
 func (p *Page) Click(ctx context.Context, name string) error {
-	var at struct {
-		X, Y  float64
-		Found bool
-	}
-	err := p.until(ctx, "there is "+name+" to click", func() (bool, error) {
-		return at.Found, p.Eval(fmt.Sprintf(find, name), &at)
-	})
-	if err != nil {
-		return err
-	}
-	for _, kind := range []string{"mouseMoved", "mousePressed", "mouseReleased"} {
-		event := map[string]any{"type": kind, "x": at.X, "y": at.Y, "button": "left", "clickCount": 1}
-		if err := p.Call("Input.dispatchMouseEvent", event, nil); err != nil {
-			return err
+	return p.until(ctx, "there is "+name+" to click", func() (bool, error) {
+		var at struct {
+			X, Y  float64
+			Found bool
 		}
-	}
-	return nil
+		if err := p.Eval(fmt.Sprintf(aim, name), &at); err != nil || !at.Found {
+			return false, err
+		}
+		for _, kind := range []string{"mouseMoved", "mousePressed", "mouseReleased"} {
+			event := map[string]any{"type": kind, "x": at.X, "y": at.Y, "button": "left", "clickCount": 1}
+			if err := p.Call("Input.dispatchMouseEvent", event, nil); err != nil {
+				return false, err
+			}
+		}
+		// A click that loads another document ends this script, or finds no guard there.
+		missed := false
+		_ = p.Eval(`window.endClickGuard?.() ?? false`, &missed)
+		return !missed, nil
+	})
 }
 
 // Type types a text into the field that has the focus.
@@ -63,8 +67,9 @@ func (p *Page) Press(key string) error {
 	return nil
 }
 
-// find is where the element with a name is. It scrolls there, and finds nothing that another element covers.
-const find = `(() => {
+// aim returns where the element with a name is. It scrolls there, and finds nothing that another element covers. Until endClickGuard is
+// called, clicks on other elements are dropped. That function reports whether the click has missed.
+const aim = `(() => {
   const name = %q, fits = (text) => name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name;
   for (const node of document.querySelectorAll("a, button, summary, label")) {
     if (!fits(node.getAttribute("aria-label") || node.textContent.trim()) || !node.checkVisibility()) continue;
@@ -72,7 +77,21 @@ const find = `(() => {
     target.scrollIntoView({ block: "center" });
     const box = target.getBoundingClientRect(), X = box.x + box.width / 2, Y = box.y + box.height / 2;
     const hit = document.elementFromPoint(X, Y);
-    if (hit && (target.contains(hit) || hit.contains(target))) return { X, Y, Found: true };
+    const isIt = (other) => target.contains(other) || node.contains(other);
+    if (!isIt(hit)) continue;
+    const guard = new AbortController(), last = target.matches("select") ? "mousedown" : "click";
+    let missed = true;
+    addEventListener(last, (event) => {
+      if (isIt(event.target)) {
+        missed = false;
+        guard.abort(); // the page may click something in turn, such as a link that downloads a file
+        return;
+      }
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    }, { capture: true, signal: guard.signal });
+    window.endClickGuard = () => (guard.abort(), missed);
+    return { X, Y, Found: true };
   }
   return { Found: false };
 })()`
