@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // TestCluster_JavaCopiesExactlyOnce kills one broker of three after the other under a Java program that copies records in transactions. Its
 // group, its transactional ID and its partitions belong to different brokers. Each record comes out once.
 func TestCluster_JavaCopiesExactlyOnce(t *testing.T) {
+	tier.Nightly(t, "TestCluster_SurvivesItsBrokers and TestTransactions_ReadProcessWrite cover its parts")
 	t.Parallel()
 	const n, partitions, group = 1000, 6, "copier"
 	c := startCluster(t, 3)

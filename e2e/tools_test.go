@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // Kafka's own tools by class, as its shell scripts call them.
@@ -108,6 +109,7 @@ func TestTools_Topics(t *testing.T) {
 }
 
 func TestTools_Configs(t *testing.T) {
+	tier.Nightly(t, "TestAdmin_AsKafka and the other tools send the same kinds of requests, with fewer starts of a JVM")
 	t.Parallel()
 	h := StartHawser(t)
 	CreateTopic(t, Client(t, h.Kafka), "orders", 1, 1, nil)
@@ -209,6 +211,7 @@ func endOf(t *testing.T, cl *kgo.Client, topic string) int64 {
 }
 
 func TestTools_RecordsAndOffsets(t *testing.T) {
+	tier.Nightly(t, "TestAdmin_AsKafka and the other tools send the same kinds of requests, with fewer starts of a JVM")
 	t.Parallel()
 	h := StartHawser(t)
 	CreateTopic(t, Client(t, h.Kafka), "orders", 1, 1, nil)
@@ -241,6 +244,7 @@ func TestTools_RecordsAndOffsets(t *testing.T) {
 }
 
 func TestTools_VerifiableAndPerformance(t *testing.T) {
+	tier.Nightly(t, "TestAdmin_AsKafka and the other tools send the same kinds of requests, with fewer starts of a JVM")
 	t.Parallel()
 	h := StartHawser(t)
 	CreateTopic(t, Client(t, h.Kafka), "verify", 2, 1, nil)

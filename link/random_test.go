@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/bubble"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
@@ -19,8 +20,9 @@ import (
 // Whatever is ordered, fails, heals and restarts in whatever order: partitions open only as StopMirrors of
 // the rig allows, no state is left that a command cannot leave, and in the end everything can be failed over.
 func TestRandomLivesEndStopped(t *testing.T) {
-	for range 3 {
-		seed := rand.Uint64()
+	first := tier.Seed(t)
+	for n := range uint64(tier.Size("HAWSER_LIVES", 3, 100)) {
+		seed := first + n
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
 		})

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -288,12 +286,10 @@ func TestRecreatedTopicWithTheRealPackages(t *testing.T) {
 	}
 }
 
-// The budget's failover, without the network: HAWSER_FAILOVER_TOPICS=1000 runs it in full.
+// The budget's failover, without the network. make bench runs it in full.
 func TestFailoverBudgetWithTheRealPackages(t *testing.T) {
-	topics, partitions, groups := 40, 10, 20
-	if n, err := strconv.Atoi(os.Getenv("HAWSER_FAILOVER_TOPICS")); err == nil {
-		topics, groups = n, n/2
-	}
+	topics := tier.Size("HAWSER_FAILOVER_TOPICS", 40, 1000)
+	partitions, groups := 10, topics/2
 	r := newReal(t)
 	r.realLink("l")
 	link := r.meta.Image().LinkByName("l")

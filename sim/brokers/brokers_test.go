@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 func run(t *testing.T, seed uint64) (result Result) {
@@ -16,33 +17,27 @@ func run(t *testing.T, seed uint64) (result Result) {
 	return result
 }
 
-// TestSchedules runs as many seeds as HAWSER_BROKER_RUNS says.
+// TestSchedules runs as many seeds as HAWSER_BROKER_RUNS says, from HAWSER_SEED on.
 func TestSchedules(t *testing.T) {
-	runs := uint64(150)
-	if n, err := strconv.ParseUint(os.Getenv("HAWSER_BROKER_RUNS"), 10, 64); err == nil {
-		runs = n
-	} else if os.Getenv("HAWSER_LONG") != "" {
-		runs = 2000
-	}
-	search(t, runs)
+	search(t, tier.Seed(t), tier.Size("HAWSER_BROKER_RUNS", 150, 2000))
 }
 
 // TestPlanted must fail with each fault that scripts/faults plants.
 func TestPlanted(t *testing.T) {
 	if os.Getenv("HAWSER_PLANT") != "" {
-		search(t, 2000)
+		search(t, 0, 2000)
 	} else {
-		search(t, 2)
+		search(t, 0, 2)
 	}
 }
 
 // search runs seeds until one fails.
-func search(t *testing.T, runs uint64) {
-	for seed := uint64(0); seed < runs && !t.Failed(); seed++ {
+func search(t *testing.T, first uint64, runs int) {
+	for seed := first; seed < first+uint64(runs) && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if result := run(t, seed); result.Failure != "" {
-				t.Errorf("\n%s\nTo repeat this: HAWSER_BROKER_RUNS=%d go test ./sim/brokers -run 'TestSchedules/^%d$'",
-					strings.Join(result.Trace, "\n"), seed+1, seed)
+				t.Errorf("\n%s\nTo repeat this: HAWSER_SEED=%d HAWSER_BROKER_RUNS=1 go test ./sim/brokers -run TestSchedules",
+					strings.Join(result.Trace, "\n"), seed)
 			}
 		})
 	}
