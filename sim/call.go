@@ -158,6 +158,7 @@ func (w *world) sendQuestion(one *call, rq *protocol.Request) {
 	lost := func() { w.finish(one, reply{err: errLost}) }
 	w.sendCall(c, to, what, func() {
 		var answer *reply
+		waited := false // the answer took several events, because a call between brokers was slow
 		back := func() {
 			w.sendCall(to, c, what+" answered", func() { w.finish(one, *answer) }, lost)
 		}
@@ -166,11 +167,11 @@ func (w *world) sendQuestion(one *call, rq *protocol.Request) {
 			if to.isDead() {
 				return
 			}
-			if answer = (&reply{body, wired(err)}); rq.Ask.Key != protocol.HandOver {
+			if answer = (&reply{body, wired(err)}); rq.Ask.Key != protocol.HandOver || waited {
 				back()
 			}
 		})
-		if rq.Ask.Key == protocol.HandOver && answer != nil {
+		if waited = true; rq.Ask.Key == protocol.HandOver && answer != nil {
 			c.handOverAnswered(to, answer, back, lost)
 		}
 	}, lost)
