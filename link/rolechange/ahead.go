@@ -20,7 +20,16 @@ import (
 // that was given after the freeze will do.
 var peeksAt = []time.Duration{5 * time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond}
 
-// ahead is what one reversal has found out early. Runner.mu guards it.
+// lookahead sends the early requests of a link's reversals, and keeps their results.
+type lookahead struct {
+	other   *otherCluster
+	running *sync.WaitGroup // Runner.Run waits for it
+
+	mu    sync.Mutex
+	found map[kafka.TopicID]*ahead // guarded by mu
+}
+
+// ahead is what one reversal has found out early. lookahead.mu guards it.
 type ahead struct {
 	roleChange string
 	groups     []string        // of the source, that have committed offsets for the topic
@@ -33,80 +42,72 @@ type ahead struct {
 	end        context.CancelFunc
 }
 
-// aheadOf is what was found for the role change that m is in; nil for nothing.
-func (r *Runner) aheadOf(m stored.Mirror) *ahead {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if a := r.ahead[m.Topic.ID]; a != nil && a.roleChange == m.Rec.RoleChange.ID {
+// of is what was found for the role change that m is in; nil for nothing.
+func (l *lookahead) of(m stored.Mirror) *ahead {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if a := l.found[m.Topic.ID]; a != nil && a.roleChange == m.Rec.RoleChange.ID {
 		return a
 	}
 	return nil
 }
 
-// prepare syncs configs and group offsets before the source is frozen, and returns the problems. It also opens the connections for the
-// requests after the freeze.
-func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []plan.Problem {
-	if !r.broker.Ahead || r.aheadOf(m) != nil {
-		return nil
-	}
-	if problems := r.lastMetadata(ctx, m); len(problems) > 0 {
-		return problems
-	}
-	r.forgetAhead(m.Topic.ID) // that of an earlier reversal, if this one has followed without a pause
+// begin starts to keep results for a reversal. With peeks, it requests the source's logs now, to open the connections, and whenever the
+// source calls back.
+func (l *lookahead) begin(ctx context.Context, m stored.Mirror, peeks bool) {
+	l.forget(m.Topic.ID) // an earlier reversal, if this one has followed without a pause
 	ctx, end := context.WithCancel(ctx)
 	a := &ahead{roleChange: m.Rec.RoleChange.ID, news: make(chan struct{}, 1), called: make(chan struct{}, 1), end: end}
-	r.mu.Lock()
-	r.ahead[m.Topic.ID] = a
-	crowded := len(r.busy) > freezesAtOnce
-	r.mu.Unlock()
-	if crowded {
-		return nil // peeks would delay the requests of topics that are already read-only
+	l.mu.Lock()
+	l.found[m.Topic.ID] = a
+	l.mu.Unlock()
+	if !peeks {
+		return
 	}
-	r.running.Go(func() {
-		r.peek(ctx, m, a, make([]time.Duration, len(peeksAt)))
+	l.running.Go(func() {
+		l.peek(ctx, m, a, make([]time.Duration, len(peeksAt)))
 		for {
 			select {
 			case <-a.called:
-				r.peek(ctx, m, a, peeksAt)
+				l.peek(ctx, m, a, peeksAt)
 			case <-ctx.Done():
 				return
 			}
 		}
 	})
-	return nil
 }
 
-// forgetAhead ends it with the role change.
-func (r *Runner) forgetAhead(id kafka.TopicID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if a := r.ahead[id]; a != nil {
+// forget ends the requests for a topic, and drops their results.
+func (l *lookahead) forget(id kafka.TopicID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if a := l.found[id]; a != nil {
 		a.end()
-		delete(r.ahead, id)
+		delete(l.found, id)
 	}
 }
 
 // searchGroups finds out which groups have offsets for the topic, while the source is being frozen. Only these are read again at the end.
-func (r *Runner) searchGroups(ctx context.Context, m stored.Mirror) {
-	a := r.aheadOf(m)
+func (l *lookahead) searchGroups(ctx context.Context, m stored.Mirror) {
+	a := l.of(m)
 	if a == nil {
 		return
 	}
-	r.mu.Lock()
+	l.mu.Lock()
 	busy := a.search != nil && !closed(a.search)
 	if !busy {
 		a.search = make(chan struct{})
 	}
 	done := a.search
-	r.mu.Unlock()
+	l.mu.Unlock()
 	if busy {
 		return
 	}
-	r.running.Go(func() {
+	l.running.Go(func() {
 		defer close(done)
-		groups, err := r.link.FindGroups(ctx, m.Rec.SourceTopic)
-		r.mu.Lock()
-		defer r.mu.Unlock()
+		groups, err := l.other.link.FindGroups(ctx, m.Rec.SourceTopic)
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		a.groups, a.known = groups, err == nil
 	})
 }
@@ -121,58 +122,49 @@ func closed(c <-chan struct{}) bool {
 }
 
 // finalOffsets copies what the groups have committed until the hand-over.
-func (r *Runner) finalOffsets(ctx context.Context, m stored.Mirror) []plan.Problem {
-	a := r.aheadOf(m)
+func (l *lookahead) finalOffsets(ctx context.Context, m stored.Mirror) []plan.Problem {
+	a := l.of(m)
 	if a == nil {
-		return r.link.SyncOffsets(ctx, m)
+		return l.other.link.SyncOffsets(ctx, m)
 	}
-	r.mu.Lock()
+	l.mu.Lock()
 	search := a.search
-	r.mu.Unlock()
+	l.mu.Unlock()
 	if search != nil {
 		select {
 		case <-search:
 		case <-ctx.Done():
 		}
 	}
-	return r.link.SyncGroups(ctx, m)
+	return l.other.link.SyncGroups(ctx, m)
 }
 
-// Groups are the source's groups that have committed offsets for a topic that is being reversed, if that is known.
-func (r *Runner) Groups(m stored.Mirror) (groups []string, known bool) {
-	a := r.aheadOf(m)
+func (l *lookahead) groups(m stored.Mirror) (groups []string, known bool) {
+	a := l.of(m)
 	if a == nil {
 		return nil, false
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	return a.groups, a.known
 }
 
-// lastMetadata syncs configs and group offsets once more, and returns the problems.
-func (r *Runner) lastMetadata(ctx context.Context, m stored.Mirror) []plan.Problem {
-	if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
-		return problems
-	}
-	return r.link.SyncOffsets(ctx, m)
-}
-
 // calledBack is called when the source has asked whether the reversal is active. It freezes the topic next.
-func (r *Runner) calledBack(m stored.Mirror) {
+func (l *lookahead) calledBack(m stored.Mirror) {
 	if m.State != mirror.PendingSynchronize || m.Rec.RoleChange == nil || m.Rec.RoleChange.Ends != nil {
 		return
 	}
-	if a := r.aheadOf(m); a != nil {
+	if a := l.of(m); a != nil {
 		wake(a.called)
 	}
 }
 
 // peek asks for the source's logs at several moments, and waits for the answers.
-func (r *Runner) peek(ctx context.Context, m stored.Mirror, a *ahead, at []time.Duration) {
+func (l *lookahead) peek(ctx context.Context, m stored.Mirror, a *ahead, at []time.Duration) {
 	below := slices.Repeat([]kafka.Offset{math.MaxInt64}, int(m.Topic.Partitions))
-	r.mu.Lock()
+	l.mu.Lock()
 	a.peeks += len(at)
-	r.mu.Unlock()
+	l.mu.Unlock()
 	var all sync.WaitGroup
 	for _, after := range at {
 		all.Go(func() {
@@ -185,14 +177,14 @@ func (r *Runner) peek(ctx context.Context, m stored.Mirror, a *ahead, at []time.
 			var logs []plan.LogFacts
 			err := ctx.Err()
 			if err == nil {
-				logs, err = r.remoteLogs(ctx, m, len(below), below)
+				logs, err = l.other.logs(ctx, m, len(below), below)
 			}
-			r.mu.Lock()
+			l.mu.Lock()
 			a.peeks--
 			if err == nil && (a.logs == nil || ended(logs) >= ended(a.logs)) {
 				a.logs = logs
 			}
-			r.mu.Unlock()
+			l.mu.Unlock()
 			wake(a.news)
 		})
 	}
@@ -209,11 +201,11 @@ func ended(logs []plan.LogFacts) (sum kafka.Offset) {
 
 // frozenLogs describes the source's logs up to the frozen ends. An earlier response with these ends is still valid, because a writable
 // log is never truncated.
-func (r *Runner) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
-	for a := r.aheadOf(m); a != nil; {
-		r.mu.Lock()
+func (l *lookahead) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.Offset) ([]plan.LogFacts, error) {
+	for a := l.of(m); a != nil; {
+		l.mu.Lock()
 		logs, peeks := a.logs, a.peeks
-		r.mu.Unlock()
+		l.mu.Unlock()
 		if len(logs) == len(ends) && endAt(logs, ends) {
 			return logs, nil
 		}
@@ -226,7 +218,7 @@ func (r *Runner) frozenLogs(ctx context.Context, m stored.Mirror, ends []kafka.O
 			return nil, ctx.Err()
 		}
 	}
-	return r.remoteLogs(ctx, m, len(ends), ends)
+	return l.other.logs(ctx, m, len(ends), ends)
 }
 
 func endAt(logs []plan.LogFacts, ends []kafka.Offset) bool {
@@ -236,11 +228,4 @@ func endAt(logs []plan.LogFacts, ends []kafka.Offset) bool {
 		}
 	}
 	return true
-}
-
-// Busy reports whether any topic of the link is changing its role.
-func (r *Runner) Busy() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.busy) > 0
 }

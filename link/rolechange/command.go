@@ -24,7 +24,7 @@ func (r *Runner) CheckReversal(ctx context.Context, m stored.Mirror) ([]protocol
 	}
 	rq := protocol.FreezeRequest{RoleChange: plan.RoleChangeID(m.Topic.ID, m.Rec.RoleChanges+1), Topic: m.Rec.SourceTopicID, Mirror: m.Topic.ID,
 		MirrorName: m.Topic.Name, Validate: true}
-	answer, err := ask(ctx, r, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
+	answer, err := ask(ctx, r.other, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
 	if err != nil {
 		return nil, fmt.Errorf("Topic '%s' cannot be reversed now: %s", m.Topic.Name, errcode.PeerSays(err))
 	}
@@ -38,10 +38,10 @@ func (r *Runner) CheckReversal(ctx context.Context, m stored.Mirror) ([]protocol
 // EndReversal asks the mirror's cluster to end the reversal of a topic that was handed over, so that the topic can be failed over (rule R2).
 // An error says why the topic needs a forced failover.
 func (r *Runner) EndReversal(ctx context.Context, m stored.Mirror) error {
-	_, remote := r.clusters()
+	_, remote := r.other.clusters()
 	ctx, cancel := context.WithTimeout(ctx, commandAskMax)
 	defer cancel()
-	switch word, _, err := r.askReversal(ctx, m, true); word {
+	switch word, _, err := r.other.askReversal(ctx, m, true); word {
 	case plan.Dead:
 		return nil
 	case plan.Silent:
@@ -123,7 +123,7 @@ func (r *Runner) findMirror(ctx context.Context, m stored.Mirror) (protocol.Hold
 	names = append(names, prefix+m.Topic.Name)
 	var answer protocol.HoldAnswer
 	for _, name := range slices.Compact(names) {
-		if answer, err = ask(ctx, r, protocol.Hold, name, rq.Encode(), protocol.DecodeHoldAnswer); err == nil {
+		if answer, err = ask(ctx, r.other, protocol.Hold, name, rq.Encode(), protocol.DecodeHoldAnswer); err == nil {
 			return answer, name, nil
 		}
 	}

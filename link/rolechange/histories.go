@@ -15,43 +15,10 @@ import (
 
 // What the two clusters tell each other of their logs, to find out what they have in common.
 
-// remoteLogs asks for the histories of the other topic's first n partitions, in as many questions as it takes. below limits the batches
-// that are described.
-func (r *Runner) remoteLogs(ctx context.Context, m stored.Mirror, n int, below []kafka.Offset) ([]plan.LogFacts, error) {
-	var list []plan.LogFacts
-	for len(list) < n {
-		rq := protocol.LineageRequest{First: int32(len(list))}
-		if below != nil {
-			rq.Below = below[len(list):]
-		}
-		answer, err := ask(ctx, r, protocol.Lineage, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeLineageAnswer)
-		if err != nil {
-			return nil, err
-		}
-		if len(answer.Logs) == 0 {
-			return nil, kafka.Errorf(kafka.InvalidRequest, "The other cluster shows %d partitions of %d.", len(list), n)
-		}
-		own, remote := r.clusters()
-		for _, l := range answer.Logs {
-			list = append(list, facts(l, remote, own))
-		}
-	}
-	return list[:n], nil
-}
-
-// clusters are the ids of this cluster and of the other one.
-func (r *Runner) clusters() (own, remote string) {
-	img := r.broker.Metadata.Image()
-	if link := img.Links[r.id]; link != nil {
-		remote = link.RemoteClusterID
-	}
-	return img.Cluster.ID, remote
-}
-
 // localLogs returns the histories of this cluster's topic in the same form, one for each offset in below.
 func (r *Runner) localLogs(ctx context.Context, m stored.Mirror, below []kafka.Offset) ([]plan.LogFacts, error) {
 	histories, err := leaders.Histories(ctx, r.broker.Broker, leaders.Range{Topic: m.Topic.ID, End: int32(len(below))}, below)
-	own, remote := r.clusters()
+	own, remote := r.other.clusters()
 	list := make([]plan.LogFacts, len(histories))
 	for p, h := range histories {
 		list[p] = facts(describeLog(h), own, remote)

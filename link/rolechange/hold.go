@@ -175,7 +175,7 @@ func (r *Runner) checkHold(ctx context.Context, name string, rec *meta.Mirror) {
 // AskRestore requests the state of the restore that uses a topic.
 func (r *Runner) AskRestore(ctx context.Context, hold *meta.Hold) (plan.Word, error) {
 	rq := protocol.ReverseRequest{RoleChange: hold.ID, Topic: hold.Topic}
-	answer, err := ask(ctx, r, protocol.DescribeReverse, hold.Name, rq.Encode(), protocol.DecodeReverseAnswer)
+	answer, err := ask(ctx, r.other, protocol.DescribeReverse, hold.Name, rq.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
 		return plan.Silent, err
 	}

@@ -31,7 +31,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m stored.Mirror) (time.Dura
 		}
 		return 0, nil
 	}
-	held, err := r.askHold(ctx, m)
+	held, err := r.other.askHold(ctx, m)
 	switch {
 	case err != nil && isFinal(err):
 		return r.cancelRestore(ctx, m, &failure{errcode.OfPeer(err), "the other cluster does not allow the restore", err})
@@ -124,7 +124,7 @@ func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held prot
 		if withBatches {
 			below = common
 		}
-		if theirs, err = r.remoteLogs(ctx, m, n, below); err != nil {
+		if theirs, err = r.other.logs(ctx, m, n, below); err != nil {
 			return nil, caughtUp, err
 		}
 		if mine, err = r.localLogs(ctx, m, common); err != nil {
@@ -154,7 +154,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m stored.Mirror) 
 	frozen := stored.Frozen(img, m.Rec)
 	if frozen {
 		// An operator may have released the other topic meanwhile, and it may be in another role by now.
-		if _, err := r.askHold(ctx, m); err != nil {
+		if _, err := r.other.askHold(ctx, m); err != nil {
 			return restLong, &failure{errcode.OfPeer(err), "confirm the restore with the other cluster", err}
 		}
 	}
@@ -211,22 +211,10 @@ func (r *Runner) truncate(ctx context.Context, img *meta.Image, m stored.Mirror)
 	return leaders.Follow(ctx, r.broker.Broker, m, link.RemoteClusterID, tos)
 }
 
-// askHold asks the other cluster to hold its topic for this restore. The answer for another topic does not count: if the topic was deleted
-// and created again since the command, its log is not the one that was compared (rule T10).
-func (r *Runner) askHold(ctx context.Context, m stored.Mirror) (protocol.HoldAnswer, error) {
-	rq := protocol.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
-	held, err := ask(ctx, r, protocol.Hold, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeHoldAnswer)
-	if err == nil && held.Topic != m.Rec.SourceTopicID {
-		err = kafka.Errorf(kafka.InvalidRequest, "Topic '%s' of the other cluster was deleted and created again after this restore was started. "+
-			"Fail over this topic, then start the restore again.", m.Rec.SourceTopic)
-	}
-	return held, err
-}
-
 // release tells the other cluster that its topic is no longer in use.
 func (r *Runner) release(ctx context.Context, m stored.Mirror) error {
 	rq := protocol.HoldRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Topic.ID, Name: m.Topic.Name}
-	_, err := ask(ctx, r, protocol.Release, m.Rec.SourceTopic, rq.Encode(), nothing)
+	_, err := ask(ctx, r.other, protocol.Release, m.Rec.SourceTopic, rq.Encode(), nothing)
 	if err != nil && !isFinal(err) {
 		return &failure{errcode.OfPeer(err), "release the topic on the other cluster", err}
 	}

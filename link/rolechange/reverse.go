@@ -32,7 +32,7 @@ func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duratio
 			r.link.Note(m.Topic.ID, problems)
 			return restLong, nil
 		}
-		r.searchGroups(ctx, m)
+		r.ahead.searchGroups(ctx, m)
 		return r.askFreeze(ctx, m)
 	}
 	done, beyond, text := r.drained(ctx, m)
@@ -59,11 +59,30 @@ func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duratio
 	return 0, err
 }
 
+// prepare syncs configs and group offsets before the source is frozen, and returns the problems. Then it begins to look ahead.
+func (r *Runner) prepare(ctx context.Context, m stored.Mirror) []plan.Problem {
+	if !r.broker.Ahead || r.ahead.of(m) != nil {
+		return nil
+	}
+	if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
+		return problems
+	}
+	if problems := r.link.SyncOffsets(ctx, m); len(problems) > 0 {
+		return problems
+	}
+	// With many topics, peeks would delay the requests of those that are already read-only.
+	r.ahead.begin(ctx, m, r.busy.count() <= freezesAtOnce)
+	return nil
+}
+
+// Groups are the source's groups that have committed offsets for a topic that is being reversed, if that is known.
+func (r *Runner) Groups(m stored.Mirror) (groups []string, known bool) { return r.ahead.groups(m) }
+
 // differingTail finds a partition whose last batches differ from those that the source has frozen. It returns -1 for none. Equal ends alone
 // do not prove that a mirror has what the source has (rule R1), and a fetch might find the difference only after the hand-over.
 func (r *Runner) differingTail(ctx context.Context, m stored.Mirror) (int32, error) {
 	ends := m.Rec.RoleChange.Ends
-	theirs, err := r.frozenLogs(ctx, m, ends)
+	theirs, err := r.ahead.frozenLogs(ctx, m, ends)
 	if err != nil {
 		return -1, err
 	}
@@ -103,7 +122,7 @@ func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration,
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	answer, err := ask(ctx, r, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
+	answer, err := ask(ctx, r.other, protocol.Freeze, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeFreezeAnswer)
 	switch {
 	case err != nil && isFinal(err):
 		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster rejected the reversal", err})
@@ -125,14 +144,14 @@ func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duratio
 	if r.lacksRecords(ctx, m) {
 		return restShort, nil
 	}
-	if r.aheadOf(m) == nil { // after a restart or a move. The offsets of all groups are read after the hand-over then
+	if r.ahead.of(m) == nil { // after a restart or a move. The offsets of all groups are read after the hand-over then
 		if problems := r.link.SyncConfigs(ctx, m); len(problems) > 0 {
 			r.link.Note(m.Topic.ID, problems)
 			return restLong, nil
 		}
 	}
 	rq := protocol.HandOverRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, Ends: m.Rec.RoleChange.Ends}
-	_, err := ask(ctx, r, protocol.HandOver, m.Rec.SourceTopic, rq.Encode(), nothing)
+	_, err := ask(ctx, r.other, protocol.HandOver, m.Rec.SourceTopic, rq.Encode(), nothing)
 	switch {
 	case err != nil && isFinal(err):
 		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster does not complete the reversal", err})
@@ -144,7 +163,7 @@ func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duratio
 	}
 	// From here on the source refuses commits for the topic, so these are the last ones (rule R8). The reversal does not wait for them:
 	// without them groups read some records again.
-	if problems := r.finalOffsets(ctx, m); len(problems) > 0 {
+	if problems := r.ahead.finalOffsets(ctx, m); len(problems) > 0 {
 		r.broker.Logger.Warn("the last committed offsets of a reversed topic were not synced. Consumer groups will read some records again",
 			"link", r.name, "topic", m.Topic.Name, "error", problems[0].Text)
 	}
@@ -193,7 +212,7 @@ func (r *Runner) answerReversal(ctx context.Context, q Question) ([]byte, error)
 	m := stored.NewMirror(rec, topic)
 	word := plan.Speak(stored.RoleFacts(m), rq.RoleChange)
 	if word == plan.Live {
-		r.calledBack(m)
+		r.ahead.calledBack(m)
 	}
 	if rec.RoleChange != nil && rec.RoleChange.Restore && rec.RoleChange.ID == rq.RoleChange {
 		word = plan.SpeakOfRestore(m.State)

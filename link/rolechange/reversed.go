@@ -119,7 +119,7 @@ func (r *Runner) confirm(ctx context.Context, rq protocol.FreezeRequest) error {
 // callBack asks the mirror's cluster about the reversal over this cluster's own link.
 func (r *Runner) callBack(ctx context.Context, rq protocol.FreezeRequest) (plan.Word, error) {
 	back := protocol.ReverseRequest{RoleChange: rq.RoleChange, Topic: rq.Mirror}
-	answer, err := ask(ctx, r, protocol.DescribeReverse, rq.MirrorName, back.Encode(), protocol.DecodeReverseAnswer)
+	answer, err := ask(ctx, r.other, protocol.DescribeReverse, rq.MirrorName, back.Encode(), protocol.DecodeReverseAnswer)
 	if err != nil {
 		code := kafka.NotEnoughReplicas // it may recover
 		if isFinal(err) {
@@ -269,7 +269,7 @@ func (r *Runner) freeze(ctx context.Context, img *meta.Image, m stored.Mirror) (
 
 // followReversal requests the state of the reversal from the mirror's cluster, and acts on it (rules R1, R4).
 func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m stored.Mirror) (time.Duration, error) {
-	word, answer, unanswered := r.askReversal(ctx, m, false)
+	word, answer, unanswered := r.other.askReversal(ctx, m, false)
 	ends := stored.FrozenEnds(img, m.Topic, m.Rec.RoleChange.ID)
 	e, is, problem := plan.Hear(m.State, word, ends != nil && slices.Equal(ends, answer.Ends))
 	if word == plan.Silent && unanswered != nil {
@@ -290,17 +290,6 @@ func (r *Runner) followReversal(ctx context.Context, img *meta.Image, m stored.M
 		return restShort, nil
 	}
 	return restLong, nil
-}
-
-// askReversal asks the mirror's cluster about the reversal of a topic. With end it asks to end the reversal if it is not decided yet. err says
-// why there is no answer.
-func (r *Runner) askReversal(ctx context.Context, m stored.Mirror, end bool) (plan.Word, protocol.ReverseAnswer, error) {
-	rq := protocol.ReverseRequest{RoleChange: m.Rec.RoleChange.ID, Topic: m.Rec.SourceTopicID, End: end}
-	answer, err := ask(ctx, r, protocol.DescribeReverse, m.Rec.SourceTopic, rq.Encode(), protocol.DecodeReverseAnswer)
-	if err != nil {
-		return plan.Silent, protocol.ReverseAnswer{}, err
-	}
-	return plan.ParseWord(answer.Word), answer, nil
 }
 
 // answerHandOver hands a frozen topic over. This decides the reversal (rule R2).

@@ -82,23 +82,20 @@ type Runner struct {
 	// roles is held for reading while a role change acts on the partitions of a topic, and for writing while mirrors are stopped. So a
 	// partition always gets the role that its topic's record asks for at that moment.
 	roles    sync.RWMutex
-	asking   chan struct{} // holds a value for each question under way
-	freezing chan struct{} // holds a value for each of them that asks to freeze
+	freezing chan struct{} // holds a value for each question that asks to freeze a topic
 
+	other   *otherCluster
+	ahead   *lookahead
+	busy    busyTopics
 	running sync.WaitGroup // goroutines of topics
-
-	mu    sync.Mutex
-	ahead map[kafka.TopicID]*ahead        // guarded by mu
-	busy  map[kafka.TopicID]chan struct{} // guarded by mu: topics that have a goroutine, which the channel wakes
 }
 
 // NewRunner makes the runner of a link. Run runs it.
 func NewRunner(broker *Broker, link Link, id kafka.TopicID, name string) *Runner {
-	return &Runner{
-		broker: broker, link: link, id: id, name: name, wakes: make(chan struct{}, 1), busy: map[kafka.TopicID]chan struct{}{},
-		ahead:  map[kafka.TopicID]*ahead{},
-		asking: make(chan struct{}, AsksAtOnce), freezing: make(chan struct{}, freezesAtOnce),
-	}
+	r := &Runner{broker: broker, link: link, id: id, name: name, wakes: make(chan struct{}, 1), freezing: make(chan struct{}, freezesAtOnce)}
+	r.other = &otherCluster{link: link, metadata: broker.Metadata, id: id, asking: make(chan struct{}, AsksAtOnce)}
+	r.ahead = &lookahead{other: r.other, running: &r.running, found: map[kafka.TopicID]*ahead{}}
+	return r
 }
 
 func wake(c chan struct{}) {
@@ -111,6 +108,9 @@ func wake(c chan struct{}) {
 // Wake makes Run look for topics that have something to do.
 func (r *Runner) Wake() { wake(r.wakes) }
 
+// Busy reports whether any topic of the link is changing its role.
+func (r *Runner) Busy() bool { return r.busy.count() > 0 }
+
 // Pause keeps role changes from acting on partitions until the returned function is called.
 func (r *Runner) Pause() (resume func()) {
 	r.roles.Lock()
@@ -121,7 +121,17 @@ func (r *Runner) Pause() (resume func()) {
 func (r *Runner) Run(ctx context.Context) {
 	defer r.running.Wait()
 	for {
-		for id, woken := range r.claim() {
+		// All topics are claimed before the first one begins, because prepare and pace depend on their number.
+		img, claimed := r.broker.Metadata.Image(), map[kafka.TopicID]<-chan struct{}{}
+		for id, rec := range img.Mirrors {
+			if rec.Link != r.id || !Unfinished(img, rec) {
+				continue
+			}
+			if woken := r.busy.claim(id); woken != nil {
+				claimed[id] = woken
+			}
+		}
+		for id, woken := range claimed {
 			r.running.Go(func() { r.finish(ctx, id, woken) })
 		}
 		select {
@@ -130,26 +140,6 @@ func (r *Runner) Run(ctx context.Context) {
 		case <-r.wakes:
 		}
 	}
-}
-
-// claim lists the topics that need a goroutine, and wakes the goroutines of the others.
-func (r *Runner) claim() map[kafka.TopicID]chan struct{} {
-	img := r.broker.Metadata.Image()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	list := map[kafka.TopicID]chan struct{}{}
-	for id, rec := range img.Mirrors {
-		if rec.Link != r.id || !Unfinished(img, rec) {
-			continue
-		}
-		if woken := r.busy[id]; woken != nil {
-			wake(woken)
-			continue
-		}
-		r.busy[id] = make(chan struct{}, 1)
-		list[id] = r.busy[id]
-	}
-	return list
 }
 
 // Unfinished reports whether a topic has a step of a role change to do. The steps of a stop are the link's.
@@ -174,10 +164,8 @@ func Unfinished(img *meta.Image, rec *meta.Mirror) bool {
 // finish does the steps of one topic until none is left.
 func (r *Runner) finish(ctx context.Context, id kafka.TopicID, woken <-chan struct{}) {
 	defer func() {
-		r.mu.Lock()
-		delete(r.busy, id)
-		r.mu.Unlock()
-		r.forgetAhead(id)
+		r.ahead.forget(id) // first, because the next goroutine of the topic can begin right after the release
+		r.busy.release(id)
 		img := r.broker.Metadata.Image()
 		if rec := img.Mirrors[id]; rec != nil && Unfinished(img, rec) {
 			r.Wake() // something was stored in between
@@ -207,9 +195,7 @@ func (r *Runner) pace(ctx context.Context) time.Duration {
 	if len(r.broker.Others()) == 0 {
 		return 0
 	}
-	r.mu.Lock()
-	delay := min(time.Duration(len(r.busy))*restEach, restLong)
-	r.mu.Unlock()
+	delay := min(time.Duration(r.busy.count())*restEach, restLong)
 	select {
 	case <-ctx.Done():
 	case <-time.After(delay):

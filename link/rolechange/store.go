@@ -123,42 +123,6 @@ func (r *Runner) acting(m stored.Mirror, do func() error) error {
 	return do()
 }
 
-// ask asks the other cluster about one of its topics and reads the answer.
-func ask[A any](ctx context.Context, r *Runner, key protocol.Key, topic string, body []byte, read func([]byte) (A, error)) (A, error) {
-	var none A
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	select {
-	case r.asking <- struct{}{}:
-		defer func() { <-r.asking }()
-	case <-ctx.Done():
-		return none, ctx.Err()
-	}
-	raw, err := r.link.Call(ctx, protocol.Ask{Key: key, Topics: []string{topic}, Body: body})
-	if err != nil {
-		return none, err
-	}
-	answer, err := read(raw)
-	if err != nil {
-		return none, fmt.Errorf("read %s: %w", key.Name(), errcode.Malformed(err))
-	}
-	return answer, nil
-}
-
-// nothing decodes a response without a body.
-func nothing([]byte) (struct{}, error) { return struct{}{}, nil }
-
-// isFinal reports whether the other cluster said no and will not say anything else when it is asked again.
-func isFinal(err error) bool {
-	switch errcode.AnswerOf(err) {
-	case errcode.NotHawser:
-		return true
-	case errcode.Refused:
-		return plan.Final(kafka.CodeOf(err))
-	}
-	return false
-}
-
 // giveUp makes the topic what it was before, because the other cluster refuses. The topic keeps the refusal as its error (rule R4).
 func (r *Runner) giveUp(ctx context.Context, m stored.Mirror, why error) error {
 	p := problemOf(why)
