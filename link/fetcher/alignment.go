@@ -73,3 +73,15 @@ func (q *part) compareAt(leader Leader, at kafka.Offset) (plan.Likeness, error) 
 	}
 	return plan.Compare(own, answers[0].Batches), nil
 }
+
+// comparison is what a partition remembers between comparisons of its history with that of the source.
+type comparison struct {
+	serial   int64      // number of the connection on which the last batch was compared
+	doubt    plan.Doubt // why it needs a repair
+	aligned  bool       // a repair has compared the histories, so the next new connection need not
+	noEpoch  bool       // the source does not know the epoch of the last batch, so do not send it
+	reread   bool       // do not send it after an append either, until the histories are compared again
+	short    int        // how often in a row the log of the source was shorter than the mirror in the same epoch
+	cutUnder kafka.LeaderEpoch
+	cutTo    kafka.Offset // where the mirror was last truncated, while the source had the leader epoch cutUnder
+}

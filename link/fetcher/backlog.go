@@ -241,7 +241,7 @@ func (b *backlog) append(x *stretch) error {
 		q.noteResponse(f)
 		b.stream.high = max(b.stream.high, f.HighWatermark)
 		o := q.Target.Offsets()
-		q.follow(o, b.pool.cfg.Load())
+		q.start.follow(o, b.pool.cfg.Load())
 		fresh := after(f.Batches, o.LogEnd)
 		if len(fresh) == 0 {
 			continue

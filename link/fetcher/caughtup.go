@@ -105,9 +105,8 @@ func (p *Pool) behind(ctx context.Context, broker int32, parts []*part, leaders 
 // uncompared returns the reason if it is unknown whether the mirror has the same records as the source below its end. A source that lost
 // records and accepted others can have the same end (rule E6). epoch is the current leader epoch of the source. The loop may not know it yet.
 func (q *part) uncompared(epoch kafka.LeaderEpoch) string {
-	q.mu.Lock()
-	fault, err := q.status.Fault, q.status.Err
-	q.mu.Unlock()
+	status := q.report.last()
+	fault, err := status.Fault, status.Err
 	switch {
 	case fault != plan.NoFault:
 		return fmt.Sprintf("%s is not mirrored now: %v", q.Mirror, err)

@@ -159,7 +159,7 @@ func (x *exchange) noteUnchanged(now time.Time) {
 	}
 	for _, e := range x.index {
 		if !reported[e.at] {
-			e.q.omitted.Store(now.UnixNano())
+			e.q.report.omitted.Store(now.UnixNano())
 		}
 	}
 }

@@ -3,6 +3,8 @@ package fetcher
 import (
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -12,78 +14,97 @@ import (
 // startsAtOnce limits how many partitions move their log starts at the same time.
 const startsAtOnce = 64
 
+// logStart makes the log start of a mirror partition follow that of its source.
+type logStart struct {
+	of         *part
+	work       sync.Mutex   // held instead of part.work while the log start is moved
+	confirming atomic.Bool  // the source is being asked for its log start
+	confirmed  atomic.Int64 // the log start that the source returned then; -1 for never
+
+	// Only the owner of the partition uses the following fields.
+	source     kafka.Offset // last known log start of the source; -1 for unknown
+	followed   kafka.Offset // high watermark of the mirror when its log start was last moved
+	followedTo kafka.Offset // and the new log start
+	moving     <-chan error // result of that move; nil after it was read
+}
+
+func (s *logStart) begin(of *part) {
+	s.of, s.source, s.followed = of, -1, -1
+	s.confirmed.Store(-1)
+}
+
 // follow moves the log start of the mirror to that of the source, at most to the mirror's high watermark. It tries again after the high
 // watermark has moved. It reports whether the partition can be fetched.
-func (q *part) follow(o partition.Offsets, cfg *Config) bool {
-	if q.moving != nil {
+func (s *logStart) follow(o partition.Offsets, cfg *Config) bool {
+	if s.moving != nil {
 		select {
-		case err := <-q.moving:
-			if q.moving = nil; errors.Is(err, partition.ErrStale) {
-				q.followed = -1 // the generation changed while the move waited
-			} else if q.targetFailed(err, fmt.Sprint("move the log start to ", q.followedTo)) {
-				q.followed = -1
+		case err := <-s.moving:
+			if s.moving = nil; errors.Is(err, partition.ErrStale) {
+				s.followed = -1 // the generation changed while the move waited
+			} else if s.of.targetFailed(err, fmt.Sprint("move the log start to ", s.followedTo)) {
+				s.followed = -1
 				return false
 			}
 		default:
 			return true
 		}
 	}
-	if cfg.KeepHoles || q.unproven.Load() || q.start <= o.LogStart || o.HighWatermark <= o.LogStart {
+	if cfg.KeepHoles || s.of.unproven.Load() || s.source <= o.LogStart || o.HighWatermark <= o.LogStart {
 		return true
 	}
-	if q.start > kafka.Offset(q.confirmed.Load()) {
-		q.confirm()
+	if s.source > kafka.Offset(s.confirmed.Load()) {
+		s.confirm()
 	}
-	start := min(q.start, kafka.Offset(q.confirmed.Load()))
-	if start <= o.LogStart || q.followed == o.HighWatermark && q.followedTo == start {
+	start := min(s.source, kafka.Offset(s.confirmed.Load()))
+	if start <= o.LogStart || s.followed == o.HighWatermark && s.followedTo == start {
 		return true
 	}
-	q.followed, q.followedTo = o.HighWatermark, start
+	s.followed, s.followedTo = o.HighWatermark, start
 	result := make(chan error, 1)
-	q.moving = result
-	q.pool.wg.Go(func() { result <- q.moveStart(o.Generation, start) })
+	s.moving = result
+	s.of.pool.wg.Go(func() { result <- s.move(o.Generation, start) })
 	return true
 }
 
-// moveStart runs beside the loop, because it waits for a sync or an upload. Retention on the source can move thousands of log starts at
+// move runs beside the loop, because it waits for a sync or an upload. Retention on the source can move thousands of log starts at
 // once, and the loop would fetch nothing for minutes.
-func (q *part) moveStart(generation int64, start kafka.Offset) error {
+func (s *logStart) move(generation int64, start kafka.Offset) error {
 	select {
-	case q.pool.starts <- struct{}{}:
-		defer func() { <-q.pool.starts }()
-	case <-q.ctx.Done():
+	case s.of.pool.starts <- struct{}{}:
+		defer func() { <-s.of.pool.starts }()
+	case <-s.of.ctx.Done():
 		return nil
 	}
-	q.starting.Lock()
-	defer q.starting.Unlock()
-	if q.ctx.Err() != nil {
+	s.work.Lock()
+	defer s.work.Unlock()
+	if s.of.ctx.Err() != nil {
 		return nil
 	}
-	return q.Target.FollowLogStart(q.ctx, generation, start)
+	return s.of.Target.FollowLogStart(s.of.ctx, generation, start)
 }
 
 // confirm asks the source for its log start over another connection, beside the loop. A single response never makes a mirror delete records.
-func (q *part) confirm() {
-	if !q.confirming.CompareAndSwap(false, true) {
+func (s *logStart) confirm() {
+	if !s.confirming.CompareAndSwap(false, true) {
 		return
 	}
-	claimed := q.start
-	q.pool.wg.Go(func() {
-		defer q.confirming.Store(false)
+	claimed := s.source
+	s.of.pool.wg.Go(func() {
+		defer s.confirming.Store(false)
 		select {
-		case q.pool.repair <- struct{}{}:
-		case <-q.ctx.Done():
+		case s.of.pool.repair <- struct{}{}:
+		case <-s.of.ctx.Done():
 			return
 		}
-		start, err := q.pool.src.ListOffset(q.ctx, q.Source, -2)
-		<-q.pool.repair
-		if err == nil && start > kafka.Offset(q.confirmed.Load()) {
-			q.confirmed.Store(int64(start))
+		start, err := s.of.pool.src.ListOffset(s.of.ctx, s.of.Source, -2)
+		<-s.of.pool.repair
+		if err == nil && start > kafka.Offset(s.confirmed.Load()) {
+			s.confirmed.Store(int64(start))
 		}
 		if err != nil || start < claimed {
 			select { // ask again, but not with each fetch
 			case <-time.After(confirmWait):
-			case <-q.ctx.Done():
+			case <-s.of.ctx.Done():
 			}
 		}
 	})

@@ -22,52 +22,33 @@ type part struct {
 	hint   atomic.Pointer[Leader] // newer metadata, from findLeaders to the owner
 	line   atomic.Pointer[loop]   // the loop that fetches it
 
-	omitted atomic.Int64 // Unix ns of the last response that omitted the partition as unchanged
+	work sync.Mutex  // held while Target is called
+	off  atomic.Bool // the partition is being dropped; set before cancel, and faster to check than ctx
 
-	work     sync.Mutex  // held while Target is called
-	starting sync.Mutex  // held instead of work while the log start is moved
-	off      atomic.Bool // the partition is being dropped; set before cancel, and faster to check than ctx
-	begun    time.Time
-
-	unproven   atomic.Bool  // the next fetch reads the last batch again to compare it (rule E6); written by the owner
-	confirming atomic.Bool  // the source is being asked for its log start
-	confirmed  atomic.Int64 // the log start that the source returned then; -1 for never
+	unproven atomic.Bool // the next fetch reads the last batch again to compare it (rule E6); written by the owner
 
 	gone atomic.Bool // the partition was dropped, and Target is not called any more; set under work
 
-	mu     sync.Mutex // guards status and fresh
-	status Status
-	fresh  freshness
-	moved  time.Time // when records were last appended, or mirroring began
+	report report
+	start  logStart
 
 	// the owner's
-	turn       int           // rises each time a loop gets the partition
-	served     int           // number of responses
-	topicID    kafka.TopicID // topic id of the source, zero if it has none
-	notBefore  time.Time     // no request before this time
-	tries      int           // failures in a row, for the next wait
-	maxBytes   int           // size of a batch above the normal limit; 0 for the normal limit
-	broken     int           // failed connections since the partition last received records or was caught up
-	early      int           // responses in a row with only batches above their high watermark
-	asked      asked
-	serial     int64      // number of the connection on which the last batch was compared
-	noLanes    time.Time  // no parallel fetch before this time
-	doubt      plan.Doubt // why it needs a repair
-	aligned    bool       // a repair has compared the histories, so the next new connection need not
-	noEpoch    bool       // the source does not know the epoch of the last batch, so do not send it
-	reread     bool       // do not send it after an append either, until the histories are compared again
-	cutUnder   kafka.LeaderEpoch
-	cutTo      kafka.Offset      // where the mirror was last truncated, while the source had the leader epoch cutUnder
-	last       lastEpoch         // cache
-	short      int               // how often in a row the log of the source was shorter than the mirror in the same epoch
-	start      kafka.Offset      // last known log start of the source; -1 for unknown
-	followed   kafka.Offset      // high watermark of the mirror when its log start was last moved
-	followedTo kafka.Offset      // and the new log start
-	moving     <-chan error      // result of that move; nil after it was read
-	backwards  int               // how often in a row metadata had an older leader epoch
-	proven     kafka.LeaderEpoch // highest epoch with which the source has answered a fetch; metadata alone can be wrong
-	suspect    suspicion         // the last fault that was seen only once
-	odd        oddEpoch          // the last suspicious epoch
+	comparison
+	turn      int           // rises each time a loop gets the partition
+	served    int           // number of responses
+	topicID   kafka.TopicID // topic id of the source, zero if it has none
+	notBefore time.Time     // no request before this time
+	tries     int           // failures in a row, for the next wait
+	maxBytes  int           // size of a batch above the normal limit; 0 for the normal limit
+	broken    int           // failed connections since the partition last received records or was caught up
+	early     int           // responses in a row with only batches above their high watermark
+	asked     asked
+	noLanes   time.Time         // no parallel fetch before this time
+	last      lastEpoch         // cache
+	backwards int               // how often in a row metadata had an older leader epoch
+	proven    kafka.LeaderEpoch // highest epoch with which the source has answered a fetch; metadata alone can be wrong
+	suspect   suspicion         // the last fault that was seen only once
+	odd       oddEpoch          // the last suspicious epoch
 }
 
 // silence is how long a response can take beyond its long poll before the lag counts as unknown.
@@ -91,13 +72,11 @@ type lastEpoch struct {
 }
 
 func (p *Pool) newPart(a Assignment) *part {
-	q := &part{Assignment: a, pool: p, topicID: a.SourceID, start: -1, followed: -1, proven: kafka.NoEpoch}
+	q := &part{Assignment: a, pool: p, topicID: a.SourceID, proven: kafka.NoEpoch}
 	q.unproven.Store(true)
-	q.confirmed.Store(-1)
-	q.begun = time.Now()
-	q.moved = q.begun
+	q.start.begin(q)
+	q.report.begin(time.Now())
 	q.ctx, q.cancel = context.WithCancel(p.ctx)
-	q.status = Status{SourceEnd: -1, SourceStart: -1, LastFetched: -1, LagRecords: -1}
 	return q
 }
 
@@ -109,29 +88,6 @@ func (q *part) target(f func() error) error {
 		return context.Canceled
 	}
 	return f()
-}
-
-// statusNow returns the status, with the values that depend on the time.
-func (q *part) statusNow() Status {
-	q.mu.Lock()
-	s := q.status
-	s.LastContact = q.lastHeard()
-	q.mu.Unlock()
-	s.Compared = q.line.Load() != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
-	heard := s.LastContact
-	if heard.IsZero() {
-		heard = q.begun
-	}
-	s.Silent = time.Since(heard) > q.pool.cfg.Load().MaxWait+silence
-	if s.SourceEnd >= 0 {
-		synced := q.Target.Offsets().HighWatermark
-		s.LagRecords = max(0, int64(s.SourceEnd-synced))
-		q.mu.Lock()
-		q.fresh.applied(synced, s.LastContact)
-		s.CaughtUp, s.Behind = q.fresh.caught, q.fresh.behind(synced)
-		q.mu.Unlock()
-	}
-	return s
 }
 
 // fail shows a fault, and waits before the next try. The wait grows up to most.
@@ -189,37 +145,29 @@ func (q *part) wait(most time.Duration) {
 	q.tries++
 }
 
+// statusNow returns the status, with the values that depend on the time.
+func (q *part) statusNow() Status {
+	s := q.report.read(q.pool.cfg.Load().MaxWait+silence, q.Target)
+	s.Compared = q.line.Load() != nil && s.Fault == plan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
+	return s
+}
+
 // show sets the fault, and sends an event if it is new.
 func (q *part) show(fault plan.Fault, err error) {
 	if errors.Is(err, context.Canceled) {
 		return // we caused it ourselves
 	}
-	q.mu.Lock()
-	fresh := q.status.Fault != fault
-	if fresh {
-		q.status.Since = time.Now()
-	}
-	q.status.Fault, q.status.Err = fault, err
-	q.mu.Unlock()
-	if fresh {
+	if q.report.setFault(fault, err) != fault {
 		q.pool.emit(Event{Mirror: q.Mirror, Kind: Failed, Fault: fault, Err: err})
 	}
 }
 
-func (q *part) fault() plan.Fault {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.status.Fault
-}
+func (q *part) fault() plan.Fault { return q.report.last().Fault }
 
 // noteSuccess clears the fault, and sends an event if there was one.
 func (q *part) noteSuccess() {
 	q.tries, q.backwards = 0, 0
-	q.mu.Lock()
-	was := q.status.Fault
-	q.status.Fault, q.status.Err, q.status.Since = plan.NoFault, nil, time.Time{}
-	q.mu.Unlock()
-	if was != plan.NoFault {
+	if was := q.report.setFault(plan.NoFault, nil); was != plan.NoFault {
 		q.pool.emit(Event{Mirror: q.Mirror, Kind: Healed, Fault: was})
 	}
 }
@@ -231,37 +179,13 @@ func (q *part) noteResponse(f *Fetched) {
 		f.LogStart = -1
 	}
 	if f.LogStart >= 0 {
-		q.start = f.LogStart
+		q.start.source = f.LogStart
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	now := time.Now()
-	if f.HighWatermark >= 0 {
-		q.status.SourceEnd = f.HighWatermark
-		q.fresh.saw(f.HighWatermark, q.lastHeard(), now)
-	}
-	q.status.LastContact = now
-	if f.LogStart >= 0 {
-		q.status.SourceStart = f.LogStart
-	}
+	q.report.noteResponse(f)
 }
 
 // isBehind reports whether the source had more records than the mirror in its last response.
-func (q *part) isBehind() bool {
-	q.mu.Lock()
-	end := q.status.SourceEnd
-	q.mu.Unlock()
-	return end > q.Target.Offsets().LogEnd
-}
-
-// lastHeard returns the time of the last response that showed the end of the source. It needs mu.
-func (q *part) lastHeard() time.Time {
-	at := q.status.LastContact
-	if omitted := q.omitted.Load(); !at.IsZero() && omitted > at.UnixNano() {
-		at = time.Unix(0, omitted)
-	}
-	return at
-}
+func (q *part) isBehind() bool { return q.report.last().SourceEnd > q.Target.Offsets().LogEnd }
 
 // faultOf returns the fault for an error of a request to the source. Some errors name their fault. Only metadata can show that a topic has
 // another id: INCONSISTENT_TOPIC_ID is temporary if metadata still has the same one.

@@ -156,9 +156,9 @@ func drop(parts []*part) {
 	}
 	for _, q := range parts {
 		q.work.Lock()
-		q.starting.Lock()
+		q.start.work.Lock()
 		q.gone.Store(true)
-		q.starting.Unlock()
+		q.start.work.Unlock()
 		q.work.Unlock()
 	}
 }

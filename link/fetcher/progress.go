@@ -30,19 +30,11 @@ func (p *Pool) watch(now time.Time) {
 // shown.
 func (q *part) standstill(now time.Time) error {
 	synced := q.Target.Offsets().HighWatermark
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	since := q.fresh.behind(synced)
-	if q.status.Fault != plan.NoFault || since.IsZero() {
-		return nil
-	}
-	if q.moved.After(since) {
-		since = q.moved
-	}
-	if now.Sub(since) < progressTime {
+	since := q.report.stalledSince(synced)
+	if since.IsZero() || now.Sub(since) < progressTime {
 		return nil
 	}
 	return fmt.Errorf("source partition %s has offsets %d to %d that are not mirrored, and no records have arrived for %v. Check the log of this "+
 		"broker, the load of the source and the network. A large batch on a slow connection can also take this long",
-		q.Source, synced, q.status.SourceEnd-1, now.Sub(since).Round(time.Second))
+		q.Source, synced, q.report.last().SourceEnd-1, now.Sub(since).Round(time.Second))
 }

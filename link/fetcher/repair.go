@@ -166,9 +166,7 @@ func (q *part) jump(f plan.Histories, v plan.Aligned) {
 	}
 	q.unproven.Store(true)
 	q.last.known, q.noEpoch = false, true
-	q.mu.Lock()
-	q.status.LostRecords += lost
-	q.mu.Unlock()
+	q.report.noteLost(lost)
 	if lost == 0 { // only transactions were ended
 		q.noteSuccess()
 		return

@@ -38,7 +38,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 		q.serial = l.serial
 		q.unproven.Store(q.unproven.Load() || !q.aligned)
 	}
-	if !q.follow(o, cfg) {
+	if !q.start.follow(o, cfg) {
 		return Want{}, false
 	}
 	next, ahead := l.ahead[q]
@@ -100,8 +100,8 @@ func (q *part) handleResponse(f *Fetched) verdict {
 	if f.Err != nil {
 		return q.handleError(f.Err)
 	}
-	if q.start != f.LogStart {
-		q.followed = -1
+	if q.start.source != f.LogStart {
+		q.start.followed = -1
 	}
 	q.proven = max(q.proven, q.asked.epoch)
 	q.noteResponse(f)
@@ -257,11 +257,7 @@ func (q *part) append(f *Fetched, c parsed) bool {
 func (q *part) appended(last batch.Batch, bytes int) {
 	q.last = lastEpoch{generation: q.asked.generation, end: last.NextOffset(), epoch: last.LeaderEpoch(), known: true}
 	q.suspect, q.broken = suspicion{}, 0
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.moved = time.Now()
-	q.status.LastFetched = last.LastOffset()
-	q.status.FetchedBytes += int64(bytes)
+	q.report.noteAppend(last.LastOffset(), bytes)
 }
 
 // appendFailed shows why an append failed.

@@ -23,7 +23,7 @@ func TestSilentSourceMakesTheLagUnknown(t *testing.T) {
 		{"heard long before", now.Add(-time.Minute), now.Add(-time.Second - 2*silence), true},
 	} {
 		q := pool.newPart(Assignment{Source: kafka.TopicPartition{Topic: "t"}})
-		q.begun, q.status.LastContact = c.begun, c.heard
+		q.report.begun, q.report.status.LastContact = c.begun, c.heard
 		if got := q.statusNow().Silent; got != c.want {
 			t.Errorf("%s: silent %t, want %t", c.name, got, c.want)
 		}

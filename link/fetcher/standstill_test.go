@@ -36,9 +36,9 @@ func TestMirrorWithoutProgressIsDetected(t *testing.T) {
 		{name: "has all", source: 5, after: time.Hour},
 		{name: "another fault says why", source: 9, fault: plan.CorruptBatch, after: time.Hour},
 	} {
-		q := &part{Assignment: Assignment{Target: ending{end: 5}}, begun: began, moved: began.Add(c.moved)}
-		q.status.Fault, q.status.SourceEnd = c.fault, c.source
-		q.fresh.saw(c.source, time.Time{}, began.Add(10*time.Second))
+		q := &part{Assignment: Assignment{Target: ending{end: 5}}, report: report{begun: began, moved: began.Add(c.moved)}}
+		q.report.status.Fault, q.report.status.SourceEnd = c.fault, c.source
+		q.report.fresh.saw(c.source, time.Time{}, began.Add(10*time.Second))
 		if err := q.standstill(began.Add(c.after)); (err != nil) != c.want {
 			t.Errorf("%s: %v", c.name, err)
 		}
@@ -49,7 +49,7 @@ func TestEmptyResponseEndsNoStandstill(t *testing.T) {
 	p := New(nil, Config{}, nil)
 	defer p.Close()
 	q := p.newPart(Assignment{Target: ending{end: 5}})
-	q.asked.offset, q.status.Fault = 5, plan.NoProgress
+	q.asked.offset, q.report.status.Fault = 5, plan.NoProgress
 	for _, c := range []struct {
 		source kafka.Offset
 		want   plan.Fault
