@@ -43,7 +43,7 @@ var layers = [][]string{
 	{"link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
-	{"broker/routing", "broker/topics"},
+	{"broker/routing", "broker/topics", "broker/damage"},
 	{"broker/backend", "broker/metrics"},
 	{"broker"},
 	{"demo"},

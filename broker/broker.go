@@ -21,6 +21,7 @@ import (
 
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/broker/backend"
+	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/broker/metrics"
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
@@ -79,6 +80,7 @@ type Broker struct {
 	store        store.Store
 	bucket       *object.S3      // nil where the disk keeps all data
 	bucketMeta   *bucketMetadata // nil unless the bucket also has the metadata
+	damage       *damage.Watcher // nil without a bucket
 	claim        *bucketClaim    // nil unless there are a bucket and an external etcd
 	owner        *partition.Owner
 	topics       *topics.Topics
@@ -146,7 +148,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}()
 	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
-		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openCleaner, b.openReopener, b.openSecurity, b.openBackend, b.openKafka,
+		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openBackend, b.openKafka,
 		b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

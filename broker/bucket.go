@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/meta"
@@ -67,13 +68,15 @@ func (b *Broker) openBucket(ctx context.Context) error {
 		return err
 	}
 	cfg := object.Config{
-		Stream:   fmt.Sprint(b.cfg.NodeID),
-		Life:     layout.Life(b.meta.Life()),
-		Interval: b.values.Millis("hawser.store.flush.interval.ms"),
-		Bytes:    b.values.Int("hawser.store.flush.bytes"),
-		CacheDir: filepath.Join(b.cfg.Dir, "cache"),
-		CacheMax: b.values.Int("hawser.store.cache.bytes"),
-		Logger:   b.log,
+		Stream:     fmt.Sprint(b.cfg.NodeID),
+		Life:       layout.Life(b.meta.Life()),
+		Interval:   b.values.Millis("hawser.store.flush.interval.ms"),
+		Bytes:      b.values.Int("hawser.store.flush.bytes"),
+		CacheDir:   filepath.Join(b.cfg.Dir, "cache"),
+		CacheMax:   b.values.Int("hawser.store.cache.bytes"),
+		ScrubEvery: b.values.Millis("hawser.store.scrub.interval.ms"),
+		ScrubRate:  b.values.Int("hawser.store.scrub.bytes.per.second"),
+		Logger:     b.log,
 	}
 	if b.claim != nil {
 		cfg.LedgerTroubles = b.claim.holder.Troubles
@@ -112,10 +115,10 @@ func (b *Broker) limitStop() {
 	}
 }
 
-// storeTroubles lists the requests to the bucket that currently fail, and what threatens etcd.
+// storeTroubles lists the requests to the bucket that currently fail, its damaged objects, and what threatens etcd.
 func (b *Broker) storeTroubles() []string {
 	if st, ok := b.store.(*object.Store); ok {
-		return append(st.Troubles(), b.meta.Troubles()...)
+		return slices.Concat(st.Troubles(), b.damage.Troubles(), b.meta.Troubles())
 	}
 	return b.meta.Troubles()
 }

@@ -71,6 +71,7 @@ func (b *Broker) openBackend(context.Context) error {
 		Groups:     b.groups,
 		Links:      b.links,
 		Mirrors:    &mirrors{b},
+		Damage:     b.damage,
 		Events:     b.timeline,
 		Security:   b.keeper,
 		HasACLs:    b.acls != nil,
@@ -96,6 +97,7 @@ func (b *Broker) openBackend(context.Context) error {
 
 func (b *Broker) metricsEnv() *metrics.Env {
 	return &metrics.Env{
+		Damage:       b.damage,
 		Metadata:     b.meta,
 		Version:      b.cfg.Version,
 		Started:      b.started,

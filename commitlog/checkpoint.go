@@ -210,6 +210,9 @@ func readCheckpoint(dir store.Dir) (c *checkpoint, bad bool, err error) {
 	if errors.Is(err, store.ErrNotExist) {
 		return nil, false, nil
 	}
+	if errors.Is(err, store.ErrLost) {
+		return nil, true, nil
+	}
 	if err != nil {
 		return nil, false, fmt.Errorf("read checkpoint: %w", err)
 	}

@@ -121,6 +121,9 @@ var lookBufs = sync.Pool{New: func() any { b := make([]byte, 0, lookChunk); retu
 // find returns where the matching batches begin and end in the segment. If the first one is at or above the limit, next is where it
 // begins.
 func (v *view) find(want span) (from, to int64, next kafka.Offset, err error) {
+	if position := v.positionOf(want.from); v.beforeLoss(position) {
+		return v.findIntact(want, position)
+	}
 	buf := lookBufs.Get().(*[]byte)
 	defer lookBufs.Put(buf)
 	s := scanner{file: v.file, pos: v.positionOf(want.from), end: v.size, chunk: lookChunk, heads: true, buf: (*buf)[:0]}

@@ -74,11 +74,12 @@ func (s *salvaged) flush() error {
 }
 
 func salvageSegment(g *segment, take func(batch.Batch) error) error {
-	f, err := g.acquire()
+	shared, err := g.acquire()
 	if err != nil {
 		return err
 	}
-	defer f.release()
+	defer shared.release()
+	f := lossy{shared.File}
 	next := g.base
 	s := scanner{file: f, end: f.Size(), chunk: walkChunk}
 	for {
@@ -87,7 +88,8 @@ func salvageSegment(g *segment, take func(batch.Batch) error) error {
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err == nil && b.CheckCRC() == nil && b.BaseOffset() >= next-searchWindow && b.BaseOffset() <= next+searchWindow {
+		if err == nil && b.CheckCRC() == nil && b.BaseOffset() >= next-searchWindow && b.BaseOffset() <= next+searchWindow &&
+			!overlaps(store.LostIn(shared.File), at, s.pos) {
 			next = b.NextOffset()
 			if err := take(b); err != nil {
 				return err

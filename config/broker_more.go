@@ -265,6 +265,10 @@ func storeKeys() []Key {
 		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
 			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket without an external etcd. Keep a copy on another machine."},
 		{Name: "hawser.store.passphrase", Type: Password, Unset: true, Fixed: true, Doc: "Text to use instead of the content of hawser.store.key.file."},
+		Key{Name: "hawser.store.scrub.bytes.per.second", Type: Long, Default: "4194304", Fixed: true,
+			Doc: "Speed at which a broker reads its objects in the background to find damage. 'hawser scrub' reads at full speed."}.with(atLeast(64 << 10)),
+		Key{Name: "hawser.store.scrub.interval.ms", Type: Long, Default: "604800000", Fixed: true,
+			Doc: "Pause in ms between two checks of all objects in the background. The first one begins 10 minutes after a start. 0 turns them off."}.with(atLeast(0)),
 		{Name: "hawser.store.url", Type: String, Unset: true, Fixed: true,
 			Doc: "Keeps all records in an S3-compatible bucket: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT. Without " +
 				"hawser.metadata.endpoints, the metadata is there too. The data directory is then only a cache. Unset: records are in the data directory."},

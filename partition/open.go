@@ -138,7 +138,7 @@ func (p *Partition) open() error {
 		if errors.Is(err, commitlog.ErrCorrupt) {
 			return damagedError{p.storageError("open the log", fmt.Errorf("%w. %s", err, p.howToRepair(dir)))}
 		}
-		return p.storageError("open the log", err)
+		return p.lostError("open the log", err)
 	}
 	p.log = log
 	p.snapshotDue = p.snapshotAfter(0)
@@ -207,7 +207,7 @@ func (p *Partition) rebuild(jumps []meta.Jump) error {
 		})
 		if err != nil {
 			p.lacked.Store(store.Lacks(err))
-			return p.storageError("rebuild the producers' state", err)
+			return p.lostError("rebuild the producers' state", err)
 		}
 	}
 	d.replayJumps(jumps, max(end, p.virtualEnd))

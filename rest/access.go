@@ -49,6 +49,7 @@ var (
 	verifyMirrors    = []right{{Alter, "CLUSTER"}, {Describe, "CLUSTER"}}
 	createMirrors    = []right{{Alter, "CLUSTER"}, {AlterConfigs, "CLUSTER"}}
 	readBrokers      = []right{{DescribeConfigs, "CLUSTER"}}
+	skipRecords      = []right{{AlterConfigs, "CLUSTER"}, {Delete, "TOPIC"}}
 	writeBrokers     = []right{{AlterConfigs, "CLUSTER"}}
 	describeTopic    = []right{{Describe, "TOPIC"}}
 	alterTopic       = []right{{Alter, "TOPIC"}}

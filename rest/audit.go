@@ -38,6 +38,8 @@ var orders = map[string]string{
 	"DELETE " + atCluster + "/broker-configs/{config_name}": "alter-broker-configs",
 	"POST " + atCluster + "/broker-configs:alter":           "alter-broker-configs",
 	"DELETE " + atBroker:                                    "remove-broker",
+	"POST " + atCluster + "/scrub":                          "scrub",
+	"POST " + atPartition + "/skip-lost":                    "skip-lost-records",
 	"POST " + atBroker + "/drain":                           "drain-broker",
 	"DELETE " + atBroker + "/drain":                         "undrain-broker",
 	"DELETE " + atGroup:                                     "delete-group",

@@ -95,6 +95,46 @@ paths:
         '204':
           description: Done
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/scrub:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+    get:
+      operationId: getScrub
+      summary: Show how far the brokers have checked the bucket, and which records are lost (hawser only)
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Scrub'}}}
+        default: {$ref: '#/components/responses/Failure'}
+    post:
+      operationId: startScrub
+      summary: Make all brokers check their objects in the bucket (hawser only)
+      responses:
+        '202':
+          description: Started
+          content: {application/json: {schema: {$ref: '#/components/schemas/Scrub'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/topics/{topic_name}/partitions/{partition_id}/skip-lost:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/topic_name'
+      - $ref: '#/components/parameters/partition_id'
+    post:
+      operationId: skipLostRecords
+      summary: Give up the lost records of a partition for good (hawser only)
+      parameters:
+        - {name: validate_only, in: query, schema: {type: boolean, default: false}, description: Only list the records}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [lost]
+                properties:
+                  lost: {type: array, items: {$ref: '#/components/schemas/LostRecords'}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/events:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -1520,6 +1560,43 @@ components:
         topic_name: {type: string}
         partition_id: {type: integer, format: int32}
         broker_id: {type: integer, format: int32, description: The broker that has reported the event. Only in a cluster of several brokers}
+    LostRecords:
+      type: object
+      required: [topic_name, partition_id, first_offset, last_offset]
+      properties:
+        topic_name: {type: string}
+        partition_id: {type: integer, format: int32}
+        first_offset: {type: integer, format: int64}
+        last_offset: {type: integer, format: int64, nullable: true, description: Null if the partition is offline and its end is unknown}
+    Scrub:
+      type: object
+      required: [kind, metadata, brokers, damaged]
+      properties:
+        kind: {type: string}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        brokers:
+          type: array
+          items:
+            type: object
+            required: [broker_id, state, requested, bytes, checked_bytes, objects_without_checksums, repaired_objects]
+            properties:
+              broker_id: {type: integer, format: int32}
+              state: {type: string, enum: [NONE, RUNNING, DONE, FAILED, UNKNOWN], description: 'UNKNOWN: the broker does not answer, and its numbers mean nothing'}
+              requested: {type: boolean, description: False for a scrub in the background}
+              bytes: {type: integer, format: int64}
+              checked_bytes: {type: integer, format: int64}
+              objects_without_checksums: {type: integer, description: 'Objects of earlier versions, of which only the size is checked'}
+              repaired_objects: {type: integer, format: int64, description: Since the broker started}
+              error: {type: string}
+        damaged:
+          type: array
+          items:
+            type: object
+            required: [key, problem, lost]
+            properties:
+              key: {type: string, description: Below the prefix and the cluster ID}
+              problem: {type: string}
+              lost: {type: array, items: {$ref: '#/components/schemas/LostRecords'}}
     EventList:
       type: object
       additionalProperties: false

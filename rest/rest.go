@@ -37,6 +37,7 @@ type Deps struct {
 	// Audit is called after every command; nil: no audit log.
 	Audit    func(event.AuditEntry)
 	Timeline Timeline // nil: there are no events
+	Scrubs   Scrubs   // nil: there is no bucket
 	Trends   Trends   // nil: there are no graphs
 	// Ready returns an error with the reason if the broker is not ready; nil: always ready.
 	Ready func() error

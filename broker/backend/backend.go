@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/auth"
+	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster/moves"
@@ -32,6 +33,7 @@ type Env struct {
 	Links      *link.Links
 	Mirrors    handler.Mirrors
 	Events     *event.Ring
+	Damage     *damage.Watcher // nil without a bucket
 	Security   *auth.Keeper
 	HasACLs    bool
 	Configs    Configs
@@ -73,6 +75,8 @@ const (
 	callBrokerConfigs = "broker.configs"
 	callAlterBroker   = "broker.alter-configs"
 	callEvents        = "events.list"
+	callScrub         = "bucket.scrub"
+	callSkipLost      = "partition.skip-lost"
 )
 
 // AddTo lets other brokers ask this one about the partitions, groups, links and configs that it has.
@@ -83,6 +87,8 @@ func (b *Backend) AddTo(methods peers.Methods) {
 	methods[callBrokerConfigs] = peers.On((&restConfigs{b}).ownConfigs)
 	methods[callAlterBroker] = peers.On((&restConfigs{b}).alterOwn)
 	methods[callEvents] = peers.On(b.eventsHere)
+	methods[callScrub] = peers.On(restScrubs{b}.scrubHere)
+	methods[callSkipLost] = peers.On(restScrubs{b}.skipHere)
 	b.AllLinks.addTo(methods)
 }
 
@@ -98,5 +104,8 @@ func (b *Backend) Serve(deps rest.Deps) rest.Deps {
 	deps.Quotas = &restQuotas{b}
 	deps.ACLs = b.restACLs()
 	deps.Timeline = restTimeline{b}
+	if b.Damage != nil {
+		deps.Scrubs = restScrubs{b}
+	}
 	return deps
 }

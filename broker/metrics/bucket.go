@@ -3,11 +3,15 @@ package metrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/store/object"
 )
 
 // bucketCollector has the metrics of a store in a bucket. docs/cluster.md lists them.
-type bucketCollector struct{ store *object.Store }
+type bucketCollector struct {
+	store  *object.Store
+	damage *damage.Watcher
+}
 
 var (
 	metricStoreFailing  = desc("hawser_store_failing", "Number of kinds of requests to the bucket or to etcd that currently fail.")
@@ -16,6 +20,8 @@ var (
 	metricStoreUploaded = desc("hawser_store_uploaded_bytes_total", "Bytes written to the bucket.")
 	metricStoreRead     = desc("hawser_store_read_bytes_total", "Bytes read from the bucket.")
 	metricStoreObjects  = desc("hawser_store_objects", "Objects in the bucket that contain records.")
+	metricStoreDamaged  = desc("hawser_store_damaged_objects", "Objects in the bucket that are known to have lost records.")
+	metricStoreRepaired = desc("hawser_store_repaired_objects_total", "Damaged objects that were written again without loss.")
 	metricCacheBytes    = desc("hawser_store_cache_bytes", "Bytes in the cache on the local disk.")
 	metricCacheReads    = desc("hawser_store_cache_reads_total", "Reads of 1 MiB blocks, by result: from the cache or from the bucket.", "result")
 )
@@ -23,7 +29,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c bucketCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricStoreFailing, metricStorePending, metricStoreUploads, metricStoreUploaded, metricStoreRead,
-		metricStoreObjects, metricCacheBytes, metricCacheReads} {
+		metricStoreObjects, metricStoreDamaged, metricStoreRepaired, metricCacheBytes, metricCacheReads} {
 		out <- d
 	}
 }
@@ -40,6 +46,8 @@ func (c bucketCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(metricStoreFailing, int64(now.Failing))
 	gauge(metricStorePending, now.PendingBytes)
 	gauge(metricStoreObjects, int64(now.Objects))
+	gauge(metricStoreDamaged, int64(len(c.damage.Report())))
+	counter(metricStoreRepaired, now.Repaired)
 	gauge(metricCacheBytes, now.CacheBytes)
 	counter(metricStoreUploads, now.Uploads)
 	counter(metricStoreUploaded, now.UploadedBytes)

@@ -9,6 +9,7 @@ import (
 
 	"log/slog"
 
+	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/event"
@@ -35,6 +36,7 @@ type Env struct {
 	Cleaner    *topics.Cleaner
 	Partitions *partition.Owner
 	Store      store.Store
+	Damage     *damage.Watcher // nil without a bucket
 	Links      *link.Links
 	Kafka      *handler.Server
 	Events     *event.Ring
@@ -51,7 +53,7 @@ func Handler(env *Env) http.Handler {
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&collector{env}, linkCollector{env.Links}, cleanerCollector{env.Cleaner})
 	if st, ok := env.Store.(*object.Store); ok {
-		registry.MustRegister(bucketCollector{st})
+		registry.MustRegister(bucketCollector{st, env.Damage})
 	}
 	if env.Metadata.Registration() != nil {
 		registry.MustRegister(etcdCollector{env.Metadata})

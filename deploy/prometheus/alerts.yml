@@ -99,6 +99,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} was restarted {{ $value }} times within 15 minutes'
+      - alert: HawserRecordsLost
+        expr: hawser_store_damaged_objects > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has found {{ $value }} damaged objects in the bucket'
+          description: Consumers stop at their records. `hawser scrub show` lists the partitions and offsets. Follow "Damaged objects" in docs/cluster-recovery.md.
       - alert: HawserEtcdNotCompacted
         expr: hawser_etcd_compaction_denied > 0
         for: 5m

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/store"
+	"github.com/hawserio/hawser/store/object/layout"
 )
 
 const (
 	// blockBytes is how much is read from an object at once and stored as one file.
-	blockBytes = 1 << 20
+	blockBytes = layout.BlockBytes
 	// aheadAtOnce is how many blocks are read ahead in parallel.
 	aheadAtOnce = 8
 	// memoryBlocks is how many blocks stay in memory if the disk is full, because readers read a block in many small steps.
@@ -29,13 +30,13 @@ const (
 // cache stores blocks of objects in a directory. Losing it loses no data. Each file ends with a checksum, so that the next start can
 // use it.
 type cache struct {
-	dir    string
-	max    int64
-	bucket Bucket
-	life   context.Context
-	log    *slog.Logger
-	slots  chan struct{} // for reading ahead
-	tasks  sync.WaitGroup
+	dir     string
+	max     int64
+	checker *checker
+	life    context.Context
+	log     *slog.Logger
+	slots   chan struct{} // for reading ahead
+	tasks   sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
 	blocks map[blockID]*block
@@ -79,7 +80,7 @@ func openCache(cfg Config, bucket Bucket, life context.Context) (*cache, error) 
 	if err := os.MkdirAll(cfg.CacheDir, 0o700); err != nil {
 		return nil, err
 	}
-	c := &cache{dir: cfg.CacheDir, max: cfg.CacheMax, bucket: bucket, life: life, log: cfg.Logger,
+	c := &cache{dir: cfg.CacheDir, max: cfg.CacheMax, checker: newChecker(bucket), life: life, log: cfg.Logger,
 		slots: make(chan struct{}, aheadAtOnce), blocks: map[blockID]*block{}}
 	var err error
 	if c.old, c.bytes, err = findOldFiles(cfg.CacheDir); err != nil {
@@ -211,7 +212,7 @@ func (c *cache) readBlock(id blockID, size, from int64, p []byte) error {
 		return nil
 	}
 	// It was removed in the meantime, or never written.
-	content, err := c.get(id, size)
+	content, err := c.get(c.life, id, size)
 	if err != nil {
 		return err
 	}
@@ -250,7 +251,7 @@ func (c *cache) fetch(b *block, size int64) ([]byte, error) {
 	if content := c.revive(b, min(blockBytes, size-b.id.n*blockBytes)); content != nil {
 		return content, nil
 	}
-	content, err := c.get(b.id, size)
+	content, err := c.get(c.life, b.id, size)
 	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -263,38 +264,39 @@ func (c *cache) fetch(b *block, size int64) ([]byte, error) {
 	return content, nil
 }
 
-// get reads a block from the bucket. It retries for a while.
-func (c *cache) get(id blockID, size int64) ([]byte, error) {
-	from := id.n * blockBytes
-	want := min(blockBytes, size-from)
+// get reads a block from the bucket and checks it. It retries for a while.
+func (c *cache) get(ctx context.Context, id blockID, size int64) ([]byte, error) {
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(c.life, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	for wait := retryFirst; ; wait = min(2*wait, retryLast) {
-		try, done := context.WithTimeout(ctx, timeFor(int(want)))
-		content, err := c.bucket.Get(try, id.key, from, want)
+		try, done := context.WithTimeout(ctx, timeFor(int(min(blockBytes, size))))
+		content, err := c.checker.read(try, id, size)
 		done()
-		if err == nil && int64(len(content)) != want {
-			err = fmt.Errorf("object %s is shorter than it was: %d bytes of %d at %d", id.key, len(content), want, from)
-		}
 		switch {
 		case err == nil:
 			c.mu.Lock()
-			c.counts.ReadBytes += want
+			c.counts.ReadBytes += int64(len(content))
 			c.unread = nil
 			c.mu.Unlock()
 			return content, nil
-		case errors.Is(err, ErrNoObject):
-			return nil, fmt.Errorf("object %s is missing in the bucket: %w", id.key, err)
+		case errors.Is(err, store.ErrLost):
+			return nil, err
 		case time.Since(begun) > time.Second && ctx.Err() == nil:
 			c.noteUnread(err)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if pause(ctx, wait) != nil {
 			return nil, fmt.Errorf("%w: %w", store.ErrAway, err)
 		}
 	}
+}
+
+// has reports whether a block can probably be read without the bucket.
+func (c *cache) has(id blockID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, old := c.old.sizes[id.file()]
+	return old || c.blocks[id] != nil
 }
 
 // noteUnread records a failed read, and logs it if it is the first one.

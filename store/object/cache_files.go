@@ -70,7 +70,7 @@ func (c *cache) readChecked(id blockID, size int64) ([]byte, error) {
 		c.drop(b)
 	}
 	c.mu.Unlock()
-	return c.get(id, size)
+	return c.get(c.life, id, size)
 }
 
 // oldFiles are the files of an earlier run, the oldest first.

@@ -81,6 +81,9 @@ func (s *Files) NewDir(id kafka.PartitionID) (store.Dir, error) {
 	return &fileDir{s.log, id}, nil
 }
 
+// Existing opens a directory without creating it. Changes have no effect if it does not exist.
+func (s *Files) Existing(id kafka.PartitionID) store.Dir { return &fileDir{s.log, id} }
+
 // SyncNames makes all new directories durable together.
 func (s *Files) SyncNames() error {
 	s.mu.Lock()

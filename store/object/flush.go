@@ -92,7 +92,7 @@ func (s *Store) closeFlush() *flush {
 	f := s.filling
 	s.number++
 	f.n = s.number
-	f.key = layout.FlushKey(s.writer, f.n, s.sure, s.cfg.random())
+	f.key = layout.FlushKey(s.writer, f.n, s.sure, s.cfg.name())
 	f.at = int64(len(f.body))
 	f.body = f.Encode(f.body)
 	s.fill()
@@ -102,9 +102,10 @@ func (s *Store) closeFlush() *flush {
 // upload uploads a flush until it succeeds or the store's life ends.
 func (s *Store) upload(f *flush) {
 	defer func() { <-s.slots }()
+	body := layout.AppendFooter(f.key, f.body, f.at)
 	var cached sync.WaitGroup
-	cached.Go(func() { s.cache.add(f.key, f.body) }) // nobody looks for the key before the commit
-	err := s.persist("upload records", len(f.body), func(ctx context.Context) error { return s.putTwice(ctx, f.key, f.body) })
+	cached.Go(func() { s.cache.add(f.key, body) }) // nobody looks for the key before the commit
+	err := s.persist("upload records", len(body), func(ctx context.Context) error { return s.putTwice(ctx, f.key, body) })
 	cached.Wait()
 	if err == nil {
 		close(f.sent)
@@ -194,7 +195,8 @@ func (s *Store) commit(f *flush) {
 	case <-s.life.Done():
 		return
 	}
-	ref := layout.Ref{Key: f.key, Size: int64(len(f.body)), At: f.at, Len: int64(len(f.body)) - f.at,
+	size := int64(len(f.body))
+	ref := layout.Ref{Key: f.key, Size: size + layout.FooterBytes(size), At: f.at, Len: size - f.at,
 		CRC: crc32.Checksum(f.body[f.at:], castagnoli)}
 	err := s.persist("commit records", 0, func(ctx context.Context) error { return s.ledger.Append(ctx, s.writer, f.n, ref) })
 	if err == nil {

@@ -56,7 +56,7 @@ func (u *upkeep) share(key string) {
 // isCovered reports whether the next broker can do without the entries in an object.
 func (s *Store) isCovered(key string) bool {
 	n, isFlush := layout.FlushNumber(s.cfg.Life, key)
-	return !isFlush || n <= s.upkeep.covered
+	return !isFlush || n <= s.upkeep.covered.Load()
 }
 
 // deleteWaiting deletes the objects whose waiting time is over.
@@ -81,6 +81,26 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 	return nil
 }
 
+func (s *Store) keepDeleting(ctx context.Context) {
+	for pause(ctx, s.cfg.UpkeepInterval) == nil {
+		s.report(ctx, "delete objects", s.deleteWaiting(ctx))
+	}
+}
+
+// keepSweeping has a goroutine of its own, because listing a large bucket takes many minutes.
+func (s *Store) keepSweeping(ctx context.Context) {
+	swept := time.Now()
+	first := true     // the first search does not wait for an hour, because the broker may never run that long
+	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
+	for pause(ctx, s.cfg.UpkeepInterval) == nil {
+		if since := time.Since(swept); since >= s.cfg.DeleteDelay && (first || s.sweepIsDue(since)) || unswept != nil && since >= sweepAgain {
+			unswept = s.sweep(ctx)
+			swept, first = time.Now(), false
+			s.report(ctx, "look for unused objects", unswept)
+		}
+	}
+}
+
 // sweepIsDue reports whether to search for unused objects after this time.
 func (s *Store) sweepIsDue(since time.Duration) bool {
 	s.upkeep.mu.Lock()
@@ -100,7 +120,11 @@ func (s *Store) sweep(ctx context.Context) error {
 			shared = append(shared, key)
 		}
 		s.upkeep.mu.Unlock()
-		keys, err = listKeys(ctx, s.bucket, "", "")
+		var needed map[string]int64
+		s.View(func(t *layout.Tree) { needed = t.Used() })
+		if keys, err = listKeys(ctx, s.bucket, "", ""); err == nil {
+			s.findMissing(ctx, needed, keys)
+		}
 		return err
 	}
 	read := func() (err error) {
@@ -150,7 +174,7 @@ func (s *Store) used(ctx context.Context, refs layout.References) (map[string]bo
 			return nil, fmt.Errorf("read the journal of node %s: %w", stream, err)
 		}
 		tree.Keys(used)
-		used[at.Image.Key] = true
+		used[at.Image.Key], used[layout.Twin(at.Image.Key)] = true, true
 		for _, ref := range at.Flushes {
 			used[ref.Key] = true
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -30,7 +29,7 @@ const adoptAtOnce = 2000
 // HandOver makes directories available to another broker. Their files must be closed. From now on they cannot be changed: this broker keeps
 // them until Drop, or takes them back with Adopt. It may be repeated.
 func (s *Store) HandOver(ctx context.Context, ids []kafka.PartitionID) (Handover, error) {
-	key := layout.HandoverKey(s.cfg.Life, s.cfg.random())
+	key := layout.HandoverKey(s.cfg.Life, s.cfg.name())
 	s.mu.Lock()
 	s.takeBack(ids)
 	for _, id := range ids {
@@ -45,12 +44,11 @@ func (s *Store) HandOver(ctx context.Context, ids []kafka.PartitionID) (Handover
 	s.keptMu.Lock()
 	lists := s.kept.EncodePart(ids)
 	s.keptMu.Unlock()
-	if err := s.put(ctx, key, lists); err != nil {
-		s.upkeep.drop(key) // it may exist
+	files, err := s.putTwins(ctx, key, lists)
+	if err != nil {
 		return Handover{}, fmt.Errorf("hand partitions over: %w", err)
 	}
-	size := int64(len(lists))
-	return Handover{Writer: s.writer, Files: layout.Ref{Key: key, Size: size, Len: size, CRC: crc32.Checksum(lists, castagnoli)}}, nil
+	return Handover{Writer: s.writer, Files: files}, nil
 }
 
 // Sealed ends the life of a broker that is gone, and returns its files. before is a revision of the metadata at which the broker was
@@ -120,7 +118,7 @@ func (s *Store) lists(ctx context.Context, from Handover) (*layout.Tree, error) 
 		_, tree, err := s.seal(ctx, from.Stream, from.Life+1)
 		return tree, err
 	}
-	lists, err := readPart(ctx, s.bucket, from.Files)
+	lists, err := readLists(ctx, s.bucket, from.Files)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +166,7 @@ func (s *Store) takeBack(ids []kafka.PartitionID) {
 		delete(lists, key)
 	}
 	for key := range lists {
-		s.upkeep.drop(key)
+		s.upkeep.dropTwins(key)
 	}
 }
 

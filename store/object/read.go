@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
@@ -67,7 +68,7 @@ func listKeys(ctx context.Context, bucket Bucket, prefix, after string) ([]strin
 func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error) {
 	tree := layout.NewTree()
 	if at.Image.Key != "" {
-		image, err := readPart(ctx, s.bucket, at.Image)
+		image, err := readLists(ctx, s.bucket, at.Image)
 		if err != nil && plant.On("failed-read-is-empty") {
 			return tree, nil
 		}
@@ -126,16 +127,25 @@ func readEntries(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, er
 func readPart(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience*timeFor(int(ref.Len)))
 	defer cancel()
-	part, err := bucket.Get(ctx, ref.Key, ref.At, ref.Len)
-	if errors.Is(err, ErrNoObject) {
-		return nil, fmt.Errorf("object %s is missing, and data with it: %w. Restore it from a backup or an older version of the bucket",
-			ref.Key, err)
+	part, err := getExactly(ctx, bucket, ref.Key, ref.At, ref.Len)
+	if err == nil && crc32.Checksum(part, castagnoli) != ref.CRC {
+		err = &damage{ref.Key, "not as it was written", true, errChanged}
 	}
-	if err != nil {
+	if errors.Is(err, store.ErrLost) {
+		return nil, fmt.Errorf("%w. Restore it from a backup or an older version of the bucket", err)
+	}
+	return part, err
+}
+
+// readLists reads an image or a handover, or its twin if it is damaged.
+func readLists(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
+	lists, err := readPart(ctx, bucket, ref)
+	if ref.Key = layout.Twin(ref.Key); !errors.Is(err, store.ErrLost) || ref.Key == "" {
+		return lists, err
+	}
+	lists, twinErr := readPart(ctx, bucket, ref)
+	if errors.Is(twinErr, store.ErrLost) {
 		return nil, err
 	}
-	if crc32.Checksum(part, castagnoli) != ref.CRC {
-		return nil, fmt.Errorf("object %s does not hold what was written. Restore it from a backup or an older version of the bucket", ref.Key)
-	}
-	return part, nil
+	return lists, twinErr
 }

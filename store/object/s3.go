@@ -195,7 +195,10 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 	}
 	body, head, _, err := (&minio.Core{Client: s.client}).GetObject(ctx, s.at.Bucket, s.prefix+key, options)
 	if err != nil {
-		if minio.ToErrorResponse(err).Code == "NoSuchKey" {
+		switch failed := minio.ToErrorResponse(err); {
+		case failed.StatusCode == http.StatusRequestedRangeNotSatisfiable:
+			return nil, nil
+		case failed.Code == "NoSuchKey":
 			err = ErrNoObject
 		}
 		return nil, fmt.Errorf("get object %s: %w", key, classify(err))

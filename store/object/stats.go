@@ -10,11 +10,13 @@ type Stats struct {
 	Objects       int   // that hold bytes of files, or did until a moment ago
 	Uploads       int64 // objects that were written
 	UploadedBytes int64
+	Repaired      int64 // objects that were written again
 }
 
 // Stats returns the statistics for metrics.
 func (s *Store) Stats() Stats {
 	now := Stats{Counts: s.cache.Counts(), Failing: len(s.Troubles()), Uploads: s.uploads.Load(), UploadedBytes: s.uploaded.Load()}
+	now.Repaired = s.repairs.repaired.Load()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	now.PendingBytes = s.pending

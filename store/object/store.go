@@ -40,7 +40,10 @@ type Config struct {
 	UpkeepInterval time.Duration
 	// CloseTimeout is how long Close waits for a bucket or a ledger that does not respond: 20 s.
 	CloseTimeout time.Duration
-	Logger       *slog.Logger
+	// ScrubEvery is the pause between two scrubs in the background. With 0, there are none. ScrubRate is their bytes per second: 4 MiB.
+	ScrubEvery time.Duration
+	ScrubRate  int64
+	Logger     *slog.Logger
 
 	random func() string // parts of names
 	atOnce int           // objects that are read in parallel
@@ -58,6 +61,7 @@ func (c Config) withDefaults() Config {
 	c.ImageFlushes = orElse(c.ImageFlushes, 512)
 	c.UpkeepInterval = orElse(c.UpkeepInterval, time.Second)
 	c.CloseTimeout = orElse(c.CloseTimeout, 20*time.Second)
+	c.ScrubRate = orElse(c.ScrubRate, 4<<20)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -69,6 +73,9 @@ func (c Config) withDefaults() Config {
 	}
 	return c
 }
+
+// name returns the end of a new object's key.
+func (c Config) name() string { return c.random() + layout.Guarded }
 
 func orElse[T int64 | time.Duration](value, otherwise T) T {
 	if value <= 0 {
@@ -104,6 +111,8 @@ type Store struct {
 	wake              chan struct{} // holds a value when the current flush may be due
 	queue             chan *flush   // closed flushes, in order
 	upkeep            upkeep
+	repairs           repairs
+	scrubbing         scrubbing
 	uploads, uploaded atomic.Int64 // objects, and their bytes
 	usual             atomic.Int64 // the usual time to upload records, in nanoseconds
 	hurried           atomic.Int32 // callers of Hurry that are not done
@@ -156,7 +165,7 @@ func Open(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger) (*Store
 		bodies: map[layout.ObjectID]*flush{}, changed: map[kafka.PartitionID]uint64{},
 		handed: map[kafka.PartitionID]string{},
 	}
-	s.Files = NewFiles(s)
+	s.Files, s.scrubbing.asked = NewFiles(s), make(chan struct{}, 1)
 	s.moved = sync.NewCond(&s.mu)
 	s.life, s.end = context.WithCancelCause(context.Background())
 	if err := s.load(ctx); err != nil {
@@ -182,12 +191,11 @@ func (s *Store) start() {
 	s.work.Go(s.closeFlushes)
 	s.work.Go(s.commitFlushes)
 	keeping, stop := context.WithCancel(s.life)
-	kept := make(chan struct{})
-	s.stopUpkeep = func() { stop(); <-kept }
-	go func() {
-		defer close(kept)
-		s.keepUp(keeping)
-	}()
+	var loops sync.WaitGroup
+	s.stopUpkeep = func() { stop(); loops.Wait() }
+	for _, loop := range []func(context.Context){s.keepUp, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
+		loops.Go(func() { loop(keeping) })
+	}
 }
 
 // load builds the trees from the latest image and the flushes after it, and stores them as the first image of this life.
@@ -214,9 +222,10 @@ func (s *Store) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.upkeep.image, s.upkeep.imageBytes = ref, int64(len(image))
+	s.upkeep.image = ref
+	s.upkeep.imageBytes.Store(ref.Size)
 	if before.Image.Key != "" {
-		s.upkeep.drop(before.Image.Key)
+		s.upkeep.dropTwins(before.Image.Key)
 	}
 	return s.ledger.Begin(ctx, s.writer, ref, before)
 }

@@ -25,10 +25,11 @@ const (
 type upkeep struct {
 	flushes    atomic.Int64 // since the last image
 	entryBytes atomic.Int64
-	image      layout.Ref // the last one; used by one goroutine at a time
-	imageBytes int64
-	covered    uint64 // the last flush in it
-	merged     uint64 // the change of the last merge
+	imaging    sync.Mutex // held while an image is written; guards image
+	image      layout.Ref // the last one
+	imageBytes atomic.Int64
+	covered    atomic.Uint64 // the last flush in it
+	merged     uint64        // the change of the last merge
 
 	mu      sync.Mutex // guards the following fields
 	waiting []dropped
@@ -52,20 +53,18 @@ func (u *upkeep) drop(keys ...string) {
 	}
 }
 
-// keepUp writes images, merges small objects and deletes unused ones.
+// keepUp writes images, merges small objects and forgets unused ones.
 func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
-	swept, imaged := time.Now(), time.Now()
-	first := true     // the first search does not wait for an hour, because the broker may never run that long
-	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
+	imaged := time.Now()
 	for {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
-		if s.upkeep.flushes.Load() >= s.cfg.ImageFlushes || s.upkeep.entryBytes.Load() >= max(imageLeast, 2*s.upkeep.imageBytes) ||
+		if s.upkeep.flushes.Load() >= s.cfg.ImageFlushes || s.upkeep.entryBytes.Load() >= max(imageLeast, 2*s.upkeep.imageBytes.Load()) ||
 			time.Since(imaged) >= imageEvery {
 			err := s.writeImage(ctx)
 			if err == nil {
@@ -75,12 +74,6 @@ func (s *Store) keepUp(ctx context.Context) {
 		}
 		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
 		s.forgetUnused()
-		s.report(ctx, "delete objects", s.deleteWaiting(ctx))
-		if since := time.Since(swept); since >= s.cfg.DeleteDelay && (first || s.sweepIsDue(since)) || unswept != nil && since >= sweepAgain {
-			unswept = s.sweep(ctx)
-			swept, first = time.Now(), false
-			s.report(ctx, "look for unused objects", unswept)
-		}
 	}
 }
 
@@ -127,22 +120,40 @@ func (s *Store) Troubles() []string {
 }
 
 func (s *Store) putImage(ctx context.Context, n uint64, image []byte) (layout.Ref, error) {
-	key := layout.ImageKey(s.cfg.Life, n, s.cfg.random())
-	size := int64(len(image))
-	if err := s.put(ctx, key, image); err != nil {
-		s.upkeep.drop(key) // it may exist
+	return s.putTwins(ctx, layout.ImageKey(s.cfg.Life, n, s.cfg.name()), image)
+}
+
+// putTwins writes file lists twice. Nothing else says what the other objects hold, so one lost object would lose all their records.
+func (s *Store) putTwins(ctx context.Context, key string, lists []byte) (layout.Ref, error) {
+	var g errgroup.Group
+	g.SetLimit(s.cfg.atOnce)
+	for _, key := range []string{key, layout.Twin(key)} {
+		g.Go(func() error { return s.put(ctx, key, lists) })
+	}
+	if err := g.Wait(); err != nil {
+		s.upkeep.dropTwins(key) // they may exist
 		return layout.Ref{}, err
 	}
-	return layout.Ref{Key: key, Size: size, Len: size, CRC: crc32.Checksum(image, castagnoli)}, nil
+	size := int64(len(lists))
+	return layout.Ref{Key: key, Size: size, Len: size, CRC: crc32.Checksum(lists, castagnoli)}, nil
+}
+
+// dropTwins drops an image or a handover.
+func (u *upkeep) dropTwins(key string) {
+	if u.drop(key); layout.IsGuarded(key) {
+		u.drop(layout.Twin(key))
+	}
 }
 
 // writeImage stores the committed tree, so that earlier flushes are not needed to read it.
 func (s *Store) writeImage(ctx context.Context) error {
+	s.upkeep.imaging.Lock()
+	defer s.upkeep.imaging.Unlock()
 	s.keptMu.Lock()
 	s.mu.RLock()
 	n := s.sure
 	s.mu.RUnlock()
-	if n == s.upkeep.covered {
+	if n == s.upkeep.covered.Load() {
 		s.keptMu.Unlock()
 		return nil
 	}
@@ -157,8 +168,10 @@ func (s *Store) writeImage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.upkeep.drop(s.upkeep.image.Key)
-	s.upkeep.image, s.upkeep.imageBytes, s.upkeep.covered = ref, int64(len(image)), n
+	s.upkeep.dropTwins(s.upkeep.image.Key)
+	s.upkeep.image = ref
+	s.upkeep.imageBytes.Store(ref.Size)
+	s.upkeep.covered.Store(n)
 	s.upkeep.flushes.Add(-flushes)
 	s.upkeep.entryBytes.Add(-entries)
 	return nil
@@ -184,17 +197,18 @@ func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 	if size == 0 {
 		return nil
 	}
-	body := make([]byte, size)
+	body := make([]byte, size, size+layout.FooterBytes(size))
 	if err := s.gather(ctx, sources, moves, body); err != nil {
 		return fmt.Errorf("read what is to be merged: %w", err)
 	}
-	key := layout.RunKey(s.cfg.Life, s.cfg.random())
+	key := layout.RunKey(s.cfg.Life, s.cfg.name())
+	body = layout.AppendFooter(key, body, size)
 	if err := s.put(ctx, key, body); err != nil {
 		s.upkeep.drop(key) // it may exist
 		return err
 	}
 	layout.SortMoves(moves)
-	return s.recordMoves(key, size, moves)
+	return s.recordMoves(key, int64(len(body)), moves)
 }
 
 // gather copies the bytes of moves into body. It reads each block once and checks it, because the copy replaces the originals.

@@ -174,7 +174,7 @@ func TestAnImageWhoseUploadSeemedToFailIsDeleted(t *testing.T) {
 		check(t, st.Sweep(t.Context()))
 		time.Sleep(time.Hour)
 		check(t, st.Delete(t.Context()))
-		if count(cloud, "image/") != 1 {
+		if count(cloud, "image/") != 2 { // an image and its twin
 			t.Errorf("the bucket has %v", cloud.Keys())
 		}
 	})

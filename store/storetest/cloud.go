@@ -19,6 +19,7 @@ import (
 type Cloud struct {
 	mu      sync.Mutex
 	objects map[string][]byte
+	damaged map[string]bool // objects that may be written again
 	fault   func(op, key string) Fault
 	late    []func() error // requests that have not arrived yet
 	streams map[string]layout.Committed
@@ -77,6 +78,19 @@ func (c *Cloud) Restore(backup *Cloud) {
 	c.streams, c.heads = old.streams, old.heads
 }
 
+// Damage replaces an object by the result of change, which gets a copy of it. nil deletes the object.
+func (c *Cloud) Damage(key string, change func([]byte) []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.damaged == nil {
+		c.damaged = map[string]bool{}
+	}
+	c.damaged[key] = true
+	if c.objects[key] = change(slices.Clone(c.objects[key])); c.objects[key] == nil {
+		delete(c.objects, key)
+	}
+}
+
 // Keys lists the objects.
 func (c *Cloud) Keys() []string {
 	c.mu.Lock()
@@ -125,7 +139,7 @@ func (c *Cloud) Deliver() {
 func (c *Cloud) Put(ctx context.Context, key string, body []byte) error {
 	body = slices.Clone(body)
 	return c.do(ctx, "put", key, func() error {
-		if have, ok := c.objects[key]; ok && !slices.Equal(have, body) || len(body) == 0 {
+		if have, ok := c.objects[key]; ok && !slices.Equal(have, body) && !c.damaged[key] || len(body) == 0 {
 			return fmt.Errorf("BUG: object %s is empty or written twice", key)
 		}
 		c.objects[key] = body
@@ -152,7 +166,7 @@ func (c *Cloud) Get(ctx context.Context, key string, from, n int64) (part []byte
 		if !ok {
 			return object.ErrNoObject
 		}
-		part = slices.Clone(body[from:min(from+n, int64(len(body)))])
+		part = slices.Clone(body[min(from, int64(len(body))):min(from+n, int64(len(body)))])
 		return nil
 	})
 	return part, err

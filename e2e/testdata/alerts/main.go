@@ -159,6 +159,7 @@ var cases = map[string]row{
 	"HawserPartitionsWithoutLeader": {one("hawser_cluster_partitions_without_leader", always(3)), one("hawser_cluster_partitions_without_leader", brief(3))},
 	"HawserBrokerMissing":           {one("hawser_cluster_brokers", append([]float64{3}, always(2)...)), one("hawser_cluster_brokers", append([]float64{3, 2}, always(3)...))},
 	"HawserMovesStuck":              {one("hawser_cluster_partitions_moving", always(3)), one("hawser_cluster_partitions_moving", brief(3))},
+	"HawserRecordsLost":             {one("hawser_store_damaged_objects", always(1)), one("hawser_store_damaged_objects", always(0))},
 	"HawserEtcdNotCompacted":        {one("hawser_etcd_compaction_denied", always(1)), one("hawser_etcd_compaction_denied", brief(1))},
 	"HawserEtcdFilling": {append(one("hawser_etcd_bytes", always(7)), one("hawser_etcd_quota_bytes", always(10))...),
 		append(one("hawser_etcd_bytes", always(5)), one("hawser_etcd_quota_bytes", always(10))...)},

@@ -25,7 +25,7 @@ func (t *Tree) PlanMerge() []ObjectID {
 	var sparseLive int64
 	for id, o := range t.objects {
 		switch {
-		case o.Live == 0 || o.Size == 0 || o.readsWell():
+		case o.Live == 0 || o.Size == 0 || o.damaged || o.readsWell():
 		case o.Live < RunBytes/2 && o.Size < RunBytes:
 			class := 0
 			for size := o.Live; size > 256<<10; size /= 8 {

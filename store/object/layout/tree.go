@@ -82,10 +82,11 @@ func (n *Node) Find(from, to int64) []Extent {
 
 // Object is an object that holds bytes of files.
 type Object struct {
-	Key  string
-	Size int64 // in bytes; 0 while it is being written
-	Live int64 // bytes of it that files consist of; shared bytes count for each file
-	long int64 // the part of Live that is in extents of at least longExtent
+	Key     string
+	Size    int64 // in bytes; 0 while it is being written
+	Live    int64 // bytes of it that files consist of; shared bytes count for each file
+	long    int64 // the part of Live that is in extents of at least longExtent
+	damaged bool  // it cannot be merged. This is not stored
 	// Shared says that another journal may refer to the object, too. It is not stored: a later life takes every object for shared.
 	Shared bool
 }

@@ -1,0 +1,33 @@
+package broker
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/broker/damage"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/store/object"
+)
+
+// watchDamage reports and repairs the damaged objects of a bucket.
+func (b *Broker) watchDamage(context.Context) error {
+	st, inBucket := b.store.(*object.Store)
+	if !inBucket {
+		return nil
+	}
+	b.damage = damage.New(damage.Env{Store: st, Partitions: b.owner, CaughtUp: b.links.CaughtUp, Logger: b.log,
+		Reopen: func(id kafka.PartitionID, do func()) {
+			b.leaves([]kafka.PartitionID{id})
+			do()
+			if b.owner.Get(id) != nil {
+				b.leads([]kafka.PartitionID{id})
+			}
+		}})
+	running, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		b.damage.Run(running)
+	}()
+	b.onClose(func() error { cancel(); <-done; return nil })
+	return nil
+}
