@@ -26,6 +26,7 @@ import (
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster"
+	"github.com/hawserio/hawser/cluster/archive"
 	"github.com/hawserio/hawser/cluster/moves"
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/config"
@@ -78,10 +79,11 @@ type Broker struct {
 	lock         *os.File // holds the data directory
 	meta         *meta.Meta
 	store        store.Store
-	bucket       *object.S3      // nil where the disk keeps all data
-	bucketMeta   *bucketMetadata // nil unless the bucket also has the metadata
-	damage       *damage.Watcher // nil without a bucket
-	claim        *bucketClaim    // nil unless there are a bucket and an external etcd
+	bucket       *object.S3       // nil where the disk keeps all data
+	bucketMeta   *bucketMetadata  // nil unless the bucket also has the metadata
+	damage       *damage.Watcher  // nil without a bucket
+	claim        *bucketClaim     // nil unless there are a bucket and an external etcd
+	key          *archive.KeyCopy // as claim
 	owner        *partition.Owner
 	topics       *topics.Topics
 	router       *routing.Router

@@ -8,13 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
 	"github.com/hawserio/hawser/store/object/metalog"
 )
 
-// keyTimeout limits the requests for the copy of the key file.
+// keyTimeout limits a step of the start that uses the bucket.
 const keyTimeout = 30 * time.Second
 
 // createsInBucket is how many mirror topics a link creates at the same time. Each waits for uploads, which they share.
@@ -29,7 +28,11 @@ func (b *Broker) connectBucket(ctx context.Context) error {
 	if b.bucket, err = object.Connect(ctx, at); err != nil {
 		return err
 	}
-	if b.bucketMeta, err = readBucketMetadata(ctx, b.bucket, b.values, b.log); err != nil || b.bucketMeta == nil {
+	if b.bucketMeta, err = readBucketMetadata(ctx, b.bucket, b.values, b.log); err != nil {
+		return err
+	}
+	if b.bucketMeta == nil {
+		b.key, err = newKeyCopy(b.bucket, b.values, b.cfg.ForgetSecrets)
 		return err
 	}
 	return b.bucketMeta.checkDirectory(b.cfg.Dir)
@@ -44,7 +47,7 @@ func (b *Broker) bucketIsFree() error {
 	if err != nil || key == "" {
 		return err
 	}
-	return fmt.Errorf("the metadata is empty, but the store %s holds the records of another cluster (object %s). Restore etcd from a backup, correct "+
+	return fmt.Errorf("the metadata is empty, but the store %s holds the records of another cluster (object %s). Run 'hawser recover', correct "+
 		"hawser.metadata.endpoints, or use another prefix. To begin a new cluster beside the old records, start once with --start-empty",
 		b.values.Text("hawser.store.url"), key)
 }
@@ -78,8 +81,9 @@ func (b *Broker) openBucket(ctx context.Context) error {
 		ScrubRate:  b.values.Int("hawser.store.scrub.bytes.per.second"),
 		Logger:     b.log,
 	}
-	if b.claim != nil {
-		cfg.LedgerTroubles = b.claim.holder.Troubles
+	ledger, err := b.openArchive(ctx, &cfg)
+	if err != nil {
+		return err
 	}
 	var replaced <-chan struct{}
 	if b.bucketMeta != nil {
@@ -89,7 +93,7 @@ func (b *Broker) openBucket(ctx context.Context) error {
 			return usable - metadataRoom
 		}
 	}
-	st, err := object.Open(ctx, cfg, bucket, b.meta.Ledger())
+	st, err := object.Open(ctx, cfg, bucket, ledger)
 	if err != nil {
 		return err
 	}
@@ -121,38 +125,4 @@ func (b *Broker) storeTroubles() []string {
 		return slices.Concat(st.Troubles(), b.damage.Troubles(), b.meta.Troubles())
 	}
 	return b.meta.Troubles()
-}
-
-// keyCopy stores a copy of the key for the secrets in the metadata in the bucket.
-func (b *Broker) keyCopy() meta.KeyCopy {
-	if b.bucket == nil {
-		return nil
-	}
-	return keyCopy{b.bucket}
-}
-
-type keyCopy struct{ bucket *object.S3 }
-
-const keyCopyName = "secret.key"
-
-// keyBytes is the length of a key in hexadecimal digits.
-const keyBytes = 64
-
-func (k keyCopy) Load(cluster string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
-	defer cancel()
-	key, err := k.bucket.Below(cluster).Get(ctx, keyCopyName, 0, keyBytes)
-	if errors.Is(err, object.ErrNoObject) {
-		return "", nil
-	}
-	return string(key), err
-}
-
-func (k keyCopy) Save(cluster, key string) error {
-	if have, err := k.Load(cluster); err != nil || have == key {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), keyTimeout)
-	defer cancel()
-	return k.bucket.Below(cluster).Put(ctx, keyCopyName, []byte(key))
 }

@@ -22,12 +22,6 @@ func (b *Broker) watchDamage(context.Context) error {
 				b.leads([]kafka.PartitionID{id})
 			}
 		}})
-	running, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		b.damage.Run(running)
-	}()
-	b.onClose(func() error { cancel(); <-done; return nil })
+	b.background(b.damage.Run)
 	return nil
 }

@@ -2,15 +2,12 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"strings"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/metalog"
@@ -54,15 +51,7 @@ func Migrate(ctx context.Context, cfg MigrateConfig, stderr io.Writer) (migrate.
 
 // connectCloud checks the bucket, and prepares the connection to etcd.
 func connectCloud(ctx context.Context, dir string, values config.Values, log *slog.Logger) (migrate.Cloud, error) {
-	url := values.Text("hawser.store.url")
-	if url == "" {
-		return migrate.Cloud{}, errors.New("name the bucket with --store s3://BUCKET/PREFIX?endpoint=…")
-	}
-	at, err := object.ParseLocation(url)
-	if err != nil {
-		return migrate.Cloud{}, err
-	}
-	bucket, err := object.Connect(ctx, at)
+	bucket, err := connectStore(ctx, values.Text("hawser.store.url"))
 	if err != nil {
 		return migrate.Cloud{}, err
 	}
@@ -70,23 +59,18 @@ func connectCloud(ctx context.Context, dir string, values config.Values, log *sl
 	if err != nil {
 		return migrate.Cloud{}, err
 	}
-	secured, err := metaTLS(values)
+	etcd, err := commandEtcd(values, dir, log)
 	if err != nil {
-		return migrate.Cloud{}, fmt.Errorf("connect to etcd: %w", err)
+		return migrate.Cloud{}, err
+	}
+	if etcd.KeyCopy, err = newKeyCopy(bucket, values, false); err != nil {
+		return migrate.Cloud{}, err
 	}
 	return migrate.Cloud{
-		Name:  strings.TrimSuffix(at.String(), "/"),
+		Name:  strings.TrimSuffix(bucket.String(), "/"),
 		Below: func(cluster string) object.Bucket { return bucket.Below(cluster) },
 		First: func(ctx context.Context) (string, error) { return bucket.FirstOutside(ctx, metalog.Dir) },
-		Etcd: only.configure(meta.Config{
-			Endpoints: values.List("hawser.metadata.endpoints"),
-			TLS:       secured,
-			User:      values.Text("hawser.metadata.username"),
-			Password:  values.Text("hawser.metadata.password"),
-			KeyCopy:   keyCopy{bucket},
-			Process:   meta.ThisProcess(meta.NoBroker, dir, nil, kafka.NewTopicID().String()),
-			Logger:    log,
-		}),
+		Etcd:  only.configure(etcd),
 	}, nil
 }
 

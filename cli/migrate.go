@@ -44,15 +44,14 @@ func (a *app) migrate() *cobra.Command {
 
 func (a *app) migrateTo(disk bool, use, short, long, example string) *cobra.Command {
 	opts := MigrateOptions{ToDisk: disk}
-	var file, bucket string
-	var set []string
+	var settings brokerSettings
 	cmd := &cobra.Command{Use: use, Short: short, Long: long, Example: example, Args: noArgs}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if a.hooks.Migrate == nil {
-			return errors.New("this binary was built without a broker")
+			return errNoBroker
 		}
 		var err error
-		if opts.Settings, err = serveSettings(file, set, bucket); err != nil {
+		if opts.Settings, err = settings.read(); err != nil {
 			return err
 		}
 		serve := ServeOptions{DataDir: opts.DataDir, NodeID: opts.NodeID, Settings: opts.Settings}
@@ -72,8 +71,6 @@ func (a *app) migrateTo(disk bool, use, short, long, example string) *cobra.Comm
 	flags := cmd.Flags()
 	flags.StringVar(&opts.DataDir, "data", "hawser-data", "data `directory`")
 	flags.Int32Var(&opts.NodeID, "node-id", 1, "broker id")
-	flags.StringVar(&bucket, "store", "", "`URL` of the bucket, for example s3://BUCKET/PREFIX?endpoint=https://HOST:PORT")
-	flags.StringVar(&file, "config", "", "properties `file` with broker configs, as for 'hawser serve'")
-	flags.StringArrayVar(&set, "set", nil, "broker config as `key=value`. Overrides --config. Can be repeated.")
+	settings.addTo(cmd)
 	return cmd
 }

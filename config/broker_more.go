@@ -263,7 +263,8 @@ func storeKeys() []Key {
 			Doc: "Minimum time in ms between two uploads of new records to the bucket. Producers wait for the upload, even with acks=1. A shorter " +
 				"time reduces their latency but needs more requests."}.with(between(1, 60000)),
 		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
-			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket without an external etcd. Keep a copy on another machine."},
+			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket. Keep a copy on another machine. " +
+				"With an external etcd, it is optional, and lets 'hawser recover' restore the passwords."},
 		{Name: "hawser.store.passphrase", Type: Password, Unset: true, Fixed: true, Doc: "Text to use instead of the content of hawser.store.key.file."},
 		Key{Name: "hawser.store.scrub.bytes.per.second", Type: Long, Default: "4194304", Fixed: true,
 			Doc: "Speed at which a broker reads its objects in the background to find damage. 'hawser scrub' reads at full speed."}.with(atLeast(64 << 10)),

@@ -257,7 +257,8 @@ func TestBucket_StopsWithoutTheBucket(t *testing.T) {
 func TestBucket_EtcdFromAnOldBackup(t *testing.T) {
 	t.Parallel()
 	etcd := startEtcd(t)
-	h := StartHawser(t, bucketArgs(etcd, startS3(t))...)
+	args := bucketArgs(etcd, startS3(t))
+	h := StartHawser(t, args...)
 	client := Client(t, h.Kafka)
 	CreateTopic(t, client, "some", 1, 1, nil)
 	write(t, client, "some", 0, 10, "before")
@@ -272,8 +273,6 @@ func TestBucket_EtcdFromAnOldBackup(t *testing.T) {
 	}
 	swap(data, backup)
 	write(t, client, "some", 0, 10, "after")
-	newest := t.TempDir()
-	swap(data, newest)
 	swap(backup, data)
 	go func() { _ = client.ProduceSync(t.Context(), kgo.StringRecord("late")).FirstErr() }() // hawser notices at its next commit
 	select {
@@ -283,14 +282,16 @@ func TestBucket_EtcdFromAnOldBackup(t *testing.T) {
 	}
 	log, err := os.ReadFile(h.logPath())
 	fatal(t, err)
-	if !strings.Contains(string(log), "etcd restored from a backup") {
+	if !strings.Contains(string(log), "restored from a backup") {
 		t.Errorf("the log does not name the cause")
 	}
 	out, code := runBroker(t, h.args)
-	if code == 0 || !strings.Contains(out, "Restore its newest state") {
+	if code == 0 || !strings.Contains(out, "hawser recover") {
 		t.Errorf("exit %d:\n%s", code, out)
 	}
-	swap(newest, data)
+	if out, code := runBroker(t, append([]string{"recover"}, args...)); code != 0 {
+		t.Fatalf("the recovery exits with %d:\n%s", code, out)
+	}
 	h.Start()
 	if _, end := Ends(t, Client(t, h.Kafka), "some", 0); end < 20 {
 		t.Errorf("the topic ends at %d, want at least 20", end)

@@ -33,9 +33,9 @@ type lockedKey struct {
 	key    string
 }
 
-// cipher derives the cipher for the key from the passphrase.
-func (k *lockedKey) cipher(salt string) (cipher.AEAD, error) {
-	derived, err := pbkdf2.Key(sha256.New, k.m.cfg.Passphrase, []byte(salt), lockRounds, keySize)
+// PassphraseCipher derives a cipher from a passphrase. It chooses its nonces itself.
+func PassphraseCipher(passphrase, salt string) (cipher.AEAD, error) {
+	derived, err := pbkdf2.Key(sha256.New, passphrase, []byte(salt), lockRounds, keySize)
 	if err != nil {
 		return nil, fmt.Errorf("derive a key from the passphrase: %w", err)
 	}
@@ -59,7 +59,7 @@ func (k *lockedKey) unlock(stored []byte) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", lockedKeyPath, err)
 	}
-	aead, err := k.cipher(r.Salt)
+	aead, err := PassphraseCipher(k.m.cfg.Passphrase, r.Salt)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (k *lockedKey) Save(_, key string) error {
 		return nil
 	}
 	salt := rand.Text()
-	aead, err := k.cipher(salt)
+	aead, err := PassphraseCipher(k.m.cfg.Passphrase, salt)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,9 @@ type Feature struct {
 // SharedLinks is needed for cluster links on brokers that share a bucket.
 var SharedLinks = Feature{1, "cluster links on several brokers"}
 
+// Recovery is needed for an etcd that 'hawser recover' has written, and for a bucket whose key for secrets is locked.
+var Recovery = Feature{2, "recovery from the bucket"}
+
 // ErrTooOld means that the cluster uses features that this version does not have.
 var ErrTooOld = errors.New("this version of hawser is too old for the cluster")
 

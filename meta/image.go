@@ -28,10 +28,16 @@ type Image struct {
 	Scrams  map[ScramKey]*Scram
 	Quotas  map[QuotaEntity]*Quota
 
-	// revs has the modification revision of every record, by type and id.
-	revs map[string]map[string]int64
+	// revs has every record as it is stored, by type and id.
+	revs map[string]map[string]stored
 	// decoded has what the next version of a record in Partitions can reuse.
 	decoded map[kafka.TopicID]decodedEntries
+}
+
+// stored is the value of a record, and the revision of its last change.
+type stored struct {
+	revision int64
+	value    []byte
 }
 
 // TopicByName returns the topic with this name, or nil.
@@ -53,7 +59,7 @@ func (img *Image) LinkByName(name string) *Link {
 }
 
 // rev returns the revision of the last change of the record, or 0 if it does not exist.
-func (img *Image) rev(k recordKey) int64 { return img.revs[k.kind][k.id] }
+func (img *Image) rev(k recordKey) int64 { return img.revs[k.kind][k.id].revision }
 
 func emptyImage() *Image {
 	return &Image{
@@ -68,7 +74,7 @@ func emptyImage() *Image {
 		ACLs:       map[kafka.TopicID]*ACL{},
 		Scrams:     map[ScramKey]*Scram{},
 		Quotas:     map[QuotaEntity]*Quota{},
-		revs:       map[string]map[string]int64{},
+		revs:       map[string]map[string]stored{},
 		decoded:    map[kafka.TopicID]decodedEntries{},
 	}
 }
@@ -107,7 +113,7 @@ func (d *draft) apply(r record) error {
 		kind.own(&d.img)
 		d.img.revs[k.kind] = maps.Clone(d.img.revs[k.kind])
 		if d.img.revs[k.kind] == nil {
-			d.img.revs[k.kind] = map[string]int64{}
+			d.img.revs[k.kind] = map[string]stored{}
 		}
 		d.owned[k.kind] = true
 	}
@@ -123,6 +129,6 @@ func (d *draft) apply(r record) error {
 	if err := kind.put(&d.img, k.id, body); err != nil {
 		return fmt.Errorf("read metadata %q: %w", r.key, err)
 	}
-	d.img.revs[k.kind][k.id] = r.revision
+	d.img.revs[k.kind][k.id] = stored{r.revision, r.value}
 	return nil
 }

@@ -66,7 +66,7 @@ func (l *Ledger) Take(ctx context.Context, w layout.Writer) (layout.Committed, e
 // Seal ends the earlier lives of a journal.
 func (l *Ledger) Seal(ctx context.Context, stream string, before layout.Life) (layout.Committed, error) {
 	// A broker that has registered again trusts its lease. It would show consumers old high watermarks after a takeover.
-	absent := clientv3.Compare(clientv3.CreateRevision(registrations+stream), "<", int64(before)+1)
+	absent := clientv3.Compare(clientv3.CreateRevision(registrations+stream), "<", int64(before)-l.m.base+1)
 	now, err := l.seal(ctx, stream, before, []clientv3.Cmp{absent})
 	if err != nil {
 		return now, fmt.Errorf("end the life of journal %s: %w", stream, err)
@@ -109,7 +109,7 @@ func readCommits(now *layout.Committed, stream string, kvs []*mvccpb.KeyValue) e
 			return fmt.Errorf("read %s: %w", kv.Key, err)
 		}
 		if want := commitKey(layout.Writer{Stream: stream, Life: now.Life}, now.Last()+1); string(kv.Key) != want {
-			return fmt.Errorf("the journal has a gap: %s is missing. Restore the newest state of etcd", want)
+			return fmt.Errorf("the journal has a gap: %s is missing. Stop all brokers, and run 'hawser recover'", want)
 		}
 		now.Flushes = append(now.Flushes, ref)
 	}
@@ -203,7 +203,7 @@ func (l *Ledger) Append(ctx context.Context, w layout.Writer, n uint64, flush la
 	case len(mine) == 1 && string(mine[0].Value) == string(value):
 		return nil // an earlier attempt succeeded, but its response was lost
 	}
-	return fmt.Errorf("commit flush %d: %w: the next one is %d. Was etcd restored from a backup? Then restore its newest state", n,
+	return fmt.Errorf("commit flush %d: %w: the next one is %d. Was etcd restored from a backup? Then run 'hawser recover'", n,
 		store.ErrFenced, heads[0].Version)
 }
 
@@ -262,6 +262,7 @@ func (l *Ledger) References(ctx context.Context) (layout.References, error) {
 	if err != nil {
 		return refs, fmt.Errorf("read the journals' records: %w", l.m.storeError(err))
 	}
+	refs.Position = l.m.Position(resp.Header.Revision)
 	// The embedded etcd does not know the life of a successor, so its objects would look unused.
 	if l.m.backed != nil {
 		if err := l.m.cfg.Backing.Confirm(ctx); err != nil {

@@ -39,13 +39,13 @@ type Listener struct {
 }
 
 // readMember reads a registration. If there is an error, the member has the fields that could be read.
-func readMember(kv *mvccpb.KeyValue) (Member, error) {
+func readMember(kv *mvccpb.KeyValue, base int64) (Member, error) {
 	var m Member
 	if err := json.Unmarshal(kv.Value, &m); err != nil {
 		return m, fmt.Errorf("read %s: %w", kv.Key, err)
 	}
 	if m.Life == 0 {
-		m.Life = kv.CreateRevision
+		m.Life = base + kv.CreateRevision
 	}
 	return m, nil
 }
@@ -71,10 +71,10 @@ func (m *Meta) Members() []Member {
 	return list
 }
 
-// MembersAt returns Members, and a revision of etcd at which no other broker was registered.
+// MembersAt returns Members, and a position of etcd at which no other broker was registered.
 func (m *Meta) MembersAt() ([]Member, int64) {
 	if now := m.members.Load(); now != nil {
-		return now.list, now.revision
+		return now.list, m.Position(now.revision)
 	}
 	return nil, 0
 }
@@ -86,6 +86,9 @@ func (m *Meta) Stored(ctx context.Context) ([]Member, *Image, error) {
 		return nil, nil, err
 	}
 	img, err := m.load(ctx)
+	if err == nil {
+		err = m.archived(ctx, img) // the caller may delete what older records need
+	}
 	return now.list, img, err
 }
 
@@ -170,7 +173,7 @@ func (m *Meta) listMembers(ctx context.Context) (*members, error) {
 	}
 	list := make([]Member, 0, len(found.Kvs))
 	for _, kv := range found.Kvs {
-		member, err := readMember(kv)
+		member, err := readMember(kv, m.base)
 		if err != nil {
 			m.log.Warn("a broker's registration cannot be read", "error", err)
 			continue

@@ -86,7 +86,7 @@ func (s *Memory) commit(w *write) (done bool, _ error) {
 	defer s.writing.Unlock()
 	img := s.Image()
 	for _, rev := range img.revs[kindMirror] {
-		if w.mirrorsAt > 0 && rev > w.mirrorsAt {
+		if w.mirrorsAt > 0 && rev.revision > w.mirrorsAt {
 			return false, nil
 		}
 	}

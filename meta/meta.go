@@ -92,6 +92,8 @@ type Meta struct {
 	registration *Registration
 	members      atomic.Pointer[members]
 	schema       schema
+	base         int64 // see Position. It does not change after the registration
+	archive      atomic.Pointer[Archive]
 
 	image   atomic.Pointer[Image]
 	space   atomic.Pointer[Space]

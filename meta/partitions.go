@@ -41,7 +41,7 @@ func (m *Meta) UpdatePartitions(ctx context.Context, topics []kafka.TopicID, dec
 			return err
 		}
 	}
-	return nil
+	return m.archived(ctx, m.Image())
 }
 
 // known returns an error if a topic has no partition states.

@@ -50,7 +50,7 @@ const NoBroker = -1
 // String names the broker.
 func (p Process) String() string {
 	if p.NodeID == NoBroker {
-		return fmt.Sprintf("'hawser migrate' on %s (process %d)", p.Host, p.PID)
+		return fmt.Sprintf("'hawser migrate' or 'hawser recover' on %s (process %d)", p.Host, p.PID)
 	}
 	return fmt.Sprintf("broker %d on %s (process %d, directory %s)", p.NodeID, p.Host, p.PID, p.Dir)
 }

@@ -69,7 +69,7 @@ func (m *Meta) register(ctx context.Context, self Member) (*Registration, error)
 	return r, nil
 }
 
-// Epoch is the etcd revision at which the broker was registered first. It is higher than that of every broker before it.
+// Epoch is the position of etcd at which the broker was registered first. It is higher than that of every broker before it.
 func (r *Registration) Epoch() int64 { return r.epoch }
 
 // Lost tells that this broker must stop, with ErrTakenOver, or must start again, with ErrLifeEnded.
@@ -124,6 +124,10 @@ type obstacle struct {
 // obstructs says why a broker cannot run beside a registered one; nil if it can.
 func (m Member) obstructs(self Member) error {
 	switch {
+	case m.NodeID == NoBroker:
+		return fmt.Errorf("%s already uses this etcd. Wait until it has finished", m.Process)
+	case self.NodeID == NoBroker:
+		return fmt.Errorf("%s already uses this etcd. Stop all brokers, and run the command again", m.Process)
 	case m.Store == "" || self.Store == "":
 		return fmt.Errorf("%s already uses this etcd. Brokers can share an etcd only if all of them keep their records in the same bucket "+
 			"(hawser.store.url). Stop that broker, or give this one another etcd (hawser.metadata.endpoints)", m.Process)
@@ -147,7 +151,7 @@ func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 	own := registrationKey(r.self.NodeID)
 	var writes []clientv3.Op
 	for _, kv := range found.Kvs {
-		other, err := readMember(kv)
+		other, err := readMember(kv, r.m.base)
 		why := other.obstructs(r.self)
 		switch {
 		case why == nil:
@@ -185,7 +189,10 @@ func (r *Registration) try(ctx context.Context) (*obstacle, error) {
 		return r.try(ctx) // another broker was faster
 	}
 	r.lease, r.revision = lease.ID, answer.Header.Revision
-	r.epoch, r.self.Life = answer.Header.Revision, answer.Header.Revision
+	if err := r.m.readBase(ctx); err != nil {
+		return nil, err
+	}
+	r.epoch, r.self.Life = r.m.Position(r.revision), r.m.Position(r.revision)
 	r.renewed(begun)
 	return nil, r.encode()
 }

@@ -47,7 +47,7 @@ func (r *Registration) refused(found *clientv3.GetResponse) error {
 		return nil
 	}
 	for _, kv := range found.Kvs {
-		other, _ := readMember(kv)
+		other, _ := readMember(kv, r.m.base)
 		if string(kv.Key) == registrationKey(r.self.NodeID) || r.self.Store == "" {
 			return fmt.Errorf("%w: %s", ErrTakenOver, other.Process)
 		}

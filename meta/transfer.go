@@ -23,6 +23,8 @@ const migrationKey = "/hawser/migration"
 type Migration struct {
 	Cluster string `json:"cluster"`
 	Store   string `json:"store"`
+	// Recovery says that the records come from the bucket.
+	Recovery bool `json:"recovery,omitempty"`
 }
 
 // Transfer reads or writes all records of a metadata store without being its broker. Package migrate uses it.
@@ -120,6 +122,9 @@ func (m *Meta) refuseUnfinished(ctx context.Context) error {
 	if err != nil || begun == nil {
 		return err
 	}
+	if begun.Recovery {
+		return fmt.Errorf("the recovery of cluster %s from %s has not finished. Run the same command again", begun.Cluster, begun.Store)
+	}
 	return fmt.Errorf("the migration of cluster %s to %s has not finished. Run the same 'hawser migrate' command again. It continues where it stopped",
 		begun.Cluster, begun.Store)
 }
@@ -133,6 +138,7 @@ func (t *Transfer) Begin(ctx context.Context, begun Migration) error {
 	_, err = t.m.client.Txn(ctx).Then(
 		clientv3.OpDelete(prefix, clientv3.WithPrefix()),
 		clientv3.OpDelete(ledgerPrefix, clientv3.WithPrefix()),
+		clientv3.OpDelete(claimsPrefix, clientv3.WithPrefix()),
 		clientv3.OpPut(migrationKey, string(value)),
 	).Commit()
 	if err != nil {

@@ -21,13 +21,13 @@ const (
 // all or none of which are written, and only if no record of the image that they replace
 // has changed meanwhile (nor been made, where they create); else decide is called
 // again with a newer image, ten times at most and once more for each other broker: then ErrConflict. An error of decide ends it and is returned as it is. No
-// changes: nothing is written. When Update returns nil, Image has the changes.
+// changes: nothing is written. When Update returns nil, Image and the archive have the changes.
 // A topic's or link's name is taken at most once: a second PutTopic with the name of another id
 // makes decide run again. More than 60 changes are refused: 128 operations are etcd's limit.
 //
 // Any other error leaves open whether the changes were made, unless it is ErrConflict or ErrReadOnly.
 func (m *Meta) Update(ctx context.Context, decide func(*Image) ([]Change, error)) error {
-	return m.write(ctx, func(img *Image) (*write, error) {
+	err := m.write(ctx, func(img *Image) (*write, error) {
 		changes, err := decide(img)
 		if err == nil && m.cfg.Prepare != nil {
 			changes, err = m.cfg.Prepare(img, changes)
@@ -48,6 +48,10 @@ func (m *Meta) Update(ctx context.Context, decide func(*Image) ([]Change, error)
 		}
 		return w, nil
 	})
+	if err != nil {
+		return err
+	}
+	return m.archived(ctx, m.Image())
 }
 
 // write tries until one attempt finds the records as its image had them.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
 )
 
@@ -19,7 +20,7 @@ var version string
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
-		Serve: serve, Demo: tour, Migrate: migrate, Version: programVersion(), Program: os.Args[0],
+		Serve: serve, Demo: tour, Migrate: migrate, Recover: recoverEtcd, Version: programVersion(), Program: os.Args[0],
 	})
 	stop()
 	os.Exit(code)
@@ -36,6 +37,16 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 func migrate(ctx context.Context, o cli.MigrateOptions) (cli.Migrated, error) {
 	done, err := broker.Migrate(ctx, broker.MigrateConfig{Dir: o.DataDir, NodeID: o.NodeID, ToDisk: o.ToDisk, Settings: o.Settings}, os.Stderr)
 	return cli.Migrated(done), err
+}
+
+func recoverEtcd(ctx context.Context, o cli.RecoverOptions) (cli.Recovered, error) {
+	found, err := broker.Recover(ctx, broker.RecoverConfig(o), os.Stderr)
+	return recovered(found), err
+}
+
+func recovered(r recovery.Report) cli.Recovered {
+	return cli.Recovered{Cluster: r.Cluster, Topics: r.Topics, Partitions: r.Partitions, Links: r.Links, Mirrors: r.Mirrors, ACLs: r.ACLs, Users: r.Users,
+		Uncertain: append([]string{}, r.Uncertain...), Lost: append([]string{}, r.Lost...), Passwords: append([]string{}, r.Passwords...)}
 }
 
 func tour(ctx context.Context, o cli.DemoOptions) error {

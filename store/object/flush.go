@@ -105,7 +105,12 @@ func (s *Store) upload(f *flush) {
 	body := layout.AppendFooter(f.key, f.body, f.at)
 	var cached sync.WaitGroup
 	cached.Go(func() { s.cache.add(f.key, body) }) // nobody looks for the key before the commit
-	err := s.persist("upload records", len(body), func(ctx context.Context) error { return s.putTwice(ctx, f.key, body) })
+	err := s.persist("upload records", len(body), func(ctx context.Context) error {
+		if err := s.cfg.BeforeFlush(ctx); err != nil {
+			return err
+		}
+		return s.putTwice(ctx, f.key, body)
+	})
 	cached.Wait()
 	if err == nil {
 		close(f.sent)

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hawserio/hawser/cluster/archive"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
@@ -126,7 +127,7 @@ func (m *model) name() string { m.names++; return fmt.Sprintf("%06d", m.names) }
 // start begins a new life of a broker that is not registered.
 func (m *model) start(n *node) {
 	n.life, n.registered, n.serves = layout.Life(m.tick()), true, map[int]bool{}
-	st, err := object.OpenSteps(m.Context(), m.config(n.stream(), n.life), m.cloud, m.cloud, m.name)
+	st, err := object.OpenSteps(m.Context(), m.config(n.stream(), n.life), m.cloud, archive.Copied(m.cloud, m.cloud), m.name)
 	m.logf("broker %d begins life %d: %v", n.id, n.life, err)
 	if err != nil {
 		n.st, n.registered = nil, false
@@ -536,6 +537,7 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 			if i%20 == 0 {
 				m.checkAll()
 				m.checkRestore()
+				m.checkRecovery()
 			}
 		}
 		m.checkAll()
@@ -565,7 +567,7 @@ func (m *model) finish() {
 	for _, n := range m.brokers {
 		n.st.Kill()
 	}
-	if keys := m.cloud.Keys(); len(keys) > 5*modelBrokers+3*modelPartitions {
+	if keys := m.cloud.Keys(); len(keys)-count(m.cloud, "journals/") > 6*modelBrokers+3*modelPartitions {
 		m.fail("%d objects are left: %v", len(keys), keys)
 	}
 }
@@ -583,7 +585,7 @@ func TestSeveralJournals(t *testing.T) {
 		return // few were asked for
 	}
 	for _, what := range []string{"adopted", "adopted too late", "lost the race for an entry", "retired", "fenced late", "refused a restored etcd",
-		"late commit", "repeated commit", "merged", "deleted"} {
+		"late commit", "repeated commit", "merged", "deleted", "recovered an unconfirmed flush"} {
 		if seen[what] == 0 {
 			t.Errorf("in %d runs never: %s", seeds, what)
 		}

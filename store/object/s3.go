@@ -216,26 +216,8 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 	return content, nil
 }
 
-// List implements Bucket.
-func (s *S3) List(ctx context.Context, prefix, after string) ([]Info, error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	var list []Info
-	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}
-	if after != "" {
-		options.StartAfter = s.prefix + after
-	}
-	for o := range s.client.ListObjects(ctx, s.at.Bucket, options) {
-		if o.Err != nil {
-			return nil, fmt.Errorf("list objects: %w", classify(o.Err))
-		}
-		list = append(list, Info{Key: strings.TrimPrefix(o.Key, s.prefix), Size: o.Size, Modified: o.LastModified})
-	}
-	return list, ctx.Err() // an interrupted listing must not look complete
-}
-
-// listTimeout limits a listing of the complete bucket.
-const listTimeout = 5 * time.Minute
+// listTimeout limits one page of a listing. Delete markers can make it slow.
+const listTimeout = 3 * time.Minute
 
 // Delete implements Bucket.
 func (s *S3) Delete(ctx context.Context, keys ...string) error {
@@ -258,23 +240,6 @@ func classify(err error) error {
 		return denied{err}
 	}
 	return err
-}
-
-// First returns the key of any object, or "" if there is none.
-func (s *S3) First(ctx context.Context) (string, error) { return s.FirstOutside(ctx, "\x00") }
-
-// FirstOutside returns the key of any object that is not in a directory, or "" if there is none.
-func (s *S3) FirstOutside(ctx context.Context, dir string) (string, error) {
-	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: s.prefix, MaxKeys: 200, Recursive: true}) {
-		if o.Err != nil {
-			return "", fmt.Errorf("list objects: %w", o.Err)
-		}
-		// Some consoles create an empty object for the prefix itself.
-		if key := strings.TrimPrefix(o.Key, s.prefix); key != "" && !strings.HasPrefix(key, dir) {
-			return key, nil
-		}
-	}
-	return "", ctx.Err()
 }
 
 // String returns the bucket and its prefix.

@@ -31,6 +31,8 @@ type Config struct {
 	CacheRoom func() int64
 	// LedgerTroubles lists requests of the ledger that currently fail. It can be nil.
 	LedgerTroubles func() []string
+	// BeforeFlush must succeed before a flush is uploaded. It can be nil.
+	BeforeFlush func(context.Context) error
 	// DeleteDelay is how long an unused object is kept, so that current readers do not fail: 10 min.
 	DeleteDelay time.Duration
 	// ImageFlushes is the number of flushes after which an image is written, so that the next broker does not have to read them:
@@ -64,6 +66,9 @@ func (c Config) withDefaults() Config {
 	c.ScrubRate = orElse(c.ScrubRate, 4<<20)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.BeforeFlush == nil {
+		c.BeforeFlush = func(context.Context) error { return nil }
 	}
 	if c.random == nil {
 		c.random = rand.Text

@@ -308,6 +308,7 @@ func (c *Cloud) References(ctx context.Context) (layout.References, error) {
 	refs := layout.References{Streams: map[string]layout.Committed{}, Alive: map[layout.Life]bool{}}
 	err := c.do(ctx, "references", "", func() error {
 		maps.Copy(refs.Streams, c.streams)
+		refs.Position = c.tick()
 		for w := range c.heads {
 			refs.Alive[w.Life] = true
 		}

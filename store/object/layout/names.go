@@ -21,12 +21,12 @@ var ErrLaterLife = errors.New("the journal has begun a later life")
 
 // Committed is a journal as the ledger has it: an image, and the flushes after it.
 type Committed struct {
-	Life    Life // that wrote it; 0 for a new journal
-	Image   Ref
-	Covered uint64 // number of the last flush that the image holds
-	Flushes []Ref  // the next ones
+	Life    Life   `json:"life"` // that wrote it; 0 for a new journal
+	Image   Ref    `json:"image"`
+	Covered uint64 `json:"covered"` // number of the last flush that the image holds
+	Flushes []Ref  `json:"flushes"` // the next ones
 	// Token and Entry are the ledger's own. They say which record was read, and when the next life was let in.
-	Token, Entry int64
+	Token, Entry int64 `json:"-"`
 }
 
 // Last is the number of the last flush.
@@ -34,9 +34,10 @@ func (c *Committed) Last() uint64 { return c.Covered + uint64(len(c.Flushes)) }
 
 // References is what all journals refer to, at one moment.
 type References struct {
-	Streams map[string]Committed
+	Position int64                `json:"position"` // it is higher at a later moment
+	Streams  map[string]Committed `json:"streams"`
 	// Alive are the lives that may still commit something.
-	Alive map[Life]bool
+	Alive map[Life]bool `json:"alive"`
 }
 
 // FlushPrefix begins the names of all flushes of a journal.
@@ -103,10 +104,32 @@ func CheckHistory(known map[string]Committed, keys []string) error {
 		now := known[w.Stream]
 		if w.Life > now.Life || w.Life == now.Life && committed > now.Last() {
 			return fmt.Errorf("%w (object %s; the last known flush of node %s is %d of life %d). "+
-				"Probably etcd was restored from an old backup, or this is the wrong etcd. Restore its newest state", ErrOldMetadata, key, w.Stream, now.Last(), now.Life)
+				"Probably etcd was restored from an old backup, or this is the wrong etcd. Restore its newest state, or run 'hawser recover'",
+				ErrOldMetadata, key, w.Stream, now.Last(), now.Life)
 		}
 	}
 	return nil
+}
+
+// Continue returns the flushes of a journal after its image: those of an old copy of its ledger, and then the listed ones up to the first
+// gap, unless the life had ended. confirmed is the last flush that is known to have been committed.
+func Continue(at Committed, ended bool, listed []Ref) (flushes []Ref, confirmed uint64, err error) {
+	flushes, confirmed = slices.Clone(at.Flushes), at.Last()
+	for _, ref := range listed {
+		w, n, committed, ok := parseFlush(ref.Key)
+		switch next := at.Covered + uint64(len(flushes)) + 1; {
+		case !ok || w.Life < at.Life || w.Life == at.Life && (ended || n <= at.Last()):
+			continue
+		case w.Life > at.Life:
+			return nil, 0, fmt.Errorf("object %s is newer than every copy of the ledger. The newest copy is lost, or an earlier version wrote the object", ref.Key)
+		case n == next-1:
+			return nil, 0, fmt.Errorf("two brokers wrote the same flush: %s and %s", flushes[len(flushes)-1].Key, ref.Key)
+		case n == next:
+			flushes = append(flushes, ref)
+		}
+		confirmed = max(confirmed, committed)
+	}
+	return flushes, confirmed, nil
 }
 
 // Unneeded lists the objects of ended lives that no journal refers to. Nothing can begin to refer to them: a life that has ended

@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/cluster/archive"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store/object"
+)
+
+// optionalPassphrase is readPassphrase for a cluster with an external etcd, which needs none.
+func optionalPassphrase(values config.Values) (string, error) {
+	if values.Text("hawser.store.passphrase") == "" && values.Text("hawser.store.key.file") == "" {
+		return "", nil
+	}
+	return readPassphrase(values)
+}
+
+func newKeyCopy(bucket *object.S3, values config.Values, forget bool) (*archive.KeyCopy, error) {
+	passphrase, err := optionalPassphrase(values)
+	return &archive.KeyCopy{Below: func(cluster string) object.Bucket { return bucket.Below(cluster) }, Passphrase: passphrase, Forget: forget}, err
+}
+
+// keyCopy keeps a copy of the key for the secrets in the bucket.
+func (b *Broker) keyCopy() meta.KeyCopy {
+	if b.key == nil {
+		return nil
+	}
+	return b.key
+}
+
+// openArchive copies the external etcd to the bucket, from before the first change on. It returns the ledger for the store.
+func (b *Broker) openArchive(ctx context.Context, cfg *object.Config) (object.Ledger, error) {
+	if b.claim == nil {
+		return b.meta.Ledger(), nil
+	}
+	lock, err := b.key.Lock(b.ClusterID())
+	if err != nil {
+		return nil, err
+	}
+	w := archive.New(b.meta, b.meta.Ledger(), b.ownBucket(), lock, b.log)
+	first, cancel := context.WithTimeout(ctx, keyTimeout)
+	defer cancel()
+	if err := w.Current(first); err != nil {
+		return nil, err
+	}
+	if err := b.key.RemovePlain(first, b.ClusterID(), func() bool { return b.meta.Require(first, meta.Recovery) == nil }); err != nil {
+		return nil, fmt.Errorf("remove the key that is not locked: %w", err)
+	}
+	b.meta.SetArchive(w)
+	b.background(w.Run)
+	// A recovery keeps each flush that it finds, so the records that a flush follows from must be in the bucket before it.
+	cfg.BeforeFlush = w.Current
+	cfg.LedgerTroubles = func() []string { return slices.Concat(b.claim.holder.Troubles(), w.Troubles()) }
+	return w.Ledger(), nil
+}
+
+// background runs a loop until the broker is closed.
+func (b *Broker) background(run func(context.Context)) {
+	running, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		run(running)
+	}()
+	b.onClose(func() error { cancel(); <-done; return nil })
+}

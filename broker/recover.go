@@ -1,0 +1,89 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store/object"
+)
+
+// RecoverConfig has the arguments of `hawser recover`.
+type RecoverConfig struct {
+	Settings                          map[string]string
+	ClusterID                         string
+	ForgetSecrets, AcceptLoss, DryRun bool
+}
+
+// Recover builds the etcd of a cluster again from its bucket.
+func Recover(ctx context.Context, cfg RecoverConfig, stderr io.Writer) (recovery.Report, error) {
+	run, err := recoveryConfig(ctx, cfg.Settings, !cfg.DryRun, stderr)
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	run.Cluster, run.ForgetSecrets, run.AcceptLoss, run.DryRun = cfg.ClusterID, cfg.ForgetSecrets, cfg.AcceptLoss, cfg.DryRun
+	return recovery.Run(ctx, run)
+}
+
+// recoveryConfig connects to the bucket that the settings of a broker name.
+func recoveryConfig(ctx context.Context, settings map[string]string, needsEtcd bool, stderr io.Writer) (run recovery.Config, err error) {
+	run.Logger = slog.New(slog.NewTextHandler(stderr, nil))
+	settings = withoutKafkas(settings, run.Logger)
+	if err := config.Broker.Check(settings); err != nil {
+		return run, err
+	}
+	values := config.Broker.Values(settings)
+	if run.Etcd, err = commandEtcd(values, "", run.Logger); err != nil {
+		return run, err
+	}
+	if needsEtcd && len(run.Etcd.Endpoints) == 0 {
+		return run, errors.New("name the etcd with --set hawser.metadata.endpoints=HOST:PORT. This command is for a cluster with an external etcd")
+	}
+	if run.Passphrase, err = optionalPassphrase(values); err != nil {
+		return run, err
+	}
+	run.Store, err = recoveryStore(ctx, values.Text("hawser.store.url"))
+	return run, err
+}
+
+func recoveryStore(ctx context.Context, url string) (recovery.Store, error) {
+	bucket, err := connectStore(ctx, url)
+	if err != nil {
+		return recovery.Store{}, err
+	}
+	return recovery.Store{Name: bucket.String(), Dirs: bucket.Dirs,
+		Below: func(cluster string) object.Bucket { return object.Retrying(bucket.Below(cluster)) }}, nil
+}
+
+func connectStore(ctx context.Context, url string) (*object.S3, error) {
+	if url == "" {
+		return nil, errors.New("name the bucket with --store s3://BUCKET/PREFIX?endpoint=…")
+	}
+	at, err := object.ParseLocation(url)
+	if err != nil {
+		return nil, err
+	}
+	return object.Connect(ctx, at)
+}
+
+// commandEtcd returns how a command that is no broker reaches the external etcd.
+func commandEtcd(values config.Values, dir string, log *slog.Logger) (meta.Config, error) {
+	secured, err := metaTLS(values)
+	if err != nil {
+		return meta.Config{}, fmt.Errorf("connect to etcd: %w", err)
+	}
+	return meta.Config{
+		Endpoints: values.List("hawser.metadata.endpoints"),
+		TLS:       secured,
+		User:      values.Text("hawser.metadata.username"),
+		Password:  values.Text("hawser.metadata.password"),
+		Process:   meta.ThisProcess(meta.NoBroker, dir, nil, kafka.NewTopicID().String()),
+		Logger:    log,
+	}, nil
+}
