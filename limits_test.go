@@ -37,6 +37,7 @@ var limitTests = map[string]string{
 	"REST: one produced":               "broker.TestLimits",
 	"Command line: line":               "e2e.TestProduceTakesWhatPeoplePipeIn",
 	"Command line: file":               "cli.TestLimitsOfInput",
+	"Command line: values":             "manifest.TestFilesThatWouldFillTheMemoryAreRefused",
 	"Command line: properties":         "cli.TestLimitsOfInput",
 	"Command line: password":           "cli.TestLimitsOfInput",
 	"Links: length":                    "broker.TestLimits",

@@ -15,15 +15,22 @@ var reference = regexp.MustCompile(`\$\{(env|file):([^}]*)\}`)
 // Expand replaces the references in the configs of links and topics. Values with a reference are not shown later.
 func (m Manifest) Expand(lookup Lookup) (Manifest, error) {
 	var faults Faults
+	size := 0 // of all values so far
 	expand := func(of string, set Configs) (Configs, map[string]bool) {
 		out, hidden := Configs{}, map[string]bool{}
 		for _, name := range sorted(set) {
 			out[name] = reference.ReplaceAllStringFunc(set[name], func(found string) string {
+				if size > expandedMax {
+					return ""
+				}
 				hidden[name] = true
 				parts := reference.FindStringSubmatch(found)
 				value, err := lookup(parts[1], parts[2])
 				if err != nil {
 					faults.add("%s: %s refers to %s, which cannot be read: %v", of, name, found, err)
+				}
+				if size += len(value); size > expandedMax {
+					faults.add("%s: the values of all references are larger than %d MiB. Refer to smaller files, or split this file", of, expandedMax>>20)
 				}
 				return value
 			})

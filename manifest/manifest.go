@@ -4,6 +4,8 @@
 package manifest
 
 import (
+	"math"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -99,6 +101,30 @@ type Quota struct {
 
 // Limits are limits with Kafka's names, for example producer_byte_rate.
 type Limits map[string]float64
+
+// UnmarshalYAML also accepts numbers in quotes, as templates write them.
+func (l *Limits) UnmarshalYAML(node *yaml.Node) error {
+	var read map[string]limit
+	if err := node.Decode(&read); err != nil {
+		return err
+	}
+	*l = Limits{}
+	for name, value := range read {
+		(*l)[name] = float64(value)
+	}
+	return nil
+}
+
+type limit float64
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (l *limit) UnmarshalYAML(node *yaml.Node) error {
+	if n, err := strconv.ParseFloat(node.Value, 64); node.Tag == "!!str" && err == nil && !math.IsNaN(n) && !math.IsInf(n, 0) {
+		*l = limit(n)
+		return nil
+	}
+	return node.Decode((*float64)(l))
+}
 
 // MarshalYAML writes 1048576, not 1.048576e+06.
 func (l Limits) MarshalYAML() (any, error) {

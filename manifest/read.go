@@ -15,11 +15,15 @@ import (
 
 // Read reads a manifest of one or more YAML documents and checks it. Its error is Faults: all mistakes that were found.
 func Read(text []byte) (Manifest, error) {
+	if err := checkText(text); err != nil {
+		return Manifest{}, err
+	}
 	var all Manifest
+	size := &expandedSize{anchored: map[*yaml.Node]int{}}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	for {
-		var one Manifest
+		one := document{size: size}
 		err := decoder.Decode(&one)
 		if errors.Is(err, io.EOF) {
 			return all, all.check()
@@ -58,14 +62,24 @@ var parts = map[string]struct {
 	"Quota":    {"a quota", reflect.TypeFor[Quota]()},
 }
 
+// mistakesShown limits how many errors of the parser are listed.
+const mistakesShown = 100
+
 // yamlFaults puts the parser's errors into words for people who do not know its types.
 func yamlFaults(err error) error {
+	if errors.As(err, &Faults{}) {
+		return err
+	}
 	var wrong *yaml.TypeError
 	if !errors.As(err, &wrong) {
 		return Faults{strings.TrimPrefix(err.Error(), "yaml: ") + ". Check the YAML syntax there, such as indentation, colons and quotes"}
 	}
 	var faults Faults
-	for _, text := range wrong.Errors {
+	for i, text := range wrong.Errors {
+		if i == mistakesShown {
+			faults.add("and %d more mistakes", len(wrong.Errors)-i)
+			break
+		}
 		if m := unknownField.FindStringSubmatch(text); m != nil {
 			part := parts[m[3]]
 			faults.add("line %s: %s has no field %q. It has %s", m[1], part.words, m[2], strings.Join(fields(part.kind), ", "))
@@ -102,7 +116,7 @@ func goWords(kind string) string {
 	switch {
 	case strings.HasPrefix(kind, "[]"):
 		return "a list, with - before each entry"
-	case strings.HasPrefix(kind, "map[string]float"):
+	case kind == "map[string]manifest.limit":
 		return "a map of names and numbers"
 	case strings.HasPrefix(kind, "map"), strings.HasPrefix(kind, "manifest.") && !slices.Contains([]string{"manifest.Status", "manifest.Stop", "manifest.Start"}, kind):
 		return "a map of names and values"
