@@ -43,6 +43,14 @@ func (b *Broker) restAccess(listeners []handler.Listener) rest.Access {
 	return nil
 }
 
+// metricsAccess returns nil if /metrics needs no login.
+func (b *Broker) metricsAccess() rest.Access {
+	if !b.values.Bool("hawser.http.metrics.authentication.enable") {
+		return nil
+	}
+	return access{b, true}
+}
+
 // openAloud returns the warning about an HTTP port without authentication. It is empty if only this machine can reach the port.
 func openAloud(address, asked string) string {
 	host, _, err := net.SplitHostPort(address)

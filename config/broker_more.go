@@ -201,6 +201,9 @@ func brokerOwnKeys() []Key {
 				"page could use them to control this cluster from a visitor's browser."},
 		{Name: "hawser.http.listener", Type: String, Default: "127.0.0.1:8090", Fixed: true, Check: checkAddress, Allowed: "host:port, or empty",
 			Doc: "Address of the HTTP port for REST, the console, metrics and health. Port 0 means any free port. Empty turns the HTTP port off."},
+		{Name: "hawser.http.metrics.authentication.enable", Type: Bool, Default: "false", Fixed: true,
+			Doc: "Requires a login for /metrics, which shows the names of topics, groups and links. With an authorizer, the user needs DESCRIBE on " +
+				"the cluster."},
 		{Name: "hawser.http.profiles.enable", Type: Bool, Default: "false", Fixed: true,
 			Doc: "Serves Go profiles of this process at /debug/pprof/ on the HTTP port. Users need ALTER on the cluster. Without an authorizer, all " +
 				"users can read the profiles."},

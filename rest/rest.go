@@ -31,7 +31,9 @@ type Deps struct {
 	// KnownHost reports whether a client without authentication can use a host name; nil: all names are allowed.
 	KnownHost func(host string) bool
 	Metrics   http.Handler // serves /metrics; nil: status 404
-	Console   http.Handler // serves / and /console/; nil: status 404
+	// MetricsAccess decides who may read /metrics; nil: everybody, without a login.
+	MetricsAccess Access
+	Console       http.Handler // serves / and /console/; nil: status 404
 	// Profiles serves /debug/pprof/ for users who may alter the cluster.
 	Profiles bool
 	// Audit is called after every command; nil: no audit log.

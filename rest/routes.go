@@ -152,7 +152,7 @@ func (s *server) mountBeside() {
 	s.mux.HandleFunc("/health/ready", func(w http.ResponseWriter, r *http.Request) { s.reading(w, r, http.HandlerFunc(s.ready)) })
 	s.mux.HandleFunc("/openapi.yaml", func(w http.ResponseWriter, r *http.Request) { s.reading(w, r, http.HandlerFunc(document)) })
 	if s.Metrics != nil {
-		s.mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) { s.reading(w, r, s.Metrics) })
+		s.mux.HandleFunc("/metrics", s.metrics)
 	}
 	if s.Profiles {
 		s.mountProfiles()
