@@ -27,6 +27,7 @@ const settleTime = 500 * time.Millisecond
 type applyFlags struct {
 	file                     string
 	yes, prune, dryRun, wait bool
+	exitCode                 bool
 }
 
 func (a *app) apply() *cobra.Command {
@@ -42,12 +43,16 @@ func (a *app) apply() *cobra.Command {
 	flags.BoolVar(&f.yes, "yes", false, "apply the changes without asking")
 	flags.BoolVar(&f.prune, "prune", false, "also delete resources that are not in the file, but only in the sections that the file has")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "show and check the changes, but apply none")
+	flags.BoolVar(&f.exitCode, "exit-code", false, "with --dry-run, exit with code 2 if the cluster differs from the file")
 	flags.BoolVar(&f.wait, "wait", false, "wait until all mirror topics have the status that the file gives them")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return a.runApply(cmd.Context(), f) }
 	return cmd
 }
 
 func (a *app) runApply(ctx context.Context, f applyFlags) error {
+	if f.exitCode && !f.dryRun {
+		return errors.New("--exit-code only reports differences. Use it with --dry-run")
+	}
 	want, err := a.readManifest(ctx, f.file)
 	if err != nil {
 		return err
@@ -72,8 +77,12 @@ func (a *app) runApply(ctx context.Context, f applyFlags) error {
 	if err := check(ctx, c, steps); err != nil {
 		return err
 	}
-	if err := a.showPlan(plan, steps, f.prune); err != nil || f.dryRun || len(steps) == 0 {
+	if err := a.showPlan(plan, steps, f.prune); err != nil || len(steps) == 0 {
 		return err
+	}
+	if f.dryRun {
+		a.differs = f.exitCode
+		return nil
 	}
 	if err := a.agree(ctx, f, steps); err != nil {
 		return err

@@ -149,3 +149,22 @@ func TestExportRefusesJSON(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestExitCodeOfDifferences(t *testing.T) {
+	url := resttest.New(t).Serve(t)
+	ok(t, url, "topic", "create", "extra")
+	file := manifestFile(t, "topics: [{name: wanted}]")
+	want := func(code int, flags ...string) {
+		t.Helper()
+		r := hawser(t, url, append([]string{"apply", "-f", file}, flags...)...)
+		if r.code != code || strings.Contains(r.err, "Error") != (code == 1) {
+			t.Errorf("%v: exit %d, want %d: %s%s", flags, r.code, code, r.out, r.err)
+		}
+	}
+	want(0, "--dry-run")
+	want(2, "--dry-run", "--exit-code")
+	want(1, "--yes", "--exit-code")
+	want(0, "--yes")
+	want(0, "--dry-run", "--exit-code")
+	want(2, "--dry-run", "--exit-code", "--prune")
+}

@@ -38,7 +38,8 @@ type Hooks struct {
 // errReported ends a command that has already printed its errors.
 var errReported = errors.New("some topics failed. See the rows above")
 
-// Main runs one command line, without the program name in args. It returns the exit code of the process: 0, or 1 if anything failed.
+// Main runs one command line, without the program name in args. It returns the exit code of the process: 0, 1 if anything failed,
+// or 2 for the differences of apply --exit-code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer, hooks Hooks) int {
 	app := &app{hooks: hooks, out: stdout, err: stderr}
 	root := app.root()
@@ -46,11 +47,14 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer, hooks Ho
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := errors.Join(root.ExecuteContext(ctx), app.endSaying())
-	if err == nil {
-		return 0
+	switch {
+	case err != nil:
+		fmt.Fprintln(stderr, "Error: "+app.explain(err))
+		return 1
+	case app.differs:
+		return 2
 	}
-	fmt.Fprintln(stderr, "Error: "+app.explain(err))
-	return 1
+	return 0
 }
 
 // app is one run, with its global flags and outputs.
@@ -61,6 +65,7 @@ type app struct {
 	endpoint endpoint
 	format   string
 
+	differs bool     // apply --exit-code has found differences
 	printed bool     // the data for programs was printed
 	said    []string // the notes that were printed beside the data
 }
@@ -185,7 +190,7 @@ func (a *app) explain(err error) string {
 	}
 	var refused *client.Error
 	if errors.As(err, &refused) {
-		text := cleanLines(err.Error())
+		text := cleanLines(strings.Replace(err.Error(), refused.Message, indented(refused.Message), 1))
 		if refused.Status == 401 || refused.Status == 403 && strings.Contains(text, "User:ANONYMOUS") {
 			if refused.Status == 403 {
 				text += "\nThe request had no valid credentials."

@@ -73,7 +73,7 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	}
 	c, err := client.New(address, client.Options{User: user, Password: password, ClusterID: d.cluster, HTTP: http,
 		UserAgent:  "hawser-cli/" + a.hooks.Version,
-		Incomplete: func(missing string) { fmt.Fprintf(a.err, "Warning: the list is incomplete. %s\n", missing) }})
+		Incomplete: func(missing string) { fmt.Fprintf(a.err, "Warning: the list is incomplete. %s\n", clean(missing)) }})
 	if err != nil {
 		return nil, fmt.Errorf("%w. Set it with --url or %s", err, envURL)
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hawserio/hawser/internal/textfile"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -44,7 +42,7 @@ func (a *app) groupResetOffsets() *cobra.Command {
 	flags.Int64Var(&f.shift, "shift-by", 0, "move forward by this `number` of records, or back if it is negative")
 	flags.StringVar(&f.datetime, "to-datetime", "", "move to the first record since this `time`, for example 2026-12-24T08:00:00 (UTC if it has no zone)")
 	flags.StringVar(&f.ago, "by-duration", "", "move to the first record of this last `duration`, for example 2h, 7d or PT1H30M")
-	flags.StringVar(&f.file, "from-file", "", "move to the offsets in this CSV `file`, with lines of topic,partition,offset")
+	flags.StringVar(&f.file, "from-file", "", "move to the offsets in this CSV `file`, with lines of topic,partition,offset. Semicolons and tabs work too.")
 	flags.StringArrayVar(&f.topics, "topic", nil, "`TOPIC` or TOPIC:PARTITION,PARTITION to change. Can be repeated.")
 	flags.BoolVar(&f.allTopics, "all-topics", false, "change all partitions on which the group has committed offsets")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "show the new offsets without changing anything")
@@ -187,45 +185,4 @@ func (a *app) resetGroup(ctx context.Context, c *client.Client, group string, f 
 		}
 	}
 	return rows, nil
-}
-
-// readOffsets reads lines of topic,partition,offset or group,topic,partition,offset. Lines for other groups are ignored.
-func readOffsets(path, group string) ([]api.PartitionOffset, error) {
-	raw, err := textfile.Read(path)
-	if err != nil {
-		return nil, fmt.Errorf("read the offsets: %w", err)
-	}
-	lines := csv.NewReader(strings.NewReader(string(raw)))
-	lines.FieldsPerRecord, lines.TrimLeadingSpace = -1, true
-	records, err := lines.ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("read the offsets in %s: %w", path, err)
-	}
-	var list []api.PartitionOffset
-	for i, record := range records {
-		if len(record) == 4 {
-			if record[0] != group {
-				continue
-			}
-			record = record[1:]
-		}
-		one, ok := partitionOffset(record)
-		if !ok {
-			return nil, fmt.Errorf("read the offsets in %s: line %d is not topic,partition,offset", path, i+1)
-		}
-		list = append(list, one)
-	}
-	if len(list) == 0 {
-		return nil, fmt.Errorf("%s has no offsets for consumer group %q. Add lines of topic,partition,offset", path, group)
-	}
-	return list, nil
-}
-
-func partitionOffset(record []string) (api.PartitionOffset, bool) {
-	if len(record) != 3 || record[0] == "" {
-		return api.PartitionOffset{}, false
-	}
-	partition, err := strconv.ParseInt(strings.TrimSpace(record[1]), 10, 32)
-	offset, err2 := strconv.ParseInt(strings.TrimSpace(record[2]), 10, 64)
-	return api.PartitionOffset{TopicName: record[0], PartitionID: int32(partition), Offset: offset}, err == nil && err2 == nil
 }

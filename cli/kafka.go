@@ -11,8 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/config"
@@ -38,13 +36,18 @@ func (d *endpoint) readCommandConfig() error {
 	return nil
 }
 
-// kafkaOptions returns how to connect to Kafka: the addresses, and the login and TLS settings of --command-config.
-func (d *endpoint) kafkaOptions(bootstrap string) ([]kgo.Opt, error) {
+// kafkaOptions returns how to connect to Kafka: the addresses, and the login and TLS settings of --command-config. Without that file, it
+// logs in as --user.
+func (d *endpoint) kafkaOptions(ctx context.Context, bootstrap string) ([]kgo.Opt, error) {
 	seeds, err := seedsOf(bootstrap)
 	if err != nil {
 		return nil, err
 	}
 	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID("hawser-cli"), kgo.RetryTimeout(askTime)}
+	if d.commandConfig == "" && d.user != "" {
+		more, err := d.userOptions(ctx, seeds)
+		return append(opts, more...), err
+	}
 	protocol := strings.ToUpper(orElse(d.kafka["security.protocol"], "PLAINTEXT"))
 	switch protocol {
 	case "PLAINTEXT", "SASL_PLAINTEXT":
@@ -103,16 +106,11 @@ func (d *endpoint) mechanism() (kgo.Opt, error) {
 	if user == "" {
 		return nil, errors.New("sasl.jaas.config has no username. Use the format of Java clients: " + jaasExample)
 	}
-	switch name := strings.ToUpper(orElse(d.kafka["sasl.mechanism"], "PLAIN")); name {
-	case "PLAIN":
-		return kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()), nil
-	case "SCRAM-SHA-256":
-		return kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()), nil
-	case "SCRAM-SHA-512":
-		return kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()), nil
-	default:
-		return nil, fmt.Errorf("sasl.mechanism %s is not supported. Use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name)
+	name := strings.ToUpper(orElse(d.kafka["sasl.mechanism"], "PLAIN"))
+	if login := saslOption(name, user, password); login != nil {
+		return login, nil
 	}
+	return nil, fmt.Errorf("sasl.mechanism %s is not supported. Use PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name)
 }
 
 // saslUser returns the user of a JAAS config, or of the two properties of librdkafka. It is empty if there is none.
@@ -171,7 +169,7 @@ func listed(text string) []string {
 
 // askKafka asks the bootstrap server for the REST address and the id of its cluster.
 func (d *endpoint) askKafka(ctx context.Context) (address, cluster string, err error) {
-	opts, err := d.kafkaOptions(d.bootstrap)
+	opts, err := d.kafkaOptions(ctx, d.bootstrap)
 	if err != nil {
 		return "", "", err
 	}
@@ -263,7 +261,7 @@ func (a *app) kafkaClient(ctx context.Context, more ...kgo.Opt) (*kgo.Client, er
 			return nil, err
 		}
 	}
-	opts, err := a.endpoint.kafkaOptions(bootstrap)
+	opts, err := a.endpoint.kafkaOptions(ctx, bootstrap)
 	if err != nil {
 		return nil, err
 	}

@@ -50,6 +50,7 @@ type linkDetail struct {
 	Source       string `human:"Source Cluster" json:"source_cluster,omitempty"`
 	Destination  string `human:"Destination Cluster" json:"destination_cluster,omitempty"`
 	Remote       string `human:"Remote Cluster" json:"remote_cluster,omitempty"`
+	Bootstrap    string `human:"Bootstrap Servers" json:"bootstrap_servers,omitempty"`
 	State        string `human:"State" json:"state"`
 	Error        string `human:"Error" json:"error,omitempty"`
 	ErrorMessage string `human:"Error Message" json:"error_message,omitempty"`
@@ -137,10 +138,21 @@ func (a *app) linkDescribe() *cobra.Command {
 		for _, n := range l.CategoryCounts {
 			counts = append(counts, fmt.Sprintf("%s: %d", n.StateCategory, n.Count))
 		}
-		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, r.State, r.Error, r.ErrorMessage,
+		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, bootstrapOf(cmd.Context(), c, args[0]), r.State, r.Error, r.ErrorMessage,
 			strings.Join(counts, ", "), l.RemoteLinkState, l.RemoteLinkMessage})
 	}
 	return cmd
+}
+
+// bootstrapOf returns the address of a link's other cluster. It is empty if the link has none, or if the user may not read its configs.
+func bootstrapOf(ctx context.Context, c *client.Client, link string) string {
+	configs, _ := c.LinkConfigs(ctx, link)
+	for _, one := range configs {
+		if one.Name == "bootstrap.servers" {
+			return text(one.Value)
+		}
+	}
+	return ""
 }
 
 func (a *app) linkDelete() *cobra.Command {

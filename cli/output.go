@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -131,11 +132,21 @@ func cell(v reflect.Value) string {
 func clean(text string) string {
 	text = strings.ReplaceAll(strings.TrimSpace(text), "\n", " ")
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control) {
+		if isControl(r) {
 			return -1
 		}
 		return r
 	}, text)
+}
+
+// isControl reports whether a character can control a terminal, break a line, or change the direction of text.
+func isControl(r rune) bool {
+	return unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// indented indents all lines of a server's message but the first. A name with a line break then cannot pose as a message of its own.
+func indented(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, "\n  ", "\n"), "\n", "\n  ")
 }
 
 // valueMax is the maximum length of a config value in a table, in characters, so that a long PEM does not fill the screen.
@@ -171,7 +182,7 @@ func (a *app) printData(value any) error {
 		return fmt.Errorf("encode the output: %w", err)
 	}
 	if a.format == "json" {
-		_, err := a.out.Write(raw.Bytes())
+		_, err := a.out.Write(escapeControls(raw.Bytes()))
 		return err
 	}
 	return writeYAML(a.out, raw.Bytes())
@@ -180,23 +191,33 @@ func (a *app) printData(value any) error {
 // writeYAML converts JSON to YAML. JSON is valid YAML, and a node keeps the order of the fields.
 func writeYAML(to io.Writer, text []byte) error {
 	var node yaml.Node
-	if err := yaml.Unmarshal(escapedForYAML(text), &node); err != nil {
+	if err := yaml.Unmarshal(escapeControls(text), &node); err != nil {
 		return fmt.Errorf("convert the output to YAML: %w", err)
 	}
 	blockStyle(&node)
-	out := yaml.NewEncoder(to)
+	var written bytes.Buffer
+	out := yaml.NewEncoder(&written)
 	out.SetIndent(2)
-	if err := out.Encode(&node); err != nil {
+	if err := cmp.Or(out.Encode(&node), out.Close()); err != nil {
 		return fmt.Errorf("encode the output: %w", err)
 	}
-	return out.Close()
+	_, err := to.Write(escapeControls(written.Bytes()))
+	return err
 }
 
-// escapedForYAML escapes characters that are allowed in JSON but not in YAML, such as DEL.
-func escapedForYAML(text []byte) []byte {
+// needsEscape reports whether JSON allows a character in a string although a terminal would obey it, or although YAML does not allow it.
+func needsEscape(r rune) bool {
+	return r >= 0x7f && isControl(r) || r == 0xfeff || r == 0xfffe || r == 0xffff
+}
+
+// escapeControls escapes those characters in JSON, or in YAML that has them only in double quotes. A parser reads the same values.
+func escapeControls(text []byte) []byte {
+	if !bytes.ContainsFunc(text, needsEscape) {
+		return text
+	}
 	var out []byte
 	for _, r := range string(text) {
-		if r == 0x7f || r >= 0x80 && r < 0xa0 || r >= 0xfffe && r <= 0xffff || r == 0xfeff {
+		if needsEscape(r) {
 			out = fmt.Appendf(out, "\\u%04x", r)
 			continue
 		}
@@ -207,8 +228,8 @@ func escapedForYAML(text []byte) []byte {
 
 func blockStyle(node *yaml.Node) {
 	node.Style &^= yaml.FlowStyle
-	// The encoder would write several lines that start with a tab as a block, which is not valid.
-	if node.Kind == yaml.ScalarNode && node.Tag == "!!str" && !strings.HasPrefix(node.Value, "\t") {
+	// The encoder would write several lines that start with a tab as a block, which is not valid. Escapes are valid only in double quotes.
+	if node.Kind == yaml.ScalarNode && node.Tag == "!!str" && !strings.HasPrefix(node.Value, "\t") && !strings.ContainsFunc(node.Value, needsEscape) {
 		node.Style = 0 // the encoder adds quotes where they are needed
 	}
 	for _, child := range node.Content {

@@ -127,7 +127,7 @@ func jsonOf(r *kgo.Record) ([]byte, error) {
 	if err := encoder.Encode(record); err != nil {
 		return nil, fmt.Errorf("encode a record: %w", err)
 	}
-	return line.Bytes(), nil
+	return escapeControls(line.Bytes()), nil
 }
 
 // textOrBytes returns b as text if it is UTF-8, else as bytes, which JSON shows in base64.
