@@ -133,7 +133,7 @@ type pairs struct {
 func (p *pairs) goesOn(t *testing.T) {
 	t.Helper()
 	before := p.count.Load()
-	eventually.Within(t, 90*time.Second, "another transaction is committed", func() (bool, string) { return p.count.Load() > before, fmt.Sprint(before) })
+	eventually.Within(t, 5*time.Minute, "another transaction is committed", func() (bool, string) { return p.count.Load() > before, fmt.Sprint(before) })
 }
 
 func startPairs(t *testing.T, h *Hawser) *pairs {

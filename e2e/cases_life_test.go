@@ -79,6 +79,9 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 			}
 		})
 	}
+	for _, p := range w.proxies { // promotion asks the source, so the state in between lasts long enough to be seen
+		p.delay.Store(int64(200 * time.Millisecond))
+	}
 	close(begin)
 	pause(testContext(t), 300*time.Millisecond)
 	begun := time.Now()

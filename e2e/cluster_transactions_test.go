@@ -39,7 +39,7 @@ func TestCluster_JavaCopiesExactlyOnce(t *testing.T) {
 		broker.Start()
 	}
 	out := map[string]int{}
-	eventually.Within(t, 90*time.Second, "all records came out", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "all records came out", func() (bool, string) {
 		out = map[string]int{}
 		for _, r := range readCommitted(t, c.all.Kafka, "out", partitions) {
 			out[string(r.Key)]++

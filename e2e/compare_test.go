@@ -21,7 +21,9 @@ import (
 // Client is a franz-go client for a cluster, closed with the test.
 func Client(t *testing.T, bootstrap string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	options = append([]kgo.Opt{kgo.SeedBrokers(splitComma(bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second)}, options...)
+	options = append([]kgo.Opt{kgo.SeedBrokers(splitComma(bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second),
+		kgo.TransactionTimeout(15 * time.Minute), // a transaction that a test leaves open must stay open on a busy machine too
+	}, options...)
 	client, err := kgo.NewClient(options...)
 	if err != nil {
 		t.Fatal(err)

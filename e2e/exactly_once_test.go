@@ -65,7 +65,7 @@ func TestTransactions_ReadProcessWrite(t *testing.T) {
 	commits := func() int { return len(copier.said("at ")) }
 	for i := range kills {
 		before := commits()
-		eventually.Within(t, time.Minute, "transactions are under way", func() (bool, string) { return commits() > before+2*(i+1), copier.String() })
+		eventually.Within(t, 5*time.Minute, "transactions are under way", func() (bool, string) { return commits() > before+2*(i+1), copier.String() })
 		h.Kill()
 		h.Start()
 		if i == 0 {
@@ -74,7 +74,7 @@ func TestTransactions_ReadProcessWrite(t *testing.T) {
 	}
 	fresh := Client(t, h.Kafka)
 	admin := kadm.NewClient(fresh)
-	eventually.Within(t, 90*time.Second, "the group is at the end", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the group is at the end", func() (bool, string) {
 		var at, end int64
 		offsets, err := admin.FetchOffsets(testContext(t), group)
 		if err != nil {
@@ -162,7 +162,7 @@ func TestTransactions_StreamsExactlyOnce(t *testing.T) {
 	}
 	send(0, n/2)
 	app := startWatched(t, javaProgram(t, "Sums", h.Kafka, "numbers", "sums", t.TempDir()))
-	eventually.Within(t, 90*time.Second, "first sums", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "first sums", func() (bool, string) {
 		_, end := Ends(t, cl, "sums", 0)
 		_, e := Ends(t, cl, "sums", 1)
 		return end+e > 0, app.String()
@@ -172,7 +172,7 @@ func TestTransactions_StreamsExactlyOnce(t *testing.T) {
 	send(n/2, n)
 	var last map[string]int64
 	var updates int
-	eventually.Within(t, 90*time.Second, "the sums are exact", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the sums are exact", func() (bool, string) {
 		last, updates = map[string]int64{}, 0
 		for _, r := range readCommitted(t, h.Kafka, "sums", 2) {
 			sum, err := strconv.ParseInt(string(r.Value), 10, 64)

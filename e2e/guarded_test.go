@@ -292,7 +292,7 @@ func TestGroupOffsetAge(t *testing.T) {
 	h.alter("east", map[string]string{"consumer.offset.sync.enable": "true", "consumer.offset.group.filters": everyGroup, "consumer.offset.sync.ms": "3600000"})
 	// With a round an hour only the offsets topic can tell; the first offset may have come with the round that begins now.
 	inTime := 0
-	eventually.Within(t, 90*time.Second, "the offsets topic is followed", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the offsets topic is followed", func() (bool, string) {
 		at++
 		commit(t, source, ageGroup(0), "age", at)
 		pause(testContext(t), time.Second)

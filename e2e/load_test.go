@@ -66,18 +66,18 @@ func TestLoadLeavesNothingBehind(t *testing.T) {
 		all.Wait()
 	}
 	load(3 * time.Second) // one-time allocations are done
-	// rested deletes the records, because each segment is an open file. Then it waits a limited time until at most files are open.
-	rested := func(files float64) usage {
+	// rested deletes the records, because each segment is an open file. Then it waits a limited time until the broker is within both limits.
+	rested := func(files, goroutines float64) usage {
 		removeRecords(t, steady, "load", "load-txn")
 		var now usage
-		eventually.Within(t, time.Minute, "the clients' connections are gone", func() (bool, string) {
+		eventually.Within(t, time.Minute, "the clients' connections, files and goroutines are gone", func() (bool, string) {
 			conns, _ := h.Metric("hawser_kafka_connections")
 			now = usageOf(t, h, time.Now())
-			return conns <= 3 && now.files <= files, fmt.Sprintf("%v connections, %+v", conns, now) // steady's own
+			return conns <= 3 && now.files <= files && now.goroutines <= goroutines, fmt.Sprintf("%v connections, %+v", conns, now) // steady's own
 		})
 		return now
 	}
-	before := rested(math.Inf(1))
+	before := rested(math.Inf(1), math.Inf(1))
 	begun := time.Now()
 	var seen []usage
 	done := make(chan struct{})
@@ -90,11 +90,8 @@ func TestLoadLeavesNothingBehind(t *testing.T) {
 			seen = append(seen, usageOf(t, h, begun))
 		}
 	}
-	after := rested(before.files*1.05 + 5)
+	after := rested(before.files*1.05+5, before.goroutines*1.05+5)
 	t.Logf("before %+v, after %+v", before, after)
-	if after.goroutines > before.goroutines*1.05+5 {
-		t.Errorf("goroutines went from %v to %v", before.goroutines, after.goroutines)
-	}
 	slope := slopeOf(seen)
 	t.Logf("memory: %.2f MB/min over %v, from %d readings", slope, length, len(seen))
 	if length >= 30*time.Minute && slope >= 0.5 {

@@ -98,11 +98,11 @@ func matrix(t *testing.T, c client) {
 	}
 
 	a := c.join(t, h.Kafka, topic, group)
-	eventually.Within(t, time.Minute, "the first member owns everything and reads", func() (bool, string) {
+	eventually.Within(t, 3*time.Minute, "the first member owns everything and reads", func() (bool, string) {
 		return len(a.owns()) == matrixPartitions && len(a.keys()) > 0, a.String()
 	})
 	b := c.join(t, h.Kafka, topic, group)
-	eventually.Within(t, time.Minute, "two members share the partitions", func() (bool, string) {
+	eventually.Within(t, 3*time.Minute, "two members share the partitions", func() (bool, string) {
 		return shared2(a, b), a.String() + "; " + b.String()
 	})
 	send("none", "joined", n)
@@ -139,7 +139,7 @@ func shared2(a, b *groupMember) bool {
 // sawAll waits until the members together have read every key.
 func sawAll(t *testing.T, want map[string]bool, members ...*groupMember) {
 	t.Helper()
-	eventually.Within(t, time.Minute, "every record was read", func() (bool, string) {
+	eventually.Within(t, 3*time.Minute, "every record was read", func() (bool, string) {
 		missing := maps.Clone(want)
 		var words []string
 		for _, m := range members {

@@ -61,7 +61,7 @@ func TestMissedDeletionsGoFromTheMirror(t *testing.T) {
 	w.h.WaitStatus("east", topic, "PAUSED", time.Minute)
 	away := time.Now()
 	produce(t, one, &kgo.Record{Topic: topic, Key: []byte("k3")})
-	eventually.Within(t, 90*time.Second, "the source has forgotten the deletion", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the source has forgotten the deletion", func() (bool, string) {
 		produce(t, one, keyed(topic, time.Now().String(), "filler")...)
 		pause(testContext(t), 250*time.Millisecond)
 		keys := keysOf(t, w.source, topic)

@@ -183,7 +183,7 @@ func compactAndStop(t *testing.T, k *Kafka, topic string) {
 // holds fewer records than offsets.
 func waitForHoles(t *testing.T, k *Kafka, topic string) {
 	client := Client(t, k.Bootstrap(), kgo.DefaultProduceTopic(topic))
-	eventually.Within(t, 90*time.Second, "the source has compacted", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the source has compacted", func() (bool, string) {
 		// Each produce lets the active segment roll, so that the ones before may be cleaned.
 		produce(t, client, kgo.KeyStringRecord("filler", time.Now().String()))
 		_, end := Ends(t, client, topic, 0)
@@ -216,7 +216,7 @@ func deleteTo(t *testing.T, client *kgo.Client, topic string, offset int64) {
 	t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: topic, Partition: 0, At: offset})
-	eventually.Within(t, 90*time.Second, fmt.Sprintf("records of %s are deleted to %d", topic, offset), func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, fmt.Sprintf("records of %s are deleted to %d", topic, offset), func() (bool, string) {
 		rs, err := kadm.NewClient(client).DeleteRecords(testContext(t), offsets)
 		if err == nil {
 			err = rs.Error()

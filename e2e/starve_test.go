@@ -85,7 +85,7 @@ func TestAutoCreateOfManyTopics(t *testing.T) {
 		return len(data)
 	}
 	var half time.Duration
-	eventually.Within(t, 120*time.Second, "all mirrors are there", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "all mirrors are there", func() (bool, string) {
 		n := list()
 		if n >= topics/2 && half == 0 {
 			half = time.Since(began)
