@@ -25,7 +25,7 @@ func TestRetentionKeepsNewRecordsWithoutTimestamps(t *testing.T) {
 			segments = append(segments, retain.Segment{Base: s.Base, Next: s.Next, MaxTimestamp: s.MaxTimestamp, Created: s.Created})
 		}
 		policy := retain.Policy{Delete: true, RetentionMs: time.Hour.Milliseconds(), RetentionBytes: -1}
-		if got := policy.Start(segments, retain.Marks{HighWatermark: f.log.EndOffset()}, at(minute).UnixMilli()); got != want {
+		if got := policy.Start(segments, retain.Limits{HighWatermark: f.log.EndOffset()}, at(minute).UnixMilli()); got != want {
 			t.Errorf("after %d minutes, the log starts at %d, want %d", minute, got, want)
 		}
 	}
