@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/mirror", "link/protocol", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/plan", "link/compare", "store/object/layout"},
-	{"event", "trend", "rest/client", "auth/stores"},
+	{"event", "trend", "rest/client", "auth/stores", "schema"},
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
@@ -52,11 +52,11 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
+var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{
-	"cli": {"rest/client", "rest/api", "kafka", "config", "auth/stores", "manifest", "manifest/live", "internal/textfile"},
+	"cli": {"rest/client", "rest/api", "kafka", "config", "auth/stores", "manifest", "manifest/live", "internal/textfile", "schema"},
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.

@@ -114,9 +114,9 @@ type Broker struct {
 	http         *httpPort
 	ready        atomic.Bool
 	started      time.Time
-	trends       *metrics.Trends // nil if its file cannot be opened
-	timeline     *event.Ring     // what happened lately, for console and metrics
-	events       event.Sink      // the log and the timeline
+	trends       atomic.Pointer[metrics.Trends] // nil if its file cannot be opened. Other brokers can ask before it is set
+	timeline     *event.Ring                    // what happened lately, for console and metrics
+	events       event.Sink                     // the log and the timeline
 	auditLog     *event.Audit
 	failed       chan error     // a server that stopped by itself says why
 	closers      []func() error // run last to first

@@ -346,7 +346,7 @@ func TestEveryBrokerAnswersEveryQuestion(t *testing.T) {
 			continue
 		}
 		if path == "/trends" {
-			continue // each broker has its own samples, which differ from the first full minute on
+			continue // a new minute can begin between two requests
 		}
 		for n := range 3 {
 			group, config := fmt.Sprint("g", n), "retention.ms"

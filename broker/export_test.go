@@ -26,7 +26,7 @@ func (b *Broker) Watch(ctx context.Context, fn func(old, new *meta.Image)) { b.m
 func (b *Broker) Members() []meta.Member { return b.meta.Members() }
 
 // SampleTrends stores a sample for the graphs.
-func (b *Broker) SampleTrends(at time.Time) error { return b.trends.Take(at) }
+func (b *Broker) SampleTrends(at time.Time) error { return b.trends.Load().Take(at) }
 
 // PeersOfItself connects the broker to itself, as another broker with the same settings would.
 func (b *Broker) PeersOfItself() *peers.Peers {

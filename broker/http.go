@@ -93,7 +93,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		Access: b.restAccess(b.listening), KnownHost: b.knownHost(),
 		Metrics: metrics.Handler(b.metricsEnv()), MetricsAccess: b.metricsAccess(),
 		Console: console.Handler(), Profiles: b.values.Bool("hawser.http.profiles.enable"),
-		Audit: b.recordCommand, Trends: b.trends,
+		Audit: b.recordCommand,
 		Ready: func() error {
 			if !b.Ready() {
 				return errStarting

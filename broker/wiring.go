@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"path/filepath"
+	"time"
 
 	"github.com/hawserio/hawser/broker/backend"
 	"github.com/hawserio/hawser/broker/metrics"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/trend"
 )
 
 // openRouter prepares the connections to the other brokers, if the cluster can have any.
@@ -61,7 +63,13 @@ func (b *Broker) openCleaner(context.Context) error {
 
 // openBackend runs before the Kafka listeners open, because other brokers call the back end through them.
 func (b *Broker) openBackend(context.Context) error {
+	schemas, err := schemaDecoder(b.values)
+	if err != nil {
+		return err
+	}
 	b.backend = backend.New(backend.Env{
+		Schemas:    schemas,
+		Samples:    func(now time.Time) ([]trend.Sample, error) { return b.trends.Load().Read(now) },
 		Version:    b.cfg.Version,
 		Values:     b.values,
 		Router:     b.router,
@@ -121,7 +129,7 @@ func (b *Broker) openTrends(context.Context) error {
 		b.log.Warn("there will be no graphs of the last 24 hours", "error", err)
 		return nil
 	}
-	b.trends = trends
+	b.trends.Store(trends)
 	b.onClose(trends.Close)
 	return nil
 }

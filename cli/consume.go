@@ -24,7 +24,7 @@ type consumeFlags struct {
 	partition                                int32
 	offset, most                             int64
 	timeout                                  time.Duration
-	since                                    string
+	since, registry                          string
 	sinceMs                                  int64 // since, in Unix ms, or -1
 }
 
@@ -55,6 +55,8 @@ func (a *app) consume(use string) *cobra.Command {
 	flags.BoolVar(&f.withTime, "timestamp", false, "print the record timestamp in ms since 1970")
 	flags.BoolVar(&f.withHeads, "print-headers", false, "print the headers")
 	flags.StringVar(&f.delimiter, "delimiter", "\t", "separator between the printed fields of a record")
+	flags.StringVar(&f.registry, "schema-registry-url", "", "print Avro, Protobuf and JSON Schema records as JSON, with the schemas at this `URL`. "+
+		"For a login, set "+registryLogin+" to USER:PASSWORD.")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return a.runConsume(cmd.Context(), args[0], f) }
 	return cmd
 }
@@ -114,6 +116,10 @@ func (a *app) runConsume(ctx context.Context, topic string, f *consumeFlags) err
 	if err := f.check(); err != nil {
 		return err
 	}
+	schemas, err := schemaDecoder(f.registry)
+	if err != nil {
+		return err
+	}
 	asker, err := a.kafkaClient(ctx)
 	if err != nil {
 		return err
@@ -139,7 +145,7 @@ func (a *app) runConsume(ctx context.Context, topic string, f *consumeFlags) err
 	}
 	defer c.Close()
 	reader := &consuming{flags: f, app: a, client: c, out: bufio.NewWriter(a.out), topic: topic, left: map[int32]int64{}, next: map[int32]int64{}, read: map[int32]bool{}}
-	reader.print = a.recordPrinter(reader.out, f)
+	reader.print = decoding(ctx, schemas, a.recordPrinter(reader.out, f))
 	for partition, has := range spans {
 		if from := max(f.offset, has.start, has.first); f.atEnd && (f.partition < 0 || f.partition == partition) && from < has.end {
 			reader.left[partition], reader.next[partition] = has.end, from

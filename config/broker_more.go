@@ -268,6 +268,11 @@ func storeKeys() []Key {
 		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
 			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket. Keep a copy on another machine. " +
 				"With an external etcd, it is optional, and lets 'hawser recover' restore the passwords."},
+		{Name: "hawser.schema.registry.url", Type: List, Unset: true, Fixed: true,
+			Doc: "URLs of a schema registry. The console and REST then show Avro, Protobuf and JSON Schema records as JSON. hawser only reads from it."},
+		{Name: "hawser.schema.registry.basic.auth.user.info", Type: Password, Unset: true, Fixed: true, Doc: "USER:PASSWORD for the schema registry."},
+		{Name: "hawser.schema.registry.ssl.truststore.location", Type: String, Unset: true, Fixed: true,
+			Doc: "PEM file with the CA certificates of the schema registry. Unset: the system's CA certificates."},
 		{Name: "hawser.store.passphrase", Type: Password, Unset: true, Fixed: true, Doc: "Text to use instead of the content of hawser.store.key.file."},
 		Key{Name: "hawser.store.scrub.bytes.per.second", Type: Long, Default: "4194304", Fixed: true,
 			Doc: "Speed at which a broker reads its objects in the background to find damage. 'hawser scrub' reads at full speed."}.with(atLeast(64 << 10)),

@@ -39,7 +39,7 @@ func TestConsole_IsAccessible(t *testing.T) {
 		fatal(t, person.page.Resize(screen.width, 900))
 		fatal(t, person.page.Prefer(screen.scheme))
 		for _, at := range []struct{ hash, shows string }{
-			{"", "Mirror topic"}, {"create", "Choose source topics"}, {"disaster", "Check what would happen"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
+			{"", "Mirror topic"}, {"link/east", "Change the connection"}, {"create", "Choose source topics"}, {"disaster", "Check what would happen"}, {"trends", "Time"}, {"topics", "Create a topic"}, {"topics/orders", "Show records"},
 			{"groups", "billing"}, {"groups/billing", "Preview the reset"}, {"permissions", "Save user"}, {"brokers", "Rack"}, {"brokers/1", "Configs of broker 1"},
 		} {
 			fatal(t, person.page.Run(fmt.Sprintf("location.hash = %q", at.hash)))

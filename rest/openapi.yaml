@@ -156,7 +156,7 @@ paths:
     get:
       operationId: listTrends
       summary: Get lag, RPO and rates over time, as shown in the graphs of the console (hawser only)
-      description: This broker stores a sample a minute for 24 hours. It has the totals, and the links, mirror topics and consumer groups with the most problems.
+      description: Each broker stores a sample a minute for 24 hours. It has the totals, and the links, mirror topics and consumer groups with the most problems. The response adds up the samples of the running brokers.
       parameters:
         - {name: minutes, in: query, schema: {type: integer, format: int64, minimum: 0, default: 1440}, description: 'Length of the time until now, from 1 to 1440 minutes'}
       responses:
@@ -724,11 +724,12 @@ paths:
       summary: Read records of a partition (hawser only)
       description: >
         Returns records in the order of their offsets, also those of open and aborted transactions. To read on, repeat the request with
-        the offset next_offset. A search for a key can return no records before the end of the partition, because each request reads a limited amount of data.
+        the offset next_offset. A search for a key or value can return no records before the end of the partition, because each request reads a limited amount of data.
       parameters:
         - {name: offset, in: query, schema: {type: integer, format: int64, minimum: 0, default: 0}, description: Lowest offset to return}
         - {name: timestamp, in: query, schema: {type: integer, format: int64, minimum: 0}, description: 'Start at the first record with this timestamp or a later one, in ms since 1970. Cannot be used with offset'}
         - {name: key, in: query, schema: {type: string}, description: Return only records with this key}
+        - {name: value_contains, in: query, schema: {type: string}, description: 'Return only records whose value, or its decoded JSON, contains this text'}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 0, default: 50}, description: 'Number of records to return, at most 100'}
       responses:
         '200':
@@ -2029,6 +2030,17 @@ components:
         type: {type: string, enum: [STRING, BINARY], description: 'BINARY if the bytes are not valid UTF-8. The data is then in base64'}
         data: {type: string, description: At most the first 65536 bytes}
         size: {type: integer, format: int64, description: Size of the complete key or value in bytes}
+        decoded:
+          type: object
+          additionalProperties: false
+          description: The data as JSON text, if it begins with the ID of a schema and the broker has hawser.schema.registry.url
+          required: [schema_id, schema_type, json]
+          properties:
+            schema_id: {type: integer}
+            schema_type: {type: string, enum: [AVRO, PROTOBUF, JSON]}
+            json: {type: string}
+            truncated: {type: boolean, description: json has only the first 65536 bytes}
+        decode_error: {type: string, description: Why such data could not be decoded}
     ClusterConfig:
       type: object
       additionalProperties: false

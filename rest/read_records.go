@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/schema"
 )
 
 const (
@@ -27,6 +28,7 @@ type RecordSearch struct {
 	From      int64  // lowest offset; one below the log start means the log start
 	Since     *int64 // Unix ms; start at the first record that is not older, instead of From
 	Key       []byte // nil: all records
+	Contains  string // text in the value or in its decoded form; empty: all records
 	Limit     int
 }
 
@@ -64,6 +66,7 @@ func readRecords(c *call) error {
 	if query.Has("key") {
 		search.Key = []byte(query.Get("key"))
 	}
+	search.Contains = query.Get("value_contains")
 	limit, err := c.queryNumber("limit", 50)
 	if err != nil {
 		return err
@@ -88,6 +91,16 @@ func RecordJSON(offset int64, r Record) api.Record {
 		out.Headers = append(out.Headers, api.RecordHeader{Name: strings.ToValidUTF8(h.Name[:min(len(h.Name), headerNameShown)], "?"), Value: dataJSON(h.Value)})
 	}
 	return out
+}
+
+// AddDecoded adds to a key or value what schema.Decoder has returned for it.
+func AddDecoded(to *api.RecordData, decoded *schema.Decoded, err error) {
+	if err != nil {
+		to.DecodeError = err.Error()
+	} else if decoded != nil {
+		to.Decoded = &api.DecodedData{SchemaID: decoded.ID, SchemaType: decoded.Type, Truncated: len(decoded.JSON) > dataShown,
+			JSON: strings.ToValidUTF8(string(decoded.JSON[:min(len(decoded.JSON), dataShown)]), "")}
+	}
 }
 
 // dataJSON converts a key or value. The result does not refer to raw.

@@ -180,7 +180,7 @@ func bytesOf(what string, d *api.ProduceData) ([]byte, *api.ProduceResponseData,
 		err = json.Compact(&compact, d.Data)
 		out = compact.Bytes()
 	default:
-		return nil, nil, badRequest("The type of the %s is '%s'. It must be BINARY, STRING or JSON: this cluster has no schema registry.", what, d.Type)
+		return nil, nil, badRequest("The type of the %s is '%s'. It must be BINARY, STRING or JSON: hawser does not encode records with a schema.", what, d.Type)
 	}
 	if err != nil {
 		return nil, nil, badRequest("The data of the %s does not match its type %s: %v.", what, kind, err)

@@ -63,8 +63,8 @@ type EventSearch struct {
 
 // Trends has the samples of the last 24 hours.
 type Trends interface {
-	// Read returns the samples of the day before now, oldest first.
-	Read(now time.Time) ([]trend.Sample, error)
+	// Graphs returns the graphs of all brokers for the time that ends at now. If the error is an *Incomplete, they lack some brokers.
+	Graphs(ctx context.Context, now time.Time, length time.Duration) (trend.Graphs, error)
 }
 
 // Links manages links and mirror topics; *link.Links implements it.

@@ -23,16 +23,16 @@ func listTrends(c *call) error {
 	if minutes < 1 || minutes > most {
 		return badRequest("The query parameter minutes is %d. It must be from 1 to %d, because the broker keeps a day.", minutes, most)
 	}
-	var samples []trend.Sample
-	now := time.Now()
+	now, length, missing := time.Now(), time.Duration(minutes)*time.Minute, ""
+	graphs := trend.Draw(nil, now, length)
 	if c.Trends != nil {
-		if samples, err = c.Trends.Read(now); err != nil {
+		graphs, err = c.Trends.Graphs(c.r.Context(), now, length)
+		if missing, err = incomplete(err); err != nil {
 			return err
 		}
 	}
-	graphs := trend.Draw(samples, now, time.Duration(minutes)*time.Minute)
 	out := api.TrendList{StartTimeMs: graphs.Start.UnixMilli(), IntervalMs: graphs.Interval.Milliseconds()}
-	out.Kind, out.Metadata, out.Data = api.KindTrendList, api.ListMetadata{Self: c.self("trends")}, []api.Trend{}
+	out.Kind, out.Metadata, out.Data = api.KindTrendList, api.ListMetadata{Self: c.self("trends"), Missing: missing}, []api.Trend{}
 	for _, s := range graphs.Series {
 		if subjects[s.Kind] != "" && (s.Kind != trend.Group || c.allowed(Describe, groupResource(s.Name))) {
 			out.Data = append(out.Data, trendJSON(s))

@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -14,8 +15,10 @@ import (
 
 type trends []trend.Sample
 
-// Read implements rest.Trends.
-func (s trends) Read(time.Time) ([]trend.Sample, error) { return s, nil }
+// Graphs implements rest.Trends.
+func (s trends) Graphs(_ context.Context, now time.Time, length time.Duration) (trend.Graphs, error) {
+	return trend.Draw(s, now, length), nil
+}
 
 // onlyGroup lets everyone DESCRIBE the cluster and one group.
 type onlyGroup string

@@ -67,6 +67,7 @@ type Sample struct {
 type Series struct {
 	Object
 	Points []Values
+	Seen   []bool // whether a sample of the interval has the object
 }
 
 // Graphs has all series of the time from Start, with one point for each Interval.
@@ -100,9 +101,10 @@ func Draw(samples []Sample, now time.Time, length time.Duration) Graphs {
 			if !found {
 				i = len(g.Series)
 				at[e.Object] = i
-				g.Series = append(g.Series, Series{e.Object, unknown(points)})
+				g.Series = append(g.Series, Series{e.Object, unknown(points), make([]bool, points)})
 				counts = append(counts, make([][3]int64, points))
 			}
+			g.Series[i].Seen[n] = true
 			merge(&g.Series[i].Points[n], e.Values, &counts[i][n])
 		}
 	}

@@ -4,6 +4,7 @@ package backend
 
 import (
 	"context"
+	"time"
 
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/broker/damage"
@@ -19,6 +20,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/schema"
+	"github.com/hawserio/hawser/trend"
 )
 
 // Env has the parts of the broker that the back end uses.
@@ -37,6 +40,9 @@ type Env struct {
 	Security   *auth.Keeper
 	HasACLs    bool
 	Configs    Configs
+	Schemas    *schema.Decoder // nil without a schema registry
+	// Samples returns those of this broker's graphs for the day before now, oldest first.
+	Samples func(now time.Time) ([]trend.Sample, error)
 	// AlterBroker checks and changes the configs of a broker, as a Kafka request does.
 	AlterBroker func(ctx context.Context, entity string, validateOnly bool, change func(map[string]string) (map[string]string, error)) error
 	// Listener returns the first Kafka listener of this broker, with the address that clients get.
@@ -77,6 +83,9 @@ const (
 	callEvents        = "events.list"
 	callScrub         = "bucket.scrub"
 	callSkipLost      = "partition.skip-lost"
+	callGraphs        = "trends.draw"
+	// callSearchRecords is callReadRecords with a search in values, which older brokers would ignore.
+	callSearchRecords = "records.search"
 )
 
 // AddTo lets other brokers ask this one about the partitions, groups, links and configs that it has.
@@ -89,6 +98,8 @@ func (b *Backend) AddTo(methods peers.Methods) {
 	methods[callEvents] = peers.On(b.eventsHere)
 	methods[callScrub] = peers.On(restScrubs{b}.scrubHere)
 	methods[callSkipLost] = peers.On(restScrubs{b}.skipHere)
+	methods[callGraphs] = peers.On(b.graphsHere)
+	methods[callSearchRecords] = methods[callReadRecords]
 	b.AllLinks.addTo(methods)
 }
 
@@ -107,5 +118,6 @@ func (b *Backend) Serve(deps rest.Deps) rest.Deps {
 	if b.Damage != nil {
 		deps.Scrubs = restScrubs{b}
 	}
+	deps.Trends = restTrends{b}
 	return deps
 }

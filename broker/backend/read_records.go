@@ -3,6 +3,7 @@ package backend
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hawserio/hawser/broker/routing"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/schema"
 )
 
 const (
@@ -26,7 +28,11 @@ const (
 
 // Read implements rest.Records.
 func (r *restRecords) Read(ctx context.Context, search rest.RecordSearch) (rest.RecordsRead, error) {
-	return routing.OnLeader(ctx, r.b.Router, kafka.TopicPartition{Topic: search.Topic, Partition: search.Partition}, callReadRecords, search, r.readHere)
+	method := callReadRecords
+	if search.Contains != "" {
+		method = callSearchRecords
+	}
+	return routing.OnLeader(ctx, r.b.Router, kafka.TopicPartition{Topic: search.Topic, Partition: search.Partition}, method, search, r.readHere)
 }
 
 // readHere searches a partition that this broker leads.
@@ -39,7 +45,7 @@ func (r *restRecords) readHere(ctx context.Context, search rest.RecordSearch) (r
 		return rest.RecordsRead{}, err
 	}
 	start, end := p.Bounds()
-	s := recordSearch{RecordSearch: search, at: min(max(kafka.Offset(search.From), start), end)}
+	s := recordSearch{RecordSearch: search, schemas: r.b.Schemas, at: min(max(kafka.Offset(search.From), start), end)}
 	if search.Since != nil {
 		first, err := p.OffsetForTime(*search.Since, kafka.ReadUncommitted)
 		if err != nil {
@@ -56,14 +62,39 @@ func (r *restRecords) readHere(ctx context.Context, search rest.RecordSearch) (r
 // recordSearch is a search in progress. at is the offset where it continues.
 type recordSearch struct {
 	rest.RecordSearch
-	at    kafka.Offset
-	found []api.Record
-	size  int // of what was found, in bytes
+	schemas *schema.Decoder
+	until   time.Time // when the request returns what it has
+	at      kafka.Offset
+	found   []api.Record
+	size    int // of what was found, in bytes
+}
+
+// matches reports whether a record is wanted. If the schema registry is away, that is unknown for a search in values.
+func (s *recordSearch) matches(ctx context.Context, key, value []byte) (bool, error) {
+	if s.Key != nil && (key == nil || !bytes.Equal(s.Key, key)) {
+		return false, nil
+	}
+	if bytes.Contains(value, []byte(s.Contains)) {
+		return true, nil
+	}
+	decoded, err := s.schemas.Decode(ctx, value)
+	if errors.Is(err, schema.ErrUnavailable) {
+		return false, err
+	}
+	return decoded != nil && bytes.Contains(decoded.JSON, []byte(s.Contains)), nil
 }
 
 // add adds a record to the result, and reports whether more can follow.
-func (s *recordSearch) add(offset kafka.Offset, r rest.Record) (more bool) {
+func (s *recordSearch) add(ctx context.Context, offset kafka.Offset, r rest.Record) (more bool) {
 	one := rest.RecordJSON(int64(offset), r)
+	decode := func(to *api.RecordData, raw []byte) {
+		decoded, err := s.schemas.Decode(ctx, raw)
+		if rest.AddDecoded(to, decoded, err); decoded != nil {
+			s.size += len(to.Decoded.JSON)
+		}
+	}
+	decode(one.Key, r.Key)
+	decode(one.Value, r.Value)
 	for _, data := range []*api.RecordData{one.Key, one.Value} {
 		if data != nil {
 			s.size += len(data.Data)
@@ -82,8 +113,8 @@ func (s *recordSearch) add(offset kafka.Offset, r rest.Record) (more bool) {
 }
 
 func (s *recordSearch) read(ctx context.Context, p *partition.Partition, end kafka.Offset) error {
-	started := time.Now()
-	for size := 0; s.at < end && s.Limit > 0 && size < searchedMost && time.Since(started) < searchedFor; {
+	s.until = time.Now().Add(searchedFor)
+	for size := 0; s.at < end && s.Limit > 0 && size < searchedMost && time.Now().Before(s.until); {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -97,13 +128,16 @@ func (s *recordSearch) read(ctx context.Context, p *partition.Partition, end kaf
 		size += len(batches)
 		for b, err := range batches.All() {
 			if err == nil {
-				err = s.readBatch(b)
+				err = s.readBatch(ctx, b)
+			}
+			if errors.Is(err, schema.ErrUnavailable) {
+				return kafka.Errorf(kafka.RequestTimedOut, "The values cannot be searched, because %v.", err)
 			}
 			if err != nil {
 				return kafka.Errorf(kafka.CorruptMessage, "The records of partition %s at offset %d cannot be read: %v. To skip them, use a higher offset.",
 					p.Name(), s.at, err)
 			}
-			if s.Limit == 0 {
+			if s.Limit == 0 || time.Now().After(s.until) {
 				return nil
 			}
 		}
@@ -111,7 +145,7 @@ func (s *recordSearch) read(ctx context.Context, p *partition.Partition, end kaf
 	return nil
 }
 
-func (s *recordSearch) readBatch(b batch.Batch) error {
+func (s *recordSearch) readBatch(ctx context.Context, b batch.Batch) error {
 	if b.IsControl() || b.NextOffset() <= s.at {
 		s.at = max(s.at, b.NextOffset())
 		return nil
@@ -127,14 +161,16 @@ func (s *recordSearch) readBatch(b batch.Batch) error {
 			continue
 		}
 		s.at = one.Offset + 1
-		if s.Key != nil && (one.Key == nil || !bytes.Equal(s.Key, one.Key)) {
+		if wanted, err := s.matches(ctx, one.Key, one.Value); err != nil {
+			return err
+		} else if !wanted {
 			continue
 		}
 		record := rest.Record{Key: one.Key, Value: one.Value, Timestamp: time.UnixMilli(one.Timestamp)}
 		for _, h := range one.Headers {
 			record.Headers = append(record.Headers, api.ProduceHeader{Name: string(h.Key), Value: h.Value})
 		}
-		if !s.add(one.Offset, record) {
+		if !s.add(ctx, one.Offset, record) {
 			return nil
 		}
 	}

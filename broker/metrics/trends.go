@@ -195,7 +195,7 @@ func (env *Env) groupTrends() []trend.Entry {
 	return list
 }
 
-// Read implements rest.Trends.
+// Read returns the samples of the day before now, oldest first.
 func (t *Trends) Read(now time.Time) ([]trend.Sample, error) {
 	if t == nil {
 		return nil, kafka.Errorf(kafka.KafkaStorageError, "The broker could not open the file of its graphs. Its log has the reason.")

@@ -1,9 +1,6 @@
 // Commands to mirror topics: which are offered, and what each would do.
 import { send } from "./api.js";
-import { confirmed, picked } from "./dialog.js";
 import { age, count, seconds, totalLag } from "./figures.js";
-import { draw } from "./links.js";
-import { once } from "./refresh.js";
 import { state } from "./state.js";
 
 // commandsFor lists the commands to offer in a status. The broker still checks each command.
@@ -28,39 +25,6 @@ export async function sendCommand(verb, link, topics, query) {
 }
 
 export const trying = "?validate_only=true&include_partition_level_truncation_data=true";
-
-// give makes a dry run, asks the user to confirm, and sends the command.
-/** @param {string} verb @param {string} link @param {string} topic */
-export async function give(verb, link, topic) {
-  const one = async (/** @type {string} */ query) => {
-    const [outcome] = await sendCommand(verb, link, { mirror_topic_names: [topic] }, query);
-    if (outcome.error_message) throw new Error(outcome.error_message);
-    return outcome;
-  };
-  try {
-    const would = await one(trying);
-    if (!await confirmed(verb, topic, [...(verb === "truncate-and-restore" ? cutLines(would) : leftLines(would)), ...alsoLines(would), consequences[verb]])) return;
-    await one("");
-    state.busy = "";
-  } catch (e) {
-    state.busy = names[verb] + " " + topic + ": " + e.message;
-  }
-  state.drawn = "";
-  await once();
-}
-
-// restore lists the topics that can be restored and what each would lose. Then it restores the one that the user picks.
-/** @param {string} link */
-export async function restore(link) {
-  try {
-    const all = await sendCommand("truncate-and-restore", link, { mirror_topic_name_pattern: ".*" }, trying);
-    const topic = await picked(link, all);
-    if (topic) await give("truncate-and-restore", link, topic);
-  } catch (e) {
-    state.busy = "Restore: " + e.message;
-    draw();
-  }
-}
 
 // some is at most ten of the lines, and how many more there are.
 /** @param {string[]} lines */

@@ -7,18 +7,19 @@ import { listed, words } from "./list.js";
 /** @typedef {{name: string, value: string | null, is_default: boolean, is_read_only: boolean, is_sensitive: boolean, source: string}} Config */
 
 /** @param {Config} c */
-const shown = (c) => c.is_sensitive ? "hidden" : c.value === null ? "not set" : c.value === "" ? "empty" : c.value;
+const shown = (c) => c.is_sensitive && !c.is_default ? "hidden" : c.is_sensitive || c.value === null ? "not set" : c.value === "" ? "empty" : c.value;
 
 /**
- * configsCard lists the configs below a path of the REST API. Configs that are set come first.
- * @param {string} title @param {string} path
+ * configsCard lists the configs below a path of the REST API. Configs that are set come first. changed is called after each change.
+ * @param {string} title @param {string} path @param {() => any} [changed]
  */
-export async function configsCard(title, path) {
+export async function configsCard(title, path, changed) {
   const said = message();
   const load = async () => (await ask(path + "/configs")).data.sort((/** @type {Config} */ a, /** @type {Config} */ b) => Number(a.is_default) - Number(b.is_default));
   /** @param {Config} c @param {any} cell */
   const edit = (c, cell) => {
     const value = input("text", c.is_sensitive ? "" : c.value || "");
+    value.autocomplete = "off";
     value.setAttribute("aria-label", "Value of " + c.name);
     const change = async (/** @type {string} */ method, /** @type {any} */ body) => {
       try {
@@ -26,6 +27,7 @@ export async function configsCard(title, path) {
         list.update(await load());
         refocus("edit " + c.name);
         said.say(body ? c.name + " is now " + (c.is_sensitive ? "changed" : body.value) + "." : c.name + " has its default value again.", "good");
+        await changed?.();
       } catch (e) {
         said.say(e.message, "bad");
       }
@@ -53,7 +55,7 @@ export async function configsCard(title, path) {
   const list = listed({ title, columns: ["Config", "Value", "Source"], items: await load(), name: (/** @type {Config} */ c) => c.name, row: (/** @type {Config} */ c) => {
     const cell = make("div", "config");
     cell.append(...view(c, cell));
-    return [c.name, cell, words(c.source).replace(/ config$/, "")];
+    return [make("span", "key", c.name), cell, words(c.source).replace(/ config$/, "")];
   } });
   return card(title, said.node, list.node);
 }

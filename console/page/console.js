@@ -1,10 +1,10 @@
 // The start of the console: what clicks and keys do.
-import { give, restore } from "./commands.js";
 import { $, make } from "./dom.js";
 import { key } from "./figures.js";
 import { draw } from "./links.js";
 import { showPage } from "./pages.js";
 import { once, refresh } from "./refresh.js";
+import { give, restore } from "./run_command.js";
 import { opened, state, unfolded } from "./state.js";
 import { statuses } from "./status.js";
 
@@ -41,7 +41,7 @@ $("login").addEventListener("submit", (/** @type {Event} */ e) => {
   once();
 });
 document.addEventListener("keydown", (/** @type {any} */ e) => {
-  const typing = e.target.closest("input, select, dialog");
+  const typing = e.target.closest("input, select, textarea, dialog");
   if (e.key !== "/" || typing || e.ctrlKey || e.metaKey || e.altKey) return;
   e.preventDefault();
   $("words").focus();

@@ -115,3 +115,30 @@ export async function each(items, act) {
   };
   await Promise.all(Array.from({ length: 6 }, worker));
 }
+
+/** textArea is for text with several lines, such as PEM. @param {number} rows @returns {any} */
+export function textArea(rows) {
+  const node = make("textarea");
+  node.rows = rows;
+  node.spellcheck = false; // a browser may send the text to a service for that, and it can be a key
+  return node;
+}
+
+// Mistake is wrong input in a field.
+export class Mistake extends Error {
+  /** @param {any} node @param {string} text */
+  constructor(node, text) {
+    super(text);
+    this.node = node;
+  }
+}
+
+/** attempt runs act, and shows its error. @param {ReturnType<typeof message>} said @param {() => Promise<void>} act */
+export async function attempt(said, act) {
+  try {
+    await act();
+  } catch (e) {
+    if (e instanceof Mistake) e.node.focus();
+    said.say(e.message, "bad");
+  }
+}

@@ -1,6 +1,9 @@
-// Lag and RPO of the last two minutes, and their curves.
+// Lag and RPO of each link, and their curves: what the brokers have stored of the last hour, then what this page has seen.
+import { ask } from "./api.js";
 import { addLags, byLink, live, totalLag, worstAge } from "./figures.js";
 import { graph } from "./graph.js";
+import { root } from "./list.js";
+import { state } from "./state.js";
 
 export const every = 2000; // ms between two looks
 
@@ -26,7 +29,37 @@ export function remember(now) {
   }
 }
 
-// plot draws one number of a link over the last two minutes.
+const minute = 60000; // ms
+
+/** @type {Map<string, Look[]>} */
+let stored = new Map(); // link -> a look for each minute, from its first value on
+let recalledAt = 0;
+
+// recall reads the stored values once a minute. If that fails, the graphs have only what this page has seen.
+export async function recall() {
+  if (Date.now() - recalledAt < minute) return;
+  recalledAt = Date.now();
+  /** @type {import("./types.js").Trends | null} */
+  const trends = await ask(root() + "/trends?minutes=60").catch(() => /** @type {null} */ (null));
+  if (!trends) return;
+  // Without the part of a broker, a sum would be too low.
+  const links = trends.metadata.missing ? [] : trends.data.filter((t) => t.subject === "LINK");
+  stored = new Map(links.map((t) => {
+    const looks = (t.rpo_ms || t.lag || []).map((_, i) => ({ at: trends.start_time_ms + i * trends.interval_ms + state.ahead,
+      lag: { records: t.lag?.[i] ?? 0, unknown: (t.lag?.[i] ?? null) === null }, age: t.rpo_ms?.[i] ?? null }));
+    return [t.link_name, looks.slice(Math.max(0, looks.findIndex((l) => !l.lag.unknown || l.age !== null)))];
+  }));
+}
+
+/** looksOf returns all looks at a link, oldest first. @param {string} link */
+export function looksOf(link) {
+  const seen = past.get(link);
+  return seen && [...(stored.get(link) || []).filter((l) => l.at < seen[0].at), ...seen];
+}
+
+// plot draws one number of a link, over at least two minutes.
 /** @param {string} title @param {Look[]} looks @param {(look: Look) => number | null} value @param {(value: number | null) => string} words @param {number} least */
-export const plot = (title, looks, value, words, least) => graph({ title, words, least, span: "2 min", from: looks[looks.length - 1].at - (historyMax - 1) * every,
-  points: looks.map((l) => ({ at: l.at, value: value(l) })) });
+export function plot(title, looks, value, words, least) {
+  const now = looks[looks.length - 1].at, minutes = Math.min(60, Math.max(2, Math.ceil((now - looks[0].at) / minute - 0.1)));
+  return graph({ title, words, least, span: minutes + " min", from: now - minutes * minute, points: looks.map((l) => ({ at: l.at, value: value(l) })) });
+}

@@ -2,20 +2,13 @@
 import { $, focused, make, refocus } from "./dom.js";
 import { drawEvents } from "./events.js";
 import { byLink, count, seconds } from "./figures.js";
-import { past, plot } from "./history.js";
+import { looksOf, plot } from "./history.js";
+import { pageLink } from "./list.js";
 import { drawMirror, sorts, title } from "./mirrors.js";
 import { linksMax, rowsMax, rowsMore, state, unfolded } from "./state.js";
-import { badge, bothWays, mood } from "./status.js";
+import { badge, bothWays, mood, remote } from "./status.js";
 import { nextStep } from "./steps.js";
 import { drawTiles } from "./summary.js";
-
-/** @param {import("./types.js").Link} l */
-export function remote(l) {
-  if (l.source_cluster_id) return "from " + l.source_cluster_id;
-  if (l.destination_cluster_id) return "to " + l.destination_cluster_id;
-  if (l.remote_cluster_id) return "bidirectional with " + l.remote_cluster_id;
-  return "The id of the other cluster is not known yet";
-}
 
 /** @param {import("./types.js").Link} l */
 export function drawTasks(l) {
@@ -47,9 +40,14 @@ export function drawLink(l, mirrors) {
     button.dataset.id = "restore " + l.link_name;
     head.append(button);
   }
+  const settings = pageLink("link", l.link_name, "Settings");
+  settings.className = "settings";
+  settings.setAttribute("aria-label", "Settings of link " + l.link_name);
+  settings.dataset.id = "settings " + l.link_name;
+  head.append(settings);
   card.append(head);
   if (l.link_error !== "NO_ERROR") card.append(make("p", "note", l.link_error + (l.link_error_message ? ": " + l.link_error_message : ""), ...nextStep(l.link_error, l.link_error_message)));
-  const looks = past.get(l.link_name);
+  const looks = looksOf(l.link_name);
   if (mirrors.length > 0 && looks) {
     card.append(make("div", "plots", plot("Lag in records", looks, (o) => o.lag.unknown ? null : o.lag.records, (n) => n === null ? "unknown" : count(n), 10), plot("Highest RPO of a mirror topic", looks, (o) => o.age, seconds, 1000)));
   }

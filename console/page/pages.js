@@ -4,13 +4,14 @@ import { createPage } from "./create_page.js";
 import { disasterPage } from "./disaster_page.js";
 import { $, make } from "./dom.js";
 import { groupsPage } from "./groups_page.js";
+import { linkPage } from "./link_page.js";
 import { permissionsPage } from "./permissions_page.js";
 import { state } from "./state.js";
 import { topicsPage } from "./topics_page.js";
 import { trendsPage } from "./trends_page.js";
 
 /** @type {Record<string, (box: any, rest: string) => any>} */
-const pages = { create: createPage, disaster: disasterPage, topics: topicsPage, groups: groupsPage, permissions: permissionsPage, brokers: brokersPage, trends: trendsPage };
+const pages = { link: linkPage, create: createPage, disaster: disasterPage, topics: topicsPage, groups: groupsPage, permissions: permissionsPage, brokers: brokersPage, trends: trendsPage };
 
 // showPage shows the page of the address. Before the first response of the broker it shows nothing.
 export async function showPage() {
@@ -18,7 +19,7 @@ export async function showPage() {
   $("overview").hidden = page !== null;
   $("page").hidden = page === null;
   for (const link of document.querySelectorAll("nav a")) {
-    if (link.getAttribute("href") === "#" + (page ? name : "")) link.setAttribute("aria-current", "page");
+    if (link.getAttribute("href") === "#" + (page && name !== "link" ? name : "")) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   const box = make("div", "", make("p", "quiet", "Loading …"));

@@ -1,21 +1,53 @@
-// The records of a topic: by offset, time or key.
+// The records of a topic: by offset, time, key or value, and new ones as they arrive.
 import { ask } from "./api.js";
 import { make } from "./dom.js";
-import { bytes, count, moment } from "./figures.js";
-import { button, card, each, field, input, message, select, table } from "./form.js";
+import { count, moment } from "./figures.js";
+import { attempt, button, card, each, field, input, message, Mistake, select, table } from "./form.js";
+import { short, value } from "./record.js";
 
 const shownMost = 50; // records that one search shows
-const keyBack = 10000; // offsets of each partition that a search for a key among the latest records reads
-const shortText = 160; // letters of a value in the table
+const searchBack = 10000; // offsets of each partition that a search among the latest records reads
+const followEvery = 1000; // ms
 
-/** @typedef {{type: string, data: string, size: number}} Data */
-/** @typedef {{partition: number, offset: number, timestamp_ms: number, headers: {name: string, value: Data | null}[], key: Data | null, value: Data | null}} Found */
+/** @typedef {import("./record.js").Found} Found @typedef {import("./types.js").Partition} Partition */
 /** @typedef {{partition: number, from: number, since?: number, end: number, done: boolean}} Place where the search continues in a partition */
+/** @typedef {{at: string, filter: Record<string, string>, places: Place[]}} Search at is the path of the topic */
 
-/** recordsCard searches the records of a topic. @param {string} at the path of the topic */
-export function recordsCard(at) {
+/** @param {Search} s */
+const filters = (s) => Object.keys(s.filter).length > 0;
+
+/** @param {Search} s */
+const unread = (s) => s.places.filter((p) => !p.done);
+
+/** step reads the next records of each partition. @param {Search} s @param {number} limit for each partition */
+async function step(s, limit) {
+  /** @type {Found[]} */
+  const found = [];
+  await each(unread(s), async (p) => {
+    const query = new URLSearchParams({ limit: String(limit), ...s.filter, ...p.since === undefined ? { offset: String(p.from) } : { timestamp: String(p.since) } });
+    const got = await ask(s.at + "/partitions/" + p.partition + "/records?" + query);
+    found.push(...got.data.map((/** @type {any} */ r) => ({ ...r, partition: p.partition })));
+    Object.assign(p, { since: undefined, from: got.next_offset, end: got.end_offset, done: got.next_offset >= got.end_offset });
+  });
+  return found;
+}
+
+/** @param {Found} a @param {Found} b */
+const byTime = (a, b) => a.timestamp_ms - b.timestamp_ms || a.partition - b.partition || a.offset - b.offset;
+
+/** @type {WeakMap<Found, any[]>} */
+const rows = new WeakMap(); // so that a record stays open when new ones arrive
+
+/** @param {Found[]} found */
+function recordTable(found) {
+  for (const r of found) if (!rows.has(r)) rows.set(r, [String(r.partition), count(r.offset), moment(r.timestamp_ms), short(r.key), value(r)]);
+  return found.length ? table("Records", ["#Partition", "#Offset", "Time", "Key", "Value"], found.map((r) => rows.get(r))) : "";
+}
+
+/** searchFields are the fields of a search. read returns the search that they describe. @param {string} at */
+function searchFields(at) {
   const start = select([["latest", "Latest records"], ["earliest", "Earliest records"], ["offset", "Offset"], ["time", "Time"]]);
-  const partition = input("number"), offset = input("number", "0"), time = input("datetime-local"), key = input("text"), said = message(), result = make("div"), next = make("div", "buttons");
+  const partition = input("number"), offset = input("number", "0"), time = input("datetime-local"), key = input("text"), text = input("text");
   time.step = 1;
   partition.min = offset.min = "0";
   const offsetField = field("First offset", offset), timeField = field("First time", time, "Your local time.");
@@ -25,102 +57,87 @@ export function recordsCard(at) {
   };
   start.addEventListener("change", adapt);
   adapt();
-  let search = 0; // number of the last search: an older one that still runs stops
-  /** @type {Place[]} */
-  let places = [];
-  const read = async () => {
-    const own = ++search, latest = start.value === "latest", wanted = key.value, each1 = Math.max(1, Math.ceil(shownMost / places.length));
-    /** @type {Found[]} */
-    const found = [];
-    const open = () => places.filter((p) => !p.done);
-    do {
-      await each(open(), async (p) => {
-        const query = new URLSearchParams({ limit: String(wanted ? shownMost : each1) });
-        if (p.since !== undefined) query.set("timestamp", String(p.since));
-        else query.set("offset", String(p.from));
-        if (wanted) query.set("key", wanted);
-        const got = await ask(at + "/partitions/" + p.partition + "/records?" + query);
-        found.push(...got.data.map((/** @type {any} */ r) => ({ ...r, partition: p.partition })));
-        p.since = undefined;
-        p.from = got.next_offset;
-        p.end = got.end_offset;
-        p.done = p.from >= p.end;
-      });
-      if (own !== search || !result.isConnected) return;
-      const left = open().reduce((n, p) => n + p.end - p.from, 0);
-      if (wanted && left) said.say("Searching. " + count(left) + " offsets are left …");
-    } while (wanted && found.length < shownMost && open().length > 0);
-    found.sort((a, b) => (latest ? -1 : 1) * (a.timestamp_ms - b.timestamp_ms || a.partition - b.partition || a.offset - b.offset));
-    if (latest) found.length = Math.min(found.length, shownMost);
-    said.say(found.length === 0 ? wanted ? "No record with this key was found." : "There are no records here." : count(found.length) + (found.length === 1 ? " record" : " records") + (latest && wanted ? " among the latest " + count(keyBack) + " offsets of each partition" : ""));
-    result.replaceChildren(found.length ? table("Records", ["#Partition", "#Offset", "Time", "Key", "Value"], found.map((r) => [String(r.partition), count(r.offset), moment(r.timestamp_ms), short(r.key), value(r)])) : "");
-    next.replaceChildren(!latest && open().length > 0 ? button("Show the next records", go(read)) : "");
+  /** @param {string} from a value of start, or "end" @returns {Promise<Search>} */
+  const read = async (from) => {
+    const parts = /** @type {Partition[]} */ ((await ask(at + "/partitions")).data).filter((p) => partition.value === "" || p.partition_id === Number(partition.value));
+    if (parts.length === 0) throw new Mistake(partition, "The topic has no partition " + partition.value + ".");
+    if (from === "time" && !time.value) throw new Mistake(time, "Enter a date and a time.");
+    const filter = { ...key.value ? { key: key.value } : {}, ...text.value ? { value_contains: text.value } : {} };
+    const back = from === "end" ? 0 : key.value || text.value ? searchBack : Math.ceil(shownMost / parts.length);
+    return { at, filter, places: parts.map((p) => ({ partition: p.partition_id, end: p.end_offset || 0, done: false, since: from === "time" ? new Date(time.value).getTime() : undefined,
+      from: from === "latest" || from === "end" ? Math.max(p.start_offset || 0, (p.end_offset || 0) - back) : from === "offset" ? Number(offset.value) : 0 })) };
   };
-  const begin = async () => {
-    const parts = /** @type {import("./types.js").Partition[]} */ ((await ask(at + "/partitions")).data).filter((p) => partition.value === "" || p.partition_id === Number(partition.value));
-    if (parts.length === 0) throw new Error("The topic has no partition " + partition.value + ".");
-    if (start.value === "time" && !time.value) throw new Error("Enter a date and a time.");
-    const back = key.value ? keyBack : Math.max(1, Math.ceil(shownMost / parts.length));
-    places = parts.map((p) => ({ partition: p.partition_id, end: p.end_offset || 0, done: false, since: start.value === "time" ? new Date(time.value).getTime() : undefined,
-      from: start.value === "latest" ? Math.max(p.start_offset || 0, (p.end_offset || 0) - back) : start.value === "offset" ? Number(offset.value) : 0 }));
-    await read();
-  };
-  const go = (/** @type {() => Promise<void>} */ act) => async () => {
+  return { start, read, node: make("div", "fields four", field("Start at", start), offsetField, timeField, field("Partition", partition, "Empty means all."),
+    field("Key", key, "Empty means all."), field("Value contains", text, "Upper and lower case differ.")) };
+}
+
+/** recordsCard searches the records of a topic. @param {string} at the path of the topic */
+export function recordsCard(at) {
+  const fields = searchFields(at), said = message(), result = make("div"), next = make("div", "buttons");
+  let last = 0; // number of the last search: an older one that still runs stops
+  /** @param {(wanted: () => boolean) => Promise<void>} act */
+  const run = (act) => attempt(said, () => {
+    const own = ++last;
     said.say("Reading …");
-    try {
-      await act();
-    } catch (e) {
-      said.say(e.message, "bad");
+    next.replaceChildren();
+    return act(() => own === last && result.isConnected);
+  });
+  /** @param {Search} s @param {boolean} latest @param {() => boolean} wanted */
+  const show = async (s, latest, wanted) => {
+    /** @type {Found[]} */
+    let found = [];
+    do {
+      found.push(...await step(s, filters(s) ? 2 * shownMost : Math.ceil(shownMost / s.places.length)));
+      if (!wanted()) return;
+      if (latest) found = found.sort(byTime).slice(-shownMost); // the search goes on to the end, where the latest are
+      const left = unread(s).reduce((n, p) => n + p.end - p.from, 0);
+      if (filters(s) && left) said.say("Searching. " + count(left) + " offsets are left …");
+    } while (filters(s) && (latest || found.length < shownMost) && unread(s).length > 0);
+    const among = latest && filters(s) ? " among the latest " + count(searchBack) + " offsets of each partition" : "";
+    said.say(found.length > 0 ? count(found.length) + (found.length === 1 ? " record" : " records") + among :
+      !filters(s) ? "There are no records here." : "No record with this " + (s.filter.value_contains ? "value" : "key") + " was found" + among + ".");
+    result.replaceChildren(recordTable(latest ? found.reverse() : found.sort(byTime)));
+    if (!latest && unread(s).length > 0) next.append(button("Show the next records", () => run((still) => show(s, false, still))));
+  };
+  /** @param {() => boolean} wanted */
+  const follow = async (wanted) => {
+    const s = await fields.read("end");
+    /** @type {Found[]} */
+    let shown = [];
+    result.replaceChildren();
+    said.say("Following. The latest " + shownMost + " new records are shown.");
+    while (wanted()) {
+      const found = await arrivals(s);
+      if (!wanted()) return;
+      shown = [...found.sort(byTime).reverse(), ...shown].slice(0, shownMost);
+      if (found.length) result.replaceChildren(recordTable(shown));
+      await new Promise((go) => setTimeout(go, followEvery));
     }
   };
-  const form = make("form", "", make("div", "fields four", field("Start at", start), offsetField, timeField, field("Partition", partition, "Empty means all."), field("Key", key, "Empty means all.")), make("div", "buttons", button("Show records", go(begin), "main")));
+  const search = () => run(async (wanted) => show(await fields.read(fields.start.value), fields.start.value === "latest", wanted));
+  const live = button("Follow live", () => {
+    if (live.textContent === "Follow live") {
+      live.textContent = "Stop following";
+      run(follow).then(() => live.textContent = "Follow live");
+      return;
+    }
+    last++;
+    said.say("Stopped following.");
+  });
+  const form = make("form", "", fields.node, make("div", "buttons", button("Show records", search, "main"), live));
   form.addEventListener("submit", (/** @type {Event} */ e) => {
     e.preventDefault();
-    go(begin)();
+    search();
   });
   return card("Records", form, said.node, result, next);
 }
 
-/** @param {Data | null} data */
-const text = (data) => data === null ? "null" : data.size === 0 ? "empty" : data.type === "BINARY" ? "base64 " + data.data : data.data;
-
-/** @param {Data | null} data */
-function short(data) {
-  const all = text(data);
-  return make("span", data && data.size ? "" : "quiet", all.length > shortText ? all.slice(0, shortText) + "…" : all);
-}
-
-// value is the value of a record. If there is more to see, it can be opened.
-/** @param {Found} r */
-function value(r) {
-  if (r.headers.length === 0 && text(r.value).length <= shortText) return short(r.value);
-  const all = make("details", "record", make("summary", "", short(r.value)));
-  all.addEventListener("toggle", () => {
-    if (all.childElementCount > 1) return;
-    for (const h of r.headers) all.append(make("p", "quiet", "Header " + h.name + ": " + text(h.value)));
-    all.append(make("pre", "", pretty(r.value)));
-    if (r.value && r.value.size > 65536) all.append(make("p", "quiet", "These are the first 64 KiB of " + bytes(r.value.size) + "."));
-  });
-  return all;
-}
-
-/** pretty indents JSON. It keeps every number as it is written. @param {Data | null} data */
-function pretty(data) {
-  const raw = text(data);
-  if (!data || data.type !== "STRING" || !/^\s*[[{]/.test(raw)) return raw;
-  try {
-    JSON.parse(raw);
-  } catch {
-    return raw; // it only begins like JSON
+/** arrivals reads the new records. Without a filter, it skips those that would not be shown anyway. @param {Search} s */
+async function arrivals(s) {
+  const ends = new Map(/** @type {Partition[]} */ ((await ask(s.at + "/partitions")).data).map((p) => [p.partition_id, p.end_offset || 0]));
+  for (const p of s.places) {
+    p.done = p.from >= ends.get(p.partition);
+    if (!filters(s)) p.from = Math.max(p.from, ends.get(p.partition) - shownMost);
   }
-  let depth = 0;
-  const line = () => "\n" + "  ".repeat(depth);
-  return raw.replace(/"(?:[^"\\]|\\.)*"|\s+|[[{](\s*[\]}])?|[\]}]|[,:]/g, (token, empty) => {
-    if (token[0] === '"' || empty) return token;
-    if (/^\s/.test(token)) return "";
-    if (token === ":") return ": ";
-    if (token === ",") return "," + line();
-    depth += token === "{" || token === "[" ? 1 : -1;
-    return token === "{" || token === "[" ? token + line() : line() + token;
-  });
+  return step(s, 2 * shownMost);
 }

@@ -2,7 +2,7 @@
 import { look } from "./api.js";
 import { $ } from "./dom.js";
 import { since } from "./figures.js";
-import { every, past, remember } from "./history.js";
+import { every, past, recall, remember } from "./history.js";
 import { draw } from "./links.js";
 import { showPage } from "./pages.js";
 import { state } from "./state.js";
@@ -23,6 +23,7 @@ export async function once() {
       loadSteps(state.seen.cluster);
     }
     remember(state.seen);
+    recall(); // the next refresh shows it
     state.answered = Date.now();
     $("pulse").className = "pulse";
     announce("pulse", "live");
@@ -32,7 +33,8 @@ export async function once() {
     document.body.classList.remove("stale");
     const looks = JSON.stringify(state.seen) + JSON.stringify([...past.values()]);
     const marking = getSelection() && !getSelection().isCollapsed; // somebody copies a name: do not take it away
-    if (looks !== state.drawn && document.visibilityState === "visible" && !marking) {
+    const pressing = $("links").querySelector("a:active, button:active, summary:active"); // the click would be lost if it were replaced now
+    if (looks !== state.drawn && document.visibilityState === "visible" && !marking && !pressing) {
       state.drawn = looks;
       draw();
     }

@@ -2,7 +2,7 @@
 
 export const rowsMax = 20; // mirrors shown per link until asked for more: the next link should not be a thousand rows down
 
-export const opened = new Set(); // mirrors whose partitions are shown
+export const opened = new Set(); // mirror topics whose partitions are shown, and groups of events
 
 export const rowsMore = 200; // mirror topics that one click adds: a link can have 10,000
 

@@ -18,3 +18,11 @@ export const badge = (state) => make("span", "badge " + mood(state), state.repla
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */
 export const bothWays = (l) => Boolean(l && l.remote_cluster_id && !l.source_cluster_id && !l.destination_cluster_id);
+
+/** remote says which cluster is at the other end of a link. @param {import("./types.js").Link} l */
+export function remote(l) {
+  if (l.source_cluster_id) return "from " + l.source_cluster_id;
+  if (l.destination_cluster_id) return "to " + l.destination_cluster_id;
+  if (l.remote_cluster_id) return "bidirectional with " + l.remote_cluster_id;
+  return "The id of the other cluster is not known yet";
+}

@@ -6,6 +6,7 @@ import { make } from "./dom.js";
 import { bytes, count } from "./figures.js";
 import { button, card, field, input, message } from "./form.js";
 import { back, listed, number, root } from "./list.js";
+import { produceCard } from "./produce.js";
 import { recordsCard } from "./records.js";
 import { state } from "./state.js";
 import { badge } from "./status.js";
@@ -21,7 +22,7 @@ export async function topicPage(box, name) {
   const leader = (/** @type {Partition} */ p) => p.leader ? String(p.leader.related.split("/").pop()) : "none";
   const list = listed({ title: "Partitions", columns: ["Partition", "Leader", "#First offset", "#End offset", "#Size"], items: /** @type {Partition[]} */ (parts.data), name: (p) => String(p.partition_id),
     row: (p) => [String(p.partition_id), leader(p), number(p.start_offset), number(p.end_offset), p.size_bytes === undefined ? "unknown" : bytes(p.size_bytes)] });
-  box.replaceChildren(back("topics", "All topics"), card("Topic " + name, kind, list.node), recordsCard(at), configs);
+  box.replaceChildren(back("topics", "All topics"), card("Topic " + name, kind, list.node), recordsCard(at), mirror || topic.is_internal ? "" : produceCard(at), configs);
   if (!topic.is_internal) box.append(changeCard(at, name, topic.partitions_count, mirror, () => topicPage(box, name)));
 }
 

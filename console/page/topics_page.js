@@ -1,8 +1,8 @@
 // The list of topics, and the form for a new topic.
 import { ask, send } from "./api.js";
 import { make } from "./dom.js";
-import { count } from "./figures.js";
-import { button, card, field, input, message, select } from "./form.js";
+import { bytes, count } from "./figures.js";
+import { button, card, each, field, input, message, select } from "./form.js";
 import { listCard, pageLink, root } from "./list.js";
 import { state } from "./state.js";
 import { topicPage } from "./topic_page.js";
@@ -11,10 +11,20 @@ import { topicPage } from "./topic_page.js";
 export async function topicsPage(box, name) {
   if (name) return topicPage(box, name);
   const topics = (await ask(root() + "/topics")).data, mirrors = new Map(state.seen.mirrors.map((m) => [m.mirror_topic_name, m]));
-  box.replaceChildren(listCard({ title: "Topics", columns: ["Topic", "Kind", "#Partitions", "#Replication factor"], items: topics, name: (t) => t.topic_name, row: (t) => {
+  /** @type {Map<string, string>} */
+  const sizes = new Map(); // of the topics that were shown
+  const load = (/** @type {any[]} */ shown) => each(shown.map((t) => t.topic_name).filter((one) => !sizes.has(one)), async (one) => void sizes.set(one, await sizeOf(one)));
+  box.replaceChildren(listCard({ title: "Topics", columns: ["Topic", "Kind", "#Partitions", "#Replication factor", "#Size"], items: topics, load, name: (t) => t.topic_name, row: (t) => {
     const m = mirrors.get(t.topic_name);
-    return [pageLink("topics", t.topic_name), t.is_internal ? "internal" : m && m.mirror_status !== "STOPPED" ? "mirror topic of " + m.link_name : "regular", count(t.partitions_count), count(t.replication_factor)];
+    return [pageLink("topics", t.topic_name), t.is_internal ? "internal" : m && m.mirror_status !== "STOPPED" ? "mirror topic of " + m.link_name : "regular", count(t.partitions_count), count(t.replication_factor), sizes.get(t.topic_name) || "…"];
   }, empty: "No topics yet." }), createCard());
+}
+
+/** @param {string} topic */
+async function sizeOf(topic) {
+  /** @type {import("./types.js").Partition[] | undefined} */
+  const parts = (await ask(root() + "/topics/" + encodeURIComponent(topic) + "/partitions").catch(() => ({}))).data;
+  return !parts || parts.some((p) => p.size_bytes === undefined) ? "unknown" : bytes(parts.reduce((n, p) => n + p.size_bytes, 0));
 }
 
 const day = 86400000; // ms

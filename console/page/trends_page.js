@@ -47,7 +47,7 @@ export async function trendsPage(box, of) {
     const one = (/** @type {string} */ subject) => trends.data.find((t) => t.subject === subject);
     const shown = of ? lines(trends.data.find((t) => kinds[t.subject] && path(t) === of), "Lag in records") :
       [...lines(one("MIRROR_TOPICS"), "Lag of all mirror topics"), ...lines(one("CONSUMER_GROUPS"), "Lag of all consumer groups"), ...lines(one("BROKER"), "")];
-    graphs.replaceChildren(...draw(shown, trends, spans.find(([value]) => value === choice.value)[1], of !== ""));
+    graphs.replaceChildren(trends.metadata.missing ? make("p", "message bad", "These numbers can be too low. " + trends.metadata.missing) : "", ...draw(shown, trends, spans.find(([value]) => value === choice.value)[1], of !== ""));
     const objects = trends.data.filter((t) => kinds[t.subject]);
     others.hidden = of !== "" || objects.length === 0;
     if (list) list.update(objects);
@@ -61,7 +61,7 @@ export async function trendsPage(box, of) {
     refresh().catch((e) => graphs.replaceChildren(make("p", "message bad", e.message)));
   });
   const [brokers] = await Promise.all([ask(root() + "/brokers"), refresh()]);
-  const scope = brokers.data.length > 1 ? make("p", "quiet", "These graphs cover only the partitions and consumer groups of this broker. The console of each other broker has its own.") : "";
+  const scope = brokers.data.length > 1 ? make("p", "quiet", "These graphs add up what the running brokers have stored. They lack the part of a broker that is gone or has lost its disk.") : "";
   box.replaceChildren(of ? back("trends", "All graphs") : "", card(title, scope, range, graphs), others);
   again(box, refreshEvery, refresh);
 }

@@ -9,7 +9,7 @@
  * @typedef {{task_name: string, state: string, errors: CodedError[]}} Task
  * @typedef {{link_name: string, link_state: string, link_error: string, link_error_message?: string, source_cluster_id: string | null,
  *   destination_cluster_id: string | null, remote_cluster_id: string | null, remote_link_state?: string, tasks?: Task[]}} Link
- * @typedef {{sequence: number, time_ms: number, name: string, level: string, text: string, partition_id?: number, broker_id?: number}} Event
+ * @typedef {{sequence: number, time_ms: number, name: string, level: string, text: string, link_name?: string, partition_id?: number, broker_id?: number}} Event
  * @typedef {{partition_id: number, offset_truncated_to: number, messages_truncated: number, full_copy?: boolean, full_copy_reason?: string}} Truncation
  * @typedef {{mirror_topic_name: string, error_code: number | null, error_message: string | null, mirror_lags: PartitionLag[],
  *   messages_truncated: number | null, partition_level_truncation_data: Truncation[],
@@ -23,7 +23,7 @@
  * @typedef {{partition_id: number, leader: {related: string} | null, start_offset?: number, end_offset?: number, size_bytes?: number}} Partition
  * @typedef {{subject: string, link_name?: string, mirror_topic_name?: string, consumer_group_id?: string, lag?: (number | null)[], rpo_ms?: (number | null)[],
  *   mirrored_bytes_per_second?: (number | null)[], produced_bytes_per_second?: (number | null)[], fetched_bytes_per_second?: (number | null)[]}} Trend
- * @typedef {{start_time_ms: number, interval_ms: number, data: Trend[]}} Trends
+ * @typedef {{metadata: {missing?: string}, start_time_ms: number, interval_ms: number, data: Trend[]}} Trends
  * @typedef {{records: number, unknown: boolean}} Lag records known to be missing, and whether there may be more
  */
 

@@ -33,4 +33,15 @@ type RecordData struct {
 	Type string `json:"type"`
 	Data string `json:"data"`
 	Size int64  `json:"size"`
+	// With a schema registry, one of these is set if the data begins with the ID of a schema.
+	Decoded     *DecodedData `json:"decoded,omitempty"`
+	DecodeError string       `json:"decode_error,omitempty"`
+}
+
+// DecodedData is a key or value as JSON text. If it is Truncated, the text is only the beginning.
+type DecodedData struct {
+	SchemaID   int    `json:"schema_id"`
+	SchemaType string `json:"schema_type"` // AVRO, PROTOBUF or JSON
+	JSON       string `json:"json"`
+	Truncated  bool   `json:"truncated,omitempty"`
 }
