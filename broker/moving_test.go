@@ -10,13 +10,15 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 )
 
 // duringMoves repeats each request on all brokers in turn, while all partitions move from broker to broker.
 func (s *site) duringMoves(requests ...func(b *broker.Broker, round int)) {
 	s.t.Helper()
-	const moves = 8
+	moves := tier.Size("HAWSER_MOVES", 3, 30)
 	var done atomic.Bool
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -44,14 +46,23 @@ func (s *site) duringMoves(requests ...func(b *broker.Broker, round int)) {
 var failedPart = regexp.MustCompile(`error_code:[1-9]|missing:|source_error:|link is moving`)
 
 // expect sends a request that must have this status and no error in its body. It returns the body as text.
+//
+// A request may give up after it has waited for the whole routing.MoveTime, as it does if the machine is busy. It is then sent again.
 func (s *several) expect(b *broker.Broker, status int, method, path, body string) string {
 	s.t.Helper()
-	got, answer := s.call(b, method, path, body)
-	text := fmt.Sprint(answer)
-	if got != status || status < 300 && failedPart.MatchString(text) {
-		s.t.Errorf("%s %s: %d %s", method, path, got, text)
+	for deadline := time.Now().Add(time.Minute); ; {
+		begun := time.Now()
+		got, answer := s.call(b, method, path, body)
+		text := fmt.Sprint(answer)
+		switch {
+		case got == status && (status >= 300 || !failedPart.MatchString(text)):
+			return text
+		case time.Since(begun) < routing.MoveTime || begun.After(deadline):
+			s.t.Errorf("%s %s: %d %s", method, path, got, text)
+			return text
+		}
+		tier.TooSlow(s.t, "%s %s gave up after %v: %d %s", method, path, time.Since(begun), got, text)
 	}
-	return text
 }
 
 // A new cluster has no offsets topic, and so no coordinators.

@@ -159,7 +159,7 @@ func kafkaFailure(err error) *failure {
 		f.status, f.code = 429, codeThrottled
 	case kafka.RequestTimedOut:
 		f.status, f.code = 408, 408
-	case kafka.BrokerNotAvailable, kafka.CoordinatorNotAvailable, kafka.CoordinatorLoadInProgress:
+	case kafka.BrokerNotAvailable, kafka.CoordinatorNotAvailable, kafka.CoordinatorLoadInProgress, kafka.NotCoordinator:
 		f.status, f.code = 503, codeNotAvailable
 	case kafka.UnknownServerError:
 		return internalFailure(err)
@@ -184,6 +184,7 @@ var remedies = map[kafka.ErrorCode]string{
 	kafka.RequestTimedOut:           "Try again.",
 	kafka.CoordinatorNotAvailable:   "Try again in a moment.",
 	kafka.CoordinatorLoadInProgress: "Try again in a moment.",
+	kafka.NotCoordinator:            "Try again in a moment.",
 }
 
 func remedied(text string, code kafka.ErrorCode) string {
