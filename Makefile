@@ -27,7 +27,7 @@ bench: build ## beside Apache Kafka, MirrorMaker 2, a plain consumer and the dis
 coverage: ## the share of each package that the unit tests run
 	./scripts/coverage
 
-dist: ## what is released, in dist/: binaries, Debian packages, manual pages, checksums
+dist: ## a release, in dist/: archives, packages, images, chart, provider, SBOMs, checksums
 	./scripts/dist
 
 man: ## the manual pages, in dist/man

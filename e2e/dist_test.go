@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"debug/elf"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,27 +23,114 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// TestDist_PackageRuns builds and unpacks the Debian package, and uses it to mirror a stock Kafka with three commands.
-func TestDist_PackageRuns(t *testing.T) {
+// released is the version of the test's release, as it is in the names of files.
+const released = "9.8.7+6.gabcdef0"
+
+// TestDist_ReleaseMirrors builds a release. Its package, its image and its provider each mirror a topic of a stock Kafka.
+func TestDist_ReleaseMirrors(t *testing.T) {
+	tier.Nightly(t, "it builds all programs again")
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		t.Skip("this machine has no dpkg-deb")
 	}
 	t.Parallel()
-	k := SharedKafka(t)
 	out := filepath.Join(t.TempDir(), "dist")
-	build := exec.CommandContext(testContext(t), "../scripts/dist")
-	build.Env = append(os.Environ(), "DIST="+out, "DIST_PLATFORMS=linux/"+runtime.GOARCH, "VERSION=v9.8.7-6-gabcdef0")
+	build := exec.CommandContext(t.Context(), "../scripts/dist")
+	build.Env = append(os.Environ(), "DIST="+out, "DIST_PLATFORMS=linux/"+runtime.GOARCH, "VERSION=v9.8.7-6-gabcdef0", "DIST_REGISTRY=registry.example")
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("scripts/dist: %v\n%s", err, text)
 	}
 	checkSums(t, out)
+	k := SharedKafka(t)
+	file := func(name, end string) string { return filepath.Join(out, name+"_"+released+end) }
+	platform := "_linux_" + runtime.GOARCH
+
 	root := t.TempDir()
-	deb := filepath.Join(out, "hawser_9.8.7+6.gabcdef0_"+runtime.GOARCH+".deb")
-	if text, err := exec.CommandContext(testContext(t), "dpkg-deb", "-x", deb, root).CombinedOutput(); err != nil {
-		t.Fatalf("dpkg-deb -x: %v\n%s", err, text)
-	}
+	output(t, "dpkg-deb", "-x", file("hawser", "_"+runtime.GOARCH+".deb"), root)
+	hasAll(t, output(t, "dpkg-deb", "-f", file("hawser", "_"+runtime.GOARCH+".deb"), "Version"), released)
 	checkPackage(t, root)
 	newcomer(t, k, filepath.Join(root, "usr/bin/hawser"))
+	hasAll(t, output(t, "tar", "-tf", file("hawser", platform+".tar.gz")), "hawser\n", "hawser.service", "man1/hawser.1.gz")
+
+	newcomer(t, k, unpackImage(t, file("hawser", platform+".oci.tar")))
+	hasAll(t, output(t, unpackImage(t, file("hawser-operator", platform+".oci.tar")), "-h"), "-leader-elect")
+	hasAll(t, output(t, "tar", "-xOf", filepath.Join(out, "hawser-operator-"+released+".tgz")), "version: "+released, "hawsers.hawser.io",
+		"image: registry.example/hawser-operator:9.8.7_6.gabcdef0")
+	for name, module := range map[string]string{"hawser": "franz-go", "hawser-operator": "controller-runtime", "terraform-provider-hawser": "terraform-plugin-framework"} {
+		hasAll(t, output(t, "cat", file(name, platform+".spdx.json")), module)
+	}
+	providerMirrors(t, k, filepath.Join(out, "providers"))
+}
+
+func output(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(testContext(t), program, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", program, args, err, out)
+	}
+	return string(out)
+}
+
+func hasAll(t *testing.T, text string, wanted ...string) {
+	t.Helper()
+	for _, want := range wanted {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing in:\n%.2000s", want, text)
+		}
+	}
+}
+
+// unpackImage unpacks an image as a container runtime does, and returns the file of its entry point.
+func unpackImage(t *testing.T, archive string) string {
+	t.Helper()
+	layout, bundle := t.TempDir(), filepath.Join(t.TempDir(), "bundle")
+	output(t, "tar", "-xf", archive, "-C", layout)
+	root := os.Geteuid() == 0
+	output(t, "umoci", "unpack", "--rootless="+strconv.FormatBool(!root), "--image", layout+":9.8.7_6.gabcdef0", bundle)
+	var config struct {
+		Process struct {
+			User struct{ UID int }
+			Args []string
+		}
+	}
+	fatal(t, json.Unmarshal([]byte(output(t, "cat", filepath.Join(bundle, "config.json"))), &config))
+	if root { // otherwise, all files belong to this user
+		hasAll(t, output(t, "stat", "-c", "%u", filepath.Join(bundle, "rootfs/var/lib/hawser")), "65532")
+		hasAll(t, strconv.Itoa(config.Process.User.UID), "65532")
+	}
+	hasAll(t, output(t, "cat", filepath.Join(bundle, "rootfs/etc/ssl/certs/ca-certificates.crt")), "BEGIN CERTIFICATE")
+	return filepath.Join(bundle, "rootfs", config.Process.Args[0])
+}
+
+// providerMirrors installs the provider as the docs say, and creates a mirror topic with it.
+func providerMirrors(t *testing.T, k *Kafka, providers string) {
+	t.Helper()
+	if os.Getenv("HAWSER_TOFU") == "" {
+		t.Skip("HAWSER_TOFU does not name an OpenTofu binary; scripts/tools installs one")
+	}
+	h, source, home := StartHawser(t), byHand(t, k.Bootstrap()), t.TempDir()
+	topic := "provider-" + strings.ToLower(randomClusterID())
+	CreateTopic(t, source, topic, 1, 1, nil)
+	write(t, source, topic, 0, 3, "v")
+	fatal(t, os.CopyFS(filepath.Join(home, ".terraform.d/plugins"), os.DirFS(providers)))
+	fatal(t, os.WriteFile(filepath.Join(home, "main.tf"), fmt.Appendf(nil, `terraform {
+  required_providers {
+    hawser = { source = "hawserio/hawser" }
+  }
+}
+provider "hawser" { url = %q }
+resource "hawser_link" "prod" {
+  name    = "from-prod"
+  configs = { "bootstrap.servers" = %q }
+}
+resource "hawser_mirror_topic" "one" {
+  topic = %q
+  link  = hawser_link.prod.name
+}
+`, h.HTTP, k.Bootstrap(), topic), 0o600))
+	for _, command := range [][]string{{"init"}, {"apply", "-auto-approve"}} {
+		output(t, "env", append([]string{"-i", "HOME=" + home, os.Getenv("HAWSER_TOFU"), "-chdir=" + home}, command...)...)
+	}
+	WaitCaughtUp(t, source, Client(t, h.Kafka), topic, 1, time.Minute)
 }
 
 func checkSums(t *testing.T, out string) {
@@ -52,7 +140,7 @@ func checkSums(t *testing.T, out string) {
 		t.Fatal(err)
 	}
 	lines := strings.Split(strings.TrimSpace(string(raw)), "\n")
-	if len(lines) != 2 {
+	if len(lines) != 12 {
 		t.Errorf("SHA256SUMS has\n%s", raw)
 	}
 	for _, line := range lines {
@@ -173,12 +261,13 @@ func newcomer(t *testing.T, k *Kafka, program string) {
 
 func TestDist_LaterPackagesHaveHigherVersions(t *testing.T) {
 	t.Parallel()
-	before := "0.0.0+2c3adba"
-	for i, described := range []string{"fffffff", "1234567", "0abcdef-dirty", "v0.0.1", "v0.0.1-9-gfffffff", "v0.0.1-10-g0000000"} {
-		cmd := exec.CommandContext(testContext(t), "../scripts/deb-version", described)
+	before := "0.0.1~git20270101000000.aee2241"
+	for i, described := range []string{"fffffff", "1234567", "0abcdef-dirty", "v0.1.0-rc.1", "v0.1.0", "v0.1.0-9-gfffffff", "v0.1.0-10-g0000000-dirty"} {
+		cmd := exec.CommandContext(testContext(t), "../scripts/version", described)
 		cmd.Env = append(os.Environ(), "SOURCE_DATE_EPOCH="+strconv.Itoa(1_800_000_000+i))
 		version, err := cmd.Output()
 		fatal(t, err)
+		version = bytes.Replace(version, []byte("-"), []byte("~"), 1) // as the package has it
 		if err := exec.CommandContext(testContext(t), "dpkg", "--compare-versions", before, "lt", string(version)).Run(); err != nil {
 			t.Errorf("%s does not come after %s: %v", version, before, err)
 		}

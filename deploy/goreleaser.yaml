@@ -1,0 +1,104 @@
+# Programs, archives, packages and SBOMs of a release. scripts/dist sets the variables, and removes the targets that it was not asked for.
+version: 2
+project_name: hawser
+env: [CGO_ENABLED=0]
+snapshot:
+  version_template: "{{ .Env.RELEASE }}"
+checksum:
+  disable: true # scripts/dist has more files
+
+builds:
+  - id: hawser
+    main: ./cmd/hawser
+    flags: [-trimpath]
+    ldflags: ["-s -w -X main.version={{ .Env.VERSION }}"]
+    mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
+    targets:
+      - linux_amd64
+      - linux_arm64
+      - darwin_amd64
+      - darwin_arm64
+    hooks:
+      post: ['scripts/image "{{ .Path }}" {{ .Os }} {{ .Arch }}']
+  - id: operator
+    dir: operator
+    main: ./cmd/hawser-operator
+    binary: hawser-operator
+    flags: [-trimpath]
+    ldflags: [-s -w]
+    targets:
+      - linux_amd64
+      - linux_arm64
+    hooks:
+      post: ['scripts/image "{{ .Path }}" {{ .Os }} {{ .Arch }}']
+  - id: provider
+    dir: terraform
+    main: ./cmd/terraform-provider-hawser
+    binary: "terraform-provider-hawser_v{{ .Version }}"
+    flags: [-trimpath]
+    ldflags: ["-s -w -X main.version={{ .Version }}"]
+    mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
+    targets:
+      - linux_amd64
+      - linux_arm64
+      - darwin_amd64
+      - darwin_arm64
+
+archives:
+  - id: hawser
+    ids: [hawser]
+    files:
+      - LICENSE
+      - CHANGELOG.md
+      - {src: deploy/systemd/hawser.service, strip_parent: true}
+      - {src: "{{ .Env.WORK }}/man/*", dst: man1, strip_parent: true}
+  - id: provider
+    ids: [provider]
+    formats: [zip]
+    name_template: "terraform-provider-hawser_{{ .Version }}_{{ .Os }}_{{ .Arch }}" # as registries and mirrors expect it
+    files: [LICENSE]
+
+sboms:
+  - artifacts: binary
+    documents: ['{{ replace .Binary (print "_v" .Version) "" }}_{{ .Version }}_{{ .Os }}_{{ .Arch }}.spdx.json']
+    env: [SYFT_CHECK_FOR_APP_UPDATE=false]
+
+nfpms:
+  - ids: [hawser]
+    formats: [deb]
+    file_name_template: "hawser_{{ .Version }}_{{ .Arch }}"
+    section: net
+    priority: optional
+    maintainer: The Hawser project <hawser@hawser.invalid>
+    description: |
+      Kafka-compatible broker with cluster links
+      Mirror topics are read-only, byte-for-byte copies of topics of any Kafka cluster,
+      at the same offsets, with no worker cluster beside the brokers.
+    license: Apache-2.0
+    dependencies: [adduser]
+    recommends: [ca-certificates]
+    contents:
+      - {src: /usr/bin/hawser, dst: /usr/bin/kafka-mirrors, type: symlink}
+      - {src: /usr/bin/hawser, dst: /usr/bin/kafka-cluster-links, type: symlink}
+      - {src: deploy/systemd/hawser.service, dst: /usr/lib/systemd/system/hawser.service}
+      # Both files can hold passwords. postinstall gives the user hawser access.
+      - {dst: /etc/hawser, type: dir, file_info: {mode: 0750}}
+      - {src: deploy/debian/hawser.properties, dst: /etc/hawser/hawser.properties, type: "config|noreplace", file_info: {mode: 0640}}
+      - {src: deploy/debian/default, dst: /etc/default/hawser, type: "config|noreplace", file_info: {mode: 0640}}
+      - {src: "{{ .Env.WORK }}/man", dst: /usr/share/man/man1, type: tree}
+      - {src: "{{ .Env.WORK }}/completion", dst: /usr/share/bash-completion/completions/hawser}
+      - {src: LICENSE, dst: /usr/share/doc/hawser/copyright}
+      - {src: docs/config.md, dst: /usr/share/doc/hawser/config.md}
+      - {src: docs/metrics.md, dst: /usr/share/doc/hawser/metrics.md}
+      - {src: docs/runbook.md, dst: /usr/share/doc/hawser/runbook.md}
+      - {src: docs/switch-clients.md, dst: /usr/share/doc/hawser/switch-clients.md}
+      - {src: docs/security.md, dst: /usr/share/doc/hawser/security.md}
+      - {src: docs/operations.md, dst: /usr/share/doc/hawser/operations.md}
+      - {src: docs/limits.md, dst: /usr/share/doc/hawser/limits.md}
+      - {src: docs/reasons.md, dst: /usr/share/doc/hawser/reasons.md}
+      - {src: docs/offline.md, dst: /usr/share/doc/hawser/offline.md}
+      - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/hawser/alerts.yml}
+      - {src: deploy/grafana/hawser.json, dst: /usr/share/doc/hawser/grafana-dashboard.json}
+    scripts:
+      postinstall: deploy/debian/postinstall
+      preremove: deploy/debian/preremove
