@@ -39,7 +39,8 @@ var layers = [][]string{
 	{"link/source", "link/rpo", "link/stored"},
 	{"link/local", "link/errcode", "link/settings"},
 	{"link/leaders"},
-	{"link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
+	{"link/quarantine"},
+	{"link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
 	{"link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
@@ -52,7 +53,7 @@ var layers = [][]string{
 }
 
 // testOnly packages may import anything and are imported by tests only.
-var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "e2e", "e2e/history", "bench"}
+var testOnly = []string{"auth/authtest", "schema/schematest", "store/storetest", "meta/metatest", "rest/resttest", "link/fetcher/stubtest", "internal/distance", "internal/distance/wan", "internal/bubble", "internal/eventually", "internal/ports", "internal/tier", "manifest/livetest", "sim", "sim/brokers", "sim/failback", "e2e", "e2e/history", "bench"}
 
 // extra narrows a row: what these packages may import of ours, beside their layer's rule.
 var extra = map[string][]string{

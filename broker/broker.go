@@ -37,6 +37,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/rpo"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/partition"
@@ -352,6 +353,8 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		MarkDelay:      time.Second,
 		Unsafe:         !b.values.Bool("hawser.sync.enable"),
 		Refuse:         func(topic kafka.TopicID) error { return b.topics.RefuseAppend(topic) },
+		Gap:            func(topic kafka.TopicID) int64 { return stored.Gap(b.meta.Image(), topic) },
+		Unpushed:       func(id kafka.PartitionID) kafka.Offset { return stored.Unpushed(b.meta.Image(), id) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
 		CaughtUp:       func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },
 		Life:           b.life(),
@@ -427,10 +430,12 @@ func (b *Broker) openLinks(ctx context.Context) error {
 	})
 	b.onClose(noted.Close)
 	b.links = link.New(link.Env{
-		Metadata:   b.meta,
-		Partitions: local.Owned{Owner: b.owner},
-		Groups:     b.groups,
-		OpenTopic:  b.topics.Open,
+		Metadata:    b.meta,
+		Partitions:  local.Owned{Owner: b.owner},
+		Groups:      b.groups,
+		OpenTopic:   b.topics.Open,
+		DeleteTopic: b.topics.Delete,
+		Require:     b.meta.Require,
 		ConfigsChanged: func(id kafka.TopicID) {
 			if topic := b.topics.ByID(id); topic != nil {
 				b.topics.Configure(topic)

@@ -72,7 +72,7 @@ type app struct {
 
 func (a *app) root() *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics",
-		a.serve(), a.demo(), a.migrate(), a.recoverEtcd(), a.link(), a.mirror(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
+		a.serve(), a.demo(), a.migrate(), a.recoverEtcd(), a.link(), a.mirror(), a.push(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
 		a.version(), a.produce("produce"), a.consume("consume"), a.kafkaMirrors(), a.kafkaClusterLinks())
 	spelled := a.group("kafka", "Aliases of commands for scripts written for another command line",
 		a.link(), a.mirror(), a.topic(), a.consumerGroup(), a.acl(), a.cluster())

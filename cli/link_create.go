@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/rest/client"
 )
 
-// side is one of the three flags that name the other cluster. It determines the mode of the link.
+// side is one of the flags that name the other cluster. It determines the mode of the link.
 type side struct {
 	word, mode         string
 	cluster, bootstrap string
@@ -24,11 +24,15 @@ type side struct {
 func (s *side) used() bool { return s.cluster != "" || s.bootstrap != "" }
 
 type linkCreateFlags struct {
-	source, destination, remote side
-	localKey, localSecret       string
-	files, configs              []string
-	names                       nameFlags
-	dryRun, noValidate          bool
+	source, destination, remote, target side
+	localKey, localSecret               string
+	files, configs                      []string
+	names                               nameFlags
+	dryRun, noValidate                  bool
+}
+
+func (f *linkCreateFlags) sides() []*side {
+	return []*side{&f.source, &f.destination, &f.remote, &f.target}
 }
 
 func (a *app) linkCreate() *cobra.Command {
@@ -36,12 +40,14 @@ func (a *app) linkCreate() *cobra.Command {
 		source:      side{word: "source", mode: "DESTINATION"},
 		destination: side{word: "destination", mode: "SOURCE"},
 		remote:      side{word: "remote", mode: "BIDIRECTIONAL"},
+		target:      side{word: "target", mode: "PUSH"},
 	}
 	cmd := &cobra.Command{
 		Use: "create <link>", Short: "Create a link", Args: exactArgs("<link>"),
 		Long: "Create a link to another cluster. Set its address with one of these flags:\n" +
 			"--source-bootstrap-server       this cluster mirrors topics of the other one, which can be any Kafka cluster\n" +
 			"--remote-bootstrap-server       two hawser clusters mirror, reverse and restore in both directions. Run the command on both.\n" +
+			"--target-bootstrap-server       this cluster pushes topics into the other one, which can be any Kafka cluster\n" +
 			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it",
 		Example: "  hawser link create my-link --source-bootstrap-server broker-1.example:9092\n" +
 			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --sync-groups '*' --auto-mirror 'orders,payments.*'\n" +
@@ -50,7 +56,7 @@ func (a *app) linkCreate() *cobra.Command {
 			"  hawser link create both-ways --remote-bootstrap-server other:9092",
 	}
 	flags := cmd.Flags()
-	for _, s := range []*side{&f.source, &f.destination, &f.remote} {
+	for _, s := range f.sides() {
 		flags.StringVar(&s.cluster,
 			s.word+"-cluster", "", fmt.Sprintf("id of the %s cluster (mode %s). If not set, any cluster at the address is accepted.", s.word, s.mode))
 		flags.StringVar(&s.bootstrap, s.word+"-bootstrap-server", "", fmt.Sprintf("`HOST:PORT` of the %s cluster, or several with commas (mode %s)",
@@ -118,7 +124,7 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 	if err := credentials(set, "local.", localFlag, localKey, localSecret); err != nil {
 		return rq, err
 	}
-	for _, s := range []*side{&f.source, &f.destination, &f.remote} {
+	for _, s := range f.sides() {
 		if s != other && s.apiKey != "" && localFlag != s.word+"-api" {
 			fmt.Fprintf(warnings, "Warning: --%s-api-key has no effect in link mode %s. Use --%s-api-key and --%[3]s-api-secret.\n", s.word, other.mode,
 				other.word)
@@ -127,7 +133,7 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 	switch other.word {
 	case "source":
 		rq.SourceClusterID = other.cluster
-	case "destination":
+	case "destination", "target":
 		rq.DestinationClusterID = other.cluster
 	case "remote":
 		rq.RemoteClusterID = other.cluster
@@ -139,14 +145,14 @@ func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error
 // other returns the flag that names the other cluster, and checks that it matches the given mode.
 func (f *linkCreateFlags) other(mode string) (*side, error) {
 	var named []*side
-	for _, s := range []*side{&f.source, &f.destination, &f.remote} {
+	for _, s := range f.sides() {
 		if s.used() {
 			named = append(named, s)
 		}
 	}
 	if len(named) > 1 {
-		return nil, fmt.Errorf("--%s-… and --%s-… cannot be used together. Use the source flags for mode DESTINATION, destination for SOURCE, and "+
-			"remote for BIDIRECTIONAL", named[0].word, named[1].word)
+		return nil, fmt.Errorf("--%s-… and --%s-… cannot be used together. Use the source flags for mode DESTINATION, destination for SOURCE, "+
+			"remote for BIDIRECTIONAL, and target for PUSH", named[0].word, named[1].word)
 	}
 	if len(named) == 1 {
 		if mode != "" && mode != named[0].mode {
@@ -154,7 +160,7 @@ func (f *linkCreateFlags) other(mode string) (*side, error) {
 		}
 		return named[0], nil
 	}
-	for _, s := range []*side{&f.destination, &f.remote} {
+	for _, s := range f.sides() {
 		if s.mode == mode {
 			return s, nil
 		}

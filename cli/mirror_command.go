@@ -70,6 +70,7 @@ type restorePartitionRow struct {
 func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
 	var dryRun, withPartitions, wait bool
+	var gap int64
 	command := client.MirrorCommand{Verb: v.name}
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
 		Example: fmt.Sprintf("  hawser mirror %s orders --dry-run\n  hawser mirror %s --pattern 'team-a\\..*' --link from-prod", v.use, v.use)}
@@ -84,11 +85,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		cmd.Flags().BoolVar(&command.Paused, "paused", false, "leave the restored mirror topic paused until it is resumed")
 	}
 	if v.name == "failover" {
-		cmd.Flags().BoolVar(&command.AllowTwoWriters, "allow-two-writers", false, "fail over a source topic at the end of a reversal, although the "+
-			"other cluster may accept writes too. Use it only if that cluster is gone.")
-		cmd.Flags().BoolVar(&command.ReleaseFromRestore, "release-from-restore", false, "end the restore that another cluster runs from a STOPPED "+
-			"topic. Use it only if that cluster is gone.")
-		cmd.Flags().BoolVar(&command.Force, "force", false, "same as --allow-two-writers and --release-from-restore together")
+		failoverFlags(cmd, &command, &gap)
 	}
 	if v.changes() {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
@@ -107,7 +104,12 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			}
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
-		done, err := c.AlterMirrors(cmd.Context(), link, command, topics, mode(dryRun))
+		var done []api.AlteredMirror
+		if cmd.Flags().Changed("offset-gap") {
+			done, err = c.FailOverWithGap(cmd.Context(), link, command, gap, topics, mode(dryRun))
+		} else {
+			done, err = c.AlterMirrors(cmd.Context(), link, command, topics, mode(dryRun))
+		}
 		if err != nil {
 			return err
 		}
@@ -132,6 +134,16 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		return failedTopics(done)
 	}
 	return cmd
+}
+
+func failoverFlags(cmd *cobra.Command, command *client.MirrorCommand, gap *int64) {
+	cmd.Flags().Int64Var(gap, "offset-gap", 0, "leave this `number` of offsets unused in each partition. If the source has fewer records that were "+
+		"not mirrored, a failback keeps them and all offsets. Without it, the link's failover.offset.gap applies.")
+	cmd.Flags().BoolVar(&command.AllowTwoWriters, "allow-two-writers", false, "fail over a source topic at the end of a reversal, although the "+
+		"other cluster may accept writes too. Use it only if that cluster is gone.")
+	cmd.Flags().BoolVar(&command.ReleaseFromRestore, "release-from-restore", false, "end the restore that another cluster runs from a STOPPED "+
+		"topic. Use it only if that cluster is gone.")
+	cmd.Flags().BoolVar(&command.Force, "force", false, "same as --allow-two-writers and --release-from-restore together")
 }
 
 func checkSelection(cmd *cobra.Command, topics []string, link, pattern string) error {

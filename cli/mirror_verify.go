@@ -36,25 +36,25 @@ func (a *app) mirrorVerify() *cobra.Command {
 			"EQUIVALENT  same data, except records that compaction correctly removed on one side\n" +
 			"INCOMPLETE  some data could not be compared\n" +
 			"DIFFERENT   the mirror topic is not a copy of its source; the first differences are listed\n\n" +
+			"With --link of a push, it compares the pushed records with the target's. They are EQUIVALENT at best, because their batches differ.\n" +
 			"The link needs only READ on the source topic. The exit code is 0 for IDENTICAL and EQUIVALENT, otherwise 1.\n" +
 			"Use --report to save a signed report. Check it with 'hawser mirror check-report'.",
 	}
 	linkFlag(cmd, &link)
 	cmd.Flags().StringVar(&report, "report", "", "write the signed result to this `file`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		m, err := a.findMirror(cmd, link, args[0])
-		if err != nil {
-			return err
-		}
 		c, err := a.client(cmd.Context())
+		if err == nil && link == "" {
+			link, err = linkOf(cmd, c, args)
+		}
 		if err != nil {
 			return err
 		}
-		v, err := c.StartVerification(cmd.Context(), m.LinkName, m.MirrorTopicName)
+		v, err := c.StartVerification(cmd.Context(), link, args[0])
 		if err != nil {
 			return err
 		}
-		if v, err = a.waitVerified(cmd.Context(), c, m.LinkName, v); err != nil {
+		if v, err = a.waitVerified(cmd.Context(), c, link, v); err != nil {
 			return err
 		}
 		if report != "" {

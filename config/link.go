@@ -15,6 +15,7 @@ const (
 	ModeDestination   = "DESTINATION"
 	ModeSource        = "SOURCE"
 	ModeBidirectional = "BIDIRECTIONAL"
+	ModePush          = "PUSH"
 	Outbound          = "OUTBOUND"
 	Inbound           = "INBOUND"
 )
@@ -51,10 +52,13 @@ func linkIdentityKeys() []Key {
 			Doc: "Prefix for mirror topic names. The mirror topic name is the prefix followed by the source topic name, without a separator."},
 		Key{Name: "connection.mode", Type: String, Default: Outbound, Fixed: true,
 			Doc: "Direction of the connections. OUTBOUND: this cluster opens them. INBOUND: the other cluster opens them."}.with(oneOf(Outbound, Inbound)),
+		Key{Name: "failover.offset.gap", Type: Long, Default: "0",
+			Doc: "Number of offsets that a failover leaves unused in each partition. If the source has fewer records that were not mirrored, a " +
+				"failback keeps them and all offsets. 0: no gap."}.with(between(0, OffsetGapMax)),
 		Key{Name: "link.mode", Type: String, Default: ModeDestination, Fixed: true,
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +
-				"BIDIRECTIONAL: it can have both."}.
-			with(oneOf(ModeDestination, ModeSource, ModeBidirectional)),
+				"BIDIRECTIONAL: it can have both. PUSH: it writes its topics into the other cluster, which can be any Kafka."}.
+			with(oneOf(ModeDestination, ModeSource, ModeBidirectional, ModePush)),
 		{Name: "link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Another name for cluster.link.prefix, accepted when you create a link."},
 		{Name: "local.listener", Type: String, Unset: true,

@@ -41,3 +41,6 @@ func AlwaysSynced() []string {
 func DefaultSynced() []string {
 	return []string{"delete.retention.ms", "max.compaction.lag.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"}
 }
+
+// OffsetGapMax is the largest gap that a failover can leave. A failback writes 78 bytes to the source for each of its offsets.
+const OffsetGapMax = 100_000_000

@@ -64,12 +64,18 @@ func readWalk(t *testing.T, title string) []runbookStep {
 // It returns the output of the commands.
 func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
 	t.Helper()
+	return walkWith(t, title, []string{"A=" + a, "B=" + b}, byHand)
+}
+
+// walkWith is walk with any variables.
+func walkWith(t *testing.T, title string, variables []string, byHand map[string]func()) string {
+	t.Helper()
 	s := newShell(t)
 	script := fmt.Sprintf("#!/bin/sh\nexec java '%s' %s \"$@\"\n", strings.Join(javaArgs("256m", tool(t, "HAWSER_KAFKA_LIBS")), "' '"), groupsTool)
 	if err := os.WriteFile(filepath.Join(s.dir, "bin", "kafka-consumer-groups.sh"), []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s.env = append(s.env, "A="+a, "B="+b)
+	s.env = append(s.env, variables...)
 	var printed strings.Builder
 	for _, step := range readWalk(t, title) {
 		if step.byHand != "" {

@@ -5,6 +5,7 @@ import (
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/verify"
 )
 
@@ -15,6 +16,7 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
+	leaders.Serve(table, partOf(ls, func(r *runner) *push.Leader { return r.pusher }), push.Methods()...)
 	return table
 }
 

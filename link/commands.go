@@ -41,7 +41,7 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	if err != nil {
 		return nil, err
 	}
-	names, err := selected(img, rec, event, cmd.Topics, cmd.Pattern)
+	names, err := selected(cmd.Topics, cmd.Pattern, matched(img, rec, event))
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,15 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		img = r.roles.CheckHolds(ctx, ls.roles.AwaitStops(ctx, rec.ID, names), names)
 	}
 	e := newExecution(ls, rec, cmd, event)
+	if err := e.chooseGap(ctx); err != nil {
+		return nil, err
+	}
 	e.check(ctx, img, names)
+	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
+		if err := e.abandonFailbacks(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if !cmd.ValidateOnly && len(e.ids) > 0 {
 		if err := e.storeAll(ctx, ls.runner(rec.ID)); err != nil {
 			return nil, err
@@ -76,11 +84,11 @@ func (ls *Links) Matching(link string, cmd Command) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return selected(img, rec, event, nil, cmd.Pattern)
+	return selected(nil, cmd.Pattern, matched(img, rec, event))
 }
 
 // selected lists the topics of a command, sorted, each once.
-func selected(img *meta.Image, link *meta.Link, event mirror.Event, topics []string, pattern string) ([]string, error) {
+func selected(topics []string, pattern string, match func(whole *regexp.Regexp) []string) ([]string, error) {
 	switch {
 	case len(topics) == 0 && pattern == "":
 		return nil, badRequest("No mirror topics are selected. Set mirror topic names, or a pattern that matches full names.")
@@ -102,36 +110,39 @@ func selected(img *meta.Image, link *meta.Link, event mirror.Event, topics []str
 	if err != nil {
 		return nil, badRequest("The pattern %q cannot be used: %v.", pattern, err)
 	}
-	names := matched(img, link, event, whole)
+	names := match(whole)
 	if len(topics) > 0 {
 		names = slices.DeleteFunc(names, func(name string) bool { _, asked := slices.BinarySearch(topics, name); return !asked })
 	}
 	return names, nil
 }
 
-// matched lists the topics that a pattern matches, sorted.
-func matched(img *meta.Image, link *meta.Link, event mirror.Event, whole *regexp.Regexp) []string {
-	if event == mirror.RestoreAsked {
-		return restorable(img, link.ID, whole)
-	}
-	var names []string
-	for _, m := range stored.Mirrors(img, link.ID) {
-		if whole.MatchString(m.Topic.Name) {
-			names = append(names, m.Topic.Name)
+// matched returns how a pattern selects the topics of a command, sorted.
+func matched(img *meta.Image, link *meta.Link, event mirror.Event) func(*regexp.Regexp) []string {
+	return func(whole *regexp.Regexp) (names []string) {
+		if event == mirror.RestoreAsked {
+			return restorable(img, link.ID, whole)
 		}
+		for _, m := range stored.Mirrors(img, link.ID) {
+			if whole.MatchString(m.Topic.Name) {
+				names = append(names, m.Topic.Name)
+			}
+		}
+		return names
 	}
-	return names
 }
 
 // execution is a command that is being carried out.
 type execution struct {
-	ls       *Links
-	link     *meta.Link
-	cmd      Command
-	event    mirror.Event
-	begun    time.Time
-	outcomes map[string]*Outcome
-	ids      []kafka.TopicID // of the topics that accept the command
+	ls        *Links
+	link      *meta.Link
+	cmd       Command
+	event     mirror.Event
+	begun     time.Time
+	outcomes  map[string]*Outcome
+	ids       []kafka.TopicID // of the topics that accept the command
+	failbacks []string        // topics whose failback a failover ends
+	gap       int64           // offsets that a failover leaves unused
 
 	// Results of the checks before the command is stored:
 	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
@@ -177,6 +188,12 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		out.Missing, out.Warnings = missing[m.Topic.ID], e.warnings(m)
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)
+		if e.endsFailback(img, m) {
+			e.failbacks = append(e.failbacks, name)
+			out.Warnings = append(out.Warnings, Coded{string(mirror.InvalidRequest), "The failover ends the topic's failback. If that has opened " +
+				"the source already, stop the producers there."})
+			continue
+		}
 		if err := e.allowed(m); err != nil {
 			out.Code, out.Text, out.Already = 400, err.Error(), e.already(m)
 			continue
@@ -198,7 +215,7 @@ func (e *execution) command(m stored.Mirror) stored.Command {
 	return stored.Command{
 		Event: e.event, Name: e.cmd.Verb.name(), Link: e.link, TwoWay: settings.Bidirectional(e.link),
 		Paused: e.cmd.Verb == ReverseAndPause || e.cmd.Paused, TwoWriters: e.cmd.TwoWriters, Release: e.cmd.Release,
-		Proven: e.proven[id], Refusal: e.refusals[id],
+		Proven: e.proven[id], Gap: e.gap, Refusal: e.refusals[id],
 		Ended: change != nil && change.ID == e.ended[id], // the topic may have been handed over again since (rule R2)
 	}
 }

@@ -109,12 +109,14 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 	}
 	r := ls.runner(rec.ID)
 	if r == nil {
-		return nil, nil, &Error{Kind: Internal, Code: string(mirror.InternalError), Text: "Cluster link '" + link +
-			"' is not running yet.", Hint: "Try again."}
+		return nil, nil, notRunning(link)
 	}
 	set := r.remote.Settings()
 	// The link may not have noticed yet that these were changed, and a wrong start cannot be corrected later.
 	set.StartSpec, set.Configs.Include = settings.Value(rec.Configs, settings.KeyStartSpec), settings.SyncedConfigs(rec)
+	if set.Mode == config.ModePush {
+		return nil, nil, badRequest("Cluster link '%s' has the mode PUSH, so it has no mirror topics. Use 'hawser push create'.", link)
+	}
 	if set.Mode == protocol.Source {
 		return nil, nil, badRequest("Cluster link '%s' has the mode SOURCE, so it has no mirror topics. Create them with the link on cluster %s.",
 			link, rec.RemoteClusterID)
@@ -166,7 +168,7 @@ func taken(img *meta.Image, name string, id kafka.TopicID) error {
 		return err
 	}
 	err.Text = fmt.Sprintf("Topic '%s' already exists. It was a mirror topic of cluster link '%s' and accepts writes now.", name, link)
-	err.Hint = "To mirror to it again, restore it with truncate-and-restore on a BIDIRECTIONAL link, or delete it first."
+	err.Hint = fmt.Sprintf("To mirror to it again, use 'hawser mirror failback %s'.", name)
 	return err
 }
 

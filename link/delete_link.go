@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -30,11 +31,18 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 			return bound(name, held)
 		}
 	}
+	if err := stored.CheckNoPushes(img, rec); err != nil && !force {
+		return &Error{Kind: InUse, Text: err.Error(), Hint: "Complete or cancel them first. If the other cluster is gone for good, use 'hawser link " +
+			"delete --with-live-mirrors' or force=true in REST. Their ACLs and configs then stay on that cluster."}
+	}
 	if validateOnly {
 		return nil
 	}
 	d := deletion{ls, rec}
 	if force {
+		if err := d.stopPushes(ctx); err != nil {
+			return err
+		}
 		if err := d.stopMirrors(ctx); err != nil {
 			return err
 		}
@@ -79,6 +87,20 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 		}
 		var changes []meta.Change
 		gone := 0
+		for _, p := range img.Pushes {
+			if p.Link != rec.ID {
+				continue
+			}
+			if stored.Running(p) || stored.FrozenFor(img, p) {
+				return nil, &Error{Kind: InUse, Text: fmt.Sprintf("Cluster link '%s' is not deleted yet, because its pushes are still ending.", name),
+					Hint: "Try again."}
+			}
+			if gone++; gone > mirrorsAtOnce {
+				more = true
+				return append(changes, meta.KeepLink(rec.ID)), nil
+			}
+			changes = append(changes, meta.DeletePush(p))
+		}
 		for id, m := range img.Mirrors {
 			if m.Link != rec.ID {
 				continue
@@ -141,6 +163,33 @@ func inUse(link string, live []string) error {
 		Hint: "Promote, fail over or delete these mirror topics first. To fail them over and delete the link, use 'hawser link delete " +
 			"--with-live-mirrors' or force=true in REST.",
 	}
+}
+
+// undoMax is how long a forced deletion lets pushes undo their changes on the other cluster, which may be gone.
+const undoMax = 10 * time.Second
+
+// stopPushes ends the pushes and failbacks of the link.
+func (d deletion) stopPushes(ctx context.Context) error {
+	ls, link := d.ls, d.link
+	img, r := ls.env.Metadata.Image(), ls.runner(link.ID)
+	if r == nil || stored.CheckNoPushes(img, link) == nil {
+		return nil
+	}
+	cmd := push.Command{Verb: push.Abandon}
+	for _, p := range push.Stored(img, link) {
+		cmd.Topics = append(cmd.Topics, p.Topic)
+	}
+	if _, err := r.pushes.Command(ctx, cmd); err != nil {
+		return internal("end the pushes of the link", err)
+	}
+	watch, cancel := context.WithTimeout(ctx, undoMax)
+	defer cancel()
+	ls.env.Metadata.Watch(watch, func(_, img *meta.Image) {
+		if stored.CheckNoPushes(img, link) == nil {
+			cancel()
+		}
+	})
+	return nil
 }
 
 // stopMirrors fails over every mirror topic of the link and waits until they are STOPPED.

@@ -164,6 +164,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 		info.Err, info.ErrText = v.judged.Problem.Code, v.judged.Problem.Text
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
+	r.showFailback(img, m, &info)
 	if m.Rec.Hold != nil {
 		info.TransitionErrors = append(info.TransitionErrors, Coded{string(mirror.InUseByRestore), stored.Facts(m).Bound()})
 	}

@@ -25,6 +25,10 @@ func noLink(name string) *Error {
 		Hint: "To list the links, use 'hawser link list' or GET …/links."}
 }
 
+func notRunning(name string) *Error {
+	return &Error{Kind: Internal, Code: string(mirror.InternalError), Text: "Cluster link '" + name + "' is not running yet.", Hint: "Try again."}
+}
+
 // unreachable returns the error for a source that does not respond. The text includes the error code, because not every API has a field for
 // it.
 func unreachable(what string, err error) *Error {

@@ -43,8 +43,11 @@ func (ls *Links) CheckDeletion(ctx context.Context, id kafka.TopicID) error {
 // Forbids returns an error if the stored metadata does not allow a topic to be deleted.
 func Forbids(img *meta.Image, id kafka.TopicID) error {
 	rec, topic := img.Mirrors[id], img.Topics[id]
-	if rec == nil || rec.Hold == nil || topic == nil {
+	if topic == nil {
 		return nil
+	}
+	if rec == nil || rec.Hold == nil {
+		return stored.CheckUnpushed(img, topic)
 	}
 	return kafka.Errorf(kafka.InvalidRequest, "%s", stored.Facts(stored.NewMirror(rec, topic)).Bound())
 }

@@ -12,7 +12,7 @@ import (
 // TestLimitsOfCommands tries how many topics a command may name, and how long its pattern may be.
 func TestLimitsOfCommands(t *testing.T) {
 	try := func(topics int, pattern string) error {
-		_, err := selected(&meta.Image{}, &meta.Link{}, mirror.PauseAsked, slices.Repeat([]string{"t"}, topics), pattern)
+		_, err := selected(slices.Repeat([]string{"t"}, topics), pattern, matched(&meta.Image{}, &meta.Link{}, mirror.PauseAsked))
 		return err
 	}
 	if err := try(100_000, ""); err != nil {

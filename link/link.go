@@ -221,6 +221,8 @@ type Command struct {
 	Release bool
 	// Force is TwoWriters and Release together.
 	Force bool
+	// Gap is for a failover. It is how many offsets stay unused for records that only the source has. nil: failover.offset.gap.
+	Gap *int64 `json:",omitempty"`
 	// Paused is for a restore. The restored mirror topic begins paused.
 	Paused bool
 	// Topics names topics, and Pattern is a regular expression that matches full names. With both, the command is for those of the named topics that match.

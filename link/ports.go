@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/source"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Env is what links need of the broker.
@@ -23,6 +24,10 @@ type Env struct {
 	Transactions Transactions
 	// OpenTopic opens the partitions of a topic that was just stored or widened, and returns when they are open.
 	OpenTopic func(ctx context.Context, id kafka.TopicID) error
+	// DeleteTopic deletes a topic that a link has created for its own use.
+	DeleteTopic func(ctx context.Context, id kafka.TopicID) error
+	// Require returns an error while the cluster has brokers without a feature; nil if there are no others.
+	Require func(ctx context.Context, f meta.Feature) error
 	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.

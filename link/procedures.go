@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/stored"
@@ -31,6 +32,7 @@ var (
 	_ rolechange.Link      = procedureLink{}
 	_ failover.StopLink    = procedureLink{}
 	_ failover.PromoteLink = procedureLink{}
+	_ push.Link            = procedureLink{}
 	_ recopy.Link          = procedureLink{}
 	_ recopy.Lags          = procedureLink{}
 )

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/quarantine"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/stored"
@@ -123,7 +124,7 @@ func restorable(img *meta.Image, link kafka.TopicID, re *regexp.Regexp) []string
 	var names []string
 	for id, topic := range img.Topics {
 		rec := img.Mirrors[id]
-		if rec != nil && rec.Link != link || kafka.IsInternal(topic.Name) || rolechange.IsQuarantine(topic.Name) || !re.MatchString(topic.Name) {
+		if rec != nil && rec.Link != link || kafka.IsInternal(topic.Name) || quarantine.Is(topic.Name) || !re.MatchString(topic.Name) {
 			continue
 		}
 		if rec == nil || stored.NewMirror(rec, topic).State == mirror.Stopped {

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/stored"
@@ -32,11 +33,14 @@ type runner struct {
 	remote     *connection.Cluster  // the connection to the other cluster
 	partitions *progress.Partitions // fetches mirror partitions, and knows how far they are
 	verifier   *verify.Leader
+	pusher     *push.Leader
+	targets    *push.Connections
 
 	// Once for the link, on the broker that coordinates it:
 	tasks      *task.Tasks
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
+	pushes     *push.Runner       // pushes and failbacks
 	stops      failover.Stops
 	promotions failover.Promotions
 	deletions  *recopy.Deletions // used by loop alone
@@ -66,6 +70,10 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
+	r.targets = &push.Connections{Broker: ls.broker, Link: rec.ID}
+	r.pusher = &push.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
+	r.verifier.Pushed = r.pusher.Verify
+	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
@@ -103,7 +111,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
-	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
@@ -122,6 +130,7 @@ func (r *runner) close() {
 	r.duty.end()
 	r.wait.Wait()
 	r.verifier.Close()
+	r.targets.Close()
 	r.partitions.Close()
 	r.remote.Close()
 }
@@ -163,6 +172,8 @@ func (r *runner) reconcile(ctx context.Context) {
 	if r.isAlone() {
 		r.stopMirrors(ctx, img, mirrors)
 	}
+	r.pusher.Forget(img)
+	r.targets.CloseUnused()
 	r.partitions.StoreLost(ctx)
 	r.partitions.LowerOffsets(ctx)
 	r.partitions.StoreFailed(ctx, mirrors)

@@ -2,7 +2,9 @@ package link
 
 import (
 	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/link/verify"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Verify begins to compare a mirror topic with its source: all that both hold now. It answers at once. Verification tells how far it is, and the
@@ -12,7 +14,7 @@ func (ls *Links) Verify(link, topic string) (verify.Verification, error) {
 	if err != nil {
 		return verify.Verification{}, err
 	}
-	m, err := mirrorNamed(img, rec, topic)
+	m, err := verifiable(img, rec, topic)
 	if err != nil {
 		return verify.Verification{}, err
 	}
@@ -38,7 +40,7 @@ func (ls *Links) Verification(link, topic string) (verify.Verification, error) {
 	if err != nil {
 		return verify.Verification{}, err
 	}
-	m, err := mirrorNamed(img, rec, topic)
+	m, err := verifiable(img, rec, topic)
 	if err != nil {
 		return verify.Verification{}, err
 	}
@@ -48,4 +50,12 @@ func (ls *Links) Verification(link, topic string) (verify.Verification, error) {
 			Hint: "Start a verification with POST …:verify or 'hawser mirror verify'."}
 	}
 	return v, nil
+}
+
+// verifiable finds a mirror topic of a link, or a topic that the link pushes. Its target then takes the place of the source.
+func verifiable(img *meta.Image, link *meta.Link, name string) (stored.Mirror, error) {
+	if p := img.Pushes[meta.PushID(link.ID, img.TopicIDs[name])]; p != nil && !p.Failback && img.Topics[p.Topic] != nil {
+		return stored.Mirror{Topic: img.Topics[p.Topic], Rec: &meta.Mirror{SourceTopic: p.Target.Name, SourceTopicID: p.Target.ID}}, nil
+	}
+	return mirrorNamed(img, link, name)
 }

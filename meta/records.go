@@ -131,6 +131,8 @@ type StopPoint struct {
 	// AwayMs is for how long, in ms, the mirror had not held all records of its source when it stopped. Retention does not count
 	// this time for the records below Offset.
 	AwayMs int64 `json:"away_ms,omitempty"`
+	// GapEnd is the first offset for records of this cluster, if the failover left a gap for those that only the source has. Otherwise, it is 0.
+	GapEnd kafka.Offset `json:"gap_end,omitempty"`
 }
 
 // Fingerprint identifies a batch.
@@ -180,6 +182,8 @@ type Link struct {
 	Secrets         map[string]Secret `json:"secrets"` // only what was set; sensitive values
 	CreatedMs       int64             `json:"created_ms"`
 	PausedMs        int64             `json:"paused_ms,omitempty"` // Unix ms at which the link was paused; 0 for not, or not known
+	// PushedACLs are the ACLs that the link has created on its target, as copies of this cluster's.
+	PushedACLs []ACL `json:"pushed_acls,omitempty"`
 }
 
 // Mirror is a mirror topic, or what was one: STOPPED mirrors stay while their link exists.
@@ -217,6 +221,8 @@ type Mirror struct {
 	LastSourceFetchOffset []kafka.Offset `json:"last_source_fetch_offset,omitempty"`
 	// LastStop is what was known of the source when mirroring stopped last; nil where it never did, or where an older version stored that.
 	LastStop *LastStop `json:"last_stop,omitempty"`
+	// Gap is how many offsets the last failover leaves unused in each partition.
+	Gap int64 `json:"gap,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.

@@ -25,6 +25,7 @@ const (
 	kindLink       = "link"
 	kindLinkName   = "link-name"
 	kindMirror     = "mirror"
+	kindPush       = "push"
 	kindDeletion   = "deletion"
 	kindConfigs    = "configs"
 	kindACL        = "acl"
@@ -144,6 +145,7 @@ func newSchema(s *sealer) schema {
 		kindLink:       mapped(func(i *Image) *map[kafka.TopicID]*Link { return &i.Links }, kafka.ParseTopicID, s.openLink),
 		kindLinkName:   mapped(func(i *Image) *map[string]kafka.TopicID { return &i.LinkIDs }, sameText, decodeValue[kafka.TopicID]),
 		kindMirror:     mapped(func(i *Image) *map[kafka.TopicID]*Mirror { return &i.Mirrors }, kafka.ParseTopicID, decode[Mirror]),
+		kindPush:       mapped(func(i *Image) *map[kafka.TopicID]*Push { return &i.Pushes }, kafka.ParseTopicID, decode[Push]),
 		kindDeletion:   mapped(func(i *Image) *map[kafka.TopicID]*Deletion { return &i.Deletions }, kafka.ParseTopicID, decode[Deletion]),
 		kindConfigs:    mapped(func(i *Image) *map[string]map[string]string { return &i.Configs }, entityOfID, decodeValue[map[string]string]),
 		kindACL:        mapped(func(i *Image) *map[kafka.TopicID]*ACL { return &i.ACLs }, kafka.ParseTopicID, decode[ACL]),

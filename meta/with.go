@@ -7,13 +7,14 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// With is the image as it would be after changes to topics, partitions and mirrors. It is for callers that have no store: the simulator. Like
+// With is the image as it would be after changes to topics, partitions, mirrors and pushes. It is for the simulator, which has no store. Like
 // Update it answers ErrConflict if a record that the changes want to keep does not exist, or if a topic's name is taken.
 func (img *Image) With(changes []Change) (*Image, error) {
 	next := *img
 	next.Revision++
 	next.Topics, next.TopicIDs = maps.Clone(img.Topics), maps.Clone(img.TopicIDs)
 	next.Partitions, next.Mirrors = maps.Clone(img.Partitions), maps.Clone(img.Mirrors)
+	next.Pushes = maps.Clone(img.Pushes)
 	for _, c := range changes {
 		id, err := kafka.ParseTopicID(c.key.id)
 		if err != nil {
@@ -29,6 +30,8 @@ func (img *Image) With(changes []Change) (*Image, error) {
 			next.Partitions[id] = v
 		case *Mirror:
 			next.Mirrors[id] = v
+		case *Push:
+			next.Pushes[id] = v
 		case nil:
 			if err := next.drop(img, id, c); err != nil {
 				return nil, err
@@ -43,7 +46,7 @@ func (img *Image) With(changes []Change) (*Image, error) {
 // drop removes what a change without a value means, or looks whether it exists.
 func (img *Image) drop(before *Image, id kafka.TopicID, c Change) error {
 	is := map[string]bool{kindTopic: before.Topics[id] != nil, kindPartitions: before.Partitions[id] != nil,
-		kindMirror: before.Mirrors[id] != nil, kindLink: before.Links[id] != nil}[c.key.kind]
+		kindMirror: before.Mirrors[id] != nil, kindLink: before.Links[id] != nil, kindPush: before.Pushes[id] != nil}[c.key.kind]
 	switch {
 	case c.keep && !is:
 		return fmt.Errorf("%s was deleted: %w", c.key.path(), ErrConflict)
@@ -55,6 +58,8 @@ func (img *Image) drop(before *Image, id kafka.TopicID, c Change) error {
 		delete(img.Partitions, id)
 	case c.key.kind == kindMirror:
 		delete(img.Mirrors, id)
+	case c.key.kind == kindPush:
+		delete(img.Pushes, id)
 	}
 	return nil
 }

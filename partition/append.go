@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -106,13 +107,11 @@ func (p *Partition) openForAppend() error {
 // openForProducers is openForAppend for records. When a topic becomes read-only for a reversal, records are rejected earlier than
 // transaction markers.
 func (p *Partition) openForProducers() error {
-	if err := p.openForAppend(); err != nil {
-		return err
+	err := p.openForAppend()
+	if refuse := p.owner.cfg.Refuse; refuse != nil && (err == nil || errors.Is(err, kafka.InvalidRequest)) {
+		return cmp.Or(refuse(p.id.Topic), err) // it knows better why the topic is read-only
 	}
-	if refuse := p.owner.cfg.Refuse; refuse != nil {
-		return refuse(p.id.Topic)
-	}
-	return nil
+	return err
 }
 
 // beginEpoch publishes a new leader epoch before the first local append after a start (rule E6). If the log lost its end in a crash,

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -99,8 +100,8 @@ func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 // end is the offset of the next batch. It needs mu.
 func (p *Partition) end() kafka.Offset { return max(p.log.EndOffset(), p.virtualEnd) }
 
-// finishStop writes ABORT markers after the stop point for transactions that were open when mirroring stopped. A transaction with a
-// marker is no longer open, so each gets only one (rule D9).
+// finishStop writes ABORT markers after the stop point for transactions that were open when mirroring stopped, and then the gap. A
+// transaction with a marker is no longer open, so each gets only one (rule D9).
 func (p *Partition) finishStop(entry meta.Partition) error {
 	stop := entry.Stop.Offset
 	if p.end() < stop {
@@ -112,8 +113,7 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 	if plantMarkerMissing {
 		return nil
 	}
-	now := p.now()
-	wrote := false
+	now, end := p.now(), p.end()
 	for _, o := range slices.Clone(p.derived.open) {
 		if o.start >= stop {
 			continue
@@ -126,20 +126,43 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 			ProducerID:    o.id,
 			ProducerEpoch: s.epoch,
 		}, batch.Abort, max(s.coordinatorEpoch, 0), now.UnixMilli())
-		if err := p.log.Append(batch.Batches(marker), now); err != nil {
+		if err := p.appendAtStop(marker, now); err != nil {
 			return p.storageError("write the ABORT markers", err)
 		}
-		p.virtualEnd = 0
-		p.derived.take(marker, now.UnixMilli())
-		p.unsaved += int64(len(marker))
-		wrote = true
 	}
-	if !wrote {
+	if err := p.leaveGap(entry, now); err != nil {
+		return p.storageError("leave a gap in the offsets", err)
+	}
+	if p.end() == end {
 		return nil
 	}
 	if _, err := p.log.Sync(); err != nil {
 		return p.storageError("sync the ABORT markers", err)
 	}
+	return nil
+}
+
+// leaveGap writes one empty batch that spans the gap of a stop. Consumers move only with the batches that they get, so without it they would
+// not reach the log end before the first new record.
+func (p *Partition) leaveGap(entry meta.Partition, now time.Time) error {
+	if p.end() >= entry.Stop.GapEnd {
+		return nil
+	}
+	empty, err := batch.Build(batch.Spec{BaseOffset: p.end(), LastDelta: int32(entry.Stop.GapEnd - 1 - p.end()), LeaderEpoch: entry.Epoch,
+		ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}, nil)
+	if err != nil {
+		return err
+	}
+	return p.appendAtStop(empty, now)
+}
+
+func (p *Partition) appendAtStop(b batch.Batch, now time.Time) error {
+	if err := p.log.Append(batch.Batches(b), now); err != nil {
+		return err
+	}
+	p.virtualEnd = 0
+	p.derived.take(b, now.UnixMilli())
+	p.unsaved += int64(len(b))
 	return nil
 }
 

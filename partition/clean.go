@@ -64,6 +64,11 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 		return retain.Dirt{}, false
 	}
 	stable := offsets.LastStable
+	if unpushed := p.owner.cfg.Unpushed; unpushed != nil {
+		if from := unpushed(p.id); from != kafka.NoOffset {
+			stable = min(stable, from)
+		}
+	}
 	if plantCleanedAboveStable {
 		stable = offsets.HighWatermark
 	}

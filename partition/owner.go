@@ -45,6 +45,10 @@ type Config struct {
 	// Refuse returns the reason why producers cannot append to a topic now, because it is about to become read-only (rule R5).
 	// Transaction markers are still accepted. It is called for each batch, so it must be fast. nil if there is no such check.
 	Refuse func(topic kafka.TopicID) error
+	// Gap returns how many offsets a mirror topic leaves unused when it is stopped. nil: none.
+	Gap func(topic kafka.TopicID) int64
+	// Unpushed returns the first offset that a push still needs unchanged, so compaction must stay below it (rule F3). nil, or NoOffset: none.
+	Unpushed func(id kafka.PartitionID) kafka.Offset
 	// SourceRetains reports whether a mirror topic keeps all records that its source keeps. Its own retention configs then have no
 	// effect until it is stopped. nil: no topic does.
 	SourceRetains func(topic kafka.TopicID) bool

@@ -97,6 +97,11 @@ func (p *Partition) stopPoint(link string, fingerprints int) (meta.StopPoint, er
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds()}
+	if gap := p.owner.cfg.Gap; gap != nil {
+		if n := gap(p.id.Topic); n > 0 {
+			stop.GapEnd = stop.Offset + kafka.Offset(n)
+		}
+	}
 	var err error
 	var known bool
 	if stop.LastBatches, known = p.derived.fingerprints(fingerprints, p.log.StartOffset()); !known {

@@ -58,6 +58,9 @@ func auditName(method, path string) string {
 	if _, verb, ok := strings.Cut(path, "/mirrors:"); ok {
 		return verb
 	}
+	if _, verb, ok := strings.Cut(path, "/pushes:"); ok {
+		return verb + "-push"
+	}
 	return strings.ToLower(method) + " " + strings.TrimPrefix(path, atCluster)
 }
 

@@ -15,7 +15,8 @@ var dryRuns = []string{"create-link", "delete-link", "compare-link-configs", "cr
 	"delete-group-offsets", "skip-lost-records"}
 
 func hasDryRun(rt route) bool {
-	return strings.HasSuffix(rt.path, ":alter") || strings.HasPrefix(rt.path, atMirrors+":") || slices.Contains(dryRuns, auditName(rt.method, rt.path))
+	return strings.HasSuffix(rt.path, ":alter") || strings.HasPrefix(rt.path, atMirrors+":") || strings.HasPrefix(rt.path, atPushes+":") ||
+		slices.Contains(dryRuns, auditName(rt.method, rt.path))
 }
 
 // checkDryRun rejects a dry run of a command that has none. The command would run, although its client expects no change.

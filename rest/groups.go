@@ -127,12 +127,12 @@ func (c *call) visibleLags(lags []GroupLag) []GroupLag {
 // lagUnknown is the lag on an offline partition, whose end offset is unknown, and on one without a committed offset.
 const lagUnknown = -1
 
-// records returns the lag in records, or lagUnknown.
-func (lag GroupLag) records() int64 {
+// Records returns the lag in records, or -1 if it is unknown.
+func (lag GroupLag) Records() int64 {
 	if lag.End < 0 || lag.Committed < 0 {
 		return lagUnknown
 	}
-	return max(lag.End-lag.Committed, 0)
+	return max(lag.End-lag.Committed-lag.Unused, 0)
 }
 
 func listLags(c *call) error {
@@ -178,7 +178,7 @@ func (c *call) lagJSON(lag GroupLag) api.Lag {
 		PartitionID:     lag.Partition,
 		CurrentOffset:   lag.Committed,
 		LogEndOffset:    lag.End,
-		Lag:             lag.records(),
+		Lag:             lag.Records(),
 		ConsumerID:      lag.Member.ID,
 		InstanceID:      orNull(lag.Member.InstanceID),
 		ClientID:        lag.Member.ClientID,
@@ -222,14 +222,14 @@ func (c *call) lagSummaryJSON(group string, lags []GroupLag) api.LagSummary {
 		worst = lags[0]
 	}
 	for _, lag := range lags {
-		out.TotalLag += lag.records()
-		if lag.records() > worst.records() {
+		out.TotalLag += lag.Records()
+		if lag.Records() > worst.Records() {
 			worst = lag
 		}
 	}
-	out.MaxLag = worst.records()
+	out.MaxLag = worst.Records()
 	// If one lag is unknown, the sum and the maximum are unknown too.
-	if i := slices.IndexFunc(lags, func(lag GroupLag) bool { return lag.records() == lagUnknown }); i >= 0 {
+	if i := slices.IndexFunc(lags, func(lag GroupLag) bool { return lag.Records() == lagUnknown }); i >= 0 {
 		worst, out.MaxLag, out.TotalLag = lags[i], lagUnknown, lagUnknown
 	}
 	out.MaxLagTopicName, out.MaxLagPartitionID = worst.Topic, worst.Partition

@@ -132,7 +132,7 @@ func (c *call) linkJSON(info link.Info) api.Link {
 	}
 	slices.Sort(out.TopicNames)
 	switch info.Mode {
-	case "SOURCE":
+	case "SOURCE", "PUSH":
 		out.DestinationClusterID = out.RemoteClusterID
 	case "BIDIRECTIONAL":
 	default:

@@ -78,7 +78,11 @@ func (c *call) readOptions(cmd *link.Command) error {
 		}
 		*option.to = set && cmd.Verb == option.of
 	}
-	return nil
+	gap, err := c.queryNumber("offset_gap", -1)
+	if gap >= 0 && cmd.Verb == link.Failover {
+		cmd.Gap = &gap
+	}
+	return err
 }
 
 // checkSelection requires names or a pattern, but not both. A failover must not guess which of them applies.

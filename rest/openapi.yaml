@@ -421,6 +421,7 @@ paths:
         - $ref: '#/components/parameters/allow_two_writers'
         - $ref: '#/components/parameters/release_from_restore'
         - $ref: '#/components/parameters/force_failover'
+        - $ref: '#/components/parameters/offset_gap'
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:
         required: true
@@ -429,6 +430,103 @@ paths:
         '200':
           description: The result for each topic, with the error if it failed
           content: {application/json: {schema: {$ref: '#/components/schemas/AlteredMirrorList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/mirrors:failback:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: failbackMirrors
+      summary: hawser only. Return STOPPED topics to their source, and mirror them again
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PushRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic, with the error if it was refused. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/mirrors:cancel-failback:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: cancelFailbacks
+      summary: hawser only. Cancel failbacks, and undo their changes of configs and ACLs
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PushRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic, with the error if it was refused. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/pushes:create:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: createPushes
+      summary: hawser only. Start to copy topics into the target of a link with the mode PUSH
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PushRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic, with the error if it was refused. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/pushes:complete:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: completePushes
+      summary: hawser only. Push the remaining records and offsets, compare, and open the target's topics
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PushRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic, with the error if it was refused. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/pushes:delete:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: deletePushes
+      summary: hawser only. Stop pushing, and restore the configs and ACLs of the target's topics
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/PushRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic, with the error if it was refused. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/pushes:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    get:
+      operationId: listPushes
+      summary: hawser only. List the pushes and failbacks of a link, or of all links with the name '-'
+      responses:
+        '200':
+          description: The pushes and failbacks, including those that have ended
+          content: {application/json: {schema: {$ref: '#/components/schemas/PushList'}}}
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/mirrors:pause:
     parameters:
@@ -1239,6 +1337,7 @@ components:
     allow_two_writers: {name: allow_two_writers, in: query, description: 'hawser only. Fail over even if the topic was handed over in a reversal and the other cluster may accept writes', schema: {type: boolean, default: false}}
     release_from_restore: {name: release_from_restore, in: query, description: 'hawser only. Release a STOPPED topic from the restore of a cluster that is gone', schema: {type: boolean, default: false}}
     force_failover: {name: force, in: query, description: 'hawser only. Same as allow_two_writers and release_from_restore together', schema: {type: boolean, default: false}}
+    offset_gap: {name: offset_gap, in: query, description: 'hawser only. Number of offsets that stay unused in each partition, for a later failback. Default: failover.offset.gap of the link', schema: {type: integer, format: int64, minimum: 0, maximum: 100000000}}
     paused: {name: paused, in: query, description: 'hawser only. Leave the restored mirror topic paused', schema: {type: boolean, default: false}}
     include_partition_level_truncation_data: {name: include_partition_level_truncation_data, in: query, schema: {type: boolean, default: false}}
   responses:
@@ -1407,8 +1506,8 @@ components:
         [NO_ERROR, NOT_SET, UNKNOWN, ACL_LIMIT_EXCEEDED, AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR, BROKER_AUTHENTICATION_ERROR,
         BROKER_AUTHORIZATION_ERROR, BROKER_UNAVAILABLE, CONSUMER_GROUP_IN_USE_ERROR, CORRUPT_BATCH, DELETIONS_MAY_BE_MISSING, ILLEGAL_STATE, INTERNAL_ERROR, INVALID_BOOTSTRAP_INTERNAL_ENDPOINT_ERROR, INVALID_REQUEST_ERROR,
         INVALID_TOPIC, LINK_COORDINATOR_NOT_ENABLED_ERROR, LINK_NOT_FOUND_ERROR, MIRROR_LAG_NOT_ZERO, MISCONFIGURATION_ERROR, NON_MONOTONIC_LOG_APPEND_EPOCH,
-        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
-        SOURCE_PARTITIONS_DECREASED, SOURCE_TOPIC_ID_CHANGED, SOURCE_TOPIC_MAY_BE_DELETED, SOURCE_UNREACHABLE, STORAGE_ERROR, SUPPRESSED_ERRORS, TIMEOUT_ERROR, TLS_ERROR,
+        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, PUSHED_RECORDS_TRUNCATED, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
+        SOURCE_PARTITIONS_DECREASED, SOURCE_TOPIC_ID_CHANGED, SOURCE_TOPIC_MAY_BE_DELETED, SOURCE_UNREACHABLE, STORAGE_ERROR, SUPPRESSED_ERRORS, TARGET_DIFFERS, TIMEOUT_ERROR, TLS_ERROR,
         TOPIC_EXISTS_ERROR, UNEXPECTED_TRUNCATION, UNKNOWN_TOPIC_OR_PARTITION_ERROR, UNRESOLVABLE_BOOTSTRAP_ERROR, UNSUPPORTED_MESSAGE_FORMAT, UNSUPPORTED_MIRROR_STATE]
     CodedError:
       type: object
@@ -1791,6 +1890,92 @@ components:
         first_offset: {type: integer, format: int64}
         transactional_id: {type: string, description: 'Set for a transaction of the cluster that has the source topic. The partition and the first offset are then -1'}
         open_elsewhere: {type: boolean, description: 'The transaction also has records in another mirror topic that this command does not stop. It can still be committed there'}
+    PushRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        topic_names: {type: array, items: {type: string}}
+        topic_name_pattern: {type: string, description: A regular expression that matches full names. Use it instead of topic_names}
+        method: {type: string, enum: [TRANSLATE_OFFSETS, RECREATE, DISCARD_WRITES], description: 'Without it, the records keep their offsets. RECREATE deletes the topic on the source. A push accepts only TRANSLATE_OFFSETS'}
+        prepare: {type: boolean, description: A failback keeps copying while the topic accepts writes. The same request without it finishes the failback}
+        no_lock: {type: boolean, description: Do not keep other writers out with ACLs}
+        configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace those of the link. They are stored encrypted until the work has ended}
+        principal: {type: string, description: 'Name of the credentials on the other cluster, such as User:admin'}
+        replication_factor: {type: integer, format: int32, minimum: 0, maximum: 32767, description: Of a topic that is created on the other cluster}
+    PushMethod: {type: string, enum: [SAME_OFFSETS, TRANSLATE_OFFSETS, RECREATE, DISCARD_WRITES, MIRROR_AGAIN]}
+    PushOutcome:
+      type: object
+      additionalProperties: false
+      required: [topic_name]
+      properties:
+        topic_name: {type: string}
+        error_code: {type: integer, format: int32}
+        error_message: {type: string}
+        method: {$ref: '#/components/schemas/PushMethod'}
+        changes: {type: array, items: {type: string}, description: What the command changes on the other cluster}
+        missing_permissions:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [operation, resource_type, resource_name]
+            properties:
+              operation: {type: string}
+              resource_type: {type: string}
+              resource_name: {type: string}
+        offsets_to_fill: {type: integer, format: int64, description: Offsets that must be used up before the first record}
+        fill_ms: {type: integer, format: int64, description: Estimated CPU time of the other cluster for that}
+        warnings: {type: array, items: {type: string}}
+    PushOutcomeList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [PushOutcomeDataList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}
+    Push:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, link_name, topic_name, target_topic_name, type, state, state_time_ms, start_time_ms, method, finishing, locked, lag, partitions]
+      properties:
+        kind: {type: string, enum: [PushData]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        link_name: {type: string}
+        topic_name: {type: string}
+        target_topic_name: {type: string}
+        type: {type: string, enum: [PUSH, FAILBACK]}
+        state: {type: string, enum: [LOCKING, CHECKING, SAVING, DELETING, PREPARING, COPYING, DRAINING, HANDING_OVER, OPENING, FETCHING, REPLACING, COMPLETE, CANCELING, CANCELED, FAILED]}
+        state_time_ms: {type: integer, format: int64}
+        start_time_ms: {type: integer, format: int64}
+        method: {$ref: '#/components/schemas/PushMethod'}
+        finishing: {type: boolean, description: It ends when it has caught up}
+        locked: {type: boolean, description: Its ACLs keep other writers out}
+        lag: {type: integer, format: int64, description: 'Offsets that are not pushed yet, or -1 if that is unknown'}
+        partitions:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [partition_id, lag, not_compared, compared_offset, target_offset]
+            properties:
+              partition_id: {type: integer, format: int32}
+              lag: {type: integer, format: int64}
+              not_compared: {type: integer, format: int64}
+              compared_offset: {type: integer, format: int64, description: The records below it are known to be on the other cluster}
+              target_offset: {type: integer, format: int64, description: Where those records end there}
+        waiting_for: {$ref: '#/components/schemas/CodedError'}
+        error: {$ref: '#/components/schemas/CodedError'}
+        quarantine_topic_name: {type: string}
+        warnings: {type: array, items: {type: string}}
+    PushList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [PushDataList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/Push'}}
     AlteredMirrorList:
       type: object
       additionalProperties: false

@@ -20,7 +20,7 @@ import (
 // linkNameMax is the longest link name, in characters.
 const linkNameMax = 200
 
-// anyLink selects all links in GET …/links/-/mirrors.
+// anyLink selects all links in GET …/links/-/mirrors and …/links/-/pushes.
 const anyLink = "-"
 
 func escape(name string) string { return url.PathEscape(name) }
@@ -30,7 +30,7 @@ func (c *call) checkPath() error {
 	if id := c.r.PathValue("cluster_id"); id != "" && id != c.Cluster.ID() {
 		return notFound("Cluster %s cannot be found. The id of this cluster is %s. Use this id, or the address of the other cluster.", id, c.Cluster.ID())
 	}
-	if name, ok := c.pathHas("link_name"); ok && !(name == anyLink && c.listsMirrors()) {
+	if name, ok := c.pathHas("link_name"); ok && !(name == anyLink && c.listsOfAnyLink()) {
 		if err := checkLinkName(name); err != nil {
 			return err
 		}
@@ -58,9 +58,9 @@ func (c *call) pathHas(key string) (string, bool) {
 	return c.r.PathValue(key), strings.Contains(c.r.Pattern, "{"+key+"}")
 }
 
-// listsMirrors reports whether this is the one request in which "-" selects all links.
-func (c *call) listsMirrors() bool {
-	return c.r.Pattern == c.prefix+atMirrors && (c.r.Method == http.MethodGet || c.r.Method == http.MethodHead)
+// listsOfAnyLink reports whether this is a request in which "-" selects all links.
+func (c *call) listsOfAnyLink() bool {
+	return (c.r.Pattern == c.prefix+atMirrors || c.r.Pattern == c.prefix+atPushes) && (c.r.Method == http.MethodGet || c.r.Method == http.MethodHead)
 }
 
 // checkLinkName checks the characters of a link name, so that it cannot be confused with other parts of a path.

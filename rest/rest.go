@@ -69,6 +69,7 @@ type Trends interface {
 
 // Links manages links and mirror topics; *link.Links implements it.
 type Links interface {
+	Pushes
 	Create(ctx context.Context, spec link.CreateSpec) (link.Info, error)
 	Delete(ctx context.Context, name string, force, validateOnly bool) error
 	List() []link.Info
@@ -303,6 +304,7 @@ type GroupLag struct {
 	Partition int32
 	Committed int64  // -1 for none
 	End       int64  // high watermark of the partition, exclusive; -1 if it is offline
+	Unused    int64  // offsets between the two that a failover has left unused
 	Member    Member // zero if no member owns the partition
 	SyncedBy  string // the link that syncs the offset from its source cluster; empty if there is none
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -25,6 +26,7 @@ const (
 	atLinkConfig  = atLinkConfigs + "/{config_name}"
 	atMirrors     = atLink + "/mirrors"
 	atMirror      = atMirrors + "/{mirror_topic_name}"
+	atPushes      = atLink + "/pushes"
 	atTopics      = atCluster + "/topics"
 	atTopic       = atTopics + "/{topic_name}"
 	atConfigs     = atTopic + "/configs"
@@ -100,6 +102,12 @@ var routes = []route{
 	{"POST", atMirrors + ":reverse-and-start-mirror", alterCluster, aboutTopic, mirrorCommand(link.ReverseAndStart)},
 	{"POST", atMirrors + ":reverse-and-pause-mirror", alterCluster, aboutTopic, mirrorCommand(link.ReverseAndPause)},
 	{"POST", atMirrors + ":truncate-and-restore", alterCluster, aboutTopic, mirrorCommand(link.TruncateAndRestore)},
+	{"POST", atMirrors + ":failback", alterCluster, aboutTopic, pushCommand(push.Failback)},
+	{"POST", atMirrors + ":cancel-failback", alterCluster, aboutTopic, pushCommand(push.CancelFailback)},
+	{"GET", atPushes, describeCluster, aboutTopic, listPushes},
+	{"POST", atPushes + ":create", alterCluster, aboutTopic, pushCommand(push.Create)},
+	{"POST", atPushes + ":complete", alterCluster, aboutTopic, pushCommand(push.Complete)},
+	{"POST", atPushes + ":delete", alterCluster, aboutTopic, pushCommand(push.Delete)},
 
 	{"GET", atTopics, open, aboutTopic, listTopics},
 	{"POST", atTopics, open, aboutTopic, createTopic},

@@ -123,8 +123,8 @@ var wrongCommandRequests = []wrongUse{
 	{"POST links/live/mirrors:pause?validate_only=x", `{"mirror_topic_names":["a"]}`, 400, "not 'x'", "validate_only must be true or false"},
 	{"POST links/live/mirrors:promote", `{"mirror_topic_names":["gone"]}`, 404, "'gone' is not a mirror topic of cluster link 'live'", "'hawser mirror list'"},
 	{"POST links/live/mirrors:promote", `{"mirror_topic_names":["plain"]}`, 404, "'plain' is not a mirror topic of cluster link 'live'", "'hawser mirror list'"},
-	{"POST links/live/mirrors:promote", `{"mirror_topic_names":["stopped"]}`, 400, "Topic 'stopped' has already stopped its mirror from 'live'", "truncate-and-restore"},
-	{"POST links/live/mirrors:pause", `{"mirror_topic_names":["stopped"]}`, 400, "has already stopped", "truncate-and-restore"},
+	{"POST links/live/mirrors:promote", `{"mirror_topic_names":["stopped"]}`, 400, "Topic 'stopped' has already stopped its mirror from 'live'", "hawser mirror failback"},
+	{"POST links/live/mirrors:pause", `{"mirror_topic_names":["stopped"]}`, 400, "has already stopped", "hawser mirror failback"},
 	{"POST links/live/mirrors:reverse-and-start-mirror", `{"mirror_topic_names":["orders"]}`, 400, "needs a BIDIRECTIONAL link", "Create a new link"},
 	{"POST links/live/mirrors:truncate-and-restore", `{"mirror_topic_names":["stopped"]}`, 400, "needs a BIDIRECTIONAL link", "Create a new link"},
 }

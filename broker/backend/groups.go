@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/rest"
 )
 
@@ -86,7 +87,7 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 				syncs[tp.Topic] = b.Links.SyncsOffsets(id, tp.Topic)
 			}
 			list = append(list, rest.GroupLag{Topic: tp.Topic, Partition: tp.Partition, Committed: offset, End: int64(end), Member: owners[i][tp],
-				SyncedBy: syncs[tp.Topic]})
+				SyncedBy: syncs[tp.Topic], Unused: stored.Unused(b.Metadata.Image(), tp, kafka.Offset(offset), end)})
 		}
 		all[id] = list
 	}

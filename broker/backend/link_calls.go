@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/push"
 )
 
 // linkTime bounds a command to a link of another broker. It may connect to the other cluster. A broker that dies meanwhile ends it earlier.
@@ -29,6 +30,7 @@ type linkAsked struct {
 	Changes      []link.AlterConfig `json:",omitempty"`
 	Spec         *link.MirrorSpec   `json:",omitempty"`
 	Command      *link.Command      `json:",omitempty"`
+	Push         *push.Command      `json:",omitempty"`
 	Principal    string             `json:",omitempty"`
 	Request      *protocol.Request  `json:",omitempty"`
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
@@ -33,6 +34,8 @@ type Links struct {
 	verification                        linkCall[signedVerification]
 	deleteLink, alterConfigs, mayDelete linkCall[struct{}]
 	answerCluster                       linkCall[[]byte]
+	push                                linkCall[[]push.Outcome]
+	pushes                              linkCall[[]push.Info]
 }
 
 // signedVerification carries a verification between brokers. Its own JSON is the text that is signed, so it lacks the signature.
@@ -98,6 +101,12 @@ func newAllLinks(b *Backend) *Links {
 		mayDelete: linkCall[none]{b, "links.may-delete", true, func(ctx context.Context, a linkAsked) (none, error) {
 			return none{}, ls.CheckDeletion(ctx, b.Metadata.Image().TopicIDs[a.Topic])
 		}},
+		push: linkCall[[]push.Outcome]{b, "links.push", true, func(ctx context.Context, a linkAsked) ([]push.Outcome, error) {
+			return ls.Push(ctx, a.Link, *a.Push)
+		}},
+		pushes: linkCall[[]push.Info]{b, "links.pushes", false, func(_ context.Context, a linkAsked) ([]push.Info, error) {
+			return ls.PushesOf(a.Links), nil
+		}},
 		answerCluster: linkCall[[]byte]{b, "links.answer-cluster", false, func(ctx context.Context, a linkAsked) ([]byte, error) {
 			return ls.Answer(ctx, a.Principal, a.Request)
 		}},
@@ -107,7 +116,7 @@ func newAllLinks(b *Backend) *Links {
 // addTo lets other brokers ask this one about the links that it coordinates.
 func (l *Links) addTo(methods peers.Methods) {
 	for _, call := range []interface{ addTo(peers.Methods) }{l.describe, l.mirrors, l.mirror, l.createMirror, l.validateMirror, l.entries, l.sourceTopics,
-		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster} {
+		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes} {
 		call.addTo(methods)
 	}
 }

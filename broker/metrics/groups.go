@@ -60,10 +60,10 @@ func (env *Env) groupLags() []groupLag {
 	for id, lags := range found {
 		sums := map[string]int64{}
 		for _, lag := range lags {
-			if sum := sums[lag.Topic]; sum < 0 || lag.End < 0 || lag.Committed < 0 {
+			if sum := sums[lag.Topic]; sum < 0 || lag.Records() < 0 {
 				sums[lag.Topic] = -1
 			} else {
-				sums[lag.Topic] = sum + max(lag.End-lag.Committed, 0)
+				sums[lag.Topic] = sum + lag.Records()
 			}
 		}
 		for topic, records := range sums {

@@ -65,6 +65,7 @@ func Handler(env *Env) http.Handler {
 		env.collectLogs(text)
 		env.collectGroups(text)
 		collectMirrors(env.Links, text)
+		collectPushes(env.Links, text)
 	})
 }
 

@@ -1,8 +1,10 @@
 package topics
 
 import (
+	"cmp"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // roleChangeState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.
@@ -15,12 +17,14 @@ func (t *Topics) roleChangeState(id kafka.TopicID) (state mirror.State, is bool)
 	return state, err == nil
 }
 
-// RefuseAppend returns an error if producers may not write to a topic because a reversal or a restore has started, although its
-// partitions still accept records (rule R5).
+// RefuseAppend returns an error if producers may not write to a topic because a reversal, a restore or a failback has started,
+// although its partitions still accept records (rule R5).
 func (t *Topics) RefuseAppend(id kafka.TopicID) error {
 	switch state, is := t.roleChangeState(id); {
 	case !is:
 		return nil
+	case state == mirror.Stopped:
+		return stored.RefuseWrite(t.env.Metadata.Image(), id, kafka.NotEnoughReplicas)
 	case state == mirror.PendingMirror || state == mirror.HandedOver || state == mirror.PendingSetup || state == mirror.PendingRestore:
 		name := id.String()
 		if topic := t.env.Metadata.Image().Topics[id]; topic != nil {
@@ -34,7 +38,7 @@ func (t *Topics) RefuseAppend(id kafka.TopicID) error {
 // RefuseTransaction returns an error if a partition cannot be added to a transaction (rule R5).
 func (t *Topics) RefuseTransaction(tp kafka.TopicPartition) error {
 	id, _ := t.IDOf(tp.Topic)
-	return t.RefuseAppend(id)
+	return cmp.Or(stored.RefuseWrite(t.env.Metadata.Image(), id, kafka.CoordinatorLoadInProgress), t.RefuseAppend(id))
 }
 
 // RefuseCommit returns an error if no offset may be committed for the partition. During a restore, members would commit positions in
@@ -47,6 +51,8 @@ func (t *Topics) RefuseCommit(tp kafka.TopicPartition) error {
 		return nil
 	case state == mirror.PendingSetup || state == mirror.PendingRestore:
 		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being restored.", tp.Topic)
+	case stored.StageOf(t.env.Metadata.Image().FailbackOf(id)).HoldsCommits():
+		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is returning to its source, which has got its offsets.", tp.Topic)
 	case state == mirror.HandedOver:
 		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being reversed: the other cluster becomes its source.", tp.Topic)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/store"
@@ -337,6 +338,9 @@ func (t *Topics) Grow(ctx context.Context, id kafka.TopicID, count int32, leader
 		topic, states := img.Topics[id], img.Partitions[id]
 		if topic == nil || states == nil {
 			return nil, ErrNoTopic
+		}
+		if stored.FailingBack(img, id) {
+			return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is returning to its source. Add partitions there afterwards.", topic.Name)
 		}
 		if count <= topic.Partitions {
 			return nil, kafka.Errorf(kafka.InvalidPartitions, "Topic currently has %d partitions, and this number can only increase. Ask for more than %d.",

@@ -25,6 +25,8 @@ type Broker struct {
 	Groups       Groups
 	Transactions Transactions // this cluster's own; nil for none
 	OpenTopic    func(ctx context.Context, id kafka.TopicID) error
+	// DeleteTopic deletes a topic that a link has created for its own use.
+	DeleteTopic func(ctx context.Context, id kafka.TopicID) error
 	// CreatesAtOnce is how many mirror topics the storage should get at the same time. 0 means a few.
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.

@@ -46,6 +46,8 @@ const (
 	RemoteMirrorNotFound       Reason = "REMOTE_MIRROR_NOT_FOUND_ERROR"
 	InUseByRestore             Reason = "PLEDGED_TO_RESTORE"
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
+	TargetDiffers              Reason = "TARGET_DIFFERS"
+	PushedRecordsTruncated     Reason = "PUSHED_RECORDS_TRUNCATED"
 	Suppressed                 Reason = "SUPPRESSED_ERRORS"
 	InternalError              Reason = "INTERNAL_ERROR"
 	Unknown                    Reason = "UNKNOWN"
@@ -120,7 +122,7 @@ var reasons = []Explained{
 			"until the topic has been copied again."},
 	{LagNotZero, "The source has records that are not mirrored yet, or an open transaction.",
 		"Stop the producers and end the transactions on the source cluster. To stop mirroring without waiting, use failover."},
-	{ConsumerGroupInUse, "The consumer group has members on this cluster, so its offsets are not synced.",
+	{ConsumerGroupInUse, "The consumer group has members on this cluster, so its offsets are not synced. In a failback, it has members on the source.",
 		"Stop those consumers, or exclude the group in consumer.offset.group.filters."},
 	{PolicyViolation, "This cluster does not accept a config value of the source topic.",
 		"Change the value on the source, or leave the config out of topic.config.sync.include."},
@@ -141,6 +143,12 @@ var reasons = []Explained{
 		"that cluster is gone for good, run hawser mirror failover --release-from-restore on this cluster."},
 	{ReleasedFromRestore, "An operator of the other cluster ended this restore because this cluster seemed to be gone. No records were removed here.", "Fail over this topic. It is then writable again, with the same records as before. " +
 		"You can restore it again if the topic on the other cluster is still STOPPED."},
+	{TargetDiffers, "The topic that a push or a failback writes to has other records than it should. Someone else has written to it, or it has " +
+		"lost records. Kafka cannot truncate, so its offsets cannot be corrected.",
+		"Stop the other writers. Run a failback again with --translate-offsets or --recreate. For a push, delete the target's topic and create " +
+			"the push again."},
+	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
+		"Delete the target's topic, and create the push again."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
 	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},

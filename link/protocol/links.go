@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -17,7 +18,9 @@ const (
 )
 
 // TwoSided reports whether the link needs one on the other cluster, too.
-func (h LinkInfo) TwoSided() bool { return h.Mode != Destination || h.Connection == Inbound }
+func (h LinkInfo) TwoSided() bool {
+	return h.Mode != Destination && h.Mode != config.ModePush || h.Connection == Inbound
+}
 
 // OpensFor reports whether this cluster opens the connections for the other one, which cannot open any.
 func (h LinkInfo) OpensFor(other *LinkInfo) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/quarantine"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -60,7 +61,7 @@ func (r *Runner) prepareRestore(ctx context.Context, m stored.Mirror) (time.Dura
 		rec.RoleChange.Cuts = stored
 		rec.CaughtUpMs = caughtUp.UnixMilli()
 		if bytes > 0 {
-			rec.RoleChange.Quarantine = quarantineName(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.SinceMs)
+			rec.RoleChange.Quarantine = quarantine.Name(r.broker.Metadata.Image(), m.Topic, m.Rec.RoleChange.SinceMs)
 		}
 	})
 	return 0, err
@@ -159,7 +160,7 @@ func (r *Runner) restore(ctx context.Context, img *meta.Image, m stored.Mirror) 
 		}
 	}
 	if slices.ContainsFunc(m.Rec.RoleChange.Cuts, func(c meta.RestoreCut) bool { return !c.Kept }) && !plant.On("quarantine-skipped") {
-		if err := r.quarantine(ctx, img, m); err != nil {
+		if err := r.quarantine(ctx, m); err != nil {
 			return restLong, &failure{string(mirror.InternalError), "copy the records that will be removed", err}
 		}
 		return 0, nil

@@ -50,6 +50,9 @@ func (r *Runner) answerFreeze(ctx context.Context, q Question) ([]byte, error) {
 	if err := plan.MayFreeze(stored.Facts(m), rq.RoleChange); err != nil {
 		return nil, err
 	}
+	if err := stored.CheckNoFailback(q.Image, m.Topic); err != nil {
+		return nil, err
+	}
 	if kafka.IsInternal(m.Topic.Name) {
 		return nil, kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is internal and cannot be reversed.", m.Topic.Name)
 	}

@@ -51,6 +51,10 @@ func checkMode(set map[string]string) error {
 			}
 		}
 	}
+	if mode == config.ModePush && (IsTrue(set[KeyAutoCreate]) || PrefixOf(set) != "" || ConnectionOf(set) != protocol.Outbound) {
+		return fmt.Errorf("a link with the mode PUSH has no mirror topics and opens its connections. Remove %s, %s and %s", KeyAutoCreate,
+			KeyPrefix, KeyConnection)
+	}
 	if ConnectionOf(set) == protocol.Outbound && strings.TrimSpace(set[KeyBootstrap]) == "" {
 		return fmt.Errorf("%s is missing. Set it to host:port of the other cluster", KeyBootstrap)
 	}
@@ -123,6 +127,11 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	}
 	next := *rec
 	next.Configs, next.Secrets = Split(set)
+	for name, secret := range rec.Secrets {
+		if IsLogin(name) {
+			next.Secrets[name] = secret
+		}
+	}
 	return &next, nil
 }
 

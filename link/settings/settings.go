@@ -4,6 +4,7 @@ package settings
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,7 @@ const (
 	KeyAvailabilityMs   = "availability.check.ms"
 	KeyAvailabilityMax  = "availability.check.consecutive.failure.threshold"
 	KeyRetryTimeout     = "cluster.link.retry.timeout.ms"
+	KeyOffsetGap        = "failover.offset.gap"
 	KeyTransactionGrace = "reverse.transaction.grace.ms"
 )
 
@@ -56,6 +58,7 @@ type Settings struct {
 	AutoCreate AutoCreate
 	Configs    Configs
 	ACLs       ACLs
+	Push       Push
 	Health     Health
 	StartSpec  string
 	Recopy     bool // mirror.recopy.enable
@@ -97,6 +100,22 @@ type ACLs struct {
 	Filters []config.ACLFilter
 }
 
+// Match reports whether acl.filters match an ACL.
+func (s ACLs) Match(a plan.ACL) bool {
+	return slices.ContainsFunc(s.Filters, func(f config.ACLFilter) bool {
+		return f.Match(config.ACL{
+			ResourceType: a.ResourceType, PatternType: a.PatternType, Name: a.Resource,
+			Operation: a.Operation, Permission: a.Permission, Principal: a.Principal, Host: a.Host,
+		})
+	})
+}
+
+// Push is what a link with the mode PUSH syncs to its target. Such a link syncs nothing to this cluster.
+type Push struct {
+	Offsets Offsets
+	ACLs    ACLs
+}
+
 // Health is how the link finds out that its source cluster is not available.
 type Health struct {
 	Period    time.Duration // between two checks
@@ -121,7 +140,9 @@ func All(rec *meta.Link) map[string]string {
 		set = map[string]string{}
 	}
 	for name, secret := range rec.Secrets {
-		set[name] = secret.Reveal()
+		if !IsLogin(name) {
+			set[name] = secret.Reveal()
+		}
 	}
 	return set
 }
@@ -171,6 +192,11 @@ func SyncedConfigs(link *meta.Link) []string {
 	return reader{v: config.Link.Values(link.Configs)}.list(KeyConfigInclude)
 }
 
+// OffsetGap returns failover.offset.gap.
+func OffsetGap(link *meta.Link) int64 {
+	return reader{v: config.Link.Values(link.Configs)}.number(KeyOffsetGap, 0)
+}
+
 // Read reads configs that have passed the table's check. The error says which of them cannot be used.
 func Read(name string, set map[string]string) (Settings, error) {
 	r := reader{v: config.Link.Values(set)}
@@ -197,6 +223,10 @@ func Read(name string, set map[string]string) (Settings, error) {
 	}
 	if err := s.readFilters(r); err != nil {
 		return s, err
+	}
+	if s.Mode == config.ModePush {
+		s.Push = Push{s.Offsets, s.ACLs}
+		s.Offsets.Enabled, s.ACLs.Enabled = false, false
 	}
 	if _, err := ParseStart(s.StartSpec); err != nil {
 		return s, err

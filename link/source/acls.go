@@ -14,12 +14,17 @@ import (
 // ACLs returns all ACLs of the source, in a fixed order. It needs DESCRIBE on the cluster. If the source has
 // responded with an error, this is a kafka.Error, such as SECURITY_DISABLED without an authorizer.
 func (c *Cluster) ACLs(ctx context.Context) ([]plan.ACL, error) {
-	resp, err := c.askAny(ctx, func() kmsg.Request {
-		req := kmsg.NewPtrDescribeACLsRequest()
-		req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
-		req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-		return req
-	})
+	return readACLs(c.askAny(ctx, describeACLs))
+}
+
+func describeACLs() kmsg.Request {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	return req
+}
+
+func readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
 	if err != nil {
 		return nil, err
 	}

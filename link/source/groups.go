@@ -31,8 +31,16 @@ type GroupOffsets struct {
 	List []plan.Commit
 }
 
-// admin returns the client that finds coordinators.
 func (c *Cluster) admin() (*kadm.Client, error) {
+	client, err := c.routed()
+	if err != nil {
+		return nil, err
+	}
+	return kadm.NewClient(client), nil
+}
+
+// routed returns the client that finds coordinators and the controller.
+func (c *Cluster) routed() (*kgo.Client, error) {
 	if err := c.gate(); err != nil {
 		return nil, err
 	}
@@ -49,7 +57,7 @@ func (c *Cluster) admin() (*kadm.Client, error) {
 		}
 		c.groups = client
 	}
-	return kadm.NewClient(c.groups), nil
+	return c.groups, nil
 }
 
 // Groups returns the ids of all consumer groups, sorted. If some coordinators are unavailable, it returns an error and

@@ -59,3 +59,18 @@ func (s Security) mechanism() (sasl.Mechanism, error) {
 	}
 	return plain.Auth{User: user, Pass: pass}.AsMechanism(), nil
 }
+
+// Principal returns the name under which Kafka knows the user by default, or "" if that cannot be told from the configs.
+func (s Security) Principal() string {
+	_, withSASL, err := s.protocol()
+	switch name := strings.ToUpper(s.Mechanism); {
+	case err != nil:
+	case withSASL && (name == "PLAIN" || strings.HasPrefix(name, "SCRAM-")):
+		if login, err := config.ParseJAAS(s.JAAS); err == nil && !strings.EqualFold(login.Options["tokenauth"], "true") {
+			return "User:" + login.Options["username"]
+		}
+	case !withSASL && !s.KeyStore.Given():
+		return "User:ANONYMOUS"
+	}
+	return ""
+}

@@ -48,16 +48,7 @@ func (r Permissions) Missing(wanted ...Permission) []Permission {
 func (c *Cluster) Permissions(ctx context.Context, topics []string) (map[string]Permissions, error) {
 	all := make(map[string]Permissions, len(topics))
 	for some := range slices.Chunk(topics, topicsAsked) {
-		resp, err := c.askAny(ctx, func() kmsg.Request {
-			req := kmsg.NewPtrMetadataRequest()
-			req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
-			for _, name := range some {
-				topic := kmsg.NewMetadataRequestTopic()
-				topic.Topic = kmsg.StringPtr(name)
-				req.Topics = append(req.Topics, topic)
-			}
-			return req
-		})
+		resp, err := c.askAny(ctx, func() kmsg.Request { return metadataWithOperations(some) })
 		if err != nil {
 			return nil, err
 		}
@@ -74,4 +65,15 @@ func (c *Cluster) Permissions(ctx context.Context, topics []string) (map[string]
 		}
 	}
 	return all, nil
+}
+
+func metadataWithOperations(topics []string) kmsg.Request {
+	req := kmsg.NewPtrMetadataRequest()
+	req.AllowAutoTopicCreation, req.IncludeTopicAuthorizedOperations = false, true
+	for _, name := range topics {
+		topic := kmsg.NewMetadataRequestTopic()
+		topic.Topic = kmsg.StringPtr(name)
+		req.Topics = append(req.Topics, topic)
+	}
+	return req
 }

@@ -1,5 +1,6 @@
-// Package source connects to a source cluster. It is the only package of links that uses a Kafka client library. Each link has one Cluster, and
-// its parts ask it. The package does not depend on the code that uses the responses.
+// Package source connects to the other cluster of a link, which is its source, or the target of its pushes. It is the only package of links that
+// uses a Kafka client library. Each link has one Cluster, and its parts ask it. The package does not depend on the code that
+// uses the responses.
 package source
 
 import (
@@ -76,6 +77,7 @@ type Cluster struct {
 	groups  *kgo.Client            // created when it is first needed
 	peers   map[string]*kgo.Client // by advertised address
 	callers map[string]*callers    // for private requests, by advertised address
+	pipes   map[string][]*pipe     // unused ones, by advertised address
 	id      string                 // cluster id in the last metadata
 	last    string                 // address of the last response to a request for any broker
 	brokers map[int32]string       // advertised addresses in the last metadata
@@ -106,6 +108,7 @@ func Dial(cfg Config) (*Cluster, error) {
 		cfg:     cfg,
 		peers:   make(map[string]*kgo.Client),
 		callers: make(map[string]*callers),
+		pipes:   make(map[string][]*pipe),
 		brokers: make(map[int32]string),
 		topics:  make(map[string]cachedTopic),
 	}
@@ -238,7 +241,12 @@ func (c *Cluster) Close() {
 	if c.groups != nil {
 		clients = append(clients, c.groups)
 	}
-	c.peers, c.callers, c.groups = nil, nil, nil
+	for _, kept := range c.pipes {
+		for _, p := range kept {
+			p.conn.Close()
+		}
+	}
+	c.peers, c.callers, c.groups, c.pipes = nil, nil, nil, nil
 	c.mu.Unlock()
 	c.cancel()
 	for _, client := range clients {

@@ -64,6 +64,7 @@ func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) (
 // TopicConfigs has the effective configs of a topic, or the error.
 type TopicConfigs struct {
 	Values map[string]string
+	Set    map[string]string // those that are set on the topic
 	Err    error
 }
 
@@ -71,15 +72,7 @@ type TopicConfigs struct {
 func (c *Cluster) TopicConfigs(ctx context.Context, names []string) (map[string]TopicConfigs, error) {
 	all := make(map[string]TopicConfigs, len(names))
 	for some := range slices.Chunk(names, configsAsked) {
-		resp, err := c.askAny(ctx, func() kmsg.Request {
-			req := kmsg.NewPtrDescribeConfigsRequest()
-			for _, name := range some {
-				resource := kmsg.NewDescribeConfigsRequestResource()
-				resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, name
-				req.Resources = append(req.Resources, resource)
-			}
-			return req
-		})
+		resp, err := c.askAny(ctx, func() kmsg.Request { return describeTopicConfigs(some) })
 		if err != nil {
 			return nil, err
 		}
@@ -95,6 +88,16 @@ func (c *Cluster) TopicConfigs(ctx context.Context, names []string) (map[string]
 	return all, nil
 }
 
+func describeTopicConfigs(topics []string) kmsg.Request {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		resource := kmsg.NewDescribeConfigsRequestResource()
+		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, name
+		req.Resources = append(req.Resources, resource)
+	}
+	return req
+}
+
 func readConfigs(r kmsg.DescribeConfigsResponseResource) TopicConfigs {
 	if r.ErrorCode != 0 {
 		text := "it gave no reason"
@@ -103,11 +106,14 @@ func readConfigs(r kmsg.DescribeConfigsResponseResource) TopicConfigs {
 		}
 		return TopicConfigs{Err: answered(r.ErrorCode, "configs of topic '%s': %s", r.ResourceName, text)}
 	}
-	values := make(map[string]string, len(r.Configs))
+	values, set := make(map[string]string, len(r.Configs)), map[string]string{}
 	for _, config := range r.Configs {
-		if config.Value != nil {
-			values[config.Name] = *config.Value
+		if config.Value == nil {
+			continue
+		}
+		if values[config.Name] = *config.Value; config.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			set[config.Name] = *config.Value
 		}
 	}
-	return TopicConfigs{Values: values}
+	return TopicConfigs{Values: values, Set: set}
 }

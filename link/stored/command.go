@@ -22,6 +22,8 @@ type Command struct {
 	Ended  bool       // the other cluster has ended the reversal of a topic that was handed over
 	// TwoWriters forces the failover of a topic that was handed over, and Release that of a regular topic that a restore uses.
 	TwoWriters, Release bool
+	// Gap is how many offsets a failover leaves unused.
+	Gap int64
 	// Refusal is the reason why the other cluster, or its state, does not allow the command.
 	Refusal error
 }
@@ -49,15 +51,17 @@ func (c Command) Check(img *meta.Image, m Mirror) error {
 	changesRole := c.Event == mirror.ReverseAsked || c.Event == mirror.RestoreAsked
 	if changesRole && !c.TwoWay {
 		return fmt.Errorf("The command %s needs a BIDIRECTIONAL link. Cluster link '%s' has another mode, which cannot be changed. Create a new "+
-			"link.", c.Name, c.Link.Name)
+			"link. To return a topic that was failed over to any Kafka, use 'hawser mirror failback'.", c.Name, c.Link.Name)
 	}
 	if !m.State.Live() && c.Event != mirror.RestoreAsked && !c.Releases(m) {
 		already := fmt.Sprintf("Topic '%s' has already stopped its mirror from '%s'.", m.Topic.Name, c.Link.Name)
 		if c.Event == mirror.FailoverAsked && m.Rec.Hold != nil {
 			return errors.New(already + " " + Facts(m).Bound())
 		}
-		return errors.New(already + " It is a regular topic now. To mirror again, delete it and create the mirror topic again, or use " +
-			"truncate-and-restore on a BIDIRECTIONAL link.")
+		return errors.New(already + " It is a regular topic now. To return it to its source and mirror again, use 'hawser mirror failback'.")
+	}
+	if err := CheckNoFailback(img, m.Topic); err != nil {
+		return errors.New(*kafka.MessageOf(err))
 	}
 	if c.Refusal != nil {
 		return c.Refusal
@@ -97,6 +101,9 @@ func (c Command) Apply(rec *meta.Mirror, state mirror.State, nowMs int64) bool {
 		}
 	case e == mirror.PauseAsked || e == mirror.ResumeAsked:
 		rec.Paused = e == mirror.PauseAsked
+	}
+	if rec.State != state.String() {
+		rec.Gap = c.Gap
 	}
 	if e == mirror.ReverseAsked {
 		rec.RoleChange = NewRoleChange(rec, nowMs)

@@ -7,16 +7,17 @@ import (
 	"github.com/hawserio/hawser/link/errcode"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/protocol"
-	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/link/stored"
 )
 
 // aclsFromHere asks the source which of its ACLs it has copied from this cluster. Apache Kafka, and a version of hawser that does not know the
-// request yet, have copied none.
+// request yet, have copied none. The lock of a failback comes from this cluster too.
 func (t *Tasks) aclsFromHere(ctx context.Context) (func(plan.ACL) bool, error) {
+	locks := stored.Locks(t.broker.Metadata.Image(), t.id)
 	body, err := t.link.Call(ctx, protocol.Ask{Key: protocol.DescribeACLs})
 	switch {
 	case err != nil && (errcode.AnswerOf(err) == errcode.NotHawser || kafka.CodeOf(err) == kafka.UnsupportedVersion):
-		return func(plan.ACL) bool { return false }, nil
+		return func(a plan.ACL) bool { return locks[a] }, nil
 	case err != nil:
 		return nil, err
 	}
@@ -28,19 +29,5 @@ func (t *Tasks) aclsFromHere(ctx context.Context) (func(plan.ACL) bool, error) {
 	for _, key := range answer.Keys {
 		keys[key] = true
 	}
-	return func(a plan.ACL) bool { return keys[metaACL(a, kafka.TopicID{}).Key()] }, nil
-}
-
-func planACL(a *meta.ACL) plan.ACL {
-	return plan.ACL{
-		ResourceType: a.ResourceType, Resource: a.Resource, PatternType: a.PatternType,
-		Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission,
-	}
-}
-
-func metaACL(a plan.ACL, link kafka.TopicID) *meta.ACL {
-	return &meta.ACL{
-		ResourceType: a.ResourceType, Resource: a.Resource, PatternType: a.PatternType,
-		Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission, Link: link,
-	}
+	return func(a plan.ACL) bool { return locks[a] || keys[stored.MetaACL(a, kafka.TopicID{}).Key()] }, nil
 }

@@ -3,7 +3,6 @@ package task
 import (
 	"context"
 	"reflect"
-	"slices"
 	"sync"
 	"time"
 
@@ -227,17 +226,7 @@ func (t *Tasks) createFilters() config.Filters {
 }
 
 // aclMatch is acl.filters as they are now.
-func (t *Tasks) aclMatch() func(plan.ACL) bool {
-	filters := t.link.Settings().ACLs.Filters
-	return func(a plan.ACL) bool {
-		return slices.ContainsFunc(filters, func(f config.ACLFilter) bool {
-			return f.Match(config.ACL{
-				ResourceType: a.ResourceType, PatternType: a.PatternType, Name: a.Resource,
-				Operation: a.Operation, Permission: a.Permission, Principal: a.Principal, Host: a.Host,
-			})
-		})
-	}
-}
+func (t *Tasks) aclMatch() func(plan.ACL) bool { return t.link.Settings().ACLs.Match }
 
 // Reconfigured starts the tasks whose configs have changed.
 func (t *Tasks) Reconfigured(before, now settings.Settings) {

@@ -81,7 +81,7 @@ func (l thisCluster) CreateMirror(ctx context.Context, source string) error {
 
 func (l thisCluster) ACLs() (copied, others []plan.ACL) {
 	for _, a := range l.broker.Metadata.Image().ACLs {
-		one := planACL(a)
+		one := stored.PlanACL(a)
 		if a.Link == l.id {
 			copied = append(copied, one)
 		} else {
@@ -99,7 +99,7 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) e
 			}
 			out := []meta.Change{meta.KeepLink(l.id)}
 			for _, c := range chunk {
-				a := metaACL(c.ACL, l.id)
+				a := stored.MetaACL(c.ACL, l.id)
 				now := img.ACLs[a.Key()]
 				switch {
 				case c.Remove && now != nil && now.Link == l.id:

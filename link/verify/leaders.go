@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // The leader of a partition compares it. A comparison can take hours, so the coordinator of the link asks for its progress again and again.
@@ -24,6 +25,7 @@ type Leader struct {
 	Broker *local.Broker
 	Link   kafka.TopicID
 	Source Source
+	Pushed Pushed // for the topics of a link that pushes; nil for none
 
 	running sync.WaitGroup
 	mu      sync.Mutex // guards the fields below, and the progress of jobs
@@ -88,7 +90,9 @@ func (l *Leader) job(id jobID) (*job, error) {
 	}
 	img := l.Broker.Metadata.Image()
 	rec, topic := img.Mirrors[id.Partition.Topic], img.Topics[id.Partition.Topic]
-	if rec == nil || topic == nil || l.closed {
+	push := img.Pushes[meta.PushID(l.Link, id.Partition.Topic)]
+	pushed := push != nil && !push.Failback && l.Pushed != nil
+	if rec == nil && !pushed || topic == nil || l.closed {
 		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "The mirror topic or its link was deleted, or the broker is stopping.")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -98,7 +102,7 @@ func (l *Leader) job(id jobID) (*job, error) {
 		l.jobs = map[jobID]*job{}
 	}
 	l.jobs[id] = j
-	work := verifying{broker: l.Broker, from: l.Source, m: stored.NewMirror(rec, topic), partition: id.Partition.Partition}
+	work := verifying{broker: l.Broker, from: l.Source, partition: id.Partition.Partition}
 	work.tell = func(p progress) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -106,6 +110,11 @@ func (l *Leader) job(id jobID) (*job, error) {
 	}
 	l.running.Go(func() {
 		defer close(j.done)
+		if pushed {
+			work.tell(progress{l.Pushed.run(ctx, id.Partition), true})
+			return
+		}
+		work.m = stored.NewMirror(rec, topic)
 		work.tell(progress{work.result(work.run(ctx)), true})
 	})
 	return j, nil

@@ -154,12 +154,23 @@ type MirrorCommand struct {
 	Paused             bool   // for "truncate-and-restore": leave the restored mirror topic paused
 }
 
+// FailOverWithGap is a failover that leaves this many offsets unused in each partition, whatever failover.offset.gap says.
+func (c *Client) FailOverWithGap(ctx context.Context, link string, cmd MirrorCommand, gap int64, topics api.AlterMirrorsRequest,
+	mode Mode) ([]api.AlteredMirror, error) {
+	query := cmd.query(mode)
+	query.Set("offset_gap", strconv.FormatInt(gap, 10))
+	return c.alterMirrors(ctx, link, "failover", query, topics)
+}
+
+func (cmd MirrorCommand) query(mode Mode) url.Values {
+	return flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
+		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
+}
+
 // AlterMirrors runs a command on mirror topics of a link. If a topic fails, its error is in the result, and the returned error is nil.
 func (c *Client) AlterMirrors(ctx context.Context, link string, cmd MirrorCommand, topics api.AlterMirrorsRequest,
 	mode Mode) ([]api.AlteredMirror, error) {
-	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
-		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
-	return c.alterMirrors(ctx, link, cmd.Verb, query, topics)
+	return c.alterMirrors(ctx, link, cmd.Verb, cmd.query(mode), topics)
 }
 
 // Order is AlterMirrors with the command as text, such as "promote" or "failover?force=true". Use AlterMirrors in new code.

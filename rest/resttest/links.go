@@ -12,12 +12,14 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // Links has links and mirror topics in memory, with enough of their rules to test a server or client.
 type Links struct {
+	pushes   []push.Info
 	mu       sync.Mutex
 	links    map[string]*link.Info          // guarded by mu
 	configs  map[string]map[string]string   // by link; guarded by mu

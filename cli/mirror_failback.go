@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
+)
+
+func (a *app) mirrorFailback() *cobra.Command {
+	r := &pushRun{app: a, command: client.Failback}
+	var translate, recreate, discard, cancel, force bool
+	var configs, files []string
+	cmd := &cobra.Command{Use: "failback <topic-1> [topic-2 …]", Short: "Return STOPPED topics to their source, and mirror them again",
+		Long: "Return topics that were failed over or promoted to their source, which can be any Kafka.\n" +
+			"Hawser locks the source's topic, copies the new records and group offsets there, compares them, and mirrors the topic again.\n" +
+			"The records keep their offsets. If they cannot, the command changes nothing, and says which flag to use.",
+		Example: "  hawser mirror failback orders --dry-run\n  hawser mirror failback orders --config admin.properties --prepare --wait\n" +
+			"  hawser mirror failback orders --wait"}
+	r.bind(cmd, "wait until the topics are mirror topics again. With --prepare, wait until the copy has caught up.")
+	r.bindLock(cmd)
+	flags := cmd.Flags()
+	flags.BoolVar(&r.request.Prepare, "prepare", false, "keep copying while the topics accept writes, so that the failback itself takes seconds")
+	flags.BoolVar(&translate, "translate-offsets", false, "append the records after the source's own, and translate the offsets of groups")
+	flags.BoolVar(&recreate, "recreate", false, "save the source's own records in a quarantine topic, delete its topic, and create it again with "+
+		"the offsets of this cluster")
+	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written here to a quarantine topic, and mirror again")
+	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
+	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")
+	configFlags(cmd, &configs, &files)
+	flags.Lookup("config").Usage = "client properties `file` or key=value with credentials that may write to the source. Without it, those of the " +
+		"link are used."
+	cmd.MarkFlagsMutuallyExclusive("translate-offsets", "recreate", "discard-writes", "cancel")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		set, err := readConfigs(files, configs)
+		if err != nil {
+			return err
+		}
+		r.request.Configs = configData(a.connectionConfigs(set))
+		switch {
+		case cancel:
+			r.command = client.CancelFailback
+		case translate:
+			r.request.Method = api.TranslateOffsets
+		case discard:
+			r.request.Method = api.DiscardWrites
+		case recreate:
+			if r.request.Method = api.Recreate; !force {
+				r.confirm = a.confirmRecreate
+			}
+		}
+		return r.run(cmd, args, func(c *client.Client) (string, error) { return linkOf(cmd, c, args) })
+	}
+	return cmd
+}
+
+// connectionConfigs returns the configs of a client file that say how to connect, and names the others.
+func (a *app) connectionConfigs(set map[string]string) map[string]string {
+	for _, name := range slices.Sorted(maps.Keys(set)) {
+		if name != "bootstrap.servers" && name != "security.protocol" && !strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(name, "ssl.") {
+			fmt.Fprintf(a.err, "Note: %s is left out, because it is not a config of the connection.\n", clean(name))
+			delete(set, name)
+		}
+	}
+	return set
+}
+
+// confirmRecreate asks before topics are deleted on the source.
+func (a *app) confirmRecreate(ctx context.Context, planned []api.PushOutcome) error {
+	planned = slices.DeleteFunc(slices.Clone(planned), func(one api.PushOutcome) bool { return one.ErrorCode != 0 || len(one.Changes) == 0 })
+	if len(planned) > 0 && !isTerminal(a.in()) {
+		return errors.New("nothing was changed. --recreate deletes topics on the source. Check it with --dry-run, then confirm with --force")
+	}
+	for _, one := range planned {
+		for _, line := range outcomeLines(one, true, true) {
+			fmt.Fprintln(a.err, clean(line))
+		}
+		fmt.Fprint(a.err, "To delete the topic on the source and create it again, type its name: ")
+		var answer string
+		_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
+		if answer != one.TopicName {
+			return errors.New("nothing was changed")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/rest/api"
+	"github.com/hawserio/hawser/rest/client"
+)
+
+func (a *app) push() *cobra.Command {
+	return a.group("push", "Copy topics into another Kafka at the same offsets", a.pushCreate(), a.pushList(),
+		a.pushEnd("complete", "Push the remaining records and offsets, compare, and open the target's topics", client.CompletePush),
+		a.pushEnd("delete", "Stop pushing, and restore the configs and ACLs of the target's topics", client.DeletePush))
+}
+
+func (a *app) pushCreate() *cobra.Command {
+	r := &pushRun{app: a, command: client.CreatePush}
+	var translate bool
+	cmd := &cobra.Command{Use: "create <topic-1> [topic-2 …]", Short: "Start to copy topics into the target of a link",
+		Long: "Start to copy topics into the target of a link with the mode PUSH. The target can be any Kafka 2.8 or later.\n" +
+			"Offsets, keys, values, headers and timestamps are kept. Batch headers, producer IDs and aborted records are not.",
+		Example: "  hawser link create to-new --target-bootstrap-server new-1:9092 --sync-groups '*'\n  hawser push create orders --link to-new --wait"}
+	r.bind(cmd, "wait until the pushes have caught up")
+	r.bindLock(cmd)
+	cmd.Flags().BoolVar(&translate, "translate-offsets", false, "append the records without gaps, and translate the offsets of groups. It needs no "+
+		"permission on the target cluster itself.")
+	cmd.Flags().Int16Var(&r.request.ReplicationFactor, "replication-factor", 0, "replicas of the target's topics. 0 means the target's default.")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if translate {
+			r.request.Method = api.TranslateOffsets
+		}
+		if r.link == "" {
+			return errors.New("--link is missing. To list the links, run 'hawser link list'")
+		}
+		return r.run(cmd, args, nil)
+	}
+	return cmd
+}
+
+func (a *app) pushEnd(use, short string, command client.PushCommand) *cobra.Command {
+	r := &pushRun{app: a, command: command}
+	cmd := &cobra.Command{Use: use + " <topic-1> [topic-2 …]", Short: short, Example: "  hawser push " + use + " orders --link to-new --wait"}
+	r.bind(cmd, "wait until the pushes have ended")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return r.run(cmd, args, func(c *client.Client) (string, error) { return pushLinkOf(cmd.Context(), c, args) })
+	}
+	return cmd
+}
+
+// pushLinkOf returns the link over which all these topics are pushed.
+func pushLinkOf(ctx context.Context, c *client.Client, topics []string) (link string, _ error) {
+	pushes, err := c.Pushes(ctx, client.AnyLink)
+	if err != nil {
+		return "", err
+	}
+	for _, p := range pushes {
+		if p.Type != api.TypePush || !slices.Contains(topics, p.TopicName) {
+			continue
+		}
+		if link != "" && link != p.LinkName {
+			return "", errors.New("the topics are pushed over more than one link. Select one with --link")
+		}
+		link = p.LinkName
+	}
+	if link == "" {
+		return "", fmt.Errorf("topic %q has no push. To list the pushes, run 'hawser push list'", topics[0])
+	}
+	return link, nil
+}
+
+type pushRow struct {
+	Link   string `human:"Link"`
+	Topic  string `human:"Topic"`
+	Type   string `human:"Type"`
+	State  string `human:"State"`
+	Since  int64  `human:"State Time (ms)" screen:"Since" unit:"ms"`
+	Method string `human:"Method"`
+	Lag    string `human:"Lag"`
+	Error  string `human:"Error"`
+}
+
+func (a *app) pushList() *cobra.Command {
+	var link string
+	cmd := &cobra.Command{Use: "list", Short: "List the pushes and failbacks, with their state, lag and errors", Args: noArgs}
+	cmd.Flags().StringVar(&link, "link", client.AnyLink, "show only those of this `link`")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := a.client(cmd.Context())
+		if err != nil {
+			return err
+		}
+		pushes, err := c.Pushes(cmd.Context(), link)
+		if err != nil {
+			return err
+		}
+		if a.format != "human" {
+			return a.printData(pushes)
+		}
+		rows := make([]pushRow, len(pushes))
+		for i, p := range pushes {
+			rows[i] = pushRow{p.LinkName, p.TopicName, p.Type, p.State, p.StateTimeMs, p.Method, pushLag(p), pushError(p)}
+		}
+		return printRows(a, rows)
+	}
+	return cmd
+}
+
+func pushLag(p api.Push) string {
+	if p.Lag < 0 {
+		return "unknown"
+	}
+	return fmt.Sprint(p.Lag)
+}
+
+func pushError(p api.Push) string {
+	for _, e := range []*api.CodedError{p.Error, p.WaitingFor} {
+		if e != nil {
+			return e.ErrorCode + ": " + e.ErrorMessage
+		}
+	}
+	return ""
+}

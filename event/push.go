@@ -1,0 +1,33 @@
+package event
+
+import (
+	"fmt"
+	"log/slog"
+)
+
+// PushStageChanged means that a push or a failback has begun, or has reached another stage. From is empty at the beginning.
+type PushStageChanged struct {
+	Link, Topic, From, To, Code, Text string
+	Failback                          bool
+}
+
+func (e PushStageChanged) String() string {
+	kind := "Push"
+	if e.Failback {
+		kind = "Failback"
+	}
+	if e.From == "" {
+		return fmt.Sprintf("%s of topic %s over link %s has begun.", kind, e.Topic, e.Link)
+	}
+	return fmt.Sprintf("%s of topic %s over link %s went from %s to %s%s.", kind, e.Topic, e.Link, e.From, e.To, because(e.Text))
+}
+
+// Line implements Event.
+func (e PushStageChanged) Line() Line {
+	level := slog.LevelInfo
+	if e.Code != "" {
+		level = slog.LevelWarn
+	}
+	return line("push_stage_changed", level).of(e.Link, e.Topic).with(slog.Bool("failback", e.Failback), slog.String("from", e.From),
+		slog.String("to", e.To), slog.String("code", e.Code))
+}

@@ -1,0 +1,109 @@
+package compare
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+)
+
+// Page is a part of a partition as a consumer with read_committed sees it.
+type Page struct {
+	Batches []batch.Batch // with visible records. The first can begin before the offset that was read
+	Next    kafka.Offset  // where the next read begins
+}
+
+// Aborted is an aborted transaction in the response to a fetch.
+type Aborted struct {
+	Producer    kafka.ProducerID
+	FirstOffset kafka.Offset
+}
+
+// Committed returns the page in the response to a fetch with read_committed at an offset. It drops markers, empty batches and aborted
+// transactions, and checks the CRC of the rest. An incomplete last batch is ignored.
+func Committed(read batch.Batches, aborted []Aborted, from kafka.Offset) (Page, error) {
+	aborted = slices.SortedFunc(slices.Values(aborted), func(a, b Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	page, dropping := Page{Next: from}, map[kafka.ProducerID]bool{}
+	for b, err := range read.All() {
+		if errors.Is(err, batch.ErrShort) {
+			break
+		}
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err != nil {
+			return Page{}, fmt.Errorf("decode the batch at offset %d: %w", page.Next, err)
+		}
+		for ; len(aborted) > 0 && aborted[0].FirstOffset <= b.LastOffset(); aborted = aborted[1:] {
+			dropping[aborted[0].Producer] = true
+		}
+		if marker, _, is := b.Marker(); is && marker == batch.Abort {
+			delete(dropping, b.ProducerID())
+		}
+		if b.NextOffset() <= page.Next {
+			continue
+		}
+		page.Next = b.NextOffset()
+		if !b.IsControl() && b.Count() > 0 && !(b.IsTransactional() && dropping[b.ProducerID()]) {
+			page.Batches = append(page.Batches, b)
+		}
+	}
+	return page, nil
+}
+
+// Range is a range of a partition, with the means to read it. To is exclusive.
+type Range struct {
+	From, To kafka.Offset
+	Read     func(from kafka.Offset) (Page, error)
+}
+
+// page reads the next page, and returns an error if that does not move forward.
+func (r Range) page(from kafka.Offset) (Page, error) {
+	page, err := r.Read(from)
+	if err == nil && page.Next <= from {
+		err = fmt.Errorf("a read at offset %d returned nothing, although the log ends at %d or later", from, r.To)
+	}
+	return page, err
+}
+
+// Offsets calls found with runs of offsets that have visible records, in order, until it returns false. The end of a run is exclusive.
+func (r Range) Offsets(found func(from, to kafka.Offset) bool) error {
+	for at := r.From; at < r.To; {
+		page, err := r.page(at)
+		if err != nil {
+			return err
+		}
+		emit := func(from, to kafka.Offset) bool {
+			from, to = max(from, at), min(to, r.To)
+			return from >= to || found(from, to)
+		}
+		for _, b := range page.Batches {
+			if b.IsPlain() {
+				if !emit(b.BaseOffset(), b.NextOffset()) {
+					return nil
+				}
+				continue
+			}
+			for record, err := range b.Records(recordsMax) {
+				if err != nil || !emit(record.Offset, record.Offset+1) {
+					return err
+				}
+			}
+		}
+		at = page.Next
+	}
+	return nil
+}
+
+// First returns the offset of the first visible record, or NoOffset.
+func (r Range) First() (kafka.Offset, error) {
+	first := kafka.NoOffset
+	err := r.Offsets(func(from, _ kafka.Offset) bool {
+		first = from
+		return false
+	})
+	return first, err
+}

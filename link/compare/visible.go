@@ -1,0 +1,215 @@
+package compare
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+)
+
+// A pushed copy has other batches than the original, and markers in place of aborted records. So this file compares what consumers see: the
+// offset, key, value, headers and timestamp of each committed record.
+
+// Mismatch is a kind of difference between visible records.
+type Mismatch int
+
+// The kinds.
+const (
+	OnlyOurs   Mismatch = iota + 1 // the other cluster lacks a record
+	OnlyTheirs                     // the other cluster has a record that this one lacks
+	Unequal                        // they have different records
+)
+
+// Visible compares the visible records of this cluster with those of another one.
+type Visible struct {
+	Ours, Theirs Range
+	// Dense says that the other cluster has the records at consecutive offsets from Theirs.From on. The comparison ends at Theirs.To. Otherwise,
+	// both ranges must be equal.
+	Dense bool
+	// Accept reports whether a record may be missing on one side. nil: none may.
+	Accept func(kind Mismatch, at kafka.Offset) bool
+	// Enough ends the comparison early. It is called after each read. nil: never.
+	Enough func() bool
+}
+
+// Agreement is how far two copies have the same visible records.
+type Agreement struct {
+	Ours, Theirs kafka.Offset // exclusive
+	Records      int64        // that both have
+	Accepted     int64        // records that only one side has
+	Mismatch     Mismatch     // of the next record; 0 for none
+	Done         bool         // the ranges were compared to their end
+}
+
+// Difference describes the mismatch. other names the other cluster.
+func (a Agreement) Difference(other string) Difference {
+	why := map[Mismatch]string{
+		OnlyOurs:   "the %s lacks the record that this cluster has",
+		OnlyTheirs: "the %s has a record that this cluster lacks",
+		Unequal:    "the %s has another record than this cluster",
+	}[a.Mismatch]
+	return Difference{Offset: a.Theirs, Why: fmt.Sprintf(why, other)}
+}
+
+// cursor walks through the visible records of a range.
+type cursor struct {
+	Range
+	low, next kafka.Offset // of the last read, and of the next one
+	batches   []batch.Batch
+	records   []batch.Record // of a decoded batch, before those of batches
+}
+
+func (c *cursor) empty() bool { return len(c.records) == 0 && len(c.batches) == 0 }
+
+// at is the lowest offset that may have a record which was not passed yet.
+func (c *cursor) at() kafka.Offset {
+	switch {
+	case len(c.records) > 0:
+		return c.records[0].Offset
+	case len(c.batches) > 0:
+		return min(max(c.batches[0].BaseOffset(), c.low), c.To)
+	}
+	return min(c.next, c.To)
+}
+
+func (c *cursor) read() error {
+	page, err := c.page(c.next)
+	c.low, c.next, c.batches = c.next, page.Next, page.Batches
+	return err
+}
+
+// whole returns the next batch if it can be compared without decoding it.
+func (c *cursor) whole() batch.Batch {
+	if len(c.records) > 0 || len(c.batches) == 0 {
+		return nil
+	}
+	if b := c.batches[0]; b.IsPlain() && b.BaseOffset() >= c.low && b.NextOffset() <= c.To {
+		return b
+	}
+	return nil
+}
+
+func (c *cursor) decode() error {
+	b := c.batches[0]
+	c.batches = c.batches[1:]
+	for record, err := range b.Records(recordsMax) {
+		if err != nil {
+			return err
+		}
+		if record.Offset >= c.low && record.Offset < c.To {
+			c.records = append(c.records, record)
+		}
+	}
+	return nil
+}
+
+// walk is a running comparison of visible records.
+type walk struct {
+	Visible
+	ours, theirs cursor
+	found        Agreement
+}
+
+// Run compares until the end, the first mismatch that is not accepted, or Enough.
+func (v Visible) Run() (Agreement, error) {
+	w := &walk{Visible: v, ours: cursor{Range: v.Ours, next: v.Ours.From}, theirs: cursor{Range: v.Theirs, next: v.Theirs.From}}
+	for !w.found.Done && w.found.Mismatch == 0 {
+		read, err := w.step()
+		if err != nil {
+			return Agreement{}, err
+		}
+		if w.place(); read && w.found.Theirs > v.Theirs.From && v.Enough != nil && v.Enough() {
+			break
+		}
+	}
+	return w.found, nil
+}
+
+func (w *walk) place() {
+	if w.Dense {
+		w.found.Ours, w.found.Theirs = w.ours.at(), w.Theirs.From+kafka.Offset(w.found.Records)
+		return
+	}
+	w.found.Ours = min(w.ours.at(), w.theirs.at())
+	w.found.Theirs = w.found.Ours
+}
+
+// aligned reports whether the next records of both sides belong to each other.
+func (w *walk) aligned(ours, theirs kafka.Offset) bool {
+	if w.Dense {
+		return theirs == w.Theirs.From+kafka.Offset(w.found.Records)
+	}
+	return ours == theirs
+}
+
+// step reads a page, decodes a batch, or compares a batch or some records.
+func (w *walk) step() (read bool, _ error) {
+	a, b := &w.ours, &w.theirs
+	if w.Dense && w.Theirs.From+kafka.Offset(w.found.Records) >= b.To {
+		w.found.Done = true
+		return false, nil
+	}
+	for _, c := range []*cursor{b, a} {
+		if c.empty() && c.next < c.To {
+			return true, c.read()
+		}
+	}
+	if x, y := a.whole(), b.whole(); x != nil && y != nil && w.aligned(x.BaseOffset(), y.BaseOffset()) && samePayload(x, y) {
+		a.batches, b.batches = a.batches[1:], b.batches[1:]
+		w.found.Records += int64(x.Count())
+		return false, nil
+	}
+	for _, c := range []*cursor{a, b} {
+		if len(c.records) == 0 && len(c.batches) > 0 {
+			return false, c.decode()
+		}
+	}
+	w.record()
+	return false, nil
+}
+
+// record compares the next record. A side without one has ended.
+func (w *walk) record() {
+	a, b := &w.ours, &w.theirs
+	switch {
+	case w.Dense && a.empty():
+		w.found.Mismatch = OnlyTheirs
+	case w.Dense && (b.empty() || !w.aligned(a.at(), b.at())):
+		w.found.Mismatch = OnlyOurs
+	case a.empty() && b.empty():
+		w.found.Done = true
+	case !w.Dense && a.at() < b.at():
+		w.alone(a, OnlyOurs)
+	case !w.Dense && a.at() > b.at():
+		w.alone(b, OnlyTheirs)
+	case sameRecord(a.records[0], b.records[0]):
+		a.records, b.records = a.records[1:], b.records[1:]
+		w.found.Records++
+	default:
+		w.found.Mismatch = Unequal
+	}
+}
+
+func (w *walk) alone(c *cursor, kind Mismatch) {
+	if w.Accept == nil || !w.Accept(kind, c.at()) {
+		w.found.Mismatch = kind
+		return
+	}
+	c.records = c.records[1:]
+	w.found.Accepted++
+}
+
+// samePayload reports whether two plain batches have the same records because they have the same bytes.
+func samePayload(x, y batch.Batch) bool {
+	return x.Count() == y.Count() && x.Codec() == y.Codec() && x.BaseTimestamp() == y.BaseTimestamp() && bytes.Equal(x.Payload(), y.Payload())
+}
+
+func sameRecord(x, y batch.Record) bool {
+	return x.Timestamp == y.Timestamp && sameField(x.Key, y.Key) && sameField(x.Value, y.Value) &&
+		slices.EqualFunc(x.Headers, y.Headers, func(g, h batch.Header) bool { return sameField(g.Key, h.Key) && sameField(g.Value, h.Value) })
+}
+
+// sameField tells null from empty: only a null value is a tombstone.
+func sameField(x, y []byte) bool { return (x == nil) == (y == nil) && bytes.Equal(x, y) }

@@ -1,0 +1,199 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Survey is what the leader of a partition has found on both clusters, before anything is written. Ends are exclusive.
+type Survey struct {
+	Start, End  kafka.Offset // of this cluster
+	CleanedTo   kafka.Offset
+	Truncations int64
+	// Stop is where mirroring stopped, and Own where this cluster's records can begin: after the gap, if the failover left one.
+	Stop, Own kafka.Offset
+	Written   bool // this cluster has had records of its own since
+
+	Target Bounds // zero if the target lacks the partition
+	// Diverged says how the target's records below Stop differ, and Committed where it has records of a transaction that the failover aborted.
+	Diverged  string
+	Committed kafka.Offset // NoOffset for none
+	Checked   kafka.Offset // where that comparison began
+	Tail      kafka.Offset // the target's first record from Stop on that this cluster does not have; NoOffset for none
+
+	// The target has this cluster's records below Local, at its offsets below Same. Matched says that an earlier push wrote some of them.
+	Local, Same kafka.Offset
+	Matched     bool
+	Conflict    string // why the target's later offsets cannot be this cluster's; empty if they can
+}
+
+// PushFacts is what decides how a topic gets to the target.
+type PushFacts struct {
+	Topic    string // on the target
+	Failback bool
+	Asked    Method // empty: the same offsets
+	Prepare  bool   // records may still be written before the failback is finished
+	Exists   bool   // the target has a topic of this name
+	// Known says that it is the topic which was mirrored, or which an earlier push wrote to.
+	Known bool
+	// TombstonesExpired says that the topic is compacted, and that the failover is longer ago than delete.retention.ms.
+	TombstonesExpired bool
+	// Earlier has the partitions of an earlier push to this topic that translated offsets.
+	Earlier []PushPart
+	Parts   []Survey
+}
+
+// PushPlan is how a topic gets to the target.
+type PushPlan struct {
+	Method  Method
+	Parts   []PushPart
+	Refusal string // why it cannot, and what to do
+	// Markers and Fillers are how many offsets must be used up before the first record. Later gaps are not counted.
+	Markers, Fillers int64
+}
+
+// FillTime estimates the broker CPU time for using up those offsets. The rates are in docs/failback.md.
+func (p PushPlan) FillTime() time.Duration {
+	return time.Duration(p.Markers)*9*time.Microsecond + time.Duration(p.Fillers)*90*time.Nanosecond
+}
+
+const failbackChoices = "To append this cluster's records after those of the source, use --translate-offsets. To keep the offsets, use " +
+	"--recreate: it saves the source's own records in a quarantine topic, and creates its topic again."
+
+// PlanPush decides how a topic gets to the target, and where each partition begins.
+func PlanPush(f PushFacts) PushPlan {
+	p := PushPlan{Method: cmp.Or(f.Asked, SameOffsets)}
+	if f.Failback && f.Asked == "" && !f.Prepare && !slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Written }) {
+		p.Method = MirrorAgain
+	}
+	if p.Refusal = f.refusal(p.Method); p.Refusal != "" {
+		return p
+	}
+	for n, s := range f.Parts {
+		part := f.part(p.Method, n, s)
+		if part.Truncations, part.Tail = s.Truncations, s.Tail; !p.Method.Writes() || p.Method == Recreate {
+			part.Tail = kafka.NoOffset
+		}
+		if s.CleanedTo > part.Cut { // compaction has used records that are replaced (rule T2)
+			part.Cut = kafka.NoOffset
+		}
+		p.Parts = append(p.Parts, part)
+		switch {
+		case p.Method == Recreate, p.Method == SameOffsets && !f.Failback:
+			p.Fillers += int64(max(s.Start-part.Target, 0))
+		case p.Method == SameOffsets:
+			p.Markers += int64(max(max(s.Start, s.Own)-s.Target.End, 0))
+		}
+	}
+	return p
+}
+
+// MayLackTombstones reports whether compaction may have removed deletions that the source does not know.
+func (f PushFacts) MayLackTombstones() bool {
+	return f.TombstonesExpired && slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.CleanedTo > s.Own })
+}
+
+func (f PushFacts) refusal(method Method) string {
+	switch {
+	case method == Recreate:
+		return ""
+	case !f.Exists && method == DiscardWrites:
+		return fmt.Sprintf("Topic '%s' does not exist on the source, so there is nothing to mirror. To create it from this cluster's records, "+
+			"use --recreate.", f.Topic)
+	case method == DiscardWrites:
+		return ""
+	case f.Failback && !f.Known && method != TranslateOffsets:
+		return fmt.Sprintf("Topic '%s' was deleted on the source since it was mirrored. %s", f.Topic, failbackChoices)
+	case method == SameOffsets && f.MayLackTombstones():
+		return fmt.Sprintf("Topic '%s' is compacted, and was failed over longer ago than delete.retention.ms. Tombstones that were written here "+
+			"may be gone, so their keys would stay on the source. Use --recreate, or accept that with --translate-offsets.", f.Topic)
+	}
+	for n, s := range f.Parts {
+		if s.Target.Stable < s.Target.High && (method.Writes() || s.Target.Stable < s.Stop) {
+			return fmt.Sprintf("Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. Stop its producer, "+
+				"and try again when the transaction has ended.", n, f.Topic, s.Target.Stable)
+		}
+		switch why := f.difference(method, s); {
+		case why == "" || method == TranslateOffsets:
+		case f.Failback:
+			return fmt.Sprintf("Topic '%s' cannot return at the same offsets. In partition %d, %s. %s To give up this cluster's records "+
+				"instead, use --discard-writes.", f.Topic, n, why, failbackChoices)
+		default:
+			return fmt.Sprintf("Topic '%s' cannot be pushed at the same offsets. In partition %d, %s. Delete the topic on the target, or "+
+				"append to it with --translate-offsets.", f.Topic, n, why)
+		}
+	}
+	return ""
+}
+
+// difference says why an offset of the partition would have two meanings. It is empty if none would.
+func (f PushFacts) difference(method Method, s Survey) string {
+	switch {
+	case !f.Known && s.Target.End > 0:
+		return fmt.Sprintf("the target has used the offsets below %d already", s.Target.End)
+	case s.Target.End < s.Stop:
+		return fmt.Sprintf("the source ends at offset %d, but was mirrored up to offset %d", s.Target.End, s.Stop)
+	case s.Diverged != "":
+		return s.Diverged
+	case s.Committed != kafka.NoOffset && !plant.On("committed-transaction-unseen"):
+		return fmt.Sprintf("the source has committed a transaction that the failover aborted. Its first record is at offset %d", s.Committed)
+	case method == MirrorAgain || s.Conflict == "":
+		return ""
+	case f.Failback && s.Own > s.Stop && !s.Matched:
+		return fmt.Sprintf("the source has outgrown the gap of the failover. The gap ends at offset %d, and the source at %d", s.Own, s.Target.End)
+	case f.Failback && !s.Matched:
+		return fmt.Sprintf("the source has used the offsets %d to %d after mirroring stopped, and the failover left no gap", s.Stop, s.Target.End-1)
+	}
+	return s.Conflict
+}
+
+func (f PushFacts) part(method Method, n int, s Survey) PushPart {
+	shared := f.Known && s.Diverged == "" && s.Target.End >= s.Stop // the histories are the same up to Stop
+	cut := kafka.NoOffset
+	if shared {
+		cut = s.Stop
+	}
+	switch method {
+	case Recreate:
+		return PushPart{Cut: kafka.NoOffset}
+	case MirrorAgain, DiscardWrites:
+		if !shared {
+			return PushPart{Kept: kafka.NoOffset, Cut: cut}
+		}
+		return PushPart{Kept: s.Stop, Floor: s.Stop, Cut: cut}
+	case SameOffsets:
+		return PushPart{From: s.Local, Base: s.Same, Cut: cut, Local: s.Local, Target: s.Same}
+	}
+	first := max(s.Local, s.Start)
+	part := PushPart{Kept: s.Stop, Floor: s.Stop, From: first, Base: s.Target.End, Cut: cut, Local: first, Target: s.Target.End}
+	switch {
+	case !f.Known:
+		part.Kept, part.Floor = kafka.NoOffset, s.Target.Start
+	case n < len(f.Earlier):
+		e := f.Earlier[n]
+		part.Kept, part.Floor, part.Cut = e.Kept, e.Floor, e.Cut
+		if s.Same == s.Target.End && s.CleanedTo <= e.From { // nobody has written since, and the earlier records can still be counted
+			part.From, part.Base = e.From, e.Base
+		}
+	case s.Matched || !shared:
+		part.Kept, part.Floor = s.Same, s.Same
+	}
+	return part
+}
+
+// SavedFrom is the first offset of the source that must be saved before its topic is deleted. It can include records that this cluster has too.
+func (f PushFacts) SavedFrom(s Survey) kafka.Offset {
+	from := s.Stop
+	switch {
+	case !f.Known, s.Diverged != "", s.Target.Start < s.Start:
+		from = s.Target.Start
+	case s.Committed != kafka.NoOffset:
+		from = s.Checked
+	}
+	return min(max(from, s.Target.Start), s.Target.End)
+}

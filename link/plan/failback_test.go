@@ -1,0 +1,73 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Kafka accepts a marker unless one of its two epochs is below that of the producer's last marker (rule F2).
+func TestMarkersOfTwoAttemptsExcludeEachOther(t *testing.T) {
+	follows := func(last, next Marker) bool {
+		return last.Producer != next.Producer || next.Epoch >= last.Epoch && next.CoordinatorEpoch >= last.CoordinatorEpoch
+	}
+	for _, end := range []kafka.Offset{7, 7 + MarkersAtOnce - 1, 1 << 38} {
+		for a := range int64(markerAttempts) {
+			for b := range int64(markerAttempts) {
+				one, other, next := Markers(end, 7, 1, a, 0)[0], Markers(end, 7, 1, b, 0)[0], Markers(end+1, 7, 1, b, 0)[0]
+				if a != b && follows(one, other) || !follows(one, next) || one.Epoch < 0 || one.Producer <= PushProducer {
+					t.Fatalf("at offset %d, attempt %d is %+v, attempt %d is %+v, and the next offset has %+v", end, a, one, b, other, next)
+				}
+			}
+		}
+	}
+}
+
+func TestPlanPushRefusesWhatWouldGiveAnOffsetTwoMeanings(t *testing.T) {
+	ends := func(s *Survey, end kafka.Offset) { s.Target = Bounds{Stable: end, High: end, End: end} }
+	for want, change := range map[string]func(*PushFacts, *Survey){
+		"SAME_OFFSETS":      func(*PushFacts, *Survey) {},
+		"MIRROR_AGAIN":      func(_ *PushFacts, s *Survey) { s.Written, s.Conflict = false, "x"; ends(s, 120) },
+		"TRANSLATE_OFFSETS": func(f *PushFacts, s *Survey) { f.Asked, s.Conflict = TranslateOffsets, "x"; ends(s, 120) },
+		"left no gap":       func(_ *PushFacts, s *Survey) { s.Conflict = "x"; ends(s, 120) },
+		"outgrown the gap":  func(_ *PushFacts, s *Survey) { s.Own, s.Conflict = 110, "x"; ends(s, 120) },
+		"ends at offset 90": func(_ *PushFacts, s *Survey) { ends(s, 90) },
+		"committed a":       func(_ *PushFacts, s *Survey) { s.Committed = 98 },
+		"open transaction":  func(_ *PushFacts, s *Survey) { s.Target.Stable = 98 },
+		"was deleted":       func(f *PushFacts, _ *Survey) { f.Known = false },
+		"Tombstones":        func(f *PushFacts, s *Survey) { f.TombstonesExpired, s.CleanedTo = true, 150 },
+		"nothing to mirror": func(f *PushFacts, _ *Survey) { f.Asked, f.Exists = DiscardWrites, false },
+		"below 100 already": func(f *PushFacts, _ *Survey) { f.Failback, f.Known = false, false },
+	} {
+		f := PushFacts{Topic: "t", Failback: true, Exists: true, Known: true,
+			Parts: []Survey{{End: 200, Stop: 100, Own: 100, Written: true, Committed: kafka.NoOffset, Local: 100, Same: 100}}}
+		ends(&f.Parts[0], 100)
+		change(&f, &f.Parts[0])
+		if p := PlanPush(f); p.Refusal == "" && string(p.Method) != want || p.Refusal != "" && !strings.Contains(p.Refusal, want) {
+			t.Errorf("want %q: %+v", want, p)
+		}
+	}
+}
+
+func TestLockKeepsOutEveryOtherWriter(t *testing.T) {
+	allow := func(principal, resource, pattern, operation string) ACL {
+		return ACL{ResourceType: aclTopic, Resource: resource, PatternType: pattern, Principal: principal, Host: "*", Operation: operation,
+			Permission: aclAllow}
+	}
+	for want, existing := range map[string][]ACL{
+		"ALLOW User:me ALL;": {allow("User:a", "other", aclLiteral, aclWrite)},
+		"DENY User:a WRITE;DENY User:b WRITE;": {allow("User:b", "ord", aclPrefixed, aclAll), allow("User:a", "*", aclLiteral, aclWrite),
+			allow("User:a", "orders", aclLiteral, aclWrite), allow("User:me", "orders", aclLiteral, aclWrite), allow("User:c", "orders", aclLiteral, "READ")},
+		"an ACL lets everybody write": {allow(everybody, "orders", aclLiteral, aclWrite)},
+	} {
+		lock, got := Lock(existing, "orders", "User:me")
+		for _, a := range lock {
+			got += fmt.Sprintf("%s %s %s;", a.Permission, a.Principal, a.Operation)
+		}
+		if got, _, _ = strings.Cut(got, " ("); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Stage is the stored state of a push or failback. Its name is stored and shown, so it never changes.
+type Stage string
+
+// The stages, in their order. A push or a method leaves out those that it does not need.
+const (
+	Locking     Stage = "LOCKING"      // keeps other writers out of the target's topic
+	Checking    Stage = "CHECKING"     // compares both logs again, now that the target's cannot change
+	Saving      Stage = "SAVING"       // copies records that only the source has to a quarantine topic
+	Deleting    Stage = "DELETING"     // deletes the source's topic
+	Preparing   Stage = "PREPARING"    // creates the target's topic or adds partitions, and sets the configs for the copy
+	Copying     Stage = "COPYING"      // copies and compares, while this cluster accepts writes
+	Draining    Stage = "DRAINING"     // copies and compares the rest. In a failback, the topic is read-only from here on
+	HandingOver Stage = "HANDING_OVER" // commits the group offsets on the target
+	Opening     Stage = "OPENING"      // restores the target's configs and removes the lock
+	Fetching    Stage = "FETCHING"     // reads the pushed records as the source stores them, beside the topic's own
+	Replacing   Stage = "REPLACING"    // puts them in the place of the topic's own. It does not need the source
+	Complete    Stage = "COMPLETE"
+	Canceling   Stage = "CANCELING" // makes the topic writable, and undoes the changes on the target
+	Canceled    Stage = "CANCELED"
+	PushFailed  Stage = "FAILED" // like Canceled, with an error
+)
+
+// Stages lists all stages.
+func Stages() []Stage {
+	return []Stage{Locking, Checking, Saving, Deleting, Preparing, Copying, Draining, HandingOver, Opening, Fetching, Replacing, Complete,
+		Canceling, Canceled, PushFailed}
+}
+
+// Ended reports whether nothing is left to do or to undo on the target.
+func (s Stage) Ended() bool { return s == Complete || s == Canceled || s == PushFailed }
+
+// Writes reports whether records are written to the target.
+func (s Stage) Writes() bool { return s == Copying || s == Draining }
+
+// ReadOnly reports whether the topic of a failback refuses producers.
+func (s Stage) ReadOnly() bool { return s == Draining || s.HoldsCommits() }
+
+// HoldsCommits reports whether the topic of a failback refuses commits, because they would not reach the source any more.
+func (s Stage) HoldsCommits() bool {
+	return slices.Contains([]Stage{HandingOver, Opening, Fetching, Replacing}, s)
+}
+
+// Method is how records get to the target. Its name is stored and shown, so it never changes.
+type Method string
+
+// The methods.
+const (
+	SameOffsets      Method = "SAME_OFFSETS"
+	TranslateOffsets Method = "TRANSLATE_OFFSETS" // they follow the target's own records, without gaps
+	Recreate         Method = "RECREATE"          // the source's topic is deleted, and gets all records at the same offsets
+	DiscardWrites    Method = "DISCARD_WRITES"    // they go to a quarantine topic instead
+	MirrorAgain      Method = "MIRROR_AGAIN"      // nothing was written since the failover
+)
+
+// Writes reports whether the method writes records to the target.
+func (m Method) Writes() bool { return m != DiscardWrites && m != MirrorAgain }
+
+// First is the stage in which a push or failback with this method begins.
+func (m Method) First() Stage {
+	if m.Writes() {
+		return Locking
+	}
+	return Preparing
+}
+
+// CannotCancel says why a push or failback cannot be canceled any more. It is empty if it can.
+func CannotCancel(stage Stage, method Method) string {
+	switch {
+	case slices.Contains([]Stage{Opening, Fetching, Replacing}, stage):
+		return "the other cluster may accept writes already"
+	case method == Recreate && slices.Contains([]Stage{Deleting, Preparing, Copying, Draining, HandingOver}, stage):
+		return "the source's topic has been deleted"
+	}
+	return ""
+}
+
+// PushPart is one partition of a push. Ends are exclusive.
+type PushPart struct {
+	// Up to Kept, a group's offset means the same on both clusters. NoOffset: none does.
+	Kept kafka.Offset
+	// Floor is the target's offset for a group above Kept that has read none of the records that this push writes.
+	Floor kafka.Offset
+	// From is the first offset that the push writes, and Base is where it lands.
+	From, Base kafka.Offset
+	// Cut is where the topic is truncated before it mirrors the source again. NoOffset: it is copied again from the source's start.
+	Cut kafka.Offset
+	// Tail is the first of the records that only the target has, or NoOffset.
+	Tail kafka.Offset
+	// The records below Local were compared with the target's below Target.
+	Local, Target kafka.Offset
+	// Truncations is how often the partition had been truncated then.
+	Truncations int64
+}
+
+// Translate returns the target's offset for a group at an offset of this cluster. pushed is the offset that the group's next record has on the
+// target. A group that has read none of the pushed records also gets the target's own.
+func (p PushPart) Translate(offset, pushed kafka.Offset) kafka.Offset {
+	switch {
+	case offset <= p.Kept:
+		return offset
+	case offset < p.From, pushed <= p.Base:
+		return p.Floor
+	}
+	return pushed
+}
+
+const (
+	// PushProducer is the producer ID of all writers of all pushes. So the sequence number makes an append conditional: of all batches that are
+	// ever sent for one position, one lands (rule F1). Kafka counts its own IDs up from 0.
+	PushProducer kafka.ProducerID = 1 << 62
+	// markerAttempts is how many attempts at one offset exclude each other. MarkersAtOnce markers share a producer ID: together, they use all
+	// positive producer epochs.
+	markerAttempts = 32
+	MarkersAtOnce  = 1024
+	// MarkerLanes is how many ranges of producer IDs there are for markers.
+	MarkerLanes = 8
+)
+
+// Marker is a transaction marker that uses up one offset of the target.
+type Marker struct {
+	Producer         kafka.ProducerID
+	Epoch            int16
+	CoordinatorEpoch int32
+}
+
+// Markers returns the markers for at most n offsets without a record, from the target's end on. sequence is that of the next batch, so all
+// writers give each such offset the same number. Kafka refuses a marker if its producer epoch or its coordinator epoch is below that of the last
+// one. The first rises with the attempt and the second falls, so two attempts at one offset exclude each other (rule F2). Both are higher for
+// the next offset.
+func Markers(end kafka.Offset, sequence int32, n, attempt int64, lane int) []Marker {
+	hole := int64(end) - int64(sequence)
+	attempt %= markerAttempts
+	list := make([]Marker, min(n, MarkersAtOnce-hole%MarkersAtOnce))
+	for i := range list {
+		first := (hole%MarkersAtOnce + int64(i)) * markerAttempts
+		list[i] = Marker{Producer: PushProducer + kafka.ProducerID(1+int64(lane)<<40+hole/MarkersAtOnce),
+			Epoch: int16(first + attempt), CoordinatorEpoch: int32(first + markerAttempts - 1 - attempt)}
+		if plant.On("markers-unprotected") {
+			list[i].Epoch, list[i].CoordinatorEpoch = 0, 0
+		}
+	}
+	return list
+}
+
+// Bounds has the offsets of a partition on the target. All ends are exclusive.
+type Bounds struct {
+	Start, Stable, High, End kafka.Offset // log start, last stable offset, high watermark and log end
+}
+
+// AtRest reports whether no append and no transaction is under way, so that the next record gets the offset End.
+func (b Bounds) AtRest() bool { return b.Stable == b.End && b.High == b.End }

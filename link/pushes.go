@@ -1,0 +1,239 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/errcode"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/quarantine"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// pushCommandMax limits the time in which a command compares topics with the other cluster.
+const pushCommandMax = 55 * time.Second
+
+// Push carries out a command to the pushes or failbacks of a link. It returns one outcome for each topic, by name, once the command is stored.
+func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]push.Outcome, error) {
+	img, rec, err := ls.named(link)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkPush(rec, cmd); err != nil {
+		return nil, err
+	}
+	if cmd.Topics, err = selected(cmd.Topics, cmd.Pattern, pushable(img, rec, cmd.Verb)); err != nil {
+		return nil, err
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return nil, notRunning(link)
+	}
+	ctx, cancel := context.WithTimeout(ctx, pushCommandMax)
+	defer cancel()
+	if !cmd.ValidateOnly {
+		if err := ls.requirePushes(ctx); err != nil {
+			return nil, err
+		}
+	}
+	outcomes, err := r.pushes.Command(ctx, cmd)
+	switch {
+	case errcode.Of(err) == string(mirror.BrokerUnavailable) && err != nil:
+		return nil, internal("carry out the command", err)
+	case err != nil:
+		return nil, unreachable("use the other cluster", err)
+	}
+	return outcomes, nil
+}
+
+// requirePushes returns an error while the cluster has brokers that would not understand the records of a push or a gap.
+func (ls *Links) requirePushes(ctx context.Context) error {
+	if ls.env.Require == nil {
+		return nil
+	}
+	if err := ls.env.Require(ctx, meta.Pushes); err != nil {
+		return refused(err)
+	}
+	return nil
+}
+
+func checkPush(link *meta.Link, cmd push.Command) error {
+	pushes := settings.ModeOf(link.Configs) == config.ModePush
+	switch {
+	case cmd.Verb.OfFailbacks() && pushes:
+		return badRequest("Cluster link '%s' has the mode PUSH, so it has no mirror topics that could fail back.", link.Name)
+	case !cmd.Verb.OfFailbacks() && !pushes:
+		return badRequest("Cluster link '%s' does not have the mode PUSH. Create one with 'hawser link create NAME --target-bootstrap-server "+
+			"HOST:PORT'. To return a topic to its source, use 'hawser mirror failback'.", link.Name)
+	case settings.ConnectionOf(link.Configs) == protocol.Inbound || settings.ModeOf(link.Configs) == protocol.Source:
+		return badRequest("Cluster link '%s' opens no connections to a source, so it cannot fail back. Use truncate-and-restore on a "+
+			"BIDIRECTIONAL link.", link.Name)
+	case cmd.Prepare && (cmd.Verb != push.Failback || cmd.Method == plan.DiscardWrites):
+		return badRequest("Only a failback that writes records can be prepared.")
+	case cmd.Verb == push.Create && cmd.Method != "" && cmd.Method != plan.TranslateOffsets:
+		return badRequest("A push cannot use the method %s.", cmd.Method)
+	case len(cmd.Configs) > 0:
+		if err := settings.CheckLogin(link, cmd.Configs); err != nil {
+			return badRequest("The credentials cannot be used: %v.", err)
+		}
+	}
+	return nil
+}
+
+// pushable returns how a pattern selects the topics of a command.
+func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Regexp) []string {
+	return func(whole *regexp.Regexp) (names []string) {
+		for id, topic := range img.Topics {
+			is := img.Pushes[meta.PushID(link.ID, id)] != nil
+			switch m := img.Mirrors[id]; verb {
+			case push.Failback:
+				is = m != nil && m.Link == link.ID && !stored.NewMirror(m, topic).State.Live()
+			case push.CancelFailback:
+				is = stored.Running(img.Pushes[meta.PushID(link.ID, id)])
+			case push.Create:
+				is = !kafka.IsInternal(topic.Name) && !quarantine.Is(topic.Name)
+			}
+			if is && whole.MatchString(topic.Name) {
+				names = append(names, topic.Name)
+			}
+		}
+		slices.Sort(names)
+		return names
+	}
+}
+
+// Pushable lists the topics that the pattern of a command selects, so that a caller can check the user's permissions for each of them.
+func (ls *Links) Pushable(link string, cmd push.Command) ([]string, error) {
+	img, rec, err := ls.named(link)
+	if err != nil {
+		return nil, err
+	}
+	return selected(nil, cmd.Pattern, pushable(img, rec, cmd.Verb))
+}
+
+// Pushes lists the pushes and failbacks of a link, or of all links for "".
+func (ls *Links) Pushes(link string) ([]push.Info, error) {
+	if link == "" {
+		return ls.PushesOf(nil), nil
+	}
+	if _, _, err := ls.named(link); err != nil {
+		return nil, err
+	}
+	return ls.PushesOf([]string{link}), nil
+}
+
+// PushesOf lists the pushes of the links with these names, or of all, by link and topic. Only the coordinator of a link knows their lag.
+func (ls *Links) PushesOf(links []string) []push.Info {
+	img, list := ls.env.Metadata.Image(), []push.Info{}
+	if len(img.Pushes) == 0 {
+		return list
+	}
+	for _, rec := range sortedLinks(img, links) {
+		_, here := ls.coordinator(rec.ID)
+		if r := ls.runner(rec.ID); r != nil && here {
+			list = append(list, r.pushes.Infos(img, rec)...)
+		} else {
+			list = append(list, push.Stored(img, rec)...)
+		}
+	}
+	return list
+}
+
+// OwnPushes lists the pushes of the links that this broker coordinates.
+func (ls *Links) OwnPushes() []push.Info {
+	ids := ls.env.Metadata.Image().LinkIDs
+	return slices.DeleteFunc(ls.PushesOf(nil), func(p push.Info) bool {
+		_, here := ls.coordinator(ids[p.Link])
+		return !here
+	})
+}
+
+// MirrorLag implements push.Link.
+func (l procedureLink) MirrorLag(ctx context.Context, topic kafka.TopicID) string {
+	img := l.runner.ls.env.Metadata.Image()
+	rec := img.Mirrors[topic]
+	if rec == nil || img.Topics[topic] == nil || !stored.NewMirror(rec, img.Topics[topic]).State.Live() {
+		return ""
+	}
+	r := l.runner.ls.runner(rec.Link)
+	if r == nil {
+		return "its link is starting"
+	}
+	found := r.partitions.Compare(ctx, stored.NewMirror(rec, img.Topics[topic]))
+	if found.CaughtUp {
+		return ""
+	}
+	return found.Text + ". Stop its producers. If its source is gone, fail it over"
+}
+
+// showFailback adds to the description of a STOPPED topic what its failback does.
+func (r *runner) showFailback(img *meta.Image, m stored.Mirror, info *MirrorInfo) {
+	rec := img.FailbackOf(m.Topic.ID)
+	if rec == nil || m.State.Live() {
+		return
+	}
+	if stored.FailingBack(img, m.Topic.ID) {
+		info.Status, info.StateMs = mirror.PendingMirror.String(), rec.StageMs
+	}
+	for _, p := range []plan.Problem{r.pushes.Problem(rec), {Code: rec.Error, Text: rec.ErrorText}} {
+		if p.Code != "" {
+			info.TransitionErrors = append(info.TransitionErrors, Coded{p.Code, "failback: " + p.Text})
+		}
+	}
+}
+
+// endsFailback reports whether the command is a failover of a topic that is in a failback.
+func (e *execution) endsFailback(img *meta.Image, m stored.Mirror) bool {
+	return (e.event == mirror.FailoverAsked || e.event == mirror.FailoverForced) && m.Rec != nil && m.Rec.Link == e.link.ID &&
+		stored.Running(img.FailbackOf(m.Topic.ID))
+}
+
+// abandonFailbacks makes topics writable that are in a failback. Like every failover, it does not need the source.
+func (e *execution) abandonFailbacks(ctx context.Context) error {
+	r := e.ls.runner(e.link.ID)
+	if r == nil {
+		return notRunning(e.link.Name)
+	}
+	outcomes, err := r.pushes.Command(ctx, push.Command{Verb: push.Abandon, Topics: e.failbacks})
+	for _, one := range outcomes {
+		if one.Code != 0 { // it was completed meanwhile
+			err = errors.Join(err, errors.New(one.Text+" Try again"))
+		}
+	}
+	if err != nil {
+		return internal("end the failback", err)
+	}
+	return nil
+}
+
+// chooseGap decides how many offsets a failover leaves unused. A gap that only the link's config asks for must not prevent the failover.
+func (e *execution) chooseGap(ctx context.Context) error {
+	if e.cmd.Verb != Failover {
+		return nil
+	}
+	if e.gap = settings.OffsetGap(e.link); e.cmd.Gap != nil {
+		e.gap = *e.cmd.Gap
+	}
+	if e.gap < 0 || e.gap > config.OffsetGapMax {
+		return badRequest("The offset gap is %d. It must be between 0 and %d.", e.gap, config.OffsetGapMax)
+	}
+	if e.gap == 0 || e.cmd.ValidateOnly {
+		return nil
+	}
+	err := e.ls.requirePushes(ctx)
+	if err != nil && e.cmd.Gap == nil {
+		e.ls.env.Logger.Warn("the failover leaves no gap", "link", e.link.Name, "error", err)
+		e.gap, err = 0, nil
+	}
+	return err
+}

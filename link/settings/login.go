@@ -1,0 +1,84 @@
+package settings
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/meta"
+)
+
+// A failback can have its own credentials, so that the link's user stays read-only. They are one secret of the link until the failback has
+// ended. So they are encrypted and recovered like its passwords.
+
+// loginPrefix begins the names of these secrets. No config has such a name.
+const loginPrefix = "login:"
+
+// LoginName returns the name of the secret for a command's credentials.
+func LoginName(id string) string { return loginPrefix + id }
+
+// IsLogin reports whether a secret of a link has the credentials of a command, and is not a config.
+func IsLogin(name string) bool { return strings.HasPrefix(name, loginPrefix) }
+
+// isCredential reports whether a config says who the client is.
+func isCredential(name string) bool {
+	return strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.key")
+}
+
+// CheckLogin returns an error if configs cannot be the credentials of a command.
+func CheckLogin(link *meta.Link, configs map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		if !isCredential(name) && !strings.HasPrefix(name, "ssl.") && name != "security.protocol" && name != KeyBootstrap {
+			return fmt.Errorf("%s is not a config of the connection. Use only bootstrap.servers, security.protocol, sasl.* and ssl.*", name)
+		}
+	}
+	set, err := ForLogin(link, "", configs)
+	if err == nil {
+		err = config.Link.Check(set)
+	}
+	if err == nil {
+		_, err = Read(link.Name, set)
+	}
+	return err
+}
+
+// ForLogin returns the configs of a link with other credentials: the stored ones with this name, or configs. Never log them.
+func ForLogin(link *meta.Link, name string, configs map[string]string) (map[string]string, error) {
+	if name != "" {
+		if err := json.Unmarshal([]byte(link.Secrets[name].Reveal()), &configs); err != nil {
+			return nil, fmt.Errorf("the credentials of the command are lost. Run it again with --config")
+		}
+	}
+	set := All(link)
+	if slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isCredential) {
+		// The mechanism may be the same, but no part of the link's identity may mix with the command's.
+		maps.DeleteFunc(set, func(name, _ string) bool { return isCredential(name) && name != "sasl.mechanism" })
+	}
+	maps.Copy(set, configs)
+	return set, nil
+}
+
+// WithLogin returns a link with the credentials of a command.
+func WithLogin(link *meta.Link, name string, configs map[string]string) *meta.Link {
+	text, _ := json.Marshal(configs) // a map of strings always can be encoded
+	next := *link
+	next.Secrets = map[string]meta.Secret{name: meta.NewSecret(string(text))}
+	maps.Copy(next.Secrets, link.Secrets)
+	return &next
+}
+
+// Principal returns the name under which the other cluster knows the link's user, or that of other credentials. It is "" if that is unknown.
+func Principal(link *meta.Link, configs map[string]string) string {
+	if link == nil {
+		return ""
+	}
+	set, _ := ForLogin(link, "", configs) // only stored credentials can be lost
+	security, err := readSecurity(reader{v: config.Link.Values(set)})
+	if err != nil {
+		return ""
+	}
+	return security.Principal()
+}

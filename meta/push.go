@@ -1,0 +1,133 @@
+package meta
+
+import (
+	"crypto/sha256"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Pushes is needed for pushes, failbacks and failovers that leave a gap in the offsets.
+var Pushes = Feature{2, "failback, push and offset gaps"}
+
+// Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
+// and the topic mirrors it again afterwards. The record stays when the push has ended, so that a later one recognizes what was written.
+type Push struct {
+	Link  kafka.TopicID `json:"link"`
+	Topic kafka.TopicID `json:"topic"`
+	// Run is new for each command that begins a push. Steps of an earlier run are refused.
+	Run      kafka.TopicID `json:"run"`
+	Failback bool          `json:"failback,omitempty"`
+	Stage    string        `json:"stage"`    // a link/plan.Stage
+	StageMs  int64         `json:"stage_ms"` // Unix ms at which Stage was stored
+	SinceMs  int64         `json:"since_ms"` // Unix ms at which the run began
+	Method   string        `json:"method"`   // a link/plan.Method
+	// Finish is set once the push is to end when it has caught up. Until then, it keeps copying.
+	Finish bool `json:"finish,omitempty"`
+	// Forget removes the record when the push has been canceled. Stop fails the topic over as soon as it is a mirror topic again.
+	Forget bool `json:"forget,omitempty"`
+	Stop   bool `json:"stop,omitempty"`
+	// Login names the secret of the link that has the command's own credentials. Empty: those of the link are used.
+	Login     string `json:"login,omitempty"`
+	Principal string `json:"principal,omitempty"` // of these credentials, on the target
+	NoLock    bool   `json:"no_lock,omitempty"`
+
+	Target PushTarget `json:"target"`
+	Parts  []PushPart `json:"parts,omitempty"`
+	// Earlier has the partitions of the last run, until this one has checked the target.
+	Earlier []PushPart `json:"earlier,omitempty"`
+	// Attempt rises before a writer sends markers whose earlier attempts may still arrive (rule F2).
+	Attempt int64 `json:"attempt,omitempty"`
+
+	// Quarantine keeps the records that only one side has. Staging has the pushed records as the target stores them, until they have replaced
+	// the topic's own. Both are topics of this cluster.
+	Quarantine string `json:"quarantine,omitempty"`
+	Staging    string `json:"staging,omitempty"`
+	// Ranges has the offsets that are being copied into one of them, by partition.
+	Ranges []OffsetRange `json:"ranges,omitempty"`
+
+	Error     string   `json:"error,omitempty"` // why the push has failed: an error code
+	ErrorText string   `json:"error_text,omitempty"`
+	Warnings  []string `json:"warnings,omitempty"`
+}
+
+// PushTarget is the topic on the target, and all that a push has to undo there. Each change is stored before it is made (rule F4).
+type PushTarget struct {
+	Name string        `json:"name"`
+	ID   kafka.TopicID `json:"id"` // zero while it does not exist, or if the target has no topic IDs
+	// Created is set if a push creates the topic. Only then may its log start be moved.
+	Created bool `json:"created,omitempty"`
+	// Deleted is set once a failback has deleted the topic. Until one is complete, only another that creates it again may follow.
+	Deleted    bool  `json:"deleted,omitempty"`
+	Partitions int32 `json:"partitions,omitempty"`
+	Replicas   int16 `json:"replicas,omitempty"` // -1: the target's default
+	// Configs are those that the topic is created with, and Groups the offsets that a deleted topic had.
+	Configs map[string]string `json:"configs,omitempty"`
+	Groups  []PushCommit      `json:"groups,omitempty"`
+	// Lock has the ACLs that the push creates to keep other writers out.
+	Lock []ACL `json:"lock,omitempty"`
+	// Changed has the topic configs that the push has set for its duration.
+	Changed map[string]ChangedConfig `json:"changed,omitempty"`
+	// BatchMax is max.message.bytes during the push.
+	BatchMax int `json:"batch_max,omitempty"`
+}
+
+// ChangedConfig is a topic config on the target as it was before a push.
+type ChangedConfig struct {
+	Value string `json:"value"`
+	Set   bool   `json:"set,omitempty"` // on the topic. Otherwise, Value was the broker's default
+}
+
+// PushCommit is a committed offset of a group.
+type PushCommit struct {
+	Group     string       `json:"group"`
+	Partition int32        `json:"partition"`
+	Offset    kafka.Offset `json:"offset"`
+	Metadata  string       `json:"metadata,omitempty"`
+}
+
+// PushPart is one partition of a push. It has the fields of link/plan.PushPart, which explains them.
+type PushPart struct {
+	Kept        kafka.Offset `json:"kept"`
+	Floor       kafka.Offset `json:"floor"`
+	From        kafka.Offset `json:"from"`
+	Base        kafka.Offset `json:"base"`
+	Cut         kafka.Offset `json:"cut"`
+	Tail        kafka.Offset `json:"tail"`
+	Local       kafka.Offset `json:"local"`
+	Target      kafka.Offset `json:"target"`
+	Truncations int64        `json:"truncations,omitempty"`
+}
+
+// OffsetRange is a range of offsets. To is exclusive.
+type OffsetRange struct {
+	From kafka.Offset `json:"from"`
+	To   kafka.Offset `json:"to"`
+}
+
+// PushID is the key of a push in Image.Pushes. A topic can be pushed once over each link.
+func PushID(link, topic kafka.TopicID) kafka.TopicID {
+	sum := sha256.Sum256(append(link[:], topic[:]...))
+	return kafka.TopicID(sum[:len(kafka.TopicID{})])
+}
+
+// ID is the key of the push in Image.Pushes.
+func (p *Push) ID() kafka.TopicID { return PushID(p.Link, p.Topic) }
+
+// PutPush writes a push.
+func PutPush(p *Push) Change { return Change{key: idKey(kindPush, p.ID()), value: p} }
+
+// DeletePush removes the record of a push.
+func DeletePush(p *Push) Change { return Change{key: idKey(kindPush, p.ID())} }
+
+// KeepPush is KeepLink for a push.
+func KeepPush(p *Push) Change { return Change{key: idKey(kindPush, p.ID()), keep: true} }
+
+// FailbackOf returns the failback of a topic, or nil. It may have ended.
+func (img *Image) FailbackOf(topic kafka.TopicID) *Push {
+	if rec := img.Mirrors[topic]; rec != nil && len(img.Pushes) > 0 {
+		if p := img.Pushes[PushID(rec.Link, topic)]; p != nil && p.Failback {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,22 @@
+package partition
+
+import (
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+)
+
+// Committed reads about 1 MiB as a consumer with read_committed does, and returns the aborted transactions among the batches. Below the last
+// stable offset, it returns at least one batch. The caller owns them. The errors are the same as for Read.
+func (p *Partition) Committed(from kafka.Offset) (batch.Batches, []Aborted, error) {
+	answer, err := p.Read(Read{From: from, MaxBytes: replayBytes, AtLeastOne: true, ToEnd: true,
+		Isolation: kafka.ReadCommitted, CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer answer.Slice.Close()
+	if answer.Slice.Length == 0 {
+		return nil, nil, nil
+	}
+	bytes, err := answer.Slice.Bytes()
+	return bytes, answer.Aborted, err
+}

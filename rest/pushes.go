@@ -1,0 +1,164 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Pushes is the pushes and failbacks of all links.
+type Pushes interface {
+	Push(ctx context.Context, link string, cmd push.Command) ([]push.Outcome, error)
+	// Pushable lists the topics that the pattern of a command selects.
+	Pushable(link string, cmd push.Command) ([]string, error)
+	// Pushes lists those of a link, or of all links for "".
+	Pushes(link string) ([]push.Info, error)
+}
+
+func pushCommand(verb push.Verb) func(*call) error {
+	return func(c *call) error {
+		cmd, err := c.readPush(verb)
+		if err != nil {
+			return err
+		}
+		outcomes, err := c.permitPush(&cmd)
+		if err != nil {
+			return err
+		}
+		if len(cmd.Topics) > 0 {
+			done, err := c.Links.Push(c.r.Context(), c.linkName(), cmd)
+			if err != nil {
+				return err
+			}
+			outcomes = append(outcomes, done...)
+		}
+		slices.SortStableFunc(outcomes, func(a, b push.Outcome) int { return cmp.Compare(a.Topic, b.Topic) })
+		out := make([]api.PushOutcome, len(outcomes))
+		for i, one := range outcomes {
+			out[i] = pushOutcomeJSON(one)
+		}
+		if failed := slices.DeleteFunc(outcomes, func(o push.Outcome) bool { return o.Code == 0 }); len(failed) > 0 {
+			c.audited.failed = fmt.Sprintf("%d of %d topics failed: %s", len(failed), len(out), failed[0].Text)
+		}
+		return list(c, api.KindPushOutcomeList, c.self("links", escape(c.linkName()), "pushes"), out)
+	}
+}
+
+func (c *call) readPush(verb push.Verb) (cmd push.Command, err error) {
+	var rq api.PushRequest
+	if err := c.body(&rq, bodyRequired); err != nil {
+		return cmd, err
+	}
+	cmd = push.Command{Verb: verb, Topics: rq.TopicNames, Pattern: rq.TopicNamePattern, Method: plan.Method(rq.Method), Prepare: rq.Prepare,
+		NoLock: rq.NoLock, Principal: rq.Principal, Replicas: rq.ReplicationFactor}
+	c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
+	if rq.TopicNamePattern != "" {
+		c.audited.topics = append(c.audited.topics, rq.TopicNamePattern)
+	}
+	c.audited.forced = rq.NoLock || rq.Method == api.Recreate || rq.Method == api.DiscardWrites
+	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
+		return cmd, err
+	}
+	switch {
+	case (len(rq.TopicNames) == 0) == (rq.TopicNamePattern == ""):
+		return cmd, badRequest("Set either topic_names or topic_name_pattern.")
+	case slices.Contains(rq.TopicNames, ""):
+		return cmd, badRequest("The field 'topic_names' has an empty name. Remove it.")
+	case !slices.Contains([]string{"", api.TranslateOffsets, api.Recreate, api.DiscardWrites}, rq.Method):
+		return cmd, badRequest("The field 'method' is '%s'. Use %s, %s or %s, or leave it out.", rq.Method, api.TranslateOffsets, api.Recreate,
+			api.DiscardWrites)
+	case rq.ReplicationFactor < 0:
+		return cmd, badRequest("The field 'replication_factor' is %d. Leave it out to use the default of the other cluster.", rq.ReplicationFactor)
+	}
+	for _, one := range rq.Configs {
+		if one.Value == nil {
+			return cmd, badRequest("The config '%s' has no value.", one.Name)
+		}
+		if cmd.Configs == nil {
+			cmd.Configs = map[string]string{}
+		}
+		cmd.Configs[one.Name] = *one.Value
+	}
+	return cmd, nil
+}
+
+// permitPush resolves the pattern of a command, and removes the topics that the caller may not use. It returns their outcomes. A push sends all
+// records elsewhere, so it needs READ. A failback also changes the topic.
+func (c *call) permitPush(cmd *push.Command) (denied []push.Outcome, err error) {
+	byPattern := cmd.Pattern != ""
+	if byPattern {
+		if cmd.Topics, err = c.Links.Pushable(c.linkName(), *cmd); err != nil {
+			return nil, err
+		}
+	}
+	needs := []Operation{Read}
+	if cmd.Verb.OfFailbacks() {
+		needs = append(needs, Alter)
+	}
+	cmd.Pattern, cmd.Topics = "", slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(cmd.Topics))), func(name string) bool {
+		missing := slices.IndexFunc(needs, func(op Operation) bool { return !c.allowed(op, topicResource(name)) })
+		if missing >= 0 && (!byPattern || c.allowed(Describe, topicResource(name))) {
+			denied = append(denied, push.Outcome{Topic: name, Code: 403, Text: forbidden(c.principal, needs[missing], topicResource(name)).Error()})
+		}
+		return missing >= 0
+	})
+	return denied, nil
+}
+
+func pushOutcomeJSON(one push.Outcome) api.PushOutcome {
+	out := api.PushOutcome{TopicName: one.Topic, ErrorCode: one.Code, ErrorMessage: one.Text, Method: string(one.Method), Changes: one.Changes,
+		OffsetsToFill: one.OffsetsToFill, FillMs: one.FillTime.Milliseconds(), Warnings: one.Warnings}
+	for _, p := range one.Missing {
+		out.MissingPermissions = append(out.MissingPermissions, api.MissingPermission{Operation: p.Operation, ResourceType: p.ResourceType,
+			ResourceName: p.Resource})
+	}
+	return out
+}
+
+func listPushes(c *call) error {
+	name := c.linkName()
+	if name == anyLink {
+		name = ""
+	}
+	infos, err := c.Links.Pushes(name)
+	if err != nil {
+		return err
+	}
+	var out []api.Push
+	for _, info := range infos {
+		if info.Failback || c.allowed(Describe, topicResource(info.Topic)) { // the list of mirror topics has the others too
+			out = append(out, c.pushJSON(info))
+		}
+	}
+	return list(c, api.KindPushList, c.self("links", escape(c.linkName()), "pushes"), out)
+}
+
+func (c *call) pushJSON(info push.Info) api.Push {
+	out := api.Push{
+		Kind: api.KindPush, Metadata: api.Metadata{Self: c.self("links", escape(info.Link), "pushes")},
+		LinkName: info.Link, TopicName: info.Topic, TargetTopicName: info.TargetTopic, Type: api.TypePush, State: string(info.Stage),
+		StateTimeMs: info.StageMs, StartTimeMs: info.SinceMs, Method: string(info.Method), Finishing: info.Finish, Locked: info.Locked,
+		Lag: info.Lag(), Partitions: []api.PushPartition{}, WaitingFor: problemJSON(info.Problem), Error: problemJSON(info.Error),
+		QuarantineTopicName: info.Quarantine, Warnings: info.Warnings,
+	}
+	if info.Failback {
+		out.Type = api.TypeFailback
+	}
+	for _, p := range info.Partitions {
+		out.Partitions = append(out.Partitions, api.PushPartition{PartitionID: p.Partition, Lag: p.Lag, NotCompared: p.Unchecked,
+			ComparedOffset: int64(p.Compared), TargetOffset: int64(p.TargetCompared)})
+	}
+	return out
+}
+
+func problemJSON(p plan.Problem) *api.CodedError {
+	if p.Code == "" {
+		return nil
+	}
+	return &api.CodedError{ErrorCode: p.Code, ErrorMessage: p.Text}
+}
