@@ -72,7 +72,10 @@ func (m Mirror) check() Faults {
 	}
 	oneOf(&faults, of, "status", m.Status, Active, Paused, Stopped)
 	oneOf(&faults, of, "stop_with", m.StopWith, Promote, Failover, Reverse)
-	oneOf(&faults, of, "start_with", m.StartWith, Create, Restore, Follow)
+	oneOf(&faults, of, "start_with", m.StartWith, Create, Restore, Follow, Failback)
+	if (m.TranslateOffsets || m.NoLock) && m.StartWith != Failback {
+		faults.add("%s: translate_offsets and no_lock are options of a failback. Remove them, or set start_with to failback", of)
+	}
 	return faults
 }
 

@@ -48,6 +48,9 @@ type Mirror struct {
 	StopWith    Stop    `yaml:"stop_with,omitempty"`    // empty: promote
 	StartWith   Start   `yaml:"start_with,omitempty"`   // empty: create
 	Configs     Configs `yaml:"configs,omitempty"`
+	// TranslateOffsets and NoLock are the options of a failback.
+	TranslateOffsets bool `yaml:"translate_offsets,omitempty"`
+	NoLock           bool `yaml:"no_lock,omitempty"`
 }
 
 // Status is what a mirror topic should do.
@@ -75,9 +78,10 @@ type Start string
 
 // The ways to start.
 const (
-	Create  Start = "create"  // only as a new topic
-	Restore Start = "restore" // truncates what the source does not have, then mirrors
-	Follow  Start = "reverse" // waits for a reversal that the other cluster starts
+	Create   Start = "create"   // only as a new topic
+	Restore  Start = "restore"  // truncates what the source does not have, then mirrors
+	Failback Start = "failback" // copies the new records to the source, then mirrors
+	Follow   Start = "reverse"  // waits for a reversal that the other cluster starts
 )
 
 // ACL allows or denies operations of a principal on a resource.

@@ -138,11 +138,16 @@ func planRun(want Mirror, have *MirrorState) ([]Step, error) {
 		step := command(RestoreIt, want)
 		step.Note = restoreNote
 		return []Step{step}, nil
+	case have.Status == statusStopped && want.StartWith == Failback:
+		step := command(FailbackIt, want)
+		step.Note = "new records and group offsets are written to the source, and the topic becomes read-only here"
+		return []Step{step}, nil
 	case have.Status == statusStopped && want.StartWith == Follow:
 		return wait(want, "the other cluster has to reverse its mirror topic"), nil
 	case have.Status == statusStopped:
 		return nil, refuse("%q was stopped and is a regular topic now. Set its status to stopped. To mirror again, set start_with to "+
-			"restore (%s), or to reverse if the other cluster reverses its mirror topic", want.Topic, restoreNote)
+			"failback (its new records are written to the source), to restore (%s), or to reverse if the other cluster reverses its mirror topic",
+			want.Topic, restoreNote)
 	case slices.Contains(stopping, have.Status):
 		return nil, refuse("mirror topic %q is stopping (%s). Set its status to stopped", want.Topic, have.Status)
 	case slices.Contains(starting, have.Status):

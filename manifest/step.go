@@ -21,6 +21,7 @@ const (
 	FailoverIt Action = "failover"
 	ReverseIt  Action = "reverse"
 	RestoreIt  Action = "restore"
+	FailbackIt Action = "failback"
 	WaitIt     Action = "wait"
 )
 

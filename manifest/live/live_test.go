@@ -109,6 +109,17 @@ func TestADisasterAndTheWayBack(t *testing.T) {
 	}
 }
 
+func TestAFailbackOverAnOrdinaryLink(t *testing.T) {
+	east, west := start(t), start(t)
+	east.apply("topics: [{name: orders, partitions: 2}]")
+	west.apply("links: [{name: both, configs: {bootstrap.servers: '" + east.kafka + "'}}]\nmirrors: [{topic: orders, link: both}]")
+	west.apply("mirrors: [{topic: orders, link: both, status: stopped, stop_with: failover}]")
+	steps := west.apply("mirrors: [{topic: orders, link: both, start_with: failback}]")
+	if got := west.mirror("orders"); got != "ACTIVE" || strings.Join(steps, "") != `failback mirror topic "orders"` {
+		t.Errorf("after %v, the mirror topic is %s", steps, got)
+	}
+}
+
 // TestAnExportOfEverythingIsNoDifference includes what only a real broker has: ACLs, quotas, synced configs, secrets.
 func TestAnExportOfEverythingIsNoDifference(t *testing.T) {
 	source, c := start(t), start(t)

@@ -83,7 +83,7 @@ func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 	case manifest.CreateIt:
 		body := api.CreateLinkRequest{Configs: step.Link.Configs.Data()}
 		switch strings.ToUpper(step.Link.Configs["link.mode"]) {
-		case "SOURCE":
+		case "SOURCE", "PUSH":
 			body.DestinationClusterID = step.Link.ClusterID
 		case "BIDIRECTIONAL":
 			body.RemoteClusterID = step.Link.ClusterID
@@ -110,6 +110,8 @@ func runMirror(ctx context.Context, c *client.Client, step manifest.Step, mode c
 		return createMirror(ctx, c, step.Mirror, mode)
 	case manifest.DeleteIt:
 		return deleteWith(ctx, c, step.Name, mode)
+	case manifest.FailbackIt:
+		return failBack(ctx, c, step.Mirror, mode)
 	case manifest.ChangeIt:
 		return c.AlterTopicConfigs(ctx, step.Name, manifest.Alterations(step.Changes), mode)
 	}

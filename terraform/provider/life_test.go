@@ -138,6 +138,25 @@ resource "hawser_link" "west" {
 	}
 }
 
+func TestFailbackOverAnOrdinaryLink(t *testing.T) {
+	w := newWorkspace(t)
+	source, here := livetest.Start(t), livetest.Start(t)
+	source.Hawser("topic", "create", "orders")
+	here.Hawser("link", "create", "l", "--source-bootstrap-server", source.Kafka)
+	mirror := func(more string) string {
+		return provider("", here) + "resource \"hawser_mirror_topic\" \"m\" {\n  topic = \"orders\"\n  link = \"l\"\n" + more + "\n}\n"
+	}
+	w.apply(mirror(""))
+	w.apply(mirror(`  status = "stopped"`))
+	here.Produce("orders", "during")
+	if out := w.apply(mirror("  start_with = \"failback\"\n  no_lock = true")); !strings.Contains(out, "read-only") {
+		t.Errorf("nothing warns of the failback: %s", out)
+	}
+	if got := source.Hawser("consume", "orders", "--from-beginning", "--exit-at-end"); !strings.Contains(got, "during") {
+		t.Errorf("the source has %s", got)
+	}
+}
+
 // TestWrongInput gives each mistake an error that says what is wrong and what to do.
 func TestWrongInput(t *testing.T) {
 	w := newWorkspace(t)

@@ -34,14 +34,16 @@ const (
 type mirrorResource struct{ cluster }
 
 type mirrorModel struct {
-	Topic       types.String `tfsdk:"topic"`
-	Link        types.String `tfsdk:"link"`
-	SourceTopic types.String `tfsdk:"source_topic"`
-	Status      types.String `tfsdk:"status"`
-	StopWith    types.String `tfsdk:"stop_with"`
-	StartWith   types.String `tfsdk:"start_with"`
-	OnDestroy   types.String `tfsdk:"on_destroy"`
-	Timeout     types.String `tfsdk:"timeout"`
+	Topic            types.String `tfsdk:"topic"`
+	Link             types.String `tfsdk:"link"`
+	SourceTopic      types.String `tfsdk:"source_topic"`
+	Status           types.String `tfsdk:"status"`
+	StopWith         types.String `tfsdk:"stop_with"`
+	StartWith        types.String `tfsdk:"start_with"`
+	TranslateOffsets types.Bool   `tfsdk:"translate_offsets"`
+	NoLock           types.Bool   `tfsdk:"no_lock"`
+	OnDestroy        types.String `tfsdk:"on_destroy"`
+	Timeout          types.String `tfsdk:"timeout"`
 }
 
 // Metadata implements resource.Resource.
@@ -73,7 +75,11 @@ func (r *mirrorResource) Schema(_ context.Context, _ resource.SchemaRequest, res
 				"Default: `promote`."),
 			"start_with": word("create", "How the status `active` is reached if the topic exists and accepts writes. `create` fails. `restore` makes it a "+
 				"mirror topic; records that the source does not have move to a quarantine topic. `reverse` waits until the other cluster reverses its mirror "+
-				"topic. Default: `create`."),
+				"topic. `failback` writes the records since the failover to the source, which can be any Kafka, and mirrors it again. Default: `create`."),
+			"translate_offsets": schema.BoolAttribute{Optional: true,
+				MarkdownDescription: "For `failback`: append the records to those of the source, and translate the offsets of groups."},
+			"no_lock": schema.BoolAttribute{Optional: true,
+				MarkdownDescription: "For `failback`: do not keep other writers out of the source topic with ACLs."},
 			"on_destroy": schema.StringAttribute{Optional: true,
 				MarkdownDescription: "What happens to the topic when this resource is destroyed. `failover` keeps it as a regular topic. `delete` deletes it " +
 					"**with its records**. `keep` changes nothing. Without it, only a stopped mirror topic can be destroyed, and its topic stays."},
@@ -95,7 +101,7 @@ func (r *mirrorResource) ValidateConfig(ctx context.Context, req resource.Valida
 	}{
 		{"status", m.Status, []string{"active", "paused", "stopped"}},
 		{"stop_with", m.StopWith, []string{"promote", "failover", "reverse"}},
-		{"start_with", m.StartWith, []string{"create", "restore", "reverse"}},
+		{"start_with", m.StartWith, []string{"create", "restore", "reverse", "failback"}},
 		{"on_destroy", m.OnDestroy, []string{keepTopic, failoverTopic, deleteTopic}},
 	} {
 		if text := field.value.ValueString(); text != "" && !slices.Contains(field.allowed, text) {
@@ -113,7 +119,7 @@ func (r *mirrorResource) ValidateConfig(ctx context.Context, req resource.Valida
 func (m mirrorModel) wanted() manifest.Mirror {
 	return manifest.Mirror{Topic: m.Topic.ValueString(), Link: m.Link.ValueString(), SourceTopic: m.SourceTopic.ValueString(),
 		Status: manifest.Status(m.Status.ValueString()), StopWith: manifest.Stop(m.StopWith.ValueString()),
-		StartWith: manifest.Start(m.StartWith.ValueString())}
+		StartWith: manifest.Start(m.StartWith.ValueString()), TranslateOffsets: m.TranslateOffsets.ValueBool(), NoLock: m.NoLock.ValueBool()}
 }
 
 // ModifyPlan says before an apply what cannot be done, and what is lost.
@@ -143,7 +149,7 @@ func (r *mirrorResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 		return
 	}
 	for _, step := range steps {
-		if step.Action == manifest.RestoreIt {
+		if step.Action == manifest.RestoreIt || step.Action == manifest.FailbackIt {
 			resp.Diagnostics.AddWarning("Topic "+step.Name+" becomes a mirror topic again", "Its "+step.Note+".")
 		}
 	}
