@@ -104,8 +104,28 @@ func TestConsole_AddsAndDeletesAnACL(t *testing.T) {
 	}
 }
 
-// TestConsole_FailsBackAWholeLink restores the topics of a link after a failover, and then reverses them.
-func TestConsole_FailsBackAWholeLink(t *testing.T) {
+func TestConsole_FailsBackToKafka(t *testing.T) {
+	t.Parallel()
+	w, topic := newPair(t), again("console-failback")
+	CreateTopic(t, w.source, topic, 1, 1, nil)
+	w.failOver(topic, 1, "")
+	produce(t, w.mirror, texts(topic, "during", 0, 5)...)
+	person := atPage(t, w.h.HTTP+"/#disaster")
+	person.clicks("Fail backWrite the records*")
+	person.clicks("Check what would happen")
+	person.sees("cannot be locked")
+	person.clicks("Do not lock the source topics*")
+	person.clicks("Check what would happen")
+	person.sees("Append the records of about 5 offsets")
+	person.clicks("Prepare 1 topic")
+	person.sees("copying")
+	person.clicks("Finish the failback")
+	person.sees("1 of 1 mirror the source again.")
+	SameAll(t, w.source, w.mirror, topic, 1)
+}
+
+// TestConsole_RestoresAWholeLink restores the topics of a link after a failover, and then reverses them.
+func TestConsole_RestoresAWholeLink(t *testing.T) {
 	t.Parallel()
 	a, b := StartHawser(t), StartHawser(t)
 	source := byHand(t, a.Kafka)

@@ -2,6 +2,7 @@
 import { ask } from "./api.js";
 import { alsoLines, grave, sendCommand, trying } from "./commands.js";
 import { make } from "./dom.js";
+import { checkFailback, failbackOptions } from "./failback.js";
 import { addLags, age, count, lagWords, seconds, totalLag } from "./figures.js";
 import { button, card, field, message, select, table } from "./form.js";
 import { state } from "./state.js";
@@ -13,6 +14,7 @@ import { badge, bothWays } from "./status.js";
 const actions = [
   { verb: "failover", name: "Fail over", text: "Stop mirroring now and accept writes here. Use it if the source cluster is lost. Records that were not mirrored are lost.", ends: ["STOPPED"], done: "accept writes", both: false },
   { verb: "promote", name: "Promote", text: "Copy the remaining records, then accept writes here. Use it for a planned move. It needs the source cluster, and no data is lost.", ends: ["STOPPED"], done: "accept writes", both: false },
+  { verb: "failback", name: "Fail back", text: "Write the records since the failover to the source cluster, and mirror it again. The source can be any Kafka.", ends: ["ACTIVE"], done: "mirror the source cluster", both: false },
   { verb: "reverse-and-start", name: "Reverse", text: "Accept writes here, and turn the source topics into mirror topics of this cluster. It needs both clusters, and no data is lost.", ends: ["STOPPED"], done: "accept writes", both: true },
   { verb: "truncate-and-restore", name: "Restore", text: "Turn topics of this cluster into mirror topics of the other cluster, to which they were failed over. Records that only this cluster has are moved to a separate topic.", ends: ["ACTIVE"], done: "mirror the other cluster", both: true },
   { verb: "pause", name: "Pause", text: "Stop mirroring until you resume it. The topics stay read-only.", ends: ["PAUSED"], done: "are paused", both: false },
@@ -35,6 +37,11 @@ export function disasterPage(box) {
   list.setAttribute("role", "radiogroup");
   list.setAttribute("aria-label", "Command");
   let action = actions[0];
+  const options = failbackOptions(() => result.replaceChildren()), more = make("div");
+  const chosen = () => {
+    more.replaceChildren(...(action.verb === "failback" ? [options.node] : []));
+    result.replaceChildren();
+  };
   const draw = () => {
     const both = bothWays(links.find((l) => l.link_name === choice.value));
     if (action.both && !both) action = actions[0];
@@ -43,11 +50,11 @@ export function disasterPage(box) {
       Object.assign(radio, { type: "radio", name: "action", value: one.verb, checked: one === action, disabled: one.both && !both });
       radio.addEventListener("change", () => {
         action = one;
-        result.replaceChildren();
+        chosen();
       });
       return make("label", "choice", radio, make("span", "", make("b", "", one.name), make("span", "quiet", one.text + (one.both && !both ? " Only for a link with the mode BIDIRECTIONAL." : ""))));
     }));
-    result.replaceChildren();
+    chosen();
   };
   choice.addEventListener("change", draw);
   draw();
@@ -56,6 +63,14 @@ export function disasterPage(box) {
     said.say("Checking with both clusters. Nothing is changed …");
     try {
       const link = choice.value, checked = action;
+      if (checked.verb === "failback") {
+        const asked = options.read(), shown = await checkFailback(result, link, asked);
+        said.say("");
+        if (link !== choice.value || checked !== action || JSON.stringify(asked) !== JSON.stringify(options.read())) return;
+        result.replaceChildren(shown);
+        focusTitle(shown);
+        return;
+      }
       const would = await sendCommand(checked.verb, link, { mirror_topic_name_pattern: ".*" }, trying);
       const groups = checked.ends.includes("STOPPED") ? await groupsLine(link) : null; // a line that came later would move the button
       said.say("");
@@ -64,7 +79,7 @@ export function disasterPage(box) {
       said.say(e.message, "bad");
     }
   }, "main");
-  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, make("div", "buttons", check), said.node), result);
+  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, more, make("div", "buttons", check), said.node), result);
 }
 
 /** @param {Outcome} one @param {boolean} restores */
