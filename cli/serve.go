@@ -214,7 +214,7 @@ func (a *app) demo() *cobra.Command {
 	var opts DemoOptions
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Start two linked brokers and demonstrate mirroring and failover",
+		Short: "Start two linked brokers and demonstrate mirroring, failover and failback",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.hooks.Demo == nil {

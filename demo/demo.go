@@ -1,6 +1,6 @@
 // Package demo runs `hawser demo`: two clusters in their own processes, with a link, a producer, a mirror topic, the loss of the
-// source cluster, a failover and writes on the other cluster. cmd/hawser calls it. Each result is checked on both clusters before it
-// is printed. If a check fails, the demo ends with an error.
+// source cluster, a failover, writes on the other cluster and a failback. cmd/hawser calls it. Each result is checked on both clusters
+// before it is printed. If a check fails, the demo ends with an error.
 package demo
 
 import (
@@ -52,6 +52,7 @@ func Run(ctx context.Context, o Options) error {
 		{"Sync the offsets of a consumer group", t.syncGroup},
 		{"Lose east, fail over to west", t.failOver},
 		{"Continue on west", t.goOn},
+		{"Start east again, and fail back", t.failBack},
 	}
 	if !o.Once {
 		steps = append(steps[:6:6], step{"Keep traffic flowing", t.stay})

@@ -79,10 +79,10 @@ func (t *tour) goOn(ctx context.Context) error {
 		return err
 	}
 	defer producer.Close()
-	if err := produce(ctx, producer, t.produced+1, 100); err != nil {
+	if err := produce(ctx, producer, t.produced+1, ordersOnWest); err != nil {
 		return fmt.Errorf("produce to west: %w", err)
 	}
-	t.say("all mirrored records are intact; group %s continues at %s; 100 new orders accepted", group, shown(offsets))
+	t.say("all mirrored records are intact; group %s continues at %s; %d new orders accepted", group, shown(offsets), ordersOnWest)
 	return nil
 }
 

@@ -22,11 +22,12 @@ import (
 )
 
 const (
-	topic      = "orders"
-	linkName   = "from-east"
-	group      = "shipping"
-	partitions = 3
-	firstBatch = 3000
+	topic        = "orders"
+	linkName     = "from-east"
+	group        = "shipping"
+	partitions   = 3
+	firstBatch   = 3000
+	ordersOnWest = 100
 )
 
 // tour is the state that the steps share.
@@ -80,10 +81,10 @@ func (t *tour) close() {
 
 func (t *tour) startClusters(ctx context.Context) error {
 	var err error
-	if t.east, err = startCluster(ctx, t.o.Program, "east", t.dir); err != nil {
+	if t.east, err = startCluster(ctx, t.o.Program, "east", t.dir, anyPort); err != nil {
 		return err
 	}
-	if t.west, err = startCluster(ctx, t.o.Program, "west", t.dir); err != nil {
+	if t.west, err = startCluster(ctx, t.o.Program, "west", t.dir, anyPort); err != nil {
 		return err
 	}
 	for _, c := range []*cluster{t.east, t.west} {
