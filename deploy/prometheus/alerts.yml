@@ -50,6 +50,28 @@ groups:
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} has not reached the requested state: {{ $labels.code }}'
           description: 'To see why, run `hawser mirror state-transition-error list {{ $labels.topic }}`. To stop mirroring immediately, run `hawser mirror failover {{ $labels.topic }}`.'
+  - name: hawser-pushes
+    rules:
+      - alert: HawserPushFailed
+        expr: hawser_push_state{state="FAILED"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'The push or failback of {{ $labels.topic }} over link {{ $labels.link }} has failed: {{ $labels.error }}'
+          description: 'To see the reason and the solution, run `hawser push list`.'
+      - alert: HawserPushWaiting
+        expr: max by (link, topic) (hawser_push_state{state!~"FAILED|CANCELED|COMPLETE", error!="NO_ERROR"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The push or failback of {{ $labels.topic }} over link {{ $labels.link }} cannot continue'
+          description: 'To see why, run `hawser push list`. The other topic keeps its temporary configs and its lock meanwhile.'
+      - alert: HawserPushFallingBehind
+        expr: sum by (link, topic) (hawser_push_lag_offsets) > 10000 and sum by (link, topic) (delta(hawser_push_lag_offsets[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The push or failback of {{ $labels.topic }} is {{ $value }} offsets behind, and its lag grows'
+          description: Records arrive faster than they are written to the other cluster. Retention can remove them before they are pushed.
   - name: hawser-cluster
     rules:
       - alert: HawserPartitionsWithoutLeader
