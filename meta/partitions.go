@@ -58,7 +58,7 @@ func known(img *Image, topics []kafka.TopicID) error {
 func (m *Meta) updatePartitions(ctx context.Context, todo []kafka.TopicID, decide func(*Partitions) (*Partitions, error)) error {
 	lane := lane{m: m}
 	defer lane.leave()
-	attempts := m.attempts()
+	attempts := m.attempts(concurrentWrites + 1) // others begin with other topics, so their transactions overlap these
 	for attempt := range attempts {
 		if err := lane.enter(ctx, attempt); err != nil {
 			return err

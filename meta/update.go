@@ -60,7 +60,7 @@ func (m *Meta) write(ctx context.Context, plan func(*Image) (*write, error)) err
 	var unsure []*write // whose answers were lost: they may have been made
 	lane := lane{m: m}
 	defer lane.leave()
-	attempts := m.attempts()
+	attempts := m.attempts(1)
 	for attempt := range attempts {
 		if err := lane.enter(ctx, attempt); err != nil {
 			return err
@@ -102,9 +102,10 @@ func (m *Meta) write(ctx context.Context, plan func(*Image) (*write, error)) err
 }
 
 // attempts is how often a write is tried. If all brokers change a record at the same time, only one of them succeeds in each attempt.
-func (m *Meta) attempts() int {
+// rivals is how many transactions of each other broker can conflict with the write.
+func (m *Meta) attempts(rivals int) int {
 	members, _ := m.MembersAt()
-	return maxAttempts + max(len(members)-1, 0)
+	return maxAttempts + rivals*max(len(members)-1, 0)
 }
 
 // lane runs writers one at a time after a conflict. While the current one keeps getting conflicts, new writers wait too.
