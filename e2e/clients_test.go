@@ -212,7 +212,7 @@ func consoleReads(t *testing.T, bootstrap string, all []shape) map[string]readin
 	admin := kadm.NewClient(Client(t, bootstrap))
 	ends, err := admin.ListEndOffsets(testContext(t), names...)
 	fatal(t, cmp.Or(err, ends.Error()))
-	eventually.Within(t, 3*time.Minute, "the console consumer has read everything", func() (bool, string) {
+	eventually.Within(t, 5*time.Minute, "the console consumer has read everything", func() (bool, string) {
 		committed, err := admin.FetchOffsets(testContext(t), group)
 		var behind []string
 		ends.Each(func(end kadm.ListedOffset) {

@@ -1,7 +1,6 @@
 import java.io.PrintStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
+import java.util.zip.CRC32;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.MessageFormatter;
 import org.apache.kafka.common.header.Header;
@@ -21,7 +20,7 @@ public class LineFormatter implements MessageFormatter {
         out.println(line);
     }
 
-    /** Bytes in hex, long ones as size and SHA-256. */
+    /** Bytes in hex, long ones as size and CRC. SHA-256 takes seconds for each large record in a JVM that is tuned for a quick start. */
     private static String text(byte[] bytes) {
         if (bytes == null) {
             return "null";
@@ -29,10 +28,8 @@ public class LineFormatter implements MessageFormatter {
         if (bytes.length <= 1024) {
             return "'" + HexFormat.of().formatHex(bytes) + "'";
         }
-        try {
-            return bytes.length + " bytes " + HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException(e);
-        }
+        CRC32 crc = new CRC32();
+        crc.update(bytes);
+        return bytes.length + " bytes " + crc.getValue();
     }
 }
