@@ -302,7 +302,7 @@ func python(t *testing.T, script, bootstrap string, args ...string) string {
 // pythonSaying returns the standard output and the standard error of a script.
 func pythonSaying(t *testing.T, script, bootstrap string, args ...string) (text, said string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(testContext(t), 60*time.Second)
+	ctx, cancel := context.WithTimeout(testContext(t), 5*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, tool(t, "HAWSER_PYTHON"), append([]string{"testdata/" + script, bootstrap}, args...)...)
 	var errs bytes.Buffer

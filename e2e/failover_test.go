@@ -36,11 +36,10 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 	if err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
+	for _, name := range names { // Kafka names the leaders first, and answers slowly until it has made all logs
+		Ends(t, w.source, name, 0)
+	}
 	for _, name := range names {
-		eventually.Within(t, time.Minute, name+" has a leader", func() (bool, string) {
-			broker, _, _, err := leader(testContext(t), w.source, name, 0)
-			return err == nil && broker >= 0, fmt.Sprint(broker, err)
-		})
 		w.h.CreateMirror("east", name)
 	}
 	open, clamped, retried, flowing := names[0], names[1], names[2], names[3:]
