@@ -77,6 +77,7 @@ func (b *Broker) openBucket(ctx context.Context) error {
 		Bytes:      b.values.Int("hawser.store.flush.bytes"),
 		CacheDir:   filepath.Join(b.cfg.Dir, "cache"),
 		CacheMax:   b.values.Int("hawser.store.cache.bytes"),
+		EraseEvery: b.values.Millis("hawser.store.erase.interval.ms"),
 		ScrubEvery: b.values.Millis("hawser.store.scrub.interval.ms"),
 		ScrubRate:  b.values.Int("hawser.store.scrub.bytes.per.second"),
 		Logger:     b.log,

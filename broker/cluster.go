@@ -89,7 +89,7 @@ func (b *Broker) joinCluster(ctx context.Context) error {
 func (b *Broker) leaveCluster() error {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
 	defer cancel()
-	if b.store.(*object.Store).Err() != nil || !b.meta.Registration().Alive() || !b.hasOther(b.cfg.NodeID) {
+	if b.store.(*object.Store).Err() != nil || b.meta.Err() != nil || !b.meta.Registration().Alive() || !b.hasOther(b.cfg.NodeID) {
 		return nil
 	}
 	if err := b.meta.Registration().Announce(ctx, func(m *meta.Member) { m.Leaving = true }); err != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/cluster/claim"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/meta"
@@ -34,7 +35,7 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 		return err
 	}
 	cfg.Settings = settings
-	b, err := Start(ctx, cfg)
+	b, err := startWhenReachable(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 			return errors.Join(failed, closed)
 		}
 		if ctx.Err() == nil {
-			if b, err = b.startAgain(ctx); err == nil {
+			if b, err = b.startAgain(ctx, failed); err == nil {
 				continue
 			}
 		}
@@ -84,10 +85,40 @@ const (
 	// startAgainFor is how long a replaced broker tries to start again. startAgainWait is the pause between two attempts.
 	startAgainFor  = 10 * time.Minute
 	startAgainWait = time.Second
+	// takeOverWait lets the others take over from a broker that cannot write. They do so only while it is not registered.
+	takeOverWait = 15 * time.Second
 )
 
+// startWhenReachable is Start, but waits for a bucket or an etcd that does not answer.
+func startWhenReachable(ctx context.Context, cfg Config) (*Broker, error) {
+	until := time.Now().Add(config.Broker.Values(cfg.Settings).Millis("hawser.start.retry.ms"))
+	for {
+		b, err := Start(ctx, cfg)
+		if !errors.Is(err, store.ErrAway) || time.Now().After(until) {
+			return b, err
+		}
+		cfg.Logger.Error("the broker cannot start yet. hawser tries again", "error", err)
+		if !sleep(ctx, startAgainWait) {
+			return nil, err
+		}
+	}
+}
+
+// sleep reports whether the time has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // startAgain starts the broker again with the same addresses. It repeats this while etcd or the bucket cannot be reached.
-func (b *Broker) startAgain(ctx context.Context) (*Broker, error) {
+func (b *Broker) startAgain(ctx context.Context, why error) (*Broker, error) {
+	if errors.Is(why, claim.ErrCannotWrite) && !sleep(ctx, takeOverWait) {
+		return nil, ctx.Err()
+	}
 	cfg := b.given
 	cfg.Kafka = b.KafkaAddress()
 	if cfg.Settings["listeners"] != "" {
@@ -109,11 +140,7 @@ func (b *Broker) startAgain(ctx context.Context) (*Broker, error) {
 			return nil, fmt.Errorf("start again: %w", err)
 		}
 		b.log.Error("the broker cannot start again yet", "error", err)
-		timer := time.NewTimer(startAgainWait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !sleep(ctx, startAgainWait) {
 			return nil, fmt.Errorf("start again: %w", err)
 		}
 	}

@@ -258,8 +258,13 @@ func storeKeys() []Key {
 	return []Key{
 		{Name: "hawser.broker.drain", Type: Bool, Default: "false",
 			Doc: "Keeps a broker free of partitions. Other brokers take them over. 'hawser broker drain' sets it."},
+		Key{Name: "hawser.start.retry.ms", Type: Long, Default: "120000", Fixed: true,
+			Doc: "Time in ms for which a broker keeps trying to start while its bucket or its external etcd does not answer."}.with(atLeast(0)),
 		Key{Name: "hawser.store.cache.bytes", Type: Long, Default: "10737418240", Fixed: true,
 			Doc: "Maximum size in bytes of the cache in the data directory for records in the bucket of hawser.store.url."}.with(atLeast(64 << 20)),
+		Key{Name: "hawser.store.erase.interval.ms", Type: Long, Default: "0", Fixed: true,
+			Doc: "Time in ms between two rewrites of all objects that have deleted or expired records. With 0, such records can stay in the bucket " +
+				"as long as others in the same object do."}.with(atLeast(0)),
 		Key{Name: "hawser.store.flush.bytes", Type: Long, Default: "8388608", Fixed: true,
 			Doc: "Uploads new records to the bucket at once when they reach this size, in bytes."}.with(between(64<<10, 256<<20)),
 		Key{Name: "hawser.store.flush.interval.ms", Type: Long, Default: "250", Fixed: true,

@@ -198,7 +198,7 @@ func (z *zapToSlog) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Ch
 
 func (z *zapToSlog) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	level := slogLevel(e.Level)
-	if e.Message == harmlessError || slices.Contains(needless, e.Message) {
+	if e.Message == harmlessError || e.Message == failedRequest || slices.Contains(needless, e.Message) {
 		level = slog.LevelDebug
 	}
 	z.log.Log(context.Background(), level, e.Message, slogArgs(fields)...)
@@ -207,6 +207,9 @@ func (z *zapToSlog) Write(e zapcore.Entry, fields []zapcore.Field) error {
 
 // harmlessError is logged by every new etcd that is asked for its version before its first snapshot. It tries again automatically.
 const harmlessError = "failed to update storage version"
+
+// failedRequest is logged by the client for each one, also for probes. The caller reports those that matter.
+const failedRequest = "retrying of unary invoker failed"
 
 func (z *zapToSlog) Sync() error { return nil }
 

@@ -12,12 +12,16 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/hawserio/hawser/store"
 )
 
 const dialTimeout = 10 * time.Second
 
 // connect opens a client for an external etcd and sends a request, so that a wrong address is reported immediately.
-func connect(ctx context.Context, cfg Config) (*clientv3.Client, error) {
+func connect(ctx context.Context, cfg Config, members *endpoints) (*clientv3.Client, error) {
 	wait := dialTimeout // also for the login
 	if end, bounded := ctx.Deadline(); bounded {
 		wait = min(wait, time.Until(end))
@@ -34,18 +38,38 @@ func connect(ctx context.Context, cfg Config) (*clientv3.Client, error) {
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},
 			MinConnectTimeout: 5 * time.Second,
-		})},
+		}), grpc.WithChainUnaryInterceptor(members.unary), grpc.WithChainStreamInterceptor(members.stream)},
 		Logger: zap.New(&zapToSlog{log: cfg.Logger.With("part", "etcd client")}),
 	})
 	if err != nil {
-		return nil, fmt.Errorf("connect to etcd at %v: %w", cfg.Endpoints, err)
+		return nil, fmt.Errorf("connect to etcd at %v: %w", cfg.Endpoints, unanswered(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if _, err := c.Get(ctx, prefix+kindCluster+"/"+clusterSelf); err != nil {
-		return nil, errors.Join(fmt.Errorf("reach etcd at %v: %w", cfg.Endpoints, err), c.Close())
+	for { // a member that is cut off from its peers does not answer, and the next request goes to another one
+		attempt, done := context.WithTimeout(ctx, dialTimeout/4)
+		_, err = c.Get(attempt, clusterKey.path())
+		done()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			break
+		}
+	}
+	if err == nil {
+		err = members.dial(c)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("reach etcd at %v: %w", cfg.Endpoints, unanswered(err)), c.Close())
 	}
 	return c, nil
+}
+
+// unanswered adds store.ErrAway to an error that can pass by itself.
+func unanswered(err error) error {
+	var refused rpctypes.EtcdError
+	if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.Unavailable || errors.As(err, &refused) && refused.Code() == codes.Unavailable {
+		return fmt.Errorf("%w: %w", store.ErrAway, err)
+	}
+	return err
 }
 
 // compactionKey is where brokers coordinate which of them removes old revisions. It is not part of the image.

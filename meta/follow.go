@@ -77,13 +77,8 @@ var errUnreadable = errors.New("metadata cannot be read")
 
 // followOnce watches changes after the revision of the image until the watch ends.
 func (m *Meta) followOnce(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	watched := ctx
-	if m.embedded == nil {
-		watched = clientv3.WithRequireLeader(ctx)
-	}
-	ch := m.client.Watch(watched, prefix, clientv3.WithPrefix(), clientv3.WithRev(m.Image().Revision+1))
+	ch, stop := m.watch(ctx, prefix, m.Image().Revision+1)
+	defer stop()
 	for resp := range ch {
 		d := newDraft(m.schema, m.Image())
 		if err := d.applyAnswer(resp); err != nil {

@@ -142,9 +142,8 @@ func (m *Meta) AwaitListed(ctx context.Context) error {
 func (m *Meta) followMembers(ctx context.Context) {
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		revision, err := m.readMembers(ctx)
-		if err == nil {
+		if err == nil && m.watchMembers(ctx, revision+1) {
 			attempt = 0
-			m.awaitMemberChange(ctx, revision+1)
 		}
 		if m.pause(ctx, attempt) != nil {
 			return
@@ -206,13 +205,18 @@ func (m *Meta) awaitFirstBroker(ctx context.Context) error {
 	}
 }
 
-// awaitMemberChange returns when a registration has changed after a revision, or when this can no longer be determined.
-func (m *Meta) awaitMemberChange(ctx context.Context, since int64) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for answer := range m.client.Watch(clientv3.WithRequireLeader(ctx), registrations, clientv3.WithPrefix(), clientv3.WithRev(since)) {
-		if answer.Err() != nil || len(answer.Events) > 0 {
-			return
+// watchMembers updates the members after each change from a revision on, until that fails. It reports whether there was a change.
+func (m *Meta) watchMembers(ctx context.Context, since int64) (changed bool) {
+	changes, stop := m.watch(ctx, registrations, since)
+	defer stop()
+	for answer := range changes {
+		if answer.Err() != nil {
+			break
 		}
+		if _, err := m.readMembers(ctx); err != nil {
+			break
+		}
+		changed = true
 	}
+	return changed
 }

@@ -81,13 +81,15 @@ type KeyCopy interface {
 
 // Meta is an open metadata store.
 type Meta struct {
-	cfg      Config
-	log      *slog.Logger
-	client   *clientv3.Client
-	embedded *embedded // nil with an external etcd
-	backed   *backed   // nil without a Backing
-	transfer bool      // opened for a migration
-	sealer   *sealer
+	cfg        Config
+	log        *slog.Logger
+	client     *clientv3.Client
+	embedded   *embedded  // nil with an external etcd
+	endpoints  *endpoints // nil with the embedded etcd
+	stopProbes func()     // as endpoints
+	backed     *backed    // nil without a Backing
+	transfer   bool       // opened for a migration
+	sealer     *sealer
 	// registration is nil with the embedded etcd.
 	registration *Registration
 	members      atomic.Pointer[members]
@@ -173,7 +175,10 @@ func (m *Meta) reach(ctx context.Context) error {
 	}
 	var err error
 	if len(m.cfg.Endpoints) > 0 {
-		m.client, err = connect(ctx, m.cfg)
+		members := newEndpoints()
+		if m.client, err = connect(ctx, m.cfg, members); err == nil {
+			m.useEndpoints(members)
+		}
 	} else {
 		m.embedded, err = startEmbedded(ctx, m.cfg)
 		if err == nil {
@@ -307,6 +312,9 @@ func (m *Meta) close() error {
 	}
 	if m.registration != nil {
 		m.registration.close()
+	}
+	if m.endpoints != nil {
+		m.stopProbes()
 	}
 	if m.client != nil {
 		if err := m.client.Close(); err != nil && !errors.Is(err, context.Canceled) {

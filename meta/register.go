@@ -42,6 +42,7 @@ type Registration struct {
 	stop     context.CancelFunc
 	done     chan struct{}
 	begun    time.Time
+	stream   keepAlive
 	until    atomic.Int64 // when the lease ends at the earliest, as time since begun
 	// fencing is lease, for writers that must not wait for mu.
 	fencing atomic.Int64
@@ -59,7 +60,7 @@ func (m *Meta) register(ctx context.Context, self Member) (*Registration, error)
 	ctx, cancel := context.WithTimeout(ctx, registrationWait)
 	defer cancel()
 	self.Level = Level
-	r := &Registration{m: m, self: self, lost: make(chan error, 1), done: make(chan struct{}), begun: time.Now()}
+	r := &Registration{m: m, self: self, lost: make(chan error, 1), done: make(chan struct{}), begun: time.Now(), stream: keepAlive{client: m.client}}
 	if err := r.wait(ctx); err != nil {
 		return nil, fmt.Errorf("register the broker: %w", err)
 	}
@@ -232,6 +233,7 @@ func (r *Registration) Announce(ctx context.Context, change func(*Member)) error
 func (r *Registration) keep(ctx context.Context) {
 	defer close(r.done)
 	defer close(r.lost)
+	defer r.stream.close()
 	for {
 		wait := renewalInterval
 		if err := r.renew(ctx); err != nil && ctx.Err() == nil {
@@ -260,9 +262,9 @@ func (r *Registration) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, registrationTTL/2)
 	defer cancel()
 	begun := time.Now()
-	answer, err := r.m.client.KeepAliveOnce(ctx, r.lease)
+	alive, err := r.stream.renew(ctx, r.lease)
 	switch {
-	case err == nil && answer.TTL > 0:
+	case err == nil && alive:
 		r.renewed(begun)
 		return nil
 	case ctx.Err() != nil:

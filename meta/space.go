@@ -101,10 +101,10 @@ func (m *Meta) measureSpace(ctx context.Context) {
 	full := false
 	for _, endpoint := range m.client.Endpoints() {
 		asked, cancel := context.WithTimeout(ctx, spaceEvery)
-		st, err := m.client.Status(asked, endpoint)
+		st, err := pb.NewMaintenanceClient(m.endpoints.conns[endpoint]).Status(asked, &pb.StatusRequest{}) // the client would log in each time
 		cancel()
 		if err != nil {
-			failed = err
+			failed = rpctypes.Error(err)
 			continue
 		}
 		full = full || slices.ContainsFunc(st.Errors, func(alarm string) bool { return strings.Contains(alarm, pb.AlarmType_NOSPACE.String()) })

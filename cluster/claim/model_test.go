@@ -43,6 +43,7 @@ type process struct {
 	etcd       *etcd
 	registered int64
 	dead       bool
+	revoked    bool  // the bucket refuses its uploads
 	landedFor  *etcd // the owner when its last record arrived in the bucket
 	*claim.Holder
 }
@@ -79,6 +80,9 @@ type bucket struct{ *process }
 
 func (b bucket) Put(ctx context.Context, key string, body []byte) error {
 	return b.request(ctx, func() error {
+		if b.revoked {
+			return object.ErrDenied
+		}
 		if b.w.objects[key] = body; key == "record" {
 			b.landedFor = b.w.owner
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store"
 )
 
 const (
@@ -117,6 +118,7 @@ func (h *Holder) keep(ctx context.Context) {
 	defer h.records.Notify(members)()
 	var answered int64 // the last broker for which there was a beat
 	limit, pause := beatTime, lookFirst
+	var failing outage
 	for ctx.Err() == nil {
 		answered = max(answered, h.records.Newest())
 		attempt, cancel := context.WithTimeout(ctx, limit)
@@ -126,7 +128,7 @@ func (h *Holder) keep(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if h.publish(err) {
+		if err = failing.check(ctx, h, err); h.publish(err) {
 			h.records.Stop(err)
 			return
 		}
@@ -164,7 +166,7 @@ func (h *Holder) rest(ctx context.Context, members <-chan struct{}, answered int
 func (h *Holder) publish(err error) (lost bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.failing = err; errors.As(err, new(notOwner)) {
+	if h.failing = err; errors.Is(err, store.ErrFenced) {
 		h.lost = err
 	}
 	close(h.changed)

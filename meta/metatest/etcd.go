@@ -18,9 +18,10 @@ type Etcd struct {
 
 // EtcdConfig says how an Etcd is started.
 type EtcdConfig struct {
-	Dir        string // empty: one of its own
-	Endpoint   string // empty: a free port
-	QuotaBytes int64  // 0: etcd's default
+	Dir          string // empty: one of its own
+	Endpoint     string // empty: a free port
+	QuotaBytes   int64  // 0: etcd's default
+	TokenSeconds uint   // how long an unused login lasts. 0: etcd's default
 	// CertFile, KeyFile and CAFile are PEM; with them it speaks TLS, and wants client certificates of the CA.
 	CertFile, KeyFile, CAFile string
 }
@@ -45,6 +46,9 @@ func StartEtcd(t testing.TB, cfg EtcdConfig) *Etcd {
 	c.TickMs, c.ElectionMs = 25, 250
 	c.BcryptCost = 4 // the minimum. With the default, each login takes seconds under the race detector
 	c.QuotaBackendBytes = cfg.QuotaBytes
+	if cfg.TokenSeconds > 0 {
+		c.AuthTokenTTL = cfg.TokenSeconds
+	}
 	c.UnsafeNoFsync = true
 	c.LogLevel = "fatal"
 	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.NewNop())

@@ -1,13 +1,17 @@
 package object
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 func TestTheRoleOfAContainerIsUsedOnlyForAWS(t *testing.T) {
@@ -42,6 +46,33 @@ func TestTheRoleOfAContainerIsUsedOnlyForAWS(t *testing.T) {
 			if err != nil || got.AccessKeyID != want || role && got.SessionToken != "session" {
 				t.Errorf("endpoint %q: key %q, token %q, error %v; want key %q", endpoint, got.AccessKeyID, got.SessionToken, err, want)
 			}
+		}
+	}
+}
+
+// failing is a source of credentials that are due for a refresh, which fails from the second time on.
+type failing struct {
+	credentials.Expiry
+	calls int
+	valid time.Duration
+}
+
+func (f *failing) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
+
+func (f *failing) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	if f.calls++; f.calls > 1 {
+		return credentials.Value{}, errors.New("not authorized to perform sts:AssumeRoleWithWebIdentity")
+	}
+	return credentials.Value{AccessKeyID: "key", Expiration: time.Now().Add(f.valid)}, nil
+}
+
+func TestAFailedRefreshKeepsValidKeysOrNamesItsCause(t *testing.T) {
+	for _, valid := range []time.Duration{time.Hour, -time.Hour} {
+		keys := credentials.New(&chain{sources: []source{{"the role", &failing{valid: valid}}}})
+		_, _ = keys.GetWithContext(nil)
+		got, err := keys.GetWithContext(nil)
+		if valid > 0 && got.AccessKeyID != "key" || valid < 0 && !strings.Contains(fmt.Sprint(err), "the role: not authorized") {
+			t.Errorf("with keys that are valid for %v: %q, %v", valid, got.AccessKeyID, err)
 		}
 	}
 }

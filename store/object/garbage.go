@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/store/object/layout"
 )
@@ -69,16 +71,35 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 		due++
 	}
 	s.upkeep.mu.Unlock()
-	// Each object counts alone. If a few requests fail, a long list would never succeed as a whole.
-	for _, key := range keys {
-		if err := s.bucket.Delete(ctx, key); err != nil {
+	// Each object counts alone. If a few requests fail, a long list would never succeed as a whole. Not all services can delete many
+	// objects in one request.
+	deleted := make([]bool, len(keys))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(s.cfg.atOnce)
+	for i, key := range keys {
+		g.Go(func() error {
+			if ctx.Err() != nil {
+				return nil //nolint:nilerr // the group has the first error
+			}
+			ctx, cancel := context.WithTimeout(ctx, timeFor(0))
+			defer cancel()
+			err := s.bucket.Delete(ctx, key)
+			deleted[i] = err == nil
 			return err
-		}
-		s.upkeep.mu.Lock()
-		s.upkeep.waiting = s.upkeep.waiting[1:]
-		s.upkeep.mu.Unlock()
+		})
 	}
-	return nil
+	err := g.Wait()
+	s.upkeep.mu.Lock()
+	defer s.upkeep.mu.Unlock()
+	first := len(keys) // those that are left move up to the later ones
+	for i := len(keys) - 1; i >= 0; i-- {
+		if !deleted[i] {
+			first--
+			s.upkeep.waiting[first] = s.upkeep.waiting[i]
+		}
+	}
+	s.upkeep.waiting = s.upkeep.waiting[first:]
+	return err
 }
 
 func (s *Store) keepDeleting(ctx context.Context) {

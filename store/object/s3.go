@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -16,9 +17,10 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/hawserio/hawser/internal/textfile"
+	"github.com/hawserio/hawser/store"
 )
 
 // Location is the address of a bucket, from a URL: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION.
@@ -28,9 +30,11 @@ type Location struct {
 	Region         string
 	Plain          bool // HTTP without TLS
 	PathStyle      bool // http://host/bucket/key, not http://bucket.host/key
+	AnyStyle       bool // AWS gets a host name for the bucket, unless its name has a dot, which the certificate does not cover
 	CAFile         string
 	Credentials    string // a file in the format of ~/.aws/credentials
 	Profile        string
+	Encryption     encrypt.ServerSide // nil for the default of the bucket
 }
 
 // answerTimeout is how long the server can take to respond, unless the caller sets a shorter time.
@@ -62,16 +66,30 @@ func ParseLocation(text string) (Location, error) {
 			l.CAFile = value
 		case "credentials-file":
 			l.Credentials = value
+		case "sse", "sse-kms-key-id":
 		case "profile":
 			l.Profile = value
 		default:
 			return Location{}, fmt.Errorf("the store's URL has an unknown parameter %q. Known are endpoint, region, path-style, ca-file, "+
-				"credentials-file and profile", name)
+				"credentials-file, profile, sse and sse-kms-key-id", name)
 		}
 	}
 	// Servers other than Amazon's rarely have a host name for each bucket.
 	l.PathStyle = l.Endpoint != "" && u.Query().Get("path-style") != "false" || u.Query().Get("path-style") == "true"
-	return l, nil
+	l.AnyStyle = !u.Query().Has("path-style") && l.Endpoint == ""
+	return l, l.setEncryption(u.Query().Get("sse"), u.Query().Get("sse-kms-key-id"))
+}
+
+func (l *Location) setEncryption(algorithm, key string) (err error) {
+	switch {
+	case algorithm == "aws:kms":
+		l.Encryption, err = encrypt.NewSSEKMS(key, nil)
+	case key != "" || algorithm != "" && algorithm != "AES256":
+		err = fmt.Errorf("the store's URL has sse=%q. Use AES256 or aws:kms, and sse-kms-key-id only with aws:kms", algorithm)
+	case algorithm != "":
+		l.Encryption = encrypt.NewSSE()
+	}
+	return err
 }
 
 func (l *Location) setEndpoint(text string) error {
@@ -109,10 +127,13 @@ func Connect(ctx context.Context, at Location) (*S3, error) {
 			return nil, fmt.Errorf("connect to %s: %w", at, err)
 		}
 	}
-	options := &minio.Options{Creds: at.credentials(), Secure: !at.Plain, Transport: transport, Region: cmp.Or(at.Region, "us-east-1"),
+	options := &minio.Options{Creds: at.credentials(), Secure: !at.Plain, Transport: transport, Region: at.Region,
 		MaxRetries: 1, BucketLookup: minio.BucketLookupDNS} // the callers repeat requests
-	if at.PathStyle {
+	if at.PathStyle || at.AnyStyle && strings.Contains(at.Bucket, ".") {
 		options.BucketLookup = minio.BucketLookupPath
+	}
+	if at.Region == "" && !at.onAWS() { // on AWS, the client takes the region from the endpoint, or asks for it
+		options.Region = "us-east-1"
 	}
 	client, err := minio.New(cmp.Or(at.Endpoint, "s3.amazonaws.com"), options)
 	if err != nil {
@@ -138,19 +159,6 @@ func trust(transport *http.Transport, file string) error {
 	return nil
 }
 
-// credentials looks in the same places as Amazon's tools. It asks for the role of the machine only if the bucket is on AWS.
-func (l Location) credentials() *credentials.Credentials {
-	file := &credentials.FileAWSCredentials{Filename: l.Credentials, Profile: l.Profile}
-	if l.Credentials != "" || l.Profile != "" {
-		return credentials.New(file)
-	}
-	sources := []credentials.Provider{&credentials.EnvAWS{}, &credentials.EnvMinio{}, file}
-	if l.onAWS() {
-		sources = append(sources, &credentials.IAM{})
-	}
-	return credentials.NewChainCredentials(sources)
-}
-
 // onAWS reports whether the bucket is on AWS, which includes regional, FIPS and VPC endpoints.
 func (l Location) onAWS() bool {
 	host := strings.ToLower((&url.URL{Host: l.Endpoint}).Hostname())
@@ -160,24 +168,31 @@ func (l Location) onAWS() bool {
 // check returns an error that explains what is wrong with the bucket or the credentials.
 func (s *S3) check(ctx context.Context) error {
 	found, err := s.client.GetCreds()
-	if err != nil || found.AccessKeyID == "" {
+	if err != nil {
+		return fmt.Errorf("the credentials for %s are missing. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or correct this: %w", s.at, err)
+	}
+	if found.AccessKeyID == "" {
 		return fmt.Errorf("the credentials for %s are missing. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a credentials-file in the "+
 			"URL", s.at)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	o, some := <-s.client.ListObjects(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: s.prefix, MaxKeys: 1, Recursive: true})
 	if !some || o.Err == nil {
 		return nil
 	}
 	switch code := minio.ToErrorResponse(o.Err).Code; code {
+	case "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "InvalidRegion":
+		if region := minio.ToErrorResponse(o.Err).Region; region != "" {
+			return fmt.Errorf("bucket %q is in another region. Set region=%s in the URL, and the endpoint of that region or none", s.at.Bucket, region)
+		}
 	case "NoSuchBucket":
 		return fmt.Errorf("bucket %q does not exist at %s. Create it, or correct the URL", s.at.Bucket, cmp.Or(s.at.Endpoint, "AWS"))
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "AccessDenied", "InvalidToken", "ExpiredToken":
 		return fmt.Errorf("the credentials for %s were rejected (%s). Check the access key and the secret key. They need permission to list, read, write and "+
 			"delete objects", s.at, code)
 	}
-	return fmt.Errorf("list %s: %w", s.at, o.Err)
+	return fmt.Errorf("list %s: %w", s.at, classify(o.Err))
 }
 
 // Below returns the part of the bucket whose keys start with a directory.
@@ -230,14 +245,24 @@ func (s *S3) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// denied is an error of the server that is also ErrDenied.
-type denied struct{ error }
+// classified is an error of a request that is also one of a kind.
+type classified struct {
+	error
+	kind error
+}
 
-func (e denied) Unwrap() []error { return []error{e.error, ErrDenied} }
+func (e classified) Unwrap() []error { return []error{e.error, e.kind} }
 
+// classify marks errors that are ErrDenied, and those that can pass by themselves as store.ErrAway.
 func classify(err error) error {
-	if minio.ToErrorResponse(err).StatusCode == http.StatusForbidden {
-		return denied{err}
+	var network *net.OpError
+	switch status := minio.ToErrorResponse(err).StatusCode; {
+	case status == http.StatusForbidden:
+		return classified{err, ErrDenied}
+	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError && status != http.StatusNotImplemented,
+		errors.As(err, &network) && network.Op != "remote error", // that one is an alert of TLS
+		errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF):
+		return classified{err, store.ErrAway}
 	}
 	return err
 }

@@ -40,6 +40,9 @@ func (s *S3) put(ctx context.Context, name string, body []byte) error {
 	if err != nil && support == crcChecked {
 		return err
 	}
+	if err == nil {
+		s.crc.Store(crcUnsupported) // some services refuse the second write of a key within a second, so the next attempt must need only one
+	}
 	// Servers without this checksum ignore it, or reject it with various errors.
 	if err = s.putWithMD5(ctx, name, body); err == nil {
 		s.crc.Store(crcUnsupported)
@@ -50,26 +53,27 @@ func (s *S3) put(ctx context.Context, name string, body []byte) error {
 // putWithCRC reports whether the server has stored the object and confirmed its checksum.
 func (s *S3) putWithCRC(ctx context.Context, name string, body []byte) (confirmed bool, err error) {
 	sum := minio.ChecksumCRC32C.ChecksumBytes(body).Encoded()
-	options := putOptions()
+	options := s.putOptions()
 	options.UserMetadata = map[string]string{minio.ChecksumCRC32C.Key(): sum}
 	info, err := minio.Core{Client: s.client}.PutObject(ctx, s.at.Bucket, name, bytes.NewReader(body), int64(len(body)), "", "", options)
 	return err == nil && info.ChecksumCRC32C == sum, err
 }
 
 func (s *S3) putWithMD5(ctx context.Context, name string, body []byte) error {
-	_, err := s.client.PutObject(ctx, s.at.Bucket, name, bytes.NewReader(body), int64(len(body)), putOptions())
+	_, err := s.client.PutObject(ctx, s.at.Bucket, name, bytes.NewReader(body), int64(len(body)), s.putOptions())
 	return err
 }
 
 // putOptions sends an object in one request. An upload in parts would lose its condition. A signed checksum protects the content, so it
 // is not hashed a second time without TLS.
-func putOptions() minio.PutObjectOptions {
-	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ContentType: "application/octet-stream"}
+func (s *S3) putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ContentType: "application/octet-stream",
+		ServerSideEncryption: s.at.Encryption}
 }
 
 // Create is Put, but returns ErrObjectExists if the key is in use. Some servers ignore this condition.
 func (s *S3) Create(ctx context.Context, key string, body []byte) error {
-	options := putOptions()
+	options := s.putOptions()
 	options.SetMatchETagExcept("*")
 	_, err := s.client.PutObject(ctx, s.at.Bucket, s.prefix+key, bytes.NewReader(body), int64(len(body)), options)
 	if err == nil {
@@ -81,5 +85,5 @@ func (s *S3) Create(ctx context.Context, key string, body []byte) error {
 	case http.StatusNotImplemented:
 		err = ErrNoConditions
 	}
-	return fmt.Errorf("create object %s: %w", key, err)
+	return fmt.Errorf("create object %s: %w", key, classify(err))
 }

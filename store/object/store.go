@@ -42,6 +42,8 @@ type Config struct {
 	UpkeepInterval time.Duration
 	// CloseTimeout is how long Close waits for a bucket or a ledger that does not respond: 20 s.
 	CloseTimeout time.Duration
+	// EraseEvery is how often objects with deleted bytes are rewritten, whatever that costs. With 0, only merges remove such bytes.
+	EraseEvery time.Duration
 	// ScrubEvery is the pause between two scrubs in the background. With 0, there are none. ScrubRate is their bytes per second: 4 MiB.
 	ScrubEvery time.Duration
 	ScrubRate  int64

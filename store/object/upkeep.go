@@ -58,6 +58,7 @@ func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
 	imaged := time.Now()
+	var erased erasing
 	for {
 		select {
 		case <-ticker.C:
@@ -73,6 +74,7 @@ func (s *Store) keepUp(ctx context.Context) {
 			s.report(ctx, "write an image of the store", err)
 		}
 		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
+		s.report(ctx, "erase deleted records", s.erase(ctx, &erased))
 		s.forgetUnused()
 	}
 }

@@ -6,14 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
 )
 
 // probeWriters is how many requests try to create the same object.
 const probeWriters = 8
+
+// probeApart is the time between the attempts of two writers after the bucket has refused them for now.
+const probeApart = 1100 * time.Millisecond
 
 // Probe returns object.ErrNoConditions unless exactly one of several writers can create an object. Some servers ignore the condition.
 func Probe(ctx context.Context, bucket Bucket) error {
@@ -24,6 +29,9 @@ func Probe(ctx context.Context, bucket Bucket) error {
 		g.Go(func() error {
 			return retry(ctx, func(ctx context.Context) error {
 				other, err := create(ctx, bucket, key, encode(writer))
+				if errors.Is(err, store.ErrAway) { // some services take one write of a key per second
+					sleep(ctx, time.Duration(writer+1)*probeApart)
+				}
 				if err == nil && other == nil {
 					winners.Add(1)
 				}

@@ -1,0 +1,68 @@
+package object
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+// refreshAgain is the pause after a refresh that has failed while the old keys are still valid.
+const refreshAgain = 10 * time.Second
+
+const inFile = "the credentials file"
+
+// source is a place with credentials.
+type source struct {
+	name string
+	credentials.Provider
+}
+
+// credentials looks in the same places as Amazon's tools. It asks for the role of the machine only if the bucket is on AWS.
+func (l Location) credentials() *credentials.Credentials {
+	file := source{inFile, &credentials.FileAWSCredentials{Filename: l.Credentials, Profile: l.Profile}}
+	if l.Credentials != "" || l.Profile != "" {
+		return credentials.New(file)
+	}
+	c := &chain{sources: []source{{"the environment", &credentials.EnvAWS{}}, {"the environment", &credentials.EnvMinio{}}, file}}
+	if l.onAWS() {
+		c.sources = append(c.sources, source{"the web identity, or the role of the container or machine", &credentials.IAM{}})
+	}
+	return credentials.New(c)
+}
+
+// chain uses the first source that has credentials. Unlike the chain of the library, it says why there are none, and keeps valid keys if
+// their early refresh fails. Its caller has a lock.
+type chain struct {
+	sources []source
+	current credentials.Provider
+	last    credentials.Value
+	retry   time.Time
+}
+
+func (c *chain) Retrieve() (credentials.Value, error) { return c.RetrieveWithCredContext(nil) }
+
+func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	var errs []error
+	for _, s := range c.sources {
+		found, err := s.RetrieveWithCredContext(cc)
+		if err == nil && found.AccessKeyID != "" {
+			c.current, c.last = s, found
+			return found, nil
+		}
+		if err != nil && (s.name != inFile || !errors.Is(err, fs.ErrNotExist)) { // most machines have no such file
+			errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
+		}
+	}
+	if time.Now().Before(c.last.Expiration) {
+		c.retry = time.Now().Add(min(refreshAgain, time.Until(c.last.Expiration)))
+		return c.last, nil
+	}
+	return credentials.Value{SignerType: credentials.SignatureAnonymous}, errors.Join(errs...)
+}
+
+func (c *chain) IsExpired() bool {
+	return c.current == nil || c.current.IsExpired() && !time.Now().Before(c.retry)
+}
