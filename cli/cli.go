@@ -27,6 +27,8 @@ type Hooks struct {
 	Migrate func(ctx context.Context, opts MigrateOptions) (Migrated, error)
 	// Recover builds an etcd again from the bucket.
 	Recover func(ctx context.Context, opts RecoverOptions) (Recovered, error)
+	// Backups makes and restores the backups of a cluster.
+	Backups Backups
 	// Version is what `hawser version` prints, as "0.1.0 (abcdef0)".
 	Version string
 	// Program is the name that the process was started with. As kafka-mirrors or kafka-cluster-links, it behaves like these tools.
@@ -72,7 +74,8 @@ type app struct {
 
 func (a *app) root() *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics",
-		a.serve(), a.demo(), a.migrate(), a.recoverEtcd(), a.link(), a.mirror(), a.push(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
+		a.serve(), a.demo(), a.migrate(), a.recoverEtcd(), a.backup(),
+		a.link(), a.mirror(), a.push(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
 		a.version(), a.produce("produce"), a.consume("consume"), a.kafkaMirrors(), a.kafkaClusterLinks())
 	spelled := a.group("kafka", "Aliases of commands for scripts written for another command line",
 		a.link(), a.mirror(), a.topic(), a.consumerGroup(), a.acl(), a.cluster())

@@ -247,10 +247,14 @@ func withoutLeaders(body []byte) ([]byte, error) {
 }
 
 // readAll reads all records as they are stored.
-func (m *Meta) readAll(ctx context.Context) (map[string][]byte, error) {
+func (m *Meta) readAll(ctx context.Context) (map[string][]byte, error) { return m.readAllAt(ctx, 0) }
+
+// readAllAt is readAll at a revision, or at the newest ones if it is 0.
+func (m *Meta) readAllAt(ctx context.Context, revision int64) (map[string][]byte, error) {
 	records := map[string][]byte{}
 	for from := prefix; ; {
-		resp, err := m.client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(loadPage))
+		resp, err := m.client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(loadPage),
+			clientv3.WithRev(revision))
 		if err != nil {
 			return nil, fmt.Errorf("read metadata: %w", m.storeError(err))
 		}

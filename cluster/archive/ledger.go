@@ -26,11 +26,7 @@ func (l copied) References(ctx context.Context) (layout.References, error) {
 	if err != nil {
 		return refs, err
 	}
-	body, err := encode(refs)
-	if err == nil {
-		err = l.bucket.Put(ctx, fmt.Sprintf("%s%016x", journalsDir, refs.Position), body)
-	}
-	if err != nil {
+	if err := put(ctx, l.bucket, journalsKey(refs), refs); err != nil {
 		return refs, fmt.Errorf("copy the ledger: %w", err)
 	}
 	return refs, nil

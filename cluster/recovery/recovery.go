@@ -1,5 +1,5 @@
-// Package recovery builds the etcd of a cluster again from its bucket. Package broker calls it. It does not depend on settings or on the
-// command line.
+// Package recovery builds the etcd of a cluster again from its bucket, and makes and restores backups. Package broker calls it. It does not
+// depend on settings or on the command line.
 package recovery
 
 import (
@@ -59,7 +59,7 @@ type plan struct {
 
 // Run recovers a cluster. It changes nothing before it has read everything, and it can be repeated.
 func Run(ctx context.Context, cfg Config) (Report, error) {
-	cluster, err := findCluster(ctx, cfg.Store, cfg.Cluster, archive.Exists)
+	cluster, err := findCluster(ctx, cfg.Store, cfg.Cluster)
 	if err != nil {
 		return Report{}, err
 	}
@@ -89,8 +89,8 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	return p.Report, cmp.Or(err, p.showSecrets(func(hidden string) string { return lock.Show(hidden, nil) }))
 }
 
-// findCluster returns the only cluster in a store that has what is asked for, or "" if there is none.
-func findCluster(ctx context.Context, store Store, wanted string, has func(context.Context, object.Bucket) (bool, error)) (string, error) {
+// findCluster returns the only cluster in a store that has an archive, or "" if there is none.
+func findCluster(ctx context.Context, store Store, wanted string) (string, error) {
 	dirs, err := []string{wanted}, error(nil)
 	if wanted == "" {
 		if dirs, err = store.Dirs(ctx, dirsMost); err != nil {
@@ -99,7 +99,7 @@ func findCluster(ctx context.Context, store Store, wanted string, has func(conte
 	}
 	var found []string
 	for _, dir := range slices.Compact(dirs) {
-		is, err := has(ctx, store.Below(dir))
+		is, err := archive.Exists(ctx, store.Below(dir))
 		if err != nil {
 			return "", err
 		}

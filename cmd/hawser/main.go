@@ -20,7 +20,7 @@ var version string
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
-		Serve: serve, Demo: tour, Migrate: migrate, Recover: recoverEtcd, Version: programVersion(), Program: os.Args[0],
+		Serve: serve, Demo: tour, Migrate: migrate, Recover: recoverEtcd, Backups: backups{}, Version: programVersion(), Program: os.Args[0],
 	})
 	stop()
 	os.Exit(code)

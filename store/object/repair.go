@@ -134,13 +134,8 @@ func (s *Store) rewrite(ctx context.Context, key string, size int64) {
 		}
 		body = append(body, block...)
 	}
-	if footer, ok := layout.ParseFooter(key, size, body); layout.IsGuarded(key) {
-		for n := range int64(len(footer.Sums)) { // an earlier version may have cached a block without a check
-			ok = ok && footer.Matches(n, body[n*blockBytes:])
-		}
-		if !ok {
-			return
-		}
+	if !isIntact(key, body) { // an earlier version may have cached a block without a check
+		return
 	}
 	problem := s.cache.checker.problem(key)
 	if s.put(ctx, key, body) == nil { // otherwise the next attempt

@@ -1,0 +1,61 @@
+package broker
+
+import (
+	"context"
+	"io"
+
+	"github.com/hawserio/hawser/cluster/recovery"
+)
+
+// BackupConfig has the arguments of the commands of `hawser backup`. Each uses some of them.
+type BackupConfig struct {
+	Backups               string // the URL of their store
+	Settings              map[string]string
+	ClusterID, Name       string
+	Keep                  int
+	ForgetSecrets, DryRun bool
+}
+
+// CreateBackup backs up the cluster that the settings name, while it runs.
+func CreateBackup(ctx context.Context, cfg BackupConfig, stderr io.Writer) (recovery.Summary, error) {
+	run, backups, err := cfg.connect(ctx, stderr)
+	if err != nil {
+		return recovery.Summary{}, err
+	}
+	return recovery.Create(ctx, run, backups, cfg.Keep)
+}
+
+// RestoreBackup restores a backup into the empty bucket and the empty etcd that the settings name.
+func RestoreBackup(ctx context.Context, cfg BackupConfig, stderr io.Writer) (recovery.Report, error) {
+	run, backups, err := cfg.connect(ctx, stderr)
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	run.Cluster, run.ForgetSecrets = cfg.ClusterID, cfg.ForgetSecrets
+	return recovery.Restore(ctx, run, backups, cfg.Name)
+}
+
+func (cfg BackupConfig) connect(ctx context.Context, stderr io.Writer) (run recovery.Config, backups recovery.Store, err error) {
+	if run, err = recoveryConfig(ctx, cfg.Settings, true, stderr); err == nil {
+		backups, err = recoveryStore(ctx, cfg.Backups)
+	}
+	return run, backups, err
+}
+
+// ListBackups describes the backups in a store, oldest first.
+func ListBackups(ctx context.Context, cfg BackupConfig) ([]recovery.Summary, error) {
+	backups, err := recoveryStore(ctx, cfg.Backups)
+	if err != nil {
+		return nil, err
+	}
+	return recovery.List(ctx, backups, cfg.ClusterID)
+}
+
+// DeleteBackup deletes a backup, and the objects that no other one needs.
+func DeleteBackup(ctx context.Context, cfg BackupConfig) error {
+	backups, err := recoveryStore(ctx, cfg.Backups)
+	if err != nil {
+		return err
+	}
+	return recovery.Delete(ctx, backups, cfg.ClusterID, cfg.Name, cfg.DryRun)
+}

@@ -1,0 +1,134 @@
+package broker_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/store/storetest"
+)
+
+// writePairs commits transactions that write the numbers from 0 on to the topics a and b.
+func writePairs(t *testing.T, b *broker.Broker) (committed *atomic.Int64, stop func()) {
+	running, cancel := context.WithCancel(t.Context())
+	c, committed := client(t, b, kgo.TransactionalID("pairs")), new(atomic.Int64)
+	var done sync.WaitGroup
+	done.Go(func() {
+		for ; running.Err() == nil; committed.Add(1) {
+			value := fmt.Append(nil, committed.Load())
+			err := c.BeginTransaction()
+			if err == nil {
+				err = c.ProduceSync(t.Context(), &kgo.Record{Topic: "a", Value: value}, &kgo.Record{Topic: "b", Value: value}).FirstErr()
+			}
+			if err == nil {
+				err = c.EndTransaction(t.Context(), kgo.TryCommit)
+			}
+			if err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	return committed, func() { cancel(); done.Wait() }
+}
+
+// pairsIn ends an open transaction of writePairs, and returns the committed values of both topics.
+func (s *cloud) pairsIn(b *broker.Broker) map[string][]string {
+	_, _, err := client(s.t, b, kgo.TransactionalID("pairs")).ProducerID(within(s.t))
+	s.ok(err)
+	s.write(b, "a", "end")
+	s.write(b, "b", "end")
+	c, ctx := client(s.t, b, kgo.ConsumeTopics("a", "b"), kgo.FetchIsolationLevel(kgo.ReadCommitted())), within(s.t)
+	got := map[string][]string{}
+	for !slices.Contains(got["a"], "end") || !slices.Contains(got["b"], "end") {
+		s.ok(ctx.Err())
+		c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got[r.Topic] = append(got[r.Topic], string(r.Value)) })
+	}
+	return got
+}
+
+func TestABackupUnderLoadRestoresWholeTransactions(t *testing.T) {
+	t.Parallel()
+	s, backups, ctx := newCloud(t), storetest.StartS3(t), t.Context()
+	s.more["hawser.store.passphrase"] = "sixteen bytes or more"
+	b := s.start(1)
+	s.start(2)
+	c := client(t, b)
+	for _, topic := range []string{"a", "b"} {
+		create(t, c, topic, 1)
+	}
+	s.addSecrets(b, "alice")
+	with := func(s *cloud, name string) broker.BackupConfig {
+		return broker.BackupConfig{Backups: backups.URL, Settings: s.config(1).Settings, Name: name, Keep: 2}
+	}
+	first, err := broker.CreateBackup(ctx, with(s, ""), io.Discard)
+	s.ok(err)
+	committed, stopPairs := writePairs(t, b)
+	defer stopPairs()
+	eventually.True(t, "transactions are committed", func() bool { return committed.Load() >= 5 })
+	least := committed.Load()
+	second, err := broker.CreateBackup(ctx, with(s, ""), io.Discard)
+	s.ok(err)
+	stopPairs()
+	s.ok(broker.DeleteBackup(ctx, with(s, first.Name)))
+	if list, err := broker.ListBackups(ctx, with(s, "")); err != nil || len(list) != 1 || list[0].Name != second.Name || !list[0].Passwords {
+		t.Errorf("the backups are %v: %v", list, err)
+	}
+
+	restored := s.withEmptyEtcd()
+	refused := func(cfg broker.BackupConfig, want string) {
+		t.Helper()
+		if _, err := broker.RestoreBackup(ctx, cfg, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("the restore ends with %v, want %q", err, want)
+		}
+	}
+	refused(with(restored, second.Name), "is not empty")
+	restored.bucket = storetest.StartS3(t)
+	refused(with(restored, first.Name), "there is no backup")
+	onProduction := *restored
+	onProduction.etcd = s.etcd
+	refused(with(&onProduction, second.Name), "Restore into an empty etcd")
+	report, err := broker.RestoreBackup(ctx, with(restored, second.Name), io.Discard)
+	if err != nil || len(report.Passwords) > 0 || report.Users != 1 {
+		t.Fatalf("the restore reports %+v: %v", report, err)
+	}
+	b = restored.start(1)
+	restored.start(2)
+	if got := restored.pairsIn(b); !slices.Equal(got["a"], got["b"]) || int64(len(got["a"])) <= least {
+		t.Errorf("%d transactions were committed before the backup, and it has %v", least, got)
+	}
+	restored.says(b, 0, "", "scrub")
+}
+
+func TestABackupCopiesNoDamage(t *testing.T) {
+	t.Parallel()
+	s, backups := newCloud(t), storetest.StartS3(t)
+	b := s.start(1)
+	create(t, client(t, b), "t", 1)
+	s.write(b, "t", "victim")
+	key, cfg := s.spoil("victim"), broker.BackupConfig{Backups: backups.URL, Settings: s.config(1).Settings}
+	if _, err := broker.CreateBackup(t.Context(), cfg, io.Discard); err == nil || !strings.Contains(err.Error(), key) {
+		t.Errorf("the backup ends with %v", err)
+	}
+	s.says(b, 0, "Objects repaired since its start: 1", "scrub")
+	made, err := broker.CreateBackup(t.Context(), cfg, io.Discard)
+	s.ok(err)
+	restored := newCloud(t)
+	cfg.Settings, cfg.Name = restored.config(1).Settings, made.Name
+	_, err = broker.RestoreBackup(t.Context(), cfg, io.Discard)
+	s.ok(err)
+	restored.holds(restored.start(1), "t", "victim")
+	s.ok(broker.DeleteBackup(t.Context(), cfg))
+	if left := backups.Objects(); len(left) > 0 {
+		t.Errorf("%d objects are left after the last backup", len(left))
+	}
+}

@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// BackupOptions are the arguments of the commands of `hawser backup`. Each uses some of them.
+type BackupOptions struct {
+	Backups               string // the URL of their store
+	Settings              map[string]string
+	ClusterID, Name       string
+	Keep                  int
+	ForgetSecrets, DryRun bool
+}
+
+// Backup describes a backup.
+type Backup struct {
+	Name, Cluster string
+	Taken         time.Time
+	Objects       int
+	Bytes         int64
+	Passwords     bool
+}
+
+// Backups does the work of `hawser backup`.
+type Backups interface {
+	Create(context.Context, BackupOptions) (Backup, error)
+	List(context.Context, BackupOptions) ([]Backup, error)
+	Delete(context.Context, BackupOptions) error
+	Restore(context.Context, BackupOptions) (Recovered, error)
+}
+
+type backupRow struct {
+	Name      string `human:"Name" json:"name"`
+	Cluster   string `human:"Cluster" json:"cluster_id"`
+	Taken     string `human:"Taken" json:"taken"`
+	Objects   int    `human:"Objects" json:"objects"`
+	Bytes     int64  `human:"Bytes" json:"bytes"`
+	Passwords bool   `human:"With Passwords" json:"with_passwords"`
+}
+
+func backupRowOf(b Backup) backupRow {
+	return backupRow{b.Name, b.Cluster, b.Taken.Format(time.RFC3339), b.Objects, b.Bytes, b.Passwords}
+}
+
+func (a *app) backup() *cobra.Command {
+	return a.group("backup", "Back up a running cluster that has a bucket and an external etcd, and restore it",
+		a.backupCreate(), a.backupList(), a.backupDelete(), a.backupRestore())
+}
+
+// backupCommand completes a command. settings is nil if it needs no cluster.
+func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *brokerSettings, run func(context.Context) error) *cobra.Command {
+	cmd.Flags().StringVar(&opts.Backups, "backups", "", "`URL` of the bucket and prefix for the backups, in the form of --store")
+	if cmd.Name() != "create" {
+		cmd.Flags().StringVar(&opts.ClusterID, "cluster-id", "", "cluster whose backups to use, if the prefix has those of several")
+	}
+	if settings != nil {
+		settings.addTo(cmd)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		switch {
+		case a.hooks.Backups == nil:
+			return errNoBroker
+		case opts.Backups == "":
+			return errors.New("name the place of the backups with --backups s3://BUCKET/PREFIX?endpoint=…")
+		case opts.Keep < 0:
+			return errors.New("--keep must be 0 or more")
+		case len(args) > 0:
+			opts.Name = args[0]
+		}
+		if settings != nil {
+			if opts.Settings, err = settings.read(); err != nil {
+				return err
+			}
+		}
+		return run(cmd.Context())
+	}
+	return cmd
+}
+
+func (a *app) backupCreate() *cobra.Command {
+	var opts BackupOptions
+	cmd := &cobra.Command{Use: "create", Short: "Copy the state of one moment, while the brokers run", Args: noArgs,
+		Long:    "Copy the records and the metadata of one moment. Only objects that no earlier backup has are copied. The cluster is only read.",
+		Example: "  hawser backup create --config broker.properties --backups s3://backups/production --keep 7"}
+	cmd.Flags().IntVar(&opts.Keep, "keep", 0, "afterwards, delete all but this `number` of the newest backups (default: delete none)")
+	return a.backupCommand(cmd, &opts, new(brokerSettings), func(ctx context.Context) error {
+		made, err := a.hooks.Backups.Create(ctx, opts)
+		if err != nil {
+			return err
+		}
+		return printOne(a, backupRowOf(made))
+	})
+}
+
+func (a *app) backupList() *cobra.Command {
+	var opts BackupOptions
+	return a.backupCommand(&cobra.Command{Use: "list", Short: "List the backups, oldest first", Args: noArgs}, &opts, nil, func(ctx context.Context) error {
+		list, err := a.hooks.Backups.List(ctx, opts)
+		if err != nil {
+			return err
+		}
+		rows := make([]backupRow, len(list))
+		for i, b := range list {
+			rows[i] = backupRowOf(b)
+		}
+		return printRows(a, rows)
+	})
+}
+
+func (a *app) backupDelete() *cobra.Command {
+	var opts BackupOptions
+	cmd := &cobra.Command{Use: "delete <name>", Short: "Delete a backup, and the objects that no other one needs", Args: exactArgs("<name>")}
+	cmd.Flags().BoolVar(&opts.DryRun, "dry-run", false, "only check that the backup exists")
+	return a.backupCommand(cmd, &opts, nil, func(ctx context.Context) error {
+		if err := a.hooks.Backups.Delete(ctx, opts); err != nil {
+			return err
+		}
+		if opts.DryRun {
+			return a.say("Would delete backup %s.", opts.Name)
+		}
+		return a.say("Deleted backup %s.", opts.Name)
+	})
+}
+
+func (a *app) backupRestore() *cobra.Command {
+	var opts BackupOptions
+	cmd := &cobra.Command{Use: "restore <name>", Short: "Copy a backup into an empty prefix and an empty etcd", Args: exactArgs("<name>"),
+		Long:    "Copy a backup into the prefix of --store and into an etcd. Both must be empty. If the command is interrupted, run it again.",
+		Example: "  hawser backup restore 20261224T020000.000Z --backups s3://backups/production --config restored.properties"}
+	cmd.Flags().BoolVar(&opts.ForgetSecrets, "forget-secrets", false, "continue without the lost key of hawser.store.key.file. Links and users lose their passwords.")
+	return a.backupCommand(cmd, &opts, new(brokerSettings), func(ctx context.Context) error {
+		found, err := a.hooks.Backups.Restore(ctx, opts)
+		if err != nil {
+			return err
+		}
+		return a.showRecovered(found, false)
+	})
+}

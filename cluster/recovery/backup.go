@@ -1,0 +1,265 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/cluster/archive"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/store"
+	"github.com/hawserio/hawser/store/object"
+	"github.com/hawserio/hawser/store/object/layout"
+)
+
+const (
+	// copiesAtOnce is how many objects are in memory at a time.
+	copiesAtOnce  = 6
+	deletesAtOnce = 16
+	// roundsMost limits how often a backup begins again with a later state.
+	roundsMost = 20
+	// nameLayout makes the name of a backup from its time, so that names sort by age.
+	nameLayout = "20060102T150405.000Z"
+	// restoringKey has the name of a backup while its objects are copied.
+	restoringKey = "restoring"
+)
+
+func inParallel[T any](ctx context.Context, list []T, limit int, do func(context.Context, T) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(limit)
+	for _, item := range list {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return do(ctx, item)
+		})
+	}
+	return g.Wait()
+}
+
+// withEtcd calls do with the etcd of a config, without registering there.
+func withEtcd(ctx context.Context, cfg meta.Config, do func(*meta.Transfer) error) (err error) {
+	cfg.Process = meta.Process{}
+	if cfg.Dir, err = os.MkdirTemp("", "hawser-backup-"); err != nil {
+		return fmt.Errorf("make a temporary directory: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(cfg.Dir)) }()
+	etcd, err := meta.OpenTransfer(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(etcd), etcd.Close())
+}
+
+// Create backs a cluster up into another store while it runs. It only reads the cluster, and copies only objects that no earlier backup
+// has. Afterwards, it deletes all but the newest backups, unless keep is 0.
+func Create(ctx context.Context, cfg Config, to Store, keep int) (made Summary, err error) {
+	err = withEtcd(ctx, cfg.Etcd, func(etcd *meta.Transfer) error {
+		cluster, err := etcd.Cluster(ctx)
+		if err != nil || cluster == "" {
+			return errors.Join(errors.New("cannot read a cluster from this etcd. Check hawser.metadata.endpoints"), err)
+		}
+		r := repository{to.Below(repositoryPrefix + cluster), cluster}
+		return r.exclusively(ctx, func() (err error) {
+			if made, err = r.create(ctx, cfg, etcd); err != nil || keep == 0 {
+				return err
+			}
+			found, err := r.List(ctx, backupsDir, "")
+			if err != nil {
+				return err
+			}
+			var old []string
+			for _, o := range found[:max(len(found)-keep, 0)] {
+				if name := strings.TrimPrefix(o.Key, backupsDir); name != made.Name { // the clock may have gone back
+					old = append(old, name)
+				}
+			}
+			return r.remove(ctx, old...)
+		})
+	})
+	return made, err
+}
+
+// create copies a state of the cluster. If brokers delete some of its objects meanwhile, it goes on with a later state. Each round has
+// less to copy, and an object stays for 10 minutes after its last use.
+func (r repository) create(ctx context.Context, cfg Config, etcd *meta.Transfer) (Summary, error) {
+	source := cfg.Store.Below(r.cluster)
+	keys := &archive.KeyCopy{Below: cfg.Store.Below, Passphrase: cfg.Passphrase}
+	key, err := keys.Load(r.cluster)
+	if err != nil {
+		return Summary{}, err
+	}
+	lock, err := keys.Lock(r.cluster)
+	if err = errors.Join(err, object.CheckLedger(ctx, source, etcd.Ledger())); err != nil {
+		return Summary{}, err
+	}
+	var before error
+	for range roundsMost {
+		b := archive.Backup{Taken: time.Now().UTC()}
+		records, refs, err := etcd.Snapshot(ctx)
+		if err == nil {
+			err = b.SetRecords(records, key, lock)
+		}
+		if err != nil {
+			return Summary{}, err
+		}
+		if err = r.copyState(ctx, cfg, source, refs, &b); err == nil {
+			name := b.Taken.Format(nameLayout)
+			return r.summary(name, &b), b.Write(ctx, r, backupsDir+name)
+		}
+		if ctx.Err() != nil || before != nil && before.Error() == err.Error() {
+			return Summary{}, fmt.Errorf("%w. If an object is damaged, 'hawser scrub' repairs it or names its records", err)
+		}
+		before = err
+		cfg.Logger.Info("continuing with a later state of the cluster", "because", err)
+	}
+	return Summary{}, fmt.Errorf("the cluster changes faster than it is copied: %w", before)
+}
+
+// copyState copies what the journals need, and adds it to the backup.
+func (r repository) copyState(ctx context.Context, cfg Config, source object.Bucket, refs layout.References, b *archive.Backup) error {
+	b.Objects, b.Journals = map[string]int64{}, layout.References{Position: refs.Position, Streams: map[string]layout.Committed{}}
+	for _, stream := range refs.Names() {
+		journal, err := object.Rebuild(ctx, source, stream, refs.Streams[stream], true)
+		if err = errors.Join(err, journal.Why); err != nil {
+			return err
+		}
+		if b.Journals.Streams[stream], err = journal.Commit(ctx, r); err != nil {
+			return err
+		}
+		for key, size := range journal.Tree.Used() {
+			b.Objects[key] = size
+		}
+	}
+	if err := copyObjects(ctx, cfg, source, r, b.Objects); err != nil {
+		return err
+	}
+	absent, err := absentIn(ctx, r, b.Objects)
+	if err == nil && len(absent) > 0 {
+		err = fmt.Errorf("object %s of the backup was deleted meanwhile", absent[0].Key)
+	}
+	return err
+}
+
+// absentIn lists the objects that a bucket lacks, or has with another size.
+func absentIn(ctx context.Context, bucket object.Bucket, sizes map[string]int64) (absent []object.Info, err error) {
+	found, err := bucket.List(ctx, "", "")
+	there := make(map[string]int64, len(found))
+	for _, o := range found {
+		there[o.Key] = o.Size
+	}
+	for key, size := range sizes {
+		if there[key] != size {
+			absent = append(absent, object.Info{Key: key, Size: size})
+		}
+	}
+	return absent, err
+}
+
+// copyObjects copies those that are not there yet. A damaged one does not stop the others. The error is the same for the same damage.
+func copyObjects(ctx context.Context, cfg Config, from, to object.Bucket, sizes map[string]int64) error {
+	absent, err := absentIn(ctx, to, sizes)
+	if err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	var lost error
+	copied, reported := 0, time.Now()
+	err = inParallel(ctx, absent, copiesAtOnce, func(ctx context.Context, o object.Info) error {
+		err := object.Copy(ctx, from, to, o.Key, o.Size)
+		mu.Lock()
+		defer mu.Unlock()
+		if copied++; time.Since(reported) > 10*time.Second {
+			reported = time.Now()
+			cfg.Logger.Info("copying objects", "done", copied, "of", len(absent))
+		}
+		if !errors.Is(err, store.ErrLost) {
+			return err
+		}
+		if lost == nil || err.Error() < lost.Error() {
+			lost = err
+		}
+		return nil
+	})
+	return errors.Join(err, lost)
+}
+
+// Restore copies a backup into the empty store and the empty etcd of a config. It never changes the backup, or the cluster that it is from.
+func Restore(ctx context.Context, cfg Config, from Store, name string) (Report, error) {
+	r, err := openRepository(ctx, from, cfg.Cluster)
+	if err != nil {
+		return Report{}, err
+	}
+	o, err := r.find(ctx, name)
+	if err != nil {
+		return Report{}, err
+	}
+	b, err := archive.ReadBackup(ctx, r, o)
+	if err != nil {
+		return Report{}, err
+	}
+	lock, err := archive.NewLock(cfg.Passphrase, r.cluster)
+	if err == nil && !b.Opens(lock) && !cfg.ForgetSecrets {
+		err = errors.New("the passwords in this backup need their key. Correct hawser.store.key.file, or add --forget-secrets")
+	}
+	if err == nil {
+		err = refuseUsed(ctx, cfg, r.cluster, name)
+	}
+	if err != nil {
+		return Report{}, err
+	}
+	to := cfg.Store.Below(r.cluster)
+	if err = to.Put(ctx, restoringKey, []byte(name)); err == nil {
+		err = copyObjects(ctx, cfg, r, to, b.Objects)
+	}
+	for _, at := range b.Journals.Streams {
+		if err == nil {
+			err = object.CopyImage(ctx, r, to, at.Image)
+		}
+	}
+	if err == nil {
+		err = b.Unpack(ctx, to)
+	}
+	if err != nil {
+		return Report{}, err
+	}
+	cfg.Cluster, cfg.ForgetSecrets = r.cluster, cfg.ForgetSecrets || b.Key == "" // there is no key without a lock
+	report, err := Run(ctx, cfg)
+	if err != nil {
+		return report, err
+	}
+	return report, to.Delete(ctx, restoringKey)
+}
+
+// refuseUsed returns an error unless the store and the etcd are empty, or have an unfinished restore of the same backup.
+func refuseUsed(ctx context.Context, cfg Config, cluster, name string) error {
+	dirs, err := cfg.Store.Dirs(ctx, dirsMost)
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		begun, err := cfg.Store.Below(dir).Get(ctx, restoringKey, 0, int64(len(name))+1)
+		if err != nil && !errors.Is(err, object.ErrNoObject) {
+			return err
+		}
+		// The mark can outlast a restore that was killed at its very end.
+		used, err := archive.WasUsed(ctx, cfg.Store.Below(dir))
+		if err != nil || dir != cluster || string(begun) != name || used {
+			return errors.Join(fmt.Errorf("%s is not empty. Restore into another prefix", cfg.Store.Name), err)
+		}
+	}
+	return withEtcd(ctx, cfg.Etcd, func(etcd *meta.Transfer) error {
+		other, err := etcd.Cluster(ctx)
+		if other != "" {
+			return fmt.Errorf("this etcd has the metadata of cluster %s. Restore into an empty etcd", other)
+		}
+		return err
+	})
+}
