@@ -25,7 +25,7 @@ const (
 	changesMost = 256
 	// journalsKept is how many copies of the ledger stay.
 	journalsKept = 4
-	// attemptTime limits an upload of changes, and upkeepTime the work in the background.
+	// attemptTime limits an upload of changes at first, and upkeepTime the work in the background.
 	attemptTime = 5 * time.Second
 	upkeepTime  = 2 * time.Minute
 	retryFirst  = 50 * time.Millisecond
@@ -52,6 +52,7 @@ type Writer struct {
 	failing atomic.Pointer[string]
 
 	turn    chan struct{} // has a value during an upload, and guards the following fields
+	slow    int           // recent uploads that ran out of time. Each doubles the limit, so that a slow bucket is not one that never answers
 	changes int           // objects since the last complete one
 	whole   [2]int64      // the positions of the last complete object, and of the one before it
 }
@@ -113,9 +114,11 @@ func (w *Writer) write(ctx context.Context, img *meta.Image, all bool) error {
 	}
 	body, err := encodeRecords(img.ChangesSince(old), w.lock)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, attemptTime+time.Duration(len(body))*time.Second/(256<<10))
+		ctx, cancel := context.WithTimeout(ctx, attemptTime<<w.slow+time.Duration(len(body))*time.Second/(256<<10))
 		defer cancel()
-		err = w.bucket.Put(ctx, p.key(), body)
+		if err = w.bucket.Put(ctx, p.key(), body); ctx.Err() != nil {
+			w.slow = min(w.slow+1, 3)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("copy the metadata: %w", err)
@@ -123,6 +126,7 @@ func (w *Writer) write(ctx context.Context, img *meta.Image, all bool) error {
 	if w.changes++; old == nil {
 		w.changes, w.whole = 0, [2]int64{p.to, w.whole[0]}
 	}
+	w.slow = max(w.slow-1, 0)
 	w.last.Store(img)
 	return nil
 }
