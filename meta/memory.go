@@ -20,7 +20,7 @@ type Memory struct {
 // NewMemory returns the metadata of a new cluster.
 func NewMemory() (*Memory, error) {
 	key := make([]byte, 32)
-	rand.Read(key)
+	_, _ = rand.Read(key) // it never fails
 	s, err := newSealer(key, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, fmt.Errorf("create metadata in memory: %w", err)
