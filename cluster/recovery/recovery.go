@@ -90,8 +90,8 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 }
 
 // findCluster returns the only cluster in a store that has an archive, or "" if there is none.
-func findCluster(ctx context.Context, store Store, wanted string) (string, error) {
-	dirs, err := []string{wanted}, error(nil)
+func findCluster(ctx context.Context, store Store, wanted string) (_ string, err error) {
+	dirs := []string{wanted}
 	if wanted == "" {
 		if dirs, err = store.Dirs(ctx, dirsMost); err != nil {
 			return "", err
