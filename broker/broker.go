@@ -404,6 +404,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		OffsetsPartitions: b.topics.OffsetsPartitions,
 		Bounds:            b.topics.Bounds,
 		Mirrored:          b.topics.Mirrored,
+		Unsynced:          func(group, topic string) bool { return b.links.CannotSync(group, topic) },
 		TopicID:           b.topics.IDOf,
 		ConfirmTxn:        b.confirmTxn,
 		Refuse:            b.topics.RefuseCommit,

@@ -201,6 +201,10 @@ func (a *app) remarks(m api.Mirror) error {
 	if m.MirrorStatus == "STOPPED" {
 		lines = append(lines, lacked(m))
 	}
+	if n := m.StrandedRecords; n != nil && *n > 0 {
+		lines = append(lines, fmt.Sprintf("Warning: the source has up to %d records that were not mirrored. If that number grows, a producer still "+
+			"writes there.", *n))
+	}
 	if m.MirrorTopicErrorMessage != "" {
 		lines = append(lines, clean(m.MirrorTopicErrorMessage))
 	}

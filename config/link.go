@@ -127,6 +127,9 @@ func linkAvailabilityKeys() []Key {
 		Key{Name: "cluster.link.retry.timeout.ms", Type: Int, Default: "300000",
 			Doc: "Time in ms to retry a mirror topic whose source topic is missing or not authorized, before it becomes FAILED. Network errors are " +
 				"retried without a limit."}.with(atLeast(0)),
+		Key{Name: "promote.quiet.ms", Type: Int, Default: "5000",
+			Doc: "Time in ms for which the source must have had no new records before a promotion ends. Time before the command counts. " +
+				"0 turns that off."}.with(between(0, 3600000)),
 		Key{Name: "reverse.transaction.grace.ms", Type: Int, Default: "10000",
 			Doc: "Time in ms that a source topic waits for open transactions during a reversal, before it aborts them."}.with(between(0, 900000)),
 	}

@@ -62,7 +62,12 @@ func (c *Coordinator) expired(g *group, now time.Time) []batch.Record {
 	var records []batch.Record
 	kept := 0
 	for topic, partitions := range g.offsets {
+		unsynced := c.env.Unsynced != nil && c.env.Unsynced(g.ID, topic)
 		for p, found := range partitions {
+			if unsynced { // their retention begins when that ends, as by a failover
+				found.seen = now.UnixMilli()
+				partitions[p] = found
+			}
 			tp := kafka.TopicPartition{Topic: topic, Partition: p}
 			if subscribed.has(topic) || g.undecided(tp) || !c.outlived(found, since, now) {
 				kept++

@@ -43,6 +43,8 @@ type Env struct {
 	// so that a consumer does not skip records after a failover. For others, it returns the committed offset, as in Kafka. With nil, there are no
 	// mirror topics.
 	Mirrored func(topic string) bool
+	// Unsynced reports whether a link syncs the offsets of a group on a topic, but cannot now. They do not expire meanwhile. It may be nil.
+	Unsynced func(group, topic string) bool
 	// TopicID returns the current id of a topic, so that the commits of a deleted topic do not apply to a new topic with its name.
 	TopicID func(name string) (kafka.TopicID, bool)
 	// Refuse returns the reason why nobody can commit on the partition now (rules T8, R8). nil if there is no such check.

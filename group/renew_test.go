@@ -37,3 +37,19 @@ func TestSyncedOffsetsExpireAfterTheSourceDeletesThem(t *testing.T) {
 		b.wantOffset(t, "idle", tp("t", 0), -1)
 	})
 }
+
+
+func TestSyncedOffsetsStayWhileTheyCannotBeSynced(t *testing.T) {
+	b := newBroker(t, "t")
+	if _, err := b.CommitSynced(t.Context(), "g", synced(tp("t", 0), 42), always); err != nil {
+		t.Fatal(err)
+	}
+	failover := time.Now().Add(3 * b.cfg.OffsetsRetention)
+	b.Coordinator.env.Unsynced = func(string, string) bool { return true }
+	b.expire(failover)
+	b.restart(t)
+	b.expire(failover.Add(b.cfg.OffsetsRetention - time.Minute))
+	b.wantOffset(t, "g", tp("t", 0), 42)
+	b.expire(failover.Add(b.cfg.OffsetsRetention + time.Minute))
+	b.wantOffset(t, "g", tp("t", 0), -1)
+}

@@ -151,6 +151,7 @@ type execution struct {
 	unrelated map[string]bool         // topics that the other cluster never mirrored, so a pattern does not select them
 	refusals  map[kafka.TopicID]error // why the other cluster, or its state, does not allow the command
 	released  map[kafka.TopicID]*ReleasedTopic
+	written   map[kafka.TopicID][]int32 // in the dry run of a promotion: the partitions that are not quiet
 }
 
 func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *execution {

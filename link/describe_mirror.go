@@ -165,6 +165,9 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
 	r.showFailback(img, m, &info)
+	if n, known := r.stranded.Count(m.Rec); known && !m.State.Live() {
+		info.Stranded = &n
+	}
 	if m.Rec.Hold != nil {
 		info.TransitionErrors = append(info.TransitionErrors, Coded{string(mirror.InUseByRestore), stored.Facts(m).Bound()})
 	}

@@ -46,6 +46,9 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 			list = append(list, m)
 		}
 	}
+	if e.event == mirror.PromoteAsked {
+		e.written = r.partitions.Written(ctx, list)
+	}
 	return r.partitions.RefreshEnds(ctx, list, dryAskMax)
 }
 
@@ -72,5 +75,7 @@ func (e *execution) showUnheard(m stored.Mirror, out *Outcome, unheard *plan.Pro
 		out.Waits = []Coded{*out.Unheard}
 	case judged.Judgement != plan.Well:
 		out.Waits = coded([]plan.Problem{judged.Problem})
+	case len(e.written[m.Topic.ID]) > 0:
+		out.Waits = coded([]plan.Problem{plan.StillWritten(e.written[m.Topic.ID])})
 	}
 }

@@ -126,6 +126,8 @@ type MirrorInfo struct {
 	ErrText                  string
 	StateMs                  int64
 	TransitionErrors         []Coded
+	// Stranded is how many records the source of a STOPPED topic has beyond the stop, at most. It is nil if that is unknown.
+	Stranded *int64
 
 	storing bool // all partitions accept writes, and that is being stored
 }

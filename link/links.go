@@ -150,6 +150,18 @@ func (ls *Links) SyncsOffsets(group, topic string) string {
 	return ""
 }
 
+// CannotSync reports whether a link syncs a group's offsets on a mirror topic, but cannot now: the source is unreachable, or the topic is paused
+// or has failed.
+func (ls *Links) CannotSync(group, topic string) bool {
+	img := ls.env.Metadata.Image()
+	rec := img.Mirrors[img.TopicIDs[topic]]
+	if rec == nil {
+		return false
+	}
+	state, r := stored.NewMirror(rec, img.Topics[rec.Topic]).State, ls.runner(rec.Link)
+	return state.Live() && r != nil && r.tasks.SyncsOffsets(group) && !(state.Fetches() && r.remote.Reachable())
+}
+
 // following returns the link whose mirror topic the topic is, or nil if it follows no source.
 func following(ls *Links, topic string) *runner {
 	img := ls.env.Metadata.Image()

@@ -55,7 +55,7 @@ func (l procedureLink) Storing() (done func()) {
 // CheckRecords implements failover.PromoteLink.
 func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) {
 	found := l.Compare(ctx, p.Mirror)
-	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText = found.Judged, found.CaughtUp, found.Text
+	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
 }
 
 // WarnOfDeletions implements failover.StopLink.

@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/stranded"
 	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
@@ -41,6 +42,7 @@ type runner struct {
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
+	stranded   *stranded.Watcher
 	stops      failover.Stops
 	promotions failover.Promotions
 	deletions  *recopy.Deletions // used by loop alone
@@ -74,6 +76,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.pusher = &push.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
+	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
@@ -82,6 +85,15 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 
 func (r *runner) procedures() procedureLink {
 	return procedureLink{Cluster: r.remote, Partitions: r.partitions, Tasks: r.tasks, notes: &r.notes, runner: r}
+}
+
+// readableSource returns the source if it responds, and nil otherwise.
+func (r *runner) readableSource() stranded.Source {
+	src, err := r.remote.Source()
+	if readable, is := src.(stranded.Source); is && err == nil && r.remote.Reachable() {
+		return readable
+	}
+	return nil
 }
 
 // fetchLink is a link as the fetching of its partitions uses it.
@@ -111,7 +123,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
-	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile

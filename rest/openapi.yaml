@@ -1777,6 +1777,7 @@ components:
         mirror_status: {$ref: '#/components/schemas/MirrorStatus'}
         mirror_topic_error: {$ref: '#/components/schemas/Reason'}
         mirror_topic_error_message: {type: string}
+        stranded_records: {type: integer, format: int64, description: "hawser only. The most records that the source of a STOPPED topic has beyond the offsets where mirroring stopped. Absent if unknown"}
         state_time_ms: {type: integer, format: int64}
         mirror_state_transition_errors: {type: array, items: {$ref: '#/components/schemas/CodedError'}}
     MirrorList:

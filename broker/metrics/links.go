@@ -40,6 +40,8 @@ var (
 		"stopped, as by a failover. NaN if that is unknown.", "link", "topic", "partition")
 	metricStopRPO = gaugeOfMany("hawser_mirror_stop_rpo_seconds", "RPO of a mirror topic when it was stopped. +Inf if unknown.",
 		"link", "topic", "partition")
+	metricStranded = gaugeOfMany("hawser_mirror_stranded_records", "Records that the source of a STOPPED topic has beyond the stop, at most. "+
+		"It grows while a producer writes there. Absent if unknown.", "link", "topic")
 	metricLost = counterOfMany("hawser_mirror_lost_records_total", "Records that the source deleted before they were mirrored.",
 		"link", "topic", "partition")
 )
@@ -84,6 +86,9 @@ func collectMirrors(links *link.Links, text metricsText) {
 			text.add(metricMirrors, 1, m.Link, m.Topic, m.Status, m.Err)
 			for _, code := range codes(m.TransitionErrors) {
 				text.add(metricObstacle, 1, m.Link, m.Topic, code)
+			}
+			if m.Stranded != nil {
+				text.add(metricStranded, float64(*m.Stranded), m.Link, m.Topic)
 			}
 		}
 		if m.Status == "STOPPED" {

@@ -50,6 +50,18 @@ groups:
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} has not reached the requested state: {{ $labels.code }}'
           description: 'To see why, run `hawser mirror state-transition-error list {{ $labels.topic }}`. To stop mirroring immediately, run `hawser mirror failover {{ $labels.topic }}`.'
+      - alert: HawserTwoWritableSides
+        expr: max by (link, topic) (delta(hawser_mirror_stranded_records[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
+          description: No consumer of this cluster reads those records. Move the producer to this cluster.
+      - alert: HawserRecordsStranded
+        expr: max by (link, topic) (hawser_mirror_stranded_records) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The source of {{ $labels.topic }} has up to {{ $value }} records that were not mirrored'
+          description: To keep them, see docs/failback.md. The alert ends with a failback, or when you delete the link.
   - name: hawser-pushes
     rules:
       - alert: HawserPushFailed
@@ -97,6 +109,13 @@ groups:
           description: A move takes about 1 s. See the logs of the brokers for "partitions are not where they should be yet".
   - name: hawser-broker
     rules:
+      - alert: HawserDown
+        expr: up{job="hawser"} == 0 or absent(up{job="hawser"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus cannot read the metrics of hawser {{ $labels.instance }}'
+          description: The other alerts are silent meanwhile. If the broker is down, its mirror topics are falling behind.
       - alert: HawserPartitionOutOfService
         expr: hawser_partitions{state="out of service"} > 0
         labels: {severity: critical}

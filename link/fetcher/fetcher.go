@@ -150,6 +150,8 @@ type Status struct {
 	// CaughtUp is the last time at which the mirror had all records of the source, synced; zero for unknown (rule X3). Behind is when the oldest
 	// missing record was first seen on the source; zero for none.
 	CaughtUp, Behind time.Time
+	// Written is when the last record of a producer was fetched, or when fetching began. Markers and records of a push do not count.
+	Written time.Time
 }
 
 // EventKind is the kind of an event.

@@ -23,7 +23,7 @@ type report struct {
 
 func (r *report) begin(now time.Time) {
 	r.begun, r.moved = now, now
-	r.status = Status{SourceEnd: -1, SourceStart: -1, LastFetched: -1, LagRecords: -1}
+	r.status = Status{SourceEnd: -1, SourceStart: -1, LastFetched: -1, LagRecords: -1, Written: now}
 }
 
 // last returns the status as it was written.
@@ -93,10 +93,12 @@ func (r *report) noteResponse(f *Fetched) {
 }
 
 // noteAppend counts appended batches. last is the offset of their last record.
-func (r *report) noteAppend(last kafka.Offset, bytes int) {
+func (r *report) noteAppend(last kafka.Offset, bytes int, produced bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.moved = time.Now()
+	if r.moved = time.Now(); produced {
+		r.status.Written = r.moved
+	}
 	r.status.LastFetched = last
 	r.status.FetchedBytes += int64(bytes)
 }

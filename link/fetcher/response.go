@@ -241,11 +241,11 @@ func (q *part) append(f *Fetched, c parsed) bool {
 	if errors.Is(err, batch.ErrCRC) {
 		// Append the valid batches before the damaged one.
 		if good := goodPrefix(c.whole); len(good) > 0 && put(good) == nil {
-			q.appended(lastOf(good), len(good))
+			q.appended(good, lastOf(good))
 		}
 	}
 	if err == nil {
-		q.appended(c.last, len(c.whole))
+		q.appended(c.whole, c.last)
 		q.pool.refine(q, q.asked.generation, gaps)
 		return true
 	}
@@ -254,10 +254,20 @@ func (q *part) append(f *Fetched, c parsed) bool {
 }
 
 // appended updates the state after an append.
-func (q *part) appended(last batch.Batch, bytes int) {
+func (q *part) appended(all batch.Batches, last batch.Batch) {
 	q.last = lastEpoch{generation: q.asked.generation, end: last.NextOffset(), epoch: last.LeaderEpoch(), known: true}
 	q.suspect, q.broken = suspicion{}, 0
-	q.report.noteAppend(last.LastOffset(), bytes)
+	q.report.noteAppend(last.LastOffset(), len(all), hasProduced(all))
+}
+
+// hasProduced reports whether a producer of the source has written one of the batches.
+func hasProduced(all batch.Batches) bool {
+	for b, err := range all.All() {
+		if err == nil && !b.IsControl() && b.ProducerID() != plan.PushProducer {
+			return true
+		}
+	}
+	return false
 }
 
 // appendFailed shows why an append failed.

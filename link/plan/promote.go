@@ -9,10 +9,11 @@ import (
 // PromoteFacts has the facts about a mirror topic that is being promoted.
 type PromoteFacts struct {
 	Topic            string
-	Judged           Judged // faults of its partitions
-	CaughtUp         bool   // the source had no more records and no open transaction, with its current leader epoch
-	DataText         string // what was missing
-	SourcePartitions int32  // 0 if unknown
+	Judged           Judged  // faults of its partitions
+	CaughtUp         bool    // the source had no more records and no open transaction, with its current leader epoch
+	DataText         string  // what was missing
+	Written          []int32 // the partitions that have got records within promote.quiet.ms
+	SourcePartitions int32   // 0 if unknown
 	MirrorPartitions int32
 	ConfigProblems   []Problem // errors of the config sync
 	ConfigsChanged   bool      // configs were just synced, so check again
@@ -35,6 +36,9 @@ func PromoteObstacles(f PromoteFacts) []Problem {
 		}
 		list = append(list, Problem{codeLag, text})
 	}
+	if len(f.Written) > 0 {
+		list = append(list, StillWritten(f.Written))
+	}
 	list = append(list, f.ConfigProblems...)
 	if f.SourcePartitions > 0 && f.SourcePartitions != f.MirrorPartitions {
 		code := codeLag
@@ -52,4 +56,14 @@ func PromoteObstacles(f PromoteFacts) []Problem {
 		list = append(list, Problem{codeLag, "group offsets are being synced"})
 	}
 	return list
+}
+
+// StillWritten is the obstacle of a promotion whose source has got records lately. A producer that writes now and then has lag 0 in between.
+func StillWritten(partitions []int32) Problem {
+	const shown = 10
+	which := fmt.Sprint(partitions[:min(len(partitions), shown)])
+	if len(partitions) > shown {
+		which += fmt.Sprintf(" and %d more", len(partitions)-shown)
+	}
+	return Problem{codeLag, "the partitions " + which + " of the source have not been quiet for promote.quiet.ms yet. Stop its producers"}
 }

@@ -22,7 +22,7 @@ func (f *Partitions) Site() (*local.Broker, kafka.TopicID) { return f.broker, f.
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Partitions] {
-	return []leaders.Method[*Partitions]{progressQuery, compareQuery, endsQuery, haltQuery, entriesCall}
+	return []leaders.Method[*Partitions]{progressQuery, compareQuery, writtenQuery, endsQuery, haltQuery, entriesCall}
 }
 
 // progress is how far the fetcher of a partition is.
@@ -96,6 +96,7 @@ type Comparison struct {
 	CaughtUp bool        `json:",omitempty"`
 	Text     string      `json:",omitempty"` // what is missing
 	Judged   plan.Judged `json:",omitzero"`  // the worst fault of its partitions
+	Written  []int32     `json:",omitempty"` // the partitions that have got records within promote.quiet.ms
 }
 
 var compareQuery = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare",
@@ -109,9 +110,41 @@ var compareQuery = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "f
 			if found.CaughtUp, found.Text, err = pool.CaughtUp(ctx, topic.Name, numbers, topic.Partitions); err != nil {
 				found.CaughtUp, found.Text = false, err.Error()
 			}
+			found.Written = f.written(pool, topic.Name, numbers) // after the question, which may have fetched the last records
 		}
 		return slices.Repeat([]Comparison{found}, len(led)), nil
 	}}
+
+// written returns those of the partitions that have got records within promote.quiet.ms.
+func (f *Partitions) written(pool Pool, topic string, partitions []int32) []int32 {
+	since := f.broker.Now().Add(-f.link.Settings().PromoteQuiet)
+	return slices.DeleteFunc(slices.Clone(partitions), func(p int32) bool {
+		return !pool.Status(kafka.TopicPartition{Topic: topic, Partition: p}).Written.After(since)
+	})
+}
+
+var writtenQuery = leaders.Query[*Partitions, leaders.None, bool]{Name: "fetching.written",
+	Here: func(_ context.Context, f *Partitions, led []leaders.Led, _ leaders.None) ([]bool, error) {
+		pool, img := f.current(), f.broker.Metadata.Image()
+		return leaders.Each(led, func(l leaders.Led) bool {
+			topic := img.Topics[l.ID.Topic]
+			return pool != nil && topic != nil && len(f.written(pool, topic.Name, []int32{l.ID.Partition})) > 0
+		}), nil
+	}}
+
+// Written lists the partitions of mirror topics that are known to have got records within promote.quiet.ms. It does not ask the source.
+func (f *Partitions) Written(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]int32 {
+	all, _ := writtenQuery.Ask(ctx, f, leaders.Of(mirrors...), leaders.None{}) // a partition without a leader is not known to
+	found := map[kafka.TopicID][]int32{}
+	for topic, partitions := range all {
+		for _, p := range slices.Sorted(maps.Keys(partitions)) {
+			if partitions[p] {
+				found[topic] = append(found[topic], p)
+			}
+		}
+	}
+	return found
+}
 
 // Compare asks the source whether a mirror topic has all its records now.
 func (f *Partitions) Compare(ctx context.Context, m stored.Mirror) Comparison {
@@ -123,6 +156,9 @@ func (f *Partitions) Compare(ctx context.Context, m stored.Mirror) Comparison {
 	for p := range m.Topic.Partitions {
 		one := all[m.Topic.ID][p]
 		whole.CaughtUp, whole.Text = whole.CaughtUp && one.CaughtUp, cmp.Or(whole.Text, one.Text)
+		if slices.Contains(one.Written, p) {
+			whole.Written = append(whole.Written, p)
+		}
 		if one.Judged.Judgement > whole.Judged.Judgement {
 			whole.Judged = one.Judged
 		}

@@ -45,6 +45,7 @@ const (
 	KeyAvailabilityMax  = "availability.check.consecutive.failure.threshold"
 	KeyRetryTimeout     = "cluster.link.retry.timeout.ms"
 	KeyOffsetGap        = "failover.offset.gap"
+	KeyPromoteQuiet     = "promote.quiet.ms"
 	KeyTransactionGrace = "reverse.transaction.grace.ms"
 )
 
@@ -64,6 +65,7 @@ type Settings struct {
 	Recopy     bool // mirror.recopy.enable
 	// TransactionGrace is how long a topic waits for open transactions before it becomes read-only in a reversal.
 	TransactionGrace time.Duration
+	PromoteQuiet     time.Duration // how long the source must have had no new records before a promotion ends
 	Source           source.Config // how the link connects to the other cluster
 	Local            Local
 	Fetch            fetcher.Config
@@ -216,6 +218,7 @@ func Read(name string, set map[string]string) (Settings, error) {
 		},
 		StartSpec:        r.text(KeyStartSpec),
 		Recopy:           r.on(KeyRecopy),
+		PromoteQuiet:     r.millis(KeyPromoteQuiet, 5*time.Second),
 		TransactionGrace: r.millis(KeyTransactionGrace, 10*time.Second),
 	}
 	if r.on(KeyGroupPrefix) {

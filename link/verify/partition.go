@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/stranded"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -67,7 +68,29 @@ func (j *verifying) run(ctx context.Context) error {
 	if j.sourceEnd < had && j.comparison.Result().Differences == 0 {
 		return fmt.Errorf("the source ends at offset %d, but was mirrored up to offset %d. It has lost records", j.sourceEnd, had)
 	}
-	return nil
+	return j.checkStranded(ctx)
+}
+
+// checkStranded returns an error if mirroring has stopped, and the source has later records. The two topics are not the same then.
+func (j *verifying) checkStranded(ctx context.Context) error {
+	search, stopped := stranded.NewSearch(j.broker.Metadata.Image(), kafka.PartitionID{Topic: j.m.Topic.ID, Partition: j.partition})
+	if !stopped || j.sourceEnd <= search.Next || j.comparison.Result().Differences > 0 {
+		return nil
+	}
+	err := j.patiently(ctx, func(src fetcher.Source) error {
+		readable, is := src.(stranded.Source)
+		if !is {
+			return nil
+		}
+		if follows, err := stranded.Follows(ctx, readable, j.source.Topic); follows || err != nil {
+			return err
+		}
+		return search.Continue(ctx, readable, j.m.Rec, j.partition)
+	})
+	if err == nil && search.Found {
+		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored", j.sourceEnd-search.Next, search.Next)
+	}
+	return err
 }
 
 // report tells how far the comparison is. Its verdict is not known before run returns.

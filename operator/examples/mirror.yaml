@@ -24,6 +24,8 @@ spec:
     bootstrap.servers: broker-1.example:9094
     security.protocol: SASL_SSL
     sasl.mechanism: PLAIN
+    consumer.offset.sync.enable: "true"
+    consumer.offset.group.filters: '{"groupFilters": [{"name": "*", "patternType": "LITERAL", "filterType": "INCLUDE"}]}'
   configSecret: from-prod
 ---
 apiVersion: hawser.io/v1alpha1

@@ -17,8 +17,12 @@ provider "hawser" {
 }
 
 resource "hawser_link" "prod" {
-  name    = "from-prod"
-  configs = { "bootstrap.servers" = var.source_bootstrap }
+  name = "from-prod"
+  configs = {
+    "bootstrap.servers"             = var.source_bootstrap
+    "consumer.offset.sync.enable"   = "true"
+    "consumer.offset.group.filters" = jsonencode({ groupFilters = [{ name = "*", patternType = "LITERAL", filterType = "INCLUDE" }] })
+  }
 }
 
 resource "hawser_mirror_topic" "copy" {

@@ -30,16 +30,24 @@ provider "hawser" {
   url   = var.west.url
 }
 
+locals {
+  link = {
+    "link.mode"                     = "BIDIRECTIONAL"
+    "consumer.offset.sync.enable"   = "true"
+    "consumer.offset.group.filters" = jsonencode({ groupFilters = [{ name = "*", patternType = "LITERAL", filterType = "INCLUDE" }] })
+  }
+}
+
 resource "hawser_link" "east" {
   provider = hawser.east
   name     = "both"
-  configs  = { "link.mode" = "BIDIRECTIONAL", "bootstrap.servers" = var.west.bootstrap }
+  configs  = merge(local.link, { "bootstrap.servers" = var.west.bootstrap })
 }
 
 resource "hawser_link" "west" {
   provider = hawser.west
   name     = "both"
-  configs  = { "link.mode" = "BIDIRECTIONAL", "bootstrap.servers" = var.east.bootstrap }
+  configs  = merge(local.link, { "bootstrap.servers" = var.east.bootstrap })
 }
 
 resource "hawser_mirror_topic" "east" {
