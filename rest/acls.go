@@ -45,7 +45,7 @@ func (c *call) aclsJSON(acls []ACL) []api.ACL {
 		out = append(out, api.ACL{
 			Kind: api.KindACL, Metadata: c.metadata(self, ""), ClusterID: c.Cluster.ID(),
 			ResourceType: a.ResourceType, ResourceName: a.ResourceName, PatternType: a.PatternType,
-			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission,
+			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission, SyncedByLink: a.Synced,
 		})
 	}
 	return out

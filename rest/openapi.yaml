@@ -2382,6 +2382,7 @@ components:
       required: [kind, metadata, cluster_id, resource_type, resource_name, pattern_type, principal, host, operation, permission]
       properties:
         kind: {type: string, enum: [KafkaAcl]}
+        synced_by_link: {type: boolean, description: "hawser only. A link has copied the ACL from its source"}
         metadata: {$ref: '#/components/schemas/Metadata'}
         cluster_id: {type: string}
         resource_type: {type: string, enum: [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, DELEGATION_TOKEN, USER]}

@@ -325,6 +325,7 @@ type ACL struct {
 	ResourceType, ResourceName, PatternType string
 	Principal, Host                         string
 	Operation, Permission                   string
+	Synced                                  bool // a link has copied it from its source
 }
 
 // Handler returns the HTTP handler. It serves both /kafka/v3 and /v3.

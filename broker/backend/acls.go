@@ -38,7 +38,7 @@ func restACLsOf(acls []*meta.ACL) []rest.ACL {
 	for _, a := range acls {
 		out = append(out, rest.ACL{
 			ResourceType: a.ResourceType, ResourceName: a.Resource, PatternType: a.PatternType,
-			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission,
+			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission, Synced: !a.Link.IsZero(),
 		})
 	}
 	return out

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/manifest/live"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
 
@@ -157,6 +159,25 @@ quotas: [{user: <default>, client_id: app, limits: {producer_byte_rate: 1048576,
 	plan, err := manifest.Compare(m, again)
 	if err != nil || len(plan.Steps)+len(plan.Extra) > 0 {
 		t.Errorf("the export differs by %v and %v, %v:\n%s", plan.Steps, plan.Extra, err, text)
+	}
+}
+
+// An export leaves out what a link has synced, and an apply accepts the mirror topics that a link has created meanwhile.
+func TestAnExportOfAnAutomaticLink(t *testing.T) {
+	source, c := start(t), start(t)
+	source.apply("topics: [{name: orders}]\nacls: [{principal: 'User:synced', resource_type: topic, resource_name: orders, operations: [read]}]")
+	c.apply(linkTo(source, `acl.sync.enable: true, acl.filters: '{"aclFilters":[{"resourceFilter":{"resourceType":"any","patternType":"any"},"accessFilter":{}}]}'`) +
+		"mirrors: [{topic: orders, link: l}]")
+	eventually.Within(t, time.Minute, "the ACL is synced", func() (bool, error) {
+		acls, err := c.ACLs(t.Context(), api.CreateACLRequest{})
+		return len(acls) == 1, err
+	})
+	if have, err := live.ReadAll(t.Context(), c.Client); err != nil || len(manifest.Export(have).ACLs) > 0 {
+		t.Errorf("the export has the ACLs %v, %v", have.ACLs, err)
+	}
+	late := manifest.Step{Action: manifest.CreateIt, Kind: manifest.KindMirror, Mirror: manifest.Mirror{Topic: "orders", Link: "l"}}
+	if err := live.Run(t.Context(), c.Client, late, client.Do); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -41,7 +41,7 @@ func Read(ctx context.Context, c *client.Client, want manifest.Manifest) (manife
 		}
 	}
 	if want.ACLs != nil {
-		if have.ACLs, err = acls(ctx, c); err != nil {
+		if have.ACLs, err = acls(ctx, c, true); err != nil {
 			return have, err
 		}
 	}
@@ -52,6 +52,7 @@ func Read(ctx context.Context, c *client.Client, want manifest.Manifest) (manife
 }
 
 // ReadAll reads everything that a manifest can describe. A broker without an authorizer has no ACLs, which is no error here.
+// It leaves out the ACLs that links have synced: an apply would bring back one that was revoked on the source.
 func ReadAll(ctx context.Context, c *client.Client) (manifest.Cluster, error) {
 	have, err := readNames(ctx, c)
 	if err != nil {
@@ -69,7 +70,7 @@ func ReadAll(ctx context.Context, c *client.Client) (manifest.Cluster, error) {
 		}
 		have.Mirrors[name] = state
 	}
-	if have.ACLs, err = acls(ctx, c); refusedAsWrong(err) {
+	if have.ACLs, err = acls(ctx, c, false); refusedAsWrong(err) {
 		have.ACLs, err = nil, nil
 	}
 	if err != nil {
@@ -198,13 +199,16 @@ func compareSecrets(ctx context.Context, c *client.Client, want manifest.Link, h
 	return err
 }
 
-func acls(ctx context.Context, c *client.Client) ([]api.CreateACLRequest, error) {
+func acls(ctx context.Context, c *client.Client, withSynced bool) ([]api.CreateACLRequest, error) {
 	found, err := c.ACLs(ctx, api.CreateACLRequest{})
 	if err != nil {
 		return nil, err
 	}
 	rules := []api.CreateACLRequest{}
 	for _, a := range found {
+		if a.SyncedByLink && !withSynced {
+			continue
+		}
 		rules = append(rules, api.CreateACLRequest{ResourceType: a.ResourceType, ResourceName: a.ResourceName, PatternType: a.PatternType,
 			Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.Permission})
 	}

@@ -139,8 +139,21 @@ func createMirror(ctx context.Context, c *client.Client, m manifest.Mirror, mode
 	if mode == client.ValidateOnly {
 		return c.ValidateMirror(ctx, m.Link, body)
 	}
-	_, err = c.CreateMirror(ctx, m.Link, body)
-	return err
+	if _, err = c.CreateMirror(ctx, m.Link, body); err == nil {
+		return nil
+	}
+	// A link that an earlier step has created may have been faster.
+	if have, readErr := Mirror(ctx, c, m.Link, m.Topic); readErr != nil || have == nil || have.Status == stopped || have.SourceTopic != source {
+		return err
+	}
+	var changes []manifest.Change
+	for name, value := range m.Configs {
+		changes = append(changes, manifest.Change{Name: name, To: value})
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return c.AlterTopicConfigs(ctx, m.Topic, manifest.Alterations(changes), mode)
 }
 
 // commandMirror sends a command to one mirror topic. One that is stopped already is what promote and failover want.

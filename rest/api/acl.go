@@ -18,6 +18,7 @@ type ACL struct {
 	Host         string   `json:"host"`
 	Operation    string   `json:"operation"`
 	Permission   string   `json:"permission"`
+	SyncedByLink bool     `json:"synced_by_link,omitempty"` // the link removes it when its source does
 }
 
 // CreateACLRequest is the body of POST …/acls.
