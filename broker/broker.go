@@ -36,6 +36,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/rpo"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
@@ -445,6 +446,7 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		ReplicationFactor: int16(b.values.Int("default.replication.factor")),
 		CreatesAtOnce:     min(store.AtOnce(b.store, 0), createsInBucket),
 		MemoryMax:         b.values.Int("hawser.link.memory.bytes"),
+		Broker:            readiness.Broker{IDs: []int32{b.cfg.NodeID}, Authorizer: b.values.Text("authorizer.class.name") != "", OneDisk: b.bucket == nil},
 		Transactions:      b.txns,
 		RPOFile:           noted,
 		Sign:              func(text []byte) (string, error) { return api.SignReport(b.meta.SigningKey(), text) },

@@ -16,7 +16,7 @@ import (
 
 func (a *app) link() *cobra.Command {
 	return a.group("link", "Manage cluster links",
-		a.linkCreate(), a.linkList(), a.linkDescribe(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
+		a.linkCreate(), a.linkList(), a.linkDescribe(), a.linkCheck(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),
 		a.group("task", "Show the tasks of a link", a.linkTaskList()))
 }

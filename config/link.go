@@ -127,6 +127,9 @@ func linkAvailabilityKeys() []Key {
 		Key{Name: "cluster.link.retry.timeout.ms", Type: Int, Default: "300000",
 			Doc: "Time in ms to retry a mirror topic whose source topic is missing or not authorized, before it becomes FAILED. Network errors are " +
 				"retried without a limit."}.with(atLeast(0)),
+		Key{Name: "check.interval.ms", Type: Int, Default: "300000",
+			Doc: "Time in ms between two checks of what a failover would leave behind, in steps of 10 s. 0 turns them off."}.with(atLeast(0)),
+		{Name: "check.acknowledged", Type: List, Doc: "Findings of `hawser link check` to accept: CODE, or CODE:SUBJECT. A subject can end with *."},
 		Key{Name: "promote.quiet.ms", Type: Int, Default: "5000",
 			Doc: "Time in ms for which the source must have had no new records before a promotion ends. Time before the command counts. " +
 				"0 turns that off."}.with(between(0, 3600000)),

@@ -111,6 +111,8 @@ func TestConsole_FailsBackToKafka(t *testing.T) {
 	w.failOver(topic, 1, "")
 	produce(t, w.mirror, texts(topic, "during", 0, 5)...)
 	person := atPage(t, w.h.HTTP+"/#disaster")
+	person.clicks("Is the link ready?")
+	person.sees("Readiness of east")
 	person.clicks("Fail backWrite the records*")
 	person.clicks("Check what would happen")
 	person.sees("cannot be locked")

@@ -187,6 +187,9 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
 		out.Missing, out.Warnings = missing[m.Topic.ID], e.warnings(m)
+		if name == names[0] { // it is about the link
+			out.Warnings = append(out.Warnings, e.notReady()...)
+		}
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)
 		if e.endsFailback(img, m) {

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
 )
@@ -34,6 +35,8 @@ type Env struct {
 	ConfigsChanged func(id kafka.TopicID)
 	// ReplicationFactor is a new mirror topic's if the command names none. 0 means 1.
 	ReplicationFactor int16
+	// Broker is what a check of readiness knows of this broker.
+	Broker readiness.Broker
 	// MemoryMax is how many bytes of responses all links together hold at most. 0 means 256 MiB.
 	MemoryMax int64
 	Version   string // hawser's, told to the other cluster of a link

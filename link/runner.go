@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/stored"
@@ -43,6 +44,7 @@ type runner struct {
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
 	stranded   *stranded.Watcher
+	checker    *readiness.Checker
 	stops      failover.Stops
 	promotions failover.Promotions
 	deletions  *recopy.Deletions // used by loop alone
@@ -77,6 +79,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
+	r.checker = r.newChecker()
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
@@ -123,7 +126,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
-	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run}
+	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.checker.Run}
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile

@@ -314,6 +314,20 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/ComparedConfigs'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/readiness:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    get:
+      operationId: getLinkReadiness
+      summary: Show what applications would miss if the link's source died now (hawser only)
+      parameters:
+        - {name: refresh, in: query, description: Check now. Otherwise the last result is returned, schema: {type: boolean, default: false}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/source-topics:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -1506,9 +1520,31 @@ components:
         [NO_ERROR, NOT_SET, UNKNOWN, ACL_LIMIT_EXCEEDED, AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR, BROKER_AUTHENTICATION_ERROR,
         BROKER_AUTHORIZATION_ERROR, BROKER_UNAVAILABLE, CONSUMER_GROUP_IN_USE_ERROR, CORRUPT_BATCH, DELETIONS_MAY_BE_MISSING, ILLEGAL_STATE, INTERNAL_ERROR, INVALID_BOOTSTRAP_INTERNAL_ENDPOINT_ERROR, INVALID_REQUEST_ERROR,
         INVALID_TOPIC, LINK_COORDINATOR_NOT_ENABLED_ERROR, LINK_NOT_FOUND_ERROR, MIRROR_LAG_NOT_ZERO, MISCONFIGURATION_ERROR, NON_MONOTONIC_LOG_APPEND_EPOCH,
-        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, PUSHED_RECORDS_TRUNCATED, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
+        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, PUSHED_RECORDS_TRUNCATED, LINK_NOT_READY, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
         SOURCE_PARTITIONS_DECREASED, SOURCE_TOPIC_ID_CHANGED, SOURCE_TOPIC_MAY_BE_DELETED, SOURCE_UNREACHABLE, STORAGE_ERROR, SUPPRESSED_ERRORS, TARGET_DIFFERS, TIMEOUT_ERROR, TLS_ERROR,
         TOPIC_EXISTS_ERROR, UNEXPECTED_TRUNCATION, UNKNOWN_TOPIC_OR_PARTITION_ERROR, UNRESOLVABLE_BOOTSTRAP_ERROR, UNSUPPORTED_MESSAGE_FORMAT, UNSUPPORTED_MIRROR_STATE]
+    Readiness:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, link_name, ready, findings]
+      properties:
+        kind: {type: string, enum: [LinkReadinessData]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        link_name: {type: string}
+        ready: {type: boolean, description: No error is left that is not acknowledged}
+        source_read_ms: {type: integer, format: int64, description: When the source was last read. Absent if never}
+        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
+    Finding:
+      type: object
+      additionalProperties: false
+      required: [code, severity, message, fix, acknowledged]
+      properties:
+        code: {type: string, description: docs/readiness.md lists the codes}
+        subject: {type: string}
+        severity: {type: string, enum: [ERROR, WARNING]}
+        message: {type: string}
+        fix: {type: string}
+        acknowledged: {type: boolean}
     CodedError:
       type: object
       additionalProperties: false

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/trend"
 )
@@ -70,6 +71,7 @@ type Trends interface {
 // Links manages links and mirror topics; *link.Links implements it.
 type Links interface {
 	Pushes
+	Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error)
 	Create(ctx context.Context, spec link.CreateSpec) (link.Info, error)
 	Delete(ctx context.Context, name string, force, validateOnly bool) error
 	List() []link.Info

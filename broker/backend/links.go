@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
@@ -34,6 +35,7 @@ type Links struct {
 	verification                        linkCall[signedVerification]
 	deleteLink, alterConfigs, mayDelete linkCall[struct{}]
 	answerCluster                       linkCall[[]byte]
+	readiness                           linkCall[readiness.Report]
 	push                                linkCall[[]push.Outcome]
 	pushes                              linkCall[[]push.Info]
 }
@@ -101,6 +103,9 @@ func newAllLinks(b *Backend) *Links {
 		mayDelete: linkCall[none]{b, "links.may-delete", true, func(ctx context.Context, a linkAsked) (none, error) {
 			return none{}, ls.CheckDeletion(ctx, b.Metadata.Image().TopicIDs[a.Topic])
 		}},
+		readiness: linkCall[readiness.Report]{b, "links.readiness", false, func(ctx context.Context, a linkAsked) (readiness.Report, error) {
+			return ls.Readiness(ctx, a.Link, a.Refresh)
+		}},
 		push: linkCall[[]push.Outcome]{b, "links.push", true, func(ctx context.Context, a linkAsked) ([]push.Outcome, error) {
 			return ls.Push(ctx, a.Link, *a.Push)
 		}},
@@ -116,7 +121,7 @@ func newAllLinks(b *Backend) *Links {
 // addTo lets other brokers ask this one about the links that it coordinates.
 func (l *Links) addTo(methods peers.Methods) {
 	for _, call := range []interface{ addTo(peers.Methods) }{l.describe, l.mirrors, l.mirror, l.createMirror, l.validateMirror, l.entries, l.sourceTopics,
-		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes} {
+		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes, l.readiness} {
 		call.addTo(methods)
 	}
 }
@@ -182,6 +187,11 @@ func (l *Links) AlterConfigs(ctx context.Context, name string, changes []link.Al
 // SourceTopics implements rest.Links.
 func (l *Links) SourceTopics(ctx context.Context, name string) ([]link.SourceTopic, error) {
 	return l.sourceTopics.ask(ctx, linkAsked{Link: name})
+}
+
+// Readiness implements rest.Links.
+func (l *Links) Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error) {
+	return l.readiness.ask(ctx, linkAsked{Link: name, Refresh: refresh})
 }
 
 // CreateMirror implements rest.Links.

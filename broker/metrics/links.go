@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -17,6 +18,8 @@ var (
 	metricTaskError = desc("hawser_link_task_error", "1 for each error of a link task.", "link", "task", "code")
 	metricFetches   = desc("hawser_link_fetch_seconds",
 		"Duration of fetches from the source that returned records.", "link")
+	metricFindings = desc("hawser_link_findings", "Findings of the last check of a link that are not acknowledged. Absent before the first check.",
+		"link", "severity")
 	metricLent = desc("hawser_link_lent_connections",
 		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
@@ -51,7 +54,7 @@ type linkCollector struct{ links *link.Links }
 
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent} {
+	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings} {
 		out <- d
 	}
 }
@@ -59,6 +62,11 @@ func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	gauge := emitter(out, prometheus.GaugeValue)
+	for name, report := range c.links.OwnReadiness() {
+		for _, severity := range []string{readiness.Error, readiness.Warning} {
+			gauge(metricFindings, float64(report.Open(severity)), name, severity)
+		}
+	}
 	links, _, coordinated := c.links.Own()
 	for _, info := range links {
 		out <- histogram(metricFetches, info.Fetches, info.Name)

@@ -1,5 +1,5 @@
 // The page for disasters: a command to all mirror topics of a link, first as a dry run, then with progress and a report.
-import { ask } from "./api.js";
+import { ask, call } from "./api.js";
 import { alsoLines, grave, sendCommand, trying } from "./commands.js";
 import { make } from "./dom.js";
 import { checkFailback, failbackOptions } from "./failback.js";
@@ -79,7 +79,27 @@ export function disasterPage(box) {
       said.say(e.message, "bad");
     }
   }, "main");
-  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, more, make("div", "buttons", check), said.node), result);
+  const ready = button("Is the link ready?", async () => {
+    said.say("Reading the source cluster …");
+    try {
+      const shown = await readiness(choice.value);
+      said.say("");
+      result.replaceChildren(shown);
+      focusTitle(shown);
+    } catch (e) {
+      said.say(e.message, "bad");
+    }
+  });
+  box.replaceChildren(card("Fail over or restore a whole link", field("Link", choice), list, more, make("div", "buttons", check, ready), said.node), result);
+}
+
+/** readiness checks a link, and returns a card with the first findings. @param {string} link */
+async function readiness(link) {
+  const report = await call(state.seen.root + "/" + encodeURIComponent(link) + "/readiness?refresh=true", {}, {}, 60000), said = message(), most = 100;
+  const open = report.findings.filter((/** @type {any} */ f) => !f.acknowledged);
+  said.say((report.ready ? "The link is ready for a failover." : "The link is not ready for a failover.") + (open.length > most ? " For all " + count(open.length) + " findings, run hawser link check." : ""), report.ready ? "good" : "bad");
+  const rows = open.slice(0, most).map((/** @type {any} */ f) => [f.severity.toLowerCase(), f.subject || "", f.message, f.fix]);
+  return card("Readiness of " + link, said.node, ...(rows.length > 0 ? [table("Findings", ["Severity", "Subject", "Finding", "Fix"], rows)] : []));
 }
 
 /** @param {Outcome} one @param {boolean} restores */

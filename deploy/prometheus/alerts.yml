@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: 'Task {{ $labels.task }} of link {{ $labels.link }} is in error'
           description: 'To see the errors, run `hawser link task list {{ $labels.link }}`.'
+      - alert: HawserLinkNotReady
+        expr: hawser_link_findings{severity="ERROR"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A failover of link {{ $labels.link }} would leave {{ $value }} things behind'
+          description: 'To see them, run `hawser link check {{ $labels.link }}`.'
   - name: hawser-mirrors
     rules:
       - alert: HawserMirrorFailed

@@ -47,6 +47,7 @@ const (
 	InUseByRestore             Reason = "PLEDGED_TO_RESTORE"
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
 	TargetDiffers              Reason = "TARGET_DIFFERS"
+	LinkNotReady               Reason = "LINK_NOT_READY"
 	PushedRecordsTruncated     Reason = "PUSHED_RECORDS_TRUNCATED"
 	Suppressed                 Reason = "SUPPRESSED_ERRORS"
 	InternalError              Reason = "INTERNAL_ERROR"
@@ -149,6 +150,7 @@ var reasons = []Explained{
 			"the push again."},
 	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
 		"Delete the target's topic, and create the push again."},
+	{LinkNotReady, "A dry run warns that the last check of the link has found errors.", "Run `hawser link check`, and fix or acknowledge them."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
 	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},

@@ -66,6 +66,8 @@ type Settings struct {
 	// TransactionGrace is how long a topic waits for open transactions before it becomes read-only in a reversal.
 	TransactionGrace time.Duration
 	PromoteQuiet     time.Duration // how long the source must have had no new records before a promotion ends
+	CheckEvery       time.Duration // between two checks of readiness; 0 for none
+	Acknowledged     []string      // findings of those checks
 	Source           source.Config // how the link connects to the other cluster
 	Local            Local
 	Fetch            fetcher.Config
@@ -219,6 +221,8 @@ func Read(name string, set map[string]string) (Settings, error) {
 		StartSpec:        r.text(KeyStartSpec),
 		Recopy:           r.on(KeyRecopy),
 		PromoteQuiet:     r.millis(KeyPromoteQuiet, 5*time.Second),
+		CheckEvery:       r.millis("check.interval.ms", 5*time.Minute),
+		Acknowledged:     r.list("check.acknowledged"),
 		TransactionGrace: r.millis(KeyTransactionGrace, 10*time.Second),
 	}
 	if r.on(KeyGroupPrefix) {

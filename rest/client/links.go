@@ -212,3 +212,11 @@ func (c *Client) CompareLinkConfigs(ctx context.Context, name string, changes []
 	err := c.do(ctx, request{method: http.MethodPost, path: linkPath(name, "configs:compare"), body: api.AlterConfigsRequest{Data: changes}}, &out)
 	return out.Differing, err
 }
+
+// Readiness says what applications would miss if the source of a link died now. Without refresh, it is the result of the last check.
+func (c *Client) Readiness(ctx context.Context, link string, refresh bool) (api.Readiness, error) {
+	var out api.Readiness
+	query := url.Values{"refresh": {strconv.FormatBool(refresh)}}
+	err := c.do(ctx, request{method: http.MethodGet, path: linkPath(link, "readiness"), query: query}, &out)
+	return out, err
+}

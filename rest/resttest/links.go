@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/verify"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -537,4 +538,12 @@ func (ls *Links) runCommand(name string, verb link.Verb, topic string, validateO
 		m.StateMs = ls.nowMs + 1
 	}
 	return out
+}
+
+// Readiness implements rest.Links.
+func (ls *Links) Readiness(_ context.Context, name string, _ bool) (readiness.Report, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	_, err := ls.find(name)
+	return readiness.Report{Findings: []readiness.Finding{{Code: "NO_OFFSET_GAP", Severity: readiness.Warning, Text: "No gap.", Fix: "Set one."}}}, err
 }

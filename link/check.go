@@ -1,0 +1,146 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/link/readiness"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Readiness says what a failover of a link would leave behind. Without refresh, it returns the last result if there is one.
+func (ls *Links) Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error) {
+	_, rec, err := ls.named(name)
+	if err != nil {
+		return readiness.Report{}, err
+	}
+	if !canMirror(rec) {
+		return readiness.Report{}, badRequest("Cluster link '%s' has the mode %s. It has no mirror topics that could fail over.", name,
+			settings.ModeOf(rec.Configs))
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return readiness.Report{}, notRunning(name)
+	}
+	if last, is := r.checker.Last(); is && !refresh {
+		return last, nil
+	}
+	return r.checker.Check(ctx), nil
+}
+
+// OwnReadiness returns the last results of the links that this broker coordinates, by name.
+func (ls *Links) OwnReadiness() map[string]readiness.Report {
+	all := map[string]readiness.Report{}
+	for id, rec := range ls.env.Metadata.Image().Links {
+		if _, here := ls.coordinator(id); here {
+			if r := ls.runner(id); r != nil {
+				if last, is := r.checker.Last(); is {
+					all[rec.Name] = last
+				}
+			}
+		}
+	}
+	return all
+}
+
+func canMirror(link *meta.Link) bool {
+	mode := settings.ModeOf(link.Configs)
+	return mode != protocol.Source && mode != config.ModePush
+}
+
+func (r *runner) newChecker() *readiness.Checker {
+	return &readiness.Checker{Here: r.knownHere,
+		Source: func() (readiness.Source, error) {
+			if problem, is := r.remote.Blocked(); is {
+				return nil, errors.New(problem.Text)
+			}
+			src, err := r.remote.Source()
+			if readable, is := src.(readiness.Source); is || err != nil {
+				return readable, err
+			}
+			return nil, errors.New("the connection cannot list quotas and groups")
+		},
+		Settings: func() (time.Duration, []string) {
+			set := r.remote.Settings()
+			if link := r.ls.env.Metadata.Image().Links[r.id]; link == nil || !canMirror(link) {
+				return 0, nil
+			}
+			return set.CheckEvery, set.Acknowledged
+		}}
+}
+
+func (r *runner) knownHere() readiness.Here {
+	img, set := r.ls.env.Metadata.Image(), r.remote.Settings()
+	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Prefix: set.Prefix, Quotas: img.Quotas,
+		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]bool{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
+		Users: map[string]bool{}, Certificate: r.ls.Certificates()[r.name],
+		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
+		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
+	here.IDs = append(r.ls.broker.Others(), here.IDs...)
+	for _, a := range img.ACLs {
+		here.ACLs[stored.PlanACL(a)] = true
+	}
+	for _, s := range img.Scrams {
+		here.Users[s.User] = true
+	}
+	link := img.Links[r.id]
+	if link == nil {
+		return here
+	}
+	here.OffsetGap = settings.OffsetGap(link)
+	h := hearOf(r.ls, img, []string{r.name})
+	for _, task := range r.ls.info(img, link, h).Tasks {
+		if len(task.Errors) > 0 {
+			here.TaskErrors[task.Name] = task.Errors[0].Text
+		}
+	}
+	for id, rec := range img.Mirrors {
+		other, topic := img.Links[rec.Link], img.Topics[id]
+		if other == nil || topic == nil || other.RemoteClusterID != link.RemoteClusterID {
+			continue
+		}
+		switch m := stored.NewMirror(rec, topic); {
+		case !m.State.Live():
+			here.Stopped[rec.SourceTopic] = here.Stopped[rec.SourceTopic] || other == link
+		case other == link:
+			here.Mirrors[rec.SourceTopic] = checkedMirror(r.ls.mirrorInfo(img, link, m, h), topic)
+		case here.Mirrors[rec.SourceTopic].Topic == "":
+			here.Mirrors[rec.SourceTopic] = readiness.Mirror{Topic: topic.Name, OtherLink: true}
+		}
+	}
+	return here
+}
+
+func checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mirror {
+	m := readiness.Mirror{Topic: info.Topic, Status: info.Status, Error: info.ErrText, Replicas: topic.ReplicationFactor, RPO: new(time.Duration)}
+	for _, lag := range info.Lags {
+		if lag.RPO == nil {
+			m.RPO = nil
+			break
+		}
+		*m.RPO = max(*m.RPO, *lag.RPO)
+	}
+	return m
+}
+
+// notReady returns a warning for the dry run of a failover or promotion, if the last check has found errors.
+func (e *execution) notReady() []Coded {
+	r := e.ls.runner(e.link.ID)
+	if r == nil || !e.cmd.ValidateOnly || !e.stops() {
+		return nil
+	}
+	last, _ := r.checker.Last()
+	if n := last.Open(readiness.Error); n > 0 {
+		return []Coded{{string(mirror.LinkNotReady), fmt.Sprintf("The last check of the link has found %d errors. To see what applications "+
+			"would miss, run 'hawser link check %s'.", n, e.link.Name)}}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package readiness
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/source"
+	"github.com/hawserio/hawser/meta"
+)
+
+func ready() (Here, There) {
+	acl := plan.ACL{Principal: "User:app", Permission: "ALLOW"}
+	quota := map[string]float64{"producer_byte_rate": 5}
+	now := time.Unix(1e9, 0)
+	return Here{Broker: Broker{IDs: []int32{100}, Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, Certificate: now.AddDate(1, 0, 0),
+			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
+				"elsewhere": {Topic: "elsewhere", OtherLink: true}},
+			Stopped: map[string]bool{"moved": true}, ACLs: map[plan.ACL]bool{acl: true}, Users: map[string]bool{"app": true},
+			Quotas:     map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
+			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(plan.ACL) bool { return false }},
+		There{BrokerIDs: []int32{1}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
+			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Types: map[string]string{"billing": "classic"},
+			Quotas: []source.Quota{{User: "app", Values: quota}}}
+}
+
+func TestEachGapIsFoundAlone(t *testing.T) {
+	late := 2 * time.Minute
+	for want, plant := range map[string]func(*Here, *There){
+		"":                              func(*Here, *There) {},
+		"TOPIC_NOT_MIRRORED:new":        func(_ *Here, s *There) { s.Topics = append(s.Topics, "new") },
+		"SCHEMAS_NOT_MIRRORED:_schemas": func(_ *Here, s *There) { s.Topics = append(s.Topics, "_schemas") },
+		"MIRROR_NOT_ACTIVE:o":           func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "PAUSED"} },
+		"MIRROR_BEHIND:o":               func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "ACTIVE", RPO: &late} },
+		"MIRROR_BEHIND:new":             func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "new", Status: "ACTIVE"} },
+		"ONE_DISK:": func(h *Here, _ *There) {
+			h.Mirrors["orders"] = Mirror{Status: "ACTIVE", RPO: new(time.Duration), Replicas: 3}
+		},
+		"GROUP_NOT_SYNCED:audit":   func(_ *Here, s *There) { s.Groups["audit"] = []string{"moved", "orders"} },
+		"SHARE_GROUP:queue":        func(_ *Here, s *There) { s.Types["queue"] = "Share" },
+		"STREAMS_GROUP:app":        func(_ *Here, s *There) { s.Types["app"] = "streams" },
+		"TASK_IN_ERROR:AclSync":    func(h *Here, _ *There) { h.TaskErrors = map[string]string{"AclSync": "denied"} },
+		"NO_AUTHORIZER:":           func(h *Here, _ *There) { h.Authorizer = false },
+		"ACLS_NOT_SYNCED:User:app": func(h *Here, _ *There) { h.ACLs = nil },
+		"NO_CREDENTIALS:User:app":  func(h *Here, _ *There) { h.Users = nil },
+		"QUOTA_DIFFERS:user=app":   func(h *Here, _ *There) { h.Quotas = nil },
+		"NOT_CHECKED:ACLs":         func(_ *Here, s *There) { s.Unread = map[string]string{"ACLs": "denied"} },
+		"SAME_BROKER_ID:1":         func(h *Here, _ *There) { h.IDs = []int32{1} },
+		"CERTIFICATE_ENDS:":        func(h *Here, _ *There) { h.Certificate = h.Now.AddDate(0, 0, 29) },
+		"NO_OFFSET_GAP:":           func(h *Here, _ *There) { h.OffsetGap = 0 },
+	} {
+		here, there := ready()
+		plant(&here, &there)
+		got := ""
+		for _, f := range Evaluate(here, there, nil) {
+			got += f.Code + ":" + f.Subject
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnAcknowledgementMatchesOnlyItsFindings(t *testing.T) {
+	here, there := ready()
+	there.Topics = []string{"tmp.a", "tmp.b", "users"}
+	for entry, want := range map[string]int{"TOPIC_NOT_MIRRORED": 0, "TOPIC_NOT_MIRRORED:tmp.*": 1, " TOPIC_NOT_MIRRORED:users": 2,
+		"TOPIC_NOT_MIRRORED:tmp": 3, "GROUP_NOT_SYNCED:users": 3, "": 3} {
+		if report := (Report{Findings: Evaluate(here, there, []string{entry})}); report.Open(Error) != want {
+			t.Errorf("%q leaves %s, want %d errors", entry, fmt.Sprint(report.Findings), want)
+		}
+	}
+}

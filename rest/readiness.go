@@ -1,0 +1,29 @@
+package rest
+
+import (
+	"net/http"
+
+	"github.com/hawserio/hawser/link/readiness"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+func getReadiness(c *call) error {
+	refresh, err := c.queryBool("refresh", false)
+	if err != nil {
+		return err
+	}
+	report, err := c.Links.Readiness(c.r.Context(), c.linkName(), refresh)
+	if err != nil {
+		return err
+	}
+	out := api.Readiness{Kind: api.KindReadiness, Metadata: api.Metadata{Self: c.self("links", escape(c.linkName()), "readiness")},
+		LinkName: c.linkName(), Ready: report.Open(readiness.Error) == 0, Findings: []api.Finding{}}
+	if !report.Read.IsZero() {
+		out.SourceReadMs = report.Read.UnixMilli()
+	}
+	for _, f := range report.Findings {
+		out.Findings = append(out.Findings, api.Finding{Code: f.Code, Subject: f.Subject, Severity: f.Severity, Message: f.Text, Fix: f.Fix,
+			Acknowledged: f.Acknowledged})
+	}
+	return c.json(http.StatusOK, out)
+}
