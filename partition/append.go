@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -107,9 +106,16 @@ func (p *Partition) openForAppend() error {
 // openForProducers is openForAppend for records. When a topic becomes read-only for a reversal, records are rejected earlier than
 // transaction markers.
 func (p *Partition) openForProducers() error {
-	err := p.openForAppend()
-	if refuse := p.owner.cfg.Refuse; refuse != nil && (err == nil || errors.Is(err, kafka.InvalidRequest)) {
-		return cmp.Or(refuse(p.id.Topic), err) // it knows better why the topic is read-only
+	err, refuse := p.openForAppend(), p.owner.cfg.Refuse
+	if refuse == nil || err != nil && !errors.Is(err, kafka.InvalidRequest) {
+		return err
+	}
+	if why := refuse(p.id.Topic); why != nil || err == nil {
+		return why // it knows better why the topic is read-only
+	}
+	if entry := p.Entry(); entry.Role == meta.RoleOpen || entry.Role == meta.RoleFrozen && entry.Frozen != nil {
+		// What has frozen it was canceled. A producer that has waited until now must not give up.
+		return kafka.Errorf(kafka.NotLeaderForPartition, "Partition %s is being opened.", p.name)
 	}
 	return err
 }
