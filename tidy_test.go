@@ -39,7 +39,7 @@ var layers = [][]string{
 	{"link/source", "link/rpo", "link/stored"},
 	{"link/local", "link/errcode", "link/settings"},
 	{"link/leaders"},
-	{"link/quarantine"},
+	{"link/quarantine", "link/readiness", "link/stranded"},
 	{"link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
 	{"link/connection", "link/progress", "link/task"},
 	{"link"},

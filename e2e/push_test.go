@@ -44,11 +44,10 @@ func TestPush_ACompactedTopicWithAHighStart(t *testing.T) {
 	startAt(t, own, topic, 10_000_000)
 	alterTopic(t, own, topic, "cleanup.policy", "compact")
 	writeEveryKind(t, h.Kafka, topic, "old", 2)
-	full := len(visible(t, h.Kafka, topic, 0))
 	eventually.Within(t, pushPatience, "the topic is compacted", func() (bool, int) {
 		produce(t, producerFor(t, h.Kafka), &kgo.Record{Topic: topic, Key: []byte("roll"), Value: []byte("roll")})
 		n := len(visible(t, h.Kafka, topic, 0))
-		return n < full-10, n
+		return n < 60, n // of 84
 	})
 	alterTopic(t, own, topic, "min.compaction.lag.ms", "864000000") // both sides then keep what is compared
 	allowOn(t, own, kadm.NewACLs().Topics(topic), "reader", kadm.OpRead)
