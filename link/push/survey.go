@@ -43,7 +43,11 @@ var surveyQuery = leaders.Query[*Leader, surveyAsked, surveyResult]{Name: "push.
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in surveyAsked) ([]surveyResult, error) {
 		return each(l, led, nil, func(part leaders.Led) surveyResult {
 			s := &surveyor{ctx: ctx, surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
-			if err := s.run(l, part, in.Login); err != nil {
+			err := s.run(l, part, in.Login)
+			if err != nil && !isSpoiled(err) { // a leader may have moved, and a command has no later round
+				err = s.run(l, part, in.Login)
+			}
+			if err != nil {
 				return surveyResult{Problem: problemOf(err), Spoiled: isSpoiled(err)}
 			}
 			return surveyResult{Survey: s.found}

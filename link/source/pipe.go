@@ -44,8 +44,11 @@ func (c *Cluster) pipe(ctx context.Context, broker int32) (*pipe, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p := c.keptPipe(address); p != nil {
-		return p, nil
+	for p := c.keptPipe(address); p != nil; p = c.keptPipe(address) {
+		if p.isOpen() {
+			return p, nil
+		}
+		p.conn.Close()
 	}
 	held, err := c.Hold(ctx, address)
 	if err != nil {
@@ -71,6 +74,15 @@ func (c *Cluster) keptPipe(address string) *pipe {
 		p.conn.Close()
 	}
 	return nil
+}
+
+// isOpen reports whether an unused connection still works. Its broker may have restarted, and no request is sent twice.
+func (p *pipe) isOpen() bool {
+	if p.conn.SetReadDeadline(time.Now().Add(100*time.Microsecond)) != nil {
+		return false
+	}
+	_, err := p.in.Peek(1)
+	return isTimeout(err)
 }
 
 func (p *pipe) release() {
