@@ -194,9 +194,45 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 		}
 		return is && rpo >= rising && rpo < 60, now["hawser_mirror_state"]
 	})
+	maps.Copy(last, metricsOfTheWayBack(t))
 	checkPage(t, last)
 	checkDashboard(t, last)
 	checkAlerts(t, last)
+}
+
+// metricsOfTheWayBack returns the metrics that need a check, a source with stranded records, or a failback.
+func metricsOfTheWayBack(t *testing.T) map[string]family {
+	t.Helper()
+	source, b, c := watched(t)
+	found := map[string]family{}
+	await := func(name, labels string, want float64) {
+		t.Helper()
+		eventually.Within(t, time.Minute, name, func() (bool, any) {
+			found[name] = scrape(t, b)[name]
+			got, is := found[name].samples[labels]
+			return is && got == want, found[name]
+		})
+	}
+	if report, err := c.Readiness(t.Context(), "east", true); err != nil || report.SourceReadMs == 0 {
+		t.Fatal(report, err)
+	}
+	found["hawser_link_findings"] = scrape(t, b)["hawser_link_findings"]
+	if _, err := c.Order(t.Context(), "east", "failover", api.AlterMirrorsRequest{MirrorTopicNames: []string{"orders"}}, restclient.Do); err != nil {
+		t.Fatal(err)
+	}
+	await("hawser_mirror_state", `error="NO_ERROR",link="east",state="STOPPED",topic="orders"`, 1)
+	if err := manual(t, source).ProduceSync(within(t), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	await("hawser_mirror_stranded_records", `link="east",topic="orders"`, 1)
+	done, err := c.AlterPushes(t.Context(), "east", restclient.Failback,
+		api.PushRequest{TopicNames: []string{"orders"}, Method: api.TranslateOffsets, Prepare: true, NoLock: true}, restclient.Do)
+	if err != nil || done[0].ErrorCode != 0 {
+		t.Fatal(done, err)
+	}
+	await("hawser_push_state", `error="NO_ERROR",link="east",state="COPYING",topic="orders",type="FAILBACK"`, 1)
+	await("hawser_push_lag_offsets", `link="east",partition="0",topic="orders"`, 0)
+	return found
 }
 
 // checkPage expects docs/metrics.md to list exactly the metrics that there are.
@@ -247,6 +283,9 @@ func checkExpression(t *testing.T, where, expression string, all map[string]fami
 			if page, err := os.ReadFile("../docs/cluster.md"); err != nil || !strings.Contains(string(page), "`"+name+"`") {
 				t.Errorf("%s: docs/cluster.md does not list the metric %s (%v)", where, name, err)
 			}
+			return nil
+		}
+		if name == "up" { // Prometheus makes it
 			return nil
 		}
 		f, known := all[name]

@@ -22,11 +22,12 @@ func TestRunbook_FailBack(t *testing.T) {
 	h.says(0, "link create from-a --sync-groups * --source-bootstrap-server "+k.Bootstrap())
 	h.says(0, "mirror create orders --link from-a --wait")
 	stop := func(name string) func() { return func() { s.stop[name]() } }
+	outages := 0
 	// outage fails over, lets A get more records, and moves the clients.
 	outage := func(flags string, tail int) {
 		WaitCaughtUp(t, a, b, "orders", 1, pushPatience)
-		if offset := committed(t, a, "billing", "orders"); offset >= 0 {
-			waitCommitted(t, b, "billing", "orders", offset)
+		if outages++; outages > 1 { // before, the group does not exist
+			waitCommitted(t, b, "billing", "orders", committed(t, a, "billing", "orders"))
 		}
 		h.says(0, "mirror failover orders --wait "+flags)
 		produce(t, a, texts("orders", "tail"+fmt.Sprint(tail), 0, tail)...)
