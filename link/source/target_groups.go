@@ -1,6 +1,7 @@
 package source
 
 import (
+	"time"
 	"cmp"
 	"context"
 	"slices"
@@ -13,6 +14,23 @@ import (
 
 // DescribeGroups implements Target. A group that does not exist has no members.
 func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
+	// A cluster that has just come back still loads its groups, and one that never had any must first create their topic.
+	const tries, pause = 60, 500 * time.Millisecond
+	for try := 1; ; try++ {
+		all, err := c.describeGroups(ctx, groups)
+		code := cmp.Or(codeOf(err), kafka.CodeOf(err))
+		if try == tries || code != kafka.CoordinatorNotAvailable && code != kafka.CoordinatorLoadInProgress && code != kafka.NotCoordinator {
+			return all, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(pause):
+		}
+	}
+}
+
+func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
 	all := make(map[string]plan.TargetGroup, len(groups))
 	for some := range slices.Chunk(groups, groupsAsked) {
 		resp, err := change[*kmsg.DescribeGroupsResponse](ctx, c, &kmsg.DescribeGroupsRequest{Groups: some, IncludeAuthorizedOperations: true})
