@@ -46,6 +46,7 @@ func TestRunbook_FailBack(t *testing.T) {
 		s.stop["producers"]()
 		s.settle(1)
 		s.stop["consumers"]()
+		a = Client(t, k.Bootstrap()) // the topic may have a new ID
 		WaitCaughtUp(t, a, b, "orders", 1, pushPatience)
 		SameAll(t, a, b, "orders", 1)
 		return out
