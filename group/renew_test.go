@@ -38,7 +38,6 @@ func TestSyncedOffsetsExpireAfterTheSourceDeletesThem(t *testing.T) {
 	})
 }
 
-
 func TestSyncedOffsetsStayWhileTheyCannotBeSynced(t *testing.T) {
 	b := newBroker(t, "t")
 	if _, err := b.CommitSynced(t.Context(), "g", synced(tp("t", 0), 42), always); err != nil {

@@ -9,6 +9,7 @@ import { state } from "./state.js";
 /** @typedef {{topic_name: string, error_message?: string, method?: string, changes?: string[], warnings?: string[]}} Planned */
 /** @typedef {{method: string, no_lock: boolean}} Options */
 
+/** @type {[string, string][]} */
 const methods = [
   ["", "Keep the offsets"],
   ["TRANSLATE_OFFSETS", "Append to the records of the source, and translate group offsets"],

@@ -383,7 +383,11 @@ func (e *execution) withLink(img *meta.Image, changes []meta.Change) ([]meta.Cha
 	case len(changes) == 0:
 		return nil, nil
 	case e.login != "":
-		return append(changes, meta.PutLink(settings.WithLogin(link, e.login, e.cmd.Configs))), nil
+		next, err := settings.WithLogin(link, e.login, e.cmd.Configs)
+		if err != nil {
+			return nil, err
+		}
+		return append(changes, meta.PutLink(next)), nil
 	}
 	return append(changes, meta.KeepLink(e.id)), nil
 }

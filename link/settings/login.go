@@ -62,12 +62,15 @@ func ForLogin(link *meta.Link, name string, configs map[string]string) (map[stri
 }
 
 // WithLogin returns a link with the credentials of a command.
-func WithLogin(link *meta.Link, name string, configs map[string]string) *meta.Link {
-	text, _ := json.Marshal(configs) // a map of strings always can be encoded
+func WithLogin(link *meta.Link, name string, configs map[string]string) (*meta.Link, error) {
+	text, err := json.Marshal(configs)
+	if err != nil {
+		return nil, err
+	}
 	next := *link
 	next.Secrets = map[string]meta.Secret{name: meta.NewSecret(string(text))}
 	maps.Copy(next.Secrets, link.Secrets)
-	return &next
+	return &next, nil
 }
 
 // Principal returns the name under which the other cluster knows the link's user, or that of other credentials. It is "" if that is unknown.

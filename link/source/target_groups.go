@@ -1,10 +1,10 @@
 package source
 
 import (
-	"time"
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 

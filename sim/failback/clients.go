@@ -64,7 +64,13 @@ func (w *world) writeToKafka(n int, producer kafka.ProducerID, end *batch.Marker
 	w.must(err)
 	w.log("the application writes %v to partition %d of Kafka", records, n)
 	if producer != kafka.NoProducerID && end != nil {
-		l.mark(plan.Marker{Producer: producer}, *end)
+		w.endOnKafka(l, producer, *end)
+	}
+}
+
+func (w *world) endOnKafka(l *stockLog, producer kafka.ProducerID, end batch.Marker) {
+	if code := l.mark(plan.Marker{Producer: producer}, end); code != kafka.None {
+		w.must(code)
 	}
 }
 

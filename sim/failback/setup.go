@@ -87,7 +87,7 @@ func (w *world) setUpFailover() {
 		}
 		w.stops, w.mirrored = append(w.stops, l.end), append(w.mirrored, w.readKafka(n))
 		if cutOff {
-			l.mark(plan.Marker{Producer: interrupted}, *w.anyEnd())
+			w.endOnKafka(l, interrupted, *w.anyEnd())
 		}
 		for w.chance(4) {
 			w.writeToKafka(n, w.newProducer(), w.anyEnd())

@@ -78,8 +78,8 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 	g.SetLimit(s.cfg.atOnce)
 	for i, key := range keys {
 		g.Go(func() error {
-			if ctx.Err() != nil {
-				return nil //nolint:nilerr // the group has the first error
+			if err := ctx.Err(); err != nil {
+				return err
 			}
 			ctx, cancel := context.WithTimeout(ctx, timeFor(0))
 			defer cancel()
