@@ -233,12 +233,13 @@ func (m *mover) same(ctx context.Context, a, b io.ReaderAt, size int64, look fun
 			return false, context.Cause(ctx)
 		}
 		n := min(chunkBytes, size-at)
-		for _, read := range []struct {
+		for i, read := range []struct {
 			from io.ReaderAt
 			to   []byte
 		}{{a, one[:n]}, {b, other[:n]}} {
 			_, err := io.ReadFull(io.NewSectionReader(read.from, at, n), read.to)
-			if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+			// A copy that the bucket has damaged differs too, and is written again.
+			if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) || i == 1 && errors.Is(err, store.ErrLost) {
 				return false, nil
 			}
 			if err != nil {
