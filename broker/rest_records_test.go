@@ -73,7 +73,7 @@ func TestRecordsByREST(t *testing.T) {
 	if string(got.Value) != "\xff\x00" || len(got.Headers) != 2 || got.Headers[1].Value != nil || got.Timestamp.UTC().Format("2006-01-02") != "2024-01-02" {
 		t.Errorf("a binary record is %+v", got)
 	}
-	for i, want := range map[int]string{501: "no partition 7", 502: "no schema registry", 503: ""} {
+	for i, want := range map[int]string{501: "no partition 7", 502: "does not encode records with a schema", 503: ""} {
 		if r := results[i]; r.ErrorCode < 400 || !strings.Contains(r.Message, want) {
 			t.Errorf("bad record %d: %+v", i, r)
 		}
