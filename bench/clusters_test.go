@@ -156,6 +156,8 @@ type hawser struct {
 	cluster string // base URL of the cluster's REST paths
 	client  *kgo.Client
 	kafka   string
+	web     http.Client // reaches it
+	options []kgo.Opt   // that clients need to reach it
 }
 
 var readyLine = regexp.MustCompile(`hawser ready kafka=(\S+) http=(\S+) cluster=(\S+)`)
@@ -237,7 +239,7 @@ func (h *hawser) order(path string, body any) error {
 	if err != nil {
 		return err
 	}
-	rs, err := http.Post(h.cluster+path, "application/json", bytes.NewReader(text))
+	rs, err := h.web.Post(h.cluster+path, "application/json", bytes.NewReader(text))
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ package bench
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -307,36 +306,29 @@ func dirInMemory(t *testing.T) string {
 // machine can take longer to provide new memory than the line takes to fill it.
 func (f *far) hawser(t *testing.T, binary string, k *kafkaBroker, topic string, partitions int32, all int64, most time.Duration) pace {
 	t.Helper()
-	dir := dirInMemory(t)
-	h := &hawser{dir: dir}
-	args := append(f.mirror.command()[1:], binary, "serve", "--data", filepath.Join(dir, "data"), "--kafka", f.mirror.host+":0", "--http", f.mirror.host+":0",
-		"--set", "log.segment.bytes=16777216", "--set", "log.retention.bytes=16777216", "--set", "log.retention.check.interval.ms=100")
-	h.process = startProcess(t, filepath.Join(dir, "log"), "ip", args...)
+	h := f.startHawser(t, binary, "--set", "log.segment.bytes=16777216", "--set", "log.retention.bytes=16777216", "--set", "log.retention.check.interval.ms=100")
 	defer h.remove()
-	h.ready(t)
-	web := &http.Client{Transport: &http.Transport{DialContext: f.mirror.dial}}
-	post := func(path string, body any) {
-		text, _ := json.Marshal(body)
-		rs, err := web.Post(h.cluster+path, "application/json", strings.NewReader(string(text)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer rs.Body.Close()
-		if answer, _ := io.ReadAll(rs.Body); rs.StatusCode/100 != 2 {
-			t.Fatalf("POST %s: %s", path, answer)
-		}
-	}
-	post("/links?link_name=east", map[string]any{"configs": []map[string]string{
+	h.post(t, "/links?link_name=east", map[string]any{"configs": []map[string]string{
 		{"name": "bootstrap.servers", "value": k.bootstrap},
 		{"name": "topic.config.sync.include", "value": strings.Join(config.AlwaysSynced(), ",")},
 	}})
-	post(mirrorsPath, mirrorOf(topic))
+	h.mirror(t, topic)
 	c := client(t, h.kafka, kgo.Dialer(f.mirror.dial))
 	defer c.Close()
 	return steady(t, all, most, func() int64 {
 		n, _ := landed(t.Context(), c, topic, partitions) // not there yet is nothing yet
 		return n * recordBytes
 	}, h.pid(), k.pid(), f.pid, os.Getpid())
+}
+
+// startHawser starts a broker in the mirror's region.
+func (f *far) startHawser(t *testing.T, binary string, flags ...string) *hawser {
+	t.Helper()
+	h := &hawser{dir: dirInMemory(t), web: http.Client{Transport: &http.Transport{DialContext: f.mirror.dial}}}
+	args := append(f.mirror.command()[1:], binary, "serve", "--data", filepath.Join(h.dir, "data"), "--kafka", f.mirror.host+":0", "--http", f.mirror.host+":0")
+	h.process = startProcess(t, filepath.Join(h.dir, "log"), "ip", append(args, flags...)...)
+	h.ready(t)
+	return h
 }
 
 // TestDistance measures catching up from a stock Kafka with its default buffers, over real TCP: hawser beside plain streams and a plain consumer.

@@ -94,7 +94,12 @@ func (h *hawser) mirrorAll(t *testing.T, names []string) {
 
 func get(t *testing.T, url string) string {
 	t.Helper()
-	rs, err := http.Get(url)
+	return getWith(t, http.DefaultClient, url)
+}
+
+func getWith(t *testing.T, web *http.Client, url string) string {
+	t.Helper()
+	rs, err := web.Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"sync"
 
@@ -24,11 +25,14 @@ type Slice struct {
 }
 
 // Bytes reads the run into memory.
-func (s Slice) Bytes() (batch.Batches, error) {
+func (s Slice) Bytes() (batch.Batches, error) { return s.BytesIn(nil) }
+
+// BytesIn is Bytes, but uses room if that is large enough.
+func (s Slice) BytesIn(room []byte) (batch.Batches, error) {
 	if s.File == nil {
 		return nil, nil
 	}
-	out := make([]byte, s.Length)
+	out := slices.Grow(room[:0], int(s.Length))[:s.Length]
 	if n, err := s.File.ReadAt(out, s.Position); n < len(out) {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF

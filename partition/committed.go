@@ -6,8 +6,9 @@ import (
 )
 
 // Committed reads about 1 MiB as a consumer with read_committed does, and returns the aborted transactions among the batches. Below the last
-// stable offset, it returns at least one batch. The caller owns them. The errors are the same as for Read.
-func (p *Partition) Committed(from kafka.Offset) (batch.Batches, []Aborted, error) {
+// stable offset, it returns at least one batch. The caller owns them: they are in room, if that is large enough. The errors are
+// the same as for Read.
+func (p *Partition) Committed(from kafka.Offset, room []byte) (batch.Batches, []Aborted, error) {
 	answer, err := p.Read(Read{From: from, MaxBytes: replayBytes, AtLeastOne: true, ToEnd: true,
 		Isolation: kafka.ReadCommitted, CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch})
 	if err != nil {
@@ -17,6 +18,6 @@ func (p *Partition) Committed(from kafka.Offset) (batch.Batches, []Aborted, erro
 	if answer.Slice.Length == 0 {
 		return nil, nil, nil
 	}
-	bytes, err := answer.Slice.Bytes()
+	bytes, err := answer.Slice.BytesIn(room)
 	return bytes, answer.Aborted, err
 }

@@ -54,7 +54,7 @@ func Committed(read batch.Batches, aborted []Aborted, from kafka.Offset) (Page, 
 	return page, nil
 }
 
-// Range is a range of a partition, with the means to read it. To is exclusive.
+// Range is a range of a partition, with the means to read it. To is exclusive. A page is valid until the next Read.
 type Range struct {
 	From, To kafka.Offset
 	Read     func(from kafka.Offset) (Page, error)

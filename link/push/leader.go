@@ -21,7 +21,7 @@ import (
 
 const (
 	// partitionsAtOnce is how many partitions of a link a broker works on at the same time. Each has a connection, and holds some MiB.
-	partitionsAtOnce = 8
+	partitionsAtOnce = 16
 	// roundTime is how long a broker works before it tells the coordinator of the link how far it is.
 	roundTime = time.Second
 )

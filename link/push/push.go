@@ -60,7 +60,7 @@ func problemOf(err error) plan.Problem {
 type log interface {
 	local.MirrorPartition
 	Entry() meta.Partition
-	Committed(from kafka.Offset) (batch.Batches, []partition.Aborted, error)
+	Committed(from kafka.Offset, room []byte) (batch.Batches, []partition.Aborted, error)
 }
 
 var _ log = (*partition.Partition)(nil)
@@ -75,6 +75,7 @@ func logOf(part local.MirrorPartition) (log, error) {
 
 // ours is a range of a partition of this cluster. Offsets outside of its committed records count as having no record.
 func ours(ctx context.Context, l log, from, to kafka.Offset) compare.Range {
+	var room []byte
 	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
 		switch now := l.Offsets(); {
 		case ctx.Err() != nil:
@@ -84,15 +85,17 @@ func ours(ctx context.Context, l log, from, to kafka.Offset) compare.Range {
 		case at >= now.LastStable:
 			return compare.Page{Next: to}, nil
 		}
-		return readPage(l, at)
+		return readPage(l, at, &room)
 	}}
 }
 
-func readPage(l log, at kafka.Offset) (compare.Page, error) {
-	read, found, err := l.Committed(at)
+// readPage reads into room, which it replaces if that is too small.
+func readPage(l log, at kafka.Offset, room *[]byte) (compare.Page, error) {
+	read, found, err := l.Committed(at, *room)
 	if err != nil {
 		return compare.Page{}, &localError{fmt.Errorf("read offset %d of this cluster: %w", at, err)}
 	}
+	*room = read
 	aborted := make([]compare.Aborted, len(found))
 	for i, a := range found {
 		aborted[i] = compare.Aborted(a)

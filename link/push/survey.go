@@ -112,7 +112,7 @@ func (s *surveyor) firstAborted() (kafka.Offset, error) {
 	if first < s.found.Start || first >= s.log.Offsets().LastStable {
 		return first, nil
 	}
-	_, aborted, err := s.log.Committed(first) // their markers are there
+	_, aborted, err := s.log.Committed(first, nil) // their markers are there
 	for _, a := range aborted {
 		first = min(first, a.FirstOffset)
 	}

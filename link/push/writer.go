@@ -60,6 +60,7 @@ type round struct {
 
 	remote source.Partition
 	bounds plan.Bounds
+	room   []byte // for the page that is being written
 	appender
 }
 
@@ -247,7 +248,7 @@ func (r *round) writePage() error {
 		}
 		return r.skipTo(start)
 	}
-	page, err := readPage(r.log, r.Pushed.Local)
+	page, err := readPage(r.log, r.Pushed.Local, &r.room)
 	if err != nil {
 		return err
 	}

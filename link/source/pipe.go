@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -33,6 +34,7 @@ type pipe struct {
 	opened  time.Time
 	format  *kmsg.RequestFormatter
 	out     []byte
+	fetched []byte          // the last response to a fetch
 	sent    int32           // correlation ID of the last request
 	waiting []kmsg.Response // for the requests without a response, oldest first
 	err     error
@@ -93,6 +95,7 @@ func (p *pipe) release() {
 		p.conn.Close()
 		return
 	}
+	p.fetched = nil
 	c.pipes[p.address] = append(c.pipes[p.address], p)
 }
 
@@ -109,17 +112,26 @@ func (p *pipe) fail(err error) error {
 }
 
 // send writes a request in the version that it has.
-func (p *pipe) send(rq kmsg.Request) error {
+func (p *pipe) send(rq kmsg.Request) error { return p.sendWith(rq, nil) }
+
+// sendWith is send for a request that ends with an empty field of bytes, whose length has 4 bytes. It fills that with records, without copying them.
+func (p *pipe) sendWith(rq kmsg.Request, records []byte) error {
 	if p.err != nil {
 		return p.err
 	}
 	p.sent++
 	p.out = p.format.AppendRequest(p.out[:0], rq, p.sent)
+	parts := net.Buffers{p.out}
+	if len(records) > 0 {
+		binary.BigEndian.PutUint32(p.out, uint32(len(p.out)-4+len(records)))
+		binary.BigEndian.PutUint32(p.out[len(p.out)-4:], uint32(len(records)))
+		parts = append(parts, records)
+	}
 	p.waiting = append(p.waiting, rq.ResponseKind())
 	if err := p.conn.SetWriteDeadline(time.Now().Add(p.cluster.cfg.RequestTimeout)); err != nil {
 		return p.fail(err)
 	}
-	if _, err := p.conn.Write(p.out); err != nil {
+	if _, err := parts.WriteTo(p.conn); err != nil {
 		return p.fail(fmt.Errorf("send %s: %w", kmsg.NameForKey(rq.Key()), err))
 	}
 	return nil
@@ -157,7 +169,13 @@ func (p *pipe) read(resp kmsg.Response, correlation int32) error {
 	if size < 4 || size > most || int32(binary.BigEndian.Uint32(head[4:])) != correlation {
 		return errors.New("the response is damaged or too large")
 	}
-	body := make([]byte, size-4)
+	var body []byte
+	if resp.Key() == kmsg.Fetch.Int16() {
+		p.fetched = slices.Grow(p.fetched[:0], int(size-4))[:size-4]
+		body = p.fetched
+	} else {
+		body = make([]byte, size-4)
+	}
 	if _, err := io.ReadFull(p.in, body); err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ type Partition interface {
 	Landed() (kafka.Offset, error)
 	// Mark writes COMMIT markers, and returns the high watermark after that. The response has no offset, and one error code for all of them.
 	Mark(markers []plan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error)
-	// Fetch returns some batches from an offset on, without waiting for more.
+	// Fetch returns some batches from an offset on, without waiting for more. They are valid until the next Fetch.
 	Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []compare.Aborted, error)
 	DeleteBefore(offset kafka.Offset) error
 	Close()
@@ -144,8 +144,8 @@ func (l *leader) Sequence(producer kafka.ProducerID) (next int32, known bool, er
 }
 
 func (l *leader) Send(b batch.Batch) error {
-	return l.send(&kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: l.timeout(),
-		Topics: []kmsg.ProduceRequestTopic{{Topic: l.tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: l.tp.Partition, Records: b}}}}})
+	return l.sendWith(&kmsg.ProduceRequest{Version: produceVersion, Acks: -1, TimeoutMillis: l.timeout(),
+		Topics: []kmsg.ProduceRequestTopic{{Topic: l.tp.Topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: l.tp.Partition}}}}}, b)
 }
 
 func (l *leader) Landed() (kafka.Offset, error) {

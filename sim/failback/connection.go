@@ -21,6 +21,7 @@ type connection struct {
 	stalled bool
 	late    []func()
 	landed  []landing
+	fetched batch.Batches
 }
 
 type landing struct {
@@ -137,7 +138,9 @@ func (c *connection) Fetch(from kafka.Offset, isolation kafka.Isolation) (read b
 		read, aborted, err = l.fetch(from, isolation, 1+c.random.IntN(40))
 		return err
 	})
-	return read, aborted, err
+	clear(c.fetched) // a real connection uses its buffer again
+	c.fetched = slices.Clone(read)
+	return c.fetched, aborted, err
 }
 
 func (c *connection) DeleteBefore(offset kafka.Offset) error {
