@@ -134,4 +134,5 @@ type TargetGroup struct {
 	Active bool     // it has members, so its offsets cannot be committed from outside
 	Topics []string // that are assigned to them
 	Denied bool     // the push may not commit its offsets
+	Hidden bool     // the push may not describe it, so its members are unknown
 }

@@ -313,6 +313,10 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		for _, group := range b.denied {
 			theirs[i].Missing = append(theirs[i].Missing, Permission{"READ", "GROUP", group})
 		}
+		if len(b.hidden) > 0 {
+			theirs[i].Warnings = append(theirs[i].Warnings, fmt.Sprintf("The principal may not describe the groups %s on the source. Make sure "+
+				"that they do not read the topic there.", someGroups(b.hidden)))
+		}
 		if why := b.problem(jobs[i].Target.Name); why != "" {
 			theirs[i].refuse(why)
 		}

@@ -79,7 +79,7 @@ func sourceGroups(ctx context.Context, target source.Target, a *assessment) (lis
 
 // blockers says which groups keep each failback from finishing.
 type blockers struct {
-	reading, active, denied []string
+	reading, active, denied, hidden []string
 }
 
 func (b blockers) problem(topic string) string {
@@ -117,6 +117,9 @@ func (r *Runner) findBlockers(ctx context.Context, target source.Target, jobs []
 		for name, g := range groups {
 			if slices.Contains(g.Topics, j.Target.Name) {
 				found[i].reading = append(found[i].reading, name)
+			}
+			if g.Hidden {
+				found[i].hidden = append(found[i].hidden, name)
 			}
 		}
 		for _, c := range own[i] {

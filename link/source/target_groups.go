@@ -33,15 +33,15 @@ func (c *Cluster) DescribeGroups(ctx context.Context, groups []string) (map[stri
 func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error) {
 	all := make(map[string]plan.TargetGroup, len(groups))
 	for some := range slices.Chunk(groups, groupsAsked) {
-		resp, err := change[*kmsg.DescribeGroupsResponse](ctx, c, &kmsg.DescribeGroupsRequest{Groups: some, IncludeAuthorizedOperations: true})
+		described, err := c.askGroups(ctx, some)
 		if err != nil {
 			return nil, err
 		}
 		var unknown []string
-		for _, g := range resp.Groups {
+		for _, g := range described {
 			switch code := kafka.ErrorCode(g.ErrorCode); {
 			case code == kafka.GroupAuthorizationFailed:
-				all[g.Group] = plan.TargetGroup{Denied: true}
+				all[g.Group] = plan.TargetGroup{Denied: true, Hidden: true}
 			case code == kafka.GroupIDNotFound, code == kafka.None && g.State == "Dead":
 				unknown = append(unknown, g.Group)
 			case code != kafka.None:
@@ -55,6 +55,31 @@ func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[stri
 		}
 	}
 	return all, nil
+}
+
+// askGroups describes groups. Kafka does not even name the coordinator of a group that the principal may not describe.
+func (c *Cluster) askGroups(ctx context.Context, groups []string) (described []kmsg.DescribeGroupsResponseGroup, _ error) {
+	client, err := c.routed()
+	if err != nil {
+		return nil, err
+	}
+	asked, cancel := context.WithTimeout(ctx, c.groupsTime())
+	defer cancel()
+	shards := client.RequestSharded(asked, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true})
+	c.dropGroups(asked, ctx)
+	for _, shard := range shards {
+		switch code := codeOf(shard.Err); {
+		case shard.Err == nil:
+			described = append(described, shard.Resp.(*kmsg.DescribeGroupsResponse).Groups...)
+		case code == kafka.GroupAuthorizationFailed:
+			for _, group := range shard.Req.(*kmsg.DescribeGroupsRequest).Groups {
+				described = append(described, kmsg.DescribeGroupsResponseGroup{Group: group, ErrorCode: int16(code)})
+			}
+		default:
+			return nil, c.classify(shard.Err, "")
+		}
+	}
+	return described, nil
 }
 
 func classicGroup(g kmsg.DescribeGroupsResponseGroup) plan.TargetGroup {
