@@ -182,7 +182,7 @@ func (r *pushRun) reached(p api.Push) bool {
 	case p.State == api.PushComplete || p.State == api.PushCanceled || p.State == api.PushFailed:
 		return true
 	}
-	return r.command != client.CancelFailback && !p.Finishing && (p.CaughtUp() || p.State == api.PushCopying && p.Error != nil)
+	return r.command != client.CancelFailback && !p.Finishing && (p.KeepsUp || p.State == api.PushCopying && p.Error != nil)
 }
 
 func (r *pushRun) printEnd(pushes []api.Push, topics []string, done []api.PushOutcome) error {
@@ -231,9 +231,9 @@ func endLine(p api.Push) string {
 		return fmt.Sprintf("Topic \"%s\" is a mirror topic again. Its source accepts writes: move the clients there.", p.TopicName)
 	case p.State == api.PushComplete:
 		return fmt.Sprintf("The push of \"%s\" is complete. The target's topic accepts writes: move the clients there.", p.TopicName)
-	case p.CaughtUp() && !p.Finishing && p.Type == api.TypeFailback:
+	case p.KeepsUp && !p.Finishing && p.Type == api.TypeFailback:
 		return fmt.Sprintf("The failback of \"%s\" is prepared, and keeps copying. To finish it, run the command without --prepare.", p.TopicName)
-	case p.CaughtUp() && !p.Finishing:
+	case p.KeepsUp && !p.Finishing:
 		return fmt.Sprintf("The push of \"%s\" has caught up, and keeps copying.", p.TopicName)
 	}
 	return fmt.Sprintf("The %s of \"%s\" is %s now.", kind, p.TopicName, p.State)

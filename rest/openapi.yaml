@@ -1974,7 +1974,7 @@ components:
     Push:
       type: object
       additionalProperties: false
-      required: [kind, metadata, link_name, topic_name, target_topic_name, type, state, state_time_ms, start_time_ms, method, finishing, locked, lag, partitions]
+      required: [kind, metadata, link_name, topic_name, target_topic_name, type, state, state_time_ms, start_time_ms, method, finishing, keeps_up, locked, lag, partitions]
       properties:
         kind: {type: string, enum: [PushData]}
         metadata: {$ref: '#/components/schemas/Metadata'}
@@ -1987,6 +1987,7 @@ components:
         start_time_ms: {type: integer, format: int64}
         method: {$ref: '#/components/schemas/PushMethod'}
         finishing: {type: boolean, description: It ends when it has caught up}
+        keeps_up: {type: boolean, description: It is copying and lacks at most the records of the last moment. Under load the lag is never 0}
         locked: {type: boolean, description: Its ACLs keep other writers out}
         lag: {type: integer, format: int64, description: 'Offsets that are not pushed yet, or -1 if that is unknown'}
         partitions:

@@ -142,8 +142,9 @@ func (c *call) pushJSON(info push.Info) api.Push {
 	out := api.Push{
 		Kind: api.KindPush, Metadata: api.Metadata{Self: c.self("links", escape(info.Link), "pushes")},
 		LinkName: info.Link, TopicName: info.Topic, TargetTopicName: info.TargetTopic, Type: api.TypePush, State: string(info.Stage),
-		StateTimeMs: info.StageMs, StartTimeMs: info.SinceMs, Method: string(info.Method), Finishing: info.Finish, Locked: info.Locked,
-		Lag: info.Lag(), Partitions: []api.PushPartition{}, WaitingFor: problemJSON(info.Problem), Error: problemJSON(info.Error),
+		StateTimeMs: info.StageMs, StartTimeMs: info.SinceMs, Method: string(info.Method), Finishing: info.Finish, KeepsUp: info.KeepsUp,
+		Locked: info.Locked,
+		Lag:    info.Lag(), Partitions: []api.PushPartition{}, WaitingFor: problemJSON(info.Problem), Error: problemJSON(info.Error),
 		QuarantineTopicName: info.Quarantine, Warnings: info.Warnings,
 	}
 	if info.Failback {

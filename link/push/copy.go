@@ -42,6 +42,11 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	if err != nil {
 		return err
 	}
+	r.mu.Lock()
+	for _, j := range writing {
+		j.live.keepsUp = slices.Contains(caughtUp, j)
+	}
+	r.mu.Unlock()
 	r.syncGroupsInTime(ctx, target, writing)
 	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		return j.stage() != plan.Copying || !j.Finish || j.method().Writes() && !slices.Contains(caughtUp, j)

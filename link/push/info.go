@@ -21,6 +21,7 @@ type Info struct {
 	Method                   plan.Method
 	StageMs, SinceMs         int64
 	Finish                   bool // it ends when it has caught up
+	KeepsUp                  bool // it lacks at most the records of the last moment
 	Locked                   bool
 	Partitions               []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
@@ -63,7 +64,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if l == nil || info.Stage.Ended() {
 			return
 		}
-		info.Problem = cmp.Or(l.problem, r.aclsError)
+		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.aclsError), l.keepsUp && info.Stage == plan.Copying
 		for p := range info.Partitions {
 			if now, part := l.parts[int32(p)], &info.Partitions[p]; now.Known && info.Stage.Writes() {
 				part.Lag, part.Unchecked = int64(max(now.End-now.Pushed.Local, 0)), int64(now.Pushed.Local-now.Compared.Local)

@@ -67,6 +67,7 @@ type Runner struct {
 type live struct {
 	problem plan.Problem
 	parts   map[int32]Progress
+	keepsUp bool // the last round has pushed and compared all that was there one round before
 
 	notBefore    time.Time // of its next step
 	settledAt    time.Time // when its changes of the target were first seen on all brokers

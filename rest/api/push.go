@@ -78,6 +78,7 @@ type Push struct {
 	StartTimeMs     int64    `json:"start_time_ms"`
 	Method          string   `json:"method"`
 	Finishing       bool     `json:"finishing"` // it ends when it has caught up
+	KeepsUp         bool     `json:"keeps_up"`  // it lacks at most the records of the last moment
 	Locked          bool     `json:"locked"`    // its ACLs keep other writers out
 	// Lag is the number of offsets that are not pushed yet, or -1 if that is unknown.
 	Lag        int64           `json:"lag"`
