@@ -23,6 +23,7 @@ func Client(t *testing.T, bootstrap string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	options = append([]kgo.Opt{kgo.SeedBrokers(splitComma(bootstrap)...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(2 * time.Second),
 		kgo.TransactionTimeout(15 * time.Minute), // a transaction that a test leaves open must stay open on a busy machine too
+		kgo.AlwaysRetryEOF(),                     // otherwise, a broker that stops just after a new connection is taken for one that wants a login
 	}, options...)
 	client, err := kgo.NewClient(options...)
 	if err != nil {

@@ -10,6 +10,7 @@ class Node {
   setAttribute() {}
   addEventListener(kind, act) { this.listeners[kind] = act; }
   closest(tag) { return this.tag === tag ? this : this.parent ? this.parent.closest(tag) : null; }
+  querySelector() { return null; }
   focus() {}
   showModal() { // a person who says yes, or picks the topic
     asked.push(byId("ask-title").textContent + " " + byId("ask-words").textContent);

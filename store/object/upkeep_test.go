@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -131,12 +132,12 @@ func TestARetiredJournalWithoutPartitionsKeepsNoObjects(t *testing.T) {
 // throttledBucket deletes objects one by one, as S3 does, and refuses every tenth request.
 type throttledBucket struct {
 	object.Bucket
-	requests int
+	requests atomic.Int64
 }
 
 func (b *throttledBucket) Delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
-		if b.requests++; b.requests%10 == 0 {
+		if b.requests.Add(1)%10 == 0 {
 			return errors.New("503 slow down")
 		}
 		if err := b.Bucket.Delete(ctx, key); err != nil {
