@@ -160,12 +160,12 @@ func TestPushAtADistance(t *testing.T) {
 	near := kgo.Dialer(f.mirror.dial)
 	h.client, h.options = client(t, h.kafka, near), []kgo.Opt{near}
 	h.linkTo(t, target)
-	plain, transactions := pushed{"plain", kgo.NoCompression(), 128 << 10, 0}, pushed{"transactions", kgo.NoCompression(), 16 << 10, 400}
+	plain, transactions := pushed{"plain", kgo.NoCompression(), 64 << 10, 0}, pushed{"transactions", kgo.NoCompression(), 16_000, 400}
 	for _, p := range []pushed{plain, transactions} {
 		createTopic(t, h.client, p.topic, bulkPartitions, nil)
 		p.write(t, h.kafka, near)
 	}
-	gaps := compacted(t, h, 2400)
+	gaps := compacted(t, h, 1600)
 	f.set(t, 50*time.Millisecond, 0, "reno")
 	for range envInt(t, "HAWSER_BENCH_RUNS", 3) {
 		fmt.Printf("%-14s %s\n", "producer", producerRun(t, plain, target, near))

@@ -25,11 +25,16 @@ type three struct {
 func startThreeHawsers(t *testing.T, interval int) *three {
 	t.Helper()
 	cloud := startCloud(t, 3)
+	return startHawsersIn(t, cloud, cloud.settings(interval))
+}
+
+func startHawsersIn(t *testing.T, cloud cloud, settings []string) *three {
+	t.Helper()
 	c := &three{services: cloud.servers}
 	for id := 1; id <= 3; id++ {
 		dir, address := t.TempDir(), freeAddress(t)
 		args := []string{"serve", "--node-id", fmt.Sprint(id), "--data", filepath.Join(dir, "data"), "--kafka", address, "--http", "127.0.0.1:0"}
-		for _, setting := range cloud.settings(interval) {
+		for _, setting := range settings {
 			args = append(args, "--set", setting)
 		}
 		c.add(t, address, startProcess(t, filepath.Join(dir, "log"), hawserBinary(t), args...))

@@ -84,6 +84,7 @@ type Broker struct {
 	bucket       *object.S3       // nil where the disk keeps all data
 	bucketMeta   *bucketMetadata  // nil unless the bucket also has the metadata
 	damage       *damage.Watcher  // nil without a bucket
+	noteBudget   *meta.NoteBudget // nil without fast acknowledgements
 	claim        *bucketClaim     // nil unless there are a bucket and an external etcd
 	key          *archive.KeyCopy // as claim
 	owner        *partition.Owner
@@ -322,7 +323,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 		TLS:           secured,
 		User:          b.values.Text("hawser.metadata.username"),
 		Password:      b.values.Text("hawser.metadata.password"),
-		CompactEvery:  b.values.Millis("hawser.metadata.compaction.interval.ms"),
+		CompactEvery:  b.etcdHistory(),
 		KeyCopy:       b.keyCopy(),
 		Store:         b.sharedStore(),
 		Prepare:       b.prepare,

@@ -100,6 +100,7 @@ func (b *Broker) openBucket(ctx context.Context) error {
 	}
 	b.store = st
 	b.onClose(st.Close)
+	b.startFastAcks(st)
 	go func() {
 		select {
 		case <-st.Failed():

@@ -54,6 +54,7 @@ func (b *Broker) openArchive(ctx context.Context, cfg *object.Config) (object.Le
 	b.background(w.Run)
 	// A recovery keeps each flush that it finds, so the records that a flush follows from must be in the bucket before it.
 	cfg.BeforeFlush = w.Current
+	cfg.FastAcks, cfg.Owns = b.fastAcks(), b.claim.holder.Holds
 	cfg.LedgerTroubles = func() []string { return slices.Concat(b.claim.holder.Troubles(), w.Troubles()) }
 	return w.Ledger(), nil
 }

@@ -21,10 +21,12 @@ func TestADeniedCompactionIsReportedLongBeforeEtcdIsFull(t *testing.T) {
 	}
 	done(admin.RoleGrantPermission(ctx, "hawser", "/hawser/", "/hawser0", clientv3.PermissionType(clientv3.PermReadWrite)))
 	done(admin.AuthEnable(ctx))
-	s.more = map[string]string{"hawser.metadata.username": "hawser", "hawser.metadata.password": "pw", "hawser.metadata.compaction.interval.ms": "200"}
+	s.more = map[string]string{"hawser.metadata.username": "hawser", "hawser.metadata.password": "pw", "hawser.metadata.compaction.interval.ms": "200",
+		fastAcks: "true"}
 	b := s.start(1)
 	s.shows(b, "/health/ready", "--auto-compaction-retention")
 	s.shows(b, "/metrics", "hawser_etcd_compaction_denied 1")
+	s.shows(b, "/metrics", `hawser_fast_acks_stopped{reason="compaction"} 1`)
 	done(s.etcdClient("root", "pw").UserGrantRole(ctx, "hawser", "root"))
 	s.shows(b, "/metrics", "hawser_etcd_compaction_denied 0")
 	s.shows(b, "/metrics", "hawser_etcd_quota_bytes 2.147483648e+09")

@@ -82,7 +82,8 @@ type Log struct {
 	opened openList
 
 	// cached is how many of the newest bytes stay in the page cache after they are synced. 0 means all.
-	cached atomic.Int64
+	cached  atomic.Int64
+	awaited atomic.Bool // see SetAwaited
 
 	// Only the writer uses these.
 	scratch   index

@@ -163,7 +163,7 @@ func (l *Log) syncBytes() (end kafka.Offset, segs []*segment, err error) {
 		}
 		s.newEpoch = false
 	}
-	if err := l.dir.Settle(); err != nil {
+	if err := l.settleAppends(); err != nil {
 		return s.synced, nil, err
 	}
 	_, settled := l.changes()
@@ -176,6 +176,16 @@ func (l *Log) syncBytes() (end kafka.Offset, segs []*segment, err error) {
 	l.uncache(s.segs)
 	return synced, s.segs, nil
 }
+
+func (l *Log) settleAppends() error {
+	if dir, is := l.dir.(store.Quick); is && l.awaited.Load() {
+		return dir.SettleQuickly()
+	}
+	return l.dir.Settle()
+}
+
+// SetAwaited says whether a client waits for the next syncs. Only those use the room of a store.Quick.
+func (l *Log) SetAwaited(awaited bool) { l.awaited.Store(awaited) }
 
 // uncacheAgain is how many bytes before its start position an uncache begins. The system keeps a block that reaches over the end of
 // the released range, and blocks can have this size.

@@ -189,7 +189,7 @@ func brokerRules() []rule {
 		pair("group.consumer.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"),
 		pair("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"),
 		pair("hawser.sync.bytes", "hawser.unsynced.max.bytes"),
-		isBroker, kerberosNamed, listenersAgree,
+		isBroker, fastAcksFit, kerberosNamed, listenersAgree,
 	}
 }
 
@@ -293,4 +293,17 @@ func checkOverrides(text string) error {
 		}
 	}
 	return nil
+}
+
+// fastAcksFit rejects fast acknowledgements that would have no effect, or would fill etcd.
+func fastAcksFit(v Values) (key, fault string) {
+	const enable = "hawser.store.fast.acks.enable"
+	switch {
+	case !v.Bool(enable):
+	case v.Text("hawser.store.url") == "" || len(v.List("hawser.metadata.endpoints")) == 0:
+		return enable, enable + " needs a bucket and an external etcd. Set hawser.store.url and hawser.metadata.endpoints, or remove it"
+	case v.Int("hawser.metadata.compaction.interval.ms") == 0:
+		return enable, enable + " needs hawser to compact etcd. Remove hawser.metadata.compaction.interval.ms=0"
+	}
+	return "", ""
 }

@@ -265,11 +265,17 @@ func storeKeys() []Key {
 		Key{Name: "hawser.store.erase.interval.ms", Type: Long, Default: "0", Fixed: true,
 			Doc: "Time in ms between two rewrites of all objects that have deleted or expired records. With 0, such records can stay in the bucket " +
 				"as long as others in the same object do."}.with(atLeast(0)),
+		Key{Name: "hawser.store.fast.acks.bytes.per.second", Type: Long, Default: "12582912", Fixed: true,
+			Doc: "Bytes per second that all brokers together acknowledge from etcd. Further records wait for the bucket. At most a hundredth of " +
+				"etcd's quota is used. Set the same value on all brokers."}.with(atLeast(64 << 10)),
+		{Name: "hawser.store.fast.acks.enable", Type: Bool, Default: "false", Fixed: true,
+			Doc: "Acknowledges small writes as soon as the external etcd has them, instead of waiting for the bucket. etcd then holds encrypted " +
+				"records for a moment, and hawser compacts it every 5 s, so do not share it with other programs."},
 		Key{Name: "hawser.store.flush.bytes", Type: Long, Default: "8388608", Fixed: true,
 			Doc: "Uploads new records to the bucket at once when they reach this size, in bytes."}.with(between(64<<10, 256<<20)),
 		Key{Name: "hawser.store.flush.interval.ms", Type: Long, Default: "250", Fixed: true,
-			Doc: "Minimum time in ms between two uploads of new records to the bucket. Producers wait for the upload, even with acks=1. A shorter " +
-				"time reduces their latency but needs more requests."}.with(between(1, 60000)),
+			Doc: "Minimum time in ms between two uploads of new records to the bucket. Without fast acknowledgements, producers wait for the " +
+				"upload, even with acks=1. A shorter time reduces their latency but needs more requests."}.with(between(1, 60000)),
 		{Name: "hawser.store.key.file", Type: String, Unset: true, Fixed: true,
 			Doc: "File with 16 to 4096 secret bytes that encrypt the stored passwords, for a bucket. Keep a copy on another machine. " +
 				"With an external etcd, it is optional, and lets 'hawser recover' restore the passwords."},

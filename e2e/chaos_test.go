@@ -67,6 +67,7 @@ func startChaos(t *testing.T, brokers int, seed uint64) *chaos {
 	c := &chaos{T: t, rng: rand.New(rand.NewPCG(seed, 1)), etcd: etcd, bucket: NewProxy(t, strings.TrimPrefix(s3.URL, "http://"))}
 	for id := range brokers {
 		c.brokers = append(c.brokers, newHawser(t, nil, "--node-id", fmt.Sprint(id+1), "--set", "hawser.metadata.endpoints="+addresses,
+			"--set", fmt.Sprint("hawser.store.fast.acks.enable=", id != 2), // brokers without them must read notes too
 			"--set", "hawser.store.flush.interval.ms=20", "--set", "offsets.topic.num.partitions=6", "--set", "transaction.state.log.num.partitions=6",
 			"--store", "s3://hawser/chaos?endpoint=http://"+c.bucket.Addr()))
 	}

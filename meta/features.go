@@ -28,6 +28,9 @@ var SharedLinks = Feature{1, "cluster links on several brokers"}
 // Recovery is needed for an etcd that 'hawser recover' has written, and for a bucket whose key for secrets is locked.
 var Recovery = Feature{2, "recovery from the bucket"}
 
+// FastAcks is needed for notes in etcd. An older broker would ignore them when it takes over, and lose their records.
+var FastAcks = Feature{2, "fast acknowledgements"}
+
 // ErrTooOld means that the cluster uses features that this version does not have.
 var ErrTooOld = errors.New("this version of hawser is too old for the cluster")
 

@@ -87,8 +87,9 @@ func (l *Ledger) seal(ctx context.Context, stream string, before layout.Life, gu
 		// This uses one revision, because a checkpoint replaces commits that are read here.
 		earlier := clientv3.OpDelete(ledgerHead+stream+"/", clientv3.WithRange(headKey(layout.Writer{Stream: stream, Life: before})))
 		commits := clientv3.OpGet(commitsPrefix(layout.Writer{Stream: stream, Life: now.Life}), clientv3.WithPrefix())
+		notes := clientv3.OpGet(notesPrefix(layout.Writer{Stream: stream, Life: now.Life}), clientv3.WithPrefix())
 		resp, err := l.m.client.Txn(ctx).If(append(guards, clientv3.Compare(clientv3.ModRevision(ledgerStream+stream), "=", now.Token))...).
-			Then(append([]clientv3.Op{earlier, commits}, writes...)...).Commit()
+			Then(append([]clientv3.Op{earlier, commits, notes}, writes...)...).Commit()
 		if err != nil {
 			return now, l.m.storeError(err)
 		}
@@ -96,7 +97,8 @@ func (l *Ledger) seal(ctx context.Context, stream string, before layout.Life, gu
 			continue
 		}
 		now.Entry = resp.Header.Revision
-		return now, readCommits(&now, stream, resp.Responses[1].GetResponseRange().Kvs)
+		err = errors.Join(readCommits(&now, stream, resp.Responses[1].GetResponseRange().Kvs), l.readNotes(&now, resp.Responses[2].GetResponseRange().Kvs))
+		return now, err
 	}
 	return layout.Committed{}, ErrConflict
 }
@@ -149,10 +151,12 @@ func (l *Ledger) replace(ctx context.Context, stream string, before layout.Commi
 		return false, err
 	}
 	old := layout.Writer{Stream: stream, Life: before.Life}
-	resp, err := l.m.client.Txn(ctx).
-		If(append(guards, clientv3.Compare(clientv3.ModRevision(ledgerStream+stream), "=", before.Token))...).
-		Then(clientv3.OpPut(ledgerStream+stream, string(value)), clientv3.OpDelete(commitsPrefix(old), clientv3.WithRange(commitKey(old, n)))).
-		Commit()
+	writes := []clientv3.Op{clientv3.OpPut(ledgerStream+stream, string(value)), clientv3.OpDelete(commitsPrefix(old), clientv3.WithRange(commitKey(old, n)))}
+	if r.Life != before.Life && l.m.cfg.ForgetSecrets { // Finish has deleted all others
+		writes = append(writes, clientv3.OpDelete(notesPrefix(old), clientv3.WithPrefix()))
+	}
+	resp, err := l.m.client.Txn(ctx).If(append(guards, clientv3.Compare(clientv3.ModRevision(ledgerStream+stream), "=", before.Token))...).
+		Then(writes...).Commit()
 	if err != nil {
 		return false, l.m.storeError(err)
 	}
@@ -188,7 +192,7 @@ func (l *Ledger) Append(ctx context.Context, w layout.Writer, n uint64, flush la
 		guard = clientv3.Compare(clientv3.Version(own), "=", 0)
 	}
 	resp, err := l.m.client.Txn(ctx).If(guard).
-		Then(clientv3.OpPut(head, ""), clientv3.OpPut(own, string(value))).
+		Then(clientv3.OpPut(head, ""), clientv3.OpPut(own, string(value)), deleteNotes(w, n)).
 		Else(clientv3.OpGet(head), clientv3.OpGet(own)).Commit()
 	if err != nil {
 		return fmt.Errorf("commit flush %d: %w", n, l.m.storeError(err))

@@ -106,6 +106,7 @@ type Meta struct {
 	// uncompacted says why the history of an external etcd cannot be removed, and is nil while it can.
 	uncompacted atomic.Pointer[string]
 	unmeasured  atomic.Bool   // no member of an external etcd has told its size at the last request
+	sizeDenied  atomic.Bool   // because this user may not ask
 	refused     chan struct{} // has a token after a write was rejected because of missing space
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup

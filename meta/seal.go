@@ -33,7 +33,7 @@ const sealVersion = "1"
 
 // sealer seals secrets before they are stored.
 type sealer struct {
-	aead        cipher.AEAD
+	aead, notes cipher.AEAD
 	keyID       string // names the key without telling it
 	signing     ed25519.PrivateKey
 	log         *slog.Logger
@@ -55,8 +55,12 @@ func newSealer(key []byte, log *slog.Logger) (*sealer, error) {
 	if err != nil {
 		return nil, err
 	}
+	notes, err := noteCipher(key)
+	if err != nil {
+		return nil, err
+	}
 	sum := sha256.Sum256(append([]byte("hawser key id\n"), key...))
-	return &sealer{aead: aead, signing: signing, keyID: hex.EncodeToString(sum[:6]), log: log, forgot: map[kafka.TopicID]bool{},
+	return &sealer{aead: aead, notes: notes, signing: signing, keyID: hex.EncodeToString(sum[:6]), log: log, forgot: map[kafka.TopicID]bool{},
 		forgotUsers: map[ScramKey]bool{}}, nil
 }
 

@@ -121,10 +121,11 @@ func (m *Meta) measureSpace(ctx context.Context) {
 		worst.ReadOnly, worst.Full = worst.ReadOnly || full, full
 		m.space.Store(&worst)
 		m.unmeasured.Store(false)
+		m.sizeDenied.Store(false)
 		return
 	}
 	denied := errors.Is(failed, rpctypes.ErrPermissionDenied)
-	if denied {
+	if m.sizeDenied.Store(denied); denied {
 		m.space.Store(&Space{QuotaBytes: m.cfg.QuotaBytes}) // only the next write can show that there is space again
 	}
 	if !m.unmeasured.Swap(true) && denied {

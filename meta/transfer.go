@@ -138,6 +138,7 @@ func (t *Transfer) Begin(ctx context.Context, begun Migration) error {
 	_, err = t.m.client.Txn(ctx).Then(
 		clientv3.OpDelete(prefix, clientv3.WithPrefix()),
 		clientv3.OpDelete(ledgerPrefix, clientv3.WithPrefix()),
+		clientv3.OpDelete(ledgerNote, clientv3.WithPrefix()),
 		clientv3.OpDelete(claimsPrefix, clientv3.WithPrefix()),
 		clientv3.OpPut(migrationKey, string(value)),
 	).Commit()

@@ -4,6 +4,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -260,6 +261,10 @@ func toDisk(ctx context.Context, cfg Config) (sum Summary, err error) {
 	journals, err := records.Ledger().References(ctx)
 	if err != nil {
 		return sum, err
+	}
+	if noted, err := records.Ledger().HasNotes(ctx); noted || err != nil {
+		return sum, cmp.Or(err, errors.New("a broker was killed, and etcd has records of it that the bucket lacks. Start the broker, stop it "+
+			"normally, and run the command again"))
 	}
 	from, err := openJournal(ctx, cfg, journals, sum.Cluster, filepath.Join(dir, "cache"))
 	if err != nil {

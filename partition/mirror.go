@@ -60,7 +60,7 @@ func (p *Partition) AppendMirrored(ctx context.Context, m Mirrored) error {
 	if err := p.room(len(r.bytes)); err != nil {
 		return err
 	}
-	if err := p.owner.syncer.reserve(ctx, len(r.bytes)); err != nil {
+	if err := p.owner.syncer.reserveMirrored(ctx, len(r.bytes)); err != nil {
 		return err
 	}
 	if err := p.appendMirrored(m, r); err != nil {

@@ -81,9 +81,16 @@ func newSyncer(cfg Config) *syncer {
 }
 
 // reserve waits until n more bytes can be unsynced, and counts them. If they are not appended, return them with release.
-func (s *syncer) reserve(ctx context.Context, n int) error {
+func (s *syncer) reserve(ctx context.Context, n int) error { return s.reserveBelow(ctx, n, s.maxBytes) }
+
+// reserveMirrored is reserve, but leaves room for producers while mirror topics catch up.
+func (s *syncer) reserveMirrored(ctx context.Context, n int) error {
+	return s.reserveBelow(ctx, n, s.maxBytes-s.maxBytes/8)
+}
+
+func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
 	s.mu.Lock()
-	for s.unsynced > 0 && s.unsynced+int64(n) > s.maxBytes && !s.closed {
+	for s.unsynced > 0 && s.unsynced+int64(n) > limit && !s.closed {
 		room := s.room
 		s.waiting++
 		s.hurry()
@@ -265,7 +272,7 @@ func (s *syncer) run() {
 		if p == nil {
 			return
 		}
-		p.syncOnce()
+		p.syncAs(how)
 		s.done(p, how, bytes)
 	}
 }
@@ -303,12 +310,17 @@ func (p *Partition) syncLog() (kafka.Offset, error) {
 }
 
 // syncOnce makes appended batches durable and visible.
-func (p *Partition) syncOnce() {
+func (p *Partition) syncOnce() { p.syncAs(soon) }
+
+// syncAs is syncOnce. Only a sync that a request waits for is acknowledged from etcd.
+func (p *Partition) syncAs(how need) {
 	p.syncing.Lock()
 	defer p.syncing.Unlock()
 	if p.Err() != nil {
 		return
 	}
+	p.log.SetAwaited(how == atOnce)
+	defer p.log.SetAwaited(false)
 	begun := time.Now()
 	synced, err := p.log.EndOffset(), error(nil)
 	if !plantSyncSkipped {

@@ -99,6 +99,12 @@ type Numbered interface {
 	Changes() (last, durable uint64)
 }
 
+// Quick is a Dir with a faster place for changes, which has little room and holds them until Settle would return.
+type Quick interface {
+	// SettleQuickly is Settle for changes that a client waits for.
+	SettleQuickly() error
+}
+
 // Near is a File that can keep a few bytes at its end where they can be read without delay.
 type Near interface {
 	// AppendNear is Append for bytes that must be read before a log can be used.

@@ -36,7 +36,8 @@ type Env struct {
 	Cleaner    *topics.Cleaner
 	Partitions *partition.Owner
 	Store      store.Store
-	Damage     *damage.Watcher // nil without a bucket
+	Damage     *damage.Watcher  // nil without a bucket
+	NoteBudget *meta.NoteBudget // nil without fast acknowledgements
 	Links      *link.Links
 	Kafka      *handler.Server
 	Events     *event.Ring
@@ -54,6 +55,9 @@ func Handler(env *Env) http.Handler {
 		&collector{env}, linkCollector{env.Links}, cleanerCollector{env.Cleaner})
 	if st, ok := env.Store.(*object.Store); ok {
 		registry.MustRegister(bucketCollector{st, env.Damage})
+		if env.NoteBudget != nil {
+			registry.MustRegister(fastAcksCollector{st, env.NoteBudget})
+		}
 	}
 	if env.Metadata.Registration() != nil {
 		registry.MustRegister(etcdCollector{env.Metadata})

@@ -53,3 +53,9 @@ func (l copied) Checkpoint(ctx context.Context, w layout.Writer, n uint64, image
 func (l copied) Retire(ctx context.Context, stream string, sealed object.Committed, image layout.Ref) error {
 	return l.after(ctx, l.Ledger.Retire(ctx, stream, sealed, image))
 }
+
+// Finish copies the ledger too, because a recovery does not look for further flushes of an ended life.
+func (l copied) Finish(ctx context.Context, by layout.Writer, stream string, sealed object.Committed, flush layout.Ref) (layout.Ref, error) {
+	flush, err := l.Ledger.Finish(ctx, by, stream, sealed, flush)
+	return flush, l.after(ctx, err)
+}

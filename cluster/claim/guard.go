@@ -36,6 +36,9 @@ func (g guarded) Delete(ctx context.Context, keys ...string) error {
 	return g.Bucket.Delete(ctx, keys...)
 }
 
+// Holds reports whether no other etcd can own the bucket now.
+func (h *Holder) Holds() bool { return h.holds(time.Now()) }
+
 // holds reports whether no other etcd can have owned the bucket up to a time.
 func (h *Holder) holds(at time.Time) bool {
 	h.mu.Lock()

@@ -103,7 +103,7 @@ func (r repository) create(ctx context.Context, cfg Config, etcd *meta.Transfer)
 	var before error
 	for range roundsMost {
 		b := archive.Backup{Taken: time.Now().UTC()}
-		records, refs, err := etcd.Snapshot(ctx)
+		records, refs, err := etcd.Snapshot(ctx, key)
 		if err == nil {
 			err = b.SetRecords(records, key, lock)
 		}
@@ -128,7 +128,10 @@ func (r repository) copyState(ctx context.Context, cfg Config, source object.Buc
 	b.Objects, b.Journals = map[string]int64{}, layout.References{Position: refs.Position, Streams: map[string]layout.Committed{}}
 	for _, stream := range refs.Names() {
 		journal, err := object.Rebuild(ctx, source, stream, refs.Streams[stream], true)
-		if err = errors.Join(err, journal.Why); err != nil {
+		if err = errors.Join(err, journal.Why); err == nil {
+			err = journal.AddNotes(ctx, r, refs.Streams[stream])
+		}
+		if err != nil {
 			return err
 		}
 		if b.Journals.Streams[stream], err = journal.Commit(ctx, r); err != nil {

@@ -140,6 +140,10 @@ func readPlan(ctx context.Context, bucket object.Bucket, acceptLoss bool) (p pla
 			p.Lost = append(p.Lost, fmt.Sprintf("the last uploads of broker %s (%d), because %v", stream, journal.Lost, journal.Why))
 		}
 	}
+	if len(refs.Alive) > 0 {
+		p.Uncertain = append(p.Uncertain, "if the brokers were killed and had fast acknowledgements, the records and commits after their last "+
+			"uploads are lost")
+	}
 	if len(p.Lost) > 0 && !acceptLoss {
 		return p, fmt.Errorf("a recovery would lose %s. To continue without them, add --accept-loss", strings.Join(p.Lost, ", and "))
 	}

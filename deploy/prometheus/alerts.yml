@@ -160,6 +160,13 @@ groups:
         annotations:
           summary: 'etcd does not let {{ $labels.instance }} compact its history'
           description: etcd will fill up within days, and then producers and failovers stop. Grant the role root to the user. Or start etcd with `--auto-compaction-retention=10m`, and set `hawser.metadata.compaction.interval.ms=0`.
+      - alert: HawserFastAcksStopped
+        expr: hawser_fast_acks_stopped > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not acknowledge from etcd ({{ $labels.reason }})'
+          description: Producers wait for the bucket, so those with default settings are much slower. The broker's log says what to do.
       - alert: HawserEtcdFilling
         expr: hawser_etcd_bytes / hawser_etcd_quota_bytes > 0.6
         for: 5m

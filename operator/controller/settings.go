@@ -92,15 +92,18 @@ func settings(h *v1alpha1.Hawser, g given) map[string]string {
 		size := sizeOr(b.CacheSize, "10Gi")
 		set["hawser.store.cache.bytes"] = strconv.FormatInt(size.Value()*8/10, 10)
 	}
-	if h.Spec.TLS == nil {
-		return set
-	}
-	set["ssl.keystore.location"], set["hawser.ssl.key.location"], set[httpProtocol] = tlsDir+"/"+certKey, tlsDir+"/"+keyKey, "SSL"
 	unlessGiven := func(name, value string) {
 		if _, has := g.configs[name]; !has {
 			set[name] = value
 		}
 	}
+	if isCluster(h) && textfile.Trim(g.configs["hawser.metadata.compaction.interval.ms"]) != "0" { // they need hawser to compact etcd
+		unlessGiven("hawser.store.fast.acks.enable", "true")
+	}
+	if h.Spec.TLS == nil {
+		return set
+	}
+	set["ssl.keystore.location"], set["hawser.ssl.key.location"], set[httpProtocol] = tlsDir+"/"+certKey, tlsDir+"/"+keyKey, "SSL"
 	unlessGiven("listener.name.http.ssl.client.auth", "none") // probes have no certificate
 	if g.hasCA {
 		unlessGiven("ssl.truststore.location", tlsDir+"/"+caKey)

@@ -47,6 +47,11 @@ type Ledger interface {
 	Begin(ctx context.Context, w layout.Writer, image layout.Ref, before Committed) error
 	// Append commits flush n of a life; the first has number 1. It may be repeated until it succeeds. ErrFenced is final.
 	Append(ctx context.Context, w layout.Writer, n uint64, flush layout.Ref) error
+	// Note stores note n of a life until the given flush is committed. ErrFenced is final.
+	Note(ctx context.Context, w layout.Writer, flush, n uint64, note []byte) error
+	// Finish replaces the notes that Take or Seal has returned with one more flush. If another broker was first, it returns that one's flush.
+	// It fails if the life that has uploaded the flush has ended, because a sweep may have deleted its object.
+	Finish(ctx context.Context, by layout.Writer, stream string, sealed Committed, flush layout.Ref) (layout.Ref, error)
 	// Checkpoint replaces the flushes up to n by an image. It may be repeated. ErrFenced is final.
 	Checkpoint(ctx context.Context, w layout.Writer, n uint64, image layout.Ref) error
 	// Seal ends all lives of a journal that are earlier than the given one, and returns what was committed. From then on they get ErrFenced.

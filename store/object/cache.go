@@ -19,8 +19,10 @@ import (
 const (
 	// blockBytes is how much is read from an object at once and stored as one file.
 	blockBytes = layout.BlockBytes
-	// aheadAtOnce is how many blocks are read ahead in parallel.
+	// aheadAtOnce is how many blocks a copy reads ahead in parallel.
 	aheadAtOnce = 8
+	// aheadSlots is the same for all consumers together. A block takes about 25 ms.
+	aheadSlots = 32
 	// memoryBlocks is how many blocks stay in memory if the disk is full, because readers read a block in many small steps.
 	memoryBlocks = 16
 	// readTimeout is how long a read waits for a bucket that does not respond.
@@ -81,7 +83,7 @@ func openCache(cfg Config, bucket Bucket, life context.Context) (*cache, error) 
 		return nil, err
 	}
 	c := &cache{dir: cfg.CacheDir, max: cfg.CacheMax, checker: newChecker(bucket), life: life, log: cfg.Logger,
-		slots: make(chan struct{}, aheadAtOnce), blocks: map[blockID]*block{}}
+		slots: make(chan struct{}, aheadSlots), blocks: map[blockID]*block{}}
 	var err error
 	if c.old, c.bytes, err = findOldFiles(cfg.CacheDir); err != nil {
 		return nil, err

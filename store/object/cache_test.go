@@ -69,6 +69,8 @@ func TestOnlySequentialReadsFetchAhead(t *testing.T) {
 	if n := st.Stats().Misses - before; n != 1 {
 		t.Errorf("a single read fetched %d blocks", n)
 	}
+	_, err = f.ReadAt(make([]byte, 100), 0) // as a log does to find a batch
+	check(t, err)
 	read(2 * step)
 	eventually.True(t, "the rest of the file is fetched", func() bool { return st.Stats().CacheBytes >= int64(len(text)) })
 }

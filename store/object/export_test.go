@@ -14,12 +14,27 @@ var errKilled = errors.New("killed")
 func OpenSteps(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger, random func() string) (*Store, error) {
 	cfg.random, cfg.atOnce = random, 1
 	cfg.steps = func(s *Store) {
+		if s.WriteNote() {
+			return
+		}
 		if len(s.queue) == 0 {
 			s.CloseFlush()
 		}
 		s.CommitFlush()
 	}
 	return Open(ctx, cfg, bucket, ledger)
+}
+
+// WriteNote writes a note if one is due.
+func (s *Store) WriteNote() (written bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, small := range []bool{true, false} {
+		if s.cfg.FastAcks && !written {
+			written, _ = s.writeNote(small)
+		}
+	}
+	return written
 }
 
 // CloseFlush uploads the changes.

@@ -11,7 +11,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
@@ -33,7 +32,10 @@ type Log interface {
 	Ahead(extents []layout.Extent)
 	// Settle waits until all changes to a directory are durable.
 	Settle(id kafka.PartitionID) error
-	store.Numbered
+	// SettleQuickly is the same for store.Quick.
+	SettleQuickly(id kafka.PartitionID) error
+	// ChangesIn is store.Numbered for a directory.
+	ChangesIn(id kafka.PartitionID) (last, durable uint64)
 }
 
 // inlineMax is the maximum size of a file that is stored in the tree, so that opening thousands of partitions does not read an
@@ -157,7 +159,10 @@ const rereadMax = 256 << 10
 func (d *fileDir) RereadMax() int64 { return rereadMax }
 
 // Changes implements store.Numbered.
-func (d *fileDir) Changes() (last, durable uint64) { return d.log.Changes() }
+func (d *fileDir) Changes() (last, durable uint64) { return d.log.ChangesIn(d.id) }
+
+// SettleQuickly implements store.Quick.
+func (d *fileDir) SettleQuickly() error { return d.log.SettleQuickly(d.id) }
 
 func (d *fileDir) Settle() error { return d.log.Settle(d.id) }
 
@@ -279,15 +284,8 @@ type File struct {
 	dir  kafka.PartitionID
 	name string // its name when it was opened
 	once sync.Once
-	next atomic.Int64 // the end of the last read
+	runs runs
 }
-
-const (
-	// aheadBytes is how far the store reads ahead.
-	aheadBytes = 8 << 20
-	// aheadLeast is the minimum size of a read that counts as sequential.
-	aheadLeast = 16 << 10
-)
 
 // errMoved means that the bytes were moved to another object after the extents were looked up.
 var errMoved = errors.New("the bytes are in another object now")
@@ -334,16 +332,6 @@ func (f *File) readAt(p []byte, at int64) (int, error) {
 		return done, io.EOF
 	}
 	return done, nil
-}
-
-// readAhead makes the store fetch the next bytes for sequential readers.
-func (f *File) readAhead(at, n int64) {
-	if before := f.next.Swap(at + n); before != at || n < aheadLeast {
-		return
-	}
-	var next []layout.Extent
-	f.log.View(func(*layout.Tree) { next = f.node.Find(at+n, at+n+aheadBytes) })
-	f.log.Ahead(next)
 }
 
 // Append adds bytes to the journal.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"sync"
 	"time"
 
@@ -200,9 +199,7 @@ func (s *Store) commit(f *flush) {
 	case <-s.life.Done():
 		return
 	}
-	size := int64(len(f.body))
-	ref := layout.Ref{Key: f.key, Size: size + layout.FooterBytes(size), At: f.at, Len: size - f.at,
-		CRC: crc32.Checksum(f.body[f.at:], castagnoli)}
+	ref := flushRef(f.key, f.body, f.at)
 	err := s.persist("commit records", 0, func(ctx context.Context) error { return s.ledger.Append(ctx, s.writer, f.n, ref) })
 	if err == nil {
 		s.committed(f, ref)
@@ -226,4 +223,8 @@ func (s *Store) committed(f *flush, ref layout.Ref) {
 	s.upkeep.flushes.Add(1)
 	s.upkeep.entryBytes.Add(ref.Len)
 	s.moved.Broadcast()
+	if s.noting.lanes != nil {
+		s.noting.lanes.Committed(f.n, f.last)
+		s.noting.wake()
+	}
 }

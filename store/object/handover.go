@@ -72,7 +72,7 @@ func (s *Store) seal(ctx context.Context, stream string, before layout.Life) (at
 	} else if at, err = s.ledger.Seal(ctx, stream, before); err != nil {
 		return at, nil, err
 	}
-	tree, err = s.readJournal(ctx, stream, at)
+	tree, err = s.readEnded(ctx, stream, &at)
 	return at, tree, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/hawserio/hawser/store/object"
 )
 
-// checkRecovery loses etcd, in a copy of the cluster. The bucket alone must have all that was settled.
+// checkRecovery loses etcd, in a copy of the cluster. The bucket alone must have all that was settled there.
 func (m *model) checkRecovery() {
 	m.Helper()
 	bucket := m.cloud.Copy()
@@ -35,8 +35,8 @@ func (m *model) checkRecovery() {
 			if f, missing := files.Open(partition(int32(p)), "a.log"); missing == nil && e.node == n.id {
 				got, err = io.ReadAll(io.NewSectionReader(f, 0, 1<<20))
 			}
-			if e.node == n.id && (err != nil || !slices.Contains(m.states[p], string(got))) {
-				m.fail("after a recovery, partition %d would hold %q at broker %d; it may hold %q: %v", p, got, n.id, m.states[p], err)
+			if e.node == n.id && (err != nil || !slices.Contains(m.uploaded[p], string(got))) {
+				m.fail("after a recovery, partition %d would hold %q at broker %d; it may hold %q: %v", p, got, n.id, m.uploaded[p], err)
 			}
 		}
 		_ = files.Close()

@@ -40,10 +40,13 @@ type model struct {
 	entries [modelPartitions]entry
 	// states are the legal contents of a partition's file: the last settled one, and all later ones.
 	states [modelPartitions][]string
-	acting *node
-	killIn int            // requests until the acting broker is killed
-	seen   map[string]int // event counts over all seeds
-	log    []string
+	// uploaded are those after a loss of etcd: the last one that was settled in the bucket, and all later ones.
+	uploaded [modelPartitions][]string
+	fast     bool // some changes are acknowledged from notes
+	acting   *node
+	killIn   int            // requests until the acting broker is killed
+	seen     map[string]int // event counts over all seeds
+	log      []string
 	// backup is an earlier state of etcd. settled counts the changes that each broker has settled since.
 	backup  *storetest.Cloud
 	settled [modelBrokers]int
@@ -95,6 +98,8 @@ func (m *model) fault(op, key string) (fault storetest.Fault) {
 	defer func() {
 		m.count("late commit", op == "append" && fault == storetest.Late)
 		m.count("repeated commit", op == "append" && fault == storetest.AnswerLost)
+		m.count("late note", op == "note" && fault == storetest.Late)
+		m.count("uploaded notes", op == "finish")
 		m.count("merged", op == "put" && strings.HasPrefix(key, "run/"))
 		m.count("deleted", op == "delete")
 	}()
@@ -119,7 +124,8 @@ func (m *model) fault(op, key string) (fault storetest.Fault) {
 }
 
 func (m *model) config(stream string, life layout.Life) object.Config {
-	return object.Config{Stream: stream, Life: life, Interval: time.Millisecond, CacheDir: m.TempDir(), DeleteDelay: deleteDelay}
+	return object.Config{Stream: stream, Life: life, Interval: time.Millisecond, CacheDir: m.TempDir(), DeleteDelay: deleteDelay,
+		FastAcks: m.fast}
 }
 
 func (m *model) name() string { m.names++; return fmt.Sprintf("%06d", m.names) }
@@ -133,7 +139,9 @@ func (m *model) start(n *node) {
 		n.st, n.registered = nil, false
 		return
 	}
-	n.st = st
+	if n.st = st; m.fast {
+		st.SetNoteRate(1 << 20)
+	}
 }
 
 // usable reports whether a broker can act.
@@ -172,6 +180,9 @@ func (m *model) settleOn(n *node, p int, how string) {
 		m.fail("partition %d holds %q at broker %d, which %s it; it may hold %q", p, got, n.id, how, m.states[p])
 	}
 	m.states[p] = []string{got}
+	if how != "takes back" { // which waits for no upload
+		m.uploaded[p] = []string{got}
+	}
 	n.serves[p] = true
 }
 
@@ -226,6 +237,9 @@ func (m *model) write(n *node, p int) {
 	case 1:
 		after = text
 		err = dir.WriteAtomic("a.log", []byte(after))
+		if err == nil && m.fast && m.rng.IntN(2) == 0 { // too much for a note
+			err = errors.Join(dir.WriteAtomic("large", make([]byte, layout.NoteMax)), dir.Remove("large"))
+		}
 	default:
 		f, open := dir.Open("a.log")
 		if errors.Is(open, store.ErrNotExist) {
@@ -240,17 +254,23 @@ func (m *model) write(n *node, p int) {
 		return
 	}
 	if mine {
-		m.states[p] = append(m.states[p], after)
+		m.states[p], m.uploaded[p] = append(m.states[p], after), append(m.uploaded[p], after)
 	}
 	if m.rng.IntN(2) == 0 {
-		err := dir.Settle()
+		settle, quickly := dir.Settle, m.fast && m.rng.IntN(4) > 0
+		if quickly {
+			settle = dir.(store.Quick).SettleQuickly
+		}
+		err := settle()
 		m.logf("broker %d settles partition %d with %q: %v", n.id, p, after, err)
 		m.count("fenced late", errors.Is(err, store.ErrFenced))
 		switch {
 		case err == nil && m.entries[p].life != n.life:
 			m.fail("broker %d got partition %d settled, which broker %d has taken over", n.id, p, m.entries[p].node)
-		case err == nil:
+		case err == nil && quickly:
 			m.states[p] = []string{after}
+		case err == nil:
+			m.states[p], m.uploaded[p] = []string{after}, []string{after}
 			m.settled[n.id]++
 		}
 	}
@@ -519,7 +539,7 @@ func (m *model) checkRestore() {
 
 func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 7)), cloud: storetest.NewCloud(), seen: seen}
+		m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 7)), cloud: storetest.NewCloud(), seen: seen, fast: seed%2 == 0}
 		m.count("runs", true)
 		for i := range m.brokers {
 			m.brokers[i] = &node{id: i}
@@ -528,7 +548,7 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 		for p := range m.entries {
 			n := m.brokers[p%modelBrokers]
 			m.entries[p] = entry{n.id, n.life, -1, "", m.tick()}
-			m.states[p] = []string{""}
+			m.states[p], m.uploaded[p] = []string{""}, []string{""}
 			n.serves[p] = true
 		}
 		m.cloud.SetFault(m.fault)
@@ -585,7 +605,7 @@ func TestSeveralJournals(t *testing.T) {
 		return // few were asked for
 	}
 	for _, what := range []string{"adopted", "adopted too late", "lost the race for an entry", "retired", "fenced late", "refused a restored etcd",
-		"late commit", "repeated commit", "merged", "deleted", "recovered an unconfirmed flush"} {
+		"late commit", "repeated commit", "merged", "deleted", "recovered an unconfirmed flush", "late note", "uploaded notes"} {
 		if seen[what] == 0 {
 			t.Errorf("in %d runs never: %s", seeds, what)
 		}

@@ -68,8 +68,11 @@ func (r *Reader) Do(*layout.Entry, []byte, func(*layout.Tree) error) error { ret
 // Settle does nothing.
 func (r *Reader) Settle(kafka.PartitionID) error { return nil }
 
-// Changes implements store.Numbered. A reader makes none.
-func (r *Reader) Changes() (last, durable uint64) { return 0, 0 }
+// SettleQuickly does nothing.
+func (r *Reader) SettleQuickly(kafka.PartitionID) error { return nil }
+
+// ChangesIn implements Log. A reader makes none.
+func (r *Reader) ChangesIn(kafka.PartitionID) (last, durable uint64) { return 0, 0 }
 
 // View shows the tree.
 func (r *Reader) View(look func(*layout.Tree)) { look(r.tree) }

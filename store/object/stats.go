@@ -11,12 +11,14 @@ type Stats struct {
 	Uploads       int64 // objects that were written
 	UploadedBytes int64
 	Repaired      int64 // objects that were written again
+	NotedBytes    int64 // that were acknowledged from the ledger
+	FailedNotes   int64
 }
 
 // Stats returns the statistics for metrics.
 func (s *Store) Stats() Stats {
 	now := Stats{Counts: s.cache.Counts(), Failing: len(s.Troubles()), Uploads: s.uploads.Load(), UploadedBytes: s.uploaded.Load()}
-	now.Repaired = s.repairs.repaired.Load()
+	now.Repaired, now.NotedBytes, now.FailedNotes = s.repairs.repaired.Load(), s.noting.bytes.Load(), s.noting.failed.Load()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	now.PendingBytes = s.pending

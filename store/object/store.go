@@ -33,6 +33,10 @@ type Config struct {
 	LedgerTroubles func() []string
 	// BeforeFlush must succeed before a flush is uploaded. It can be nil.
 	BeforeFlush func(context.Context) error
+	// FastAcks lets SettleQuickly return when the ledger has a note with the changes. SetNoteRate must follow.
+	FastAcks bool
+	// Owns reports whether no other ledger can own the bucket now. It can be nil.
+	Owns func() bool
 	// DeleteDelay is how long an unused object is kept, so that current readers do not fail: 10 min.
 	DeleteDelay time.Duration
 	// ImageFlushes is the number of flushes after which an image is written, so that the next broker does not have to read them:
@@ -71,6 +75,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.BeforeFlush == nil {
 		c.BeforeFlush = func(context.Context) error { return nil }
+	}
+	if c.Owns == nil {
+		c.Owns = func() bool { return true }
 	}
 	if c.random == nil {
 		c.random = rand.Text
@@ -136,6 +143,7 @@ type Store struct {
 	done    uint64 // the last change that is durable
 	pending int64  // bytes that are not durable
 	number  uint64 // of the last flush that was closed
+	noting  noting
 	closing bool
 	failed  error
 	// handed are the directories that were handed over and must not change, with the objects that have their file lists.
@@ -173,7 +181,10 @@ func Open(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger) (*Store
 		handed: map[kafka.PartitionID]string{},
 	}
 	s.Files, s.scrubbing.asked = NewFiles(s), make(chan struct{}, 1)
-	s.moved = sync.NewCond(&s.mu)
+	s.moved, s.noting.work, s.noting.durable = sync.NewCond(&s.mu), sync.NewCond(&s.mu), sync.NewCond(&s.mu)
+	if cfg.FastAcks {
+		s.noting.lanes = layout.NewLanes()
+	}
 	s.life, s.end = context.WithCancelCause(context.Background())
 	if err := s.load(ctx); err != nil {
 		s.end(err)
@@ -197,6 +208,10 @@ func Open(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger) (*Store
 func (s *Store) start() {
 	s.work.Go(s.closeFlushes)
 	s.work.Go(s.commitFlushes)
+	for i := 0; i < notesAtOnce && s.cfg.FastAcks; i++ {
+		s.work.Go(func() { s.writeNotes(true) })
+		s.work.Go(func() { s.writeNotes(false) })
+	}
 	keeping, stop := context.WithCancel(s.life)
 	var loops sync.WaitGroup
 	s.stopUpkeep = func() { stop(); loops.Wait() }
@@ -214,7 +229,7 @@ func (s *Store) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.live, err = s.readJournal(ctx, s.cfg.Stream, before); err != nil {
+	if s.live, err = s.readEnded(ctx, s.cfg.Stream, &before); err != nil {
 		return err
 	}
 	// The image leaves out unused objects, so forgetUnused would never find them, and sweep would keep them.
@@ -287,6 +302,9 @@ func (s *Store) record(e *layout.Entry, data []byte) error {
 	f.body = append(s.withRoom(f.body, len(data)), data...)
 	f.Entries = append(f.Entries, *e)
 	s.last++
+	if s.noting.lanes != nil {
+		s.noting.lanes.Add(layout.Change{Number: s.last, Flush: s.number + 1, Entry: *e, Data: f.body[len(f.body)-len(data):]})
+	}
 	s.pending += int64(len(data))
 	s.changed[e.Dir], f.last = s.last, s.last
 	if int64(len(f.body)) >= s.cfg.Bytes/2 || len(f.Entries) == 1 {
@@ -324,7 +342,7 @@ func (s *Store) Settle(id kafka.PartitionID) error {
 	return s.await(s.changed[id])
 }
 
-// Changes implements store.Numbered.
+// Changes returns the number of the last change, and that of the last one in a committed flush.
 func (s *Store) Changes() (last, durable uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -334,22 +352,32 @@ func (s *Store) Changes() (last, durable uint64) {
 // await waits until a change is committed. The caller must hold mu, which is released while it waits.
 func (s *Store) await(want uint64) error {
 	for s.failed == nil && s.done < want {
-		if f := s.filling; len(f.Entries) > 0 && !f.awaited && want > f.last-uint64(len(f.Entries)) {
-			f.awaited = true
-			s.nudge()
-		}
-		if s.cfg.steps == nil {
-			s.moved.Wait()
-			continue
-		}
-		s.mu.Unlock()
-		s.cfg.steps(s)
-		s.mu.Lock()
+		s.awaitFlush(want)
+		s.step(s.moved)
 	}
 	if s.done < want {
 		return s.failed
 	}
 	return nil
+}
+
+// awaitFlush makes the flush with a change due. The caller must hold mu.
+func (s *Store) awaitFlush(change uint64) {
+	if f := s.filling; len(f.Entries) > 0 && !f.awaited && change > f.last-uint64(len(f.Entries)) {
+		f.awaited = true
+		s.nudge()
+	}
+}
+
+// step waits for progress. The caller must hold mu, which is released meanwhile.
+func (s *Store) step(progress *sync.Cond) {
+	if s.cfg.steps == nil {
+		progress.Wait()
+		return
+	}
+	s.mu.Unlock()
+	s.cfg.steps(s)
+	s.mu.Lock()
 }
 
 // Read reads from memory, the cache or the bucket.
@@ -460,6 +488,7 @@ func (s *Store) fail(why error) {
 		s.failed = why
 	}
 	s.moved.Broadcast()
+	s.noting.wake()
 	s.mu.Unlock()
 	s.end(why)
 	s.nudge()

@@ -24,7 +24,13 @@ type Cloud struct {
 	late    []func() error // requests that have not arrived yet
 	streams map[string]layout.Committed
 	heads   map[layout.Writer]*head // lives that can commit
+	notes   map[layout.Writer][]note
 	clock   int64
+}
+
+type note struct {
+	flush uint64
+	bytes []byte
 }
 
 // head is a life that can commit.
@@ -48,7 +54,8 @@ var errFault = errors.New("503 slow down")
 
 // NewCloud returns an empty bucket.
 func NewCloud() *Cloud {
-	return &Cloud{objects: map[string][]byte{}, streams: map[string]layout.Committed{}, heads: map[layout.Writer]*head{}}
+	return &Cloud{objects: map[string][]byte{}, streams: map[string]layout.Committed{}, heads: map[layout.Writer]*head{},
+		notes: map[layout.Writer][]note{}}
 }
 
 // SetFault sets the function that decides about each request from now on. op is "put", "get", "list", "delete", "append" or
@@ -63,7 +70,8 @@ func (c *Cloud) SetFault(fault func(op, key string) Fault) {
 func (c *Cloud) Copy() *Cloud {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	same := &Cloud{objects: maps.Clone(c.objects), streams: maps.Clone(c.streams), heads: map[layout.Writer]*head{}, clock: c.clock}
+	same := &Cloud{objects: maps.Clone(c.objects), streams: maps.Clone(c.streams), heads: map[layout.Writer]*head{}, clock: c.clock,
+		notes: maps.Clone(c.notes)}
 	for w, h := range c.heads {
 		same.heads[w] = &head{h.entry, h.next}
 	}
@@ -75,7 +83,7 @@ func (c *Cloud) Restore(backup *Cloud) {
 	old := backup.Copy()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.streams, c.heads = old.streams, old.heads
+	c.streams, c.heads, c.notes = old.streams, old.heads, old.notes
 }
 
 // Damage replaces an object by the result of change, which gets a copy of it. nil deletes the object.
@@ -212,6 +220,9 @@ func (c *Cloud) seal(stream string, before layout.Life) (object.Committed, error
 			delete(c.heads, w)
 		}
 	}
+	for _, n := range c.notes[layout.Writer{Stream: stream, Life: now.Life}] {
+		now.Notes = append(now.Notes, n.bytes)
+	}
 	return now, nil
 }
 
@@ -259,12 +270,46 @@ func (c *Cloud) Append(ctx context.Context, w layout.Writer, n uint64, flush lay
 			}
 			now.Flushes = append(slices.Clone(now.Flushes), flush)
 			c.streams[w.Stream] = now
+			c.notes[w] = slices.DeleteFunc(slices.Clone(c.notes[w]), func(one note) bool { return one.flush <= n })
 			return nil
 		case h != nil && n > now.Covered && n < h.next && now.Flushes[n-now.Covered-1].Key == flush.Key:
 			return nil
 		}
 		return store.ErrFenced
 	})
+}
+
+// Note implements object.Ledger.
+func (c *Cloud) Note(ctx context.Context, w layout.Writer, flush, _ uint64, bytes []byte) error {
+	return c.do(ctx, "note", "", func() error {
+		switch h := c.heads[w]; {
+		case h == nil:
+			return store.ErrFenced
+		case len(bytes) > 1<<20:
+			return errors.New("etcdserver: request is too large")
+		case h.next <= flush:
+			c.notes[w] = append(slices.Clone(c.notes[w]), note{flush, bytes})
+		}
+		return nil
+	})
+}
+
+// Finish implements object.Ledger.
+func (c *Cloud) Finish(ctx context.Context, by layout.Writer, stream string, sealed object.Committed, flush layout.Ref) (first layout.Ref, err error) {
+	err = c.do(ctx, "finish", flush.Key, func() error {
+		now := c.streams[stream]
+		if now.Token != sealed.Token || now.Last() == sealed.Last() && c.heads[by] == nil {
+			return errors.New("the journal has changed")
+		}
+		if now.Last() == sealed.Last() {
+			now.Flushes = append(slices.Clone(now.Flushes), flush)
+			c.streams[stream] = now
+			delete(c.notes, layout.Writer{Stream: stream, Life: now.Life})
+		}
+		first = now.Flushes[len(sealed.Flushes)]
+		return nil
+	})
+	return first, err
 }
 
 // Checkpoint implements object.Ledger.

@@ -155,8 +155,11 @@ func (l *journalLog) Settle(id kafka.PartitionID) error {
 	return nil
 }
 
-// Changes implements store.Numbered.
-func (l *journalLog) Changes() (last, durable uint64) {
+// SettleQuickly implements object.Log.
+func (l *journalLog) SettleQuickly(id kafka.PartitionID) error { return l.Settle(id) }
+
+// ChangesIn implements object.Log.
+func (l *journalLog) ChangesIn(kafka.PartitionID) (last, durable uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.done + uint64(len(l.todo)), l.done

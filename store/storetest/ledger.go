@@ -105,4 +105,32 @@ func runLedgers(t *testing.T, l object.Ledger, ok, fenced func(error), holds fun
 	sealed, err = l.Seal(ctx, "1", 11)
 	ok(err)
 	holds(sealed, "life 9 image aside covers 1")
+
+	ok(l.Note(ctx, other, 2, 1, []byte("after its flush")))
+	ok(l.Note(ctx, other, 3, 2, []byte("replaced")))
+	ok(l.Note(ctx, other, 4, 3, []byte("kept")))
+	ok(l.Append(ctx, other, 3, ref("h3")))
+	sealed, err = l.Seal(ctx, "12", 11)
+	ok(err)
+	fenced(l.Note(ctx, other, 4, 4, []byte("after the seal")))
+	taker := layout.Writer{Stream: "3", Life: 11}
+	if _, err := l.Finish(ctx, taker, "12", sealed, ref("unprotected")); err == nil {
+		t.Fatal("a life that cannot commit has finished a journal")
+	}
+	_, err = l.Take(ctx, taker)
+	ok(err)
+	first, err := l.Finish(ctx, taker, "12", sealed, ref("last"))
+	ok(err)
+	second, err := l.Finish(ctx, taker, "12", sealed, ref("of another broker"))
+	ok(err)
+	finished, err := l.Seal(ctx, "12", 11)
+	ok(err)
+	holds(finished, "life 10 image i10 covers 0 h1 h2 h3 last")
+	if got := fmt.Sprintf("%s %s %s %s", sealed.Notes, first.Key, second.Key, finished.Notes); got != "[kept] last last []" {
+		t.Fatalf("the notes, the flushes that replace them, and the notes after that: %s", got)
+	}
+	ok(l.Retire(ctx, "12", finished, ref("empty")))
+	if _, err := l.Finish(ctx, taker, "12", sealed, ref("late")); err == nil {
+		t.Fatal("a retired journal got a flush")
+	}
 }

@@ -25,6 +25,8 @@ type Committed struct {
 	Image   Ref    `json:"image"`
 	Covered uint64 `json:"covered"` // number of the last flush that the image holds
 	Flushes []Ref  `json:"flushes"` // the next ones
+	// Notes have acknowledged changes that can be in none of the flushes. Only Take, Seal and the snapshot for a backup read them.
+	Notes [][]byte `json:"-"`
 	// Token and Entry are the ledger's own. They say which record was read, and when the next life was let in.
 	Token, Entry int64 `json:"-"`
 }

@@ -1,0 +1,71 @@
+package broker_test
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/meta/metatest"
+	"github.com/hawserio/hawser/store/storetest"
+)
+
+const fastAcks = "hawser.store.fast.acks.enable"
+
+func TestRecordsInEtcdAreEncryptedAndBackedUp(t *testing.T) {
+	t.Parallel()
+	s, ctx := newCloud(t), t.Context()
+	b := s.start(1)
+	create(t, client(t, b), "t", 1)
+	s.write(b, "t", "uploaded")
+	stop(t, b)
+	s.more[fastAcks], s.more["hawser.store.flush.interval.ms"] = "true", "4000"
+	b = s.start(1)
+	want, etcd := []string{"uploaded"}, s.etcdClient("", "")
+	// The backup must be taken between two uploads.
+	var made recovery.Summary
+	backups := storetest.StartS3(t)
+	eventually.True(t, "etcd has the same records before and after a backup", func() bool {
+		want = append(want, "only in etcd")
+		s.write(b, "t", "only in etcd")
+		before, err := etcd.Get(ctx, "/hawser/notes/", clientv3.WithPrefix())
+		if s.ok(err); before.Count == 0 {
+			return false
+		}
+		if bytes.Contains(before.Kvs[0].Value, []byte("only in etcd")) {
+			t.Error("the record is not encrypted")
+		}
+		made, err = broker.CreateBackup(ctx, broker.BackupConfig{Backups: backups.URL, Settings: s.config(1).Settings}, io.Discard)
+		s.ok(err)
+		after, err := etcd.Get(ctx, string(before.Kvs[0].Key))
+		return err == nil && after.Count == 1
+	})
+	restored := s.withEmptyEtcd()
+	restored.bucket, restored.more = storetest.StartS3(t), nil
+	_, err := broker.RestoreBackup(ctx, broker.BackupConfig{Backups: backups.URL, Settings: restored.config(1).Settings, Name: made.Name}, io.Discard)
+	s.ok(err)
+	restored.holds(restored.start(1), "t", want...)
+}
+
+func TestFastAcksStopLongBeforeEtcdIsFull(t *testing.T) {
+	t.Parallel()
+	s, ctx := newCloud(t), t.Context()
+	s.etcd.Stop()
+	s.etcd = metatest.StartEtcd(t, metatest.EtcdConfig{QuotaBytes: 16 << 20})
+	s.more[fastAcks] = "true"
+	b := s.start(1)
+	create(t, client(t, b), "t", 1)
+	s.shows(b, "/metrics", "hawser_fast_acks_budget_bytes_per_second 167772\n")
+	for n := range 7 {
+		_, err := s.etcdClient("", "").Put(ctx, "/other/"+string(rune('a'+n)), strings.Repeat("x", 800<<10))
+		s.ok(err)
+	}
+	s.shows(b, "/metrics", `hawser_fast_acks_stopped{reason="space"} 1`)
+	s.write(b, "t", "through the bucket")
+	s.shows(b, "/metrics", "hawser_fast_acks_bytes_total 0\n")
+}
