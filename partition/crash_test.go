@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/commitlog"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -353,7 +354,7 @@ func TestCrashBetweenOperations(t *testing.T) {
 	for kind, newStore := range storetest.Crashables {
 		t.Run(kind, func(t *testing.T) {
 			crashes, doubtful := 0, 0
-			for seed := range uint64(40) {
+			for seed := range uint64(tier.Size("HAWSER_CRASH_SEEDS", 20, 80)) {
 				n, d, err := crashAll(t, seed, newStore())
 				crashes, doubtful = crashes+n, doubtful+d
 				if err != nil {
