@@ -68,7 +68,8 @@ func (l *loop) widen(x *exchange, bytes int) {
 			continue
 		}
 		q := e.q
-		if q.line.Load() != l || q.unproven.Load() || !q.last.known || q.last.end != f.parse().last.NextOffset() || now.Before(q.notBefore) || now.Before(q.noLanes) {
+		if q.line.Load() != l || q.unproven.Load() || !q.last.known || q.last.end != f.parse().last.NextOffset() || now.Before(q.notBefore) || now.Before(q.noLanes) ||
+			q.share.most > 0 {
 			continue
 		}
 		if b := l.pool.newBacklog(q, f, trip, rate); b != nil {

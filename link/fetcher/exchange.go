@@ -142,6 +142,7 @@ func (l *loop) learn(x *exchange) {
 		l.connected()
 	}
 	bytes := l.frame.note(x.answers, x.elapsed, l.session.RoundTrip())
+	l.noteDropped(x, bytes)
 	if bytes > 0 {
 		l.pool.times.Observe(x.elapsed)
 	}

@@ -43,6 +43,7 @@ type part struct {
 	broken    int           // failed connections since the partition last received records or was caught up
 	early     int           // responses in a row with only batches above their high watermark
 	asked     asked
+	share     share
 	noLanes   time.Time         // no parallel fetch before this time
 	last      lastEpoch         // cache
 	backwards int               // how often in a row metadata had an older leader epoch

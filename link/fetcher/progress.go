@@ -35,6 +35,7 @@ func (q *part) standstill(now time.Time) error {
 		return nil
 	}
 	return fmt.Errorf("source partition %s has offsets %d to %d that are not mirrored, and no records have arrived for %v. Check the log of this "+
-		"broker, the load of the source and the network. A large batch on a slow connection can also take this long",
+		"broker, the load of the source and the network. A large batch on a slow connection can also take this long. If the records are in "+
+		"tiered storage, raise remote.fetch.max.wait.ms on the source",
 		q.Source, synced, q.report.last().SourceEnd-1, now.Sub(since).Round(time.Second))
 }

@@ -49,7 +49,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	w := Want{
 		TopicPartition: q.Source, TopicID: q.topicID,
 		Offset: o.LogEnd, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch,
-		MaxBytes: max(l.frame.partitionMax(cfg, len(l.parts)), q.maxBytes),
+		MaxBytes: max(q.share.limit(l.frame.partitionMax(cfg, len(l.parts))), q.maxBytes),
 	}
 	if q.unproven.Load() {
 		last, err := q.Target.LastBatch()
@@ -196,6 +196,7 @@ func (q *part) store(f *Fetched) verdict {
 		return q.noCompleteBatch(f, cut)
 	}
 	q.maxBytes, q.noEpoch, q.early = 0, q.reread, 0
+	q.share.hit()
 	q.noteSuccess()
 	return keepFetching
 }

@@ -97,9 +97,15 @@ func Reconfigure(f ConfigFacts) (set map[string]string, skipped []Skip) {
 const unlimited = "9223372036854775807"
 
 // sourceValue returns the newer timestamp limits from the older one if that is in effect: before Kafka 3.6, and in Kafka 3.6 to 3.9 while the
-// newer ones are not set.
+// newer ones are not set. It also returns Kafka's words for Redpanda's "never".
 func sourceValue(source map[string]string, name string) (string, bool) {
 	value, is := source[name]
+	switch {
+	case value == "-1" && slices.Contains([]string{"delete.retention.ms", "max.compaction.lag.ms", "segment.ms"}, name):
+		return unlimited, true
+	case value == "none" && name == cleanupPolicy:
+		return "", true
+	}
 	if older, has := source[timestampDifference]; has && (name == timestampBefore || name == timestampAfter) && (!is || value == unlimited) {
 		return older, true
 	}

@@ -35,6 +35,7 @@ type Broker struct {
 	delay      time.Duration
 	pace       int // bytes per second on each connection, 0 for no limit
 	swallow    int // longer responses are lost; in bytes, 0 for no limit
+	readMost   int // larger reads return nothing; in bytes, 0 for no limit
 	forgotten  int // how often the sessions were forgotten
 }
 
@@ -85,6 +86,9 @@ func (b *Broker) Pace(bytes int) { b.mu.Lock(); b.pace = bytes; b.mu.Unlock() }
 
 // Swallow loses each response that is longer, in bytes, and keeps the connection open, like a network that drops full-size packets. 0 ends it.
 func (b *Broker) Swallow(longer int) { b.mu.Lock(); b.swallow = longer; b.mu.Unlock() }
+
+// DropReads returns no records for a partition that would have more, in bytes, like a tiered storage that is too slow for them.
+func (b *Broker) DropReads(longer int) { b.mu.Lock(); b.readMost = longer; b.mu.Unlock() }
 
 // Accepted returns the number of accepted connections.
 func (b *Broker) Accepted() int { b.mu.Lock(); defer b.mu.Unlock(); return b.accepted }
