@@ -22,7 +22,7 @@ const module = "github.com/hawserio/hawser"
 // layers is the import direction: a package may import packages of rows above
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
 var layers = [][]string{
-	{"kafka", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/textfile"},
+	{"kafka", "auth/awskeys", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/textfile"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/mirror", "link/protocol", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/plan", "link/compare", "store/object/layout"},
@@ -70,7 +70,7 @@ var only = map[string][]string{
 	"go.etcd.io/":                          {"meta", "meta/metatest"},
 	"github.com/twmb/franz-go/pkg/kgo":     {"link/source", "cluster/peers", "cli", "demo"},
 	"github.com/twmb/franz-go/pkg/kadm":    {"link/source", "cli", "demo"},
-	"github.com/go-jose/go-jose/v4":        {"auth", "auth/authtest"},
+	"github.com/go-jose/go-jose/v4":        {"auth", "auth/authtest", "link/source"},
 	"github.com/spf13/cobra":               {"cli", "cmd/hawser", "scripts/man"},
 	"github.com/prometheus/client_golang/": {"event", "broker/metrics", "rest"},
 }

@@ -150,6 +150,9 @@ func (b *Broker) startAgain(ctx context.Context, why error) (*Broker, error) {
 // used.
 func withoutKafkas(settings map[string]string, log *slog.Logger) map[string]string {
 	settings = maps.Clone(settings)
+	for _, note := range config.DropKafkaDefaults(settings) {
+		log.Warn("ignored a default of Apache Kafka that hawser does not support", "why", note)
+	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if config.KafkaOnly(name) {
 			log.Warn("ignored an Apache Kafka config that has no meaning in hawser", "config", name)

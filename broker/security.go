@@ -37,9 +37,10 @@ func (b *Broker) openSecurity(context.Context) error {
 	return nil
 }
 
-// dialSource connects a link. The link can read tokens only from files that the broker's configs allow.
+// dialSource connects a link. The link can use only those credentials of the machine that the broker's configs allow.
 func (b *Broker) dialSource(cfg source.Config) (link.Source, error) {
-	cfg.Security.OAuth.Files = b.values.List("hawser.link.token.files")
+	cfg.Security.OAuth.Allowed = source.Allowed{Files: b.values.List("hawser.link.token.files"),
+		Google: b.values.Bool("hawser.link.google.credentials.enable")}
 	cluster, err := source.Dial(cfg)
 	if err != nil {
 		return nil, err

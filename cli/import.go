@@ -39,6 +39,43 @@ func (l *imported) note(key, value, why string, args ...any) {
 	l.Notes = append(l.Notes, importNote{key, value, fmt.Sprintf(why, args...)})
 }
 
+// finish converts the configs of clients, adds those of the command line, and checks the result as far as that needs no broker.
+func (l *imported) finish(extra map[string]string) error {
+	set, leftOut, err := config.FromClient(l.Configs)
+	if err != nil {
+		return err
+	}
+	for _, key := range leftOut {
+		l.note(key, l.Configs[key], "this client config means nothing to a link")
+	}
+	for _, key := range slices.Sorted(maps.Keys(set)) {
+		if err := config.Link.CheckOne(key, set[key]); err != nil && !isSecurity(key) {
+			l.note(key, set[key], "%s", strings.TrimRight(err.Error(), "."))
+			delete(set, key)
+		}
+	}
+	maps.Copy(set, extra)
+	l.Configs = set
+	if set["bootstrap.servers"] == "" && set["connection.mode"] != config.Inbound {
+		return errors.New("bootstrap.servers of its source is missing")
+	}
+	if err := cmp.Or(config.Link.Check(set), config.CheckLogin(set)); err != nil {
+		return err
+	}
+	for _, text := range config.LoginWarnings(set) {
+		l.note("sasl", "", "%s", strings.TrimRight(text, "."))
+	}
+	if does, seems := config.MirrorsSchemas(set); seems && !does {
+		l.note(config.SchemasTopic, "", "%s", strings.TrimRight(config.SchemasWarning, "."))
+	}
+	return nil
+}
+
+// isSecurity reports whether a config says who a client is, or whom it trusts. A link without it would be another link.
+func isSecurity(key string) bool {
+	return strings.HasPrefix(key, "security.") || strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "enable.ssl.")
+}
+
 func (a *app) linkImport() *cobra.Command {
 	var name, target string
 	var configs, files []string
@@ -65,7 +102,7 @@ func (a *app) linkImport() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		extra, err := readConfigs(files, configs)
+		extra, err := readLinkConfigs(a.err, files, configs)
 		if err != nil {
 			return err
 		}
@@ -74,8 +111,10 @@ func (a *app) linkImport() *cobra.Command {
 				strings.Join(namesOf(links), ", "))
 		}
 		for i := range links {
-			maps.Copy(links[i].Configs, extra)
 			links[i].Name = orElse(name, links[i].Name)
+			if err := links[i].finish(extra); err != nil {
+				return fmt.Errorf("link %q would not work: %w. Correct the file, or set values with --config", links[i].Name, err)
+			}
 		}
 		if err := a.printImport(links, apply); err != nil || !apply {
 			return err
@@ -108,7 +147,7 @@ func readImport(file, target string) ([]imported, error) {
 		if target != "" {
 			return nil, errors.New("--target is only for MirrorMaker files. This is a cluster link configuration file")
 		}
-		return []imported{importLink(linkNameOf(filepath.Base(file)), set)}, nil
+		return []imported{{Name: linkNameOf(filepath.Base(file)), Configs: set, Notes: []importNote{}}}, nil
 	}
 	return nil, fmt.Errorf("%s is not a MirrorMaker configuration (no 'clusters' or 'source.cluster.alias') and not a cluster link configuration (no "+
 		"'bootstrap.servers')", file)
@@ -148,20 +187,6 @@ func linkNameOf(text string) string {
 	text = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(text, ".properties"), ".config"), ".conf")
 	text = strings.Trim(notInLinkNames.ReplaceAllString(text, "-"), "-.")
 	return orElse(text, "imported")
-}
-
-// importLink converts the configuration of a cluster link. Most keys are the same in hawser.
-func importLink(name string, set map[string]string) imported {
-	l := imported{Name: name, Configs: map[string]string{}, Notes: []importNote{}}
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		value := strings.TrimSpace(set[key])
-		if err := config.Link.CheckOne(key, value); err != nil {
-			l.note(key, value, "%s", strings.TrimRight(err.Error(), "."))
-			continue
-		}
-		l.Configs[key] = value
-	}
-	return l
 }
 
 // printImport shows what will be created, without secrets.

@@ -129,31 +129,18 @@ func importFlow(set map[string]string, f flow) imported {
 // connection converts the settings for connecting to the source: A.bootstrap.servers, A.security.protocol and so on, and those for
 // all clusters.
 func (m *mm2) connection() {
-	for key, value := range m.set {
-		name, ofSource := strings.CutPrefix(key, m.flow.source+".")
-		if !ofSource {
-			name = key
-			if _, nearer := m.set[m.flow.source+"."+key]; nearer || !strings.HasPrefix(key, "security.") &&
-				!strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(key, "ssl.") {
-				continue
+	own, arrow := m.flow.source+".", m.flow.arrow()+"."
+	// MirrorMaker has prefixes for its clients of the source. The later ones count.
+	for _, prefix := range []string{"", "admin.", "consumer.", "source.admin.", "source.consumer.", own, own + "admin.", own + "consumer.",
+		arrow + "consumer.", arrow + "source.consumer."} {
+		for key, value := range m.set {
+			name, is := strings.CutPrefix(key, prefix)
+			_, known := config.Link.Key(name)
+			if is && (isSecurity(name) || known && prefix == own && !strings.HasPrefix(name, "consumer.")) {
+				m.read[key] = true
+				m.link.Configs[name] = strings.TrimSpace(value)
 			}
 		}
-		for _, role := range []string{"admin.", "consumer."} { // MirrorMaker's prefixes for its clients of the source
-			if inner, is := strings.CutPrefix(name, role); is && (strings.HasPrefix(inner, "sasl.") || strings.HasPrefix(inner, "ssl.") ||
-				strings.HasPrefix(inner, "security.")) {
-				name = inner
-			}
-		}
-		if strings.HasPrefix(name, "consumer.") || strings.HasPrefix(name, "producer.") || strings.HasPrefix(name, "admin.") {
-			continue // rest reports it
-		}
-		if _, known := config.Link.Key(name); known {
-			m.read[key] = true
-			m.link.Configs[name] = strings.TrimSpace(value)
-		}
-	}
-	if m.link.Configs["bootstrap.servers"] == "" {
-		m.link.note(m.flow.source+".bootstrap.servers", "", "missing. Set it with --config bootstrap.servers=HOST:PORT")
 	}
 }
 

@@ -24,6 +24,7 @@ var importCases = []struct{ file, flags, golden string }{
 	{"from-on-prem.config", "", "from-on-prem"},
 	{"connector.json", "", "connector-json"},
 	{"exclusions.properties", "", "exclusions"},
+	{"kerberos.properties", "", "kerberos"},
 }
 
 func TestLinkImportPrintsWhatItWillCreateAndWhatDoesNotCarryOver(t *testing.T) {
@@ -94,6 +95,10 @@ func TestLinkImportRefusesWhatItCannotRead(t *testing.T) {
 		{"clusters=a,b,c\na->c.enabled=true\nb->c.enabled=true\n", "--link l", "--link needs a single link, but the file has 2: a, b"},
 		{"source.cluster.alias=a\ntarget.cluster.alias=b\n", "--target c", "Its target clusters: b"},
 		{"bootstrap.servers=a:1\n", "--target c", "--target is only for MirrorMaker files"},
+		{"clusters=a,b\na->b.enabled=true\n", "", "would not work: bootstrap.servers of its source is missing"},
+		{"bootstrap.servers=a:1\nsecurity.protocol=SASL_SSL\nsasl.mechanism=DIGEST-MD5\n", "", "would not work: Invalid value"},
+		{"clusters=a,b\na->b.enabled=true\na.bootstrap.servers=a:1\nconsumer.sasl.login.class=x\n", "", "Unknown link config name: sasl.login.class"},
+		{"bootstrap.servers=a:1\nsecurity.protocol=SASL_SSL\nsasl.jaas.config=Krb5LoginModule required useTicketCache=true;\n", "", "ticket cache"},
 		{"bootstrap.servers=a:1\n", "--apply --dry-run", "cannot be used together"},
 	} {
 		file := filepath.Join(t.TempDir(), "x.properties")
@@ -157,7 +162,7 @@ func TestLinkImportHidesTheSecretsOfOtherClients(t *testing.T) {
 }
 
 func TestLinkImportKeepsTheNumbersOfAConnector(t *testing.T) {
-	got := imports(t, `{"name": "c", "config": {"source.cluster.alias": "a", "source.cluster.request.timeout.ms": 1200000}}`)
+	got := imports(t, `{"name": "c", "config": {"source.cluster.alias": "a", "source.cluster.bootstrap.servers": "a:1", "source.cluster.request.timeout.ms": 1200000}}`)
 	if !strings.Contains(got, "request.timeout.ms=1200000\n") {
 		t.Errorf("printed\n%s", got)
 	}

@@ -61,7 +61,7 @@ func (a *app) toolCreateLink(ctx context.Context, c *client.Client, f *linksFlag
 	if f.link == "" {
 		return errors.New("--create needs --link")
 	}
-	set, err := readConfigs(f.files, f.configs)
+	set, err := readLinkConfigs(a.err, f.files, f.configs)
 	if err != nil {
 		return err
 	}

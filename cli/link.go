@@ -217,12 +217,17 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the connection test")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readConfigs(files, configs)
+		set, err := readLinkConfigs(a.err, files, configs)
 		if err != nil {
 			return err
 		}
 		if err := names.into(set); err != nil {
 			return err
+		}
+		if set["security.protocol"] != "" { // otherwise the stored configs decide, and the broker logs the warnings
+			for _, text := range config.LoginWarnings(set) {
+				fmt.Fprintf(a.err, "Warning: %s\n", clean(text))
+			}
 		}
 		if len(set)+len(remove) == 0 {
 			return fmt.Errorf("nothing to change. Set --config key=value or --remove key")

@@ -96,7 +96,7 @@ func (a *app) linkCreate() *cobra.Command {
 // body returns the request for the flags, and warns about credentials that it does not use.
 func (f *linkCreateFlags) body(warnings io.Writer) (api.CreateLinkRequest, error) {
 	var rq api.CreateLinkRequest
-	set, err := readConfigs(f.files, f.configs)
+	set, err := readLinkConfigs(warnings, f.files, f.configs)
 	if err != nil {
 		return rq, err
 	}

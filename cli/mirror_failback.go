@@ -39,7 +39,7 @@ func (a *app) mirrorFailback() *cobra.Command {
 		"link are used."
 	cmd.MarkFlagsMutuallyExclusive("translate-offsets", "recreate", "discard-writes", "cancel")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readConfigs(files, configs)
+		set, err := readLinkConfigs(a.err, files, configs)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,8 @@ func brokerKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
 		brokerServerKeys(), brokerSocketKeys(), brokerLogKeys(), brokerCleanerKeys(), brokerTopicKeys(),
-		brokerGroupKeys(), brokerOffsetsKeys(), brokerTransactionKeys(), brokerSecurityKeys(), brokerPeerKeys(), brokerQuotaKeys(), brokerOwnKeys(), brokerLoggingKeys(), storeKeys(),
+		brokerGroupKeys(), brokerOffsetsKeys(), brokerTransactionKeys(), brokerSecurityKeys(), brokerPeerKeys(), brokerQuotaKeys(), brokerOwnKeys(),
+		brokerLinkKeys(), brokerLoggingKeys(), storeKeys(),
 		brokerIdleKeys(), brokerPluginKeys(), brokerControllerKeys(),
 	} {
 		all = append(all, group...)

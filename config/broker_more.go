@@ -210,12 +210,6 @@ func brokerOwnKeys() []Key {
 		Key{Name: "hawser.http.security.protocol", Type: String, Default: "PLAINTEXT", Fixed: true,
 			Doc: "Security protocol of the HTTP port. SSL turns on HTTPS with the ssl.* configs or with listener.name.http.ssl.*. Clients with a " +
 				"certificate (ssl.client.auth) need no other authentication."}.with(oneOf("PLAINTEXT", "SSL")),
-		Key{Name: "hawser.link.memory.bytes", Type: Long, Default: "268435456", Fixed: true,
-			Doc: "Maximum memory in bytes for records that all links have fetched and not yet written to the log. Each link gets an equal share of at " +
-				"least 4194304 bytes."}.with(atLeast(16 << 20)),
-		{Name: "hawser.link.token.files", Type: List, Default: "", Fixed: true,
-			Doc: "Files, as file:///path, that links can use in sasl.oauthbearer.token.endpoint.url. Links cannot read other files, because the " +
-				"content is sent to the source cluster."},
 		{Name: "hawser.metadata.endpoints", Type: List, Default: "", Fixed: true,
 			Doc: "Addresses of an external etcd, as host:port. Empty: use the embedded etcd."},
 		Key{Name: "hawser.metadata.compaction.interval.ms", Type: Long, Default: "300000", Fixed: true,
@@ -292,5 +286,18 @@ func storeKeys() []Key {
 		{Name: "hawser.store.url", Type: String, Unset: true, Fixed: true,
 			Doc: "Keeps all records in an S3-compatible bucket: s3://BUCKET/PREFIX?endpoint=https://HOST:PORT. Without " +
 				"hawser.metadata.endpoints, the metadata is there too. The data directory is then only a cache. Unset: records are in the data directory."},
+	}
+}
+
+func brokerLinkKeys() []Key {
+	return []Key{
+		Key{Name: "hawser.link.memory.bytes", Type: Long, Default: "268435456", Fixed: true,
+			Doc: "Maximum memory in bytes for records that all links have fetched and not yet written to the log. Each link gets an equal share of at " +
+				"least 4194304 bytes."}.with(atLeast(16 << 20)),
+		{Name: "hawser.link.token.files", Type: List, Default: "", Fixed: true,
+			Doc: "Files, as file:///path, that links can use for OAuth tokens and assertions. Links cannot read other files, because the " +
+				"content is sent to the source cluster."},
+		{Name: "hawser.link.google.credentials.enable", Type: Bool, Default: "false", Fixed: true,
+			Doc: "Lets links log in with the Google credentials of this machine. Whoever can create a link can then get their access tokens."},
 	}
 }

@@ -106,8 +106,8 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 		"controller.listener.names", "process.roles"}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }
 	for _, k := range config.Link.Keys() {
-		// The code reads the configs for connections to this cluster without this prefix.
-		if name := strings.TrimPrefix(k.Name, "local."); !k.Idle && !read(k.Name) && !read(name) {
+		// The code reads the configs for connections to this cluster without this prefix. TokenVendor reads the handlers.
+		if name := strings.TrimPrefix(k.Name, "local."); !k.Idle && !read(k.Name) && !read(name) && !strings.HasSuffix(name, ".handler.class") {
 			t.Errorf("no code reads the link config %s", k.Name)
 		}
 	}
@@ -261,7 +261,7 @@ func TestLinkValues(t *testing.T) {
 		{"prefix with a slash", map[string]string{"cluster.link.prefix": "a/b"}, "cluster.link.prefix"},
 		{"long prefix", map[string]string{"cluster.link.prefix": strings.Repeat("a", 200)}, ""},
 		{"login without password", map[string]string{"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN"}, "sasl.jaas.config is required"},
-		{"login by default mechanism", map[string]string{"security.protocol": "SASL_SSL", "sasl.jaas.config": jaas}, "GSSAPI is not supported"},
+		{"login by default mechanism", map[string]string{"security.protocol": "SASL_SSL", "sasl.jaas.config": jaas}, "is GSSAPI, Kafka's default"},
 		{"login", map[string]string{"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas}, ""},
 		{"include without an always-synced one", map[string]string{"topic.config.sync.include": "max.message.bytes,cleanup.policy"}, "always synced"},
 		{"include with a typing error", map[string]string{"topic.config.sync.include": "retention.mss"}, "did you mean retention.ms"},

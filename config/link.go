@@ -24,7 +24,7 @@ func linkKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
 		linkIdentityKeys(), linkTaskKeys(), linkAvailabilityKeys(), linkFetchKeys(),
-		linkSecurityKeys(""), linkSecurityKeys("local."),
+		linkSecurityKeys(""), linkSecurityKeys("local."), linkLoginKeys(),
 	} {
 		all = append(all, group...)
 	}
@@ -189,18 +189,18 @@ func securityProtocols() allow { return oneOf("PLAINTEXT", "SSL", "SASL_PLAINTEX
 // other cluster uses them if this cluster opens the connections.
 func linkSecurityKeys(prefix string) []Key {
 	whose := "the source cluster"
+	handler := "Handler of Java clients. Hawser loads no classes, but makes the tokens of those for Amazon MSK and for Google."
 	if prefix != "" {
+		handler = "No effect. Accepted for compatibility with configs of Java clients."
 		whose = "this cluster, which the other cluster uses over reverse connections"
 	}
 	keys := []Key{
 		Key{Name: "sasl.mechanism", Type: String, Default: "GSSAPI",
-			Doc: "SASL mechanism for " + whose + ". The default GSSAPI, as in Kafka, is not supported. Set another mechanism to use SASL."}.
+			Doc: "SASL mechanism for " + whose + ". The default is Kerberos, as in Kafka."}.
 			with(oneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "AWS_MSK_IAM", "GSSAPI")),
 		{Name: "sasl.jaas.config", Type: Password, Unset: true, Doc: "User and password for " + whose + ", in the format of Java clients."},
-		{Name: "sasl.client.callback.handler.class", Type: Class, Unset: true, Idle: true, Doc: "No effect. Accepted for compatibility with configs of Java " +
-			"clients."},
-		{Name: "sasl.login.callback.handler.class", Type: Class, Unset: true, Idle: true, Doc: "No effect. Accepted for compatibility with configs of Java " +
-			"clients."},
+		{Name: "sasl.client.callback.handler.class", Type: Class, Unset: true, Idle: prefix != "", Doc: handler},
+		{Name: "sasl.login.callback.handler.class", Type: Class, Unset: true, Idle: prefix != "", Doc: handler},
 		{Name: "sasl.oauthbearer.client.credentials.client.id", Type: String, Unset: true,
 			Doc: "Client id for token requests. You can also set clientId in sasl.jaas.config (older format)."},
 		{Name: "sasl.oauthbearer.client.credentials.client.secret", Type: Password, Unset: true,
@@ -267,27 +267,6 @@ func linkRules() []rule {
 			return "", ""
 		},
 		saslRule(""), saslRule("local."),
-	}
-}
-
-func saslRule(prefix string) rule {
-	return func(v Values) (string, string) {
-		if !strings.HasPrefix(v.Text(prefix+"security.protocol"), "SASL_") {
-			return "", ""
-		}
-		mechanism := prefix + "sasl.mechanism"
-		switch name := v.Text(mechanism); {
-		case name == "GSSAPI":
-			return mechanism, mechanism + " GSSAPI is not supported. Use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM"
-		case name == "OAUTHBEARER" && v.Text(prefix+"sasl.oauthbearer.token.endpoint.url") == "":
-			key := prefix + "sasl.oauthbearer.token.endpoint.url"
-			return key, key + " is required with " + mechanism + " OAUTHBEARER"
-		case name == "OAUTHBEARER", name == "AWS_MSK_IAM":
-			return "", ""
-		case v.Text(prefix+"sasl.jaas.config") == "":
-			return prefix + "sasl.jaas.config", prefix + "sasl.jaas.config is required with " + prefix + "security.protocol " + v.Text(prefix+"security.protocol")
-		}
-		return "", ""
 	}
 }
 

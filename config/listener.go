@@ -102,7 +102,7 @@ var kafkaOnly = sync.OnceValue(func() map[string]bool {
 	return set
 })
 
-// KafkaOnly reports whether a broker config of Apache Kafka 4.1 has no meaning in hawser. A server.properties file for Kafka can
+// KafkaOnly reports whether a broker config of Apache Kafka, up to 4.4, has no meaning in hawser. A server.properties file for Kafka can
 // contain it, so the broker ignores it with a message.
 func KafkaOnly(name string) bool {
 	if kafkaOnly()[name] {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -32,6 +33,7 @@ const clusterStart = 5 * time.Minute
 type Kafka struct {
 	ID    string // cluster id
 	libs  string
+	java  []string
 	dir   string
 	nodes []*kafkaNode
 
@@ -53,6 +55,7 @@ type kafkaNode struct {
 type KafkaOptions struct {
 	Brokers    int
 	Libs       string   // folder of jars; "" for the newest version's
+	Java       []string // options of the brokers' JVMs
 	Properties []string // lines added to each broker's server.properties
 	// Guarded adds a listener for logins (PLAIN and SCRAM) to each broker, an authorizer to all of them, and lets who does
 	// not log in do everything.
@@ -100,7 +103,7 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 	if options.Libs == "" {
 		return nil, fmt.Errorf("HAWSER_KAFKA_LIBS is not set: run these tests with make test, or eval scripts/tools first")
 	}
-	k := &Kafka{ID: randomClusterID(), libs: options.Libs, dir: dir}
+	k := &Kafka{ID: randomClusterID(), libs: options.Libs, java: options.Java, dir: dir}
 	ports, err := freePorts(2*options.Brokers + 1)
 	if err != nil {
 		return nil, err
@@ -204,7 +207,8 @@ listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.com
 }
 
 func (k *Kafka) start(node *kafkaNode) error {
-	cmd := exec.Command("java", append(javaArgs("512m", cmp.Or(oldKafkaLibs(), k.libs)), "-Xms128m", "-Dlog4j2.level=WARN", "kafka.Kafka", node.properties)...)
+	cmd := exec.Command("java", slices.Concat(javaArgs("512m", cmp.Or(oldKafkaLibs(), k.libs)), k.java,
+		[]string{"-Xms128m", "-Dlog4j2.level=WARN", "kafka.Kafka", node.properties})...)
 	p, err := startProcess(cmd, filepath.Join(k.dir, fmt.Sprintf("server-%d.log", node.id)))
 	node.process = p
 	return err

@@ -3,51 +3,129 @@
 package e2e
 
 import (
+	"encoding/json"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/rest/api"
 )
 
-// A Kafka has things that a link leaves behind. The check names them, also when Kafka is down, and nothing once they are fixed.
+// waitFindings waits until the check of the link "east" has exactly these open findings, and returns its exit code. A cluster of the
+// tests shares a broker ID with Kafka.
+func (h *Hawser) waitFindings(want ...string) (code int) {
+	h.t.Helper()
+	eventually.Within(h.t, pushPatience, "the check shows "+strings.Join(want, ", "), func() (bool, string) {
+		var out string
+		var report api.Readiness
+		out, code = h.CLI("link", "check", "east", "-o", "json")
+		if err := json.NewDecoder(strings.NewReader(out)).Decode(&report); err != nil {
+			return false, out
+		}
+		var got []string
+		for _, f := range report.Findings {
+			if !f.Acknowledged && (f.Code != "SAME_BROKER_ID" || len(h.others) == 0) {
+				got = append(got, strings.TrimSuffix(f.Code+":"+f.Subject, ":"))
+			}
+		}
+		return slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))), strings.Join(got, " ")
+	})
+	return code
+}
+
+func limitReader(t *testing.T, client *kgo.Client) {
+	t.Helper()
+	_, err := kadm.NewClient(client).AlterClientQuotas(testContext(t), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("reader")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1e6}}}})
+	fatal(t, err)
+}
+
+// shareMember joins a share group, or leaves it with the epoch -1.
+func shareMember(t *testing.T, client *kgo.Client, group string, epoch int32) {
+	t.Helper()
+	eventually.Within(t, pushPatience, "the share group answers", func() (bool, any) {
+		resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: "AAAAAAAAAAAAAAAAAAAAAQ", MemberEpoch: epoch,
+			SubscribedTopicNames: []string{"none"}}).RequestWith(testContext(t), client)
+		return err == nil && resp.ErrorCode == 0, []any{resp, err}
+	})
+}
+
+// A Kafka has 12 things that a link leaves behind. The check names them, also when Kafka is down and hawser has restarted, and nothing once they
+// are fixed.
 func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	t.Parallel()
-	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"app", "app-secret"}}})
-	h, _ := startSecured(t)
-	source := Client(t, k.Bootstrap())
-	for _, topic := range []string{"orders", "tmp.a", "_schemas"} {
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"link", "secret"}}, Properties: []string{"group.share.enable=true"}})
+	args, _ := securedArgs(t)
+	if os.Getenv("HAWSER_E2E_STORE") != "cluster" {
+		args = append(args, "--node-id", "7")
+	}
+	h := StartHawser(t, args...)
+	source, here := Client(t, k.Bootstrap()), Client(t, h.Kafka)
+	for _, topic := range []string{"orders", "paused", "users", "_schemas"} {
 		CreateTopic(t, source, topic, 1, 1, nil)
 	}
+	CreateTopic(t, source, "large", 64, 1, map[string]string{"retention.bytes": "10000000000000"})
 	produce(t, source, texts("orders", "v", 0, 3)...)
 	commit(t, source, "billing", "orders", 2)
+	shareMember(t, source, "queue", 0)
+	limitReader(t, source)
 	allowOn(t, source, kadm.NewACLs().Topics("orders"), "reader", kadm.OpRead)
-	user := "reader"
-	_, err := kadm.NewClient(source).AlterClientQuotas(testContext(t), []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1e6}}}})
-	fatal(t, err)
-	h.says(0, "link create east --source-bootstrap-server "+k.Bootstrap())
-	h.says(0, "mirror create orders --link east --wait")
-	check := func(code int, texts ...string) {
-		t.Helper()
-		eventually.Within(t, pushPatience, "the check shows "+strings.Join(texts, ", "), func() (bool, string) {
-			out, got := h.CLI("link", "check", "east")
-			ok := got == code
-			for _, text := range texts {
-				ok = ok && strings.Contains(out, text)
-			}
-			return ok, out
-		})
+	allowOn(t, source, kadm.NewACLs().Topics("*"), "link", kadm.OpRead, kadm.OpDescribeConfigs)
+	allowOn(t, source, kadm.NewACLs().Groups("*"), "link", kadm.OpDescribe)
+	allowOn(t, source, kadm.NewACLs().Clusters(), "link", kadm.OpDescribe, kadm.OpDescribeConfigs)
+	h.says(0, "link create east --source-bootstrap-server "+k.Logins()+" --source-api-key link --source-api-secret secret "+
+		"--config security.protocol=SASL_PLAINTEXT,topic.config.sync.ms=500", "does not mirror the topic _schemas")
+	for _, topic := range []string{"orders", "paused", "large"} {
+		h.says(0, "mirror create --link east --wait "+topic)
 	}
-	check(1, "TOPIC_NOT_MIRRORED", "SCHEMAS_NOT_MIRRORED", "GROUP_NOT_SYNCED", "ACLS_NOT_SYNCED", "NO_CREDENTIALS", "QUOTA_DIFFERS", "NO_OFFSET_GAP")
+	h.says(0, "mirror pause paused")
+	gaps := []string{"TOPIC_NOT_MIRRORED:users", "SCHEMAS_NOT_MIRRORED:_schemas", "MIRROR_NOT_ACTIVE:paused", "GROUP_NOT_SYNCED:billing",
+		"SHARE_GROUP:queue", "ACLS_NOT_SYNCED:User:reader", "ACLS_NOT_SYNCED:User:link", "NO_CREDENTIALS:User:reader", "NO_CREDENTIALS:User:link",
+		"QUOTA_DIFFERS:user=reader", "NO_OFFSET_GAP", "NO_FAILBACK_PERMISSION"}
+	if os.Getenv("HAWSER_E2E_STORE") == "" {
+		gaps = append(gaps, "DISK_TOO_SMALL")
+	}
+	if code := h.waitFindings(gaps...); code != 1 {
+		t.Errorf("the exit code is %d", code)
+	}
+
+	h.says(0, "link update east --no-validate --config bootstrap.address.map="+k.Logins()+"="+refusing(t, k))
+	h.Stop()
+	h.Start()
 	h.says(0, "mirror failover --dry-run orders", "hawser link check east")
+	h.says(1, "link check east", "SOURCE_NOT_READ", "The source was read at", "GROUP_NOT_SYNCED", "SHARE_GROUP", "QUOTA_DIFFERS")
+	h.says(0, "link update east --remove bootstrap.address.map")
 
-	h.says(0, "mirror create _schemas --link east --wait")
-	h.says(0, "link update east --sync-groups * --sync-acls --config failover.offset.gap=1000")
-	h.CLI("link", "check", "east", "--acknowledge", "TOPIC_NOT_MIRRORED:tmp.*")
-	check(0, "is ready for a failover", "Acknowledged findings: 1")
+	h.says(0, "link update east --sync-groups * --sync-acls --auto-mirror users,_schemas --config failover.offset.gap=1000")
+	h.says(0, "mirror resume paused")
+	for _, user := range []string{"reader", "link"} {
+		scramUser(t, kadm.NewClient(here), user, "a-secret")
+	}
+	limitReader(t, here)
+	allowOn(t, source, kadm.NewACLs().Topics("*"), "link", kadm.OpWrite, kadm.OpAlterConfigs)
+	allowOn(t, source, kadm.NewACLs().Clusters(), "link", kadm.OpAlter)
+	_, err := kadm.NewClient(source).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "retention.bytes", Value: new("1000")}}, "large")
+	fatal(t, err)
+	h.waitFindings("SHARE_GROUP:queue")
+	h.says(0, "link check east --acknowledge SHARE_GROUP:qu*", "is ready for a failover", "Acknowledged findings: 1")
+	h.says(0, "link update east --remove check.acknowledged")
+	shareMember(t, source, "queue", -1)
+	_, err = kadm.NewClient(source).DeleteGroups(testContext(t), "queue")
+	fatal(t, err)
+	if code := h.waitFindings(); code != 0 {
+		t.Errorf("the exit code is %d", code)
+	}
+}
 
-	k.Kill(t, 1)
-	check(1, "SOURCE_NOT_READ", "The source was read at", "QUOTA_DIFFERS")
+// refusing returns an address at which a Kafka seems to be down.
+func refusing(t *testing.T, k *Kafka) string {
+	proxy := NewProxy(t, k.Logins())
+	proxy.Refuse()
+	return proxy.Addr()
 }

@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"strconv"
 	"time"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/task"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -57,7 +61,7 @@ func canMirror(link *meta.Link) bool {
 }
 
 func (r *runner) newChecker() *readiness.Checker {
-	return &readiness.Checker{Here: r.knownHere,
+	return &readiness.Checker{Here: r.knownHere, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
 		Source: func() (readiness.Source, error) {
 			if problem, is := r.remote.Blocked(); is {
 				return nil, errors.New(problem.Text)
@@ -82,12 +86,15 @@ func (r *runner) knownHere() readiness.Here {
 	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Prefix: set.Prefix, Quotas: img.Quotas,
 		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]bool{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
 		Users: map[string]bool{}, Certificate: r.ls.Certificates()[r.name],
+		FailsBack:  set.Mode == protocol.Destination,
+		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
 	here.IDs = append(r.ls.broker.Others(), here.IDs...)
 	for _, a := range img.ACLs {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
+	maps.Copy(here.ACLs, stored.Locks(img, r.id)) // they must not be here
 	for _, s := range img.Scrams {
 		here.Users[s.User] = true
 	}
@@ -97,9 +104,9 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	here.OffsetGap = settings.OffsetGap(link)
 	h := hearOf(r.ls, img, []string{r.name})
-	for _, task := range r.ls.info(img, link, h).Tasks {
-		if len(task.Errors) > 0 {
-			here.TaskErrors[task.Name] = task.Errors[0].Text
+	for _, one := range r.tasks.Infos() {
+		if len(one.Problems) > 0 {
+			here.TaskErrors[one.Name] = one.Problems[0].Text
 		}
 	}
 	for id, rec := range img.Mirrors {
@@ -111,7 +118,7 @@ func (r *runner) knownHere() readiness.Here {
 		case !m.State.Live():
 			here.Stopped[rec.SourceTopic] = here.Stopped[rec.SourceTopic] || other == link
 		case other == link:
-			here.Mirrors[rec.SourceTopic] = checkedMirror(r.ls.mirrorInfo(img, link, m, h), topic)
+			here.Mirrors[rec.SourceTopic] = r.checkedMirror(r.ls.mirrorInfo(img, link, m, h), topic)
 		case here.Mirrors[rec.SourceTopic].Topic == "":
 			here.Mirrors[rec.SourceTopic] = readiness.Mirror{Topic: topic.Name, OtherLink: true}
 		}
@@ -119,8 +126,14 @@ func (r *runner) knownHere() readiness.Here {
 	return here
 }
 
-func checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mirror {
+func (r *runner) checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mirror {
 	m := readiness.Mirror{Topic: info.Topic, Status: info.Status, Error: info.ErrText, Replicas: topic.ReplicationFactor, RPO: new(time.Duration)}
+	if each, err := strconv.ParseInt(topic.Configs["retention.bytes"], 10, 64); err == nil && each > 0 && each < 1<<44 { // more means no limit
+		m.BytesMax = each * int64(topic.Partitions)
+	}
+	for p := range topic.Partitions {
+		m.Bytes += r.ls.broker.Partitions.Tail(kafka.PartitionID{Topic: topic.ID, Partition: p}, 0)
+	}
 	for _, lag := range info.Lags {
 		if lag.RPO == nil {
 			m.RPO = nil
@@ -131,16 +144,26 @@ func checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mirror {
 	return m
 }
 
-// notReady returns a warning for the dry run of a failover or promotion, if the last check has found errors.
-func (e *execution) notReady() []Coded {
+// notReady returns warnings for the dry run of a failover or promotion: errors of the last check, and configs that a promotion would wait for.
+func (e *execution) notReady() (list []Coded) {
 	r := e.ls.runner(e.link.ID)
 	if r == nil || !e.cmd.ValidateOnly || !e.stops() {
 		return nil
 	}
 	last, _ := r.checker.Last()
 	if n := last.Open(readiness.Error); n > 0 {
-		return []Coded{{string(mirror.LinkNotReady), fmt.Sprintf("The last check of the link has found %d errors. To see what applications "+
-			"would miss, run 'hawser link check %s'.", n, e.link.Name)}}
+		list = append(list, Coded{string(mirror.LinkNotReady), fmt.Sprintf("The last check of the link has found %d errors. To see what applications "+
+			"would miss, run 'hawser link check %s'.", n, e.link.Name)})
 	}
-	return nil
+	if e.event != mirror.PromoteAsked {
+		return list
+	}
+	for _, one := range r.tasks.Infos() {
+		for _, failed := range one.Problems {
+			if one.Name == task.TopicConfigsSync && failed.Code == string(mirror.PolicyViolation) {
+				list = append(list, Coded{failed.Code, "A promotion waits until the configs are synced: " + failed.Text})
+			}
+		}
+	}
+	return list
 }

@@ -71,7 +71,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		case !settings.IsTrue(now.Configs[settings.KeyPaused]):
 			next.PausedMs = ls.env.Now().UnixMilli()
 		}
-		warnings = config.LinkWarnings(next.Configs)
+		warnings = config.LinkWarnings(settings.All(next))
 		return []meta.Change{meta.PutLink(next)}, nil
 	})
 	if err != nil {

@@ -37,8 +37,14 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if settings.IsTrue(rec.Configs[settings.KeyPaused]) {
 		rec.PausedMs = rec.CreatedMs
 	}
+	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
+	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && (deal.hasSchemas || seems && !deal.asked) {
+		deal.warnings = append(deal.warnings, config.SchemasWarning)
+	}
 	if spec.ValidateOnly {
-		return ls.info(img, rec, nil), nil
+		info := ls.info(img, rec, nil)
+		info.Warnings = deal.warnings
+		return info, nil
 	}
 	if others := ls.env.Cluster; others != nil {
 		if err := others.Prepare(ctx); err != nil {
@@ -57,7 +63,6 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	ls.env.Events.Emit(event.LinkCreated{Link: rec.Name, ID: rec.ID.String(), Mode: settings.ModeOf(set),
 		RemoteClusterID: deal.remote})
 	ls.follow(ls.env.Metadata.Image())
-	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
 	for _, text := range deal.warnings {
 		ls.env.Logger.Warn("link created with a limitation", "link", rec.Name, "warning", text)
 	}

@@ -66,7 +66,8 @@ func TestConfigsWithoutEffectAreExplained(t *testing.T) {
 		const all = `{"topicFilters":[{"name": "*","patternType": "LITERAL","filterType": "INCLUDE"}]}`
 		info, err := r.links.Create(t.Context(), CreateSpec{Name: "usa", Configs: fast(settings.KeyPrefix, "usa_", settings.KeyOffsetSync, "true", settings.KeyAutoCreate, "true",
 			settings.KeyTopicFilters, all, settings.KeyGroupPrefix, "false", settings.KeyACLSync, "false")})
-		if err != nil || len(info.Warnings) != 1 || !strings.Contains(info.Warnings[0], "no consumer offsets are synced until "+settings.KeyGroupFilters) {
+		if err != nil || len(info.Warnings) != 2 || !strings.Contains(info.Warnings[0], "no consumer offsets are synced until "+settings.KeyGroupFilters) ||
+			!strings.Contains(info.Warnings[1], "does not mirror the topic _schemas") {
 			t.Errorf("%q, %v", info.Warnings, err)
 		}
 		info, err = r.links.Create(t.Context(), CreateSpec{Name: "useless", Configs: fast(settings.KeyAutoCreate, "true", settings.KeyTopicFilters,

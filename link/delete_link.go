@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -114,7 +115,7 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 				changes = append(changes, meta.PutTopic(withOrigin(topic, m, rec.RemoteClusterID)))
 			}
 		}
-		return append(changes, meta.DeleteLink(rec.ID, rec.Name)), nil
+		return append(changes, readiness.Forget(rec.ID), meta.DeleteLink(rec.ID, rec.Name)), nil
 	})
 	return more, err
 }

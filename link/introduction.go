@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/errcode"
@@ -26,6 +27,8 @@ type agreed struct {
 	remote string // the other cluster's id; empty if it is found out later
 	// warnings are what the source lacks. The link works without it, with limitations.
 	warnings []string
+	// asked says that the source has told whether it has the topic of a schema registry.
+	asked, hasSchemas bool
 }
 
 // introduction is the first contact of a new link with its other cluster.
@@ -113,6 +116,10 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	}
 	if deal.warnings, err = checkBrokers(ctx, src, answer); err != nil {
 		return deal, err
+	}
+	if found, err := src.Topics(ctx, []string{config.SchemasTopic}); err == nil && len(found) == 1 {
+		deal.hasSchemas = found[0].Err == nil
+		deal.asked = deal.hasSchemas || kafka.CodeOf(found[0].Err) == kafka.UnknownTopicOrPartition
 	}
 	plain, secrets := settings.Split(i.configs)
 	own := &meta.Link{ID: deal.id, Name: spec.Name, RemoteClusterID: deal.remote, Configs: plain, Secrets: secrets}

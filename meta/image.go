@@ -23,7 +23,8 @@ type Image struct {
 	Pushes     map[kafka.TopicID]*Push // by PushID
 	Deletions  map[kafka.TopicID]*Deletion
 	// Configs has the dynamic configs of brokers, with a node id as the key, or "" for the cluster-wide default. It also has those
-	// of groups (group:NAME) and client metrics subscriptions (client-metrics:NAME), with names in the form of a URL path.
+	// of groups (group:NAME) and client metrics subscriptions (client-metrics:NAME), with names in the form of a URL path,
+	// and the last report of each link's check (link-check:ID).
 	Configs map[string]map[string]string
 	ACLs    map[kafka.TopicID]*ACL // by ACL.Key
 	Scrams  map[ScramKey]*Scram

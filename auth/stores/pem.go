@@ -54,19 +54,35 @@ func readPair(certText, keyText, password string) (tls.Certificate, error) {
 	if len(pair.Certificate) == 0 {
 		return pair, errors.New("it has no certificate")
 	}
-	keys, err := readPEM(keyText)
-	if err != nil {
+	if pair.PrivateKey, err = firstKey(keyText, password); err != nil {
 		return pair, err
 	}
-	for _, block := range keys {
+	return pair, fits(pair)
+}
+
+// PrivateKey reads a PEM file with a key that needs no certificate.
+func PrivateKey(path, password string) (crypto.PrivateKey, error) {
+	raw, err := Store{Location: path}.file()
+	if err != nil {
+		return nil, err
+	}
+	if password == "" && strings.Contains(string(raw), "ENCRYPTED PRIVATE KEY") {
+		return nil, errors.New("the private key is encrypted. Set its passphrase")
+	}
+	return firstKey(string(raw), password)
+}
+
+func firstKey(text, password string) (crypto.PrivateKey, error) {
+	blocks, err := readPEM(text)
+	if err != nil {
+		return nil, err
+	}
+	for _, block := range blocks {
 		if strings.HasSuffix(block.Type, "PRIVATE KEY") {
-			if pair.PrivateKey, err = readKey(block, password); err != nil {
-				return pair, err
-			}
-			return pair, fits(pair)
+			return readKey(block, password)
 		}
 	}
-	return pair, errors.New("it has no private key")
+	return nil, errors.New("it has no private key")
 }
 
 func readKey(block *pem.Block, password string) (crypto.PrivateKey, error) {

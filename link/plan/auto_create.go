@@ -24,7 +24,7 @@ var neverCreated = []string{
 }
 
 // schemasTopic is matched only by a LITERAL INCLUDE filter.
-const schemasTopic = "_schemas"
+const schemasTopic = config.SchemasTopic
 
 func internalName(name string) bool {
 	return slices.Contains(neverCreated, name) || strings.HasPrefix(name, "_confluent") || strings.HasPrefix(name, "__confluent") ||

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -24,13 +25,15 @@ type Source interface {
 	source.Client
 	GroupTypes(ctx context.Context) (map[string]string, error)
 	Quotas(ctx context.Context) ([]source.Quota, error)
+	TopicBytes(ctx context.Context) (map[string]int64, error)
+	Denied(ctx context.Context) ([]string, error)
 }
 
 var _ Source = (*source.Cluster)(nil)
 
 // Report is the result of a check.
 type Report struct {
-	// Read is when the source was read. It is zero if it never was since this broker began to coordinate the link.
+	// Read is when the source was read. It is zero if it never was.
 	Read     time.Time
 	Findings []Finding
 }
@@ -49,15 +52,17 @@ func (r Report) Open(severity string) (n int) {
 type Checker struct {
 	Source func() (Source, error)
 	Here   func() Here
+	Saved  Saved
+	Logger *slog.Logger
 	// Settings returns check.interval.ms and check.acknowledged.
 	Settings func() (every time.Duration, acknowledged []string)
 
-	reading sync.Mutex // held while the source is read
+	reading sync.Mutex // held during a check. It guards there and read
+	there   There
+	read    time.Time
 
-	mu    sync.Mutex // guards the fields below
-	there There
-	read  time.Time
-	last  *Report
+	mu   sync.Mutex // guards last
+	last *Report
 }
 
 // Run checks regularly until ctx ends. The first check comes after one interval, when the link has had time to create its mirror topics.
@@ -84,37 +89,45 @@ func (c *Checker) Check(ctx context.Context) Report {
 	bounded, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
 	src, err := c.Source()
+	here := c.Here()
 	var there There
 	if err == nil {
-		there, err = read(bounded, src)
+		there, err = read(bounded, src, here)
 	}
-	here := c.Here()
 	_, acknowledged := c.Settings()
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if err == nil {
 		c.there, c.read = there, here.Now
 	}
 	report := Report{Read: c.read, Findings: Evaluate(here, c.there, acknowledged)}
+	if err == nil {
+		if err := c.Saved.store(ctx, report); err != nil && ctx.Err() == nil {
+			c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)
+		}
+	} else if saved := c.Saved.load(); saved.Read.After(c.read) {
+		report = Report{Read: saved.Read, Findings: Recall(here, saved.Findings, acknowledged)}
+	}
 	if err != nil {
 		report.Findings = slices.Insert(report.Findings, 0, Finding{Code: "SOURCE_NOT_READ", Severity: Error, Fix: "hawser link describe " + here.Link,
 			Text: "The source cannot be read now: " + err.Error()})
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.last = &report
 	return report
 }
 
-// Last returns the result of the last check, if there was one.
+// Last returns the result of the last check, if there was one. Another broker or process may have made it.
 func (c *Checker) Last() (Report, bool) {
+	saved := c.Saved.load()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last == nil {
-		return Report{}, false
+	if c.last == nil || saved.Read.After(c.last.Read) {
+		return saved, !saved.Read.IsZero()
 	}
 	return *c.last, true
 }
 
-func read(ctx context.Context, src Source) (There, error) {
+func read(ctx context.Context, src Source, here Here) (There, error) {
 	there := There{Groups: map[string][]string{}, Unread: map[string]string{}}
 	probe, err := src.Probe(ctx)
 	if err != nil {
@@ -142,7 +155,32 @@ func read(ctx context.Context, src Source) (There, error) {
 	note("ACLs", err)
 	there.Quotas, err = src.Quotas(ctx)
 	note("quotas", err)
+	if here.OneDisk {
+		there.Bytes, err = src.TopicBytes(ctx)
+		note("topic sizes", err)
+	}
+	if here.FailsBack {
+		note("permissions", readPermissions(ctx, src, here, &there))
+	}
 	return there, ctx.Err()
+}
+
+func readPermissions(ctx context.Context, src Source, here Here, there *There) error {
+	topics := slices.DeleteFunc(slices.Clone(there.Topics), func(name string) bool {
+		m, is := here.Mirrors[name]
+		return !is || m.OtherLink
+	})
+	if len(topics) == 0 {
+		return nil
+	}
+	found, err := src.Permissions(ctx, topics)
+	if err != nil {
+		return err
+	}
+	there.ReadOnly = slices.DeleteFunc(topics, func(name string) bool { return len(found[name].Missing(source.Write, source.AlterConfigs)) == 0 })
+	denied, err := src.Denied(ctx)
+	there.NoLock = slices.Contains(denied, string(source.Alter))
+	return err
 }
 
 func readGroups(ctx context.Context, src Source, there *There) error {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
@@ -25,6 +26,7 @@ type Finding struct {
 	Code, Subject, Severity string
 	Text, Fix               string
 	Acknowledged            bool
+	OfSource                bool // it cannot be found without reading the source
 }
 
 const (
@@ -47,6 +49,8 @@ type Mirror struct {
 	RPO                  *time.Duration // the highest of its partitions; nil if unknown
 	Replicas             int16
 	OtherLink            bool
+	Bytes                int64 // on the disk here
+	BytesMax             int64 // what retention.bytes allows for all partitions; 0 for no limit
 }
 
 // Here is what a check knows without the source.
@@ -65,6 +69,8 @@ type Here struct {
 	Quotas      map[meta.QuotaEntity]*meta.Quota
 	Certificate time.Time // when the link's own ends; zero for none
 	OffsetGap   int64
+	FailsBack   bool                   // the way back is a failback, and not a restore
+	HasRoom     func(bytes int64) bool // on the disk
 }
 
 // There is what the source has.
@@ -75,6 +81,9 @@ type There struct {
 	Types     map[string]string   // of groups, such as share
 	ACLs      []plan.ACL
 	Quotas    []source.Quota
+	Bytes     map[string]int64  // of each topic
+	ReadOnly  []string          // mirrored topics that the link's user may not write to or configure
+	NoLock    bool              // that user may not create ACLs
 	Unread    map[string]string // why a part could not be read, by its name
 }
 
@@ -86,12 +95,34 @@ func (f *findings) add(severity, code, subject, fix, format string, args ...any)
 
 // Evaluate returns the findings, errors first. acknowledged has entries CODE or CODE:SUBJECT. A subject can end with *.
 func Evaluate(here Here, there There, acknowledged []string) []Finding {
-	var f findings
+	f, own := find(here, there), map[[2]string]bool{}
+	for _, one := range find(here, There{}) {
+		own[[2]string{one.Code, one.Subject}] = true
+	}
+	for i := range f {
+		f[i].OfSource = !own[[2]string{f[i].Code, f[i].Subject}]
+	}
+	return f.sorted(acknowledged)
+}
+
+// Recall is Evaluate if only the findings of an earlier check are known of the source.
+func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
+	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), func(one Finding) bool { return !one.OfSource })...)
+	return f.sorted(acknowledged)
+}
+
+func find(here Here, there There) (f findings) {
 	f.topics(here, there)
 	f.groups(here, there)
 	f.access(here, there)
 	f.quotas(here, there)
 	f.cluster(here, there)
+	f.disk(here, there)
+	f.failback(here, there)
+	return f
+}
+
+func (f findings) sorted(acknowledged []string) []Finding {
 	for i := range f {
 		f[i].Acknowledged = slices.ContainsFunc(acknowledged, f[i].matches)
 	}
@@ -112,7 +143,7 @@ func (f *findings) topics(here Here, there There) {
 		fix := fmt.Sprintf("hawser mirror create %s --link %s", here.Prefix+name, here.Link)
 		switch _, is := here.Mirrors[name]; {
 		case is, here.Stopped[name]:
-		case name == "_schemas":
+		case name == config.SchemasTopic:
 			f.add(Error, "SCHEMAS_NOT_MIRRORED", name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
 		default:
 			f.add(Error, "TOPIC_NOT_MIRRORED", name, fix, "The topic is not mirrored.")
@@ -221,5 +252,34 @@ func (f *findings) cluster(here Here, there There) {
 	if here.OffsetGap == 0 && len(here.Mirrors) > 0 {
 		f.add(Warning, "NO_OFFSET_GAP", "", "hawser link update "+here.Link+" --config failover.offset.gap=100000",
 			"If the source has records that were not mirrored, a failback cannot keep both them and the offsets.")
+	}
+}
+
+// disk compares the free space with what the mirror topics will hold: as much as their sources have now, or as retention.bytes allows.
+func (f *findings) disk(here Here, there There) {
+	const most = 1 << 60 // the sizes come from outside
+	var lacking int64
+	for name, m := range here.Mirrors {
+		if !m.OtherLink {
+			lacking = min(lacking+min(max(max(there.Bytes[name], m.BytesMax)-m.Bytes, 0), most), most)
+		}
+	}
+	if here.OneDisk && lacking > 0 && !here.HasRoom(lacking) {
+		f.add(Warning, "DISK_TOO_SMALL", "", "add disk space, or keep the records in a bucket: see docs/cluster.md",
+			"To keep what the source keeps, the mirror topics need %d MiB more, which the disk does not have. Mirroring stops when it is full.", lacking>>20)
+	}
+}
+
+func (f *findings) failback(here Here, there There) {
+	var lacks []string
+	if n := len(there.ReadOnly); n > 0 {
+		lacks = append(lacks, fmt.Sprintf("WRITE or ALTER_CONFIGS on %d topics, such as '%s'", n, slices.Min(there.ReadOnly)))
+	}
+	if there.NoLock {
+		lacks = append(lacks, "ALTER on the cluster")
+	}
+	if here.FailsBack && len(lacks) > 0 {
+		f.add(Warning, "NO_FAILBACK_PERMISSION", "", "have other credentials ready for hawser mirror failback --config, and acknowledge this",
+			"For a failback, the link's user lacks %s.", strings.Join(lacks, ", and "))
 	}
 }

@@ -14,13 +14,14 @@ func ready() (Here, There) {
 	acl := plan.ACL{Principal: "User:app", Permission: "ALLOW"}
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
-	return Here{Broker: Broker{IDs: []int32{100}, Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, Certificate: now.AddDate(1, 0, 0),
+	return Here{Broker: Broker{IDs: []int32{100}, Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, FailsBack: true,
+			HasRoom: func(bytes int64) bool { return bytes <= 100 }, Certificate: now.AddDate(1, 0, 0),
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
 				"elsewhere": {Topic: "elsewhere", OtherLink: true}},
 			Stopped: map[string]bool{"moved": true}, ACLs: map[plan.ACL]bool{acl: true}, Users: map[string]bool{"app": true},
 			Quotas:     map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
 			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(plan.ACL) bool { return false }},
-		There{BrokerIDs: []int32{1}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
+		There{BrokerIDs: []int32{1}, Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
 			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Types: map[string]string{"billing": "classic"},
 			Quotas: []source.Quota{{User: "app", Values: quota}}}
 }
@@ -48,6 +49,8 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"NOT_CHECKED:ACLs":         func(_ *Here, s *There) { s.Unread = map[string]string{"ACLs": "denied"} },
 		"SAME_BROKER_ID:1":         func(h *Here, _ *There) { h.IDs = []int32{1} },
 		"CERTIFICATE_ENDS:":        func(h *Here, _ *There) { h.Certificate = h.Now.AddDate(0, 0, 29) },
+		"DISK_TOO_SMALL:":          func(_ *Here, s *There) { s.Bytes["orders"]++ },
+		"NO_FAILBACK_PERMISSION:":  func(_ *Here, s *There) { s.ReadOnly = []string{"orders"} },
 		"NO_OFFSET_GAP:":           func(h *Here, _ *There) { h.OffsetGap = 0 },
 	} {
 		here, there := ready()
@@ -70,5 +73,20 @@ func TestAnAcknowledgementMatchesOnlyItsFindings(t *testing.T) {
 		if report := (Report{Findings: Evaluate(here, there, []string{entry})}); report.Open(Error) != want {
 			t.Errorf("%q leaves %s, want %d errors", entry, fmt.Sprint(report.Findings), want)
 		}
+	}
+}
+
+func TestAStoredReportKeepsOnlyWhatNeedsTheSource(t *testing.T) {
+	here, there := ready()
+	here.OffsetGap = 0
+	for i := range savedMax + 20 {
+		there.Topics = append(there.Topics, fmt.Sprintf("t%04d", i))
+	}
+	saved := shortened(Evaluate(here, there, []string{"TOPIC_NOT_MIRRORED:t000*"}))
+	here.OffsetGap, here.TaskErrors = 1, map[string]string{"AclSync": "denied"}
+	got := Report{Findings: Recall(here, saved, []string{"TOPIC_NOT_MIRRORED:t0010"})}
+	if last := got.Findings[len(got.Findings)-1]; got.Open(Error) != savedMax || got.Findings[0].Code != "TASK_IN_ERROR" || got.Open(Warning) != 1 ||
+		last.Text != "The last check had 11 more findings, which were not stored." {
+		t.Errorf("%d errors and %d warnings, from %v to %v", got.Open(Error), got.Open(Warning), got.Findings[0], last)
 	}
 }

@@ -83,10 +83,13 @@ func readSecurity(r reader) (source.Security, error) {
 			ClientSecret: r.text("sasl.oauthbearer.client.credentials.client.secret"),
 			Scope:        r.text("sasl.oauthbearer.scope"),
 			EscapeHeader: r.on("sasl.oauthbearer.header.urlencode"),
+			Assertion:    readAssertion(r),
 		},
+		Kerberos:  source.Kerberos{Service: r.text("sasl.kerberos.service.name"), Config: r.text("sasl.kerberos.config.file")},
+		AWSRegion: r.text("sasl.aws.region"),
 		KeyStore: stores.Store{
 			Certificates: r.text("ssl.keystore.certificate.chain"), Key: r.text("ssl.keystore.key"), Location: r.text("ssl.keystore.location"),
-			Password: r.text("ssl.keystore.password"), KeyPassword: r.text("ssl.key.password"),
+			Password: r.text("ssl.keystore.password"), KeyPassword: r.text("ssl.key.password"), KeyLocation: r.text("ssl.key.location"),
 		},
 		TrustStore: stores.Store{
 			Certificates: r.text("ssl.truststore.certificates"), Location: r.text("ssl.truststore.location"),
@@ -95,6 +98,9 @@ func readSecurity(r reader) (source.Security, error) {
 		Versions:    versionsUpTo(r.text("ssl.protocol"), r.list("ssl.enabled.protocols")),
 		Ciphers:     r.list("ssl.cipher.suites"),
 		NoHostCheck: r.text("ssl.endpoint.identification.algorithm") == "",
+	}
+	if r.prefix == "" {
+		s.OAuth.Vendor = config.TokenVendor(r.v)
 	}
 	if len(s.Versions) == 0 {
 		return s, errors.New("ssl.protocol=TLSv1.2 excludes all of ssl.enabled.protocols. Set ssl.protocol to TLSv1.3, or add TLSv1.2")
@@ -110,6 +116,23 @@ func readSecurity(r reader) (source.Security, error) {
 		}
 	}
 	return s, nil
+}
+
+func readAssertion(r reader) source.Assertion {
+	return source.Assertion{
+		File:       r.text("sasl.oauthbearer.assertion.file"),
+		KeyFile:    r.text("sasl.oauthbearer.assertion.private.key.file"),
+		Passphrase: r.text("sasl.oauthbearer.assertion.private.key.passphrase"),
+		Algorithm:  r.text("sasl.oauthbearer.assertion.algorithm"),
+		Template:   r.text("sasl.oauthbearer.assertion.template.file"),
+		Issuer:     r.text("sasl.oauthbearer.assertion.claim.iss"),
+		Subject:    r.text("sasl.oauthbearer.assertion.claim.sub"),
+		Audience:   r.text("sasl.oauthbearer.assertion.claim.aud"),
+		Life:       time.Duration(r.number("sasl.oauthbearer.assertion.claim.exp.seconds", 0)) * time.Second,
+		Before:     time.Duration(r.number("sasl.oauthbearer.assertion.claim.nbf.seconds", 0)) * time.Second,
+		WithID:     r.on("sasl.oauthbearer.assertion.claim.jti.include"),
+		IsGrant:    r.text("sasl.oauthbearer.jwt.retriever.class") == config.JWTBearerRetriever,
+	}
 }
 
 // versionsUpTo removes TLS 1.3 if ssl.protocol is TLSv1.2: Kafka's clients do not use newer versions than ssl.protocol.

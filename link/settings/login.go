@@ -54,8 +54,10 @@ func ForLogin(link *meta.Link, name string, configs map[string]string) (map[stri
 	}
 	set := All(link)
 	if slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isCredential) {
-		// The mechanism may be the same, but no part of the link's identity may mix with the command's.
-		maps.DeleteFunc(set, func(name, _ string) bool { return isCredential(name) && name != "sasl.mechanism" })
+		// The mechanism and what describes the source may be the same, but no part of the link's identity may mix with the command's.
+		maps.DeleteFunc(set, func(name, _ string) bool {
+			return isCredential(name) && name != "sasl.mechanism" && name != "sasl.aws.region" && !strings.HasPrefix(name, "sasl.kerberos.")
+		})
 	}
 	maps.Copy(set, configs)
 	return set, nil

@@ -1,48 +1,117 @@
 package source
 
 import (
+	"cmp"
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/aws"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/hawserio/hawser/auth/awskeys"
 )
 
-// iamMechanism authenticates with AWS credentials. It searches them like Amazon's own tools: in the environment, in the profile
-// file, and in the metadata of the container or instance.
-func iamMechanism(options map[string]string) (sasl.Mechanism, error) {
-	for _, option := range []string{"awsRoleArn", "awsRoleSessionName", "awsStsRegion"} {
-		if options[option] != "" {
-			return nil, &Error{Class: Auth, Err: fmt.Errorf("sasl.jaas.config: %s is not supported", option),
-				Hint: "Set the role for the broker (AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, or the instance profile), or set awsProfileName."}
-		}
+// msk logs in to Amazon MSK with a signed request for the action kafka-cluster:Connect. AWS_MSK_IAM sends it as JSON, and OAUTHBEARER as a URL.
+type msk struct {
+	mechanism string
+	region    string // "" if the link sets none
+	keys      *tokens[aws.Credentials]
+}
+
+// mskMechanism takes the options of Amazon's login module.
+func mskMechanism(mechanism, region string, options map[string]string) sasl.Mechanism {
+	search := awskeys.Search{Profile: options["awsProfileName"], Region: region, STSRegion: options["awsStsRegion"],
+		Role: options["awsRoleArn"], Session: options["awsRoleSessionName"], ExternalID: options["awsRoleExternalId"],
+		FIPS: strings.EqualFold(options["awsShouldUseFips"], "true")}
+	if search.Role != "" {
+		search.AccessKey, search.SecretKey = options["awsRoleAccessKeyId"], options["awsRoleSecretAccessKey"]
+		search.SessionToken = options["awsRoleSessionToken"]
 	}
-	providers := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{Profile: options["awsProfileName"]},
-		&credentials.IAM{}}
-	if options["awsProfileName"] != "" {
-		providers = providers[1:2]
+	return &msk{mechanism: mechanism, region: region, keys: newTokens(func(ctx context.Context) (aws.Credentials, time.Time, error) {
+		found, err := awskeys.Find(ctx, search)
+		return found, found.Expires, err
+	}, time.Now)}
+}
+
+// Name implements sasl.Mechanism.
+func (m *msk) Name() string { return m.mechanism }
+
+// awsHost finds the region in a host name of AWS.
+var awsHost = regexp.MustCompile(`\.([a-z]{2,4}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?(?:amazonaws\.(?:com|com\.cn|eu)|api\.aws|api\.amazonwebservices\.(?:com\.cn|eu)|` +
+	`[a-z0-9.]+\.(?:ic|sgov)\.gov|api\.aws\.scloud|[a-z.-]+\.adc-e\.uk)\.?$`)
+
+func (m *msk) regionOf(host string) string {
+	named := ""
+	if found := awsHost.FindStringSubmatch(strings.ToLower(host)); found != nil {
+		named = found[1]
 	}
-	chain := credentials.NewChainCredentials(providers)
-	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
-		// All connections wait for this request, and the library has no timeout for it.
-		ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
-		defer cancel()
-		found, err := chain.GetWithContext(&credentials.CredContext{Client: http.DefaultClient, Context: ctx})
-		if err == nil && found.AccessKeyID == "" {
-			err = errors.New("no credentials were found")
-			if ctx.Err() != nil { // the chain drops the errors of its providers
-				err = fmt.Errorf("%w: %w", err, ctx.Err())
-			}
-		}
-		if err != nil {
-			return aws.Auth{}, &Error{Class: Auth, Err: fmt.Errorf("get AWS credentials: %w", err),
-				Hint: "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the broker, set awsProfileName in sasl.jaas.config, or run the broker " +
-					"with a role."}
-		}
-		return aws.Auth{AccessKey: found.AccessKeyID, SecretKey: found.SecretAccessKey, SessionToken: found.SessionToken,
-			UserAgent: "hawser"}, nil
-	}), nil
+	return cmp.Or(m.region, named, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+}
+
+// Authenticate implements sasl.Mechanism.
+func (m *msk) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, nil, err
+	}
+	region := m.regionOf(host)
+	if region == "" {
+		return nil, nil, &Error{Class: Auth, Address: address, Err: errors.New("the host name does not show the AWS region of the cluster"),
+			Hint: "Set the link config sasl.aws.region."}
+	}
+	keys, err := m.keys.get(ctx)
+	if err != nil {
+		return nil, nil, &Error{Class: Auth, Err: fmt.Errorf("get AWS credentials: %w", err),
+			Hint: "Check the options in sasl.jaas.config. Without awsProfileName, the broker needs a role, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."}
+	}
+	if m.mechanism == "OAUTHBEARER" {
+		host = "kafka." + region + ".amazonaws.com"
+	}
+	signed, err := signConnect(ctx, keys, host, region)
+	if err != nil {
+		return nil, nil, fmt.Errorf("sign the SASL request: %w", err)
+	}
+	if m.mechanism == "OAUTHBEARER" {
+		token := base64.RawURLEncoding.EncodeToString([]byte(signed.String() + "&User-Agent=hawser"))
+		return oauth.Auth{Token: token}.AsMechanism().Authenticate(ctx, address)
+	}
+	fields := map[string]string{"version": "2020_10_22", "host": host, "user-agent": "hawser"}
+	for name, values := range signed.Query() {
+		fields[strings.ToLower(name)] = values[0]
+	}
+	message, err := json.Marshal(fields)
+	return mskSession{}, message, err
+}
+
+func signConnect(ctx context.Context, keys aws.Credentials, host, region string) (*url.URL, error) {
+	const emptyBody = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855" // its SHA-256
+	request := &http.Request{Method: http.MethodGet, Header: http.Header{},
+		URL: &url.URL{Scheme: "https", Host: host, Path: "/", RawQuery: "Action=kafka-cluster%3AConnect&X-Amz-Expires=900"}}
+	signed, _, err := v4.NewSigner().PresignHTTP(ctx, keys, request, emptyBody, "kafka-cluster", region, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	return url.Parse(signed)
+}
+
+type mskSession struct{}
+
+// Challenge implements sasl.Session.
+func (mskSession) Challenge(response []byte) (bool, []byte, error) {
+	if len(response) == 0 {
+		return false, nil, errors.New("the SASL response of the broker is empty")
+	}
+	return true, nil, nil
 }

@@ -33,10 +33,12 @@ const (
 	Read            Permission = "READ"
 	DescribeConfigs Permission = "DESCRIBE_CONFIGS"
 	Alter           Permission = "ALTER"
+	Write           Permission = "WRITE"
+	AlterConfigs    Permission = "ALTER_CONFIGS"
 )
 
 var rightBits = map[Permission]kmsg.ACLOperation{Read: kmsg.ACLOperationRead, DescribeConfigs: kmsg.ACLOperationDescribeConfigs,
-	Alter: kmsg.ACLOperationAlter}
+	Alter: kmsg.ACLOperationAlter, Write: kmsg.ACLOperationWrite, AlterConfigs: kmsg.ACLOperationAlterConfigs}
 
 // Missing returns the wanted permissions that are missing. If the source does not report permissions (before Kafka 2.3, KIP-430)
 // or does not have the topic, all are assumed.

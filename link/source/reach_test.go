@@ -159,7 +159,7 @@ func TestDialRejectsInvalidConfigs(t *testing.T) {
 		{"none", source.Config{}, "bootstrap.servers"},
 		{"port", source.Config{Bootstrap: []string{"host"}}, "host:port"},
 		{"protocol", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "TLS"}}, "SASL_SSL"},
-		{"mechanism", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "SASL_SSL", Mechanism: "GSSAPI", JAAS: `x.ScramLoginModule required username="u";`}}, "SCRAM-SHA-512"},
+		{"mechanism", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "SASL_SSL", Mechanism: "DIGEST-MD5", JAAS: `x.ScramLoginModule required username="u";`}}, "SCRAM-SHA-512"},
 		{"module", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "SASL_SSL", Mechanism: "PLAIN", JAAS: `x.ScramLoginModule required username="u";`}}, "PlainLoginModule"},
 		{"jaas", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "SASL_SSL", Mechanism: "PLAIN", JAAS: `secret-password`}}, "sasl.jaas.config"},
 		{"ca", source.Config{Bootstrap: []string{"a:1"}, Security: source.Security{Protocol: "SSL", TrustStore: stores.Store{Location: "/no/such/file"}}}, "ssl.truststore"},

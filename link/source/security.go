@@ -14,9 +14,11 @@ import (
 // Security has the configs security.protocol, sasl.* and ssl.*.
 type Security struct {
 	Protocol             string // PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL
-	Mechanism            string // PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, AWS_MSK_IAM
+	Mechanism            string // PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, AWS_MSK_IAM, GSSAPI
 	JAAS                 string // sasl.jaas.config with the same syntax as in Java clients
 	OAuth                OAuth
+	Kerberos             Kerberos
+	AWSRegion            string
 	KeyStore, TrustStore stores.Store
 	Versions             []string // ssl.enabled.protocols; empty: all secure ones
 	Ciphers              []string // ssl.cipher.suites; empty: all secure ones

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/auth/stores"
+	"github.com/hawserio/hawser/config"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
@@ -29,10 +31,30 @@ type OAuth struct {
 	Endpoint               string // sasl.oauthbearer.token.endpoint.url: http, https, or file
 	ClientID, ClientSecret string // …client.credentials.client.id and .secret, or clientId and clientSecret of the login module
 	Scope                  string // sasl.oauthbearer.scope, or scope of the login module
+	Audience               string // oauth.audience of the login module
 	EscapeHeader           bool   // sasl.oauthbearer.header.urlencode
-	// Files has the allowed file URLs for Endpoint, because the contents of the file are sent to the source, which can
-	// belong to somebody else.
-	Files []string
+	Assertion              Assertion
+	Vendor                 string // config.TokenVendor
+	Allowed                Allowed
+}
+
+// Allowed has the credentials of the machine that a link may use. They are sent to servers that the link names, which can belong to somebody else.
+type Allowed struct {
+	Files  []string // as file URLs
+	Google bool     // the application default credentials
+	All    bool     // whoever has written the configs also runs the process
+}
+
+func (a Allowed) check(paths ...string) error {
+	for _, path := range paths {
+		if path != "" && !a.All && !slices.ContainsFunc(a.Files, func(listed string) bool {
+			u, err := url.Parse(listed)
+			return err == nil && u.Scheme == "file" && u.Path == path
+		}) {
+			return fmt.Errorf("the file %s is not allowed. Add file://%[1]s to the broker config hawser.link.token.files", path)
+		}
+	}
+	return nil
 }
 
 const (
@@ -46,41 +68,41 @@ const (
 	unknownLife = 30 * time.Second
 )
 
-// tokens requests tokens, and keeps the last one. Its lock is a channel, so that a waiting caller can be canceled.
-type tokens struct {
-	fetch func(context.Context) (string, time.Time, error)
+// tokens requests tokens, keys or tickets, and keeps the last one. Its lock is a channel, so that a waiting caller can be canceled.
+type tokens[T any] struct {
+	fetch func(context.Context) (T, time.Time, error)
 	now   func() time.Time
 	lock  chan struct{}
 
-	token string
+	token T
 	renew time.Time // time of the next renewal
 	until time.Time
 }
 
-func newTokens(fetch func(context.Context) (string, time.Time, error), now func() time.Time) *tokens {
-	return &tokens{fetch: fetch, now: now, lock: make(chan struct{}, 1)}
+func newTokens[T any](fetch func(context.Context) (T, time.Time, error), now func() time.Time) *tokens[T] {
+	return &tokens[T]{fetch: fetch, now: now, lock: make(chan struct{}, 1)}
 }
 
 // get returns a valid token. If it cannot be renewed, the old one is used until it expires.
-func (t *tokens) get(ctx context.Context) (string, error) {
+func (t *tokens[T]) get(ctx context.Context) (none T, _ error) {
 	select {
 	case t.lock <- struct{}{}:
 	case <-ctx.Done():
-		return "", ctx.Err()
+		return none, ctx.Err()
 	}
 	defer func() { <-t.lock }()
 	now := t.now()
-	if t.token != "" && now.Before(t.renew) {
+	if now.Before(t.renew) {
 		return t.token, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
 	token, until, err := t.fetch(ctx)
 	if err != nil {
-		if t.token != "" && now.Before(t.until) {
+		if now.Before(t.until) {
 			return t.token, nil
 		}
-		return "", err
+		return none, err
 	}
 	if until.IsZero() {
 		until = now.Add(unknownLife)
@@ -90,9 +112,15 @@ func (t *tokens) get(ctx context.Context) (string, error) {
 	return token, nil
 }
 
-func tokenError(err error) error {
-	return &Error{Class: Auth, Err: fmt.Errorf("get a token for OAUTHBEARER: %w", err),
-		Hint: "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}
+func (o OAuth) failed(err error) error {
+	hint := "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."
+	switch {
+	case o.Vendor == config.GoogleHandler:
+		hint = "See docs/logins.md for Google's credentials."
+	case o.Assertion.given():
+		hint = "Check sasl.oauthbearer.token.endpoint.url and the sasl.oauthbearer.assertion configs."
+	}
+	return &Error{Class: Auth, Err: fmt.Errorf("get a token for OAUTHBEARER: %w", err), Hint: hint}
 }
 
 // bearerMechanism authenticates with tokens. options are those of the login module.
@@ -105,9 +133,11 @@ func bearerMechanism(o OAuth, options map[string]string) (sasl.Mechanism, error)
 	fill(&o.ClientID, "clientId")
 	fill(&o.ClientSecret, "clientSecret")
 	fill(&o.Scope, "scope")
+	fill(&o.Endpoint, "oauth.token.endpoint.uri")
+	fill(&o.Audience, "oauth.audience")
 	fetch, err := o.fetcher(options)
 	if err != nil {
-		return nil, tokenError(err)
+		return nil, o.failed(err)
 	}
 	extensions := map[string]string{}
 	for name, value := range options {
@@ -123,7 +153,7 @@ func bearerMechanism(o OAuth, options map[string]string) (sasl.Mechanism, error)
 	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := kept.get(ctx)
 		if err != nil {
-			return oauth.Auth{}, tokenError(err)
+			return oauth.Auth{}, o.failed(err)
 		}
 		return oauth.Auth{Token: token, Extensions: extensions}, nil
 	}), nil
@@ -137,17 +167,25 @@ var (
 func (o OAuth) fetcher(options map[string]string) (func(context.Context) (string, time.Time, error), error) {
 	address, err := url.Parse(o.Endpoint)
 	switch {
+	case o.Vendor == config.GoogleHandler && !o.Allowed.Google && !o.Allowed.All:
+		return nil, errors.New("the link would send an access token of this machine to the source. To allow that, set the broker config " +
+			"hawser.link.google.credentials.enable=true")
+	case o.Vendor == config.GoogleHandler:
+		return googleToken, nil
 	case o.Endpoint == "":
 		return nil, errors.New("sasl.oauthbearer.token.endpoint.url is not set")
 	case err != nil:
 		return nil, errors.New("sasl.oauthbearer.token.endpoint.url is not a valid URL")
 	case address.Scheme == "file":
-		if !slices.Contains(o.Files, o.Endpoint) {
-			return nil, fmt.Errorf("the file %s is not allowed. Add it to the broker config hawser.link.token.files", address.Path)
-		}
-		return func(context.Context) (string, time.Time, error) { return tokenFromFile(address.Path) }, nil
+		return func(context.Context) (string, time.Time, error) { return tokenFromFile(address.Path) }, o.Allowed.check(cmp.Or(address.Path, o.Endpoint))
 	case address.Host == "" || address.Scheme != "http" && address.Scheme != "https":
 		return nil, errors.New("sasl.oauthbearer.token.endpoint.url must be https://host/path, http://host/path or file:///path")
+	case o.Assertion.given():
+		if err := o.Allowed.check(o.Assertion.File, o.Assertion.KeyFile, o.Assertion.Template); err != nil {
+			return nil, err
+		}
+	case o.Assertion.IsGrant:
+		return nil, errors.New("JwtBearerJwtRetriever needs sasl.oauthbearer.assertion.file or sasl.oauthbearer.assertion.private.key.file")
 	case o.ClientID == "" || o.ClientSecret == "":
 		return nil, errors.New("the client id or secret is missing. Set sasl.oauthbearer.client.credentials.client.id and .secret, or clientId " +
 			"and clientSecret in sasl.jaas.config")
@@ -207,23 +245,48 @@ func tokenFromFile(path string) (string, time.Time, error) {
 	return token, endOf(token), nil
 }
 
-// grant requests a token with client credentials (RFC 6749, section 4.4).
-func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Time, error) {
-	form := url.Values{"grant_type": {"client_credentials"}}
-	if o.Scope != "" {
-		form.Set("scope", o.Scope)
+// request asks for a token with a client secret (RFC 6749, section 4.4) or with an assertion (RFC 7523).
+func (o OAuth) request(ctx context.Context) (*http.Request, error) {
+	fields := map[string]string{"grant_type": "client_credentials", "scope": o.Scope, "audience": o.Audience}
+	if o.Assertion.given() {
+		assertion, err := o.Assertion.text(time.Now())
+		switch {
+		case err != nil:
+			return nil, err
+		case o.Assertion.IsGrant:
+			fields["grant_type"], fields["assertion"] = "urn:ietf:params:oauth:grant-type:jwt-bearer", assertion
+		default:
+			fields["client_assertion_type"] = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
+			fields["client_assertion"], fields["client_id"] = assertion, o.ClientID
+		}
+	}
+	form := url.Values{}
+	for name, value := range fields {
+		if value != "" {
+			form.Set(name, value)
+		}
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, o.Endpoint, strings.NewReader(form.Encode()))
 	if err != nil {
-		return "", time.Time{}, err
+		return nil, err
 	}
-	id, secret := o.ClientID, o.ClientSecret
-	if o.EscapeHeader {
-		id, secret = url.QueryEscape(id), url.QueryEscape(secret)
+	if id, secret := o.ClientID, o.ClientSecret; !o.Assertion.given() {
+		if o.EscapeHeader {
+			id, secret = url.QueryEscape(id), url.QueryEscape(secret)
+		}
+		request.SetBasicAuth(id, secret)
 	}
-	request.SetBasicAuth(id, secret)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	request.Header.Set("Accept", "application/json")
+	return request, nil
+}
+
+// grant gets a token from the endpoint.
+func (o OAuth) grant(ctx context.Context, client *http.Client) (string, time.Time, error) {
+	request, err := o.request(ctx)
+	if err != nil {
+		return "", time.Time{}, err
+	}
 	answer, err := client.Do(request)
 	if err != nil {
 		return "", time.Time{}, err

@@ -105,7 +105,7 @@ func TestTokenConfigsAreChecked(t *testing.T) {
 func TestTokensFromAFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "token")
 	address := "file://" + path
-	m, err := Security{Protocol: "SASL_SSL", Mechanism: "OAUTHBEARER", OAuth: OAuth{Endpoint: address, Files: []string{address}}}.mechanism()
+	m, err := Security{Protocol: "SASL_SSL", Mechanism: "OAUTHBEARER", OAuth: OAuth{Endpoint: address, Allowed: Allowed{Files: []string{address}}}}.mechanism()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,6 +156,7 @@ func TestTokensAreRenewedInTime(t *testing.T) {
 }
 
 func TestIAMLogin(t *testing.T) {
+	authtest.SetCloudless(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "very-secret")
 	t.Setenv("AWS_SESSION_TOKEN", "session")
@@ -174,9 +175,6 @@ func TestIAMLogin(t *testing.T) {
 	if body["action"] != "kafka-cluster:Connect" || !strings.HasPrefix(body["x-amz-credential"], "AKIAEXAMPLE/") || !strings.Contains(body["x-amz-credential"], "/eu-west-1/kafka-cluster/") ||
 		body["x-amz-security-token"] != "session" || len(body["x-amz-signature"]) != 64 || strings.Contains(message, "very-secret") {
 		t.Errorf("%v", body)
-	}
-	if _, err := (Security{Protocol: "SASL_SSL", Mechanism: "AWS_MSK_IAM", JAAS: `x.IAMLoginModule required awsRoleArn="arn:aws:iam::1:role/x";`}).mechanism(); err == nil {
-		t.Error("a role that would not be taken on is accepted")
 	}
 	file := filepath.Join(t.TempDir(), "credentials")
 	if err := os.WriteFile(file, []byte("[other]\naws_access_key_id = AKIAOTHER\naws_secret_access_key = x\n"), 0o600); err != nil {
@@ -206,19 +204,9 @@ func TestRequestForAWSCredentialsHasALimit(t *testing.T) {
 	}))
 	defer endpoint.Close()
 	defer close(release)
-	// Only this endpoint may be asked, whatever the machine has.
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY", "AWS_WEB_IDENTITY_TOKEN_FILE",
-		"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"} {
-		t.Setenv(name, "")
-	}
-	for _, name := range []string{"AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"} {
-		t.Setenv(name, filepath.Join(t.TempDir(), "none"))
-	}
+	authtest.SetCloudless(t)
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", endpoint.URL)
-	m, err := iamMechanism(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	m := mskMechanism("AWS_MSK_IAM", "eu-west-1", nil)
 	ended := make(chan error, 1)
 	go func() {
 		_, _, err := m.Authenticate(ctx, "broker:9098")
@@ -256,5 +244,18 @@ func TestTheTokenEndpointGetsTheClientCertificate(t *testing.T) {
 	options["ssl.keystore.password"] = "wrong"
 	if _, err := o.fetcher(options); err == nil || !strings.Contains(err.Error(), "ssl.keystore of sasl.jaas.config") {
 		t.Errorf("with a wrong password: %v", err)
+	}
+}
+
+func TestTheRegionOfAHost(t *testing.T) {
+	t.Setenv("AWS_REGION", "of-the-broker")
+	for host, want := range map[string]string{
+		"b-1.demo.abcdef.c2.kafka.eu-west-1.amazonaws.com": "eu-west-1", "boot-1.c1.kafka-serverless.us-gov-west-1.amazonaws.com.": "us-gov-west-1",
+		"b-1.x.kafka.cn-north-1.amazonaws.com.cn": "cn-north-1", "vpce-1.kafka.us-east-1.vpce.amazonaws.com": "us-east-1",
+		"b-1.x.kafka.us-iso-east-1.c2s.ic.gov": "us-iso-east-1", "kafka.eu-prod-1.example.com": "of-the-broker",
+	} {
+		if got, set := (&msk{}).regionOf(host), (&msk{region: "set"}).regionOf(host); got != want || set != "set" {
+			t.Errorf("%s: %s, and %s with sasl.aws.region", host, got, set)
+		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/hawserio/hawser/auth/awskeys"
 )
 
 // refreshAgain is the pause after a refresh that has failed while the old keys are still valid.
@@ -23,7 +25,14 @@ type source struct {
 // credentials looks in the same places as Amazon's tools. It asks for the role of the machine only if the bucket is on AWS.
 func (l Location) credentials() *credentials.Credentials {
 	file := source{inFile, &credentials.FileAWSCredentials{Filename: l.Credentials, Profile: l.Profile}}
-	if l.Credentials != "" || l.Profile != "" {
+	named := l.Credentials != "" || l.Profile != ""
+	if profile := awskeys.ProfileWithRole(l.Profile, l.Credentials); profile != "" {
+		file = source{"the role of profile " + profile, &role{search: awskeys.Search{Profile: profile, File: l.Credentials, Region: l.Region}}}
+		if named {
+			return credentials.New(&chain{sources: []source{file}})
+		}
+	}
+	if named {
 		return credentials.New(file)
 	}
 	c := &chain{sources: []source{{"the environment", &credentials.EnvAWS{}}, {"the environment", &credentials.EnvMinio{}}, file}}
