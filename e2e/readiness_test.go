@@ -18,7 +18,7 @@ import (
 )
 
 // waitFindings waits until the check of the link "east" has exactly these open findings, and returns its exit code. A cluster of the
-// tests shares a broker ID with Kafka.
+// tests shares a broker ID with Kafka, and waits for its bucket.
 func (h *Hawser) waitFindings(want ...string) (code int) {
 	h.t.Helper()
 	eventually.Within(h.t, pushPatience, "the check shows "+strings.Join(want, ", "), func() (bool, string) {
@@ -30,7 +30,7 @@ func (h *Hawser) waitFindings(want ...string) (code int) {
 		}
 		var got []string
 		for _, f := range report.Findings {
-			if !f.Acknowledged && (f.Code != "SAME_BROKER_ID" || len(h.others) == 0) {
+			if !f.Acknowledged && f.Code != "SLOW_ACKS" && (f.Code != "SAME_BROKER_ID" || len(h.others) == 0) {
 				got = append(got, strings.TrimSuffix(f.Code+":"+f.Subject, ":"))
 			}
 		}

@@ -41,6 +41,7 @@ type Broker struct {
 	IDs        []int32 // of all brokers of this cluster
 	Authorizer bool
 	OneDisk    bool // records are not in a bucket
+	SlowAcks   bool // producers wait for the bucket
 }
 
 // Mirror is a topic that follows its source, over this link or another one to the same cluster.
@@ -169,6 +170,10 @@ func (f *findings) topics(here Here, there There) {
 	if here.OneDisk && claiming > 0 {
 		f.add(Warning, "ONE_DISK", "", "keep the records in a bucket: see docs/cluster.md",
 			"%d mirror topics show several replicas, but this cluster has one copy on one disk.", claiming)
+	}
+	if here.SlowAcks {
+		f.add(Warning, "SLOW_ACKS", "", "set hawser.store.fast.acks.enable=true on each broker, with an external etcd: see docs/cluster.md",
+			"Producers wait for the bucket. After a failover, those with default settings get about 320 KB/s for each partition.")
 	}
 }
 

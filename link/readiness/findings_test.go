@@ -42,6 +42,7 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"SHARE_GROUP:queue":        func(_ *Here, s *There) { s.Types["queue"] = "Share" },
 		"STREAMS_GROUP:app":        func(_ *Here, s *There) { s.Types["app"] = "streams" },
 		"TASK_IN_ERROR:AclSync":    func(h *Here, _ *There) { h.TaskErrors = map[string]string{"AclSync": "denied"} },
+		"SLOW_ACKS:":               func(h *Here, _ *There) { h.SlowAcks = true },
 		"NO_AUTHORIZER:":           func(h *Here, _ *There) { h.Authorizer = false },
 		"ACLS_NOT_SYNCED:User:app": func(h *Here, _ *There) { h.ACLs = nil },
 		"NO_CREDENTIALS:User:app":  func(h *Here, _ *There) { h.Users = nil },
