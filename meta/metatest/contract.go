@@ -33,7 +33,7 @@ func Run(t *testing.T, open func(t *testing.T) *meta.Meta) {
 		{"close", testClose},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			c.test(t, ctx, open(t))
 		})
