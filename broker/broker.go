@@ -447,17 +447,18 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		ReplicationFactor: int16(b.values.Int("default.replication.factor")),
 		CreatesAtOnce:     min(store.AtOnce(b.store, 0), createsInBucket),
 		MemoryMax:         b.values.Int("hawser.link.memory.bytes"),
-		Broker:            readiness.Broker{IDs: []int32{b.cfg.NodeID}, Authorizer: b.values.Text("authorizer.class.name") != "", OneDisk: b.bucket == nil},
-		Transactions:      b.txns,
-		RPOFile:           noted,
-		Sign:              func(text []byte) (string, error) { return api.SignReport(b.meta.SigningKey(), text) },
-		Version:           b.cfg.Version,
-		Local:             b.localListener,
-		Dial:              b.dialSource,
-		Events:            b.events,
-		Stopped:           b.recordStops,
-		Logger:            b.log,
-		Cluster:           b.linkCluster(),
+		Broker: readiness.Broker{IDs: []int32{b.cfg.NodeID}, Authorizer: b.values.Text("authorizer.class.name") != "", OneDisk: b.bucket == nil,
+			SlowAcks: b.bucket != nil && !b.fastAcks()},
+		Transactions: b.txns,
+		RPOFile:      noted,
+		Sign:         func(text []byte) (string, error) { return api.SignReport(b.meta.SigningKey(), text) },
+		Version:      b.cfg.Version,
+		Local:        b.localListener,
+		Dial:         b.dialSource,
+		Events:       b.events,
+		Stopped:      b.recordStops,
+		Logger:       b.log,
+		Cluster:      b.linkCluster(),
 	})
 	b.onClose(func() error { b.links.Close(); return nil })
 	if err := b.links.Start(ctx); err != nil {
@@ -505,6 +506,8 @@ func (b *Broker) openKafka(context.Context) error {
 		Audit:        b.recordCommand,
 		Logger:       b.log,
 		LogLevel:     b.cfg.LogLevel,
+
+		StoppedBrokers: b.meta.StoppedMembers,
 	})
 	b.listening, b.first = listeners, listeners[0].Name
 	for _, l := range listeners {

@@ -182,7 +182,8 @@ func (c *call) counts(in *kmsg.CreateTopicsRequestTopic) (int32, int16, []int32,
 	if factor == -1 {
 		factor = c.Settings.ReplicationFactor
 	}
-	brokers := len(c.places().live)
+	places := c.places()
+	brokers := len(places.live) + len(places.stopped)
 	switch {
 	case factor <= 0:
 		return 0, 0, nil, kafka.Errorf(kafka.InvalidReplicationFactor,
@@ -212,14 +213,15 @@ func (c *call) assigned(in *kmsg.CreateTopicsRequestTopic) (int32, int16, []int3
 			return 0, 0, nil, kafka.Errorf(kafka.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d",
 				a.Partition)
 		}
-		if err := c.checkReplicas(a.Replicas); err != nil {
+		leader, err := c.leaderAmong(a.Replicas)
+		if err != nil {
 			return 0, 0, nil, err
 		}
 		if len(a.Replicas) != factor {
 			return 0, 0, nil, kafka.Errorf(kafka.InvalidReplicaAssignment, "The manual partition assignment has partitions with %d and %d replicas.",
 				factor, len(a.Replicas))
 		}
-		leaders[a.Partition] = a.Replicas[0]
+		leaders[a.Partition] = leader
 	}
 	list := make([]int32, len(in.ReplicaAssignment))
 	for i := range list {
@@ -232,24 +234,29 @@ func (c *call) assigned(in *kmsg.CreateTopicsRequestTopic) (int32, int16, []int3
 	return int32(len(list)), int16(factor), list, nil
 }
 
-// checkReplicas accepts live brokers, each once.
-func (c *call) checkReplicas(nodes []int32) error {
+// leaderAmong returns the first running broker of a list of replicas. All must be registered, and named once.
+func (c *call) leaderAmong(nodes []int32) (int32, error) {
 	if len(nodes) == 0 {
-		return kafka.Errorf(kafka.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
+		return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
 	}
-	live := c.places().live
+	places := c.places()
 	for _, node := range nodes {
-		if !slices.Contains(live, node) {
-			return kafka.Errorf(kafka.InvalidReplicaAssignment,
+		if !slices.Contains(places.live, node) && !slices.Contains(places.stopped, node) {
+			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", node)
 		}
 	}
 	for i, node := range nodes {
 		if slices.Contains(nodes[:i], node) {
-			return kafka.Errorf(kafka.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", node)
+			return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", node)
 		}
 	}
-	return nil
+	for _, node := range nodes {
+		if slices.Contains(places.live, node) {
+			return node, nil
+		}
+	}
+	return 0, kafka.Errorf(kafka.InvalidReplicaAssignment, "All brokers in the manual partition assignment are stopped. Add one that runs.")
 }
 
 // createdAnswer describes the new topic. It leaves out what the caller may not see, with an error code.

@@ -65,10 +65,11 @@ func (c *call) growTopic(ctx context.Context, in *kmsg.CreatePartitionsRequestTo
 	}
 	var leaders []int32
 	for _, a := range in.Assignment {
-		if err := c.checkReplicas(a.Replicas); err != nil {
+		leader, err := c.leaderAmong(a.Replicas)
+		if err != nil {
 			return err
 		}
-		leaders = append(leaders, a.Replicas[0])
+		leaders = append(leaders, leader)
 	}
 	if err := c.mutate(int(more), strictFrom(c.version, 3)); err != nil {
 		return err

@@ -61,9 +61,10 @@ func (c *call) reassign(ctx context.Context, t *meta.Topic, name string, p kmsg.
 		}
 		return kafka.Errorf(kafka.NoReassignmentInProgress, "No partition reassignment is in progress.")
 	}
-	if err := c.checkReplicas(p.Replicas); err != nil {
+	leader, err := c.leaderAmong(p.Replicas)
+	if err != nil {
 		return err
 	}
-	to[id] = p.Replicas[0]
+	to[id] = leader
 	return nil
 }

@@ -12,7 +12,7 @@ const endpointBrokers = 1
 
 // DescribeCluster, key 60, versions 0-2. Lists the brokers, as clients of the listener that was asked see them.
 //
-//	v1 brokers or controllers (KIP-919): controllers are not separate here. v2 fenced brokers: there are none.
+//	v1 brokers or controllers (KIP-919): controllers are not separate here. v2 fenced brokers: those that are stopped.
 func describeCluster(_ context.Context, c *call, rq *kmsg.DescribeClusterRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	nodes := c.nodes()
@@ -28,9 +28,15 @@ func describeCluster(_ context.Context, c *call, rq *kmsg.DescribeClusterRequest
 	if rq.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = c.authorizedClusterOps()
 	}
-	for _, n := range nodes {
+	running := len(nodes)
+	for _, b := range c.stoppedBrokers() {
+		if n, ok := c.nodeOf(b); ok && rq.IncludeFencedBrokers && !hasNode(nodes, b.ID) {
+			nodes = append(nodes, n)
+		}
+	}
+	for i, n := range nodes {
 		broker := kmsg.NewDescribeClusterResponseBroker()
-		broker.NodeID, broker.Host, broker.Port, broker.Rack = n.id, n.host, n.port, n.rack
+		broker.NodeID, broker.Host, broker.Port, broker.Rack, broker.IsFenced = n.id, n.host, n.port, n.rack, i >= running
 		resp.Brokers = append(resp.Brokers, broker)
 	}
 	return resp, nil

@@ -24,6 +24,8 @@ type Deps struct {
 	Rack      string // "" for none
 	Settings  Settings
 	Topics    Topics
+	// StoppedBrokers lists the brokers that do not run and were not removed. It can be nil.
+	StoppedBrokers func() []meta.Member
 	// Cluster knows the other brokers; nil: there are none. Coordinators goes with it.
 	Cluster      cluster.View
 	Coordinators Coordinators

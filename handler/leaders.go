@@ -126,8 +126,10 @@ type places struct {
 	*call
 	listed []node  // the brokers that the client can reach
 	live   []int32 // the brokers that may be named as replicas
-	racks  map[int32]string
-	lists  map[[2]int32][]int32 // replicas, by leader and their number
+	// stopped are those that do not run. As in Kafka, they count as registered until they are removed.
+	stopped []int32
+	racks   map[int32]string
+	lists   map[[2]int32][]int32 // replicas, by leader and their number
 }
 
 func (c *call) places() *places {
@@ -140,7 +142,33 @@ func (c *call) places() *places {
 	for _, b := range c.Cluster.Brokers() {
 		pl.live, pl.racks[b.ID] = append(pl.live, b.ID), b.Rack
 	}
+	for _, b := range c.stoppedBrokers() {
+		if !slices.Contains(pl.live, b.ID) {
+			pl.stopped = append(pl.stopped, b.ID)
+		}
+	}
 	return pl
+}
+
+func (c *call) stoppedBrokers() (list []cluster.Broker) {
+	if c.StoppedBrokers != nil {
+		for _, m := range c.StoppedBrokers() {
+			list = append(list, cluster.Broker{ID: m.NodeID, Rack: m.Rack, Listeners: m.Listeners})
+		}
+	}
+	return list
+}
+
+// led is a partition with a leader. If too few brokers run, stopped ones fill its replicas, so that tools see the same replication factor.
+func (pl *places) led(t *meta.Topic, leader, epoch int32) placed {
+	nodes := pl.replicas(leader, t)
+	at := placed{leader: leader, epoch: epoch, replicas: nodes, isr: nodes}
+	for _, id := range pl.stopped {
+		if len(at.replicas) < int(t.ReplicationFactor) && id != leader {
+			at.replicas, at.offline = append(slices.Clip(at.replicas), id), append(at.offline, id)
+		}
+	}
+	return at
 }
 
 // of says where a partition is. It names no leader that the client cannot reach: one that lacks the listener, or has just registered.
@@ -159,15 +187,13 @@ func (pl *places) of(t *meta.Topic, number int32) (placed, int16) {
 func (pl *places) find(t *meta.Topic, number int32) (placed, int16) {
 	id := kafka.PartitionID{Topic: t.ID, Partition: number}
 	if open := pl.Partition(id); open != nil && open.Err() == nil {
-		nodes := pl.replicas(pl.NodeID, t)
-		return placed{leader: pl.NodeID, epoch: int32(open.Offsets().Epoch), replicas: nodes, isr: nodes}, 0
+		return pl.led(t, pl.NodeID, int32(open.Offsets().Epoch)), 0
 	}
 	last := pl.NodeID
 	if pl.Cluster != nil {
 		leader, epoch, ok := pl.Cluster.Leader(id)
 		if ok && leader != pl.NodeID {
-			nodes := pl.replicas(leader, t)
-			return placed{leader: leader, epoch: epoch, replicas: nodes, isr: nodes}, 0
+			return pl.led(t, leader, epoch), 0
 		}
 		last = leader
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -62,6 +63,7 @@ func findKey(found *clientv3.GetResponse, key string) *mvccpb.KeyValue {
 // members are the registered brokers at one revision of etcd.
 type members struct {
 	list     []Member
+	stopped  []Member // as they were last seen, by ID
 	revision int64
 }
 
@@ -77,6 +79,22 @@ func (m *Meta) MembersAt() ([]Member, int64) {
 		return now.list, m.Position(now.revision)
 	}
 	return nil, 0
+}
+
+// StoppedMembers lists the brokers that do not serve now and were not removed, as they were last seen, by ID.
+func (m *Meta) StoppedMembers() []Member {
+	if now := m.members.Load(); now != nil {
+		return now.stopped
+	}
+	return nil
+}
+
+// ForgetMember removes a broker from StoppedMembers.
+func (m *Meta) ForgetMember(ctx context.Context, node int32) error {
+	if _, err := m.client.Delete(ctx, fmt.Sprint(lastSeen, node)); err != nil {
+		return fmt.Errorf("forget broker %d: %w", node, m.storeError(err))
+	}
+	return nil
 }
 
 // Stored reads the members from etcd, and then all records. Members and Image can be older.
@@ -166,21 +184,29 @@ func (m *Meta) readMembers(ctx context.Context) (int64, error) {
 
 // listMembers reads the members at one revision.
 func (m *Meta) listMembers(ctx context.Context) (*members, error) {
-	found, err := m.client.Get(ctx, registrations, clientv3.WithPrefix())
+	found, err := m.client.Get(ctx, membersPrefix, clientv3.WithPrefix())
 	if err != nil {
 		return nil, m.storeError(err)
 	}
-	list := make([]Member, 0, len(found.Kvs))
+	var list, seen []Member
 	for _, kv := range found.Kvs {
 		member, err := readMember(kv, m.base)
 		if err != nil {
 			m.log.Warn("a broker's registration cannot be read", "error", err)
 			continue
 		}
-		list = append(list, member)
+		if strings.HasPrefix(string(kv.Key), lastSeen) {
+			seen = append(seen, member)
+		} else {
+			list = append(list, member)
+		}
 	}
+	seen = slices.DeleteFunc(seen, func(last Member) bool {
+		return slices.ContainsFunc(list, func(now Member) bool { return now.NodeID == last.NodeID && len(now.Listeners) > 0 })
+	})
+	slices.SortFunc(seen, func(a, b Member) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	slices.SortFunc(list, func(a, b Member) int { return cmp.Compare(a.Life, b.Life) })
-	return &members{list, found.Header.Revision}, nil
+	return &members{list, seen, found.Header.Revision}, nil
 }
 
 // awaitFirstBroker reads the members. In a new cluster, it waits until the first registered broker has created the identity of the
@@ -207,7 +233,7 @@ func (m *Meta) awaitFirstBroker(ctx context.Context) error {
 
 // watchMembers updates the members after each change from a revision on, until that fails. It reports whether there was a change.
 func (m *Meta) watchMembers(ctx context.Context, since int64) (changed bool) {
-	changes, stop := m.watch(ctx, registrations, since)
+	changes, stop := m.watch(ctx, membersPrefix, since)
 	defer stop()
 	for answer := range changes {
 		if answer.Err() != nil {

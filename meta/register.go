@@ -15,6 +15,9 @@ import (
 // registrations is where the brokers of an external etcd register, beside what the image is made of.
 const registrations = "/hawser/reg/"
 
+// lastSeen and a node ID has the last registration of a broker, until the broker is removed. membersPrefix covers both, for one watch.
+const lastSeen, membersPrefix = "/hawser/registered/", "/hawser/reg"
+
 const (
 	// registrationTTL is how long a registration outlives a broker that was killed.
 	registrationTTL = 8 * time.Second
@@ -222,7 +225,7 @@ func (r *Registration) Announce(ctx context.Context, change func(*Member)) error
 	// Without a key the lease has expired: the broker registers again with the new value.
 	own := registrationKey(r.self.NodeID)
 	_, err := r.m.client.Txn(ctx).If(clientv3.Compare(clientv3.LeaseValue(own), "=", r.lease)).
-		Then(clientv3.OpPut(own, r.value, clientv3.WithLease(r.lease))).Commit()
+		Then(clientv3.OpPut(own, r.value, clientv3.WithLease(r.lease)), clientv3.OpPut(fmt.Sprint(lastSeen, r.self.NodeID), r.value)).Commit()
 	if err != nil {
 		return fmt.Errorf("announce this broker: %w", r.m.storeError(err))
 	}

@@ -139,6 +139,7 @@ func (t *Transfer) Begin(ctx context.Context, begun Migration) error {
 		clientv3.OpDelete(prefix, clientv3.WithPrefix()),
 		clientv3.OpDelete(ledgerPrefix, clientv3.WithPrefix()),
 		clientv3.OpDelete(ledgerNote, clientv3.WithPrefix()),
+		clientv3.OpDelete(lastSeen, clientv3.WithPrefix()),
 		clientv3.OpDelete(claimsPrefix, clientv3.WithPrefix()),
 		clientv3.OpPut(migrationKey, string(value)),
 	).Commit()

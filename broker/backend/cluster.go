@@ -103,5 +103,8 @@ func (c *restCluster) RemoveBroker(ctx context.Context, id int32) error {
 	if err := c.b.Mover.Remove(ctx, id); err != nil {
 		return err
 	}
+	if err := c.b.Metadata.ForgetMember(ctx, id); err != nil {
+		return err
+	}
 	return c.b.Configs.Update(ctx, strconv.Itoa(int(id)), func(map[string]string) (map[string]string, error) { return nil, nil })
 }
