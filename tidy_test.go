@@ -40,7 +40,7 @@ var layers = [][]string{
 	{"link/local", "link/errcode", "link/settings"},
 	{"link/leaders"},
 	{"link/quarantine", "link/readiness", "link/stranded"},
-	{"link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
+	{"link/clients", "link/forward", "link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
 	{"link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},

@@ -447,7 +447,7 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		ReplicationFactor: int16(b.values.Int("default.replication.factor")),
 		CreatesAtOnce:     min(store.AtOnce(b.store, 0), createsInBucket),
 		MemoryMax:         b.values.Int("hawser.link.memory.bytes"),
-		Broker: readiness.Broker{IDs: []int32{b.cfg.NodeID}, Authorizer: b.values.Text("authorizer.class.name") != "", OneDisk: b.bucket == nil,
+		Broker: readiness.Broker{Authorizer: b.values.Text("authorizer.class.name") != "", OneDisk: b.bucket == nil,
 			SlowAcks: b.bucket != nil && !b.fastAcks()},
 		Transactions: b.txns,
 		RPOFile:      noted,
@@ -459,6 +459,8 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		Stopped:      b.recordStops,
 		Logger:       b.log,
 		Cluster:      b.linkCluster(),
+		Listeners:    b.listenerNames,
+		Serve:        b.serveBootstrap,
 	})
 	b.onClose(func() error { b.links.Close(); return nil })
 	if err := b.links.Start(ctx); err != nil {
@@ -496,6 +498,7 @@ func (b *Broker) openKafka(context.Context) error {
 		CommitFirst:  b.bucket != nil,
 		LogDir:       handler.LogDir{Path: b.cfg.Dir, Space: volumeSpace(b.cfg.Dir)},
 		Mirrors:      &mirrors{b},
+		Clients:      movingClients{b.links, b},
 		Peers:        b.allLinks,
 		Calls:        b.calls,
 		OffsetsSet:   b.links.OffsetsSet,

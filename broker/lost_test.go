@@ -325,9 +325,8 @@ func TestAReversalIsRefusedWhileAPartitionIsOutOfService(t *testing.T) {
 		if broken == "B" {
 			s = b
 		}
-		listed, err := kadm.NewClient(s.kgo).ListTopics(within(t), "t")
-		s.must(err)
-		s.again(func() { spoil(t, s.dir, kafka.TopicID(listed["t"].ID), 1) })
+		id := s.b.Metadata().Image().TopicIDs["t"]
+		s.again(func() { spoil(t, s.dir, id, 1) })
 		b.refusedAtLast("reverse-and-start-mirror", "t", "partition 1 is offline on cluster "+s.b.ClusterID())
 		a.must(a.put("t", 1, 1, "still open"))
 	}

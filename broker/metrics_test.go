@@ -25,6 +25,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/rest/api"
 	restclient "github.com/hawserio/hawser/rest/client"
 )
@@ -200,7 +201,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 	checkAlerts(t, last)
 }
 
-// metricsOfTheWayBack returns the metrics that need a check, a source with stranded records, or a failback.
+// metricsOfTheWayBack returns the metrics that need moving clients, a check, a source with stranded records, or a failback.
 func metricsOfTheWayBack(t *testing.T) map[string]family {
 	t.Helper()
 	source, b, c := watched(t)
@@ -213,6 +214,18 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 			return is && got == want, found[name]
 		})
 	}
+	port, err := ports.Free()
+	if err == nil {
+		err = c.AlterLinkConfigs(t.Context(), "east", []api.AlterConfig{{Name: "client.bootstrap.listener", Value: new(fmt.Sprint("127.0.0.1:", port))},
+			{Name: "produce.forward.enable", Value: new("true")}, {Name: "produce.forward.without.acls", Value: new("true")}}, restclient.Do)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	await("hawser_link_client_target", `link="east",target="SOURCE"`, 1)
+	await("hawser_link_bootstrap_listening", `link="east"`, 1)
+	await("hawser_link_bootstrap_connections", `link="east"`, 0)
+	await("hawser_link_forwarded_batches_total", `link="east",result="stored"`, 0)
 	if report, err := c.Readiness(t.Context(), "east", true); err != nil || report.SourceReadMs == 0 {
 		t.Fatal(report, err)
 	}

@@ -468,10 +468,7 @@ func TestALateFreezeIsNotObeyed(t *testing.T) {
 // wire asks this site about its topic t as the other one would; mirror is the id of the other one's topic.
 func (s *site) wire(from *site) (call func(key protocol.Key, body func(topic kafka.TopicID) []byte) error, mirror kafka.TopicID) {
 	s.t.Helper()
-	topics, err := kadm.NewClient(s.kgo).ListTopics(within(s.t), "t")
-	s.must(err)
-	mirrors, err := kadm.NewClient(from.kgo).ListTopics(within(s.t), "t")
-	from.must(err)
+	topic := s.b.Metadata().Image().TopicIDs["t"]
 	info, err := s.rest.Link(within(s.t), "ab")
 	s.must(err)
 	id, err := kafka.ParseTopicID(info.ClusterLinkID)
@@ -482,10 +479,10 @@ func (s *site) wire(from *site) (call func(key protocol.Key, body func(topic kaf
 	rq := protocol.Request{Link: id, Caller: from.b.ClusterID(), Callee: s.b.ClusterID()}
 	return func(key protocol.Key, body func(kafka.TopicID) []byte) error {
 		asked := rq
-		asked.Ask = protocol.Ask{Key: key, Topics: []string{"t"}, Body: body(kafka.TopicID(topics["t"].ID))}
+		asked.Ask = protocol.Ask{Key: key, Topics: []string{"t"}, Body: body(topic)}
 		_, err := c.Call(within(s.t), &asked)
 		return err
-	}, kafka.TopicID(mirrors["t"].ID)
+	}, from.b.Metadata().Image().TopicIDs["t"]
 }
 
 // handedOver is a reversal whose source has handed over, and whose mirror has not heard of it.

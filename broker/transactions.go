@@ -24,6 +24,7 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 		RaiseIDs:         b.meta.RaiseProducerIDs,
 		IDPrefix:         b.meta.Image().Cluster.ProducerPrefix,
 		Refuse:           b.topics.RefuseTransaction,
+		Mirrored:         mirrored{b},
 	}
 	if b.view != nil {
 		env.Peers = b.peers

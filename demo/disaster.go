@@ -20,11 +20,6 @@ func (t *tour) failOver(ctx context.Context) error {
 	}
 	t.east.lost = true
 	t.say("east was killed with SIGKILL")
-	producer, err := dial(t.west)
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
 	from := time.Now()
 	outcomes, err := t.west.rest.Order(ctx, linkName, "failover", api.AlterMirrorsRequest{MirrorTopicNames: []string{topic}}, client.Do)
 	if err != nil {
@@ -42,10 +37,10 @@ func (t *tour) failOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := produce(ctx, producer, t.produced, 1); err != nil {
-		return fmt.Errorf("west does not accept writes after the failover: %w", err)
+	if err := t.applicationWrites(ctx, t.west, t.produced); err != nil {
+		return err
 	}
-	t.say("%s is STOPPED and is a regular topic now; first write accepted %.0f ms after the failover command", topic,
+	t.say("%s is STOPPED and is a regular topic now; without a restart, the application wrote to west %.0f ms after the failover command", topic,
 		float64(time.Since(from).Microseconds())/1000)
 	return nil
 }
@@ -117,11 +112,8 @@ func sameFile(a, b string) bool {
 
 // stay continues to produce until Ctrl-C, and prints commands to try.
 func (t *tour) stay(ctx context.Context) error {
-	if err := t.startFlow(); err != nil {
-		return err
-	}
 	hawser := t.called()
-	t.say("About 20 orders per second are written to east and mirrored to west. See them at http://%s, and try these commands in another shell:", t.west.http)
+	t.say("The application writes about 20 orders per second to east, and west mirrors them. See them at http://%s, and try these commands in another shell:", t.west.http)
 	fmt.Fprintf(t.out, "\n   export HAWSER_REST_URL=http://%s\n", t.west.http)
 	for _, try := range [][2]string{
 		{hawser + " mirror list", "state, lag and RPO"},
@@ -130,7 +122,7 @@ func (t *tour) stay(ctx context.Context) error {
 		{fmt.Sprintf("kcat -b %s -C -t %s -o -5 -e", t.west.kafka, topic), "the same with any Kafka client"},
 		{fmt.Sprintf("echo hello | %s produce %s", hawser, topic), "rejected: a mirror topic is read-only"},
 		{fmt.Sprintf("kill -9 %d", t.east.cmd.Process.Pid), "kill east"},
-		{fmt.Sprintf("%s mirror failover %s --wait", hawser, topic), "fail over to west"},
+		{fmt.Sprintf("%s mirror failover %s --wait", hawser, topic), "fail over to west: the application follows"},
 		{fmt.Sprintf("echo hello | %s produce %s", hawser, topic), "accepted now"},
 	} {
 		fmt.Fprintf(t.out, "   %-*s  # %s\n", tryWidth, try[0], try[1])
@@ -140,6 +132,7 @@ func (t *tour) stay(ctx context.Context) error {
 	} else {
 		fmt.Fprint(t.out, "\nPress Ctrl-C to stop both clusters and delete their data.\n")
 	}
+	t.runApplication(ctx)
 	select {
 	case <-ctx.Done():
 	case <-t.west.done:

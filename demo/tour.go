@@ -39,6 +39,7 @@ type tour struct {
 	keep      bool // the user chose the directory, so it is not removed
 	east      *cluster
 	west      *cluster
+	app       *application
 	produced  int
 	stopFlow  context.CancelFunc // stops the producer
 	flow      sync.WaitGroup
@@ -67,6 +68,9 @@ func newTour(o Options) (*tour, error) {
 func (t *tour) close() {
 	t.stopFlow()
 	t.flow.Wait()
+	if t.app != nil {
+		t.app.Close()
+	}
 	for _, c := range []*cluster{t.west, t.east} {
 		if c != nil {
 			c.stop()
@@ -130,8 +134,13 @@ func (t *tour) linkAndMirror(ctx context.Context) error {
 	if err := t.east.alive(); err != nil {
 		return err
 	}
-	_, err := t.west.rest.CreateLink(ctx, client.NewLink{Name: linkName, Body: api.CreateLinkRequest{Configs: configData(map[string]string{
+	address, err := freeAddress()
+	if err != nil {
+		return err
+	}
+	_, err = t.west.rest.CreateLink(ctx, client.NewLink{Name: linkName, Body: api.CreateLinkRequest{Configs: configData(map[string]string{
 		"bootstrap.servers":             t.east.kafka,
+		"client.bootstrap.listener":     address,
 		"consumer.offset.sync.enable":   "true",
 		"consumer.offset.sync.ms":       "1000",
 		"consumer.offset.group.filters": `{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`,
@@ -153,7 +162,7 @@ func (t *tour) linkAndMirror(ctx context.Context) error {
 		return err
 	}
 	t.say("created link %s and mirror topic %s; caught up with live traffic after %.2f s", linkName, topic, time.Since(from).Seconds())
-	return nil
+	return t.startApplication(ctx, address)
 }
 
 func configData(values map[string]string) []api.ConfigData {

@@ -318,3 +318,13 @@ func knownToAll(t *testing.T, client *kgo.Client, topic string) {
 		return true, ""
 	})
 }
+
+// storedID is the id in the names of a topic's directories. Links are told it; other clients see a mirror topic by its source's id.
+func (h *Hawser) storedID(topic string) kafka.TopicID {
+	h.t.Helper()
+	_, id, _, err := leader(testContext(h.t), Client(h.t, h.Kafka, kgo.ClientID("hawser-link-test")), topic, 0)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return id
+}

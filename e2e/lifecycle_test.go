@@ -481,10 +481,7 @@ func TestMirrorDeletedAndMadeAgain(t *testing.T) {
 	produce(t, client, texts(topic, "r", 0, 400)...)
 	w.h.CreateMirror("east", topic)
 	w.level(topic, 4)
-	_, old, _, err := leader(testContext(t), w.mirror, topic, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	old := w.h.storedID(topic)
 	if rs, err := kadm.NewClient(w.mirror).DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}

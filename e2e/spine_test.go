@@ -81,10 +81,7 @@ func TestSpine_EveryShapeByteForByte(t *testing.T) {
 		})
 	}
 	t.Run("other clients read the same", func(t *testing.T) { otherClients(t, k, h, all) })
-	_, compacted, _, err := leader(testContext(t), mirror, "s-compacted", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	compacted := h.storedID("s-compacted")
 	h.Stop()
 	t.Run("segments pass kafka-dump-log", func(t *testing.T) { dumpSegments(t, k, h, logOf(t, h, "s-compacted", compacted.String()+"-0")) })
 	h.Start()

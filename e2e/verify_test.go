@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
@@ -123,11 +122,7 @@ func TestVerify_MirrorOfAStockKafka(t *testing.T) {
 	})
 	t.Logf("a compacted topic:\n%s", shown)
 
-	topics, err := kadm.NewClient(w.mirror).ListTopics(testContext(t), "v-plain")
-	if err != nil {
-		t.Fatal(err)
-	}
-	spoilLog(t, w.h, kafka.PartitionID{Topic: kafka.TopicID(topics["v-plain"].ID), Partition: 1}.String())
+	spoilLog(t, w.h, kafka.PartitionID{Topic: w.h.storedID("v-plain"), Partition: 1}.String())
 	r, shown = verified(t, w.h, "v-plain", 1)
 	if r.Verdict != "DIFFERENT" || r.Partitions[1].Differences == 0 || r.Partitions[0].Differences != 0 || !strings.Contains(shown, "damaged where it is stored") {
 		t.Errorf("a flipped byte: %+v\n%s", r, shown)

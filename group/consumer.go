@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// catalog has the topics of one metadata image for the assignors.
+// catalog has the topics of one metadata image for the assignors. Assignments have the IDs that clients see.
 type catalog struct{ *meta.Image }
 
 func (c catalog) Revision() int64 { return c.Image.Revision }
@@ -25,7 +25,7 @@ func (c catalog) Topic(name string) (kafka.TopicID, int32, bool) {
 	if !ok || c.Topics[id] == nil {
 		return kafka.TopicID{}, 0, false
 	}
-	return id, c.Topics[id].Partitions, true
+	return c.Topics[id].Shown(), c.Topics[id].Partitions, true
 }
 
 // ConsumerGroupHeartbeat handles a member of the consumer protocol (KIP-848). In one request, a member joins, reports its
@@ -171,6 +171,9 @@ func (c *Coordinator) enterConsumer(rq *kmsg.ConsumerGroupHeartbeatRequest) (*gr
 	switch {
 	case code != kafka.None:
 		return nil, code
+	case g == nil && rq.MemberEpoch > rebalance.EpochJoin && len(c.env.Image().Links) > 0:
+		// The member may come from another cluster, as below, without synced offsets.
+		return nil, kafka.Errorf(kafka.UnknownMemberID, "Member %s is not a member of group %s.", rq.MemberID, rq.Group)
 	case g == nil:
 		return nil, kafka.Errorf(kafka.GroupIDNotFound, "Consumer group %s not found.", rq.Group)
 	case g.consumer == nil && rq.MemberEpoch > rebalance.EpochJoin && g.empty():
@@ -329,11 +332,11 @@ func (c *Coordinator) describeConsumer(id string) kmsg.ConsumerGroupDescribeResp
 func shown(a rebalance.Assignment, image *meta.Image) kmsg.Assignment {
 	out := kmsg.NewAssignment()
 	for _, topic := range a.Topics() {
-		if image == nil || image.Topics[topic] == nil {
+		if image == nil || image.TopicByAnyID(topic) == nil {
 			continue // deleted
 		}
 		t := kmsg.NewAssignmentTopicPartition()
-		t.TopicID, t.Topic, t.Partitions = topic, image.Topics[topic].Name, a[topic]
+		t.TopicID, t.Topic, t.Partitions = topic, image.TopicByAnyID(topic).Name, a[topic]
 		out.TopicPartitions = append(out.TopicPartitions, t)
 	}
 	return out

@@ -69,7 +69,7 @@ func assignmentBytes(m *rebalance.ConsumerMember, a rebalance.Assignment, image 
 		out.Version = min(max(int16(binary.BigEndian.Uint16(first)), 0), 3)
 	}
 	for _, id := range a.Topics() {
-		if topic := image.Topics[id]; topic != nil {
+		if topic := image.TopicByAnyID(id); topic != nil {
 			t := kmsg.NewConsumerMemberAssignmentTopic()
 			t.Topic, t.Partitions = topic.Name, a[id]
 			out.Topics = append(out.Topics, t)
@@ -131,7 +131,7 @@ func upgraded(core *rebalance.Classic, m *rebalance.Member, image *meta.Image,
 		return rebalance.Upgraded{}, errCustomAssignor // the broker's assignors would lose it
 	}
 	for _, t := range has.Topics {
-		id, ok := image.TopicIDs[t.Topic]
+		id, _, ok := catalog{image}.Topic(t.Topic)
 		for _, p := range sorted(t.Partitions) {
 			if at := (kafka.PartitionID{Topic: id, Partition: p}); ok && !owned[at] {
 				owned[at] = true
@@ -170,7 +170,7 @@ func (c *Coordinator) joinStored(ctx context.Context, g *group, from Client, rq 
 	image := c.env.Image()
 	j.Topics, j.Rack = sortedNames(wants.Topics), wants.Rack
 	for _, t := range wants.OwnedPartitions {
-		if id, ok := image.TopicIDs[t.Topic]; ok {
+		if id, _, ok := (catalog{image}).Topic(t.Topic); ok {
 			j.Owned[id] = sorted(t.Partitions)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/forward"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,6 +31,8 @@ func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Respon
 	w.deadline = time.Now().Add(time.Duration(rq.TimeoutMillis) * time.Millisecond)
 	refused := w.refuseAll()
 	if refused == nil {
+		w.awaitMove(ctx)
+		w.forward(ctx)
 		w.enlist(ctx)
 	}
 	for i := range rq.Topics {
@@ -41,7 +44,7 @@ func produce(ctx context.Context, c *call, rq *kmsg.ProduceRequest) (kmsg.Respon
 	case (rq.Acks == -1 || c.CommitFirst) && len(w.waiting) > 0:
 		// The records of the request are in the log, so its memory is not needed while it waits.
 		millis := rq.TimeoutMillis
-		w.rq = nil
+		w.rq, w.forwarded = nil, nil
 		c.finish = func(ctx context.Context) { w.await(ctx, millis) }
 	}
 	return w.resp, nil
@@ -56,6 +59,8 @@ type producing struct {
 	first   error // over all partitions, for acks=0
 	// deadline is when the client gives up, by the system clock, which contexts use.
 	deadline time.Time
+	// forwarded has the batches that were meant for the sources of their topics.
+	forwarded map[*kmsg.ProduceRequestTopicPartition]*forward.Batch
 }
 
 // unsynced is an append that acks=-1 waits for, with its part of the response.
@@ -129,11 +134,21 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	out.Partition, out.BaseOffset = in.Partition, -1
 	var p *partition.Partition
 	var done partition.Appended
+	if sent := w.forwarded[in]; sent != nil && !sent.Local {
+		if err = sent.Err; err == nil {
+			out.BaseOffset, out.LogAppendTime, out.LogStartOffset = sent.Answer.BaseOffset, sent.Answer.LogAppendTime, sent.Answer.LogStartOffset
+			return out
+		}
+		p, _ = w.open(t, in.Partition) // some errors have its log start offset
+	}
 	if err == nil {
 		p, err = w.open(t, in.Partition)
 	}
 	if err == nil {
 		err = w.checkRecords(in.Records)
+	}
+	if err == nil {
+		err = w.conn.checkOrder(p.ID(), in.Records)
 	}
 	if err == nil && !plantedLoss(p, in.Records) {
 		done, err = p.Append(ctx, batch.Batches(in.Records), w.confirm(ctx, t, in.Partition))
@@ -143,7 +158,7 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 		if t != nil {
 			id.Topic = t.ID
 		}
-		w.fail(&out, id, p, err)
+		w.fail(&out, id, p, w.retriable(ctx, t, in, err))
 		return out
 	}
 	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(done.Base), done.LogAppendTime, int64(done.LogStart)
@@ -240,7 +255,7 @@ func (w *producing) checkRecords(records []byte) error {
 // enlist adds all partitions of the request to its transaction at once (v12). Errors are reported later, when each partition is
 // confirmed.
 func (w *producing) enlist(ctx context.Context) {
-	if w.version < 12 || w.Transactions == nil || w.rq.TransactionID == nil {
+	if w.version < 12 || w.away || w.Transactions == nil || w.rq.TransactionID == nil {
 		return
 	}
 	var list []kafka.TopicPartition

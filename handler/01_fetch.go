@@ -103,7 +103,7 @@ func (f *fetching) resolveAll() {
 		}
 		if t != nil {
 			part.id = kafka.PartitionID{Topic: t.ID, Partition: part.want.number}
-			if f.Nearby != nil && f.rq.Rack != "" {
+			if f.Nearby != nil && f.rq.Rack != "" && !f.away {
 				f.route(t, part)
 			}
 		}

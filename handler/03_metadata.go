@@ -140,7 +140,8 @@ func (m *describing) create(ctx context.Context, name string) (*meta.Topic, erro
 
 func (m *describing) describe(t *meta.Topic) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, kafka.IsInternal(t.Name)
+	out.Topic, out.IsInternal = &t.Name, kafka.IsInternal(t.Name)
+	m.showID(&out, t)
 	if m.rq.IncludeTopicAuthorizedOperations {
 		out.AuthorizedOperations = m.authorizedOps(topicOps, kmsg.ACLResourceTypeTopic, t.Name)
 	}

@@ -130,7 +130,9 @@ func (c *call) visible(topics []kmsg.OffsetFetchResponseGroupTopic, all bool, mo
 			if t == nil {
 				continue // the topic was deleted, so it has no id
 			}
-			topic.TopicID = t.ID
+			if c.Topics.ByID(topic.TopicID) != t { // otherwise, it is the ID in the request
+				topic.TopicID = c.idOf(t)
+			}
 		}
 		kept = append(kept, topic)
 	}

@@ -37,8 +37,14 @@ func (c *call) coordinator(ctx context.Context, kind int8, key string) kmsg.Find
 	out := kmsg.NewFindCoordinatorResponseCoordinator()
 	out.Key = key
 	err := c.coordinates(kind, key)
+	if err == nil {
+		err = c.keepsCoordinator(kind)
+	}
 	at := c.me()
-	if err == nil && c.Cluster != nil {
+	switch {
+	case err == nil && c.away:
+		at, err = c.remoteCoordinator(ctx, kind, key)
+	case err == nil && c.Cluster != nil:
 		at, err = c.coordinatorNode(ctx, kind, key)
 	}
 	if err != nil {

@@ -28,6 +28,9 @@ func apiVersions(_ context.Context, c *call, rq *kmsg.ApiVersionsRequest) (kmsg.
 			return resp, nil
 		}
 	}
+	if c.conn != nil {
+		c.conn.software = software{rq.ClientSoftwareName, rq.ClientSoftwareVersion}
+	}
 	resp.ApiKeys = c.Server.apiKeys()
 	c.Server.features(resp)
 	return resp, nil

@@ -268,7 +268,7 @@ func (c *call) createdAnswer(in *kmsg.CreateTopicsRequestTopic, t *meta.Topic, e
 		out.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 		return out
 	}
-	out.TopicID = t.ID
+	out.TopicID = c.idOf(t)
 	if !c.topicAllowed(kmsg.ACLOperationDescribeConfigs, in.Topic) {
 		out.ConfigErrorCode = int16(kafka.TopicAuthorizationFailed)
 		return out

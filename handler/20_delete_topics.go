@@ -89,7 +89,9 @@ func (c *call) deleteTopic(ctx context.Context, in *kmsg.DeleteTopicsRequestTopi
 	case kafka.IsInternal(name):
 		return kafka.Errorf(kafka.InvalidRequest, "Topic '%s' is internal and cannot be deleted.", name)
 	}
-	in.Topic, in.TopicID = &t.Name, t.ID
+	if in.Topic = &t.Name; mode == byName {
+		in.TopicID = c.idOf(t)
+	}
 	if err := c.mutate(int(t.Partitions), strictFrom(c.version, 5)); err != nil {
 		return err
 	}

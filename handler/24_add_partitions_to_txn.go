@@ -26,7 +26,7 @@ func addPartitionsToTxn(ctx context.Context, c *call, rq *kmsg.AddPartitionsToTx
 	}
 	refused := map[kafka.TopicPartition]error{}
 	for _, topic := range rq.Topics {
-		err := c.transactable(topic.Topic)
+		err := c.transactable(ctx, rq.TransactionalID, topic.Topic)
 		for _, number := range topic.Partitions {
 			perr := err
 			if perr == nil {
@@ -49,10 +49,15 @@ func addPartitionsToTxn(ctx context.Context, c *call, rq *kmsg.AddPartitionsToTx
 }
 
 // transactable returns an error if transactions cannot write to the topic.
-func (c *call) transactable(topic string) error {
+func (c *call) transactable(ctx context.Context, id, topic string) error {
 	t, err := c.readable(topic, kmsg.ACLOperationWrite)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case c.holds(t) && c.Clients.InTransaction(ctx, id):
+		return kafka.UnknownProducerID // clients abort their transaction, which the move waits for
+	case c.holds(t):
+		return kafka.CoordinatorLoadInProgress
 	}
 	return c.readOnly(t)
 }

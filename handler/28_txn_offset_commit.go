@@ -47,7 +47,7 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 	if len(forward.Topics) > 0 {
 		for _, topic := range c.Transactions.TxnOffsetCommit(ctx, c.from, &forward).Topics {
 			for _, p := range topic.Partitions {
-				answered := c.abortableFrom(4, kafka.ErrorCode(p.ErrorCode))
+				answered := c.abortableOffsets(kafka.ErrorCode(p.ErrorCode))
 				codes[kafka.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = code(answered)
 			}
 		}
@@ -64,4 +64,16 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp, nil
+}
+
+// abortableOffsets returns an error after which the client can abort, if the offsets are not part of a transaction or the producer comes from
+// another cluster.
+func (c *call) abortableOffsets(code kafka.ErrorCode) error {
+	switch {
+	case code != kafka.UnknownProducerID:
+		return c.abortableFrom(4, code)
+	case c.version >= 4:
+		return kafka.TransactionAbortable
+	}
+	return kafka.UnknownMemberID // these versions have no better one
 }

@@ -78,7 +78,7 @@ func (c *call) topicPage(name string, from, room int32) (out kmsg.DescribeTopicP
 		}
 		return out, nil
 	}
-	out.TopicID, out.IsInternal = t.ID, kafka.IsInternal(name)
+	out.TopicID, out.IsInternal = c.idOf(t), kafka.IsInternal(name)
 	out.AuthorizedOperations = c.authorizedOps(topicOps, kmsg.ACLResourceTypeTopic, name)
 	places := c.places()
 	from = min(from, t.Partitions)

@@ -23,6 +23,7 @@ type call struct {
 	begun    time.Time     // when it began to be handled
 	waited   time.Duration // time in it that was only waiting
 	resting  time.Duration // how long the client must wait before its next request, because of quotas
+	away     bool          // its client belongs to the other cluster of a link, so this broker leads and coordinates nothing for it
 	// finish is set by a handler whose response must wait for a sync. It waits, and adds errors to the response.
 	finish func(context.Context)
 }
@@ -119,6 +120,9 @@ func (c *call) namingFrom(first int16) naming {
 func (c *call) open(t *meta.Topic, number int32) (*partition.Partition, error) {
 	if !has(t, number) {
 		return nil, kafka.Errorf(kafka.UnknownTopicOrPartition, "Topic '%s' has no partition %d.", t.Name, number)
+	}
+	if c.away {
+		return nil, kafka.Errorf(kafka.NotLeaderForPartition, "Partition %s-%d is led by another cluster.", t.Name, number)
 	}
 	p := c.Partition(kafka.PartitionID{Topic: t.ID, Partition: number})
 	if p == nil {

@@ -60,6 +60,11 @@ type conn struct {
 
 	later responseQueue
 
+	software software
+	searched [coordinatorShare]bool // by kind: the client has asked for a coordinator
+	refused  time.Time              // of the first request that belonged to another cluster
+	sentBack map[producerKey]int32  // the last sequence number that each producer must send again
+
 	mu       sync.Mutex
 	draining bool
 	idle     bool      // waiting for a request
@@ -102,6 +107,8 @@ func (c *conn) serve(ctx context.Context) {
 			log.Debug("connection closed: the broker is stopping")
 		case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed):
 			c.hungUp(cancel)
+		case errors.Is(err, errMoved):
+			log.Debug("connection closed", "err", err)
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			log.Debug("connection closed: idle or slow", "err", err)
 		default:
@@ -341,7 +348,7 @@ func (c *conn) run(ctx context.Context, row *api, call *call, rq kmsg.Request) (
 				"principal", call.from.Principal, "took", took)
 		}
 	}()
-	resp, err = row.handle(ctx, call, rq)
+	resp, err = call.handle(ctx, row, rq)
 	call.audit(row.name, rq, resp)
 	return resp, err
 }

@@ -42,6 +42,7 @@ type Deps struct {
 	// not yet in the bucket.
 	CommitFirst bool
 	Mirrors     Mirrors // nil: this broker has no links
+	Clients     Clients // as Mirrors
 	Peers       Peers   // nil: the private APIs of links are not available
 	// Calls are what other brokers of the cluster may call; nil: there are none.
 	Calls peers.Methods
@@ -93,7 +94,7 @@ type ListenerLimits struct {
 // Topics has the topics of the cluster. It returns snapshots that must not be changed.
 type Topics interface {
 	ByName(name string) *meta.Topic                        // nil if it does not exist
-	ByID(id kafka.TopicID) *meta.Topic                     // nil if it does not exist
+	ByID(id kafka.TopicID) *meta.Topic                     // by its stored or shown ID; nil if it does not exist
 	All() []*meta.Topic                                    // sorted by name
 	Create(context.Context, NewTopic) (*meta.Topic, error) // returns when the partitions can be used
 	// Validate is like Create without creating the topic. It returns the topic as it would be, without an id.

@@ -101,6 +101,9 @@ func (s *Server) controllerAmong(list []node) int32 {
 
 // leader returns the broker that leads a partition, for an answer that tells a client that it asked the wrong one.
 func (c *call) leader(id kafka.PartitionID, p *partition.Partition) (leader node, epoch int32, ok bool) {
+	if c.away {
+		return node{}, -1, false
+	}
 	if p != nil && (c.Cluster == nil || p.Err() == nil) {
 		return c.me(), int32(p.Offsets().Epoch), true
 	}

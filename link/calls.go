@@ -2,6 +2,8 @@ package link
 
 import (
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/forward"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/progress"
@@ -12,11 +14,13 @@ import (
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
 func (ls *Links) Calls() leaders.Table {
 	table := leaders.Table{}
-	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, leaders.Methods()...)
+	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall)...)
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *push.Leader { return r.pusher }), push.Methods()...)
+	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)
+	leaders.Serve(table, partOf(ls, func(r *runner) *clients.Bootstrap { return r.moving.bootstrap }), clients.StatusCall)
 	return table
 }
 

@@ -90,7 +90,6 @@ func (r *runner) knownHere() readiness.Here {
 		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
-	here.IDs = append(r.ls.broker.Others(), here.IDs...)
 	for _, a := range img.ACLs {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
@@ -103,6 +102,7 @@ func (r *runner) knownHere() readiness.Here {
 		return here
 	}
 	here.OffsetGap = settings.OffsetGap(link)
+	here.Clients = r.checkedClients(img, link)
 	h := hearOf(r.ls, img, []string{r.name})
 	for _, one := range r.tasks.Infos() {
 		if len(one.Problems) > 0 {

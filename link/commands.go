@@ -189,6 +189,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		out.Missing, out.Warnings = missing[m.Topic.ID], e.warnings(m)
 		if name == names[0] { // it is about the link
 			out.Warnings = append(out.Warnings, e.notReady()...)
+			out.Warnings = append(out.Warnings, e.staying(img, names)...)
 		}
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)

@@ -49,7 +49,11 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	if err != nil {
 		return err
 	}
-	if _, err := altered(rec, changes); err != nil {
+	next, err := altered(rec, changes)
+	if err == nil {
+		err = ls.checkClients(ctx, rec, next, validateOnly)
+	}
+	if err != nil {
 		return err
 	}
 	if validateOnly || len(changes) == 0 {

@@ -37,6 +37,9 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if settings.IsTrue(rec.Configs[settings.KeyPaused]) {
 		rec.PausedMs = rec.CreatedMs
 	}
+	if err := ls.checkClients(ctx, nil, rec, spec.ValidateOnly); err != nil {
+		return Info{}, err
+	}
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
 	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && (deal.hasSchemas || seems && !deal.asked) {
 		deal.warnings = append(deal.warnings, config.SchemasWarning)

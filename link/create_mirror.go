@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
@@ -63,6 +64,12 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 	name := made.topic.Name
 	if spec.ValidateOnly {
 		return MirrorInfo{Link: link, Topic: name, SourceTopic: made.mirror.SourceTopic, Partitions: made.topic.Partitions}, nil
+	}
+	if !made.topic.ShownID.IsZero() {
+		if err := ls.requireMoving(ctx); err != nil {
+			ls.env.Logger.Warn("new mirror topic does not show the ID of its source", "link", link, "topic", name, "error", err)
+			made.topic.ShownID = kafka.TopicID{}
+		}
 	}
 	defer r.creation.begin(made.topic.ID)()
 	if err := r.creation.store(ctx, made); err != nil {
@@ -137,6 +144,9 @@ func (ls *Links) planMirror(ctx context.Context, link string, spec MirrorSpec) (
 	made, err := r.creation.readSource(ctx, set, spec, name)
 	if err != nil {
 		return nil, nil, err
+	}
+	if settings.ClientsOf(rec.Configs).SourceIDs() == config.SourceIDsNone {
+		made.topic.ShownID = kafka.TopicID{}
 	}
 	return r, made, nil
 }
@@ -226,7 +236,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 	id, now := kafka.NewTopicID(), c.ls.env.Now().UnixMilli()
 	made := &newMirror{starts: starts}
 	made.topic = &meta.Topic{ID: id, Name: name, Partitions: topic.Partitions, ReplicationFactor: replicas,
-		Configs: merged(spec.Configs, synced), CreatedMs: now}
+		Configs: merged(spec.Configs, synced), CreatedMs: now, ShownID: topic.Shown}
 	made.mirror = &meta.Mirror{
 		Topic: id, Link: c.id, SourceTopic: topic.Name, SourceTopicID: topic.ID, State: mirror.Active.String(), StateMs: now,
 		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID),
@@ -364,6 +374,9 @@ func (c *creation) store(ctx context.Context, made *newMirror) error {
 		}
 		if err := nameFree(img, made.topic.Name); err != nil {
 			return nil, err
+		}
+		if !clients.MayShow(img, made.topic.ShownID) {
+			made.topic.ShownID = kafka.TopicID{}
 		}
 		return []meta.Change{meta.PutTopic(made.topic), meta.PutPartitions(states), meta.PutMirror(made.mirror), meta.KeepLink(c.id)}, nil
 	})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
 	"github.com/hawserio/hawser/link/settings"
@@ -50,8 +51,8 @@ func storedInfo(img *meta.Image, rec *meta.Link) Info {
 	info := Info{
 		Name: rec.Name, ID: rec.ID.String(), RemoteClusterID: rec.RemoteClusterID,
 		Mode: settings.ModeOf(rec.Configs), Topics: []string{},
-		Connection: settings.ConnectionOf(rec.Configs),
-		State:      mirror.LinkUnknown.String(), Err: string(mirror.NoError), Categories: map[string]int32{},
+		Connection: settings.ConnectionOf(rec.Configs), Clients: string(clients.SideOf(rec)),
+		State: mirror.LinkUnknown.String(), Err: string(mirror.NoError), Categories: map[string]int32{},
 	}
 	for _, m := range stored.Mirrors(img, rec.ID) {
 		info.Topics = append(info.Topics, m.Topic.Name)

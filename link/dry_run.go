@@ -47,7 +47,7 @@ func (e *execution) askEnds(ctx context.Context, img *meta.Image, names []string
 		}
 	}
 	if e.event == mirror.PromoteAsked {
-		e.written = r.partitions.Written(ctx, list)
+		e.written = r.written(ctx, list)
 	}
 	return r.partitions.RefreshEnds(ctx, list, dryAskMax)
 }

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/recopy"
 	"github.com/hawserio/hawser/meta"
 )
@@ -19,6 +20,7 @@ func (ls *Links) follow(img *meta.Image) {
 	}
 	told, all := news(ls.followed, img)
 	ls.followed = img
+	ls.redirects.Store(new(clients.Redirects(img)))
 	for id, r := range ls.running {
 		if img.Links[id] == nil {
 			delete(ls.running, id)

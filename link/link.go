@@ -81,6 +81,7 @@ type Info struct {
 	Tasks                                     []Task
 	Categories                                map[string]int32 // mirror partitions by PAUSED, IN_ERROR, PENDING, ACTIVE, NOT_APPLICABLE
 	Fetches                                   event.Times      `json:"-"` // of this broker: fetches that brought records, from the request to the whole answer
+	Clients                                   string           // SOURCE or HERE: where the link sends clients. Empty if it does not, or has not decided
 	Warnings                                  []string         // from Create alone: what works only within limits
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
 	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirror"
@@ -29,7 +30,8 @@ type Links struct {
 	closed   bool
 	led      map[int32]bool // partitions of __consumer_offsets that this broker leads. Links are coordinated there, as groups are
 
-	memory    atomic.Int64 // bytes of source answers that each link may hold
+	memory    atomic.Int64                                // bytes of source answers that each link may hold
+	redirects atomic.Pointer[map[string]clients.Redirect] // of followed, by listener
 	verifying verify.Verifications
 	broker    *local.Broker      // what the parts of all links use of this cluster
 	local     *connection.Local  // how this cluster connects to others

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/hawserio/hawser/event"
@@ -42,7 +43,11 @@ type Env struct {
 	Version   string // hawser's, told to the other cluster of a link
 	// Local finds one of this cluster's own listeners by its security protocol, and by its name unless that is empty. If it is nil, links cannot
 	// open reverse connections.
-	Local  func(name, protocol string) (Listener, error)
+	Local func(name, protocol string) (Listener, error)
+	// Listeners returns the names of this broker's listeners. Serve has one of them serve a connection to a bootstrap address, and close it.
+	Listeners func() []string
+	Serve     func(listener string, conn net.Conn) error
+
 	Events event.Sink // nil: one log line each
 	// Stopped gets the lag of mirror topics that became writable, for the audit log. It can be nil, and it may block.
 	Stopped func(list []event.MirrorStopped)

@@ -56,6 +56,9 @@ func (l procedureLink) Storing() (done func()) {
 func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) {
 	found := l.Compare(ctx, p.Mirror)
 	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
+	if l.runner.forwards() {
+		l.runner.checkForwarded(ctx, p)
+	}
 }
 
 // WarnOfDeletions implements failover.StopLink.

@@ -53,6 +53,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	case err != nil:
 		return nil, unreachable("use the other cluster", err)
 	}
+	warnOfRedirection(rec, cmd, outcomes)
 	return outcomes, nil
 }
 

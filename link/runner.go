@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/connection"
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/fetcher"
+	"github.com/hawserio/hawser/link/forward"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/push"
@@ -37,6 +38,8 @@ type runner struct {
 	verifier   *verify.Leader
 	pusher     *push.Leader
 	targets    *push.Connections
+	forwarder  *forward.Forwarder
+	moving     moving
 
 	// Once for the link, on the broker that coordinates it:
 	tasks      *task.Tasks
@@ -80,6 +83,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
 	r.checker = r.newChecker()
+	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
@@ -119,7 +123,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 	copyAgain := func(ctx context.Context) {
 		recopy.NewRunner(r.ls.broker, r.procedures(), r.id, r.name).Run(ctx, r.copies)
 	}
-	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, copyAgain} {
+	for _, run := range []func(context.Context){r.loop, r.remote.Run, r.partitions.Run, copyAgain, r.moving.offerBootstrap} {
 		r.wait.Go(func() { run(ctx) })
 	}
 }
@@ -127,6 +131,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 // coordinate starts the work of the link's coordinator. duty.leave ends it.
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.checker.Run}
+	list = append(list, r.moving.decide, r.moving.ids.Run)
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
@@ -161,6 +166,7 @@ func poke(c chan struct{}) {
 func (r *runner) Wake() {
 	poke(r.here.wakes)
 	poke(r.duty.looks.wakes)
+	r.moving.wake()
 }
 
 // hurry is Wake for urgent changes.
@@ -188,6 +194,7 @@ func (r *runner) reconcile(ctx context.Context) {
 		r.stopMirrors(ctx, img, mirrors)
 	}
 	r.pusher.Forget(img)
+	r.forwarder.Forget(img)
 	r.targets.CloseUnused()
 	r.partitions.StoreLost(ctx)
 	r.partitions.LowerOffsets(ctx)
@@ -278,7 +285,7 @@ func (r *runner) promoteLoop(ctx context.Context) {
 		bounded, cancel := context.WithTimeout(ctx, creationMax)
 		r.creation.finish(bounded)
 		cancel()
-		r.promotions.Check(ctx, stored.Mirrors(r.ls.env.Metadata.Image(), r.id))
+		r.forwarder.Promote(ctx, stored.Mirrors(r.ls.env.Metadata.Image(), r.id), r.promotions.Check)
 		t := time.NewTimer(promoteEvery)
 		select {
 		case <-ctx.Done():

@@ -30,6 +30,8 @@ type Image struct {
 	Scrams  map[ScramKey]*Scram
 	Quotas  map[QuotaEntity]*Quota
 
+	// shown has the stored IDs of topics, by Topic.ShownID.
+	shown map[kafka.TopicID]kafka.TopicID
 	// revs has every record as it is stored, by type and id.
 	revs map[string]map[string]stored
 	// decoded has what the next version of a record in Partitions can reuse.
@@ -77,6 +79,7 @@ func emptyImage() *Image {
 		ACLs:       map[kafka.TopicID]*ACL{},
 		Scrams:     map[ScramKey]*Scram{},
 		Quotas:     map[QuotaEntity]*Quota{},
+		shown:      map[kafka.TopicID]kafka.TopicID{},
 		revs:       map[string]map[string]stored{},
 		decoded:    map[kafka.TopicID]decodedEntries{},
 	}

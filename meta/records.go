@@ -27,6 +27,9 @@ type Topic struct {
 	CreatedMs         int64             `json:"created_ms"` // Unix ms
 	// Origin is the last source of the topic over a deleted link, or nil. A mirror record, if there is one, is newer.
 	Origin *Origin `json:"origin,omitempty"`
+	// ShownID is the ID that clients see, if it is not ID: that of the topic's source. Directories and records use ID, because a mirror topic can
+	// be deleted and created again.
+	ShownID kafka.TopicID `json:"shown_id,omitzero"`
 }
 
 // Origin remains after a mirror record is deleted (rule T4). With the lineages of the partitions, it allows a restore over a later
@@ -184,6 +187,8 @@ type Link struct {
 	PausedMs        int64             `json:"paused_ms,omitempty"` // Unix ms at which the link was paused; 0 for not, or not known
 	// PushedACLs are the ACLs that the link has created on its target, as copies of this cluster's.
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
+	// Clients is the link/plan.Side that clients were last sent to. It is empty if the link has never moved clients.
+	Clients string `json:"clients,omitempty"`
 }
 
 // Mirror is a mirror topic, or what was one: STOPPED mirrors stay while their link exists.
@@ -223,6 +228,8 @@ type Mirror struct {
 	LastStop *LastStop `json:"last_stop,omitempty"`
 	// Gap is how many offsets the last failover leaves unused in each partition.
 	Gap int64 `json:"gap,omitempty"`
+	// HeldMs is the Unix time in ms since which a promotion holds the writes that the topic would forward, or 0 (rule W1).
+	HeldMs int64 `json:"held_ms,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.

@@ -139,7 +139,7 @@ func newSchema(s *sealer) schema {
 			put:     func(*Image, string, []byte) error { return nil },
 			remove:  func(*Image, string) error { return nil },
 		},
-		kindTopic:      mapped(func(i *Image) *map[kafka.TopicID]*Topic { return &i.Topics }, kafka.ParseTopicID, decode[Topic]),
+		kindTopic:      topicsKind(),
 		kindTopicName:  mapped(func(i *Image) *map[string]kafka.TopicID { return &i.TopicIDs }, sameText, decodeValue[kafka.TopicID]),
 		kindPartitions: partitionsKind(),
 		kindLink:       mapped(func(i *Image) *map[kafka.TopicID]*Link { return &i.Links }, kafka.ParseTopicID, s.openLink),

@@ -37,6 +37,7 @@ type producer struct {
 	// duplicatesOnly means that the sequence numbers were mirrored. They only detect duplicates, and the next new batch sets the
 	// expected number (rule P1).
 	duplicatesOnly bool
+	committed      bool // its last batch is a COMMIT marker
 	n              int8
 	kept           [rangesKept]sequences // oldest first
 }
@@ -163,12 +164,12 @@ func (t *producers) apply(b batch.Batch, nowMs int64) (ended decided, ok bool) {
 			return decided{}, false // compaction removed the whole transaction, or the marker is not from this cluster
 		}
 		p := t.touch(id, b.ProducerEpoch(), nowMs)
-		p.coordinatorEpoch = coordinatorEpoch
+		p.coordinatorEpoch, p.committed = coordinatorEpoch, marker == batch.Commit
 		p.lastTimestamp = max(p.lastTimestamp, b.MaxTimestamp())
 		return t.end(id, p, b.BaseOffset(), marker == batch.Abort)
 	}
 	p := t.touch(id, b.ProducerEpoch(), nowMs)
-	p.duplicatesOnly = false
+	p.duplicatesOnly, p.committed = false, false
 	p.lastTimestamp = b.MaxTimestamp()
 	if b.BaseSequence() != noSequence {
 		p.remember(sequences{b.BaseSequence(), b.LastSequence(), b.BaseOffset(), b.LastOffset(), b.MaxTimestamp()})
@@ -191,7 +192,7 @@ func (t *producers) touch(id kafka.ProducerID, epoch int16, nowMs int64) *produc
 		t.byID[id] = p
 	}
 	if p.epoch != epoch {
-		p.epoch, p.n, p.duplicatesOnly = epoch, 0, false
+		p.epoch, p.n, p.duplicatesOnly, p.committed = epoch, 0, false, false
 	}
 	p.seenMs = nowMs
 	return p

@@ -19,7 +19,7 @@ import (
 //
 //	magic "HWPS" · version int16 · end int64 · jumped int64
 //	count uint32 · producers: id int64, epoch int16, coordinatorEpoch int32, lastTimestamp int64, seenMs int64,
-//	  txnStart int64, flags byte (1: duplicatesOnly), n byte, n times: first, last int32, base, lastOffset, timestamp int64
+//	  txnStart int64, flags byte (1: duplicatesOnly, 2: committed), n byte, n times: first, last int32, base, lastOffset, timestamp int64
 //	count uint32 · aborted: id, first, last, stable int64
 //	count uint32 · recent batches: base int64, epoch int32, crc uint32
 //	CRC-32C of everything before it, uint32
@@ -84,6 +84,9 @@ func (p *producer) encode(out []byte, id kafka.ProducerID) []byte {
 	flags := byte(0)
 	if p.duplicatesOnly {
 		flags = 1
+	}
+	if p.committed {
+		flags |= 2
 	}
 	out = append(out, flags, byte(p.n))
 	for _, s := range p.kept[:p.n] {
@@ -177,7 +180,7 @@ func (r *snapshotReader) producer() *producer {
 		txnStart:         kafka.Offset(r.int64()),
 	}
 	tail := r.bytes(2)
-	p.duplicatesOnly = tail[0]&1 != 0
+	p.duplicatesOnly, p.committed = tail[0]&1 != 0, tail[0]&2 != 0
 	if tail[1] > rangesKept {
 		r.bad = true
 		return p

@@ -128,7 +128,7 @@ func (c *call) linkJSON(info link.Info) api.Link {
 		CategoryCounts:   []api.CategoryCount{},
 		Warnings:         info.Warnings,
 
-		RemoteLinkState: info.RemoteState, RemoteLinkMessage: info.RemoteText,
+		RemoteLinkState: info.RemoteState, RemoteLinkMessage: info.RemoteText, ClientTarget: info.Clients,
 	}
 	slices.Sort(out.TopicNames)
 	switch info.Mode {

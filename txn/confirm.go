@@ -81,6 +81,8 @@ func produceError(code kafka.ErrorCode, transactionalID string, tp kafka.TopicPa
 			"Transactional id '%s' has been taken over by a newer producer, or its transaction was ended.", transactionalID)
 	case kafka.InvalidTxnState:
 		return kafka.Errorf(code, "Partition %s is not part of the ongoing transaction of '%s'.", tp, transactionalID)
+	case kafka.UnknownProducerID: // after this code, Java would send the batch again until it expires
+		return kafka.Errorf(kafka.InvalidTxnState, "The transaction of '%s' began on another cluster. Abort it, and begin a new one.", transactionalID)
 	case kafka.InvalidProducerIDMapping:
 		return kafka.Errorf(code, "The producer id does not belong to transactional id '%s'.", transactionalID)
 	case kafka.ConcurrentTransactions:

@@ -145,7 +145,7 @@ func (c *Coordinator) mayAdd(tp kafka.TopicPartition) kafka.ErrorCode {
 func (c *Coordinator) addAll(ctx context.Context, wanted addition) kafka.ErrorCode {
 	e, bad := c.find(wanted.id)
 	if bad != kafka.None {
-		return bad
+		return c.abortable(bad, wanted.who)
 	}
 	began := e.t.state != Ongoing
 	next, changed, decided := e.t.decideAdd(wanted.who, wanted.partitions, wanted.version, time.Now().UnixMilli())
@@ -159,7 +159,7 @@ func (c *Coordinator) addAll(ctx context.Context, wanted addition) kafka.ErrorCo
 	end := e.End
 	c.leave(e)
 	if decided != kafka.None {
-		return decided
+		return c.abortable(decided, wanted.who)
 	}
 	return c.whenSynced(ctx, e, end)
 }
@@ -191,12 +191,12 @@ func (c *Coordinator) addMissing(ctx context.Context, wanted addition) map[kafka
 func (c *Coordinator) confirm(ctx context.Context, id string, who identity, tp kafka.TopicPartition) kafka.ErrorCode {
 	e, bad := c.find(id)
 	if bad != kafka.None {
-		return bad
+		return c.abortable(bad, who)
 	}
 	end, code := e.t.confirm(who, tp)
 	c.leave(e)
 	if code != kafka.None {
-		return code
+		return c.abortable(code, who)
 	}
 	return c.whenSynced(ctx, e, end)
 }

@@ -45,6 +45,9 @@ func (c *Coordinator) initProducer(ctx context.Context, rq *kmsg.InitProducerIDR
 	var expected *identity
 	if rq.Version >= 3 && rq.ProducerID != int64(kafka.NoProducerID) {
 		expected = &identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
+		if c.arrives(*rq.TransactionalID, *expected) {
+			return c.initArrived(ctx, *rq.TransactionalID, *expected, rq.TransactionTimeoutMillis)
+		}
 	}
 	fresh, err := c.freshFor(ctx, *rq.TransactionalID)
 	if err != nil {
@@ -53,6 +56,9 @@ func (c *Coordinator) initProducer(ctx context.Context, rq *kmsg.InitProducerIDR
 	e, code := c.table.Enter(*rq.TransactionalID)
 	if code != kafka.None {
 		return identity{}, code
+	}
+	if expected == nil {
+		e.arrival = arrival{}
 	}
 	who, end, code := c.initEntry(ctx, e, rq.TransactionTimeoutMillis, expected, fresh)
 	c.leave(e)
@@ -112,7 +118,11 @@ func (c *Coordinator) EndTxn(ctx context.Context, rq *kmsg.EndTxnRequest) *kmsg.
 	if rq.Version >= 5 {
 		version = 2
 	}
-	who, code := c.endTxn(ctx, rq.TransactionalID, identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}, rq.Commit, version)
+	who, end := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}, c.endTxn
+	if c.arrives(rq.TransactionalID, who) {
+		end = c.endArrived
+	}
+	who, code := end(ctx, rq.TransactionalID, who, rq.Commit, version)
 	if code == kafka.ProducerFenced && rq.Version < 2 {
 		code = kafka.InvalidProducerEpoch
 	}

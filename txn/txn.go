@@ -73,6 +73,8 @@ type Env struct {
 	// Refuse returns an error if no transaction can use the partition now, because it is about to become read-only (rule R5); nil:
 	// always allowed.
 	Refuse func(tp kafka.TopicPartition) error
+	// Mirrored lets producers of another cluster continue; nil: they are refused like all unknown producers.
+	Mirrored Mirrored
 }
 
 // New returns a coordinator that serves no transactional ids yet. Load serves all of them, and Take those of one partition of the state

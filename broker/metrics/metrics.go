@@ -70,6 +70,7 @@ func Handler(env *Env) http.Handler {
 		env.collectGroups(text)
 		collectMirrors(env.Links, text)
 		collectPushes(env.Links, text)
+		collectClients(env.Links, text)
 	})
 }
 

@@ -203,7 +203,7 @@ func (t *Topics) ByName(name string) *meta.Topic {
 }
 
 // ByID implements handler.Topics.
-func (t *Topics) ByID(id kafka.TopicID) *meta.Topic { return t.env.Metadata.Image().Topics[id] }
+func (t *Topics) ByID(id kafka.TopicID) *meta.Topic { return t.env.Metadata.Image().TopicByAnyID(id) }
 
 // All implements handler.Topics.
 func (t *Topics) All() []*meta.Topic {

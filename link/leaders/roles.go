@@ -21,13 +21,14 @@ type stage struct {
 	State      string
 	StateMs    int64
 	RoleChange string `json:",omitempty"`
+	HeldMs     int64  `json:",omitempty"`
 }
 
 func stageOf(rec *meta.Mirror) stage {
 	if rec == nil {
 		return stage{}
 	}
-	s := stage{State: rec.State, StateMs: rec.StateMs}
+	s := stage{State: rec.State, StateMs: rec.StateMs, HeldMs: rec.HeldMs}
 	if rec.RoleChange != nil {
 		s.RoleChange = rec.RoleChange.ID
 	}

@@ -36,6 +36,7 @@ const (
 	ConsumerGroupInUse         Reason = "CONSUMER_GROUP_IN_USE_ERROR"
 	PolicyViolation            Reason = "POLICY_VIOLATION_ERROR"
 	TopicExists                Reason = "TOPIC_EXISTS_ERROR"
+	ClientsStay                Reason = "CLIENTS_STAY"
 	InvalidTopic               Reason = "INVALID_TOPIC"
 	InvalidRequest             Reason = "INVALID_REQUEST_ERROR"
 	UnknownTopicOrPartition    Reason = "UNKNOWN_TOPIC_OR_PARTITION_ERROR"
@@ -150,6 +151,8 @@ var reasons = []Explained{
 			"the push again."},
 	{PushedRecordsTruncated, "A pushed topic was truncated below the records that the target has already.",
 		"Delete the target's topic, and create the push again."},
+	{ClientsStay, "A command warns that the link keeps sending clients to the source.",
+		"Move all mirror topics of the link, or run `hawser link switch`."},
 	{LinkNotReady, "A dry run warns that the last check of the link has found errors.", "Run `hawser link check`, and fix or acknowledge them."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},

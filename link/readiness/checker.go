@@ -129,13 +129,6 @@ func (c *Checker) Last() (Report, bool) {
 
 func read(ctx context.Context, src Source, here Here) (There, error) {
 	there := There{Groups: map[string][]string{}, Unread: map[string]string{}}
-	probe, err := src.Probe(ctx)
-	if err != nil {
-		return there, err
-	}
-	for _, b := range probe.Brokers {
-		there.BrokerIDs = append(there.BrokerIDs, b.ID)
-	}
 	topics, err := src.Topics(ctx, nil)
 	if err != nil {
 		return there, err

@@ -38,7 +38,6 @@ const (
 
 // Broker is what a check knows of this broker's configs.
 type Broker struct {
-	IDs        []int32 // of all brokers of this cluster
 	Authorizer bool
 	OneDisk    bool // records are not in a bucket
 	SlowAcks   bool // producers wait for the bucket
@@ -72,20 +71,20 @@ type Here struct {
 	OffsetGap   int64
 	FailsBack   bool                   // the way back is a failback, and not a restore
 	HasRoom     func(bytes int64) bool // on the disk
+	Clients     Clients
 }
 
 // There is what the source has.
 type There struct {
-	BrokerIDs []int32
-	Topics    []string            // without internal ones
-	Groups    map[string][]string // the topics of each group's offsets
-	Types     map[string]string   // of groups, such as share
-	ACLs      []plan.ACL
-	Quotas    []source.Quota
-	Bytes     map[string]int64  // of each topic
-	ReadOnly  []string          // mirrored topics that the link's user may not write to or configure
-	NoLock    bool              // that user may not create ACLs
-	Unread    map[string]string // why a part could not be read, by its name
+	Topics   []string            // without internal ones
+	Groups   map[string][]string // the topics of each group's offsets
+	Types    map[string]string   // of groups, such as share
+	ACLs     []plan.ACL
+	Quotas   []source.Quota
+	Bytes    map[string]int64  // of each topic
+	ReadOnly []string          // mirrored topics that the link's user may not write to or configure
+	NoLock   bool              // that user may not create ACLs
+	Unread   map[string]string // why a part could not be read, by its name
 }
 
 type findings []Finding
@@ -118,6 +117,7 @@ func find(here Here, there There) (f findings) {
 	f.access(here, there)
 	f.quotas(here, there)
 	f.cluster(here, there)
+	f.clients(here)
 	f.disk(here, there)
 	f.failback(here, there)
 	return f
@@ -243,12 +243,6 @@ func (f *findings) quotas(here Here, there There) {
 func (f *findings) cluster(here Here, there There) {
 	for part, why := range there.Unread {
 		f.add(Warning, "NOT_CHECKED", part, "give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster, and DESCRIBE on groups", "%s", why)
-	}
-	for _, id := range here.IDs {
-		if slices.Contains(there.BrokerIDs, id) {
-			f.add(Warning, "SAME_BROKER_ID", fmt.Sprint(id), "restart librdkafka clients after a failover",
-				"Both clusters have a broker with this ID. A running librdkafka consumer can stop when its address leads here.")
-		}
 	}
 	if !here.Certificate.IsZero() && here.Certificate.Sub(here.Now) < certificateWarning {
 		f.add(Warning, "CERTIFICATE_ENDS", "", "hawser link update "+here.Link+" --config ssl.keystore.location=FILE",

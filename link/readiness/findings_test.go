@@ -14,14 +14,14 @@ func ready() (Here, There) {
 	acl := plan.ACL{Principal: "User:app", Permission: "ALLOW"}
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
-	return Here{Broker: Broker{IDs: []int32{100}, Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, FailsBack: true,
+	return Here{Broker: Broker{Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, FailsBack: true,
 			HasRoom: func(bytes int64) bool { return bytes <= 100 }, Certificate: now.AddDate(1, 0, 0),
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
 				"elsewhere": {Topic: "elsewhere", OtherLink: true}},
 			Stopped: map[string]bool{"moved": true}, ACLs: map[plan.ACL]bool{acl: true}, Users: map[string]bool{"app": true},
 			Quotas:     map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
 			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(plan.ACL) bool { return false }},
-		There{BrokerIDs: []int32{1}, Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
+		There{Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
 			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Types: map[string]string{"billing": "classic"},
 			Quotas: []source.Quota{{User: "app", Values: quota}}}
 }
@@ -48,7 +48,9 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"NO_CREDENTIALS:User:app":  func(h *Here, _ *There) { h.Users = nil },
 		"QUOTA_DIFFERS:user=app":   func(h *Here, _ *There) { h.Quotas = nil },
 		"NOT_CHECKED:ACLs":         func(_ *Here, s *There) { s.Unread = map[string]string{"ACLs": "denied"} },
-		"SAME_BROKER_ID:1":         func(h *Here, _ *There) { h.IDs = []int32{1} },
+		"OWN_TOPIC_IDS:":           func(h *Here, _ *There) { h.Clients.OwnIDs = []string{"orders"} },
+		"BOOTSTRAP_NOT_OFFERED:":   func(h *Here, _ *There) { h.Clients.Bootstrap = true },
+		"CLIENTS_PINNED:":          func(h *Here, _ *There) { h.Clients.Pinned = true },
 		"CERTIFICATE_ENDS:":        func(h *Here, _ *There) { h.Certificate = h.Now.AddDate(0, 0, 29) },
 		"DISK_TOO_SMALL:":          func(_ *Here, s *There) { s.Bytes["orders"]++ },
 		"NO_FAILBACK_PERMISSION:":  func(_ *Here, s *There) { s.ReadOnly = []string{"orders"} },

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/auth/stores"
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/protocol"
 	"github.com/hawserio/hawser/link/source"
 )
 
@@ -53,7 +54,7 @@ func readSource(name string, r reader) (source.Config, error) {
 		Bootstrap:       r.list(KeyBootstrap),
 		Map:             addresses,
 		Security:        security,
-		ClientID:        "hawser-link-" + name,
+		ClientID:        protocol.LinkClientPrefix + name,
 		RequestTimeout:  request,
 		APITimeout:      within("default.api.timeout.ms"),
 		FetchTimeout:    within("replica.socket.timeout.ms"),

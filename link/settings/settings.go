@@ -238,6 +238,9 @@ func Read(name string, set map[string]string) (Settings, error) {
 	if _, err := ParseStart(s.StartSpec); err != nil {
 		return s, err
 	}
+	if err := checkClients(set); err != nil {
+		return s, err
+	}
 	s.Fetch = readFetch(r, s.Configs.Include)
 	var err error
 	if s.Source, err = readSource(name, r); err != nil {

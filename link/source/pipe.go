@@ -20,7 +20,7 @@ import (
 const (
 	// pipesKept is how many unused connections to one broker stay open, and pipeLife for how long a connection is used again. A pipe cannot
 	// authenticate again, so it must be younger than the broker's connections.max.reauth.ms.
-	pipesKept = 16
+	pipesKept = 64
 	pipeLife  = 30 * time.Second
 )
 

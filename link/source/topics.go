@@ -17,6 +17,7 @@ const configsAsked = 250
 type Topic struct {
 	Name       string
 	ID         kafka.TopicID
+	Shown      kafka.TopicID // the ID that other clients than links see
 	Partitions int32
 	Internal   bool
 	Err        error // kafka.Error: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED …
@@ -52,6 +53,7 @@ func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) (
 		list = append(list, Topic{
 			Name:       *t.Topic,
 			ID:         kafka.TopicID(t.TopicID),
+			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
 			Internal:   t.IsInternal,
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),

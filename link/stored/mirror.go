@@ -157,7 +157,7 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 	}
 	if next != state {
 		rec.State, rec.StateMs = next.String(), nowMs
-		rec.Paused = false
+		rec.Paused, rec.HeldMs = false, 0
 	}
 	if change == mirror.ReversalOver && rec.RoleChange != nil {
 		roleChange := *rec.RoleChange

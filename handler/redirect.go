@@ -1,0 +1,227 @@
+package handler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/forward"
+	"github.com/hawserio/hawser/link/protocol"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Clients is what links know about clients that change between two clusters. The broker implements it with package link.
+type Clients interface {
+	// Away reports whether the clients of a listener belong to the other cluster of a link now.
+	Away(listener string) bool
+	// Holds reports whether the clients of a listener follow a topic, and the topic does not accept writes on this cluster.
+	Holds(listener string, topic kafka.TopicID) bool
+	// Metadata and Coordinator ask the cluster that the clients of a listener belong to. nil means all topics.
+	Metadata(ctx context.Context, listener string, topics []string) (*kmsg.MetadataResponse, error)
+	Coordinator(ctx context.Context, listener string, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+	// Arrived reports whether a mirror topic has become writable lately, so that running clients of another cluster may be arriving.
+	Arrived() bool
+	// InTransaction reports whether a transactional ID has an open transaction.
+	InTransaction(ctx context.Context, transactionalID string) bool
+	// Forwards reports whether writes to a topic go to its source, or wait. Forward sets the result of such batches.
+	Forwards(topic kafka.TopicID) bool
+	Forward(ctx context.Context, batches []*forward.Batch)
+}
+
+// leaveWithin is how long a connection stays open after its first request that belongs to the other cluster. A Java client keeps its connection
+// to a broker ID whose address has changed, so it must be closed. Until then, the client gets errors that make it ask for metadata.
+const leaveWithin = 200 * time.Millisecond
+
+var errMoved = errors.New("the clients of this listener belong to the other cluster of a link")
+
+// isLink reports whether the request is from the link of another cluster.
+func (c *call) isLink() bool { return strings.HasPrefix(c.from.ID, protocol.LinkClientPrefix) }
+
+// follows reports whether the client may be sent to another cluster. Links, brokers and the command line mean this one.
+func (c *call) follows() bool {
+	return c.Clients != nil && !c.isLink() && c.from.ID != "hawser-broker" && c.from.ID != "hawser-cli"
+}
+
+// idOf returns the ID of a topic as the client sees it.
+func (c *call) idOf(t *meta.Topic) kafka.TopicID {
+	if c.isLink() {
+		return t.ID
+	}
+	return t.Shown()
+}
+
+// showID sets the ID of a topic in a Metadata response.
+func (c *call) showID(out *kmsg.MetadataResponseTopic, t *meta.Topic) {
+	if out.TopicID = c.idOf(t); out.TopicID != t.Shown() {
+		out.UnknownTags.Set(protocol.ShownIDTag, t.ShownID[:])
+	}
+}
+
+// handle runs the handler of a request, unless its client belongs to another cluster.
+func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Response, error) {
+	if c.away = c.follows() && c.Clients.Away(c.listener.Name); !c.away {
+		return row.handle(ctx, c, rq)
+	}
+	switch rq := rq.(type) {
+	case *kmsg.ApiVersionsRequest, *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest:
+		return row.handle(ctx, c, rq)
+	case *kmsg.MetadataRequest:
+		return c.remoteMetadata(ctx, rq)
+	}
+	if since := time.Since(c.conn.refused); since > leaveWithin && !c.conn.refused.IsZero() {
+		return nil, errMoved
+	} else if c.conn.refused.IsZero() {
+		c.conn.refused = time.Now()
+	}
+	return c.refuse(ctx, row, rq)
+}
+
+// refuse returns the error after which a client looks for another leader or coordinator.
+func (c *call) refuse(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Response, error) {
+	const moved = int16(kafka.NotCoordinator)
+	switch rq := rq.(type) {
+	case *kmsg.ProduceRequest, *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest, *kmsg.FindCoordinatorRequest:
+		return row.handle(ctx, c, rq) // see open and coordinator
+	case *kmsg.OffsetCommitRequest:
+		n := 0
+		for _, topic := range rq.Topics {
+			n += len(topic.Partitions)
+		}
+		return commitAnswer(rq, slices.Repeat([]int16{moved}, n)), nil
+	case *kmsg.AddPartitionsToTxnRequest:
+		resp := addedAnswer(rq, func(string, int32) error { return kafka.NotCoordinator })
+		resp.ErrorCode = moved
+		return resp, nil
+	case *kmsg.HeartbeatRequest:
+		return &kmsg.HeartbeatResponse{ErrorCode: moved}, nil
+	case *kmsg.JoinGroupRequest:
+		return &kmsg.JoinGroupResponse{ErrorCode: moved, Generation: -1, Protocol: text(""), MemberID: rq.MemberID}, nil
+	case *kmsg.SyncGroupRequest:
+		return &kmsg.SyncGroupResponse{ErrorCode: moved}, nil
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: moved}, nil
+	case *kmsg.InitProducerIDRequest:
+		return &kmsg.InitProducerIDResponse{ErrorCode: moved, ProducerID: -1, ProducerEpoch: -1}, nil
+	case *kmsg.AddOffsetsToTxnRequest:
+		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: moved}, nil
+	case *kmsg.EndTxnRequest:
+		return &kmsg.EndTxnResponse{ErrorCode: moved, ProducerID: -1, ProducerEpoch: -1}, nil
+	}
+	return nil, errMoved
+}
+
+// remoteMetadata answers with the brokers, leaders and cluster ID of the other cluster. The ACLs of this cluster decide which topics the client sees.
+func (c *call) remoteMetadata(ctx context.Context, rq *kmsg.MetadataRequest) (kmsg.Response, error) {
+	names, refused := c.askedTopics(rq)
+	theirs, err := c.Clients.Metadata(ctx, c.listener.Name, names)
+	if err == nil && len(theirs.Brokers) == 0 {
+		err = errors.New("it lists no brokers") // librdkafka would stay offline
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w, whose metadata cannot be read: %w", errMoved, err)
+	}
+	resp := kmsg.NewPtrMetadataResponse()
+	resp.Brokers, resp.ClusterID, resp.ControllerID, resp.Topics = theirs.Brokers, theirs.ClusterID, theirs.ControllerID, refused
+	for _, t := range theirs.Topics {
+		if t.Topic == nil || !c.topicAllowed(kmsg.ACLOperationDescribe, *t.Topic) {
+			continue
+		}
+		if t.ErrorCode == int16(kafka.TopicAuthorizationFailed) {
+			t.ErrorCode = int16(kafka.LeaderNotAvailable) // only the link may not see it, so the client must ask there
+		}
+		c.hideLowerEpochs(&t)
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp, nil
+}
+
+// askedTopics returns the names in a request, or nil for all topics, and the responses for those that the other cluster is not asked about.
+func (c *call) askedTopics(rq *kmsg.MetadataRequest) (names []string, refused []kmsg.MetadataResponseTopic) {
+	if rq.Topics == nil || c.version == 0 && len(rq.Topics) == 0 {
+		return nil, nil
+	}
+	names = []string{}
+	for _, in := range rq.Topics {
+		out := kmsg.NewMetadataResponseTopic()
+		out.Topic, out.TopicID, out.ErrorCode = in.Topic, in.TopicID, int16(kafka.TopicAuthorizationFailed)
+		name := in.Topic
+		if t := c.Topics.ByID(in.TopicID); t != nil {
+			name = &t.Name
+		}
+		switch {
+		case name != nil && c.topicAllowed(kmsg.ACLOperationDescribe, *name):
+			names = append(names, *name)
+			continue
+		case name == nil:
+			out.ErrorCode = int16(kafka.UnknownTopicID)
+		}
+		if out.Topic == nil && c.version < 12 {
+			out.Topic = text("")
+		}
+		refused = append(refused, out)
+	}
+	return names, refused
+}
+
+// hideLowerEpochs removes leader epochs that are below those of this cluster, as Kafka's are after a failback. Clients ignore a leader with a
+// lower epoch than they have seen, but forget what they have seen if there is none.
+func (c *call) hideLowerEpochs(t *kmsg.MetadataResponseTopic) {
+	own := c.Topics.ByName(*t.Topic)
+	places := c.places()
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; has(own, p.Partition) {
+			if at, code := places.find(own, p.Partition); code != 0 || p.LeaderEpoch < at.epoch {
+				p.LeaderEpoch = -1
+			}
+		}
+	}
+}
+
+// remoteCoordinator names a broker of the other cluster. After an error, Sarama would ask here for good, without reading the metadata.
+func (c *call) remoteCoordinator(ctx context.Context, kind int8, key string) (node, error) {
+	b, err := c.Clients.Coordinator(ctx, c.listener.Name, kind, key)
+	if err != nil {
+		return node{}, kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator is on the other cluster of a link: %v", err)
+	}
+	return node{id: b.NodeID, host: b.Host, port: b.Port}, nil
+}
+
+// keepsCoordinator returns an error for the first search of librdkafka for a coordinator, while clients may be arriving. If the new coordinator
+// has the broker ID of the old one, librdkafka would stay with the old address for good. After an error, it forgets the old coordinator.
+func (c *call) keepsCoordinator(kind int8) error {
+	if c.conn == nil || !c.conn.software.isLibrdkafka() || kind < 0 || int(kind) >= len(c.conn.searched) || c.conn.searched[kind] {
+		return nil
+	}
+	if c.conn.searched[kind] = true; c.Clients == nil || !c.away && !c.Clients.Arrived() {
+		return nil
+	}
+	return kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator may have moved from another cluster. Ask again.")
+}
+
+// software is what a client has said about itself in ApiVersions.
+type software struct{ name, version string }
+
+func (s software) isLibrdkafka() bool {
+	return strings.Contains(s.name, "rdkafka") || strings.Contains(s.version, "rdkafka") || strings.HasPrefix(s.name, "confluent-kafka")
+}
+
+// Adopt serves a connection that was accepted elsewhere, as one of a listener. "" is the first listener.
+func (s *Server) Adopt(name string, nc net.Conn) error {
+	s.mu.Lock()
+	at := slices.IndexFunc(s.listeners, func(l *listener) bool { return name == "" || strings.EqualFold(l.Name, name) })
+	listeners := s.listeners
+	s.mu.Unlock()
+	if at < 0 {
+		return fmt.Errorf("this broker has no listener %s", name)
+	}
+	s.pace(listeners[at])
+	s.start(listeners[at], nc)
+	return nil
+}

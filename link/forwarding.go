@@ -1,0 +1,100 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/failover"
+	"github.com/hawserio/hawser/link/forward"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// This file connects package forward to links, to promotions and to the Produce handler.
+
+// Forwards reports whether writes to a topic go to its source, or wait.
+func (ls *Links) Forwards(topic kafka.TopicID) bool {
+	return forward.WayOf(ls.env.Metadata.Image(), topic) != plan.WriteHere
+}
+
+// Forward sets the result of each batch.
+func (ls *Links) Forward(ctx context.Context, batches []*forward.Batch) {
+	img, byLink := ls.env.Metadata.Image(), map[*runner][]*forward.Batch{}
+	for _, b := range batches {
+		var r *runner
+		if rec := img.Mirrors[b.To.Topic]; rec != nil {
+			r = ls.runner(rec.Link)
+		}
+		if b.Local = r == nil; !b.Local {
+			byLink[r] = append(byLink[r], b)
+		}
+	}
+	for r, some := range byLink {
+		r.forwarder.Forward(ctx, some)
+	}
+}
+
+// ForwardSource implements forward.Link.
+func (l procedureLink) ForwardSource() (forward.Source, error) {
+	src, err := l.KnownSource()
+	if writable, is := src.(forward.Source); is || err != nil {
+		return writable, err
+	}
+	return nil, errors.New("the connection cannot write")
+}
+
+// Quiet implements forward.Link.
+func (l procedureLink) Quiet() time.Duration { return l.Settings().PromoteQuiet }
+
+func (r *runner) forwards() bool { return settings.Forwards(r.ls.env.Metadata.Image().Links[r.id]) }
+
+// checkForwarded corrects what a promotion has found out about the records of a topic that forwards. Its own writes do not count as those of
+// other producers, and it has caught up only while no more can begin (rule W1).
+func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
+	if len(p.Facts.Written) > 0 {
+		p.Facts.Written = r.forwarder.Written(ctx, p.Mirror)[p.Mirror.Topic.ID]
+	}
+	if p.Facts.CaughtUp && p.Mirror.Rec.HeldMs == 0 {
+		p.Facts.CaughtUp, p.Facts.DataText = false, "writes are still forwarded"
+	}
+}
+
+// CheckOffsets implements failover.PromoteLink. With forwarding, consumers move before the promotion, so their groups do not block it.
+func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
+	l.Tasks.CheckOffsets(ctx, list)
+	for _, p := range list {
+		if p.Mirror.Rec.HeldMs != 0 {
+			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one plan.Problem) bool {
+				return one.Code == string(mirror.ConsumerGroupInUse)
+			})
+		}
+	}
+}
+
+// written lists the partitions whose sources still get records that a promotion would wait for.
+func (r *runner) written(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]int32 {
+	if r.forwards() {
+		return r.forwarder.Written(ctx, mirrors...)
+	}
+	return r.partitions.Written(ctx, mirrors)
+}
+
+// checkForwarding returns an error if a link must not forward.
+func (ls *Links) checkForwarding(img *meta.Image, before, next *meta.Link) error {
+	if !ls.env.Broker.Authorizer && !settings.IsTrue(next.Configs[settings.KeyForwardOpen]) {
+		return badRequest("This cluster has no authorizer, so each of its clients could write to the source as the link's user. Set "+
+			"authorizer.class.name on the brokers, or accept that with %s=true.", settings.KeyForwardOpen)
+	}
+	for _, m := range stored.Mirrors(img, next.ID) {
+		if m.State == mirror.PendingStopped && !settings.Forwards(before) { // it may pass its checks without a hold
+			return badRequest("Mirror topic '%s' is being promoted. Wait until it is STOPPED, and then set %s.", m.Topic.Name, settings.KeyForward)
+		}
+	}
+	return nil
+}

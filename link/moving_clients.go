@@ -1,0 +1,299 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/clients"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/readiness"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/txn"
+)
+
+// This file connects package clients to links, to the Kafka handlers and to the transaction coordinator.
+
+const (
+	// arrivalTime is for how long after a stop running clients of the other cluster are expected.
+	arrivalTime = time.Hour
+	// remoteMetadataMax limits how long a redirected client waits for the other cluster.
+	remoteMetadataMax = 5 * time.Second
+)
+
+// moving has the parts of a link that move clients.
+type moving struct {
+	bootstrap *clients.Bootstrap
+	decider   *clients.Decider
+	ids       *clients.IDs
+	// Room for one each: the bootstrap address and the decider look at what is stored.
+	bootstrapWakes, deciderWakes chan struct{}
+}
+
+func (r *runner) newMoving() moving {
+	b := r.ls.broker
+	return moving{
+		bootstrap:      &clients.Bootstrap{Broker: b, Link: r.id, Serve: r.ls.env.Serve},
+		decider:        &clients.Decider{Broker: b, Link: r.id, Call: r.remote.Call, Require: r.ls.requireMoving},
+		ids:            &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source, Require: r.ls.requireMoving},
+		bootstrapWakes: make(chan struct{}, 1), deciderWakes: make(chan struct{}, 1),
+	}
+}
+
+func (m moving) wake() {
+	poke(m.bootstrapWakes)
+	poke(m.deciderWakes)
+}
+
+func (m moving) offerBootstrap(ctx context.Context) { m.bootstrap.Run(ctx, m.bootstrapWakes) }
+func (m moving) decide(ctx context.Context)         { m.decider.Run(ctx, m.deciderWakes) }
+
+// requireMoving returns an error while the cluster has brokers that would not understand the records for moving clients.
+func (ls *Links) requireMoving(ctx context.Context) error {
+	if ls.env.Require == nil {
+		return nil
+	}
+	return ls.env.Require(ctx, meta.MovingClients)
+}
+
+// checkClients returns an error if this cluster cannot apply what a link's configs say about clients. before is nil for a new link.
+func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, validateOnly bool) error {
+	img, set := ls.env.Metadata.Image(), settings.ClientsOf(next.Configs)
+	changed := func(key string) bool { return before == nil || before.Configs[key] != next.Configs[key] }
+	if changed(settings.KeyRedirect) || changed(settings.KeyClientLocal) {
+		if err := ls.checkListeners(img, next); err != nil {
+			return err
+		}
+	}
+	if address := set.Address(); address != "" && changed(settings.KeyClientListener) {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			return badRequest("%s cannot be %s: %v. Choose a port that is free on every broker.", settings.KeyClientListener, address, err)
+		}
+		l.Close()
+	}
+	if settings.Forwards(next) && (changed(settings.KeyForward) || changed(settings.KeyForwardOpen)) {
+		if err := ls.checkForwarding(img, before, next); err != nil {
+			return err
+		}
+	}
+	if !validateOnly && (set.Moves() || settings.Forwards(next) || set.SourceIDs() == config.SourceIDsAll) {
+		if err := ls.requireMoving(ctx); err != nil {
+			return refused(err)
+		}
+	}
+	return nil
+}
+
+func (ls *Links) checkListeners(img *meta.Image, link *meta.Link) error {
+	set, claimed := settings.ClientsOf(link.Configs), clients.Redirects(img)
+	for _, name := range set.Redirected() {
+		if other := img.Links[claimed[name].Link]; other != nil && other.ID != link.ID {
+			return badRequest("Cluster link '%s' already redirects the clients of listener %s. Give each link its own listener.", other.Name, name)
+		}
+	}
+	if ls.env.Listeners == nil {
+		return nil
+	}
+	known := ls.env.Listeners()
+	for _, name := range append(set.Redirected(), set.Listener()) {
+		if name != "" && !slices.ContainsFunc(known, func(one string) bool { return strings.EqualFold(one, name) }) {
+			return badRequest("This cluster has no listener %s. Its listeners are %s.", name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+// redirect returns what a link does with the clients of a listener.
+func (ls *Links) redirect(listener string) (clients.Redirect, bool) {
+	all := ls.redirects.Load()
+	if all == nil || len(*all) == 0 {
+		return clients.Redirect{}, false
+	}
+	found, is := (*all)[strings.ToUpper(listener)]
+	return found, is
+}
+
+// Away reports whether the clients of a listener belong to the other cluster of a link now.
+func (ls *Links) Away(listener string) bool {
+	found, _ := ls.redirect(listener)
+	return found.Away
+}
+
+// Holds reports whether the clients of a listener follow a topic that does not accept writes on this cluster.
+func (ls *Links) Holds(listener string, topic kafka.TopicID) bool {
+	found, is := ls.redirect(listener)
+	if !is {
+		return false
+	}
+	img := ls.env.Metadata.Image()
+	rec := img.Mirrors[topic]
+	return rec != nil && rec.Link == found.Link && clients.SideOfTopic(img, rec) != plan.SideHere
+}
+
+// redirectSource is what redirections use of source.Cluster.
+type redirectSource interface {
+	ClientMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error)
+	Coordinator(ctx context.Context, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+}
+
+// redirectedTo returns the cluster that the clients of a listener are sent to, and a function that gives a broker its address for clients.
+func (ls *Links) redirectedTo(listener string) (redirectSource, func(*kmsg.MetadataResponseBroker), error) {
+	found, _ := ls.redirect(listener)
+	r, link := ls.runner(found.Link), ls.env.Metadata.Image().Links[found.Link]
+	if r == nil || link == nil {
+		return nil, nil, errors.New("the link does not run")
+	}
+	src, err := r.remote.KnownSource()
+	asked, is := src.(redirectSource)
+	if !is {
+		return nil, nil, cmp.Or(err, errors.New("the connection cannot ask for clients"))
+	}
+	mapped := settings.ClientsOf(link.Configs).RedirectMap()
+	return asked, func(b *kmsg.MetadataResponseBroker) {
+		if host, port, err := net.SplitHostPort(mapped[net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))]); err == nil {
+			number, _ := strconv.ParseUint(port, 10, 16) // the table has checked it
+			b.Host, b.Port = host, int32(number)
+		}
+	}, nil
+}
+
+// Metadata asks the cluster that the clients of a listener are sent to. nil means all topics.
+func (ls *Links) Metadata(ctx context.Context, listener string, topics []string) (*kmsg.MetadataResponse, error) {
+	src, address, err := ls.redirectedTo(listener)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, remoteMetadataMax)
+	defer cancel()
+	resp, err := src.ClientMetadata(ctx, topics)
+	for i := 0; err == nil && i < len(resp.Brokers); i++ {
+		address(&resp.Brokers[i])
+	}
+	return resp, err
+}
+
+// Coordinator is Metadata for the coordinator of a group or a transactional ID.
+func (ls *Links) Coordinator(ctx context.Context, listener string, kind int8, key string) (b kmsg.MetadataResponseBroker, _ error) {
+	src, address, err := ls.redirectedTo(listener)
+	if err != nil {
+		return b, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, remoteMetadataMax)
+	defer cancel()
+	b, err = src.Coordinator(ctx, kind, key)
+	address(&b)
+	return b, err
+}
+
+// Arrived reports whether a mirror topic has become writable lately.
+func (ls *Links) Arrived() bool {
+	since := ls.env.Now().Add(-arrivalTime).UnixMilli()
+	for _, rec := range ls.env.Metadata.Image().Mirrors {
+		if state := stored.NewMirror(rec, nil).State; (state == mirror.Stopped || state == mirror.Stopping) && rec.StateMs > since {
+			return true
+		}
+	}
+	return false
+}
+
+// Trace implements txn.Mirrored.
+func (ls *Links) Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (txn.Trace, error) {
+	return clients.Trace(ctx, ls.broker, id, epoch)
+}
+
+// Confirms implements txn.Mirrored.
+func (ls *Links) Confirms(transactionalID string) bool {
+	for _, link := range ls.env.Metadata.Image().Links {
+		if settings.ClientsOf(link.Configs).Confirms(transactionalID) {
+			return true
+		}
+	}
+	return false
+}
+
+// ClientStatus is what one link does for clients on this broker.
+type ClientStatus struct {
+	Link      string
+	Side      plan.Side
+	Bootstrap *clients.Status // nil if the link has no bootstrap address
+	// Forwards says that the link forwards. Forwarded and Refused then count batches.
+	Forwards           bool
+	Forwarded, Refused int64
+}
+
+// OwnClients describes the links that move clients or forward.
+func (ls *Links) OwnClients() (list []ClientStatus) {
+	for _, link := range sortedLinks(ls.env.Metadata.Image(), nil) {
+		r, set := ls.runner(link.ID), settings.ClientsOf(link.Configs)
+		if r == nil || !set.Moves() && !settings.Forwards(link) {
+			continue
+		}
+		one := ClientStatus{Link: link.Name, Side: clients.SideOf(link), Forwards: settings.Forwards(link)}
+		if set.Address() != "" {
+			status := r.moving.bootstrap.Status()
+			one.Bootstrap = &status
+		}
+		one.Forwarded, one.Refused = r.forwarder.Counts()
+		list = append(list, one)
+	}
+	return list
+}
+
+// staying warns that a command moves only some topics of a link whose clients move with all of them.
+func (e *execution) staying(img *meta.Image, names []string) []Coded {
+	set := settings.ClientsOf(e.link.Configs)
+	if !e.stops() || !set.Moves() || clients.SideOf(e.link) != plan.SideSource {
+		return nil
+	}
+	if set.Target() != config.TargetAuto {
+		return []Coded{{string(mirror.ClientsStay), fmt.Sprintf("Clients are sent to the source until you run 'hawser link switch %s --to auto'.",
+			e.link.Name)}}
+	}
+	left := slices.DeleteFunc(stored.Mirrors(img, e.link.ID), func(m stored.Mirror) bool {
+		_, named := slices.BinarySearch(names, m.Topic.Name)
+		return named || clients.SideOfTopic(img, m.Rec) != plan.SideSource
+	})
+	if len(left) == 0 {
+		return nil
+	}
+	return []Coded{{string(mirror.ClientsStay), fmt.Sprintf("Clients are sent to the source until the other %d mirror topics have moved too, such "+
+		"as '%s'. To send them here before that, run 'hawser link switch %s --to here'.", len(left), left[0].Topic.Name, e.link.Name)}}
+}
+
+// checkedClients returns what a check of readiness needs to know about clients.
+func (r *runner) checkedClients(img *meta.Image, link *meta.Link) readiness.Clients {
+	set := settings.ClientsOf(link.Configs)
+	c := readiness.Clients{Bootstrap: set.Address() != "", Pinned: set.Moves() && set.Target() == config.TargetSource}
+	if set.SourceIDs() == config.SourceIDsNew {
+		c.OwnIDs = clients.WithOwnIDs(img, link.ID)
+	}
+	if c.Bootstrap {
+		c.Problems, c.Listening = r.moving.bootstrap.Problems(context.Background())
+	}
+	return c
+}
+
+// warnOfRedirection says which running clients cannot follow a failback.
+func warnOfRedirection(link *meta.Link, cmd push.Command, outcomes []push.Outcome) {
+	if cmd.Verb != push.Failback || len(outcomes) == 0 || len(settings.ClientsOf(link.Configs).Redirected()) == 0 {
+		return
+	}
+	outcomes[0].Warnings = append(outcomes[0].Warnings, "Running clients are sent to the source when all topics of the link have returned. Stop "+
+		"consumers without a group first: they can lose their position, and skip records. Restart transactional producers and Kafka Streams "+
+		"afterwards. See docs/switch-clients.md for each client.")
+}

@@ -1,0 +1,37 @@
+package readiness
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Clients is what a check knows about the way of running clients to this cluster.
+type Clients struct {
+	OwnIDs []string // mirror topics that do not show the ID of their source
+	// Bootstrap says that the link has a bootstrap address. Listening brokers offer it, and Problems says why others do not.
+	Bootstrap bool
+	Listening int
+	Problems  []string
+	Pinned    bool // client.target is source
+}
+
+func (f *findings) clients(here Here) {
+	c := here.Clients
+	if len(c.OwnIDs) > 0 {
+		f.add(Warning, "OWN_TOPIC_IDS", "", fmt.Sprintf("hawser link update %s --config mirror.source.topic.ids=all", here.Link),
+			"%d mirror topics, such as '%s', do not show the ID of their source. Running franz-go clients would need a restart.",
+			len(c.OwnIDs), c.OwnIDs[0])
+	}
+	if c.Bootstrap && (c.Listening == 0 || len(c.Problems) > 0) {
+		severity := Warning
+		if c.Listening == 0 {
+			severity = Error
+		}
+		f.add(severity, "BOOTSTRAP_NOT_OFFERED", "", "free the port of client.bootstrap.listener, or choose another",
+			"%d brokers offer the bootstrap address. %s", c.Listening, strings.Join(c.Problems, "; "))
+	}
+	if c.Pinned {
+		f.add(Warning, "CLIENTS_PINNED", "", fmt.Sprintf("hawser link switch %s --to auto", here.Link),
+			"Clients would still be sent to the source, because client.target is source.")
+	}
+}
