@@ -2,9 +2,11 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/store/object"
 )
 
 // BackupConfig has the arguments of the commands of `hawser backup`. Each uses some of them.
@@ -58,4 +60,31 @@ func DeleteBackup(ctx context.Context, cfg BackupConfig) error {
 		return err
 	}
 	return recovery.Delete(ctx, backups, cfg.ClusterID, cfg.Name, cfg.DryRun)
+}
+
+// scheduleBackups lets the controller back up the cluster regularly. A store for them that is down does not keep the broker from starting.
+func (b *Broker) scheduleBackups(ctx context.Context) error {
+	url := b.values.Text("hawser.backup.url")
+	if url == "" {
+		return nil
+	}
+	if _, err := object.ParseLocation(url); err != nil {
+		return fmt.Errorf("hawser.backup.url: %w", err)
+	}
+	run, err := recoveryConfigOf(ctx, b.values, true, b.log)
+	if err != nil {
+		return fmt.Errorf("hawser.backup.url: %w", err)
+	}
+	run.Cluster = b.ClusterID()
+	var to recovery.Store
+	b.backups = &recovery.Schedule{Config: run, Every: b.values.Millis("hawser.backup.interval.ms"), Keep: int(b.values.Int("hawser.backup.keep")),
+		InCharge: func() bool { return b.view.Controller() == b.cfg.NodeID },
+		Connect: func(ctx context.Context) (_ recovery.Store, err error) {
+			if to.Below == nil {
+				to, err = recoveryStore(ctx, url)
+			}
+			return to, err
+		}}
+	b.background(b.backups.Run)
+	return nil
 }

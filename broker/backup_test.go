@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -131,4 +133,19 @@ func TestABackupCopiesNoDamage(t *testing.T) {
 	if left := backups.Objects(); len(left) > 0 {
 		t.Errorf("%d objects are left after the last backup", len(left))
 	}
+}
+
+func TestScheduledBackupsContinueOnAnotherBroker(t *testing.T) {
+	t.Parallel()
+	s, backups := newCloud(t), storetest.StartS3(t)
+	maps.Copy(s.more, map[string]string{"hawser.backup.url": backups.URL, "hawser.backup.interval.ms": "1000", "hawser.backup.keep": "2"})
+	first, second := s.start(1), s.start(2)
+	s.shows(first, "/metrics", "\nhawser_backup_newest_timestamp_seconds ")
+	stop(t, first)
+	stopped := time.Now()
+	eventually.Within(t, 2*time.Minute, "two later backups are left", func() (bool, any) {
+		list, err := broker.ListBackups(t.Context(), broker.BackupConfig{Backups: backups.URL})
+		return err == nil && len(list) == 2 && list[0].Taken.After(stopped), fmt.Sprint(list, err)
+	})
+	s.shows(second, "/metrics", "hawser_backup_failing 0")
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/hawserio/hawser/cluster/archive"
 	"github.com/hawserio/hawser/cluster/moves"
 	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/group"
@@ -81,12 +82,13 @@ type Broker struct {
 	lock         *os.File // holds the data directory
 	meta         *meta.Meta
 	store        store.Store
-	bucket       *object.S3       // nil where the disk keeps all data
-	bucketMeta   *bucketMetadata  // nil unless the bucket also has the metadata
-	damage       *damage.Watcher  // nil without a bucket
-	noteBudget   *meta.NoteBudget // nil without fast acknowledgements
-	claim        *bucketClaim     // nil unless there are a bucket and an external etcd
-	key          *archive.KeyCopy // as claim
+	bucket       *object.S3         // nil where the disk keeps all data
+	bucketMeta   *bucketMetadata    // nil unless the bucket also has the metadata
+	damage       *damage.Watcher    // nil without a bucket
+	backups      *recovery.Schedule // nil without hawser.backup.url
+	noteBudget   *meta.NoteBudget   // nil without fast acknowledgements
+	claim        *bucketClaim       // nil unless there are a bucket and an external etcd
+	key          *archive.KeyCopy   // as claim
 	owner        *partition.Owner
 	topics       *topics.Topics
 	router       *routing.Router
@@ -154,7 +156,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
 		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openBackend, b.openKafka,
-		b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+		b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err

@@ -292,7 +292,7 @@ func checkExpression(t *testing.T, where, expression string, all map[string]fami
 			return nil
 		}
 		name := strings.TrimSuffix(selector.Name, "_bucket")
-		if regexp.MustCompile(`^hawser_(store|cluster|etcd|fast_acks)_`).MatchString(name) { // a broker without a bucket has none
+		if regexp.MustCompile(`^hawser_(store|cluster|etcd|fast_acks|backup)_`).MatchString(name) { // a broker without a bucket has none
 			if page, err := os.ReadFile("../docs/cluster.md"); err != nil || !strings.Contains(string(page), "`"+name+"`") {
 				t.Errorf("%s: docs/cluster.md does not list the metric %s (%v)", where, name, err)
 			}

@@ -33,12 +33,16 @@ func Recover(ctx context.Context, cfg RecoverConfig, stderr io.Writer) (recovery
 
 // recoveryConfig connects to the bucket that the settings of a broker name.
 func recoveryConfig(ctx context.Context, settings map[string]string, needsEtcd bool, stderr io.Writer) (run recovery.Config, err error) {
-	run.Logger = slog.New(slog.NewTextHandler(stderr, nil))
-	settings = withoutKafkas(settings, run.Logger)
+	log := slog.New(slog.NewTextHandler(stderr, nil))
+	settings = withoutKafkas(settings, log)
 	if err := config.Broker.Check(settings); err != nil {
 		return run, err
 	}
-	values := config.Broker.Values(settings)
+	return recoveryConfigOf(ctx, config.Broker.Values(settings), needsEtcd, log)
+}
+
+func recoveryConfigOf(ctx context.Context, values config.Values, needsEtcd bool, log *slog.Logger) (run recovery.Config, err error) {
+	run.Logger = log
 	if run.Etcd, err = commandEtcd(values, "", run.Logger); err != nil {
 		return run, err
 	}

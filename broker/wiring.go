@@ -106,6 +106,7 @@ func (b *Broker) openBackend(context.Context) error {
 func (b *Broker) metricsEnv() *metrics.Env {
 	return &metrics.Env{
 		Damage:       b.damage,
+		Backups:      b.backups,
 		NoteBudget:   b.noteBudget,
 		Metadata:     b.meta,
 		Version:      b.cfg.Version,

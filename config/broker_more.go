@@ -259,6 +259,12 @@ func storeKeys() []Key {
 		Key{Name: "hawser.store.erase.interval.ms", Type: Long, Default: "0", Fixed: true,
 			Doc: "Time in ms between two rewrites of all objects that have deleted or expired records. With 0, such records can stay in the bucket " +
 				"as long as others in the same object do."}.with(atLeast(0)),
+		Key{Name: "hawser.backup.interval.ms", Type: Long, Default: day, Fixed: true,
+			Doc: "Age in ms of the newest backup in hawser.backup.url at which another one is made."}.with(atLeast(1000)),
+		Key{Name: "hawser.backup.keep", Type: Int, Default: "7", Fixed: true,
+			Doc: "Number of backups that stay in hawser.backup.url, including those of 'hawser backup create'. 0 keeps all."}.with(atLeast(0)),
+		{Name: "hawser.backup.url", Type: String, Unset: true, Fixed: true,
+			Doc: "Bucket and prefix for scheduled backups, in the form of hawser.store.url. Needs a bucket and an external etcd."},
 		Key{Name: "hawser.store.fast.acks.bytes.per.second", Type: Long, Default: "12582912", Fixed: true,
 			Doc: "Bytes per second that all brokers together acknowledge from etcd. Further records wait for the bucket. At most a hundredth of " +
 				"etcd's quota is used. Set the same value on all brokers."}.with(atLeast(64 << 10)),

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/broker/damage"
 	"github.com/hawserio/hawser/broker/routing"
 	"github.com/hawserio/hawser/broker/topics"
+	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
@@ -36,8 +37,9 @@ type Env struct {
 	Cleaner    *topics.Cleaner
 	Partitions *partition.Owner
 	Store      store.Store
-	Damage     *damage.Watcher  // nil without a bucket
-	NoteBudget *meta.NoteBudget // nil without fast acknowledgements
+	Damage     *damage.Watcher    // nil without a bucket
+	Backups    *recovery.Schedule // nil without scheduled backups
+	NoteBudget *meta.NoteBudget   // nil without fast acknowledgements
 	Links      *link.Links
 	Kafka      *handler.Server
 	Events     *event.Ring
@@ -58,6 +60,9 @@ func Handler(env *Env) http.Handler {
 		if env.NoteBudget != nil {
 			registry.MustRegister(fastAcksCollector{st, env.NoteBudget})
 		}
+	}
+	if env.Backups != nil {
+		registry.MustRegister(backupCollector{env.Backups})
 	}
 	if env.Metadata.Registration() != nil {
 		registry.MustRegister(etcdCollector{env.Metadata})

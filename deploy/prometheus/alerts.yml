@@ -167,6 +167,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not acknowledge from etcd ({{ $labels.reason }})'
           description: Producers wait for the bucket, so those with default settings are much slower. The broker's log says what to do.
+      - alert: HawserBackupFailing
+        expr: hawser_backup_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot make the scheduled backup'
+          description: The broker's log has the reason. It tries again every minute.
       - alert: HawserEtcdFilling
         expr: hawser_etcd_bytes / hawser_etcd_quota_bytes > 0.6
         for: 5m
