@@ -11,11 +11,11 @@ import (
 
 // BackupConfig has the arguments of the commands of `hawser backup`. Each uses some of them.
 type BackupConfig struct {
-	Backups               string // the URL of their store
-	Settings              map[string]string
-	ClusterID, Name       string
-	Keep                  int
-	ForgetSecrets, DryRun bool
+	Backups                        string // the URL of their store
+	Settings                       map[string]string
+	ClusterID, Name                string
+	Keep                           int
+	ForgetSecrets, DryRun, InPlace bool
 }
 
 // CreateBackup backs up the cluster that the settings name, while it runs.
@@ -27,13 +27,13 @@ func CreateBackup(ctx context.Context, cfg BackupConfig, stderr io.Writer) (reco
 	return recovery.Create(ctx, run, backups, cfg.Keep)
 }
 
-// RestoreBackup restores a backup into the empty bucket and the empty etcd that the settings name.
+// RestoreBackup restores a backup into the bucket and the etcd that the settings name.
 func RestoreBackup(ctx context.Context, cfg BackupConfig, stderr io.Writer) (recovery.Report, error) {
 	run, backups, err := cfg.connect(ctx, stderr)
 	if err != nil {
 		return recovery.Report{}, err
 	}
-	run.Cluster, run.ForgetSecrets = cfg.ClusterID, cfg.ForgetSecrets
+	run.Cluster, run.ForgetSecrets, run.DryRun, run.InPlace = cfg.ClusterID, cfg.ForgetSecrets, cfg.DryRun, cfg.InPlace
 	return recovery.Restore(ctx, run, backups, cfg.Name)
 }
 

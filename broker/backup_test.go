@@ -149,3 +149,36 @@ func TestScheduledBackupsContinueOnAnotherBroker(t *testing.T) {
 	})
 	s.shows(second, "/metrics", "hawser_backup_failing 0")
 }
+
+func TestARestoreInPlaceReturnsToTheBackup(t *testing.T) {
+	t.Parallel()
+	s, backups, ctx := newCloud(t), storetest.StartS3(t), t.Context()
+	b := s.start(1)
+	create(t, client(t, b), "t", 1)
+	s.write(b, "t", "before")
+	cfg := broker.BackupConfig{Backups: backups.URL, Settings: s.config(1).Settings, InPlace: true}
+	made, err := broker.CreateBackup(ctx, cfg, io.Discard)
+	s.ok(err)
+	cfg.Name = made.Name
+	s.write(b, "t", "mistake")
+	create(t, client(t, b), "later", 1)
+	if _, err := broker.RestoreBackup(ctx, cfg, io.Discard); err == nil || !strings.Contains(err.Error(), "Stop all brokers") {
+		t.Errorf("beside a running broker, the restore ends with %v", err)
+	}
+	s.write(b, "t", "it still runs")
+	stop(t, b)
+	before, dry := s.bucket.Objects(), cfg
+	dry.DryRun = true
+	if report, err := broker.RestoreBackup(ctx, dry, io.Discard); err != nil || report.Topics != 1 || !equalObjects(before, s.bucket.Objects()) {
+		t.Errorf("the dry run has changed the bucket, or reports %+v: %v", report, err)
+	}
+	for range 2 {
+		_, err = broker.RestoreBackup(ctx, cfg, io.Discard)
+		s.ok(err)
+	}
+	b = s.start(1)
+	s.write(b, "t", "after")
+	s.holds(b, "t", "before", "after")
+	s.says(b, 1, "", "topic", "describe", "later")
+	s.says(b, 0, "", "scrub")
+}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,11 +11,11 @@ import (
 
 // BackupOptions are the arguments of the commands of `hawser backup`. Each uses some of them.
 type BackupOptions struct {
-	Backups               string // the URL of their store
-	Settings              map[string]string
-	ClusterID, Name       string
-	Keep                  int
-	ForgetSecrets, DryRun bool
+	Backups                        string // the URL of their store
+	Settings                       map[string]string
+	ClusterID, Name                string
+	Keep                           int
+	ForgetSecrets, DryRun, InPlace bool
 }
 
 // Backup describes a backup.
@@ -129,15 +130,36 @@ func (a *app) backupDelete() *cobra.Command {
 
 func (a *app) backupRestore() *cobra.Command {
 	var opts BackupOptions
-	cmd := &cobra.Command{Use: "restore <name>", Short: "Copy a backup into an empty prefix and an empty etcd", Args: exactArgs("<name>"),
-		Long:    "Copy a backup into the prefix of --store and into an etcd. Both must be empty. If the command is interrupted, run it again.",
+	cmd := &cobra.Command{Use: "restore <name>", Short: "Copy a backup into an empty prefix and an empty etcd, or back into its cluster", Args: exactArgs("<name>"),
+		Long:    "Copy a backup into the prefix of --store and into an etcd. Both must be empty, unless you add --in-place. If the command is interrupted, run it again.",
 		Example: "  hawser backup restore 20261224T020000.000Z --backups s3://backups/production --config restored.properties"}
 	cmd.Flags().BoolVar(&opts.ForgetSecrets, "forget-secrets", false, "continue without the lost key of hawser.store.key.file. Links and users lose their passwords.")
+	cmd.Flags().BoolVar(&opts.InPlace, "in-place", false, "replace the stopped cluster that the backup is from. All that it got since is deleted.")
+	cmd.Flags().BoolVar(&opts.DryRun, "dry-run", false, "only check the backup and the destination")
+	force := cmd.Flags().Bool("force", false, "do not ask before a restore in place")
 	return a.backupCommand(cmd, &opts, new(brokerSettings), func(ctx context.Context) error {
+		if opts.InPlace && !opts.DryRun && !*force {
+			if err := a.confirmInPlace(ctx, opts.Name); err != nil {
+				return err
+			}
+		}
 		found, err := a.hooks.Backups.Restore(ctx, opts)
 		if err != nil {
 			return err
 		}
-		return a.showRecovered(found, false)
+		return a.showRecovered(found, opts.DryRun)
 	})
+}
+
+func (a *app) confirmInPlace(ctx context.Context, name string) error {
+	if !isTerminal(a.in()) {
+		return errors.New("nothing was changed. --in-place deletes all that the cluster got after the backup. Confirm it with --force")
+	}
+	fmt.Fprint(a.err, "This deletes all records and changes after the backup. To confirm, type the name of the backup: ")
+	var answer string
+	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
+	if answer != name {
+		return errors.New("nothing was changed")
+	}
+	return nil
 }

@@ -73,3 +73,17 @@ func WasUsed(ctx context.Context, bucket object.Bucket) (bool, error) {
 	parts, err := listParts(ctx, bucket)
 	return slices.ContainsFunc(parts, func(p part) bool { return p.life != 0 }), err
 }
+
+// Remove deletes the archive of a cluster. Newer records go last: an interruption must not leave an older state that looks complete.
+func Remove(ctx context.Context, bucket object.Bucket) error {
+	for _, dir := range []string{recordsDir, journalsDir} {
+		found, err := bucket.List(ctx, dir, "")
+		for i := 0; err == nil && i < len(found); i++ {
+			err = bucket.Delete(ctx, found[i].Key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -26,8 +26,6 @@ const (
 	roundsMost = 20
 	// nameLayout makes the name of a backup from its time, so that names sort by age.
 	nameLayout = "20060102T150405.000Z"
-	// restoringKey has the name of a backup while its objects are copied.
-	restoringKey = "restoring"
 )
 
 func inParallel[T any](ctx context.Context, list []T, limit int, do func(context.Context, T) error) error {
@@ -192,77 +190,4 @@ func copyObjects(ctx context.Context, cfg Config, from, to object.Bucket, sizes 
 		return nil
 	})
 	return errors.Join(err, lost)
-}
-
-// Restore copies a backup into the empty store and the empty etcd of a config. It never changes the backup, or the cluster that it is from.
-func Restore(ctx context.Context, cfg Config, from Store, name string) (Report, error) {
-	r, err := openRepository(ctx, from, cfg.Cluster)
-	if err != nil {
-		return Report{}, err
-	}
-	o, err := r.find(ctx, name)
-	if err != nil {
-		return Report{}, err
-	}
-	b, err := archive.ReadBackup(ctx, r, o)
-	if err != nil {
-		return Report{}, err
-	}
-	lock, err := archive.NewLock(cfg.Passphrase, r.cluster)
-	if err == nil && !b.Opens(lock) && !cfg.ForgetSecrets {
-		err = errors.New("the passwords in this backup need their key. Correct hawser.store.key.file, or add --forget-secrets")
-	}
-	if err == nil {
-		err = refuseUsed(ctx, cfg, r.cluster, name)
-	}
-	if err != nil {
-		return Report{}, err
-	}
-	to := cfg.Store.Below(r.cluster)
-	if err = to.Put(ctx, restoringKey, []byte(name)); err == nil {
-		err = copyObjects(ctx, cfg, r, to, b.Objects)
-	}
-	for _, at := range b.Journals.Streams {
-		if err == nil {
-			err = object.CopyImage(ctx, r, to, at.Image)
-		}
-	}
-	if err == nil {
-		err = b.Unpack(ctx, to)
-	}
-	if err != nil {
-		return Report{}, err
-	}
-	cfg.Cluster, cfg.ForgetSecrets = r.cluster, cfg.ForgetSecrets || b.Key == "" // there is no key without a lock
-	report, err := Run(ctx, cfg)
-	if err != nil {
-		return report, err
-	}
-	return report, to.Delete(ctx, restoringKey)
-}
-
-// refuseUsed returns an error unless the store and the etcd are empty, or have an unfinished restore of the same backup.
-func refuseUsed(ctx context.Context, cfg Config, cluster, name string) error {
-	dirs, err := cfg.Store.Dirs(ctx, dirsMost)
-	if err != nil {
-		return err
-	}
-	for _, dir := range dirs {
-		begun, err := cfg.Store.Below(dir).Get(ctx, restoringKey, 0, int64(len(name))+1)
-		if err != nil && !errors.Is(err, object.ErrNoObject) {
-			return err
-		}
-		// The mark can outlast a restore that was killed at its very end.
-		used, err := archive.WasUsed(ctx, cfg.Store.Below(dir))
-		if err != nil || dir != cluster || string(begun) != name || used {
-			return errors.Join(fmt.Errorf("%s is not empty. Restore into another prefix", cfg.Store.Name), err)
-		}
-	}
-	return withEtcd(ctx, cfg.Etcd, func(etcd *meta.Transfer) error {
-		other, err := etcd.Cluster(ctx)
-		if other != "" {
-			return fmt.Errorf("this etcd has the metadata of cluster %s. Restore into an empty etcd", other)
-		}
-		return err
-	})
 }

@@ -39,6 +39,7 @@ type Config struct {
 	Passphrase string
 	// ForgetSecrets continues although the passphrase is missing or wrong, and AcceptLoss although objects are.
 	ForgetSecrets, AcceptLoss, DryRun bool
+	InPlace                           bool // of a restore
 	Logger                            *slog.Logger
 }
 

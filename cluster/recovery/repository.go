@@ -136,26 +136,33 @@ func (r repository) exclusively(ctx context.Context, do func() error) (err error
 // remove deletes backups, and then all objects that no other backup needs.
 func (r repository) remove(ctx context.Context, names ...string) error {
 	needed := map[string]bool{}
-	err := r.each(ctx, names, func(_ string, b *archive.Backup) {
-		for key := range b.Objects {
-			needed[key] = true
-		}
-		for _, at := range b.Journals.Streams {
-			needed[at.Image.Key], needed[layout.Twin(at.Image.Key)] = true, true
-		}
-	})
+	err := r.each(ctx, names, func(_ string, b *archive.Backup) { addNeeded(needed, b) })
 	for i := 0; err == nil && i < len(names); i++ {
 		err = r.Delete(ctx, backupsDir+names[i])
 	}
 	if err != nil {
 		return err
 	}
-	all, err := r.List(ctx, "", "")
+	return removeOthers(ctx, r, needed)
+}
+
+func addNeeded(needed map[string]bool, b *archive.Backup) {
+	for key := range b.Objects {
+		needed[key] = true
+	}
+	for _, at := range b.Journals.Streams {
+		needed[at.Image.Key], needed[layout.Twin(at.Image.Key)] = true, true
+	}
+}
+
+// removeOthers deletes the objects of journals that are not needed.
+func removeOthers(ctx context.Context, bucket object.Bucket, needed map[string]bool) error {
+	all, err := bucket.List(ctx, "", "")
 	if err != nil {
 		return err
 	}
 	all = slices.DeleteFunc(all, func(o object.Info) bool { return needed[o.Key] || layout.LifeOf(o.Key) == 0 })
-	return inParallel(ctx, all, deletesAtOnce, func(ctx context.Context, o object.Info) error { return r.Delete(ctx, o.Key) })
+	return inParallel(ctx, all, deletesAtOnce, func(ctx context.Context, o object.Info) error { return bucket.Delete(ctx, o.Key) })
 }
 
 // List describes the backups in a store, oldest first. cluster can be "" if it has those of one cluster.
