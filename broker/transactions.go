@@ -26,6 +26,7 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 		Refuse:           b.topics.RefuseTransaction,
 		Mirrored:         mirrored{b},
 	}
+	env.InOrder = b.bucket != nil && !b.fastAcks() // one journal
 	if b.view != nil {
 		env.Peers = b.peers
 		env.Elsewhere = b.router.Elsewhere

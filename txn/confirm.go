@@ -16,18 +16,18 @@ const (
 	EnlistImplicit               // writing does it: Produce from v12 on (KIP-890)
 )
 
-// Confirm returns nil if the partition is, durably, part of the ongoing transaction of a producer. partition.Append asks it (rule P2). The
-// transactional ID may belong to another broker.
+// Confirm returns nil if the partition is part of the ongoing transaction of a producer, durably before its next batch. partition.Append
+// asks it (rule P2). The transactional ID may belong to another broker.
 func (c *Coordinator) Confirm(ctx context.Context, transactionalID string, tp kafka.TopicPartition, id kafka.ProducerID, epoch int16,
 	mode Enlist) error {
-	wanted := addition{transactionalID, identity{id, epoch}, []kafka.TopicPartition{tp}, 2}
+	wanted := addition{id: transactionalID, who: identity{id, epoch}, partitions: []kafka.TopicPartition{tp}, version: 2}
 	return produceError(c.include(ctx, wanted, mode)[tp], transactionalID, tp, mode)
 }
 
 // Enlist adds several partitions to the transaction in one step, like EnlistImplicit for one.
 func (c *Coordinator) Enlist(ctx context.Context, transactionalID string, partitions []kafka.TopicPartition, id kafka.ProducerID,
 	epoch int16) error {
-	for tp, code := range c.include(ctx, addition{transactionalID, identity{id, epoch}, partitions, 2}, EnlistImplicit) {
+	for tp, code := range c.include(ctx, addition{id: transactionalID, who: identity{id, epoch}, partitions: partitions, version: 2}, EnlistImplicit) {
 		if code != kafka.None && code != kafka.OperationNotAttempted {
 			return produceError(code, transactionalID, tp, EnlistImplicit)
 		}
@@ -38,6 +38,7 @@ func (c *Coordinator) Enlist(ctx context.Context, transactionalID string, partit
 // include asks the coordinator of the transactional id whether partitions are part of the transaction, and adds them if mode requires it.
 func (c *Coordinator) include(ctx context.Context, wanted addition, mode Enlist) map[kafka.TopicPartition]kafka.ErrorCode {
 	node, elsewhere := c.elsewhere(kafka.TopicPartition{Topic: kafka.TransactionStateTopic, Partition: c.table.PartitionOf(wanted.id)})
+	wanted.followed = c.env.InOrder
 	switch {
 	case !elsewhere && mode == EnlistImplicit:
 		return c.addMissing(ctx, wanted)
@@ -100,7 +101,7 @@ func produceError(code kafka.ErrorCode, transactionalID string, tp kafka.TopicPa
 // ConfirmOffsets is Confirm for the group coordinator. See group.Env.ConfirmTxn.
 func (c *Coordinator) ConfirmOffsets(ctx context.Context, transactionalID string, tp kafka.TopicPartition, id kafka.ProducerID,
 	epoch int16) error {
-	code := c.include(ctx, addition{transactionalID, identity{id, epoch}, []kafka.TopicPartition{tp}, 2}, EnlistBefore)[tp]
+	code := c.include(ctx, addition{id: transactionalID, who: identity{id, epoch}, partitions: []kafka.TopicPartition{tp}, version: 2}, EnlistBefore)[tp]
 	if code == kafka.ProducerFenced {
 		code = kafka.InvalidProducerEpoch
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,8 +74,12 @@ func (w *ending) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := log.WaitSynced(ctx, w.decided); err != nil {
-		return fmt.Errorf("wait until the decision is durable: %w", err)
+	isElsewhere := func(tp kafka.TopicPartition) bool { _, yes := w.c.elsewhere(tp); return yes }
+	waits := !w.c.env.InOrder || slices.ContainsFunc(w.left, isElsewhere)
+	if waits {
+		if err := log.WaitSynced(ctx, w.decided); err != nil {
+			return fmt.Errorf("wait until the decision is durable: %w", err)
+		}
 	}
 	if err := w.c.mayMark(ctx); err != nil {
 		return err
@@ -88,7 +93,7 @@ func (w *ending) write(ctx context.Context) error {
 	elsewhere := map[int32][]kafka.TopicPartition{}
 	var here []kafka.TopicPartition
 	for _, tp := range todo {
-		if node, yes := w.c.elsewhere(tp); yes {
+		if node, yes := w.c.elsewhere(tp); yes && waits { // one that has just moved fails here, and is tried again
 			elsewhere[node] = append(elsewhere[node], tp)
 		} else {
 			here = append(here, tp)

@@ -18,7 +18,7 @@ func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, rq *kmsg.AddOffsetsTo
 	tp, code := c.offsetsPartition(ctx, rq.Group)
 	if code == kafka.None {
 		who := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
-		code = c.addAll(ctx, addition{rq.TransactionalID, who, []kafka.TopicPartition{tp}, 1})
+		code = c.addAll(ctx, addition{id: rq.TransactionalID, who: who, partitions: []kafka.TopicPartition{tp}, version: 1})
 	}
 	if code == kafka.ProducerFenced && rq.Version < 2 {
 		code = kafka.InvalidProducerEpoch
@@ -34,7 +34,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, rq *kmsg.TxnOffsetCom
 		tp, code := c.offsetsPartition(ctx, rq.Group)
 		if code == kafka.None {
 			who := identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}
-			code = c.include(ctx, addition{rq.TransactionalID, who, []kafka.TopicPartition{tp}, 2}, EnlistImplicit)[tp]
+			code = c.include(ctx, addition{id: rq.TransactionalID, who: who, partitions: []kafka.TopicPartition{tp}, version: 2}, EnlistImplicit)[tp]
 		}
 		if code != kafka.None {
 			return refuseOffsets(rq, code)

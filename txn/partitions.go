@@ -17,6 +17,8 @@ type addition struct {
 	who        identity
 	partitions []kafka.TopicPartition
 	version    int16 // of the client's transaction protocol
+	// followed says that the caller's write becomes durable after all that is written by now, so it need not wait for that.
+	followed bool
 }
 
 // AddPartitionsToTxn adds partitions to a transaction before they are written to. From v4 on, other brokers send many transactions
@@ -28,7 +30,8 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, rq *kmsg.AddPartit
 		for i, t := range rq.Topics {
 			topics[i] = kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: t.Topic, Partitions: t.Partitions}
 		}
-		wanted := addition{rq.TransactionalID, identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch}, listed(topics), 1}
+		wanted := addition{id: rq.TransactionalID, who: identity{kafka.ProducerID(rq.ProducerID), rq.ProducerEpoch},
+			partitions: listed(topics), version: 1}
 		codes := c.add(ctx, wanted)
 		for _, t := range answered(topics, codes, func(code kafka.ErrorCode) kafka.ErrorCode {
 			if code == kafka.ProducerFenced && rq.Version < 2 {
@@ -66,7 +69,8 @@ const transactionsAtOnce = 64
 // addForBroker handles the request of a broker that leads partitions of the transaction.
 func (c *Coordinator) addForBroker(ctx context.Context, txn kmsg.AddPartitionsToTxnRequestTransaction,
 	version int16) kmsg.AddPartitionsToTxnResponseTransaction {
-	wanted := addition{txn.TransactionalID, identity{kafka.ProducerID(txn.ProducerID), txn.ProducerEpoch}, listed(txn.Topics), 2}
+	wanted := addition{id: txn.TransactionalID, who: identity{kafka.ProducerID(txn.ProducerID), txn.ProducerEpoch},
+		partitions: listed(txn.Topics), version: 2}
 	ask := c.addMissing
 	if txn.VerifyOnly {
 		ask = c.verify
@@ -157,7 +161,9 @@ func (c *Coordinator) addAll(ctx context.Context, wanted addition) kafka.ErrorCo
 		}
 	}
 	end := e.End
-	c.leave(e)
+	if c.leave(e); wanted.followed {
+		end = 0
+	}
 	if decided != kafka.None {
 		return c.abortable(decided, wanted.who)
 	}
@@ -167,7 +173,7 @@ func (c *Coordinator) addAll(ctx context.Context, wanted addition) kafka.ErrorCo
 func (c *Coordinator) verify(ctx context.Context, wanted addition) map[kafka.TopicPartition]kafka.ErrorCode {
 	codes := map[kafka.TopicPartition]kafka.ErrorCode{}
 	for _, tp := range wanted.partitions {
-		codes[tp] = c.confirm(ctx, wanted.id, wanted.who, tp)
+		codes[tp] = c.confirm(ctx, wanted, tp)
 	}
 	return codes
 }
@@ -188,13 +194,16 @@ func (c *Coordinator) addMissing(ctx context.Context, wanted addition) map[kafka
 	return codes
 }
 
-func (c *Coordinator) confirm(ctx context.Context, id string, who identity, tp kafka.TopicPartition) kafka.ErrorCode {
+func (c *Coordinator) confirm(ctx context.Context, wanted addition, tp kafka.TopicPartition) kafka.ErrorCode {
+	id, who := wanted.id, wanted.who
 	e, bad := c.find(id)
 	if bad != kafka.None {
 		return c.abortable(bad, who)
 	}
 	end, code := e.t.confirm(who, tp)
-	c.leave(e)
+	if c.leave(e); wanted.followed {
+		end = 0
+	}
 	if code != kafka.None {
 		return c.abortable(code, who)
 	}

@@ -68,6 +68,9 @@ type Env struct {
 	Elsewhere func(tp kafka.TopicPartition) (node int32, elsewhere bool)
 	// Peers reaches the other brokers. It is needed with Elsewhere.
 	Peers Peers
+	// InOrder says that the appends to all partitions of this broker become durable in their order. Then a write here need not wait for
+	// the state that it follows from.
+	InOrder bool
 	// Alive is as in package coordinator.
 	Alive func() bool
 	// Refuse returns an error if no transaction can use the partition now, because it is about to become read-only (rule R5); nil:

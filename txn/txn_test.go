@@ -624,3 +624,20 @@ func TestDamagedStateIsAnError(t *testing.T) {
 	_, code := w.endTo(t.Context(), "x", who, true, 3)
 	want(t, "on a damaged partition", code, kafka.CoordinatorNotAvailable)
 }
+
+func TestOneJournalNeedsNoWaitBeforeABatch(t *testing.T) {
+	w := newWorld(t)
+	w.inOrder = true
+	w.restart(t)
+	who := w.mustInit(t, "x")
+	before := w.writes
+	want(t, "enlist", kafka.CodeOf(w.Enlist(t.Context(), "x", []kafka.TopicPartition{tp("a", 0)}, who.producer, who.epoch)), kafka.None)
+	want(t, "confirm", kafka.CodeOf(w.Confirm(t.Context(), "x", tp("a", 0), who.producer, who.epoch, EnlistBefore)), kafka.None)
+	if n := w.writes - before; n != 1 {
+		t.Errorf("%d writes, want the record without a sync", n)
+	}
+	w.verify(t.Context(), addition{id: "x", who: who, partitions: []kafka.TopicPartition{tp("a", 0)}})
+	if n := w.writes - before; n != 2 {
+		t.Errorf("%d writes, want a sync before another broker gets its response", n)
+	}
+}

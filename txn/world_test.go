@@ -28,6 +28,7 @@ type world struct {
 	writes  int // so far
 	budget  int // number of writes that still succeed; negative: all
 	refuse  error
+	inOrder bool
 	cfg     Config
 	*Coordinator
 }
@@ -140,7 +141,7 @@ func (w *world) start(t *testing.T) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return kafka.TopicID{1}, w.topics[name]
-	}, Refuse: func(kafka.TopicPartition) error { return w.refuse }}
+	}, Refuse: func(kafka.TopicPartition) error { return w.refuse }, InOrder: w.inOrder}
 	d := backend{open: func(_ context.Context, n int32) (coordinator.Log, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
