@@ -25,7 +25,7 @@ var layers = [][]string{
 	{"kafka", "auth/awskeys", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/textfile"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/mirror", "link/protocol", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
-	{"link/plan", "link/compare", "store/object/layout"},
+	{"link/plan", "link/compare", "link/cut", "store/object/layout"},
 	{"event", "trend", "rest/client", "auth/stores", "schema"},
 	{"store"},
 	{"meta", "manifest"},
@@ -39,12 +39,12 @@ var layers = [][]string{
 	{"link/source", "link/rpo", "link/stored"},
 	{"link/local", "link/errcode", "link/settings"},
 	{"link/leaders"},
-	{"link/quarantine", "link/readiness", "link/stranded"},
-	{"link/clients", "link/forward", "link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
-	{"link/connection", "link/progress", "link/task"},
+	{"link/window", "link/quarantine", "link/readiness", "link/stranded"},
+	{"link/rewind", "link/clients", "link/forward", "link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
+	{"link/rehearsal", "link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
-	{"broker/routing", "broker/topics", "broker/damage"},
+	{"broker/clone", "broker/routing", "broker/topics", "broker/damage"},
 	{"broker/backend", "broker/metrics"},
 	{"broker"},
 	{"demo"},
@@ -61,7 +61,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"kafka/batch", "rest/api", "link/mirror", "link/protocol", "link/plan", "link/compare", "group/rebalance", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"kafka/batch", "rest/api", "link/mirror", "link/protocol", "link/plan", "link/compare", "link/cut", "group/rebalance", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

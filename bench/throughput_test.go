@@ -238,6 +238,11 @@ func binaryRun(t *testing.T, binary string, source *kafkaBroker, what copied, se
 	t.Helper()
 	h := startBinary(t, binary, source.bootstrap, settings...)
 	defer h.remove()
+	return h.copyRun(t, source, what)
+}
+
+func (h *hawser) copyRun(t *testing.T, source *kafkaBroker, what copied) result {
+	t.Helper()
 	w := startWatch(t, []int{source.pid(), os.Getpid()}, h.pid())
 	h.mirror(t, what.topic)
 	eventuallyAsked(t, copyWithin, "the mirror is level", func(ctx context.Context) (bool, string) {

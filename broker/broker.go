@@ -40,6 +40,7 @@ import (
 	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/rpo"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/window"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/migrate"
 	"github.com/hawserio/hawser/partition"
@@ -72,6 +73,8 @@ type Config struct {
 	// LogLevel is the level of Logger, which hawser.log.level sets; nil: it cannot be changed.
 	LogLevel *slog.LevelVar
 	Version  string
+
+	clone *cloning // nil except in a rehearsal
 }
 
 // Broker is a running broker.
@@ -155,8 +158,8 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}()
 	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
-		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openBackend, b.openKafka,
-		b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openClone,
+		b.openBackend, b.openKafka, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -348,7 +351,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 
 func (b *Broker) openPartitions(ctx context.Context) error {
 	cluster := b.meta.Image().Cluster
-	b.owner = partition.NewOwner(partition.Config{
+	b.owner = partition.NewOwner(b.cfg.clone.configure(partition.Config{
 		ClusterID:      cluster.ID,
 		ProducerPrefix: cluster.ProducerPrefix,
 		SyncDelay:      b.values.Millis("hawser.sync.delay.ms"),
@@ -360,11 +363,13 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Gap:            func(topic kafka.TopicID) int64 { return stored.Gap(b.meta.Image(), topic) },
 		Unpushed:       func(id kafka.PartitionID) kafka.Offset { return stored.Unpushed(b.meta.Image(), id) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
+		Kept:           func(id kafka.PartitionID) (partition.Kept, bool) { return window.Kept(b.meta.Image(), id, time.Now) },
+		Commits:        func(id kafka.PartitionID) []kafka.ProducerID { return stored.Commits(b.meta.Image(), id) },
 		CaughtUp:       func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },
 		Life:           b.life(),
 		Logger:         b.log,
 		Events:         b.events,
-	}, b.store, b.meta)
+	}), b.store, b.meta)
 	b.onClose(b.owner.Close)
 	b.topics = topics.New(b.topicsEnv())
 	open := b.topics.OpenAll
@@ -509,6 +514,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Security:     b.keeper,
 		Quotas:       auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
 		Audit:        b.recordCommand,
+		Observe:      b.cfg.clone.observer(),
 		Logger:       b.log,
 		LogLevel:     b.cfg.LogLevel,
 

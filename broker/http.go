@@ -93,7 +93,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		Access: b.restAccess(b.listening), KnownHost: b.knownHost(),
 		Metrics: metrics.Handler(b.metricsEnv()), MetricsAccess: b.metricsAccess(),
 		Console: console.Handler(), Profiles: b.values.Bool("hawser.http.profiles.enable"),
-		Audit: b.recordCommand,
+		Audit: b.recordCommand, Rehearsals: b.rehearsals(),
 		Ready: func() error {
 			if !b.Ready() {
 				return errStarting

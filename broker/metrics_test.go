@@ -196,6 +196,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 		return is && rpo >= rising && rpo < 60, now["hawser_mirror_state"]
 	})
 	maps.Copy(last, metricsOfTheWayBack(t))
+	maps.Copy(last, metricsOfRecovery(t))
 	checkPage(t, last)
 	checkDashboard(t, last)
 	checkAlerts(t, last)
@@ -245,6 +246,30 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 	}
 	await("hawser_push_state", `error="NO_ERROR",link="east",state="COPYING",topic="orders",type="FAILBACK"`, 1)
 	await("hawser_push_lag_offsets", `link="east",partition="0",topic="orders"`, 0)
+	return found
+}
+
+// metricsOfRecovery returns the metrics that need a recovery window or a rehearsal.
+func metricsOfRecovery(t *testing.T) map[string]family {
+	t.Helper()
+	_, b, c := watched(t)
+	if err := c.AlterLinkConfigs(t.Context(), "east", []api.AlterConfig{{Name: "recovery.window.ms", Value: new("3600000")}}, restclient.Do); err != nil {
+		t.Fatal(err)
+	}
+	begun, err := c.StartRehearsal(t.Context(), "east", api.RehearsalRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.EndRehearsal(t.Context(), "east", begun.ID, api.RehearsalObserved{}); err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]family{}
+	for _, name := range []string{"hawser_mirror_recovery_window_seconds", "hawser_mirror_recovery_window_bytes", "hawser_link_last_rehearsal_timestamp_seconds"} {
+		eventually.Within(t, time.Minute, name, func() (bool, any) {
+			found[name] = scrape(t, b)[name]
+			return len(found[name].samples) == 1, found[name]
+		})
+	}
 	return found
 }
 

@@ -23,6 +23,8 @@ type Hooks struct {
 	Serve func(ctx context.Context, opts ServeOptions) error
 	// Demo runs two brokers with a link between them.
 	Demo func(ctx context.Context, opts DemoOptions) error
+	// Rehearse runs a clone until ctx ends. It returns the signed report, if there is one, also beside an error.
+	Rehearse func(ctx context.Context, opts RehearseOptions) (signed string, err error)
 	// Migrate moves the data of a stopped broker.
 	Migrate func(ctx context.Context, opts MigrateOptions) (Migrated, error)
 	// Recover builds an etcd again from the bucket.
@@ -74,7 +76,7 @@ type app struct {
 
 func (a *app) root() *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics",
-		a.serve(), a.demo(), a.migrate(), a.recoverEtcd(), a.backup(),
+		a.serve(), a.demo(), a.rehearse(), a.removeClone(), a.migrate(), a.recoverEtcd(), a.backup(),
 		a.link(), a.mirror(), a.push(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
 		a.version(), a.produce("produce"), a.consume("consume"), a.kafkaMirrors(), a.kafkaClusterLinks())
 	spelled := a.group("kafka", "Aliases of commands for scripts written for another command line",

@@ -80,6 +80,9 @@ func (a *app) printReadiness(report api.Readiness) error {
 	if report.SourceReadMs > 0 {
 		summary = "The source was read at " + time.UnixMilli(report.SourceReadMs).UTC().Format(time.RFC3339) + "."
 	}
+	if report.LastRehearsalMs > 0 {
+		summary += " The last rehearsal ended at " + time.UnixMilli(report.LastRehearsalMs).UTC().Format(time.RFC3339) + "."
+	}
 	if n := len(report.Findings) - len(rows); n > 0 {
 		summary += fmt.Sprintf(" Acknowledged findings: %d.", n)
 	}

@@ -201,6 +201,7 @@ func (a *app) remarks(m api.Mirror) error {
 	if m.MirrorStatus == "STOPPED" {
 		lines = append(lines, lacked(m))
 	}
+	lines = append(lines, windowLines(m)...)
 	if n := m.StrandedRecords; n != nil && *n > 0 {
 		lines = append(lines, fmt.Sprintf("Warning: the source has up to %d records that were not mirrored. If that number grows, a producer still "+
 			"writes there.", *n))

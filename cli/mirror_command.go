@@ -71,6 +71,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
 	var dryRun, withPartitions, wait bool
 	var gap int64
+	var recovery recoveryFlags
 	command := client.MirrorCommand{Verb: v.name}
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
 		Example: fmt.Sprintf("  hawser mirror %s orders --dry-run\n  hawser mirror %s --pattern 'team-a\\..*' --link from-prod", v.use, v.use)}
@@ -86,6 +87,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	}
 	if v.name == "failover" {
 		failoverFlags(cmd, &command, &gap)
+		recovery.bindFailover(cmd)
 	}
 	if v.changes() {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
@@ -104,12 +106,7 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			}
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
-		var done []api.AlteredMirror
-		if cmd.Flags().Changed("offset-gap") {
-			done, err = c.FailOverWithGap(cmd.Context(), link, command, gap, topics, mode(dryRun))
-		} else {
-			done, err = c.AlterMirrors(cmd.Context(), link, command, topics, mode(dryRun))
-		}
+		done, err := recovery.send(cmd, c, link, command, gap, topics, mode(dryRun))
 		if err != nil {
 			return err
 		}
@@ -243,6 +240,11 @@ func (a *app) printResult(v verb, done []api.AlteredMirror, withPartitions, dryR
 				return err
 			}
 		}
+		for _, line := range recoveredLines(topic.MirrorTopicName, topic.Recovered, dryRun) {
+			if err := a.say("%s", line); err != nil {
+				return err
+			}
+		}
 		for _, g := range topic.GroupOffsets {
 			if err := a.say("%s, partition %d: group %s %s from offset %d to %d.", topic.MirrorTopicName, g.PartitionID, g.GroupID,
 				would(dryRun, "goes back", "would go back"), g.Offset, g.LoweredTo); err != nil {
@@ -317,7 +319,7 @@ func (a *app) printStates(ctx context.Context, c *client.Client, link string, v 
 			line += fmt.Sprintf(" To see why, run 'hawser link describe %s'.", link)
 		}
 		if v.name == "failover" && m.MirrorStatus == "STOPPED" {
-			line += " " + lacked(m)
+			line = strings.TrimSpace(line + " " + lacked(m) + " " + removedLine(m.Recovered))
 		}
 		if err := a.say("%s", line); err != nil {
 			return err

@@ -32,6 +32,8 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&recreate, "recreate", false, "save the source's own records in a quarantine topic, delete its topic, and create it again with "+
 		"the offsets of this cluster")
 	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written here to a quarantine topic, and mirror again")
+	flags.BoolVar(&r.request.AcceptDifference, "accept-difference", false, "fail back although the source lacks records that the failover "+
+		"recovered, or has records that it removed")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
 	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")
 	configFlags(cmd, &configs, &files)

@@ -139,7 +139,7 @@ var verdictWords = map[string]string{
 func (a *app) checkReport() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
-		Use: "check-report <file>", Short: "Check the signature of a verification report, and print the report", Args: exactArgs("<file>"),
+		Use: "check-report <file>", Short: "Check the signature of the report of a verification or rehearsal, and print it", Args: exactArgs("<file>"),
 		Long: "Check the signature of a report and print the report. This command works offline.\n" +
 			"To confirm which cluster signed it, compare the key with the output of 'hawser cluster describe' there, or pass it with --key.",
 	}

@@ -23,7 +23,7 @@ const (
 func linkKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
-		linkIdentityKeys(), linkClientKeys(), linkTaskKeys(), linkAvailabilityKeys(), linkFetchKeys(),
+		linkIdentityKeys(), linkClientKeys(), linkTaskKeys(), linkRecoveryKeys(), linkAvailabilityKeys(), linkFetchKeys(),
 		linkSecurityKeys(""), linkSecurityKeys("local."), linkLoginKeys(),
 	} {
 		all = append(all, group...)

@@ -162,3 +162,30 @@ func TestConsole_RestoresAWholeLink(t *testing.T) {
 		b.WaitStatus("both", topic, "ACTIVE", time.Minute)
 	}
 }
+
+// TestConsole_FailsOverToAnEarlierTime removes bad records with the page for disasters.
+func TestConsole_FailsOverToAnEarlierTime(t *testing.T) {
+	t.Parallel()
+	topic := again("console-earlier")
+	w := newPairTo(t, SharedKafka(t), windowConfigs(topic))
+	CreateTopic(t, w.source, topic, 1, 1, nil)
+	produce(t, w.source, allKeys(topic, "good", 5)...)
+	w.h.CreateMirror("east", topic)
+	w.level(topic, 1)
+	w.h.checkpointed("east")
+	asOf := time.Now().Truncate(time.Second).Add(time.Second) // the field has whole seconds
+	pause(testContext(t), time.Until(asOf))
+	produce(t, w.source, allKeys(topic, "bad", 3)...)
+	w.level(topic, 1)
+	person := atPage(t, w.h.HTTP+"/#disaster")
+	person.sees("Return to a time (UTC)")
+	person.chooses("Return to a time (UTC)", asOf.UTC().Format("2006-01-02T15:04:05"))
+	person.clicks("Check what would happen")
+	person.sees("The records of 3 offsets go to a quarantine topic.")
+	person.photographs("earlier")
+	person.clicks("Fail over 1 topic")
+	w.h.WaitStatus("east", topic, "STOPPED", time.Minute)
+	if got := visible(t, w.h.Kafka, topic, 0); len(got) != 5 {
+		t.Errorf("the topic has %q", valuesOf(got))
+	}
+}

@@ -350,6 +350,7 @@ func (c *conn) run(ctx context.Context, row *api, call *call, rq kmsg.Request) (
 	}()
 	resp, err = call.handle(ctx, row, rq)
 	call.audit(row.name, rq, resp)
+	call.observeRequest(row.name, rq, resp)
 	return resp, err
 }
 

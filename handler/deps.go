@@ -53,8 +53,10 @@ type Deps struct {
 	Security     Security     // nil: ACLs, credentials and quotas cannot be managed
 	Quotas       Quotas       // nil: nobody is throttled
 	// Audit is called after every request that changes something; nil: no audit log.
-	Audit  func(event.AuditEntry)
-	Logger *slog.Logger
+	Audit func(event.AuditEntry)
+	// Observe is called after every request; nil except in a clone.
+	Observe func(Observed)
+	Logger  *slog.Logger
 	// LogLevel is the level of Logger, which clients may change; nil: it has none that can be changed.
 	LogLevel *slog.LevelVar
 	Now      func() time.Time // nil: time.Now

@@ -1,5 +1,9 @@
 package kafka
 
+import (
+	"strings"
+)
+
 // TopicNameMax is the longest topic name, in bytes (Kafka's Topic.MAX_NAME_LENGTH).
 const TopicNameMax = 249
 
@@ -8,6 +12,9 @@ const (
 	ConsumerOffsetsTopic  = "__consumer_offsets"
 	TransactionStateTopic = "__transaction_state"
 )
+
+// OwnPrefix begins the names of the internal topics that only hawser has.
+const OwnPrefix = "__hawser_"
 
 // CheckTopicName returns an error if a topic name is not valid, with Kafka's rule.
 func CheckTopicName(name string) error {
@@ -33,7 +40,7 @@ func CheckTopicName(name string) error {
 
 // IsInternal reports whether this is the name of an internal topic.
 func IsInternal(name string) bool {
-	return name == ConsumerOffsetsTopic || name == TransactionStateTopic
+	return name == ConsumerOffsetsTopic || name == TransactionStateTopic || strings.HasPrefix(name, OwnPrefix)
 }
 
 // CollisionKey returns the same text for two names that collide in Kafka. Its metric names replace '.' by '_', so a.b and a_b cannot

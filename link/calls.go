@@ -8,7 +8,10 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/progress"
 	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/link/rehearsal"
+	"github.com/hawserio/hawser/link/rewind"
 	"github.com/hawserio/hawser/link/verify"
+	"github.com/hawserio/hawser/link/window"
 )
 
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
@@ -21,6 +24,8 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, partOf(ls, func(r *runner) *push.Leader { return r.pusher }), push.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *clients.Bootstrap { return r.moving.bootstrap }), clients.StatusCall)
+	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)
+	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(rewind.Methods(), rehearsal.Methods()...)...)
 	return table
 }
 

@@ -101,7 +101,7 @@ func (r *runner) knownHere() readiness.Here {
 	if link == nil {
 		return here
 	}
-	here.OffsetGap = settings.OffsetGap(link)
+	here.OffsetGap, here.Recovery = settings.OffsetGap(link), r.recoveryHere(img, link)
 	here.Clients = r.checkedClients(img, link)
 	h := hearOf(r.ls, img, []string{r.name})
 	for _, one := range r.tasks.Infos() {
@@ -111,7 +111,7 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	for id, rec := range img.Mirrors {
 		other, topic := img.Links[rec.Link], img.Topics[id]
-		if other == nil || topic == nil || other.RemoteClusterID != link.RemoteClusterID {
+		if other == nil || topic == nil || kafka.IsInternal(topic.Name) || other.RemoteClusterID != link.RemoteClusterID {
 			continue
 		}
 		switch m := stored.NewMirror(rec, topic); {

@@ -54,12 +54,17 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		return nil, err
 	}
 	e.check(ctx, img, names)
+	if cmd.Recovery != nil {
+		if err := e.recover(ctx, img, names); err != nil {
+			return nil, err
+		}
+	}
 	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
 		if err := e.abandonFailbacks(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if !cmd.ValidateOnly && len(e.ids) > 0 {
+	if !cmd.ValidateOnly && len(e.ids) > 0 && cmd.Recovery == nil {
 		if err := e.storeAll(ctx, ls.runner(rec.ID)); err != nil {
 			return nil, err
 		}
@@ -186,7 +191,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			e.showUnheard(m, out, unheard[m.Topic.ID], h)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
-		out.Missing, out.Warnings = missing[m.Topic.ID], e.warnings(m)
+		out.Missing, out.Warnings = missing[m.Topic.ID], append(e.warnings(m), e.mayTear(m, states)...)
 		if name == names[0] { // it is about the link
 			out.Warnings = append(out.Warnings, e.notReady()...)
 			out.Warnings = append(out.Warnings, e.staying(img, names)...)

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/window"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -62,6 +63,7 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 	}
 	ls.env.Events.Emit(event.LinkDeleted{Link: name, Forced: force})
 	ls.follow(ls.env.Metadata.Image())
+	window.Sweep(ctx, ls.broker)
 	return nil
 }
 

@@ -97,7 +97,7 @@ func awaitStored(metadata Metadata, list []MirrorInfo) {
 func mirrorNamed(img *meta.Image, link *meta.Link, topic string) (stored.Mirror, error) {
 	id, is := img.TopicIDs[topic]
 	rec := img.Mirrors[id]
-	if !is || rec == nil || rec.Link != link.ID || img.Topics[id] == nil {
+	if !is || rec == nil || rec.Link != link.ID || img.Topics[id] == nil || kafka.IsInternal(topic) {
 		return stored.Mirror{}, &Error{Kind: NotFound, Code: string(mirror.UnknownTopicOrPartition), Text: "Topic '" + topic +
 			"' is not a mirror topic of cluster link '" + link.Name + "'.",
 			Hint: "To list the mirror topics of all links, use 'hawser mirror list' or GET …/links/-/mirrors."}
@@ -165,6 +165,7 @@ func (ls *Links) mirrorInfo(img *meta.Image, link *meta.Link, m stored.Mirror, h
 	}
 	info.TransitionErrors = coded(r.notes.Noted(m.Topic.ID))
 	r.showFailback(img, m, &info)
+	r.showWindow(m, &info)
 	if n, known := r.stranded.Count(m.Rec); known && !m.State.Live() {
 		info.Stranded = &n
 	}

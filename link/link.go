@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/failover"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/progress"
+	"github.com/hawserio/hawser/link/rewind"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/settings"
 )
@@ -82,6 +83,7 @@ type Info struct {
 	Categories                                map[string]int32 // mirror partitions by PAUSED, IN_ERROR, PENDING, ACTIVE, NOT_APPLICABLE
 	Fetches                                   event.Times      `json:"-"` // of this broker: fetches that brought records, from the request to the whole answer
 	Clients                                   string           // SOURCE or HERE: where the link sends clients. Empty if it does not, or has not decided
+	RehearsedMs                               int64            // when the last successful rehearsal ended, in Unix ms; 0 for never
 	Warnings                                  []string         // from Create alone: what works only within limits
 }
 
@@ -129,6 +131,9 @@ type MirrorInfo struct {
 	TransitionErrors         []Coded
 	// Stranded is how many records the source of a STOPPED topic has beyond the stop, at most. It is nil if that is unknown.
 	Stranded *int64
+	// Window is nil without a recovery window. Recovered is nil unless the last failover chose its state.
+	Window    *WindowInfo
+	Recovered *Recovered
 
 	storing bool // all partitions accept writes, and that is being stored
 }
@@ -226,6 +231,8 @@ type Command struct {
 	Force bool
 	// Gap is for a failover. It is how many offsets stay unused for records that only the source has. nil: failover.offset.gap.
 	Gap *int64 `json:",omitempty"`
+	// Recovery is for a failover. It chooses the state that the topics have afterwards. nil: all that was mirrored.
+	Recovery *rewind.Request `json:",omitempty"`
 	// Paused is for a restore. The restored mirror topic begins paused.
 	Paused bool
 	// Topics names topics, and Pattern is a regular expression that matches full names. With both, the command is for those of the named topics that match.
@@ -262,6 +269,7 @@ type Outcome struct {
 	Warnings  []Coded           // of a command that makes the topic writable: problems that remain
 	Offline   []Offline         // of a failover: the partitions that it leaves offline
 	Unheard   *Coded            // of a dry run: why the source's end offsets are unknown; nil if they are known
+	Recovered *Recovered        // of a failover that chooses its state
 	Already   bool              // refused only because the mirror topic is STOPPED already
 }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/hawserio/hawser/link/push"
 	"github.com/hawserio/hawser/link/readiness"
 	"github.com/hawserio/hawser/link/recopy"
+	"github.com/hawserio/hawser/link/rehearsal"
+	"github.com/hawserio/hawser/link/rewind"
 	"github.com/hawserio/hawser/link/rolechange"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/link/stranded"
@@ -49,6 +51,8 @@ type runner struct {
 	stranded   *stranded.Watcher
 	checker    *readiness.Checker
 	stops      failover.Stops
+	rewinder   *rewind.Rewinder // the recovery window, and failovers that use it
+	hidden     *transactionSync
 	promotions failover.Promotions
 	deletions  *recopy.Deletions // used by loop alone
 
@@ -84,7 +88,8 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
-	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID}
+	r.rewinder, r.hidden = r.newRewinder(), &transactionSync{runner: r, failed: map[string]string{}}
+	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID, Rewind: r.rewinder.Finish}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
 	r.deletions = recopy.NewDeletions(ls.broker, procedures, rec.Name)
 	return r
@@ -132,6 +137,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run)
+	list = append(list, r.keepWindow, r.hidden.run, rehearsal.Holds{Broker: r.ls.broker, Link: r.id}.Run)
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
@@ -189,7 +195,7 @@ func (r *runner) reconcile(ctx context.Context) {
 	r.remote.OpenConnections(ctx)
 	img := r.ls.env.Metadata.Image()
 	mirrors := stored.Mirrors(img, r.id)
-	r.partitions.Assign(img, mirrors)
+	r.partitions.Assign(img, stored.WithHidden(img, r.id, mirrors))
 	if r.isAlone() {
 		r.stopMirrors(ctx, img, mirrors)
 	}

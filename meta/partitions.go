@@ -172,6 +172,7 @@ func (p *Partitions) clone() *Partitions {
 		if e.Stop != nil {
 			stop := *e.Stop
 			stop.LastBatches = slices.Clone(stop.LastBatches)
+			stop.Commits = slices.Clone(stop.Commits)
 			e.Stop = &stop
 		}
 		if e.Frozen != nil {

@@ -30,6 +30,8 @@ type Push struct {
 	Login     string `json:"login,omitempty"`
 	Principal string `json:"principal,omitempty"` // of these credentials, on the target
 	NoLock    bool   `json:"no_lock,omitempty"`
+	// AcceptDifference allows a failback that undoes a recovery.
+	AcceptDifference bool `json:"accept_difference,omitempty"`
 
 	Target PushTarget `json:"target"`
 	Parts  []PushPart `json:"parts,omitempty"`

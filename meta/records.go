@@ -136,6 +136,8 @@ type StopPoint struct {
 	AwayMs int64 `json:"away_ms,omitempty"`
 	// GapEnd is the first offset for records of this cluster, if the failover left a gap for those that only the source has. Otherwise, it is 0.
 	GapEnd kafka.Offset `json:"gap_end,omitempty"`
+	// Commits are the producers whose open transaction gets a COMMIT marker. All others are aborted.
+	Commits []kafka.ProducerID `json:"commits,omitempty"`
 }
 
 // Fingerprint identifies a batch.
@@ -189,6 +191,9 @@ type Link struct {
 	PushedACLs []ACL `json:"pushed_acls,omitempty"`
 	// Clients is the link/plan.Side that clients were last sent to. It is empty if the link has never moved clients.
 	Clients string `json:"clients,omitempty"`
+	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
+	Rehearsals  []Rehearsal `json:"rehearsals,omitempty"`
+	RehearsedMs int64       `json:"rehearsed_ms,omitempty"`
 }
 
 // Mirror is a mirror topic, or what was one: STOPPED mirrors stay while their link exists.
@@ -230,6 +235,9 @@ type Mirror struct {
 	Gap int64 `json:"gap,omitempty"`
 	// HeldMs is the Unix time in ms since which a promotion holds the writes that the topic would forward, or 0 (rule W1).
 	HeldMs int64 `json:"held_ms,omitempty"`
+	// Window is set while the topic has checkpoints. Rewind is what its last failover removes, or has removed.
+	Window *Window `json:"window,omitempty"`
+	Rewind *Rewind `json:"rewind,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.

@@ -82,6 +82,7 @@ func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 			return false, p.storageError("truncate the log", err)
 		}
 		cut = true
+		p.sourceStart.Store(0)
 	}
 	if n := len(entry.Jumps); n > 0 && entry.Jumps[n-1].Reset && p.log.StartOffset() < entry.Jumps[n-1].To {
 		if err := p.removeSnapshotsAbove(kafka.NoOffset); err != nil {
@@ -100,7 +101,7 @@ func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 // end is the offset of the next batch. It needs mu.
 func (p *Partition) end() kafka.Offset { return max(p.log.EndOffset(), p.virtualEnd) }
 
-// finishStop writes ABORT markers after the stop point for transactions that were open when mirroring stopped, and then the gap. A
+// finishStop writes markers after the stop point for transactions that were open when mirroring stopped, and then the gap. A
 // transaction with a marker is no longer open, so each gets only one (rule D9).
 func (p *Partition) finishStop(entry meta.Partition) error {
 	stop := entry.Stop.Offset
@@ -118,14 +119,17 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 		if o.start >= stop {
 			continue
 		}
-		s := p.derived.byID[o.id]
+		s, outcome := p.derived.byID[o.id], batch.Abort
+		if slices.Contains(entry.Stop.Commits, o.id) {
+			outcome = batch.Commit
+		}
 		// The coordinator epoch is the last one seen for this producer, otherwise 0 (rule P4).
 		marker := batch.BuildMarker(batch.Spec{
 			BaseOffset:    p.end(),
 			LeaderEpoch:   entry.Epoch,
 			ProducerID:    o.id,
 			ProducerEpoch: s.epoch,
-		}, batch.Abort, max(s.coordinatorEpoch, 0), now.UnixMilli())
+		}, outcome, max(s.coordinatorEpoch, 0), now.UnixMilli())
 		if err := p.appendAtStop(marker, now); err != nil {
 			return p.storageError("write the ABORT markers", err)
 		}

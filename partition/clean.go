@@ -69,6 +69,9 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 			stable = min(stable, from)
 		}
 	}
+	if kept, is := p.kept(); is {
+		stable = min(stable, kept.Floor)
+	}
 	if plantCleanedAboveStable {
 		stable = offsets.HighWatermark
 	}
@@ -84,6 +87,7 @@ type cleaning struct {
 	nowMs      int64
 	policy     retain.Policy
 	generation int64
+	to         kafka.Offset // exclusive end of the records that it uses
 	facts      retain.Facts
 	done       Compacted
 }
@@ -104,7 +108,7 @@ func (p *Partition) Compact(ctx context.Context, now time.Time, with Compaction)
 	if dirt.DirtyBytes == 0 {
 		return c.done, nil
 	}
-	c.generation = p.Entry().Generation
+	c.generation, c.to = p.Entry().Generation, dirt.To
 	for from := dirt.From; from < dirt.To; from = c.done.To {
 		if err := c.pass(from, dirt.To); err != nil {
 			return c.done, fmt.Errorf("compact partition %s: %w", p.name, err)
@@ -142,6 +146,9 @@ func (c *cleaning) alone(step func() error) error {
 	}
 	if err := c.check(); err != nil {
 		return err
+	}
+	if kept, is := c.p.kept(); is && kept.Floor < c.to {
+		return fmt.Errorf("%w: a recovery needs the records", ErrCleanAborted)
 	}
 	return step()
 }

@@ -27,10 +27,18 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 	}
 	defer p.unlockTransition()
 	policy := p.cfg.Load().Retain
-	if !policy.Delete || p.Err() != nil || p.unapplied.Load() {
+	if p.Err() != nil || p.unapplied.Load() {
 		return Removed{}, nil
 	}
 	entry := p.Entry()
+	if entry.Role == meta.RoleMirror {
+		if err := p.followLate(); err != nil {
+			return Removed{}, err
+		}
+	}
+	if !policy.Delete {
+		return Removed{}, nil
+	}
 	bounds := retain.Limits{}
 	switch {
 	case entry.Role == meta.RoleMirror:
@@ -46,6 +54,9 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 	bounds.LogStart, bounds.HighWatermark = offsets.LogStart, offsets.HighWatermark
 	segments := p.segments()
 	start := policy.Start(segments, bounds, now.UnixMilli())
+	if kept, is := p.kept(); is {
+		start = min(start, kept.Floor)
+	}
 	if start <= offsets.LogStart {
 		return Removed{}, nil
 	}

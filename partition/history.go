@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -106,7 +107,7 @@ func (o *Owner) CopyTail(ctx context.Context, from, to kafka.PartitionID, first,
 			return copied.WaitSynced(ctx, at.LogEnd)
 		}
 		bytes, err := p.piece(next)
-		if err != nil {
+		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 		if len(bytes) == 0 { // a gap up to the end

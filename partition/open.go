@@ -334,7 +334,7 @@ func (p *Partition) saveSnapshot(end kafka.Offset, content []byte) error {
 	if err != nil {
 		return err
 	}
-	for _, at := range ends[:max(0, len(ends)-snapshotsKept)] {
+	for _, at := range p.outdatedSnapshots(ends) {
 		if err := p.log.Dir().Remove(snapshotName(at)); err != nil {
 			return p.storageError("remove a producer snapshot", err)
 		}

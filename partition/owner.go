@@ -49,6 +49,10 @@ type Config struct {
 	Gap func(topic kafka.TopicID) int64
 	// Unpushed returns the first offset that a push still needs unchanged, so compaction must stay below it (rule F3). nil, or NoOffset: none.
 	Unpushed func(id kafka.PartitionID) kafka.Offset
+	// Kept returns what a mirror keeps although its source may have removed it, if it keeps anything. It must be fast. nil: none does.
+	Kept func(id kafka.PartitionID) (Kept, bool)
+	// Commits returns the producers whose open transactions are committed when a mirror is stopped. nil: none.
+	Commits func(id kafka.PartitionID) []kafka.ProducerID
 	// SourceRetains reports whether a mirror topic keeps all records that its source keeps. Its own retention configs then have no
 	// effect until it is stopped. nil: no topic does.
 	SourceRetains func(topic kafka.TopicID) bool

@@ -43,6 +43,9 @@ type Partition struct {
 
 	inDoubt atomic.Bool // a write or sync has failed, so the page cache may show bytes that the disk does not have
 
+	inherited   atomic.Pointer[Inherited] // nil except in a clone
+	sourceStart atomic.Int64              // see SourceStart
+
 	// cleaning is held while the log is compacted.
 	cleaning sync.Mutex
 	// transition is the transition lock. It has a value from before appends stop until they are accepted again.
@@ -116,7 +119,7 @@ func (p *Partition) Shown() (Offsets, error) {
 func (p *Partition) offsets() Offsets {
 	m := &p.visible
 	o := Offsets{
-		LogStart:      m.logStart,
+		LogStart:      p.inheritedStart(m.logStart),
 		LastStable:    m.stable,
 		HighWatermark: m.highWatermark,
 		LogEnd:        m.logEnd,
@@ -179,6 +182,9 @@ func (p *Partition) EpochAt(offset kafka.Offset) kafka.LeaderEpoch {
 	if p.Err() != nil {
 		return kafka.NoEpoch
 	}
+	if epoch, is := p.inheritedEpoch(offset); is {
+		return epoch
+	}
 	return p.log.EpochAt(offset)
 }
 
@@ -223,6 +229,11 @@ type Producer struct {
 	LastTimestamp    int64 // Unix ms
 	CoordinatorEpoch int32
 	TxnStart         kafka.Offset // NoOffset if none is open
+}
+
+// Transactional reports whether the producer has written transactions to the partition.
+func (p Producer) Transactional() bool {
+	return p.TxnStart != kafka.NoOffset || p.CoordinatorEpoch >= 0
 }
 
 // Producers returns the producers that the partition knows, in any order.

@@ -131,7 +131,11 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 		return answer, p.outOfRange(r.From, v)
 	}
 	end := v.end(r.Isolation)
-	for at := r.From; ; at = answer.Slice.Next {
+	first, done, err := p.readInherited(r, &answer)
+	if done {
+		return answer, err
+	}
+	for at := first; ; at = answer.Slice.Next {
 		from, upTo := v.unbroken(at, end)
 		// A gap at the end is not in the log yet.
 		if at >= upTo || at >= p.log.EndOffset() {
@@ -180,7 +184,7 @@ func (p *Partition) outOfRange(offset kafka.Offset, v *view) error {
 }
 
 func (p *Partition) epochView(v *view) epochView {
-	inLog := p.log.Epochs()
+	inLog := p.allEpochs()
 	for len(inLog) > 0 && inLog[len(inLog)-1].Start >= v.LogEnd {
 		inLog = inLog[:len(inLog)-1] // about to be truncated
 	}
@@ -202,12 +206,12 @@ func (p *Partition) OffsetForLeaderEpoch(current, wanted kafka.LeaderEpoch) (kaf
 
 // OffsetForTime implements ListOffsets for a timestamp, limited by the isolation level.
 func (p *Partition) OffsetForTime(ms int64, isolation kafka.Isolation) (commitlog.TimedOffset, error) {
-	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.log.OffsetForTime(ms, upTo) })
+	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.search(ms, upTo) })
 }
 
 // MaxTimestamp implements ListOffsets for the largest timestamp (KIP-734), limited in the same way.
 func (p *Partition) MaxTimestamp(isolation kafka.Isolation) (commitlog.TimedOffset, error) {
-	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.log.MaxTimestamp(upTo) })
+	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.search(Largest, upTo) })
 }
 
 func (p *Partition) timed(isolation kafka.Isolation,

@@ -16,6 +16,9 @@ const jumpsMax = 256
 // older records stay before the gap. Otherwise, the log is emptied and starts at offset. Open transactions are aborted without a
 // marker (rule D5), even if offset is LogEnd. lost is the number of skipped offsets.
 func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.Offset, keep bool) (lost int64, err error) {
+	if _, is := p.kept(); is {
+		keep = true
+	}
 	var from, start kafka.Offset
 	var ended int
 	w := &transition{p: p, prepare: func() error {

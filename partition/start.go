@@ -29,6 +29,7 @@ func (p *Partition) DeleteRecords(to kafka.Offset) (logStart kafka.Offset, err e
 	if err := p.moveStart(to); err != nil {
 		return kafka.NoOffset, err
 	}
+	p.disinherit(to)
 	return p.Offsets().LogStart, nil
 }
 
@@ -46,6 +47,12 @@ func (p *Partition) FollowLogStart(ctx context.Context, generation int64, source
 	}
 	if entry := p.Entry(); entry.Role != meta.RoleMirror || entry.Generation != generation || p.unapplied.Load() {
 		return ErrStale
+	}
+	p.sourceStart.Store(int64(max(source, p.SourceStart())))
+	if kept, is := p.kept(); is {
+		if source = min(source, kept.Start); source <= p.Offsets().LogStart {
+			return nil // ApplyRetention follows later
+		}
 	}
 	return p.moveStart(min(source, p.Offsets().HighWatermark))
 }

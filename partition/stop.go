@@ -102,6 +102,9 @@ func (p *Partition) stopPoint(link string, fingerprints int) (meta.StopPoint, er
 			stop.GapEnd = stop.Offset + kafka.Offset(n)
 		}
 	}
+	if commits := p.owner.cfg.Commits; commits != nil {
+		stop.Commits = commits(p.id)
+	}
 	var err error
 	var known bool
 	if stop.LastBatches, known = p.derived.fingerprints(fingerprints, p.log.StartOffset()); !known {

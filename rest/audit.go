@@ -24,6 +24,11 @@ var orders = map[string]string{
 	"POST " + atLink + "/configs:alter":   "alter-link-configs",
 	"POST " + atMirrors:                   "create-mirror",
 	"POST " + atMirror + "/verification":  "verify",
+	"POST " + atLink + "/rehearsals":      "start-rehearsal",
+	"DELETE " + atRehearsal:               "cancel-rehearsal",
+	"POST " + atRehearsal + "/renewal":    "renew-rehearsal",
+	"POST " + atRehearsal + "/reads":      "read-for-rehearsal",
+	"POST " + atRehearsal + "/report":     "end-rehearsal",
 	"POST " + atTopics:                    "create-topic",
 	"POST " + atRecords:                   "produce",
 	"PATCH " + atTopic:                    "add-partitions",
@@ -68,6 +73,9 @@ func auditName(method, path string) string {
 func (c *call) audit(rt route, failed error) {
 	if c.Audit == nil || rt.method == http.MethodGet || rt.path == atRecords || strings.HasSuffix(rt.path, ":compare") {
 		return
+	}
+	if failed == nil && (rt.path == atRehearsal+"/reads" || rt.path == atRehearsal+"/renewal") {
+		return // they belong to the entry of its start
 	}
 	principal := c.principal
 	if c.Access == nil {

@@ -25,8 +25,8 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 		return err
 	}
 	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release
-	var rq api.AlterMirrorsRequest
-	if err := c.body(&rq, bodyRequired); err != nil {
+	rq, err := c.readSelection(&cmd)
+	if err != nil {
 		return err
 	}
 	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
@@ -39,6 +39,9 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	var denied []link.Outcome
 	if cmd.Topics, denied, err = c.permittedTopics(cmd, rq); err != nil {
 		return err
+	}
+	if cmd.Recovery != nil && len(denied) > 0 { // the topics belong together
+		return &link.Error{Kind: link.Forbidden, Text: denied[0].Text, Hint: "Nothing was changed."}
 	}
 	outcomes := denied
 	if len(cmd.Topics) > 0 || c.Access == nil {
@@ -124,6 +127,9 @@ func (c *call) permittedTopics(cmd link.Command, rq api.AlterMirrorsRequest) (to
 		}
 	}
 	needs := c.mirrorRights(cmd.Verb)
+	if cmd.Recovery != nil {
+		needs = append(needs, Delete) // as for DeleteRecords
+	}
 	for _, name := range names {
 		missing := slices.IndexFunc(needs, func(op Operation) bool { return !c.allowed(op, topicResource(name)) })
 		switch {
@@ -175,6 +181,7 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 		MessagesTruncated:            outcome.Truncated,
 		PartitionLevelTruncationData: []api.Truncation{},
 		AlreadyStopped:               outcome.Already,
+		Recovered:                    recoveredJSON(outcome.Recovered),
 	}
 	if outcome.Code != 0 {
 		// Clients treat any text here as a failure, so a success has none.

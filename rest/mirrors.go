@@ -132,6 +132,8 @@ func (c *call) mirrorJSON(info link.MirrorInfo) api.Mirror {
 		MirrorTopicErrorMessage: info.ErrText,
 		StateTimeMs:             info.StateMs,
 		StrandedRecords:         info.Stranded,
+		RecoveryWindow:          windowJSON(info.Window),
+		Recovered:               recoveredJSON(info.Recovered),
 	}
 }
 

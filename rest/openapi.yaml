@@ -328,6 +328,77 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/rehearsals:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: startRehearsal
+      summary: hawser only. Plan a failover for the clone of a rehearsal. All calls of rehearsals need a super user
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/RehearsalRequest'}}}
+      responses:
+        '201':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/Rehearsal'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/rehearsals/{rehearsal_id}:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+      - {name: rehearsal_id, in: path, required: true, schema: {type: string}}
+    delete:
+      operationId: cancelRehearsal
+      summary: hawser only. End a rehearsal without a report
+      responses:
+        '204':
+          description: OK
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/rehearsals/{rehearsal_id}/renewal:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+      - {name: rehearsal_id, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: renewRehearsal
+      summary: hawser only. Begin the lease of a rehearsal again
+      responses:
+        '204':
+          description: OK
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/rehearsals/{rehearsal_id}/reads:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+      - {name: rehearsal_id, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: readForRehearsal
+      summary: hawser only. Read records for the clone. The format can change in any version
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/rehearsals/{rehearsal_id}/report:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+      - {name: rehearsal_id, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: endRehearsal
+      summary: hawser only. End a rehearsal, and sign its report
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/RehearsalObserved'}}}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/SignedRehearsal'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/source-topics:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -443,6 +514,24 @@ paths:
       responses:
         '200':
           description: The result for each topic, with the error if it failed
+          content: {application/json: {schema: {$ref: '#/components/schemas/AlteredMirrorList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/mirrors:recover:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: recoverMirrors
+      summary: hawser only. Fail over as of a time, at offsets, or with whole transactions. It changes all topics or none
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+        - $ref: '#/components/parameters/offset_gap'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryRequest'}}}
+      responses:
+        '200':
+          description: The result for each topic
           content: {application/json: {schema: {$ref: '#/components/schemas/AlteredMirrorList'}}}
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/mirrors:failback:
@@ -1446,6 +1535,142 @@ components:
       properties:
         mirror_topic_names: {type: array, items: {type: string}}
         mirror_topic_name_pattern: {type: string}
+    RecoveryRequest:
+      type: object
+      additionalProperties: false
+      required: [recovery]
+      properties:
+        mirror_topic_names: {type: array, items: {type: string}}
+        mirror_topic_name_pattern: {type: string}
+        recovery: {$ref: '#/components/schemas/Recovery'}
+    Recovery:
+      type: object
+      additionalProperties: false
+      description: The state that the topics are to have
+      properties:
+        as_of_ms: {type: integer, format: int64, minimum: 0, description: A time in the recovery window}
+        at_offsets:
+          type: array
+          description: The first offset to remove in some partitions of one topic
+          items:
+            type: object
+            additionalProperties: false
+            required: [partition_id, offset]
+            properties:
+              partition_id: {type: integer, format: int32}
+              offset: {type: integer, format: int64}
+        consistent: {type: boolean, description: Keep each transaction in all of its partitions or in none}
+        allow_unproven: {type: boolean, description: Continue although transactions may be torn}
+        discard_tail: {type: boolean, description: Do not save the removed records in a quarantine topic}
+    Recovered:
+      type: object
+      additionalProperties: false
+      description: hawser only. What a failover that chooses its state does to a topic
+      required: [consistent, removed, discarded]
+      properties:
+        as_of_ms: {type: integer, format: int64, description: Time of the checkpoint that was chosen}
+        consistent: {type: boolean}
+        removed:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [partition_id, from_offset, to_offset]
+            properties:
+              partition_id: {type: integer, format: int32}
+              from_offset: {type: integer, format: int64}
+              to_offset: {type: integer, format: int64, description: Exclusive}
+        discarded: {type: boolean}
+        quarantine_topic_name: {type: string}
+        group_offsets:
+          type: array
+          description: Committed offsets that change, at most 100. -1 stands for none
+          items:
+            type: object
+            additionalProperties: false
+            required: [group_id, partition_id, offset, set_to]
+            properties:
+              group_id: {type: string}
+              partition_id: {type: integer, format: int32}
+              offset: {type: integer, format: int64}
+              set_to: {type: integer, format: int64}
+    RehearsalRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        mirror_topic_name_pattern: {type: string, description: 'Without it, all mirror topics of the link'}
+        recovery: {$ref: '#/components/schemas/Recovery'}
+        listener_name: {type: string, description: The listener whose logins the clone requires}
+    Rehearsal:
+      type: object
+      additionalProperties: false
+      required: [rehearsal_id, lease_ms, planned, clone]
+      properties:
+        rehearsal_id: {type: string}
+        lease_ms: {type: integer, format: int64, description: The rehearsal ends if it is not renewed for this time}
+        planned:
+          type: object
+          additionalProperties: false
+          description: What the failover would have done
+          required: [started, consistent, topics, partitions, records_not_mirrored, rpo_ms, offsets_removed, transactions_removed]
+          properties:
+            started: {type: string, format: date-time}
+            as_of: {type: string, format: date-time}
+            consistent: {type: boolean}
+            topics: {type: integer}
+            partitions: {type: integer}
+            records_not_mirrored: {type: integer, format: int64, nullable: true}
+            rpo_ms: {type: integer, format: int64, nullable: true}
+            offsets_removed: {type: integer, format: int64}
+            transactions_removed: {type: integer}
+            unproven: {type: array, items: {type: string}}
+        clone: {type: object, description: What the clone is built of. The format can change in any version}
+    RehearsalObserved:
+      type: object
+      additionalProperties: false
+      description: What the clone has seen
+      properties:
+        ready_ms: {type: integer, format: int64}
+        failure: {type: string}
+        principals:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              principal: {type: string}
+              read: {type: array, items: {type: string}}
+              wrote: {type: array, items: {type: string}}
+        groups: {type: array, items: {type: string}}
+        absent_groups: {type: array, items: {type: string}}
+        absent_principals: {type: array, items: {type: string}}
+        refused:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            properties:
+              principal: {type: string}
+              api: {type: string}
+              resource: {type: string}
+              error: {type: string}
+              count: {type: integer, format: int64}
+        incomplete: {type: boolean}
+    SignedRehearsal:
+      type: object
+      additionalProperties: false
+      required: [signed_report]
+      properties:
+        signed_report: {type: string, description: 'A JSON Web Signature in compact form (RFC 7515, EdDSA)'}
+    RecoveryWindow:
+      type: object
+      additionalProperties: false
+      description: hawser only. How far back a failover can go
+      required: [earliest_ms]
+      properties:
+        earliest_ms: {type: integer, format: int64}
+        bytes: {type: integer, format: int64, description: Estimated size of what the source has deleted or may have compacted. Absent if unknown}
+        waiting_configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Changes of the source topic that wait for the window}
     CreateTopicRequest:
       type: object
       additionalProperties: false
@@ -1520,7 +1745,7 @@ components:
         [NO_ERROR, NOT_SET, UNKNOWN, ACL_LIMIT_EXCEEDED, AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR, BROKER_AUTHENTICATION_ERROR,
         BROKER_AUTHORIZATION_ERROR, BROKER_UNAVAILABLE, CONSUMER_GROUP_IN_USE_ERROR, CORRUPT_BATCH, DELETIONS_MAY_BE_MISSING, ILLEGAL_STATE, INTERNAL_ERROR, INVALID_BOOTSTRAP_INTERNAL_ENDPOINT_ERROR, INVALID_REQUEST_ERROR,
         INVALID_TOPIC, LINK_COORDINATOR_NOT_ENABLED_ERROR, LINK_NOT_FOUND_ERROR, MIRROR_LAG_NOT_ZERO, MISCONFIGURATION_ERROR, NON_MONOTONIC_LOG_APPEND_EPOCH,
-        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, PUSHED_RECORDS_TRUNCATED, LINK_NOT_READY, CLIENTS_STAY, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
+        NON_MONOTONIC_SOURCE_EPOCH, NO_PROGRESS, NO_ROOM, OVERLAPPING_BATCH, PLEDGED_TO_RESTORE, PLEDGE_WITHDRAWN, POLICY_VIOLATION_ERROR, PUSHED_RECORDS_TRUNCATED, LINK_NOT_READY, CLIENTS_STAY, TRANSACTIONS_MAY_TEAR, SAVING_RECORDS, REMOTE_LINK_NOT_FOUND_ERROR, REMOTE_MIRROR_NOT_FOUND_ERROR, SECURITY_DISABLED_ERROR,
         SOURCE_PARTITIONS_DECREASED, SOURCE_TOPIC_ID_CHANGED, SOURCE_TOPIC_MAY_BE_DELETED, SOURCE_UNREACHABLE, STORAGE_ERROR, SUPPRESSED_ERRORS, TARGET_DIFFERS, TIMEOUT_ERROR, TLS_ERROR,
         TOPIC_EXISTS_ERROR, UNEXPECTED_TRUNCATION, UNKNOWN_TOPIC_OR_PARTITION_ERROR, UNRESOLVABLE_BOOTSTRAP_ERROR, UNSUPPORTED_MESSAGE_FORMAT, UNSUPPORTED_MIRROR_STATE]
     Readiness:
@@ -1532,6 +1757,7 @@ components:
         metadata: {$ref: '#/components/schemas/Metadata'}
         link_name: {type: string}
         ready: {type: boolean, description: No error is left that is not acknowledged}
+        last_rehearsal_ms: {type: integer, format: int64, description: When the last successful rehearsal ended. Absent for never}
         source_read_ms: {type: integer, format: int64, description: When the source was last read. Absent if never}
         findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
     Finding:
@@ -1814,6 +2040,8 @@ components:
         mirror_status: {$ref: '#/components/schemas/MirrorStatus'}
         mirror_topic_error: {$ref: '#/components/schemas/Reason'}
         mirror_topic_error_message: {type: string}
+        recovery_window: {$ref: '#/components/schemas/RecoveryWindow'}
+        recovered: {$ref: '#/components/schemas/Recovered'}
         stranded_records: {type: integer, format: int64, description: "hawser only. The most records that the source of a STOPPED topic has beyond the offsets where mirroring stopped. Absent if unknown"}
         state_time_ms: {type: integer, format: int64}
         mirror_state_transition_errors: {type: array, items: {$ref: '#/components/schemas/CodedError'}}
@@ -1896,6 +2124,7 @@ components:
         offline_partitions: {type: array, items: {$ref: '#/components/schemas/OfflinePartition'}, description: 'hawser only, for a failover. Offline partitions, which do not become writable'}
         source_error: {allOf: [{$ref: '#/components/schemas/CodedError'}], description: 'hawser only, for a dry run. The error that prevents requests to the source, so the lag is unknown'}
         pledge_withdrawn: {$ref: '#/components/schemas/WithdrawnPledge'}
+        recovered: {$ref: '#/components/schemas/Recovered'}
         already_stopped: {type: boolean, description: 'hawser only. The topic is already STOPPED, so promote or failover had nothing to do. The error says only that'}
     OfflinePartition:
       type: object
@@ -1936,6 +2165,7 @@ components:
         topic_name_pattern: {type: string, description: A regular expression that matches full names. Use it instead of topic_names}
         method: {type: string, enum: [TRANSLATE_OFFSETS, RECREATE, DISCARD_WRITES], description: 'Without it, the records keep their offsets. RECREATE deletes the topic on the source. A push accepts only TRANSLATE_OFFSETS'}
         prepare: {type: boolean, description: A failback keeps copying while the topic accepts writes. The same request without it finishes the failback}
+        accept_difference: {type: boolean, description: Fail back although that undoes a recovery}
         no_lock: {type: boolean, description: Do not keep other writers out with ACLs}
         configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace those of the link. They are stored encrypted until the work has ended}
         principal: {type: string, description: 'Name of the credentials on the other cluster, such as User:admin'}

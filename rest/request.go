@@ -184,7 +184,7 @@ func checkContentType(r *http.Request) error {
 func badJSON(err error) error {
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) {
-		field := wrong.Field
+		field := strings.TrimPrefix(wrong.Field, "AlterMirrorsRequest.") // Go names the struct that another one embeds
 		if field == "" {
 			return badRequest("The request body is a JSON %s. It must be an object.", wrong.Value)
 		}

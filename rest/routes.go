@@ -27,6 +27,7 @@ const (
 	atMirrors     = atLink + "/mirrors"
 	atMirror      = atMirrors + "/{mirror_topic_name}"
 	atPushes      = atLink + "/pushes"
+	atRehearsal   = atLink + "/rehearsals/{rehearsal_id}"
 	atTopics      = atCluster + "/topics"
 	atTopic       = atTopics + "/{topic_name}"
 	atConfigs     = atTopic + "/configs"
@@ -98,6 +99,7 @@ var routes = []route{
 	{"GET", atMirror + "/verification", describeCluster, aboutMirror, getVerification},
 	{"POST", atMirrors + ":promote", describeCluster, aboutTopic, mirrorCommand(link.Promote)},
 	{"POST", atMirrors + ":failover", describeCluster, aboutTopic, mirrorCommand(link.Failover)},
+	{"POST", atMirrors + ":recover", describeCluster, aboutTopic, mirrorCommand(link.Failover)},
 	{"POST", atMirrors + ":pause", describeCluster, aboutTopic, mirrorCommand(link.Pause)},
 	{"POST", atMirrors + ":resume", describeCluster, aboutTopic, mirrorCommand(link.Resume)},
 	{"POST", atMirrors + ":reverse-and-start-mirror", alterCluster, aboutTopic, mirrorCommand(link.ReverseAndStart)},
@@ -105,6 +107,11 @@ var routes = []route{
 	{"POST", atMirrors + ":truncate-and-restore", alterCluster, aboutTopic, mirrorCommand(link.TruncateAndRestore)},
 	{"POST", atMirrors + ":failback", alterCluster, aboutTopic, pushCommand(push.Failback)},
 	{"POST", atMirrors + ":cancel-failback", alterCluster, aboutTopic, pushCommand(push.CancelFailback)},
+	{"POST", atLink + "/rehearsals", alterCluster, aboutLink, ofRehearsal(startRehearsal)},
+	{"DELETE", atRehearsal, alterCluster, aboutLink, ofRehearsal(cancelRehearsal)},
+	{"POST", atRehearsal + "/renewal", alterCluster, aboutLink, ofRehearsal(renewRehearsal)},
+	{"POST", atRehearsal + "/reads", alterCluster, aboutLink, ofRehearsal(readForRehearsal)},
+	{"POST", atRehearsal + "/report", alterCluster, aboutLink, ofRehearsal(endRehearsal)},
 	{"GET", atPushes, describeCluster, aboutTopic, listPushes},
 	{"POST", atPushes + ":create", alterCluster, aboutTopic, pushCommand(push.Create)},
 	{"POST", atPushes + ":complete", alterCluster, aboutTopic, pushCommand(push.Complete)},

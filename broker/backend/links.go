@@ -238,6 +238,11 @@ func (l *Links) EntriesOf(name, topic string) []link.ConfigEntry {
 
 // Command implements rest.Links.
 func (l *Links) Command(ctx context.Context, name string, cmd link.Command) ([]link.Outcome, error) {
+	if cmd.Recovery != nil { // an older coordinator would ignore it, and fail over
+		if err := l.b.Metadata.Require(ctx, meta.Windows); err != nil {
+			return nil, err
+		}
+	}
 	return l.command.ask(ctx, linkAsked{Link: name, Command: &cmd})
 }
 

@@ -20,6 +20,8 @@ var (
 		"Duration of fetches from the source that returned records.", "link")
 	metricFindings = desc("hawser_link_findings", "Findings of the last check of a link that are not acknowledged. Absent before the first check.",
 		"link", "severity")
+	metricRehearsed = desc("hawser_link_last_rehearsal_timestamp_seconds", "When the last successful rehearsal of a link ended. Absent before the first.",
+		"link")
 	metricLent = desc("hawser_link_lent_connections",
 		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
@@ -45,6 +47,10 @@ var (
 		"link", "topic", "partition")
 	metricStranded = gaugeOfMany("hawser_mirror_stranded_records", "Records that the source of a STOPPED topic has beyond the stop, at most. "+
 		"It grows while a producer writes there. Absent if unknown.", "link", "topic")
+	metricWindow = gaugeOfMany("hawser_mirror_recovery_window_seconds", "How far back a failover of a mirror topic can go. Absent without a "+
+		"recovery window.", "link", "topic")
+	metricWindowBytes = gaugeOfMany("hawser_mirror_recovery_window_bytes", "Estimated size of the records that a mirror topic keeps although the "+
+		"source has deleted them or may have compacted them.", "link", "topic")
 	metricLost = counterOfMany("hawser_mirror_lost_records_total", "Records that the source deleted before they were mirrored.",
 		"link", "topic", "partition")
 )
@@ -54,7 +60,7 @@ type linkCollector struct{ links *link.Links }
 
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings} {
+	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed} {
 		out <- d
 	}
 }
@@ -76,6 +82,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 			continue // another broker reports the state
 		}
 		gauge(metricLinks, 1, info.Name, info.State, info.Err)
+		if info.RehearsedMs > 0 {
+			gauge(metricRehearsed, float64(info.RehearsedMs)/1000, info.Name)
+		}
 		for _, task := range info.Tasks {
 			gauge(metricTasks, 1, info.Name, task.Name, task.State)
 			for _, code := range codes(task.Errors) {
@@ -94,6 +103,12 @@ func collectMirrors(links *link.Links, text metricsText) {
 			text.add(metricMirrors, 1, m.Link, m.Topic, m.Status, m.Err)
 			for _, code := range codes(m.TransitionErrors) {
 				text.add(metricObstacle, 1, m.Link, m.Topic, code)
+			}
+			if w := m.Window; w != nil {
+				text.add(metricWindow, max(now.Sub(time.UnixMilli(w.SinceMs)).Seconds(), 0), m.Link, m.Topic)
+				if w.Bytes != nil {
+					text.add(metricWindowBytes, float64(*w.Bytes), m.Link, m.Topic)
+				}
 			}
 			if m.Stranded != nil {
 				text.add(metricStranded, float64(*m.Stranded), m.Link, m.Topic)

@@ -23,6 +23,9 @@ func (t *Topics) internalSpec(spec handler.NewTopic) (handler.NewTopic, error) {
 	case kafka.TransactionStateTopic:
 		key, count = "transaction.state.log.num.partitions", t.StatePartitions()
 	default:
+		if kafka.IsInternal(spec.Name) {
+			return spec, kafka.Errorf(kafka.InvalidTopicException, "Topic names that begin with %s are reserved.", kafka.OwnPrefix)
+		}
 		return spec, checkCount(spec.Partitions)
 	}
 	configs := map[string]string{"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "104857600"}

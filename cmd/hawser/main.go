@@ -20,7 +20,7 @@ var version string
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
-		Serve: serve, Demo: tour, Migrate: migrate, Recover: recoverEtcd, Backups: backups{}, Version: programVersion(), Program: os.Args[0],
+		Serve: serve, Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{}, Version: programVersion(), Program: os.Args[0],
 	})
 	stop()
 	os.Exit(code)
@@ -32,6 +32,10 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 		ClusterID: o.ClusterID, NodeID: o.NodeID, Settings: o.Settings, Version: programVersion(),
 		FromCopy: o.FromCopy, StartEmpty: o.StartEmpty, NewIdentity: o.NewIdentity, ForgetSecrets: o.ForgetSecrets,
 	}, os.Stderr)
+}
+
+func rehearse(ctx context.Context, o cli.RehearseOptions) (string, error) {
+	return broker.Rehearse(ctx, broker.RehearseConfig(o), os.Stderr)
 }
 
 func migrate(ctx context.Context, o cli.MigrateOptions) (cli.Migrated, error) {

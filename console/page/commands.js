@@ -1,6 +1,7 @@
 // Commands to mirror topics: which are offered, and what each would do.
 import { send } from "./api.js";
 import { age, count, seconds, totalLag } from "./figures.js";
+import { recoveredLines } from "./recovery.js";
 import { state } from "./state.js";
 
 // commandsFor lists the commands to offer in a status. The broker still checks each command.
@@ -17,9 +18,9 @@ export function commandsFor(status, bidirectional) {
 }
 
 // sendCommand sends a command or a dry run to mirror topics of a link. It returns a result for each topic.
-/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string}} topics @param {string} query */
+/** @param {string} verb @param {string} link @param {{mirror_topic_names?: string[], mirror_topic_name_pattern?: string, recovery?: object | null}} topics @param {string} query */
 export async function sendCommand(verb, link, topics, query) {
-  const path = state.seen.root + "/" + encodeURIComponent(link) + "/mirrors:" + (verb.startsWith("reverse-") ? verb + "-mirror" : verb);
+  const path = state.seen.root + "/" + encodeURIComponent(link) + "/mirrors:" + (topics.recovery ? "recover" : verb.startsWith("reverse-") ? verb + "-mirror" : verb);
   const body = await send("POST", path + query, topics, 120000);
   return body.data;
 }
@@ -59,6 +60,7 @@ export function cutLines(would) {
 /** @param {import("./types.js").Outcome} would */
 export function alsoLines(would) {
   const lines = some((would.group_offsets_lowered || []).map((g) => "The committed offset of group " + g.group_id + " in partition " + g.partition_id + " is lowered from " + count(g.offset) + " to " + count(g.lowered_to) + "."));
+  lines.push(...recoveredLines(would.recovered));
   if (would.open_transactions) lines.push(count(would.open_transactions.length) + (would.open_transactions.length === 1 ? " open transaction" : " open transactions") + " will be aborted.");
   for (const w of would.would_wait_for || []) lines.push("It would wait: " + w.error_message.replace(/\.$/, "") + ".");
   for (const w of would.warnings || []) lines.push("Warning: " + w.error_message);

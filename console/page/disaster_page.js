@@ -5,6 +5,7 @@ import { make } from "./dom.js";
 import { checkFailback, failbackOptions } from "./failback.js";
 import { addLags, age, count, lagWords, seconds, totalLag } from "./figures.js";
 import { button, card, field, message, select, table } from "./form.js";
+import { recoveryOptions } from "./recovery.js";
 import { state } from "./state.js";
 import { badge, bothWays } from "./status.js";
 
@@ -37,9 +38,9 @@ export function disasterPage(box) {
   list.setAttribute("role", "radiogroup");
   list.setAttribute("aria-label", "Command");
   let action = actions[0];
-  const options = failbackOptions(() => result.replaceChildren()), more = make("div");
+  const options = failbackOptions(() => result.replaceChildren()), earlier = recoveryOptions(() => result.replaceChildren()), more = make("div");
   const chosen = () => {
-    more.replaceChildren(...(action.verb === "failback" ? [options.node] : []));
+    more.replaceChildren(...(action.verb === "failback" ? [options.node] : action.verb === "failover" ? [earlier.node] : []));
     result.replaceChildren();
   };
   const draw = () => {
@@ -71,10 +72,12 @@ export function disasterPage(box) {
         focusTitle(shown);
         return;
       }
-      const would = await sendCommand(checked.verb, link, { mirror_topic_name_pattern: ".*" }, trying);
+      const recovery = checked.verb === "failover" && earlier.read() || undefined;
+      const would = await sendCommand(checked.verb, link, { mirror_topic_name_pattern: ".*", recovery }, trying);
       const groups = checked.ends.includes("STOPPED") ? await groupsLine(link) : null; // a line that came later would move the button
       said.say("");
-      if (link === choice.value && checked === action) dryRun(result, link, action, would, groups); // otherwise it would look like a check of the new choice
+      const same = checked.verb !== "failover" || JSON.stringify(recovery || null) === JSON.stringify(earlier.read());
+      if (link === choice.value && checked === action && same) dryRun(result, link, { ...action, recovery }, would, groups); // otherwise it would look like a check of the new choice
     } catch (e) {
       said.say(e.message, "bad");
     }
@@ -134,7 +137,7 @@ async function groupsLine(link) {
   return said.node;
 }
 
-/** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would @param {Node | null} groups */
+/** @param {any} result @param {string} link @param {typeof actions[0] & {recovery?: object}} action @param {Outcome[]} would @param {Node | null} groups */
 function dryRun(result, link, action, would, groups) {
   const restores = action.verb === "truncate-and-restore";
   const can = would.filter((one) => !one.error_message), cannot = would.filter((one) => one.error_message && !one.already_stopped);
@@ -161,7 +164,7 @@ function focusTitle(shown) {
   title.focus();
 }
 
-/** @param {any} result @param {string} link @param {typeof actions[0]} action @param {Outcome[]} would @param {string[]} topics */
+/** @param {any} result @param {string} link @param {typeof actions[0] & {recovery?: object}} action @param {Outcome[]} would @param {string[]} topics */
 async function run(result, link, action, would, topics) {
   const report = { cluster_id: state.seen.cluster, link_name: link, command: action.verb, started: new Date().toISOString(), finished: "", dry_run: would, result: /** @type {Outcome[]} */ ([]), mirror_topics: /** @type {any[]} */ ([]) };
   const said = message(), rows = make("div"), done = make("div", "buttons");
@@ -170,7 +173,7 @@ async function run(result, link, action, would, topics) {
   focusTitle(shown);
   said.say("Sending the command …");
   try {
-    report.result = await sendCommand(action.verb, link, { mirror_topic_names: topics }, "?include_partition_level_truncation_data=true");
+    report.result = await sendCommand(action.verb, link, { mirror_topic_names: topics, recovery: action.recovery }, "?include_partition_level_truncation_data=true");
   } catch (e) {
     said.say(e.message + " The command may have reached some topics. Check again before you repeat it.", "bad");
     return;

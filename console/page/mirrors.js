@@ -1,7 +1,8 @@
 // The table of the mirror topics of a link.
 import { grave, names, commandsFor } from "./commands.js";
 import { make } from "./dom.js";
-import { age, count, key, lagOf, lagWords, live, maxLag, seconds, since, totalLag } from "./figures.js";
+import { age, bytes, count, key, lagOf, lagWords, live, maxLag, seconds, since, totalLag } from "./figures.js";
+import { utc } from "./recovery.js";
 import { opened, state } from "./state.js";
 import { badge, bothWays, mood } from "./status.js";
 import { nextStep } from "./steps.js";
@@ -53,6 +54,8 @@ export function drawMirror(m, said) {
     make("td", "n wide", lagWords(maxLag(m))), make("td", "n", lagWords(totalLag(m))), make("td", "n", seconds(age(m))));
   if (!open) return [row];
   const cell = make("td", "", drawCommands(m), ...nextStep(m.mirror_topic_error, m.mirror_topic_error_message), drawParts(m, said + (m.mirror_topic_error_message || "")));
+  const kept = m.recovery_window;
+  if (kept) cell.append(make("p", "quiet", "A failover can go back to " + utc(kept.earliest_ms) + "." + (kept.bytes === undefined ? "" : " The recovery window keeps about " + bytes(kept.bytes) + " for that.")));
   cell.colSpan = 7;
   return [row, make("tr", "opened", cell)];
 }

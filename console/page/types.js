@@ -4,6 +4,7 @@
  * @typedef {{partition: number, lag: number, lag_at_least?: number, last_source_fetch_offset: number, source_end_offset?: number,
  *   rpo_ms?: number, records_lost?: number, error_message?: string, partition_state?: string}} PartitionLag
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
+ *   recovery_window?: {earliest_ms: number, bytes?: number},
  *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number}} Mirror
  * @typedef {{error_code: string, error_message: string}} CodedError
  * @typedef {{task_name: string, state: string, errors: CodedError[]}} Task
@@ -16,7 +17,8 @@
  *   group_offsets_lowered?: {group_id: string, partition_id: number, offset: number, lowered_to: number}[],
  *   open_transactions?: {partition_id: number, producer_id: number, transactional_id?: string}[],
  *   missing_acls?: {operation: string, source_topic_name: string, need: string}[], would_wait_for?: CodedError[], warnings?: CodedError[],
- *   offline_partitions?: {partition_id: number, error_message: string}[], source_error?: CodedError, already_stopped?: boolean}} Outcome
+ *   offline_partitions?: {partition_id: number, error_message: string}[], source_error?: CodedError, already_stopped?: boolean, recovered?: Recovered}} Outcome
+ * @typedef {{as_of_ms?: number, removed: {from_offset: number, to_offset: number}[], group_offsets?: {group_id: string}[]}} Recovered
  * @typedef {{cluster: string, root: string, links: Link[], mirrors: Mirror[], events: Event[],
  *   trouble: string}} Seen what the page about links shows. trouble is what fails in the broker's bucket or etcd
  * @typedef {{topic_name: string, partition_id: number, current_offset: number, log_end_offset: number, lag: number, consumer_id: string, client_id: string, synced_by_link?: string}} GroupLag

@@ -115,7 +115,7 @@ func (d *Decider) decide(ctx context.Context) (pause time.Duration, _ error) {
 func factsOf(img *meta.Image, link *meta.Link) (facts plan.ClientFacts, failingBack bool) {
 	facts = plan.ClientFacts{Before: plan.Side(link.Clients), TwoWay: settings.Bidirectional(link)}
 	for id, rec := range img.Mirrors {
-		if rec.Link != link.ID || img.Topics[id] == nil {
+		if topic := img.Topics[id]; rec.Link != link.ID || topic == nil || kafka.IsInternal(topic.Name) {
 			continue
 		}
 		failingBack = failingBack || stored.FailingBack(img, id)

@@ -60,7 +60,7 @@ func (s *IDs) outdated(img *meta.Image) map[string]*meta.Mirror {
 	found, compared := map[string]*meta.Mirror{}, map[kafka.TopicID]kafka.TopicID{}
 	for id, rec := range img.Mirrors {
 		switch topic := img.Topics[id]; {
-		case !stored.Follows(img, s.Link, id) || rec.SourceTopicID.IsZero() || topic.Shown() == rec.SourceTopicID:
+		case !stored.Follows(img, s.Link, id) || kafka.IsInternal(topic.Name) || rec.SourceTopicID.IsZero() || topic.Shown() == rec.SourceTopicID:
 		case s.compared[id] == rec.SourceTopicID:
 			compared[id] = rec.SourceTopicID
 		case wanted == config.SourceIDsAll, wanted == config.SourceIDsNew && !topic.ShownID.IsZero():

@@ -32,7 +32,10 @@ var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.t
 		img := b.Metadata.Image()
 		for id := range img.Mirrors {
 			topic := img.Topics[id]
-			for n := int32(0); topic != nil && n < topic.Partitions; n++ {
+			if topic == nil || kafka.IsInternal(topic.Name) { // the mirror of the source's offsets has transactions that a failover has removed
+				continue
+			}
+			for n := int32(0); n < topic.Partitions; n++ {
 				out.All++
 				if p := b.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: n}); p != nil {
 					out.Read++

@@ -36,6 +36,8 @@ type Stops struct {
 	Link   StopLink
 	Name   string        // the link's
 	ID     kafka.TopicID // the link's
+	// Rewind removes the records that a failover has decided to, and returns the topics that may accept writes. nil for none.
+	Rewind func(ctx context.Context, stopping []stored.Mirror) []stored.Mirror
 }
 
 // Finish makes STOPPING topics writable, all of them together. Fetching ends, group offsets are lowered, the partitions store their stop
@@ -48,6 +50,9 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	begun := s.Broker.Now()
 	stops, err := s.Link.Halt(ctx, stopping)
 	stopping = s.only(stopping, "stop fetching", err, func(m stored.Mirror) bool { return stops[m.Topic.ID] != nil })
+	if s.Rewind != nil {
+		stopping = s.Rewind(ctx, stopping)
+	}
 	ready, lasts, skipped := s.clamp(ctx, stopping)
 	clamped := s.Broker.Now()
 	unchecked := ready
@@ -64,7 +69,10 @@ func (s *Stops) Finish(ctx context.Context, stopping []stored.Mirror) {
 	}
 	now, read := s.Broker.Now().UnixMilli(), byID(ready)
 	err = s.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		if rec.State != mirror.Stopping.String() || !leaders.Unchanged(rec, read[rec.Topic]) ||
+		if !stored.Rewinding(rec) {
+			rec.Rewind = nil // it is that of an earlier failover
+		}
+		if rec.Window = nil; rec.State != mirror.Stopping.String() || !leaders.Unchanged(rec, read[rec.Topic]) ||
 			!stored.Step(rec, mirror.Stopping, mirror.Fenced, now) {
 			return false
 		}

@@ -56,7 +56,7 @@ func (s *logStart) follow(o partition.Offsets, cfg *Config) bool {
 		s.confirm()
 	}
 	start := min(s.source, kafka.Offset(s.confirmed.Load()))
-	if start <= o.LogStart || s.followed == o.HighWatermark && s.followedTo == start {
+	if start <= o.LogStart || s.followedTo == start && (s.followed == o.HighWatermark || s.followed >= start) { // a recovery window delays the move
 		return true
 	}
 	s.followed, s.followedTo = o.HighWatermark, start

@@ -21,6 +21,7 @@ type State struct {
 	Offline            string               `json:",omitempty"` // why it is
 	Damaged            bool                 `json:",omitempty"`
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
+	Transactional      bool                 `json:",omitempty"` // a producer that it knows has written transactions; as Transactions
 }
 
 var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
@@ -36,6 +37,7 @@ func stateOf(part local.MirrorPartition, transactions bool) State {
 	}
 	if transactions {
 		for _, producer := range part.Producers() {
+			s.Transactional = s.Transactional || producer.Transactional()
 			if producer.TxnStart != kafka.NoOffset {
 				s.Transactions = append(s.Transactions, producer)
 			}

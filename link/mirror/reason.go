@@ -49,6 +49,8 @@ const (
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
 	TargetDiffers              Reason = "TARGET_DIFFERS"
 	LinkNotReady               Reason = "LINK_NOT_READY"
+	SavingRecords              Reason = "SAVING_RECORDS"
+	TransactionsMayTear        Reason = "TRANSACTIONS_MAY_TEAR"
 	PushedRecordsTruncated     Reason = "PUSHED_RECORDS_TRUNCATED"
 	Suppressed                 Reason = "SUPPRESSED_ERRORS"
 	InternalError              Reason = "INTERNAL_ERROR"
@@ -154,6 +156,9 @@ var reasons = []Explained{
 	{ClientsStay, "A command warns that the link keeps sending clients to the source.",
 		"Move all mirror topics of the link, or run `hawser link switch`."},
 	{LinkNotReady, "A dry run warns that the last check of the link has found errors.", "Run `hawser link check`, and fix or acknowledge them."},
+	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},
+	{TransactionsMayTear, "A failover warns that transactions can end up committed in only some of their partitions.",
+		"Set `transaction.sync.enable`, and fail over with `--consistent`."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
 	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},

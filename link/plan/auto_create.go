@@ -28,7 +28,7 @@ const schemasTopic = config.SchemasTopic
 
 func internalName(name string) bool {
 	return slices.Contains(neverCreated, name) || strings.HasPrefix(name, "_confluent") || strings.HasPrefix(name, "__confluent") ||
-		strings.HasPrefix(name, "hawser.cut.")
+		strings.HasPrefix(name, "hawser.cut.") || kafka.IsInternal(name)
 }
 
 // AutoCreateFacts has the facts for AutoCreate.

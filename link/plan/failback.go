@@ -18,6 +18,7 @@ type Survey struct {
 	// Stop is where mirroring stopped, and Own where this cluster's records can begin: after the gap, if the failover left one.
 	Stop, Own kafka.Offset
 	Written   bool // this cluster has had records of its own since
+	Recovered bool // it has mirrored records that the target has deleted before their retention time
 
 	Target Bounds // zero if the target lacks the partition
 	// Diverged says how the target's records below Stop differ, and Committed where it has records of a transaction that the failover aborted.
@@ -43,6 +44,9 @@ type PushFacts struct {
 	Known bool
 	// TombstonesExpired says that the topic is compacted, and that the failover is longer ago than delete.retention.ms.
 	TombstonesExpired bool
+	// Windowed says that the topic keeps what its source deletes. Removed has the partitions that its failover has truncated.
+	Windowed, AcceptDifference bool
+	Removed                    []bool
 	// Earlier has the partitions of an earlier push to this topic that translated offsets.
 	Earlier []PushPart
 	Parts   []Survey
@@ -105,6 +109,8 @@ func (f PushFacts) refusal(method Method) string {
 	case !f.Exists && method == DiscardWrites:
 		return fmt.Sprintf("Topic '%s' does not exist on the source, so there is nothing to mirror. To create it from this cluster's records, "+
 			"use --recreate.", f.Topic)
+	case f.undoesRecovery() != "":
+		return f.undoesRecovery()
 	case method == DiscardWrites:
 		return ""
 	case f.Failback && !f.Known && method != TranslateOffsets:

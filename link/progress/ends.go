@@ -197,7 +197,8 @@ func (f *Partitions) askLoop(ctx context.Context) {
 		}
 		asked, cancel := context.WithTimeout(ctx, askMax)
 		// If the source does not respond, the ends stay unknown. The link's own check says why.
-		f.askEnds(asked, stored.Mirrors(f.broker.Metadata.Image(), f.id), f.broker.Now().Add(-askEvery))
+		img := f.broker.Metadata.Image()
+		f.askEnds(asked, stored.WithHidden(img, f.id, stored.Mirrors(img, f.id)), f.broker.Now().Add(-askEvery))
 		cancel()
 	}
 }

@@ -147,7 +147,7 @@ func (f *Partitions) notFetched(img *meta.Image, fetched map[kafka.TopicPartitio
 // Recall reads from the metadata and the RPO file what was known before a restart.
 func (f *Partitions) Recall() {
 	img := f.broker.Metadata.Image()
-	mirrors := stored.Mirrors(img, f.id)
+	mirrors := stored.WithHidden(img, f.id, stored.Mirrors(img, f.id))
 	f.noteMoves(img, mirrors)
 	for _, m := range mirrors {
 		for p := int32(0); m.State.Live() && p < m.Topic.Partitions; p++ {

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/leaders"
 	"github.com/hawserio/hawser/link/mirror"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/source"
 	"github.com/hawserio/hawser/meta"
 )
@@ -86,6 +87,16 @@ func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
 		}
 		a.facts.TombstonesExpired = nowMs-m.StateMs > keptMs
 	}
+	var expiredMs int64
+	if m, link := img.Mirrors[a.topic.ID], img.Links[rec.Link]; rec.Failback && m != nil && link != nil {
+		a.facts.Windowed, a.facts.AcceptDifference = m.Rewind != nil || settings.Window(link) > 0, rec.AcceptDifference
+		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
+			a.facts.Removed = append(a.facts.Removed, m.Rewind.Parts[p].To < m.Rewind.Parts[p].End)
+		}
+		if keptMs, err := strconv.ParseInt(a.topic.Configs["retention.ms"], 10, 64); err == nil && keptMs >= 0 {
+			expiredMs = nowMs - keptMs
+		}
+	}
 	if !known {
 		a.earlier = nil
 	}
@@ -95,7 +106,8 @@ func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
 		}
 	}
 	return surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
-		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || plan.Compacts(t.Configs["cleanup.policy"]), Earlier: a.earlier}
+		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || plan.Compacts(t.Configs["cleanup.policy"]), Earlier: a.earlier,
+		ExpiredMs: expiredMs}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.

@@ -43,6 +43,8 @@ type Command struct {
 	Method  plan.Method // empty: the same offsets
 	Prepare bool        // a failback stays in the stage COPYING
 	NoLock  bool
+	// AcceptDifference allows a failback that undoes a recovery.
+	AcceptDifference bool
 	// Configs has credentials that replace those of the link, and Principal is their name on the other cluster if that is not Kafka's default.
 	Configs      map[string]string
 	Principal    string
@@ -182,7 +184,7 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*assessment, error) {
 	now := e.broker.Now().UnixMilli()
 	rec := &meta.Push{Link: e.id, Topic: topic.ID, Run: e.broker.NewID(), Failback: e.cmd.Verb == Failback, StageMs: now, SinceMs: now,
-		Login: e.login, NoLock: e.cmd.NoLock, Target: meta.PushTarget{Name: topic.Name, Replicas: e.cmd.Replicas}}
+		Login: e.login, NoLock: e.cmd.NoLock, AcceptDifference: e.cmd.AcceptDifference, Target: meta.PushTarget{Name: topic.Name, Replicas: e.cmd.Replicas}}
 	if err := e.checkTopic(img, topic); err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ type surveyed struct {
 	Known     bool // as in plan.PushFacts
 	Translate bool
 	Compacted bool
+	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
 }
@@ -76,6 +77,13 @@ func (s *surveyor) run(l *Leader, part leaders.Led, login Login) (err error) {
 	defer s.remote.Close()
 	if s.found.Target, err = s.remote.Bounds(); err != nil || !s.Known {
 		return err
+	}
+	if deleted := min(s.found.Target.Start, s.found.Stop); deleted > s.found.Start {
+		last, err := s.log.HeaderAt(deleted - 1)
+		if err != nil {
+			return &localError{err}
+		}
+		s.found.Recovered = last != nil && last.MaxTimestamp() > s.ExpiredMs
 	}
 	if s.Translate && int(s.partition) < len(s.Earlier) {
 		return cmp.Or(s.continueTranslated(s.Earlier[s.partition]), s.passShifted())

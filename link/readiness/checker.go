@@ -36,6 +36,8 @@ type Report struct {
 	// Read is when the source was read. It is zero if it never was.
 	Read     time.Time
 	Findings []Finding
+	// LastRehearsalMs is as in Recovery.
+	LastRehearsalMs int64
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -98,7 +100,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if err == nil {
 		c.there, c.read = there, here.Now
 	}
-	report := Report{Read: c.read, Findings: Evaluate(here, c.there, acknowledged)}
+	report := Report{Read: c.read, LastRehearsalMs: here.Recovery.LastRehearsalMs, Findings: Evaluate(here, c.there, acknowledged)}
 	if err == nil {
 		if err := c.Saved.store(ctx, report); err != nil && ctx.Err() == nil {
 			c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)

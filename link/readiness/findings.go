@@ -72,6 +72,7 @@ type Here struct {
 	FailsBack   bool                   // the way back is a failback, and not a restore
 	HasRoom     func(bytes int64) bool // on the disk
 	Clients     Clients
+	Recovery    Recovery
 }
 
 // There is what the source has.
@@ -118,6 +119,7 @@ func find(here Here, there There) (f findings) {
 	f.quotas(here, there)
 	f.cluster(here, there)
 	f.clients(here)
+	f.recovery(here)
 	f.disk(here, there)
 	f.failback(here, there)
 	return f

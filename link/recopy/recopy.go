@@ -4,6 +4,7 @@
 package recopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/settings"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -58,12 +60,13 @@ type Runner struct {
 	assigned map[kafka.TopicPartition]target
 	compared map[kafka.PartitionID]compared // by the copy's id
 	resting  map[kafka.TopicID]time.Time    // topics that are left alone, until when
+	warned   map[kafka.TopicID]time.Time    // when a copy was first wanted that waits for the recovery window
 }
 
 // NewRunner makes the runner of a link.
 func NewRunner(broker *local.Broker, link Link, id kafka.TopicID, name string) *Runner {
 	return &Runner{broker: broker, link: link, id: id, name: name, assigned: map[kafka.TopicPartition]target{},
-		compared: map[kafka.PartitionID]compared{}, resting: map[kafka.TopicID]time.Time{}}
+		compared: map[kafka.PartitionID]compared{}, resting: map[kafka.TopicID]time.Time{}, warned: map[kafka.TopicID]time.Time{}}
 }
 
 // lookEvery is how often a link looks after copies without being woken.
@@ -144,7 +147,7 @@ func (c *Runner) damaged(m stored.Mirror) bool {
 // begin stores that a topic is copied again, or only its damaged partitions, if the disk has room for that.
 func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	now := c.broker.Now()
-	if now.Before(c.resting[m.Topic.ID]) {
+	if now.Before(c.resting[m.Topic.ID]) || !damaged && c.waitsForWindow(m, now) {
 		return
 	}
 	sizes := make([]int64, 0, m.Topic.Partitions)
@@ -180,11 +183,26 @@ func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	if c.broker.Cluster != nil {
 		c.resting[m.Topic.ID] = now.Add(copyAgain) // another broker may give the copy up at once
 	}
+	delete(c.warned, m.Topic.ID)
 	why := "deletions may be missing"
 	if damaged {
 		why = "partitions are damaged"
 	}
 	c.broker.Logger.Warn("a mirror is copied from its source again", "link", c.name, "topic", m.Topic.Name, "why", why, "copy", id.String())
+}
+
+// waitsForWindow reports whether a copy must not begin yet, because it lacks what the source has compacted (rule K1).
+func (c *Runner) waitsForWindow(m stored.Mirror, now time.Time) bool {
+	link := c.broker.Metadata.Image().Links[c.id]
+	if link == nil {
+		return false
+	}
+	c.warned[m.Topic.ID] = cmp.Or(c.warned[m.Topic.ID], now)
+	if now.Sub(c.warned[m.Topic.ID]) >= settings.Window(link) && !stored.Rehearsing(link, now.UnixMilli()) {
+		return false
+	}
+	c.link.Explain(m.Topic.ID, "it is copied again when the recovery window has passed, and no rehearsal runs")
+	return true
 }
 
 func (c *Runner) rest(m stored.Mirror, why string) {

@@ -33,11 +33,11 @@ func NewMirror(rec *meta.Mirror, topic *meta.Topic) Mirror {
 	return Mirror{rec, topic, state}
 }
 
-// Mirrors lists a link's mirror topics by name.
+// Mirrors lists a link's mirror topics by name, without the hidden ones.
 func Mirrors(img *meta.Image, link kafka.TopicID) []Mirror {
 	var list []Mirror
 	for _, rec := range img.Mirrors {
-		if topic := img.Topics[rec.Topic]; rec.Link == link && topic != nil {
+		if topic := img.Topics[rec.Topic]; rec.Link == link && topic != nil && !kafka.IsInternal(topic.Name) {
 			list = append(list, NewMirror(rec, topic))
 		}
 	}

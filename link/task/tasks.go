@@ -61,6 +61,7 @@ type Tasks struct {
 	runners       runners
 	last          lastSyncs
 	first         firstSyncs
+	waiting       waitingConfigs
 
 	mu     sync.Mutex // guards the fields below
 	counts OffsetCounts
@@ -80,7 +81,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, id 
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := func() (Source, error) { return link.KnownSource() }
-	t.configs = &Configs{Source: src, Here: here, Include: t.include}
+	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs}
 	t.offsets = &Offsets{
 		Source: src, Here: here,
 		Matches: func() func(string) bool { return link.Settings().Offsets.Filters.MatchLocal },

@@ -19,6 +19,8 @@ type Configs struct {
 	Source  func() (Source, error) // the current client; it changes with the credentials of the link
 	Here    Here
 	Include func() []string // topic.config.sync.include
+	// Delay removes the changes from set that must wait; nil for none.
+	Delay func(m Mirror, set map[string]string)
 }
 
 // TopicResult is the result of a run for one mirror topic.
@@ -140,6 +142,9 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 		return r, nil
 	}
 	set, skipped := plan.Reconfigure(plan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
+	if c.Delay != nil {
+		c.Delay(m, set)
+	}
 	r.Partitions = t.Partitions
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
 	return r, set

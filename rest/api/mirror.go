@@ -39,6 +39,9 @@ type Mirror struct {
 	MirrorStateTransitionErrors *[]CodedError `json:"mirror_state_transition_errors,omitempty"`
 	// StrandedRecords is how many records the source of a STOPPED topic has that were not mirrored, at most. It is nil if that is unknown.
 	StrandedRecords *int64 `json:"stranded_records,omitempty"`
+	// RecoveryWindow is nil without one. Recovered is nil unless the last failover chose its state.
+	RecoveryWindow *RecoveryWindow `json:"recovery_window,omitempty"`
+	Recovered      *Recovered      `json:"recovered,omitempty"`
 }
 
 // MirrorLag is the lag of one partition.
@@ -94,6 +97,8 @@ type AlteredMirror struct {
 	PledgeWithdrawn *WithdrawnPledge `json:"pledge_withdrawn,omitempty"` // by a forced failover of a STOPPED topic
 	// the topic was already STOPPED, so promote or failover had nothing to do
 	AlreadyStopped bool `json:"already_stopped,omitempty"`
+	// for a failover that chooses its state
+	Recovered *Recovered `json:"recovered,omitempty"`
 }
 
 // WithdrawnPledge is a restore on another cluster from which a forced failover releases a topic.

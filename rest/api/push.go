@@ -37,6 +37,8 @@ type PushRequest struct {
 	// Prepare makes a failback keep copying while the topic accepts writes. The same request without it finishes the failback.
 	Prepare bool `json:"prepare,omitempty"`
 	NoLock  bool `json:"no_lock,omitempty"`
+	// AcceptDifference allows a failback that undoes a recovery.
+	AcceptDifference bool `json:"accept_difference,omitempty"`
 	// Configs has credentials for the other cluster that replace those of the link. Principal is their name there, such as User:admin.
 	Configs           []ConfigData `json:"configs,omitempty"`
 	Principal         string       `json:"principal,omitempty"`

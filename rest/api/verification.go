@@ -108,12 +108,16 @@ func KeyID(public ed25519.PublicKey) string {
 
 // SignReport signs a text as a JWS in compact form, with the public key in its header.
 func SignReport(key ed25519.PrivateKey, text []byte) (string, error) {
+	return sign(key, reportType, text)
+}
+
+func sign(key ed25519.PrivateKey, kind string, text []byte) (string, error) {
 	public, ok := key.Public().(ed25519.PublicKey)
 	if !ok {
 		return "", errors.New("the key for reports is not an Ed25519 key")
 	}
 	jwk, id := keyOf(public)
-	header, err := json.Marshal(reportHeader{reportAlgorithm, reportType, id, jwk})
+	header, err := json.Marshal(reportHeader{reportAlgorithm, kind, id, jwk})
 	if err != nil {
 		return "", fmt.Errorf("sign a report: %w", err)
 	}
@@ -141,7 +145,7 @@ func CheckReport(report string) (text []byte, keyID string, err error) {
 	if err := json.Unmarshal(decoded[0], &header); err != nil {
 		return nil, "", fmt.Errorf("this is not a signed report: its header is not JSON: %w", err)
 	}
-	if header.Algorithm != reportAlgorithm || header.Type != reportType || header.Key.Curve != "Ed25519" || header.Key.Type != "OKP" {
+	if header.Algorithm != reportAlgorithm || header.Type != reportType && header.Type != rehearsalType || header.Key.Curve != "Ed25519" || header.Key.Type != "OKP" {
 		return nil, "", fmt.Errorf("this is not a report of hawser: its header has alg %q, typ %q, kty %q", header.Algorithm, header.Type,
 			header.Key.Type)
 	}

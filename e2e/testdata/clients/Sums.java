@@ -8,11 +8,11 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Adds up the numbers of each key with Kafka Streams, exactly once: Sums BOOTSTRAP FROM TO STATE-DIR. Stops when stdin ends. */
+/** Adds up the numbers of each key with Kafka Streams, exactly once: Sums BOOTSTRAP FROM TO STATE-DIR [ID]. Stops when stdin ends. */
 public class Sums {
     public static void main(String[] args) throws Exception {
         Properties p = new Properties();
-        p.put("application.id", "sums");
+        p.put("application.id", args.length > 4 ? args[4] : "sums");
         p.put("bootstrap.servers", args[0]);
         p.put("processing.guarantee", "exactly_once_v2");
         p.put("state.dir", args[3]);

@@ -1,0 +1,124 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"os"
+	"strings"
+
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// reportSection is a part of the report of a rehearsal, for the terminal and for the page.
+type reportSection struct {
+	Title string
+	Lines []string
+}
+
+func orUnknown(n *int64, unit string) string {
+	if n == nil {
+		return "unknown"
+	}
+	return fmt.Sprint(*n, unit)
+}
+
+func reportSections(r api.RehearsalReport) []reportSection {
+	p, o := r.Planned, r.Observed
+	result := []string{"The clone worked until the rehearsal was ended.",
+		fmt.Sprintf("%d topics with %d partitions accepted writes after %.1f s.", p.Topics, p.Partitions, float64(o.ReadyMs)/1000),
+		fmt.Sprintf("It ran from %s to %s.", p.Started, r.Ended)}
+	if o.Failure != "" {
+		result[0] = "The rehearsal has FAILED: " + o.Failure
+	}
+	if o.Incomplete {
+		result = append(result, "Some lists of this report were too long, and are not complete.")
+	}
+	loss := []string{"Records that were not mirrored yet: " + orUnknown(p.RecordsNotMirrored, ""), "Highest RPO: " + orUnknown(p.RPOMs, " ms")}
+	if p.AsOf != "" {
+		loss = append(loss, "State as of: "+p.AsOf)
+	}
+	if p.AsOf != "" || p.Consistent {
+		loss = append(loss, fmt.Sprint("Offsets removed: ", p.OffsetsRemoved))
+	}
+	if p.Consistent {
+		loss = append(append(loss, fmt.Sprint("Transactions removed to keep the others whole: ", p.TransactionsRemoved)), p.Unproven...)
+	}
+	var principals, refused []string
+	for _, one := range o.Principals {
+		principals = append(principals, fmt.Sprintf("%s read %s, and wrote %s.", one.Principal, cmp.Or(strings.Join(one.Read, ", "), "nothing"),
+			cmp.Or(strings.Join(one.Wrote, ", "), "nothing")))
+	}
+	for _, one := range o.Refused {
+		refused = append(refused, fmt.Sprintf("%s: %s got %s (%d times)", cmp.Or(one.Principal, "before the login"), strings.TrimSpace(one.API+" "+one.Resource), one.Error, one.Count))
+	}
+	return []reportSection{{"Result", result}, {"What a failover would have lost", loss}, {"Principals that came", principals},
+		{"Groups that came", o.Groups}, {"Groups with offsets that did not come", o.AbsentGroups},
+		{"Principals with ACLs that did not come", o.AbsentPrincipals}, {"Refused requests", refused}}
+}
+
+const reportPage = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>Failover rehearsal of link {{.Report.LinkName}}</title>
+<style>
+body { font: 16px/1.5 system-ui, sans-serif; max-width: 48rem; margin: 2rem auto; padding: 0 1rem }
+h2 { font-size: 1.1rem; border-bottom: 1px solid #bbb; margin-top: 1.5rem }
+pre { white-space: pre-wrap; overflow-wrap: anywhere; font-size: .7rem }
+</style>
+<h1>Failover rehearsal of link {{.Report.LinkName}}</h1>
+<p>Cluster {{.Report.ClusterID}}, rehearsal {{.Report.ID}}{{with .Report.Principal}}, run by {{.}}{{end}}.
+Applications used a clone of the mirror topics, while mirroring continued.</p>
+{{range .Sections}}<h2>{{.Title}}</h2>
+{{if .Lines}}<ul>{{range .Lines}}<li>{{.}}</li>{{end}}</ul>{{else}}<p>None.</p>{{end}}
+{{end}}<h2>Signature</h2>
+<p>Only the text below is signed. It is a JSON Web Signature (RFC 7515, EdDSA) with all facts of this page, by the cluster's key {{.Key}}.
+To check it, save it to a file, and run <code>hawser mirror check-report FILE --key {{.Key}}</code> or any JOSE tool.
+The cluster has recorded the times and the loss itself. The clone has reported the rest to it.</p>
+<pre>{{.Signed}}</pre>
+</html>
+`
+
+func (r *rehearsing) writeReport(signed string) error {
+	if r.report != "" {
+		if err := os.WriteFile(r.report, []byte(signed+"\n"), 0o600); err != nil {
+			return fmt.Errorf("write the report: %w", err)
+		}
+	}
+	var report api.RehearsalReport
+	payload, key, err := api.CheckReport(signed)
+	if err == nil {
+		err = json.Unmarshal(payload, &report)
+	}
+	if err != nil {
+		return fmt.Errorf("read the report: %w", err)
+	}
+	sections := reportSections(report)
+	if r.page != "" {
+		var page bytes.Buffer
+		err := template.Must(template.New("").Parse(reportPage)).Execute(&page, map[string]any{"Report": report, "Sections": sections, "Key": key,
+			"Signed": signed})
+		if err == nil {
+			err = os.WriteFile(r.page, page.Bytes(), 0o600)
+		}
+		if err != nil {
+			return fmt.Errorf("write the page: %w", err)
+		}
+	}
+	if r.format != "human" {
+		return r.printData(report)
+	}
+	var lines []string
+	for _, s := range sections {
+		if lines = append(lines, s.Title+":"); len(s.Lines) == 0 {
+			lines[len(lines)-1] += " none"
+		}
+		for _, line := range s.Lines {
+			lines = append(lines, "  "+clean(line))
+		}
+	}
+	return r.say("%s", strings.Join(lines, "\n"))
+}

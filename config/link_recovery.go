@@ -1,0 +1,20 @@
+package config
+
+// windowMax is ten years in ms.
+const windowMax = 3650 * 86_400_000
+
+func linkRecoveryKeys() []Key {
+	return []Key{
+		Key{Name: "recovery.checkpoint.interval.ms", Type: Int, Default: "5000",
+			Doc: "Interval in ms between the states that a failover can return to, if there is a recovery window."}.with(atLeast(100)),
+		Key{Name: "recovery.window.ms", Type: Long, Default: "0",
+			Doc: "Time in ms for which mirror topics keep what the source deletes or compacts, so that a failover can return to an earlier " +
+				"state. 0: deletions are copied at once."}.with(between(0, windowMax)),
+		Key{Name: "source.clock.skew.max.ms", Type: Int, Default: "20",
+			Doc: "Largest difference in ms between the clocks of the source's brokers. A consistent failover needs it for producers without " +
+				"KIP-890."}.with(between(0, 5000)),
+		{Name: "transaction.sync.enable", Type: Bool, Default: "false",
+			Doc: "Mirrors the source's transaction log and offsets topic, so that a failover can keep transactions whole. Needs READ on both, " +
+				"and a recovery.window.ms of at least 300000."},
+	}
+}

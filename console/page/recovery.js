@@ -1,0 +1,32 @@
+// A failover that chooses its state: the options, and what it removes.
+import { make } from "./dom.js";
+import { count } from "./figures.js";
+import { field } from "./form.js";
+
+/** recoveryOptions asks for the state of a failover. read returns null for all that was mirrored. @param {() => void} changed */
+export function recoveryOptions(changed) {
+  const time = make("input"), whole = make("input");
+  Object.assign(time, { type: "datetime-local", step: "1" });
+  whole.type = "checkbox";
+  for (const input of [time, whole]) input.addEventListener("change", changed);
+  const node = make("div", "", field("Return to a time (UTC)", time, "Leave it empty to keep the newest records. The link needs recovery.window.ms."),
+    make("label", "choice", whole, make("span", "", make("b", "", "Keep transactions whole"), make("span", "quiet", "The link needs transaction.sync.enable."))));
+  const read = () => {
+    if (time.validity.badInput) throw new Error("The time is not complete.");
+    return time.value || whole.checked ? { as_of_ms: time.value ? Date.parse(time.value + "Z") : 0, consistent: whole.checked } : null;
+  };
+  return { node, read };
+}
+
+/** @param {number} ms */
+export const utc = (ms) => new Date(ms).toISOString().slice(0, 19).replace("T", " ") + " UTC";
+
+/** recoveredLines say what such a failover does to a topic. @param {import("./types.js").Recovered | undefined} r */
+export function recoveredLines(r) {
+  if (!r) return [];
+  const removed = r.removed.reduce((n, p) => n + p.to_offset - p.from_offset, 0), groups = new Set((r.group_offsets || []).map((g) => g.group_id));
+  const lines = r.as_of_ms ? ["It returns to its state of " + utc(r.as_of_ms) + "."] : [];
+  lines.push(removed === 0 ? "No records are removed." : "The records of " + count(removed) + " offsets go to a quarantine topic.");
+  if (groups.size > 0) lines.push("These groups get other offsets: " + [...groups].join(", ") + ".");
+  return lines;
+}

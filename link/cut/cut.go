@@ -1,0 +1,199 @@
+// Package cut decides where to truncate mirror partitions, so that each transaction of the source is committed in all of them or in none
+// (rule K3). Package rewind reads the logs for it. It has no clock and no I/O.
+package cut
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Run is the records of one producer in one partition up to its next marker.
+type Run struct {
+	Producer kafka.ProducerID `json:"p"`
+	Epoch    int16            `json:"e,omitempty"` // of the marker
+	// First and Next limit its records; Next is exclusive. Both are the marker's offset if it has none.
+	First    kafka.Offset `json:"f"`
+	Next     kafka.Offset `json:"n"`
+	Marker   kafka.Offset `json:"m"` // NoOffset while it is open
+	MarkerMs int64        `json:"t,omitempty"`
+	Commit   bool         `json:"c,omitempty"`
+	Consumed []Consumed   `json:"o,omitempty"` // in a partition of the offsets topic
+}
+
+// Consumed is an offset that a run commits.
+type Consumed struct {
+	Partition kafka.TopicPartition
+	Offset    kafka.Offset
+}
+
+// Log is the last part of a partition. Partitions have the names that they have on the source.
+type Log struct {
+	End  kafka.Offset // exclusive
+	Runs []Run        // those of each producer are in order
+	// Whole says that the runs are all that the partition ever had. Lost says that the source has deleted some before they were mirrored.
+	Whole, Lost bool
+}
+
+// State is a record of the source's transaction log.
+type State struct {
+	ID       string           `json:"i"`
+	Producer kafka.ProducerID `json:"p"`
+	Epoch    int16            `json:"e,omitempty"`
+	AtMs     int64            `json:"t"`
+	Prepares bool             `json:"s,omitempty"` // it is a PrepareCommit. The next other record of the producer follows its markers
+	// OwnEpoch says that no other transaction of the producer has this epoch (KIP-890).
+	OwnEpoch   bool                   `json:"v,omitempty"`
+	Partitions []kafka.TopicPartition `json:"l,omitempty"` // of a PrepareCommit
+	AfterGap   bool                   `json:"g,omitempty"` // compaction has removed the records before it
+}
+
+// Facts is what a cut is decided by. Times are in Unix ms, by the clocks of the source.
+type Facts struct {
+	Logs   map[kafka.TopicPartition]Log
+	States []State // those of each transactional ID are in order
+	// SettledMs is a time up to which all logs and states are complete. They begin well before it.
+	SettledMs int64
+	SkewMs    int64 // between two brokers of the source, at most
+}
+
+// Part is the cut of one partition.
+type Part struct {
+	To kafka.Offset // exclusive end of what stays
+	// Open is the first record of the runs that have no marker below To, or To. Commits are the producers whose such run must be committed.
+	Open    kafka.Offset
+	Commits []kafka.ProducerID
+}
+
+// Cut is a decision.
+type Cut struct {
+	Parts map[kafka.TopicPartition]Part
+	// Dropped counts the transactions that the source has committed, and that are removed.
+	Dropped int
+	// Unproven has the transactional IDs whose transactions may still be torn, sorted.
+	Unproven []string
+}
+
+// Committed reports whether the records of a run are visible after the cut.
+func (p Part) Committed(r Run) bool {
+	return r.Commit && r.Next <= p.To && (r.Marker < p.To || r.First < p.To && slices.Contains(p.Commits, r.Producer))
+}
+
+// transaction is one that the source has decided to commit.
+type transaction struct {
+	id                   string
+	epoch                int16
+	ownEpoch             bool
+	preparedMs, closedMs int64 // its markers were written in between
+	// partitions are those with a log. The transaction is unknown if its PrepareCommit is not among the states.
+	partitions []kafka.TopicPartition
+	unknown    bool
+	runs       map[kafka.TopicPartition]*Run
+	settled    bool // the logs have all its markers, but some may be before their runs
+	dropped    bool
+}
+
+// deciding is a decision that is being made.
+type deciding struct {
+	Facts
+	producers map[kafka.ProducerID]*producer
+	byID      map[string][]*transaction // in the order of their commits
+	unproven  map[string]bool
+	// to is the cut so far. undone is the first record of a dropped transaction, and open that of one without a marker.
+	to, undone, open map[kafka.TopicPartition]kafka.Offset
+}
+
+// Decide returns the highest cut that tears no transaction.
+func Decide(f Facts) Cut {
+	d := &deciding{Facts: f, producers: map[kafka.ProducerID]*producer{}, byID: map[string][]*transaction{}, unproven: map[string]bool{},
+		to: map[kafka.TopicPartition]kafka.Offset{}, undone: map[kafka.TopicPartition]kafka.Offset{}, open: map[kafka.TopicPartition]kafka.Offset{}}
+	d.readStates()
+	for tp, log := range f.Logs {
+		d.to[tp], d.undone[tp], d.open[tp] = log.End, log.End, log.End
+		for _, r := range log.Runs {
+			if r.Marker == kafka.NoOffset {
+				d.open[tp] = min(d.open[tp], r.First)
+			}
+		}
+		d.match(tp, log)
+	}
+	d.order()
+	c := Cut{Parts: make(map[kafka.TopicPartition]Part, len(f.Logs))}
+	for n := d.dropSome(); n > 0; n = d.dropSome() {
+		c.Dropped += n
+		if plant.On("cut-in-one-round") {
+			break
+		}
+	}
+	for tp, log := range f.Logs {
+		c.Parts[tp] = d.part(tp, log)
+	}
+	c.Unproven = slices.Sorted(maps.Keys(d.unproven))
+	return c
+}
+
+// dropSome drops the transactions that cannot stay with the cut so far, and lowers it to their markers.
+func (d *deciding) dropSome() (dropped int) {
+	for _, list := range d.byID {
+		after := false // later transactions build on a dropped one
+		for _, t := range list {
+			if !t.dropped && (after || !d.canStay(t)) {
+				d.drop(t)
+				dropped++
+			}
+			after = t.dropped && !plant.On("cut-keeps-later-transaction")
+		}
+	}
+	return dropped
+}
+
+func (d *deciding) canStay(t *transaction) bool {
+	if !t.settled && (t.unknown && !plant.On("cut-keeps-unknown-transaction") ||
+		len(t.runs) < len(t.partitions) && !plant.On("cut-ignores-missing-marker")) {
+		return false
+	}
+	for tp, r := range t.runs {
+		if r.Next > d.to[tp] && r.First < r.Next && !plant.On("cut-ignores-removed-records") {
+			return false
+		}
+		for _, c := range r.Consumed {
+			to, has := d.to[c.Partition]
+			if to = min(to, d.undone[c.Partition]); !t.settled {
+				to = min(to, d.open[c.Partition])
+			}
+			if has && c.Offset > to && !plant.On("cut-ignores-input") {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func (d *deciding) drop(t *transaction) {
+	t.dropped = true
+	if t.settled && (t.unknown || len(t.runs) < len(t.partitions)) { // it has records that were not read
+		d.unproven[t.id] = true
+	}
+	for tp, r := range t.runs {
+		if r.First < r.Next {
+			d.to[tp], d.undone[tp] = min(d.to[tp], r.Marker), min(d.undone[tp], r.First)
+		}
+	}
+}
+
+func (d *deciding) part(tp kafka.TopicPartition, log Log) Part {
+	p := Part{To: d.to[tp], Open: d.to[tp]}
+	for i := range log.Runs {
+		r := &log.Runs[i]
+		if r.First >= p.To || r.Marker != kafka.NoOffset && r.Marker < p.To {
+			continue
+		}
+		p.Open = min(p.Open, r.First)
+		if who := d.producers[r.Producer]; r.Commit && who != nil && who.of[r] != nil && !who.of[r].dropped && !plant.On("cut-aborts-kept-transaction") {
+			p.Commits = append(p.Commits, r.Producer)
+		}
+	}
+	return p
+}

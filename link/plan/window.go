@@ -1,0 +1,46 @@
+package plan
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/plant"
+)
+
+// DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. Such a change waits for
+// the recovery window (rule K1).
+func DeletesMore(name, before, after string) bool {
+	switch name {
+	case "cleanup.policy":
+		gains := func(policy string) bool { return strings.Contains(after, policy) && !strings.Contains(before, policy) }
+		return gains("delete") || gains("compact")
+	case retentionMs, retentionBytes, "delete.retention.ms", "min.compaction.lag.ms":
+		old, unset := strconv.ParseInt(before, 10, 64)
+		now, err := strconv.ParseInt(after, 10, 64)
+		return err == nil && now >= 0 && (unset != nil || old < 0 || now < old)
+	}
+	return false
+}
+
+// undoesRecovery says how a failback would undo what the failover has recovered or removed (rule K5). It is empty if it would not.
+func (f PushFacts) undoesRecovery() string {
+	if f.AcceptDifference || !f.Known || plant.On("failback-undoes-recovery") {
+		return ""
+	}
+	for n, s := range f.Parts {
+		why := ""
+		switch {
+		case n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
+			why = fmt.Sprintf("the failover has removed the records from offset %d on, but the source has not", s.Stop)
+		case f.Windowed && s.Recovered:
+			why = fmt.Sprintf("the source has deleted the records from offset %d to %d, which this cluster has kept", s.Start,
+				min(s.Target.Start, s.Stop)-1)
+		default:
+			continue
+		}
+		return fmt.Sprintf("A failback of topic '%s' would undo its recovery. In partition %d, %s. To give the source this cluster's records, "+
+			"use --recreate. To return to what the source has, add --accept-difference.", f.Topic, n, why)
+	}
+	return ""
+}

@@ -1,0 +1,68 @@
+package readiness
+
+import (
+	"strings"
+	"time"
+)
+
+// rehearsalMax is how long ago the last rehearsal may be.
+const rehearsalMax = 90 * 24 * time.Hour
+
+// Recovery is what a check knows about the recovery window, transactions and rehearsals of a link.
+type Recovery struct {
+	Window          time.Duration
+	WindowError     string // why the last checkpoint has failed
+	Waiting         []WaitingConfig
+	TransactionSync bool
+	Transactional   []string          // mirror topics with transactions
+	Unsynced        map[string]string // what is wrong with the mirrors of internal topics, by their names
+	LastRehearsalMs int64             // 0 for never
+}
+
+// WaitingConfig is a change of a source topic that waits for the window, because it deletes records.
+type WaitingConfig struct {
+	Topic, Name, Value string
+	Until              time.Time
+}
+
+// Trouble says why a mirror topic does not have the newest records of its source. It is empty if it has.
+func (m Mirror) Trouble() string {
+	switch {
+	case m.Status != "ACTIVE" || m.Error != "":
+		return strings.TrimSpace("Its mirror is " + m.Status + ". " + m.Error)
+	case m.RPO == nil || *m.RPO > rpoMax:
+		return "Its mirror has not caught up."
+	}
+	return ""
+}
+
+func (f *findings) recovery(here Here) {
+	r, update := here.Recovery, "hawser link update "+here.Link+" --config "
+	if len(here.Mirrors) == 0 {
+		return
+	}
+	if r.Window == 0 {
+		f.add(Warning, "NO_RECOVERY_WINDOW", "", update+"recovery.window.ms=86400000",
+			"Deletions and bad records on the source are copied at once, and a failover cannot undo them.")
+	}
+	if here.Now.Sub(time.UnixMilli(r.LastRehearsalMs)) > rehearsalMax {
+		f.add(Warning, "NOT_REHEARSED", "", "hawser rehearse --link "+here.Link, "No failover was rehearsed in the last 90 days.")
+	}
+	if r.WindowError != "" {
+		f.add(Error, "WINDOW_NOT_KEPT", "", "see the broker log", "The link writes no checkpoints: %s", r.WindowError)
+	}
+	for _, w := range r.Waiting {
+		f.add(Warning, "CONFIG_WAITS", w.Topic, "if it is a mistake, undo it on the source",
+			"The source has %s=%s, which deletes more. The mirror topic gets it at %s.", w.Name, w.Value, w.Until.UTC().Format(time.RFC3339))
+	}
+	for _, topic := range r.Transactional {
+		if !r.TransactionSync {
+			f.add(Warning, "TRANSACTIONS_MAY_TEAR", topic, update+"transaction.sync.enable=true,recovery.window.ms=3600000",
+				"The topic has transactions. A failover can leave the last ones committed in only some of their partitions.")
+		}
+	}
+	for topic, why := range r.Unsynced {
+		f.add(Error, "TRANSACTIONS_NOT_SYNCED", topic, "give the link's user READ on this topic",
+			"A consistent failover needs this topic of the source. %s", why)
+	}
+}

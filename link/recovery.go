@@ -1,0 +1,219 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/readiness"
+	"github.com/hawserio/hawser/link/rewind"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/task"
+	"github.com/hawserio/hawser/link/window"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Recovered is what a failover that chooses its state does, or has done, to one topic.
+type Recovered struct {
+	AsOfMs     int64 // of the checkpoint; 0 for none
+	Consistent bool
+	Parts      []meta.RewindPart
+	Discarded  bool
+	Quarantine string          // once it is known
+	Groups     []LoweredOffset // in the outcome of a command: the offsets that change. NoOffset stands for none
+}
+
+// WindowInfo describes the recovery window of a mirror topic.
+type WindowInfo struct {
+	SinceMs int64  // the earliest time for a failover
+	Bytes   *int64 // that it costs, approximately; nil if unknown
+	Waiting []task.WaitingConfig
+}
+
+func (r *runner) newRewinder() *rewind.Rewinder {
+	keeper := &window.Keeper{Broker: r.ls.broker, Link: r.id, Reachable: r.remote.Reachable,
+		CaughtUp: func(topic *meta.Topic, p int32) time.Time {
+			rec := r.ls.env.Metadata.Image().Mirrors[topic.ID]
+			if rec == nil {
+				return time.Time{}
+			}
+			return r.partitions.Status(stored.NewMirror(rec, topic), p).CaughtUp
+		},
+		Require: func(ctx context.Context) error {
+			if r.ls.env.Require == nil {
+				return nil
+			}
+			return r.ls.env.Require(ctx, meta.Windows)
+		}}
+	return &rewind.Rewinder{Keeper: keeper, Note: r.notes.Note, Wake: r.Wake, Offsets: func() settings.Offsets { return r.remote.Settings().Offsets }}
+}
+
+func (r *runner) keepWindow(ctx context.Context) {
+	window.Sweep(ctx, r.ls.broker) // a crash may have interrupted the deletion of another link
+	r.rewinder.Run(ctx)
+}
+
+// showWindow adds how far back a topic can go, or what its failover has removed.
+func (r *runner) showWindow(m stored.Mirror, info *MirrorInfo) {
+	if w := m.Rec.Rewind; w != nil && (m.State == mirror.Stopped || stored.Rewinding(m.Rec)) {
+		info.Recovered = &Recovered{AsOfMs: w.AsOfMs, Consistent: w.Consistent, Parts: w.Parts, Discarded: w.Discard, Quarantine: w.Quarantine}
+	}
+	if m.Rec.Window == nil || !window.Has(m.State) {
+		return
+	}
+	info.Window = &WindowInfo{SinceMs: m.Rec.Window.SinceMs, Waiting: r.tasks.WaitingConfigs(m.Topic.ID)}
+	if bytes, known := r.rewinder.Bytes(m.Topic.ID); known {
+		info.Window.Bytes = &bytes
+	}
+}
+
+// recover carries out a failover that chooses its state. Its topics belong together, so it changes all of them or none.
+func (e *execution) recover(ctx context.Context, img *meta.Image, names []string) error {
+	r := e.ls.runner(e.link.ID)
+	if r == nil {
+		return notRunning(e.link.Name)
+	}
+	var live, begun []stored.Mirror
+	for _, name := range names {
+		switch out := e.outcomes[name]; {
+		case out.Already:
+			continue
+		case out.Code != 0:
+			return badRequest("%s Nothing was changed.", out.Text)
+		case slices.Contains(e.failbacks, name):
+			return badRequest("Topic '%s' is in a failback. Nothing was changed. Fail it over without choosing a state.", name)
+		}
+		if m, _ := mirrorNamed(img, e.link, name); stored.Rewinding(m.Rec) { // the check has found it
+			begun = append(begun, m)
+		} else {
+			live = append(live, m)
+		}
+	}
+	if len(begun) > 0 && e.cmd.Recovery.DiscardTail && !e.cmd.ValidateOnly {
+		if err := r.rewinder.Discard(ctx, begun); err != nil {
+			return recoveryError("store the command", err)
+		}
+	}
+	if len(live) == 0 {
+		return nil
+	}
+	p, err := r.rewinder.Plan(ctx, live, *e.cmd.Recovery)
+	if err == nil {
+		err = r.rewinder.Check(ctx, p)
+	}
+	if err != nil {
+		return recoveryError("plan the failover", err)
+	}
+	e.showPlan(p, live)
+	if p.Gap = e.gap; e.cmd.ValidateOnly {
+		return nil
+	}
+	defer r.procedures().Storing()()
+	if err := r.rewinder.Store(ctx, p); err != nil {
+		return recoveryError("store the command", err)
+	}
+	e.logStored()
+	return nil
+}
+
+// recoveryError turns a refusal into a bad request. nil stays nil.
+func recoveryError(action string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if refusal := rewind.Refusal(""); errors.As(err, &refusal) {
+		return badRequest("%s", refusal)
+	}
+	return internal(action, err)
+}
+
+// groupsShown is how many changed group offsets a command lists for one topic at most.
+const groupsShown = 100
+
+func (e *execution) showPlan(p *rewind.Plan, mirrors []stored.Mirror) {
+	for _, m := range mirrors {
+		t, out := p.Topics[m.Topic.ID], e.outcomes[m.Topic.Name]
+		out.Open = nil // those at the log end, which is not where the topic stops
+		out.Recovered = &Recovered{AsOfMs: p.AsOfMs, Consistent: p.Consistent, Parts: t.Parts, Discarded: p.Discard}
+		type key struct {
+			group     string
+			partition int32
+		}
+		changes := map[key]LoweredOffset{}
+		for _, c := range p.Now.Topics[m.Topic.ID].Groups {
+			changes[key{c.Group, c.Partition}] = LoweredOffset{Group: c.Group, Partition: c.Partition, From: c.Offset, To: kafka.NoOffset}
+		}
+		for _, c := range t.Groups {
+			change, had := changes[key{c.Group, c.Partition}]
+			if !had {
+				change = LoweredOffset{Group: c.Group, Partition: c.Partition, From: kafka.NoOffset}
+			}
+			change.To = c.Offset
+			changes[key{c.Group, c.Partition}] = change
+		}
+		list := slices.DeleteFunc(slices.Collect(maps.Values(changes)), func(c LoweredOffset) bool { return c.From == c.To })
+		slices.SortFunc(list, func(a, b LoweredOffset) int {
+			return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
+		})
+		out.Recovered.Groups = list[:min(len(list), groupsShown)]
+	}
+	first := e.outcomes[mirrors[0].Topic.Name]
+	for _, why := range p.Unproven {
+		first.Warnings = append(first.Warnings, Coded{string(mirror.TransactionsMayTear), why})
+	}
+}
+
+// mayTear returns a warning for the dry run of a plain failover, if producers have written transactions to the topic lately.
+func (e *execution) mayTear(m stored.Mirror, states leaders.Parts[leaders.State]) []Coded {
+	if !e.cmd.ValidateOnly || e.cmd.Recovery != nil && e.cmd.Recovery.Consistent || !m.State.Live() || !hasTransactions(states[m.Topic.ID]) {
+		return nil
+	}
+	remedy := "Use --consistent to keep them whole."
+	if !settings.RecoveryOf(e.link).Transactions {
+		remedy = fmt.Sprintf("To keep them whole in later failovers, set %s=true and use --consistent.", settings.KeyTransactionSync)
+	}
+	return []Coded{{string(mirror.TransactionsMayTear), "The topic has transactions. The failover can leave the last ones committed in some " +
+		"partitions and not in others, and their group offsets may not match. " + remedy}}
+}
+
+func hasTransactions(states map[int32]leaders.State) bool {
+	for _, s := range states {
+		if s.Transactional {
+			return true
+		}
+	}
+	return false
+}
+
+// recoveryHere returns what a check of readiness needs to know about the window and about transactions.
+func (r *runner) recoveryHere(img *meta.Image, link *meta.Link) readiness.Recovery {
+	set := settings.RecoveryOf(link)
+	here := readiness.Recovery{Window: set.Window, TransactionSync: set.Transactions, LastRehearsalMs: link.RehearsedMs}
+	if err := r.rewinder.Problem(); err != nil && !leaders.Moving(err) {
+		here.WindowError = err.Error()
+	}
+	live := slices.DeleteFunc(stored.Mirrors(img, r.id), func(m stored.Mirror) bool { return !m.State.Live() })
+	ctx, cancel := context.WithTimeout(context.Background(), hearMax)
+	defer cancel()
+	states, _ := leaders.StatesWithTransactions(ctx, r.ls.broker, leaders.Of(live...)) // another finding names partitions without a leader
+	for _, m := range live {
+		if hasTransactions(states[m.Topic.ID]) {
+			here.Transactional = append(here.Transactional, m.Topic.Name)
+		}
+		for _, w := range r.tasks.WaitingConfigs(m.Topic.ID) {
+			here.Waiting = append(here.Waiting, readiness.WaitingConfig{Topic: m.Topic.Name, Name: w.Name, Value: w.Value, Until: w.Since.Add(set.Window)})
+		}
+	}
+	if set.Transactions {
+		here.Unsynced = r.hidden.problems(img, link)
+	}
+	return here
+}

@@ -1,0 +1,118 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/leaders"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/settings"
+	"github.com/hawserio/hawser/link/stored"
+	"github.com/hawserio/hawser/link/window"
+	"github.com/hawserio/hawser/meta"
+)
+
+// hiddenSources has the internal topic of the source that each kind of hidden mirror topic follows.
+var hiddenSources = map[string]string{stored.Transactions: kafka.TransactionStateTopic, stored.Offsets: kafka.ConsumerOffsetsTopic}
+
+// hiddenEvery is how often a link looks for those. A source creates them when they are first used.
+const hiddenEvery = 500 * time.Millisecond
+
+// transactionSync creates and deletes the hidden mirror topics that a consistent failover reads. They are fetched like the others.
+type transactionSync struct {
+	*runner
+
+	mu     sync.Mutex
+	failed map[string]string // guarded by mu: why a topic is not created, by kind
+}
+
+func (t *transactionSync) run(ctx context.Context) {
+	var link *meta.Link
+	wanted := false
+	for ticker := time.NewTicker(hiddenEvery); ; {
+		img := t.ls.env.Metadata.Image()
+		if now := img.Links[t.id]; now != link && now != nil {
+			link, wanted = now, settings.RecoveryOf(now).Transactions && canMirror(now)
+		}
+		for kind := range hiddenSources {
+			t.note(kind, t.follow(ctx, img, kind, wanted))
+		}
+		select {
+		case <-ctx.Done():
+			ticker.Stop()
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+func (t *transactionSync) follow(ctx context.Context, img *meta.Image, kind string, wanted bool) error {
+	m, exists := stored.Hidden(img, kind, t.id)
+	if exists && !wanted {
+		return t.ls.broker.DeleteTopic(ctx, m.Topic.ID)
+	}
+	if _, blocked := t.remote.Blocked(); !wanted || blocked || exists && !t.creation.unfinished(img, m) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, createMax)
+	defer cancel()
+	if exists {
+		return t.creation.setUp(ctx, m.Topic.ID)
+	}
+	src, err := t.remote.KnownSource()
+	if err != nil {
+		return err
+	}
+	found, err := src.Topics(ctx, []string{hiddenSources[kind]})
+	if err != nil || len(found) == 0 || kafka.CodeOf(found[0].Err) == kafka.UnknownTopicOrPartition {
+		return err
+	}
+	if err = found[0].Err; err == nil {
+		err = t.rewinder.Require(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	id, now := kafka.NewTopicID(), t.ls.env.Now().UnixMilli()
+	defer t.creation.begin(id)()
+	err = t.creation.store(ctx, &newMirror{
+		topic: &meta.Topic{ID: id, Name: stored.OwnTopic(kind, t.id), Partitions: found[0].Partitions, ReplicationFactor: 1,
+			Configs: window.OwnConfigs(), CreatedMs: now},
+		mirror: &meta.Mirror{Topic: id, Link: t.id, SourceTopic: found[0].Name, SourceTopicID: found[0].ID, State: mirror.Active.String(), StateMs: now}})
+	if err != nil {
+		return err
+	}
+	defer t.Wake()
+	return leaders.Begin(ctx, t.ls.broker, id, make([]kafka.Offset, found[0].Partitions)) // Kafka only compacts these topics, so they start at 0
+}
+
+func (t *transactionSync) note(kind string, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err == nil {
+		delete(t.failed, kind)
+		return
+	}
+	t.failed[kind] = err.Error()
+}
+
+// problems says what keeps the internal topics of the source from being mirrored, by their names.
+func (t *transactionSync) problems(img *meta.Image, link *meta.Link) map[string]string {
+	all := map[string]string{}
+	for kind, name := range hiddenSources {
+		t.mu.Lock()
+		why := t.failed[kind]
+		t.mu.Unlock()
+		if m, is := stored.Hidden(img, kind, t.id); is {
+			info := t.ls.mirrorInfo(img, link, m, hear(t.ls, ReportAsked{Links: []kafka.TopicID{t.id}, Topic: m.Topic.ID}))
+			why = cmp.Or(why, t.checkedMirror(info, m.Topic).Trouble())
+		}
+		if why != "" {
+			all[name] = why
+		}
+	}
+	return all
+}
