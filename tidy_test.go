@@ -41,7 +41,7 @@ var layers = [][]string{
 	{"link/leaders"},
 	{"link/window", "link/quarantine", "link/readiness", "link/stranded"},
 	{"link/rewind", "link/clients", "link/forward", "link/push", "link/failover", "link/recopy", "link/reverseconn", "link/rolechange", "link/verify"},
-	{"link/rehearsal", "link/connection", "link/progress", "link/task"},
+	{"link/agent", "link/rehearsal", "link/connection", "link/progress", "link/task"},
 	{"link"},
 	{"handler", "rest", "console", "cli"},
 	{"broker/clone", "broker/routing", "broker/topics", "broker/damage"},

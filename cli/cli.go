@@ -21,6 +21,8 @@ import (
 type Hooks struct {
 	// Serve runs a broker until ctx ends.
 	Serve func(ctx context.Context, opts ServeOptions) error
+	// Agent opens the connections of a link until ctx ends.
+	Agent func(ctx context.Context, opts AgentOptions) error
 	// Demo runs two brokers with a link between them.
 	Demo func(ctx context.Context, opts DemoOptions) error
 	// Rehearse runs a clone until ctx ends. It returns the signed report, if there is one, also beside an error.
@@ -76,7 +78,7 @@ type app struct {
 
 func (a *app) root() *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics",
-		a.serve(), a.demo(), a.rehearse(), a.removeClone(), a.migrate(), a.recoverEtcd(), a.backup(),
+		a.serve(), a.agent(), a.demo(), a.rehearse(), a.removeClone(), a.migrate(), a.recoverEtcd(), a.backup(),
 		a.link(), a.mirror(), a.push(), a.topic(), a.consumerGroup(), a.acl(), a.user(), a.broker(), a.scrub(), a.config(), a.cluster(), a.apply(), a.export(),
 		a.version(), a.produce("produce"), a.consume("consume"), a.kafkaMirrors(), a.kafkaClusterLinks())
 	spelled := a.group("kafka", "Aliases of commands for scripts written for another command line",

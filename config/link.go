@@ -38,6 +38,8 @@ func linkKeys() []Key {
 
 func linkIdentityKeys() []Key {
 	return []Key{
+		{Name: "agent.principals", Type: String, Default: "", Allowed: "principals such as User:agent, separated by semicolons", Check: checkPrincipals,
+			Doc: "Users that may open the connections of this link with `hawser agent`, without any ACL. Others need ALTER on the cluster."},
 		{Name: "bootstrap.address.map", Type: List, Default: "", Check: checkAddressMap,
 			Allowed: "advertised:port=reachable:port, comma separated",
 			Doc:     "Replacements for addresses that the source cluster advertises but this cluster cannot reach."},
@@ -268,6 +270,15 @@ func linkRules() []rule {
 		},
 		saslRule(""), saslRule("local."),
 	}
+}
+
+func checkPrincipals(text string) error {
+	for principal := range strings.SplitSeq(text, ";") {
+		if text != "" && !strings.HasPrefix(strings.TrimSpace(principal), "User:") {
+			return errorf("use principals such as User:agent, separated by semicolons")
+		}
+	}
+	return nil
 }
 
 func checkBootstrap(text string) error {

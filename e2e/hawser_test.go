@@ -286,6 +286,10 @@ var fastLink = map[string]string{
 // CreateLink makes a link to the bootstrap addresses.
 func (h *Hawser) CreateLink(name, bootstrap string, configs map[string]string) {
 	h.t.Helper()
+	if os.Getenv("HAWSER_E2E_AGENT") != "" {
+		h.linkThroughAgents(name, bootstrap, configs)
+		return
+	}
 	var list []map[string]string
 	add := func(all map[string]string) {
 		for key, value := range all {

@@ -23,6 +23,8 @@ type Peers interface {
 	// is not nil, it is called once: with the connection after the response was sent, which the callee must use and close, or with
 	// the error that prevented the response.
 	Connect(ctx context.Context, principal string, rq *protocol.Request) (body []byte, take func(net.Conn, error), err error)
+	// IsAgent reports whether a link lets a principal make this request without a permission on the cluster.
+	IsAgent(principal string, rq *protocol.Request) bool
 }
 
 // peerAnswerMax limits the time for a response. It is less than request.timeout.ms of links.
@@ -143,7 +145,7 @@ func (c *call) mayAsk(row protocol.Row, rq *protocol.Request) error {
 		return kafka.Errorf(kafka.InconsistentClusterID, "This is cluster %s, not %s. Check the bootstrap.servers of the link.",
 			c.ClusterID, rq.Callee)
 	}
-	if row.Cluster != kmsg.ACLOperationUnknown && !c.clusterAllowed(row.Cluster) {
+	if row.Cluster != kmsg.ACLOperationUnknown && !c.Peers.IsAgent(c.from.Principal, rq) && !c.clusterAllowed(row.Cluster) {
 		return kafka.Errorf(kafka.ClusterAuthorizationFailed, "%s needs %s on cluster %s. Grant it to the link's principal, %s.",
 			row.Name, row.Cluster, c.ClusterID, c.from.Principal)
 	}

@@ -286,3 +286,5 @@ func TestAnOfferEndsWithItsConnectionAndWithTheServer(t *testing.T) {
 		<-failed
 	}
 }
+
+func (*echo) IsAgent(string, *protocol.Request) bool { return false }

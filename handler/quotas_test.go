@@ -252,6 +252,8 @@ func (q *workedQuotas) Worked(_, _ string, busy time.Duration) time.Duration {
 // slowPeers responds after a wait.
 type slowPeers struct{ echo }
 
+func (*slowPeers) IsAgent(string, *protocol.Request) bool { return false }
+
 func (*slowPeers) Connect(context.Context, string, *protocol.Request) ([]byte, func(net.Conn, error), error) {
 	<-time.After(5 * waitingMax)
 	return nil, nil, nil

@@ -94,6 +94,17 @@ func (ls *Links) Connect(ctx context.Context, _ string, rq *protocol.Request) ([
 	return r.remote.Accepted().Answer(ctx, m)
 }
 
+// IsAgent reports whether a request finds or serves a link whose agent.principals has this principal.
+func (ls *Links) IsAgent(principal string, rq *protocol.Request) bool {
+	img := ls.env.Metadata.Image()
+	link := img.Links[rq.Link]
+	if m, err := protocol.DecodeHelloRequest(rq.Body); link == nil && rq.Ask.Key == protocol.Hello && err == nil {
+		link = img.LinkByName(m.Link.Name)
+	}
+	return link != nil && (rq.Ask.Key == protocol.Hello || rq.Ask.Key == protocol.Connect) &&
+		slices.ContainsFunc(strings.Split(link.Configs[settings.KeyAgents], ";"), func(listed string) bool { return strings.TrimSpace(listed) == principal })
+}
+
 // roleChange answers a request of a reversal or a restore.
 func (q question) roleChange(ctx context.Context) ([]byte, error) {
 	r := q.ls.runner(q.Link)

@@ -37,6 +37,9 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 		return &Error{Kind: InUse, Text: err.Error(), Hint: "Complete or cancel them first. If the other cluster is gone for good, use 'hawser link " +
 			"delete --with-live-mirrors' or force=true in REST. Their ACLs and configs then stay on that cluster."}
 	}
+	if err := checkNoFences(img, rec); err != nil && !force {
+		return err
+	}
 	if validateOnly {
 		return nil
 	}
@@ -103,6 +106,16 @@ func (d deletion) removeSome(ctx context.Context) (more bool, err error) {
 				return append(changes, meta.KeepLink(rec.ID)), nil
 			}
 			changes = append(changes, meta.DeletePush(p))
+		}
+		for _, f := range img.Fences {
+			if f.Link != rec.ID {
+				continue
+			}
+			if gone++; gone > mirrorsAtOnce {
+				more = true
+				return append(changes, meta.KeepLink(rec.ID)), nil
+			}
+			changes = append(changes, meta.DeleteFence(f))
 		}
 		for id, m := range img.Mirrors {
 			if m.Link != rec.ID {

@@ -76,17 +76,28 @@ func checkPush(link *meta.Link, cmd push.Command) error {
 	case !cmd.Verb.OfFailbacks() && !pushes:
 		return badRequest("Cluster link '%s' does not have the mode PUSH. Create one with 'hawser link create NAME --target-bootstrap-server "+
 			"HOST:PORT'. To return a topic to its source, use 'hawser mirror failback'.", link.Name)
-	case settings.ConnectionOf(link.Configs) == protocol.Inbound || settings.ModeOf(link.Configs) == protocol.Source:
+	case settings.ConnectionOf(link.Configs) == protocol.Inbound && settings.Bidirectional(link) || settings.ModeOf(link.Configs) == protocol.Source:
 		return badRequest("Cluster link '%s' opens no connections to a source, so it cannot fail back. Use truncate-and-restore on a "+
 			"BIDIRECTIONAL link.", link.Name)
 	case cmd.Prepare && (cmd.Verb != push.Failback || cmd.Method == plan.DiscardWrites):
 		return badRequest("Only a failback that writes records can be prepared.")
 	case cmd.Verb == push.Create && cmd.Method != "" && cmd.Method != plan.TranslateOffsets:
 		return badRequest("A push cannot use the method %s.", cmd.Method)
-	case len(cmd.Configs) > 0:
-		if err := settings.CheckLogin(link, cmd.Configs); err != nil {
-			return badRequest("The credentials cannot be used: %v.", err)
-		}
+	}
+	return checkCredentials(link, cmd.Configs)
+}
+
+// checkCredentials checks the credentials of a command, if it has any.
+func checkCredentials(link *meta.Link, configs map[string]string) error {
+	if len(configs) == 0 {
+		return nil
+	}
+	if settings.ConnectionOf(link.Configs) == protocol.Inbound {
+		return badRequest("Cluster link '%s' opens no connections, so it cannot use other credentials. Give the permissions to the user of its agent.",
+			link.Name)
+	}
+	if err := settings.CheckLogin(link, configs); err != nil {
+		return badRequest("The credentials cannot be used: %v.", err)
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
-	r.targets = &push.Connections{Broker: ls.broker, Link: rec.ID}
+	r.targets = &push.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
 	r.pusher = &push.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)

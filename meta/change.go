@@ -171,7 +171,7 @@ func isOrdinary(c Change, o op) bool {
 	switch c.key.kind {
 	case kindPartitions, kindDeletion:
 		return false
-	case kindMirror, kindPush:
+	case kindMirror, kindPush, kindFence:
 		return o.rev == 0
 	}
 	return true

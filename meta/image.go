@@ -20,7 +20,8 @@ type Image struct {
 	Links      map[kafka.TopicID]*Link
 	LinkIDs    map[string]kafka.TopicID // by name
 	Mirrors    map[kafka.TopicID]*Mirror
-	Pushes     map[kafka.TopicID]*Push // by PushID
+	Pushes     map[kafka.TopicID]*Push  // by PushID
+	Fences     map[kafka.TopicID]*Fence // by FenceID
 	Deletions  map[kafka.TopicID]*Deletion
 	// Configs has the dynamic configs of brokers, with a node id as the key, or "" for the cluster-wide default. It also has those
 	// of groups (group:NAME) and client metrics subscriptions (client-metrics:NAME), with names in the form of a URL path,
@@ -74,6 +75,7 @@ func emptyImage() *Image {
 		LinkIDs:    map[string]kafka.TopicID{},
 		Mirrors:    map[kafka.TopicID]*Mirror{},
 		Pushes:     map[kafka.TopicID]*Push{},
+		Fences:     map[kafka.TopicID]*Fence{},
 		Deletions:  map[kafka.TopicID]*Deletion{},
 		Configs:    map[string]map[string]string{},
 		ACLs:       map[kafka.TopicID]*ACL{},

@@ -26,6 +26,7 @@ const (
 	kindLinkName   = "link-name"
 	kindMirror     = "mirror"
 	kindPush       = "push"
+	kindFence      = "fence"
 	kindDeletion   = "deletion"
 	kindConfigs    = "configs"
 	kindACL        = "acl"
@@ -146,6 +147,7 @@ func newSchema(s *sealer) schema {
 		kindLinkName:   mapped(func(i *Image) *map[string]kafka.TopicID { return &i.LinkIDs }, sameText, decodeValue[kafka.TopicID]),
 		kindMirror:     mapped(func(i *Image) *map[kafka.TopicID]*Mirror { return &i.Mirrors }, kafka.ParseTopicID, decode[Mirror]),
 		kindPush:       mapped(func(i *Image) *map[kafka.TopicID]*Push { return &i.Pushes }, kafka.ParseTopicID, decode[Push]),
+		kindFence:      mapped(func(i *Image) *map[kafka.TopicID]*Fence { return &i.Fences }, kafka.ParseTopicID, decode[Fence]),
 		kindDeletion:   mapped(func(i *Image) *map[kafka.TopicID]*Deletion { return &i.Deletions }, kafka.ParseTopicID, decode[Deletion]),
 		kindConfigs:    mapped(func(i *Image) *map[string]map[string]string { return &i.Configs }, entityOfID, decodeValue[map[string]string]),
 		kindACL:        mapped(func(i *Image) *map[kafka.TopicID]*ACL { return &i.ACLs }, kafka.ParseTopicID, decode[ACL]),

@@ -568,6 +568,52 @@ paths:
           description: The result for each topic, with the error if it was refused. The work continues in the background
           content: {application/json: {schema: {$ref: '#/components/schemas/PushOutcomeList'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/fences:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    get:
+      operationId: listFences
+      summary: hawser only. List the fences on the source of a link
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/FenceList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/fences:create:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: createFences
+      summary: hawser only. Deny writes on the source of topics that were failed over or promoted
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/FenceRequest'}}}
+      responses:
+        '200':
+          description: The fences of the command. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/FenceList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/fences:delete:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: deleteFences
+      summary: hawser only. Allow writes on the source again
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/FenceRequest'}}}
+      responses:
+        '200':
+          description: The fences of the command. The work continues in the background
+          content: {application/json: {schema: {$ref: '#/components/schemas/FenceList'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/pushes:create:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -2157,6 +2203,33 @@ components:
         first_offset: {type: integer, format: int64}
         transactional_id: {type: string, description: 'Set for a transaction of the cluster that has the source topic. The partition and the first offset are then -1'}
         open_elsewhere: {type: boolean, description: 'The transaction also has records in another mirror topic that this command does not stop. It can still be committed there'}
+    FenceRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        topic_names: {type: array, items: {type: string}, description: 'Without it, all topics that the command can be used for'}
+        configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace those of the link. They are stored encrypted until the fence is lifted}
+        principal: {type: string, description: 'Name of the link''s user on the source, for topics without ACLs'}
+    Fence:
+      type: object
+      additionalProperties: false
+      required: [source_topic_name, state, locked_out, acls]
+      properties:
+        topic_name: {type: string, description: Absent if the topic was deleted on this cluster}
+        source_topic_name: {type: string}
+        state: {type: string, enum: [PENDING, FENCED, LIFTING]}
+        locked_out: {type: array, items: {type: string}, description: Principals. Super users can still write}
+        acls: {type: array, items: {type: string}}
+        waiting_for: {$ref: '#/components/schemas/CodedError'}
+        warnings: {type: array, items: {type: string}}
+    FenceList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [FenceDataList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/Fence'}}
     PushRequest:
       type: object
       additionalProperties: false

@@ -75,16 +75,22 @@ func (c *call) readPush(verb push.Verb) (cmd push.Command, err error) {
 	case rq.ReplicationFactor < 0:
 		return cmd, badRequest("The field 'replication_factor' is %d. Leave it out to use the default of the other cluster.", rq.ReplicationFactor)
 	}
-	for _, one := range rq.Configs {
+	cmd.Configs, err = credentialsOf(rq.Configs)
+	return cmd, err
+}
+
+// credentialsOf returns the credentials of a command, or nil.
+func credentialsOf(list []api.ConfigData) (configs map[string]string, _ error) {
+	for _, one := range list {
 		if one.Value == nil {
-			return cmd, badRequest("The config '%s' has no value.", one.Name)
+			return nil, badRequest("The config '%s' has no value.", one.Name)
 		}
-		if cmd.Configs == nil {
-			cmd.Configs = map[string]string{}
+		if configs == nil {
+			configs = map[string]string{}
 		}
-		cmd.Configs[one.Name] = *one.Value
+		configs[one.Name] = *one.Value
 	}
-	return cmd, nil
+	return configs, nil
 }
 
 // permitPush resolves the pattern of a command, and removes the topics that the caller may not use. It returns their outcomes. A push sends all

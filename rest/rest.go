@@ -72,6 +72,7 @@ type Trends interface {
 // Links manages links and mirror topics; *link.Links implements it.
 type Links interface {
 	Pushes
+	Fences
 	Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error)
 	Create(ctx context.Context, spec link.CreateSpec) (link.Info, error)
 	Delete(ctx context.Context, name string, force, validateOnly bool) error

@@ -31,6 +31,7 @@ type linkAsked struct {
 	Spec         *link.MirrorSpec   `json:",omitempty"`
 	Command      *link.Command      `json:",omitempty"`
 	Push         *push.Command      `json:",omitempty"`
+	Fence        *push.FenceCommand `json:",omitempty"`
 	Refresh      bool               `json:",omitempty"`
 	Principal    string             `json:",omitempty"`
 	Request      *protocol.Request  `json:",omitempty"`

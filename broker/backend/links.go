@@ -37,6 +37,7 @@ type Links struct {
 	answerCluster                       linkCall[[]byte]
 	readiness                           linkCall[readiness.Report]
 	push                                linkCall[[]push.Outcome]
+	fence, fences                       linkCall[[]push.FenceInfo]
 	pushes                              linkCall[[]push.Info]
 }
 
@@ -55,7 +56,7 @@ func newAllLinks(b *Backend) *Links {
 	type none = struct{}
 	ls := b.Links
 	return &Links{
-		Links: ls, b: b,
+		Links: ls, b: b, fence: fenceCall(b), fences: fencesCall(b),
 		describe: linkCall[[]link.Info]{b, "links.describe", false, func(_ context.Context, a linkAsked) ([]link.Info, error) {
 			if a.Link == "" {
 				return ls.ListOf(a.Links), nil
@@ -121,7 +122,8 @@ func newAllLinks(b *Backend) *Links {
 // addTo lets other brokers ask this one about the links that it coordinates.
 func (l *Links) addTo(methods peers.Methods) {
 	for _, call := range []interface{ addTo(peers.Methods) }{l.describe, l.mirrors, l.mirror, l.createMirror, l.validateMirror, l.entries, l.sourceTopics,
-		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes, l.readiness} {
+		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes, l.readiness,
+		l.fence, l.fences} {
 		call.addTo(methods)
 	}
 }

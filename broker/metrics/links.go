@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/readiness"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -22,7 +23,8 @@ var (
 		"link", "severity")
 	metricRehearsed = desc("hawser_link_last_rehearsal_timestamp_seconds", "When the last successful rehearsal of a link ended. Absent before the first.",
 		"link")
-	metricLent = desc("hawser_link_lent_connections",
+	metricFences = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state.", "link", "state")
+	metricLent   = desc("hawser_link_lent_connections",
 		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
 	metricObstacle = gaugeOfMany("hawser_mirror_transition_error",
@@ -74,6 +76,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	links, _, coordinated := c.links.Own()
+	fences := c.links.CountFences()
 	for _, info := range links {
 		out <- histogram(metricFetches, info.Fetches, info.Name)
 		gauge(metricLent, float64(info.Waiting), info.Name, "waiting")
@@ -84,6 +87,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 		gauge(metricLinks, 1, info.Name, info.State, info.Err)
 		if info.RehearsedMs > 0 {
 			gauge(metricRehearsed, float64(info.RehearsedMs)/1000, info.Name)
+		}
+		for _, state := range []string{api.FencePending, api.Fenced, api.FenceLifting} {
+			gauge(metricFences, float64(fences[info.Name][state]), info.Name, state)
 		}
 		for _, task := range info.Tasks {
 			gauge(metricTasks, 1, info.Name, task.Name, task.State)

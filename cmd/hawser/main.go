@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -12,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
+	"github.com/hawserio/hawser/link/agent"
 )
 
 // version is stamped by the build; a plain go install has its module's.
@@ -20,7 +22,8 @@ var version string
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
-		Serve: serve, Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{}, Version: programVersion(), Program: os.Args[0],
+		Serve: serve, Agent: runAgent, Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{},
+		Version: programVersion(), Program: os.Args[0],
 	})
 	stop()
 	os.Exit(code)
@@ -36,6 +39,11 @@ func serve(ctx context.Context, o cli.ServeOptions) error {
 
 func rehearse(ctx context.Context, o cli.RehearseOptions) (string, error) {
 	return broker.Rehearse(ctx, broker.RehearseConfig(o), os.Stderr)
+}
+
+func runAgent(ctx context.Context, o cli.AgentOptions) error {
+	return agent.Run(ctx, agent.Config{Link: o.Link, Source: o.Source, Destination: o.Destination, AllowWrites: o.AllowWrites,
+		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
 }
 
 func migrate(ctx context.Context, o cli.MigrateOptions) (cli.Migrated, error) {

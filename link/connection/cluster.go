@@ -118,6 +118,19 @@ func (c *Cluster) Connect() source.Client {
 	return src
 }
 
+// DialTarget returns another connection, over which the other cluster can be changed. The caller closes it.
+func (c *Cluster) DialTarget(set settings.Settings) (source.Target, error) {
+	if set.Connection == protocol.Inbound {
+		set.Source.Dial = c.accepted.DialWriter
+	}
+	src, err := c.local.Dial(set.Source)
+	if target, is := src.(source.Target); is || err != nil {
+		return target, err
+	}
+	src.Close()
+	return nil, kafka.Errorf(kafka.UnsupportedVersion, "the connection cannot change the other cluster")
+}
+
 // Close ends the connection.
 func (c *Cluster) Close() {
 	c.mu.Lock()

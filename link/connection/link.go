@@ -59,7 +59,8 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 	c.mu.Lock()
 	known := c.greeted == src
 	c.mu.Unlock()
-	if known && !own.TwoSided() {
+	twoSided := own.TwoSided() && !c.accepted.ByAgents() // the source of an agent has no link
+	if known && !twoSided {
 		return nil
 	}
 	answer, err := c.local.Hello(ctx, src, rec)
@@ -72,7 +73,7 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 	}
 	found := remoteLink{info: answer.Link}
 	switch {
-	case !own.TwoSided():
+	case !twoSided:
 		found = remoteLink{}
 	case err != nil:
 		c.mu.Lock()

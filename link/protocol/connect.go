@@ -25,12 +25,18 @@ const (
 	waitMaxMs  = int32(WaitMax / time.Millisecond)
 )
 
+// The codes in the offers of an agent, which say what it passes.
+const (
+	ReadingAgent = "AGENT_READS"
+	WritingAgent = "AGENT_WRITES"
+)
+
 // ConnectRequest is a request of the cluster that opens connections.
 type ConnectRequest struct {
 	Phase  Phase
 	WaitMs int32  // Offer: how long the answer may take; at most WaitMax
 	Token  int64  // Ready, Failed: of the answer to the offer
-	Code   string // Failed: a link_error's name
+	Code   string // Failed: a link_error's name. Offer: empty, or one of the codes of agents
 	Words  string // Failed: for the operator of the other cluster; cut to 4096 bytes
 }
 

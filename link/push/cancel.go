@@ -84,7 +84,7 @@ func (r *Runner) tidyAfter(ctx context.Context, img *meta.Image, rec *meta.Push)
 	})
 }
 
-// forgetLogins removes the credentials of commands whose pushes have all ended.
+// forgetLogins removes the credentials of commands whose pushes have all ended, and whose fences are lifted.
 func (r *Runner) forgetLogins(ctx context.Context) {
 	without := func(img *meta.Image) *meta.Link {
 		link := img.Links[r.id]
@@ -96,7 +96,7 @@ func (r *Runner) forgetLogins(ctx context.Context) {
 		maps.DeleteFunc(next.Secrets, func(name string, _ meta.Secret) bool {
 			return settings.IsLogin(name) && !slices.ContainsFunc(r.records(img), func(p *meta.Push) bool {
 				return p.Login == name && !stored.StageOf(p).Ended()
-			})
+			}) && !slices.ContainsFunc(r.fences(img), func(f *meta.Fence) bool { return f.Login == name })
 		})
 		if len(next.Secrets) == len(link.Secrets) {
 			return nil

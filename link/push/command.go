@@ -273,6 +273,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		case a.plan.Refusal != "":
 			outcomes[i].refuse(a.plan.Refusal)
 		default:
+			e.reviewFence(a, outcomes[i])
 			v.describe(a, outcomes[i])
 		}
 	}

@@ -21,6 +21,7 @@ const unusedMax = stepMax + time.Minute
 type Connections struct {
 	Broker *local.Broker
 	Link   kafka.TopicID
+	Dial   func(settings.Settings) (source.Target, error)
 
 	mu   sync.Mutex // guards the fields below
 	list []*connection
@@ -60,7 +61,7 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 		return nil, fmt.Errorf("use the credentials: %w", err)
 	}
 	set.Source.Logger, set.Source.ClusterID = c.Broker.Logger, link.RemoteClusterID
-	cluster, err := source.Dial(set.Source)
+	cluster, err := c.Dial(set)
 	if err != nil {
 		return nil, err
 	}

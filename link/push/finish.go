@@ -72,6 +72,9 @@ func (r *Runner) open(ctx context.Context, target source.Target, jobs []*job) er
 	if err != nil {
 		return err
 	}
+	if lifted, err := r.liftFences(ctx, target, jobs); !lifted {
+		return err
+	}
 	var pushes, failbacks []*job
 	for _, j := range jobs {
 		if j.Failback {

@@ -51,6 +51,10 @@ func (r *Runner) lock(ctx context.Context, target source.Target, jobs []*job) er
 			return err
 		}
 	}
+	locked := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.stage() != plan.Locking })
+	if passed, err := r.passFences(ctx, target, locked); !passed {
+		return err
+	}
 	return r.advance(ctx, r.filter(ctx, jobs, func(j *job) (bool, error) {
 		return j.stage() == plan.Locking && (j.NoLock || r.settled(j)), nil
 	}), plan.Checking, nil)

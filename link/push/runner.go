@@ -50,17 +50,19 @@ type Runner struct {
 	wakes  chan struct{} // room for one
 
 	// Used by Step alone:
-	busy         bool // there is more to do at once
-	probed       bool // the target has passed the probe
-	probesFailed int
-	aclsAt       time.Time
-	expiresAt    time.Time // when oldAfter is read again
-	oldAfter     time.Duration
+	busy                       bool // there is more to do at once
+	probed                     bool // the target has passed the probe
+	probesFailed               int
+	aclsAt                     time.Time
+	fencesTried, fencesChecked time.Time // any of them, and all
+	expiresAt                  time.Time // when oldAfter is read again
+	oldAfter                   time.Duration
 
-	mu        sync.Mutex              // guards the fields below, and those of live that Infos reads
-	lives     map[kafka.TopicID]*live // by run
-	interrupt context.CancelFunc      // ends the current step
-	aclsError plan.Problem
+	mu            sync.Mutex              // guards the fields below, and those of live that Infos reads
+	lives         map[kafka.TopicID]*live // by run
+	interrupt     context.CancelFunc      // ends the current step
+	aclsError     plan.Problem
+	fenceProblems map[string]plan.Problem // by source topic
 }
 
 // live is what the runner knows of a push beside its record.
@@ -155,7 +157,7 @@ var stages = []struct {
 func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	r.busy = false
 	if !r.tidy(ctx) {
-		return restNone
+		return r.keepFences(ctx)
 	}
 	r.thaw(ctx)
 	r.replace(ctx, r.jobs(plan.Replacing))
@@ -182,6 +184,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.syncACLsInTime(ctx)
+	r.keepFences(ctx)
 	if r.busy {
 		return 0
 	}

@@ -1,5 +1,5 @@
 // Package reverseconn implements connections that the source cluster opens, for a destination cluster that cannot reach it (ADR 0012). The
-// cluster that opens connections runs an Opener, and the other one an Acceptor.
+// cluster that opens connections runs an Opener, or has an agent that does. The other one runs an Acceptor.
 package reverseconn
 
 import (
@@ -23,17 +23,22 @@ const (
 	usedMax   = 512 // in use
 	// readyMax is how long the cluster that offered a connection may take to reach its own broker.
 	readyMax = 10 * time.Second
+	// offerAge is a time within which each agent that runs makes an offer.
+	offerAge = 2 * offerWaitMax
 )
 
 // Acceptor provides connections to a link that cannot open them. The other cluster opens connections and offers them. Each is used when the
 // link needs one.
 type Acceptor struct {
 	requests chan *request
+	writers  chan *request // requests that an agent which only reads must not get
 
-	mu       sync.Mutex // guards the fields below
-	offers   int
-	used     int
-	accepted map[int64]*request // by token: offers that were accepted, and whose connections are not ready yet
+	mu              sync.Mutex // guards the fields below
+	offers          int
+	used            int
+	readAt, writeAt time.Time          // of the last offer that passes only reads, and of the last other one
+	byAgents        bool               // the last offer came from an agent
+	accepted        map[int64]*request // by token: offers that were accepted, and whose connections are not ready yet
 }
 
 // request is a caller that waits for a connection.
@@ -82,11 +87,27 @@ func (q *request) cancel() {
 
 // NewAcceptor makes the acceptor of a link.
 func NewAcceptor() *Acceptor {
-	return &Acceptor{requests: make(chan *request), accepted: map[int64]*request{}}
+	return &Acceptor{requests: make(chan *request), writers: make(chan *request), accepted: map[int64]*request{}}
 }
 
 // Dial takes an offered connection, or waits for one. It is the Dial of a source.Config.
 func (a *Acceptor) Dial(ctx context.Context, _, address string) (net.Conn, error) {
+	return a.dial(ctx, a.requests, address)
+}
+
+// DialWriter is Dial for a connection that changes the other cluster.
+func (a *Acceptor) DialWriter(ctx context.Context, _, address string) (net.Conn, error) {
+	a.mu.Lock()
+	onlyReads := time.Since(a.readAt) < offerAge && time.Since(a.writeAt) > offerAge
+	a.mu.Unlock()
+	if onlyReads {
+		return nil, &source.Error{Class: source.Refused, Err: errors.New("the agents of the link pass only reads"),
+			Hint: "To let hawser change the source, start one with --allow-writes."}
+	}
+	return a.dial(ctx, a.writers, address)
+}
+
+func (a *Acceptor) dial(ctx context.Context, queue chan *request, address string) (net.Conn, error) {
 	if address == settings.AnyBroker {
 		address = ""
 	}
@@ -102,12 +123,12 @@ func (a *Acceptor) Dial(ctx context.Context, _, address string) (net.Conn, error
 	for {
 		q := &request{address: address, result: make(chan result, 1)}
 		select {
-		case a.requests <- q:
+		case queue <- q:
 		case <-ctx.Done():
 			a.release()
 			return nil, &source.Error{Class: source.Timeout, Err: errors.New("the other cluster has offered no connection"),
-				Hint: "This link opens no connections. Create the link on the other cluster too, with connection.mode=OUTBOUND. If it exists, see " +
-					"its link_error."}
+				Hint: "This link opens no connections. Run 'hawser agent' beside the source, and see its log. Or create the link on the other " +
+					"hawser too, with connection.mode=OUTBOUND, and see its link_error."}
 		}
 		select {
 		case r := <-q.result:
@@ -123,7 +144,7 @@ func (a *Acceptor) Dial(ctx context.Context, _, address string) (net.Conn, error
 			a.release()
 			return nil, &source.Error{Class: source.Timeout,
 				Err:  errors.New("the other cluster has offered a connection, but it did not become ready"),
-				Hint: "See the link_error of the link on the other cluster."}
+				Hint: "See the log of the agent, or the link_error of the link on the other cluster."}
 		}
 	}
 }
@@ -145,6 +166,13 @@ func (a *Acceptor) release() {
 	a.used--
 }
 
+// ByAgents reports whether agents offer the connections, and not the other cluster itself.
+func (a *Acceptor) ByAgents() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.byAgents
+}
+
 // Counts returns how many offered connections wait to be used, and how many are in use.
 func (a *Acceptor) Counts() (waiting, used int) {
 	a.mu.Lock()
@@ -164,13 +192,16 @@ func (a *Acceptor) take(token int64) *request {
 // Answer answers the other cluster's LinkConnect; see handler.Peers.
 func (a *Acceptor) Answer(ctx context.Context, m protocol.ConnectRequest) ([]byte, func(net.Conn, error), error) {
 	if m.Phase == protocol.Offer {
-		answer, err := a.offer(ctx, time.Duration(m.WaitMs)*time.Millisecond)
+		answer, err := a.offer(ctx, time.Duration(m.WaitMs)*time.Millisecond, m.Code)
 		return answer.Encode(), nil, err
 	}
 	q := a.take(m.Token)
 	switch {
 	case q == nil:
 		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "The link does not wait for this connection any longer.")
+	case m.Phase == protocol.Failed && a.ByAgents(): // another agent may reach the source, and gets the next request
+		q.deliver(result{final: true, err: &source.Error{Class: classNamed(m.Code), Err: errors.New("an agent cannot connect to the source: " + m.Words)}})
+		return nil, nil, nil
 	case m.Phase == protocol.Failed:
 		q.deliver(result{final: true, err: &source.Error{Class: classNamed(m.Code),
 			Err:  errors.New("the other cluster cannot connect to itself with the local.* configs of its link: " + m.Words),
@@ -192,8 +223,14 @@ func classNamed(name string) source.Class {
 }
 
 // offer waits until a connection is needed.
-func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (protocol.ConnectAnswer, error) {
+func (a *Acceptor) offer(ctx context.Context, wait time.Duration, code string) (protocol.ConnectAnswer, error) {
+	writers := a.writers
 	a.mu.Lock()
+	if a.byAgents = code != ""; code == protocol.ReadingAgent {
+		writers, a.readAt = nil, time.Now()
+	} else {
+		a.writeAt = time.Now()
+	}
 	full := a.offers >= offersMax
 	if !full {
 		a.offers++
@@ -211,6 +248,8 @@ func (a *Acceptor) offer(ctx context.Context, wait time.Duration) (protocol.Conn
 	defer t.Stop()
 	select {
 	case q := <-a.requests:
+		return a.accept(q), nil
+	case q := <-writers:
 		return a.accept(q), nil
 	case <-t.C:
 	case <-ctx.Done():

@@ -62,6 +62,25 @@ type Spec struct {
 	Brokers  int           // how many brokers of this cluster open connections
 	Settings settings.Settings
 	Logger   *slog.Logger
+	Agent    *Agent // nil for a cluster that opens connections itself
+}
+
+// Agent is a process that opens connections for a cluster, and decides which requests reach it.
+type Agent struct {
+	Writes bool
+	// Pass copies requests until the connection must end.
+	Pass func(to io.Writer, from io.Reader)
+}
+
+// code returns what an offer says about the agent. It may be called on nil.
+func (a *Agent) code() string {
+	switch {
+	case a == nil:
+		return ""
+	case a.Writes:
+		return protocol.WritingAgent
+	}
+	return protocol.ReadingAgent
 }
 
 // Open starts to open connections, until ctx ends or Close is called.
@@ -201,7 +220,10 @@ func (o *Opener) offer(ctx context.Context, address string) error {
 	if err != nil {
 		release()
 		_, told := o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Failed, Token: answer.Token, Code: errcode.Of(err), Words: err.Error()})
-		return errors.Join(&LocalError{err}, told)
+		if o.spec.Agent == nil {
+			err = &LocalError{err}
+		}
+		return errors.Join(err, told)
 	}
 	_, err = o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Ready, Token: answer.Token})
 	var taken net.Conn
@@ -215,7 +237,7 @@ func (o *Opener) offer(ctx context.Context, address string) error {
 	}
 	o.wait.Go(func() {
 		defer release()
-		join(ctx, taken, local)
+		o.join(ctx, taken, local)
 	})
 	return nil
 }
@@ -230,7 +252,7 @@ func (o *Opener) awaitRequest(ctx context.Context, address string) (*source.Held
 	defer o.waiting.Add(-1)
 	wait := min(o.spec.Settings.Source.RequestTimeout/2, offerWaitMax)
 	for {
-		answer, err := o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds())})
+		answer, err := o.call(ctx, remote, protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds()), Code: o.spec.Agent.code()})
 		switch {
 		case err != nil:
 			remote.Close()
@@ -255,17 +277,17 @@ func (o *Opener) connectLocal(ctx context.Context, address string) (net.Conn, er
 }
 
 // join carries bytes between two connections until one of them ends, and closes both.
-func join(ctx context.Context, a, b net.Conn) {
-	stop := context.AfterFunc(ctx, func() { a.Close(); b.Close() })
-	defer stop()
-	var both sync.WaitGroup
-	for _, pair := range [][2]net.Conn{{a, b}, {b, a}} {
-		both.Go(func() {
-			_, _ = io.Copy(pair[0], pair[1]) // either side may end it, in any way
-			pair[0].Close()
-			pair[1].Close()
-		})
+func (o *Opener) join(ctx context.Context, remote, local net.Conn) {
+	end := func() { remote.Close(); local.Close() }
+	defer context.AfterFunc(ctx, end)()
+	plain := func(to io.Writer, from io.Reader) { _, _ = io.Copy(to, from) } // either side may end it, in any way
+	requests := plain
+	if o.spec.Agent != nil {
+		requests = o.spec.Agent.Pass
 	}
+	var both sync.WaitGroup
+	both.Go(func() { defer end(); requests(local, remote) })
+	both.Go(func() { defer end(); plain(remote, local) })
 	both.Wait()
 }
 

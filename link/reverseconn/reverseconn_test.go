@@ -182,7 +182,7 @@ func TestJoinCopiesBothWaysAndEndsWithEitherSide(t *testing.T) {
 			a, b := net.Pipe()
 			c, d := net.Pipe()
 			done := make(chan struct{})
-			go func() { join(ctx, b, c); close(done) }()
+			go func() { new(Opener).join(ctx, b, c); close(done) }()
 			for _, pair := range [][2]net.Conn{{a, d}, {d, a}} {
 				go func() { _, _ = pair[0].Write([]byte("word")) }()
 				got := make([]byte, 4)

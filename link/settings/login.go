@@ -77,7 +77,7 @@ func WithLogin(link *meta.Link, name string, configs map[string]string) (*meta.L
 
 // Principal returns the name under which the other cluster knows the link's user, or that of other credentials. It is "" if that is unknown.
 func Principal(link *meta.Link, configs map[string]string) string {
-	if link == nil {
+	if link == nil || ConnectionOf(link.Configs) == config.Inbound { // the other side logs in
 		return ""
 	}
 	set, _ := ForLogin(link, "", configs) // only stored credentials can be lost

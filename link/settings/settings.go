@@ -26,6 +26,7 @@ const (
 	KeyBootstrap        = "bootstrap.servers"
 	KeyLocalListener    = "local.listener.name"
 	KeySetupTimeout     = "reverse.connection.setup.timeout.ms"
+	KeyAgents           = "agent.principals"
 	KeyAddressMap       = "bootstrap.address.map"
 	KeyOffsetSync       = "consumer.offset.sync.enable"
 	KeyOffsetSyncMs     = "consumer.offset.sync.ms"

@@ -123,12 +123,19 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 	return nil
 }
 
-// Locks returns the ACLs that the pushes of a link have created on the other cluster, or are about to create.
+// Locks returns the ACLs that the pushes of a link, and the fences of any link, have created on its other cluster, or are about to create.
 func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
 	locks := map[plan.ACL]bool{}
 	for _, p := range img.Pushes {
 		for _, a := range p.Target.Lock {
 			if p.Link == link {
+				locks[PlanACL(&a)] = true
+			}
+		}
+	}
+	for _, f := range img.Fences {
+		if own, other := img.Links[link], img.Links[f.Link]; own != nil && other != nil && own.RemoteClusterID == other.RemoteClusterID {
+			for _, a := range f.ACLs {
 				locks[PlanACL(&a)] = true
 			}
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // aclsFromHere asks the source which of its ACLs it has copied from this cluster. Apache Kafka, and a version of hawser that does not know the
-// request yet, have copied none. The lock of a failback comes from this cluster too.
+// request yet, have copied none. Fences and the lock of a failback come from this cluster too.
 func (t *Tasks) aclsFromHere(ctx context.Context) (func(plan.ACL) bool, error) {
 	locks := stored.Locks(t.broker.Metadata.Image(), t.id)
 	body, err := t.link.Call(ctx, protocol.Ask{Key: protocol.DescribeACLs})

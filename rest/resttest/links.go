@@ -21,6 +21,7 @@ import (
 // Links has links and mirror topics in memory, with enough of their rules to test a server or client.
 type Links struct {
 	pushes   []push.Info
+	fences   []push.FenceInfo
 	mu       sync.Mutex
 	links    map[string]*link.Info          // guarded by mu
 	configs  map[string]map[string]string   // by link; guarded by mu

@@ -1,0 +1,29 @@
+package event
+
+import (
+	"fmt"
+	"log/slog"
+)
+
+// FenceLifted is the state of a fence that no longer exists.
+const FenceLifted = "LIFTED"
+
+// FenceChanged means that the fences on some topics of a link's source have another state.
+type FenceChanged struct {
+	Link, State string
+	Topics      []string // at least one
+}
+
+func (e FenceChanged) String() string {
+	more := ""
+	if len(e.Topics) > 1 {
+		more = fmt.Sprintf(" and %d more", len(e.Topics)-1)
+	}
+	return fmt.Sprintf("The fence on source topic %s%s of link %s is %s.", e.Topics[0], more, e.Link, e.State)
+}
+
+// Line implements Event.
+func (e FenceChanged) Line() Line {
+	return line("fence_changed", slog.LevelInfo).of(e.Link, "").with(slog.String("state", e.State), slog.String("first", e.Topics[0]),
+		slog.Int("topics", len(e.Topics)))
+}

@@ -1,0 +1,80 @@
+package link
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/link/errcode"
+	"github.com/hawserio/hawser/link/mirror"
+	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Fence denies writes on the source of topics that have left it, or allows them again. It returns once the command is stored.
+func (ls *Links) Fence(ctx context.Context, link string, cmd push.FenceCommand) ([]push.FenceInfo, error) {
+	_, rec, err := ls.named(link)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkCredentials(rec, cmd.Configs); err != nil {
+		return nil, err
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return nil, notRunning(link)
+	}
+	if ls.env.Require != nil && !cmd.ValidateOnly && !cmd.Lift {
+		if err := ls.env.Require(ctx, meta.Fences); err != nil {
+			return nil, refused(err)
+		}
+	}
+	list, err := r.pushes.Fence(ctx, cmd)
+	switch {
+	case err == nil:
+		return list, nil
+	case errors.As(err, new(push.Refusal)):
+		return nil, badRequest("%v", err)
+	case errcode.Of(err) == string(mirror.BrokerUnavailable):
+		return nil, internal("carry out the command", err)
+	}
+	return nil, unreachable("use the source cluster", err)
+}
+
+// Fences lists the fences of a link. Only its coordinator knows why one waits.
+func (ls *Links) Fences(link string) ([]push.FenceInfo, error) {
+	_, rec, err := ls.named(link)
+	if err != nil {
+		return nil, err
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return nil, notRunning(link)
+	}
+	return r.pushes.Fences(), nil
+}
+
+// CountFences returns how many fences each link has in each state, by name.
+func (ls *Links) CountFences() map[string]map[string]int {
+	img, counts := ls.env.Metadata.Image(), map[string]map[string]int{}
+	for _, f := range img.Fences {
+		if link := img.Links[f.Link]; link != nil {
+			if counts[link.Name] == nil {
+				counts[link.Name] = map[string]int{}
+			}
+			counts[link.Name][f.State]++
+		}
+	}
+	return counts
+}
+
+// checkNoFences refuses to delete a link whose fences could not be lifted afterwards.
+func checkNoFences(img *meta.Image, link *meta.Link) error {
+	for _, f := range img.Fences {
+		if f.Link == link.ID {
+			return &Error{Kind: InUse, Text: "Cluster link '" + link.Name + "' cannot be deleted: it has fences on its source.",
+				Hint: "Lift them with 'hawser link unfence'. To keep their ACLs on the source, use 'hawser link delete --with-live-mirrors' or " +
+					"force=true in REST."}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package rest
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/link/push"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Fences is the fences of all links.
+type Fences interface {
+	Fence(ctx context.Context, link string, cmd push.FenceCommand) ([]push.FenceInfo, error)
+	Fences(link string) ([]push.FenceInfo, error)
+}
+
+func fenceCommand(lift bool) func(*call) error {
+	return func(c *call) (err error) {
+		var rq api.FenceRequest
+		if err := c.body(&rq, bodyRequired); err != nil {
+			return err
+		}
+		cmd := push.FenceCommand{Lift: lift, Topics: rq.TopicNames, Principal: rq.Principal}
+		c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
+		if rq.Principal != "" && !strings.Contains(rq.Principal, ":") {
+			return badRequest("The principal '%s' has no type. Use a name such as User:hawser.", rq.Principal)
+		}
+		if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
+			return err
+		}
+		if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
+			return err
+		}
+		infos, err := c.Links.Fence(c.r.Context(), c.linkName(), cmd)
+		if err != nil {
+			return err
+		}
+		c.audited.topics = nil
+		for _, info := range infos[:min(len(infos), auditedMax)] {
+			c.audited.topics = append(c.audited.topics, info.SourceTopic)
+		}
+		return c.fenceList(infos)
+	}
+}
+
+func listFences(c *call) error {
+	infos, err := c.Links.Fences(c.linkName())
+	if err != nil {
+		return err
+	}
+	return c.fenceList(infos)
+}
+
+func (c *call) fenceList(infos []push.FenceInfo) error {
+	out := make([]api.Fence, len(infos))
+	for i, info := range infos {
+		out[i] = api.Fence{TopicName: info.Topic, SourceTopicName: info.SourceTopic, State: string(info.State), LockedOut: []string{}, ACLs: []string{},
+			WaitingFor: problemJSON(info.Problem), Warnings: info.Warnings}
+		for _, a := range info.ACLs {
+			if out[i].ACLs = append(out[i].ACLs, a.String()); a.Shuts("") {
+				out[i].LockedOut = append(out[i].LockedOut, a.Principal)
+			}
+		}
+	}
+	return list(c, api.KindFenceList, c.self("links", escape(c.linkName()), "fences"), out)
+}

@@ -1,0 +1,43 @@
+package resttest
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/plan"
+	"github.com/hawserio/hawser/link/push"
+)
+
+// Fence implements rest.Fences. A fence is in effect at once, and locks out User:app.
+func (ls *Links) Fence(_ context.Context, name string, cmd push.FenceCommand) (list []push.FenceInfo, _ error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if _, err := ls.find(name); err != nil {
+		return nil, err
+	}
+	for topic, m := range ls.mirrors {
+		if m.Link == name && m.Status == "STOPPED" && (len(cmd.Topics) == 0 || slices.Contains(cmd.Topics, topic)) {
+			list = append(list, push.FenceInfo{Topic: topic, SourceTopic: m.SourceTopic, State: plan.Fenced,
+				ACLs: []plan.ACL{{Principal: "User:app", Permission: "DENY"}}})
+		}
+	}
+	switch {
+	case len(list) == 0:
+		return nil, &link.Error{Kind: link.BadRequest, Text: "Cluster link '" + name + "' has no topic that was failed over or promoted."}
+	case cmd.ValidateOnly:
+	case cmd.Lift:
+		ls.fences = nil
+	default:
+		ls.fences = list
+	}
+	return list, nil
+}
+
+// Fences implements rest.Fences.
+func (ls *Links) Fences(name string) ([]push.FenceInfo, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	_, err := ls.find(name)
+	return ls.fences, err
+}
