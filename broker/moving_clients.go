@@ -19,6 +19,8 @@ type movingClients struct {
 	b *Broker
 }
 
+func (m movingClients) Linked() bool { return mirrored{m.b}.Linked() }
+
 // InTransaction implements handler.Clients. If the coordinator does not answer, the producer asks again.
 func (m movingClients) InTransaction(ctx context.Context, id string) bool {
 	rq := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{id}}

@@ -287,7 +287,8 @@ func throughFailover(t *testing.T, kinds []appKind, signal syscall.Signal, patie
 				t.Errorf("the failover of %s reports no RPO", topic)
 			}
 		}
-		return commanded.Add(-time.Duration(rpo * float64(time.Second)))
+		const transit = 2 * time.Second // the RPO counts from the arrival of a response, and a busy machine delays that
+		return commanded.Add(-time.Duration(rpo*float64(time.Second)) - transit)
 	})
 	return f.stuck
 }

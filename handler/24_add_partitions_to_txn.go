@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"strings"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,10 +66,21 @@ func (c *call) transactable(ctx context.Context, id, topic string) error {
 // abortableFrom returns TRANSACTION_ABORTABLE for clients with version first or later, when something is not part of the
 // transaction. They abort it and begin another one (KIP-890). Some of them stop for good after the other error.
 func (c *call) abortableFrom(first int16, err error) error {
-	if c.version < first || kafka.CodeOf(err) != kafka.InvalidTxnState {
+	switch {
+	case kafka.CodeOf(err) != kafka.InvalidTxnState:
+		return err
+	case c.isMovableStreams():
+		return kafka.Errorf(kafka.InvalidProducerEpoch, "%s", *kafka.MessageOf(err))
+	case c.version < first:
 		return err
 	}
 	return kafka.Errorf(kafka.TransactionAbortable, "%s", *kafka.MessageOf(err))
+}
+
+// isMovableStreams reports whether the client is Kafka Streams on a cluster with links. An abortable error stops Streams. If it is fenced, it
+// replaces its producer, restores its state, and continues.
+func (c *call) isMovableStreams() bool {
+	return strings.Contains(c.from.ID, "-StreamThread-") && c.Clients != nil && c.Clients.Linked()
 }
 
 func (c *call) txnAllowed(op kmsg.ACLOperation, id string) bool {

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -17,7 +18,10 @@ func addOffsetsToTxn(ctx context.Context, c *call, rq *kmsg.AddOffsetsToTxnReque
 	case !c.groupAllowed(kmsg.ACLOperationRead, rq.Group):
 		resp.ErrorCode = code(errGroupDenied)
 	default:
-		return c.Transactions.AddOffsetsToTxn(ctx, c.from, rq), nil
+		resp = c.Transactions.AddOffsetsToTxn(ctx, c.from, rq)
+		if resp.ErrorCode == int16(kafka.UnknownProducerID) && c.isMovableStreams() {
+			resp.ErrorCode = int16(kafka.ProducerFenced)
+		}
 	}
 	return resp, nil
 }

@@ -27,6 +27,8 @@ func endTxn(ctx context.Context, c *call, rq *kmsg.EndTxnRequest) (kmsg.Response
 // only logs UNKNOWN_PRODUCER_ID, and continues without the records, so Java clients never get that.
 func (c *call) notCommitted() kafka.ErrorCode {
 	switch {
+	case c.isMovableStreams():
+		return kafka.ProducerFenced
 	case c.version >= 4:
 		return kafka.TransactionAbortable
 	case c.conn != nil && c.conn.software.name == "apache-kafka-java":

@@ -72,7 +72,7 @@ func (c *call) abortableOffsets(code kafka.ErrorCode) error {
 	switch {
 	case code != kafka.UnknownProducerID:
 		return c.abortableFrom(4, code)
-	case c.version >= 4:
+	case c.version >= 4 && !c.isMovableStreams():
 		return kafka.TransactionAbortable
 	}
 	return kafka.UnknownMemberID // these versions have no better one

@@ -28,6 +28,8 @@ type Clients interface {
 	Coordinator(ctx context.Context, listener string, kind int8, key string) (kmsg.MetadataResponseBroker, error)
 	// Arrived reports whether a mirror topic has become writable lately, so that running clients of another cluster may be arriving.
 	Arrived() bool
+	// Linked reports whether this cluster has a link.
+	Linked() bool
 	// InTransaction reports whether a transactional ID has an open transaction.
 	InTransaction(ctx context.Context, transactionalID string) bool
 	// Forwards reports whether writes to a topic go to its source, or wait. Forward sets the result of such batches.
