@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -38,7 +39,7 @@ func (s summing) number(n int) *kgo.Record {
 }
 
 // run mirrors the application's topics, and runs it on a Kafka while the first half of its input arrives. It returns when sums are mirrored.
-func (s summing) run(k *Kafka) (h *Hawser, stop func()) {
+func (s summing) run(k *Kafka) (h *Hawser, app *watched, stopInput func()) {
 	t, source := s.t, Client(s.t, k.Bootstrap())
 	CreateTopic(t, source, s.name+"-numbers", 3, 1, nil)
 	CreateTopic(t, source, s.name+"-sums", 3, 1, nil)
@@ -57,15 +58,15 @@ func (s summing) run(k *Kafka) (h *Hawser, stop func()) {
 			pause(ctx, 60*time.Millisecond)
 		}
 	})
-	stop = sync.OnceFunc(func() { cancel(); feeding.Wait(); source.Close(); app.stop() })
-	t.Cleanup(stop)
+	stopInput = sync.OnceFunc(func() { cancel(); feeding.Wait(); source.Close() })
+	t.Cleanup(stopInput)
 	eventually.Within(t, 5*time.Minute, "sums are mirrored", func() (bool, string) {
 		stable, err := kadm.NewClient(mirror).ListCommittedOffsets(ctx, s.name+"-sums")
 		var sum int64
 		stable.Each(func(o kadm.ListedOffset) { sum += o.Offset })
 		return err == nil && sum > 100 && len(topicNames(t, mirror)) >= 4, app.String()
 	})
-	return h, stop
+	return h, app, stopInput
 }
 
 // finish writes the input that a cluster lacks, runs the application there without its local state, and expects each number to count once.
@@ -122,7 +123,7 @@ func TestConsistent_StreamsSurvivesKills(t *testing.T) {
 			fatal(t, k.waitForBrokers(len(k.nodes)))
 			setTransactionVersion(t, k, int16(1+round%2))
 			s := summing{t, fmt.Sprint("sums", round)}
-			h, stop := s.run(k)
+			h, app, stopInput := s.run(k)
 			for _, topic := range topicNames(t, Client(t, h.Kafka)) {
 				if pause(testContext(t), time.Duration(rng.IntN(1000))*time.Millisecond); rng.IntN(2) == 0 && strings.HasPrefix(topic, s.name) {
 					h.says(0, "mirror pause "+topic)
@@ -130,7 +131,8 @@ func TestConsistent_StreamsSurvivesKills(t *testing.T) {
 			}
 			pause(testContext(t), time.Duration(rng.IntN(2000))*time.Millisecond)
 			k.KillAll()
-			stop()
+			stopInput()
+			_ = app.process.end(syscall.SIGKILL, time.Minute) // it cannot close without its brokers
 			h.says(0, "mirror failover --pattern .* --link east --consistent --wait")
 			s.finish(h.Kafka)
 		})
@@ -145,7 +147,7 @@ func TestRehearsal_Streams(t *testing.T) {
 	tier.Nightly(t, "it starts Kafka Streams twice")
 	t.Parallel()
 	s := summing{t, again("drill-sums")}
-	h, stop := s.run(SharedKafka(t))
+	h, app, stopInput := s.run(SharedKafka(t))
 	d := h.rehearse("--consistent")
 	h.Stop()
 	h.Start()
@@ -153,7 +155,8 @@ func TestRehearsal_Streams(t *testing.T) {
 	if observed := d.finish(h).Observed; observed.Failure != "" || !slices.Contains(observed.Groups, s.name) {
 		t.Errorf("the report says %+v", observed)
 	}
-	stop()
+	stopInput()
+	app.stop()
 	source, mirror := Client(t, SharedKafka(t).Bootstrap()), Client(t, h.Kafka)
 	for p := range int32(3) {
 		waitCommittedAt(t, kadm.NewClient(mirror), s.name, s.name+"-numbers", p, committedAt(t, kadm.NewClient(source), s.name, s.name+"-numbers", p).At)
