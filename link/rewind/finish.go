@@ -282,7 +282,7 @@ func (r *Rewinder) copyTails(ctx context.Context, m stored.Mirror) (complete boo
 	ctx, cancel := context.WithTimeout(ctx, saveTime)
 	defer cancel()
 	if err = leaders.CopyTails(ctx, r.Broker, m.Topic, into.ID, cuts); err != nil && ctx.Err() != nil {
-		return false, nil //nolint:nilerr // the next call continues there
+		return false, nil // the next call continues there
 	}
 	return err == nil, err
 }
