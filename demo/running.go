@@ -29,7 +29,7 @@ func freeAddress() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("find a port for the bootstrap address: %w", err)
 	}
-	defer l.Close()
+	defer func() { _ = l.Close() }() // nobody has connected
 	return l.Addr().String(), nil
 }
 

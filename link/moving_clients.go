@@ -84,7 +84,7 @@ func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, vali
 		if err != nil {
 			return badRequest("%s cannot be %s: %v. Choose a port that is free on every broker.", settings.KeyClientListener, address, err)
 		}
-		l.Close()
+		_ = l.Close() // nobody has connected
 	}
 	if settings.Forwards(next) && (changed(settings.KeyForward) || changed(settings.KeyForwardOpen)) {
 		if err := ls.checkForwarding(img, before, next); err != nil {

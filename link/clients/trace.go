@@ -35,7 +35,7 @@ var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.t
 			if topic == nil || kafka.IsInternal(topic.Name) { // the mirror of the source's offsets has transactions that a failover has removed
 				continue
 			}
-			for n := int32(0); n < topic.Partitions; n++ {
+			for n := range topic.Partitions {
 				out.All++
 				if p := b.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: n}); p != nil {
 					out.Read++
