@@ -217,7 +217,8 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 	}
 	port, err := ports.Free()
 	if err == nil {
-		err = c.AlterLinkConfigs(t.Context(), "east", []api.AlterConfig{{Name: "client.bootstrap.listener", Value: new(fmt.Sprint("127.0.0.1:", port))},
+		address := fmt.Sprint("127.0.0.1:", port)
+		err = c.AlterLinkConfigs(t.Context(), "east", []api.AlterConfig{{Name: "client.bootstrap.listener", Value: &address},
 			{Name: "produce.forward.enable", Value: new("true")}, {Name: "produce.forward.without.acls", Value: new("true")}}, restclient.Do)
 	}
 	if err != nil {
