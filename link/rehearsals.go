@@ -66,8 +66,10 @@ func (rs Rehearsals) StartRehearsal(ctx context.Context, name string, rq rehears
 		return begun, recoveryError("store the rehearsal", err)
 	}
 	if begun, err = r.planRehearsal(ctx, rec, mirrors, rq.State, configs); err == nil {
-		summary, _ := json.Marshal(begun.Planned) // it has only numbers and texts
-		begun.ID, err = id, holds.Renew(ctx, id, summary)
+		var summary []byte
+		if summary, err = json.Marshal(begun.Planned); err == nil {
+			begun.ID, err = id, holds.Renew(ctx, id, summary)
+		}
 	}
 	if err != nil {
 		_, _ = holds.End(context.WithoutCancel(ctx), id, false) // otherwise its lease ends it

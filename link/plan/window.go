@@ -29,7 +29,7 @@ func (f PushFacts) undoesRecovery() string {
 		return ""
 	}
 	for n, s := range f.Parts {
-		why := ""
+		var why string
 		switch {
 		case n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
 			why = fmt.Sprintf("the failover has removed the records from offset %d on, but the source has not", s.Stop)
