@@ -95,11 +95,12 @@ func (r *round) run() error {
 		}
 		r.Known, r.Pushed = true, r.Compared
 	}
-	before := r.Pushed
-	if err := r.write(); err != nil {
+	// Records that arrive meanwhile wait for the next round. Otherwise, a steady producer would leave no time to compare.
+	before, goal := r.Pushed, r.log.Offsets().LastStable
+	if err := r.write(goal); err != nil {
 		return err
 	}
-	if r.Pushed.Local < r.log.Offsets().LastStable && r.enough() {
+	if r.Pushed.Local < goal {
 		return nil // writing comes first
 	}
 	if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
@@ -197,13 +198,13 @@ func (r *round) compareTo(end kafka.Offset) error {
 	return nil
 }
 
-// write appends what the target lacks. After an error, nothing is sent again: the next round asks the target.
-func (r *round) write() error {
+// write appends what the target lacks below goal. After an error, nothing is sent again: the next round asks the target.
+func (r *round) write(goal kafka.Offset) error {
 	r.Known = false
 	if err := r.followStart(); err != nil {
 		return err
 	}
-	for more := true; more && r.Pushed.Local < r.log.Offsets().LastStable; more = !r.enough() {
+	for more := true; more && r.Pushed.Local < goal; more = !r.enough() {
 		if err := r.writePage(); err != nil {
 			return err
 		}
