@@ -73,6 +73,14 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 		if err := ask(kafka.NewTopicID()); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			t.Errorf("it is held a topic that was created again: %v", err)
 		}
+		c.source.change(func(s *fakeSource) {
+			s.asked = func(key protocol.Key) error {
+				if key == protocol.Release {
+					return kafka.RequestTimedOut
+				}
+				return nil
+			}
+		})
 		c.change("t", func(rec *meta.Mirror) {
 			rec.RoleChange = &meta.RoleChange{ID: plan.RoleChangeID(rec.Topic, 1), Restore: true, Release: true}
 		})

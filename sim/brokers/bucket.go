@@ -18,6 +18,9 @@ type remote struct {
 
 func (r remote) Put(ctx context.Context, key string, body []byte) error {
 	kind, _, _ := strings.Cut(key, "/") // the rest is random
+	if strings.HasSuffix(key, ".twin") {
+		kind += " twin" // both are sent at the same time, and the same dice would make them race
+	}
 	return tell(ctx, r.p, "put "+kind, func() error { return r.Cloud.Put(r.p.ctx, key, body) })
 }
 
