@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,7 +67,9 @@ func TestBootstrapAddress_FollowsTheTopics(t *testing.T) {
 	b.says(0, "link switch dr --to here", `1 topics are read-only on this cluster, such as "two"`)
 	leadsTo(t, address, b.Cluster, login...)
 	b.says(0, "link switch dr --to source", "accept writes on this cluster")
-	b.says(0, "link check dr", "CLIENTS_PINNED")
+	if out, _ := b.CLI("link", "check", "dr"); !strings.Contains(out, "CLIENTS_PINNED") { // it is not ready until topic two was fetched
+		t.Errorf("the check does not warn:\n%s", out)
+	}
 	leadsTo(t, address, a.Cluster, login...)
 	b.says(0, "link switch dr --to auto")
 	b.says(0, "mirror failover --wait two")

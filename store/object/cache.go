@@ -47,6 +47,7 @@ type cache struct {
 	old    oldFiles  // not used since the start
 	bytes  int64     // that the files take on the disk
 	broken bool      // a write failed and was logged
+	shrunk bool      // blocks were removed after a failed write, and that was logged
 	counts Counts
 	// unread is why the last read from the bucket failed, and unreadAt when. It is nil after a success.
 	unread   error
@@ -115,6 +116,10 @@ func (c *cache) keep(b *block, content []byte) {
 	if err != nil {
 		c.mu.Lock()
 		c.evict(c.bytes - 2*int64(len(content))) // other programs have filled the disk
+		if !c.shrunk {
+			c.log.Warn("the cache stays smaller than hawser.store.cache.bytes, because its disk is full", "directory", c.dir, "error", err)
+		}
+		c.shrunk = true
 		c.mu.Unlock()
 		err = writeBlock(file, content)
 	}
