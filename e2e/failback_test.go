@@ -133,7 +133,7 @@ func TestFailback_LocksTheSourceAndUndoesItsChanges(t *testing.T) {
 	commit(t, source, topic+"-hidden", topic, 0)
 	allowOn(t, source, kadm.NewACLs().Groups(topic+"-hidden"), topic+"-app", kadm.OpRead)
 	h.says(1, "mirror failback --no-lock --dry-run "+topic, "WRITE on TOPIC", "ALTER_CONFIGS on TOPIC", "ALTER on CLUSTER", "may not describe the groups")
-	h.says(0, "mirror failback --prepare --wait --config "+file+" "+topic, "DENY User:"+topic+"-app WRITE", "is prepared", "acks is left out")
+	h.says(0, "mirror failback --prepare --wait --config "+file+" "+topic, "DENY User:"+topic+"-app WRITE", "is prepared", "are left out: acks")
 	if err := app(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Fatalf("a write of the application to the locked topic gives %v", err)
 	}
