@@ -36,6 +36,10 @@ func Run(ctx context.Context, cfg Config, stderr io.Writer) error {
 	}
 	cfg.Settings = settings
 	b, err := startWhenReachable(ctx, cfg)
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		cfg.Logger.Info("received a stop signal during the start", "interrupted", err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hawserio/hawser/broker"
-	"github.com/hawserio/hawser/internal/eventually"
 )
 
 func TestAStartWaitsForABucketWithAPassingFault(t *testing.T) {
@@ -28,16 +27,43 @@ func TestAStartWaitsForABucketWithAPassingFault(t *testing.T) {
 	defer front.Close()
 	s.more["hawser.store.url"] = s.bucket.URL + "&endpoint=" + front.URL
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- broker.Run(ctx, s.config(1), io.Discard) }()
-	etcd := s.etcdClient("", "")
-	eventually.Within(t, time.Minute, "the broker runs", func() (bool, any) {
-		now, err := etcd.Get(t.Context(), "/hawser/reg/1")
-		return len(ended) > 0 || err == nil && len(now.Kvs) == 1 && strings.Contains(string(now.Kvs[0].Value), "listeners"), err
-	})
-	if len(ended) > 0 {
-		t.Error("the broker has ended")
+	defer cancel()
+	ended, ready := make(chan error, 1), &lineWatch{text: "hawser ready", seen: make(chan struct{})}
+	go func() { ended <- broker.Run(ctx, s.config(1), ready) }()
+	select {
+	case <-ready.seen:
+	case err := <-ended:
+		t.Fatalf("the broker ends with %v", err)
 	}
 	cancel()
 	s.ok(<-ended)
+}
+
+// lineWatch closes seen when a text is written.
+type lineWatch struct {
+	text string
+	seen chan struct{}
+	once sync.Once
+}
+
+func (w *lineWatch) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), w.text) {
+		w.once.Do(func() { close(w.seen) })
+	}
+	return len(p), nil
+}
+
+// A service manager would count the stop as a failure.
+func TestAStopSignalDuringTheStartIsNoError(t *testing.T) {
+	t.Parallel()
+	s := newCloud(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	front := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		cancel()
+		<-r.Context().Done()
+	}))
+	defer front.Close()
+	s.more["hawser.store.url"] = s.bucket.URL + "&endpoint=" + front.URL
+	s.ok(broker.Run(ctx, s.config(1), io.Discard))
 }
