@@ -112,6 +112,10 @@ func (b bucket) List(ctx context.Context, prefix, _ string) (list []object.Info,
 	return list, err
 }
 
+func (b bucket) Page(context.Context, string, int) ([]object.Info, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (b bucket) Delete(ctx context.Context, keys ...string) error {
 	return b.request(ctx, func() error { delete(b.w.objects, keys[0]); return nil })
 }

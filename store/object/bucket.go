@@ -34,6 +34,8 @@ type Bucket interface {
 	Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 	// List lists the objects whose keys start with prefix and are greater than after, sorted by key.
 	List(ctx context.Context, prefix, after string) ([]Info, error)
+	// Page lists the first objects whose keys are greater than after. Fewer than most means that there are no more.
+	Page(ctx context.Context, after string, most int) ([]Info, error)
 	// Delete deletes objects. Missing objects are not an error.
 	Delete(ctx context.Context, keys ...string) error
 }

@@ -23,7 +23,7 @@ func (s *Store) erase(ctx context.Context, e *erasing) error {
 	}
 	if len(e.left) == 0 && time.Since(e.begun) >= s.cfg.EraseEvery {
 		e.begun = time.Now()
-		s.keptMu.Lock()
+		s.lockKept()
 		e.left = s.kept.Impure()
 		s.keptMu.Unlock()
 		var used map[string]int64

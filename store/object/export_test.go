@@ -89,3 +89,15 @@ func (s *Store) Block() (unblock func()) {
 
 // Share notes that this life does not need an object any more, but others may.
 func (s *Store) Share(key string) { s.upkeep.share(key) }
+
+// Limit sets above which weight objects are sorted, and how many keys a round of a sweep has.
+func (c Config) Limit(sortAbove, sweepMost int64) Config {
+	c.sortAbove, c.sweepMost = sortAbove, sweepMost
+	return c
+}
+
+// Sort sorts all objects that are scattered.
+func (s *Store) Sort(ctx context.Context) error {
+	s.cfg.sortAbove = 0
+	return s.sort(ctx)
+}

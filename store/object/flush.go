@@ -87,14 +87,17 @@ func (s *Store) withRoom(body []byte, more int) []byte {
 // closeFlush starts a new flush and completes the previous one.
 func (s *Store) closeFlush() *flush {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	f := s.filling
 	s.number++
 	f.n = s.number
 	f.key = layout.FlushKey(s.writer, f.n, s.sure, s.cfg.name())
 	f.at = int64(len(f.body))
-	f.body = f.Encode(f.body)
 	s.fill()
+	s.mu.Unlock()
+	body := f.Encode(f.body) // adopted directories can take long
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.body = body
 	return f
 }
 
@@ -208,23 +211,50 @@ func (s *Store) commit(f *flush) {
 
 // committed records that a flush is durable.
 func (s *Store) committed(f *flush, ref layout.Ref) {
-	s.keptMu.Lock()
-	defer s.keptMu.Unlock() // kept and sure must change together, because an image stores both
-	if err := s.kept.Replay(&f.Flush, ref); err != nil {
-		s.fail(fmt.Errorf("BUG: apply a flush: %w", err))
-		return
-	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.live.AddObject(f.Object, ref.Key, ref.Size)
 	delete(s.bodies, f.Object)
 	s.sure, s.done = f.n, f.last
 	s.pending -= f.at
-	s.upkeep.flushes.Add(1)
-	s.upkeep.entryBytes.Add(ref.Len)
+	s.unkept = append(s.unkept, replayed{f.Flush, f.n, ref})
 	s.moved.Broadcast()
 	if s.noting.lanes != nil {
 		s.noting.lanes.Committed(f.n, f.last)
 		s.noting.wake()
+	}
+	s.mu.Unlock()
+	if s.keptMu.TryLock() { // commits must not wait for an image or the plan of a merge
+		s.catchUp()
+		s.keptMu.Unlock()
+	}
+}
+
+// replayed is a committed flush without its data.
+type replayed struct {
+	layout.Flush
+	n   uint64
+	ref layout.Ref
+}
+
+// lockKept locks keptMu, and gives kept all flushes that are committed.
+func (s *Store) lockKept() {
+	s.keptMu.Lock()
+	s.catchUp()
+}
+
+// catchUp needs keptMu.
+func (s *Store) catchUp() {
+	s.mu.Lock()
+	list := s.unkept
+	s.unkept = nil
+	s.mu.Unlock()
+	for _, f := range list {
+		if err := s.kept.Replay(&f.Flush, f.ref); err != nil {
+			s.fail(fmt.Errorf("BUG: apply a flush: %w", err))
+			return
+		}
+		s.keptAt = f.n
+		s.upkeep.flushes.Add(1)
+		s.upkeep.entryBytes.Add(f.ref.Len)
 	}
 }

@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -17,7 +18,9 @@ const (
 	sweepEvery = time.Hour
 	// sweepAgain is the pause after a failed search.
 	sweepAgain = 30 * time.Second
-	deleteMost = 1000
+	// sweepMost is how many keys one round of a search keeps in memory.
+	sweepMost  = 250_000
+	deleteMost = 10_000
 )
 
 // forgetUnused forgets objects that no file needs, neither as committed nor as it is now, and no replay of the journal. Only this life
@@ -25,11 +28,12 @@ const (
 func (s *Store) forgetUnused() {
 	forgotten := map[string]int64{} // sizes by key
 	defer s.cache.forget(forgotten) // after the locks are released
-	s.keptMu.Lock()
+	s.lockKept()
 	defer s.keptMu.Unlock()
+	unused := s.kept.Unused()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, id := range s.kept.Unused() {
+	for _, id := range unused {
 		o := s.live.Object(id)
 		if o == nil || o.Live > 0 || s.bodies[id] != nil || !s.isCovered(o.Key) {
 			continue
@@ -114,12 +118,24 @@ func (s *Store) keepSweeping(ctx context.Context) {
 	first := true     // the first search does not wait for an hour, because the broker may never run that long
 	var unswept error // it is reported until a search succeeds, so the next one must not wait for an hour
 	for pause(ctx, s.cfg.UpkeepInterval) == nil {
-		if since := time.Since(swept); since >= s.cfg.DeleteDelay && (first || s.sweepIsDue(since)) || unswept != nil && since >= sweepAgain {
+		since := time.Since(swept)
+		due := s.upkeep.swept != "" || since >= s.cfg.DeleteDelay && (first || s.sweepIsDue(since))
+		if unswept != nil {
+			due = since >= sweepAgain
+		}
+		if due && s.upkeep.hasRoom(s.cfg.sweepMost) {
 			unswept = s.sweep(ctx)
 			swept, first = time.Now(), false
 			s.report(ctx, "look for unused objects", unswept)
 		}
 	}
+}
+
+// hasRoom reports whether fewer than so many objects wait for their deletion.
+func (u *upkeep) hasRoom(most int64) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return int64(len(u.waiting)) < most
 }
 
 // sweepIsDue reports whether to search for unused objects after this time.
@@ -129,23 +145,21 @@ func (s *Store) sweepIsDue(since time.Duration) bool {
 	return since >= sweepEvery || len(s.upkeep.shared) > 0
 }
 
-// sweep drops objects that no journal refers to: those of ended lives, and those that this life has shared with others.
+// sweep drops objects that no journal refers to: those of ended lives, and those that this life has shared with others. In a large bucket, each
+// call continues with the next keys.
 // It first chooses the objects and then reads all journals as they were at one moment. An object that none of them refers to then is
 // never used again, because a journal only takes over references from another one that still has them.
 func (s *Store) sweep(ctx context.Context) error {
 	var keys, shared []string
 	var refs layout.References
+	var next string
 	choose := func() (err error) {
 		s.upkeep.mu.Lock()
 		for key := range s.upkeep.shared {
 			shared = append(shared, key)
 		}
 		s.upkeep.mu.Unlock()
-		var needed map[string]int64
-		s.View(func(t *layout.Tree) { needed = t.Used() })
-		if keys, err = listKeys(ctx, s.bucket, "", ""); err == nil {
-			s.findMissing(ctx, needed, keys)
-		}
+		keys, next, err = s.listRound(ctx, s.upkeep.swept)
 		return err
 	}
 	read := func() (err error) {
@@ -182,7 +196,25 @@ func (s *Store) sweep(ctx context.Context) error {
 	}
 	s.upkeep.mu.Unlock()
 	s.upkeep.drop(unneeded...)
+	s.upkeep.swept = next
 	return nil
+}
+
+// listRound lists the keys after one, and looks for needed objects that are missing among them. next is the last key if more follow.
+func (s *Store) listRound(ctx context.Context, after string) (keys []string, next string, err error) {
+	var needed map[string]int64
+	s.View(func(t *layout.Tree) { needed = t.Used() })
+	objects, err := s.bucket.Page(ctx, after, int(s.cfg.sweepMost))
+	if err != nil {
+		return nil, "", err
+	}
+	if keys = keysOf(objects); len(keys) == int(s.cfg.sweepMost) {
+		// The flushes that show an outdated ledger come last.
+		next, err = keys[len(keys)-1], CheckLedger(ctx, s.bucket, s.ledger)
+	}
+	maps.DeleteFunc(needed, func(key string, _ int64) bool { return key <= after || next != "" && key > next })
+	s.findMissing(ctx, needed, keys)
+	return keys, next, err
 }
 
 // used lists the objects that journals refer to.

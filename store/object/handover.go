@@ -1,10 +1,10 @@
 package object
 
 import (
+	"runtime"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -23,8 +23,12 @@ type Handover struct {
 // errHandedOver means that a directory must not be changed any more.
 var errHandedOver = errors.New("the partition was handed over to another broker")
 
-// adoptAtOnce is how many directories are in one entry of the journal.
-const adoptAtOnce = 2000
+const (
+	// adoptAtOnce and flushExtents limit the directories and extents that are adopted in one flush, which delays the later ones.
+	adoptAtOnce, flushExtents = 2000, 200_000
+	// entryExtents limits those in one entry of it. All writes wait while an entry is applied.
+	entryExtents = 2000
+)
 
 // HandOver makes directories available to another broker. Their files must be closed. From now on they cannot be changed: this broker keeps
 // them until Drop, or takes them back with Adopt. It may be repeated.
@@ -41,7 +45,7 @@ func (s *Store) HandOver(ctx context.Context, ids []kafka.PartitionID) (Handover
 	if err != nil {
 		return Handover{}, fmt.Errorf("hand partitions over: %w", err)
 	}
-	s.keptMu.Lock()
+	s.lockKept()
 	lists := s.kept.EncodePart(ids)
 	s.keptMu.Unlock()
 	files, err := s.putTwins(ctx, key, lists)
@@ -93,7 +97,7 @@ func (s *Store) Adopt(ctx context.Context, from Handover, ids []kafka.PartitionI
 	if err != nil {
 		return fmt.Errorf("adopt partitions of node %s: %w", from.Stream, err)
 	}
-	for some := range slices.Chunk(ids, adoptAtOnce) {
+	for _, some := range tree.Portions(ids, adoptAtOnce, flushExtents) {
 		if err := s.adopt(tree, some); err != nil {
 			return fmt.Errorf("adopt partitions of node %s: %w", from.Stream, err)
 		}
@@ -125,8 +129,20 @@ func (s *Store) lists(ctx context.Context, from Handover) (*layout.Tree, error) 
 	return layout.DecodeTree(lists)
 }
 
-// adopt adds directories of another tree to the journal, in one entry.
+// adopt adds directories of another tree to the journal, and waits until they are committed.
 func (s *Store) adopt(tree *layout.Tree, ids []kafka.PartitionID) error {
+	for _, some := range tree.Portions(ids, len(ids), entryExtents) {
+		if err := s.recordAdoption(tree, some); err != nil {
+			return err
+		}
+		runtime.Gosched() // writers that wait for the lock go first
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.await(s.last)
+}
+
+func (s *Store) recordAdoption(tree *layout.Tree, ids []kafka.PartitionID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
@@ -139,10 +155,7 @@ func (s *Store) adopt(tree *layout.Tree, ids []kafka.PartitionID) error {
 		s.filling.add(id, o)
 	}
 	s.takeBack(ids)
-	if err := s.record(e, nil); err != nil {
-		return err
-	}
-	return s.await(s.last)
+	return s.record(e, nil)
 }
 
 // add adds an object that the entries of the flush refer to.

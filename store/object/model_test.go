@@ -428,7 +428,9 @@ func (m *model) upkeep(n *node) {
 	switch pick {
 	case 0:
 		err = n.st.WriteImage(ctx)
-	case 1, 2:
+	case 1:
+		err = n.st.Sort(ctx)
+	case 2:
 		err = n.st.Merge(ctx, func(t *layout.Tree) (some []layout.ObjectID) {
 			for id := layout.ObjectID(1); id < t.NextObject; id++ {
 				if o := t.Object(id); o != nil && o.Live > 0 && m.rng.IntN(3) > 0 {

@@ -29,7 +29,8 @@ func (s *Store) readJournal(ctx context.Context, stream string, at Committed) (*
 // laterFlushes lists the flushes of a journal from its last committed one on. It can have millions of older ones.
 func laterFlushes(ctx context.Context, bucket Bucket, stream string, at Committed) ([]string, error) {
 	last := layout.FlushKey(layout.Writer{Stream: stream, Life: at.Life}, at.Last(), 0, "")
-	return listKeys(ctx, bucket, layout.FlushPrefix(stream), last)
+	objects, err := bucket.List(ctx, layout.FlushPrefix(stream), last)
+	return keysOf(objects), err
 }
 
 // CheckLedger returns layout.ErrOldMetadata if the bucket has committed flushes of a journal that the ledger lacks. It writes nothing.
@@ -52,16 +53,12 @@ func CheckLedger(ctx context.Context, bucket Bucket, ledger Ledger) error {
 	return layout.CheckHistory(refs.Streams, keys)
 }
 
-func listKeys(ctx context.Context, bucket Bucket, prefix, after string) ([]string, error) {
-	objects, err := bucket.List(ctx, prefix, after)
-	if err != nil {
-		return nil, err
-	}
+func keysOf(objects []Info) []string {
 	keys := make([]string, len(objects))
 	for i, o := range objects {
 		keys[i] = o.Key
 	}
-	return keys, nil
+	return keys
 }
 
 // readTree reads an image and the flushes after it.

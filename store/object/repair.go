@@ -91,7 +91,7 @@ func (s *Store) Repair(ctx context.Context) {
 	}
 	holes := maps.Clone(checker.known())
 	maps.DeleteFunc(holes, func(key string, _ layout.Holes) bool { _, is := tried[key]; return !is })
-	s.keptMu.Lock()
+	s.lockKept()
 	s.kept.MarkDamaged(holes)
 	s.keptMu.Unlock()
 	var list []Damage
@@ -198,20 +198,10 @@ func (s *Store) repairTwins(ctx context.Context, image layout.Ref) error {
 
 // renewImage writes an image even if nothing has changed. An image needs a flush of its own, so it first commits an empty change.
 func (s *Store) renewImage(ctx context.Context) error {
-	s.mu.Lock()
-	err := s.failed
-	if err == nil {
-		err = s.record(&layout.Entry{Op: layout.OpMove}, nil)
+	if err := s.Do(&layout.Entry{Op: layout.OpMove}, nil, nil); err != nil {
+		return err
 	}
-	s.filling.awaited = true
-	want := s.last
-	s.mu.Unlock()
-	s.nudge()
-	// await would not end with ctx, and Close waits for this.
-	for _, durable := s.Changes(); err == nil && durable < want; _, durable = s.Changes() {
-		err = pause(ctx, retryFirst)
-	}
-	if err != nil {
+	if err := s.commitAll(ctx); err != nil {
 		return err
 	}
 	return s.writeImage(ctx)

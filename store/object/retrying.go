@@ -40,9 +40,13 @@ func (r retrying) Get(ctx context.Context, key string, from, n int64) (content [
 	return content, err
 }
 
-// List needs no repetition here, because S3.List repeats each page.
+// List and Page need no repetition here, because S3 repeats each request of a listing.
 func (r retrying) List(ctx context.Context, prefix, after string) ([]Info, error) {
 	return r.bucket.List(ctx, prefix, after)
+}
+
+func (r retrying) Page(ctx context.Context, after string, most int) ([]Info, error) {
+	return r.bucket.Page(ctx, after, most)
 }
 
 func (r retrying) Delete(ctx context.Context, keys ...string) error {

@@ -3,6 +3,7 @@ package object
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -39,14 +40,24 @@ func (s *S3) page(ctx context.Context, prefix, after string, n int) (list []Info
 	return list, nil
 }
 
-// List implements Bucket. Each page has its own time limit, so a listing can have millions of objects.
-func (s *S3) List(ctx context.Context, prefix, after string) (list []Info, err error) {
+// List implements Bucket.
+func (s *S3) List(ctx context.Context, prefix, after string) ([]Info, error) {
+	return s.list(ctx, prefix, after, math.MaxInt)
+}
+
+// Page implements Bucket.
+func (s *S3) Page(ctx context.Context, after string, most int) ([]Info, error) {
+	return s.list(ctx, "", after, most)
+}
+
+// list gives each response its own time limit, so a listing can have millions of objects.
+func (s *S3) list(ctx context.Context, prefix, after string, most int) (list []Info, err error) {
 	for {
-		page, err := s.page(ctx, prefix, after, pageKeys)
+		page, err := s.page(ctx, prefix, after, min(pageKeys, most-len(list)))
 		if err != nil {
 			return nil, err
 		}
-		if list = append(list, page...); len(page) < pageKeys {
+		if list = append(list, page...); len(page) < pageKeys || len(list) == most {
 			return list, nil
 		}
 		after = page[len(page)-1].Key

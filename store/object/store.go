@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -55,6 +56,8 @@ type Config struct {
 
 	random func() string // parts of names
 	atOnce int           // objects that are read in parallel
+	// sortAbove and sweepMost replace the constants in tests.
+	sortAbove, sweepMost int64
 	// steps replaces the goroutines in tests that need the same order of events each time. await calls it until the change is
 	// committed.
 	steps func(*Store)
@@ -70,6 +73,7 @@ func (c Config) withDefaults() Config {
 	c.UpkeepInterval = orElse(c.UpkeepInterval, time.Second)
 	c.CloseTimeout = orElse(c.CloseTimeout, 20*time.Second)
 	c.ScrubRate = orElse(c.ScrubRate, 4<<20)
+	c.sortAbove, c.sweepMost = orElse(c.sortAbove, layout.SortAbove), orElse(c.sweepMost, sweepMost)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -148,11 +152,13 @@ type Store struct {
 	failed  error
 	// handed are the directories that were handed over and must not change, with the objects that have their file lists.
 	handed map[kafka.PartitionID]string
+	sure   uint64     // number of the last committed flush
+	unkept []replayed // the committed flushes that kept does not have yet
 
-	// committed is the tree after a crash at this moment. It is guarded by keptMu, which is locked before mu.
+	// kept is the tree after a crash that follows flush keptAt. Both are guarded by keptMu, which is locked before mu. See lockKept.
 	keptMu sync.Mutex
 	kept   *layout.Tree
-	sure   uint64 // number of the last committed flush; guarded by mu
+	keptAt uint64
 }
 
 var _ store.Store = (*Store)(nil)
@@ -215,7 +221,7 @@ func (s *Store) start() {
 	keeping, stop := context.WithCancel(s.life)
 	var loops sync.WaitGroup
 	s.stopUpkeep = func() { stop(); loops.Wait() }
-	for _, loop := range []func(context.Context){s.keepUp, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
+	for _, loop := range []func(context.Context){s.keepUp, s.keepSorting, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
 		loops.Go(func() { loop(keeping) })
 	}
 }
@@ -236,6 +242,7 @@ func (s *Store) load(ctx context.Context) error {
 	for _, id := range s.live.Unused() {
 		s.live.Forget(id)
 	}
+	s.live.IndexKeys() // now, while nobody waits for the tree
 	image := s.live.Encode()
 	if s.kept, err = layout.DecodeTree(image); err != nil {
 		return err
@@ -357,6 +364,24 @@ func (s *Store) await(want uint64) error {
 	}
 	if s.done < want {
 		return s.failed
+	}
+	return nil
+}
+
+// commitAll waits until all changes so far are committed. Unlike await, it ends with ctx, because Close waits for the upkeep.
+func (s *Store) commitAll(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer context.AfterFunc(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.moved.Broadcast()
+	})()
+	for want := s.last; s.done < want; s.step(s.moved) {
+		if err := cmp.Or(s.failed, ctx.Err()); err != nil {
+			return err
+		}
+		s.awaitFlush(want)
 	}
 	return nil
 }

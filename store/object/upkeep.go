@@ -2,7 +2,6 @@ package object
 
 import (
 	"context"
-	"fmt"
 	"hash/crc32"
 	"slices"
 	"sync"
@@ -29,7 +28,8 @@ type upkeep struct {
 	image      layout.Ref // the last one
 	imageBytes atomic.Int64
 	covered    atomic.Uint64 // the last flush in it
-	merged     uint64        // the change of the last merge
+	merged     uint64        // covers the change of the last merge
+	swept      string        // the last key that the running sweep has seen, or ""
 
 	mu      sync.Mutex // guards the following fields
 	waiting []dropped
@@ -151,10 +151,8 @@ func (u *upkeep) dropTwins(key string) {
 func (s *Store) writeImage(ctx context.Context) error {
 	s.upkeep.imaging.Lock()
 	defer s.upkeep.imaging.Unlock()
-	s.keptMu.Lock()
-	s.mu.RLock()
-	n := s.sure
-	s.mu.RUnlock()
+	s.lockKept()
+	n := s.keptAt
 	if n == s.upkeep.covered.Load() {
 		s.keptMu.Unlock()
 		return nil
@@ -177,95 +175,4 @@ func (s *Store) writeImage(ctx context.Context) error {
 	s.upkeep.flushes.Add(-flushes)
 	s.upkeep.entryBytes.Add(-entries)
 	return nil
-}
-
-// merge copies the used bytes of many objects into one. pick selects the objects.
-func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.ObjectID) error {
-	if _, durable := s.Changes(); durable < s.upkeep.merged {
-		return nil // kept does not have the last merge yet, so the same objects would be copied again
-	}
-	s.keptMu.Lock()
-	picked := pick(s.kept)
-	var moves []layout.Move
-	var size int64
-	sources := map[layout.ObjectID]layout.Object{}
-	if picked != nil {
-		moves, size = s.kept.Copies(picked, 0)
-		for _, id := range picked {
-			sources[id] = *s.kept.Object(id)
-		}
-	}
-	s.keptMu.Unlock()
-	if size == 0 {
-		return nil
-	}
-	body := make([]byte, size, size+layout.FooterBytes(size))
-	if err := s.gather(ctx, sources, moves, body); err != nil {
-		return fmt.Errorf("read what is to be merged: %w", err)
-	}
-	key := layout.RunKey(s.cfg.Life, s.cfg.name())
-	body = layout.AppendFooter(key, body, size)
-	if err := s.put(ctx, key, body); err != nil {
-		s.upkeep.drop(key) // it may exist
-		return err
-	}
-	layout.SortMoves(moves)
-	return s.recordMoves(key, int64(len(body)), moves)
-}
-
-// gather copies the bytes of moves into body. It reads each block once and checks it, because the copy replaces the originals.
-func (s *Store) gather(ctx context.Context, sources map[layout.ObjectID]layout.Object, moves []layout.Move, body []byte) error {
-	var blocks []blockID
-	parts := map[blockID][]layout.Move{}
-	for _, m := range moves {
-		for n := m.At / blockBytes; n*blockBytes < m.At+m.Len; n++ {
-			id := blockID{sources[m.From].Key, n}
-			if parts[id] == nil {
-				blocks = append(blocks, id)
-			}
-			parts[id] = append(parts[id], m)
-		}
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce))
-	for _, id := range blocks {
-		g.Go(func() error {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			content, err := s.cache.readChecked(id, sources[parts[id][0].From].Size)
-			if err != nil {
-				return err
-			}
-			start := id.n * blockBytes
-			for _, m := range parts[id] {
-				from := max(m.At, start)
-				copy(body[m.ToAt+from-m.At:m.ToAt+m.Len], content[from-start:])
-			}
-			return nil
-		})
-	}
-	return g.Wait()
-}
-
-// recordMoves adds to the journal that bytes are in a new object.
-func (s *Store) recordMoves(key string, size int64, moves []layout.Move) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failed != nil {
-		return s.failed
-	}
-	id := s.live.NextObject
-	if moves = s.live.Without(moves, s.handed); len(moves) == 0 {
-		s.upkeep.drop(key)
-		return nil
-	}
-	s.live.AddObject(id, key, size)
-	for i := range moves {
-		moves[i].To = id
-	}
-	s.filling.add(id, layout.Object{Key: key, Size: size})
-	err := s.record(&layout.Entry{Op: layout.OpMove, Moves: moves}, nil)
-	s.upkeep.merged = s.last
-	return err
 }

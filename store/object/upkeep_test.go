@@ -226,11 +226,11 @@ type lateBucket struct {
 	before func()
 }
 
-func (b *lateBucket) List(ctx context.Context, prefix, after string) ([]object.Info, error) {
+func (b *lateBucket) Page(ctx context.Context, after string, most int) ([]object.Info, error) {
 	if b.before != nil {
 		b.before()
 	}
-	return b.Bucket.List(ctx, prefix, after)
+	return b.Bucket.Page(ctx, after, most)
 }
 
 func TestASweepKeepsTheObjectsOfABrokerThatStartsMeanwhile(t *testing.T) {

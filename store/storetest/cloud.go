@@ -193,6 +193,12 @@ func (c *Cloud) List(ctx context.Context, prefix, after string) (list []object.I
 	return list, err
 }
 
+// Page implements object.Bucket.
+func (c *Cloud) Page(ctx context.Context, after string, most int) ([]object.Info, error) {
+	list, err := c.List(ctx, "", after)
+	return list[:min(len(list), most)], err
+}
+
 // Delete implements object.Bucket.
 func (c *Cloud) Delete(ctx context.Context, keys ...string) error {
 	return c.do(ctx, "delete", "", func() error {

@@ -8,13 +8,21 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
+// IndexKeys makes the tree find objects by their keys from now on, which Adopting needs. The first call reads all objects.
+func (t *Tree) IndexKeys() {
+	if t.byKey != nil {
+		return
+	}
+	t.byKey = make(map[string]ObjectID, len(t.objects))
+	for id, o := range t.objects {
+		t.byKey[o.Key] = id
+	}
+}
+
 // Adopting is the entry that makes directories of another tree appear in this one with the same bytes, and the objects that it needs.
 // They have to be added before the entry is applied. Directories that the other tree does not have are left out.
 func (t *Tree) Adopting(from *Tree, ids []kafka.PartitionID) (*Entry, map[ObjectID]Object) {
-	known := make(map[string]ObjectID, len(t.objects))
-	for id, o := range t.objects {
-		known[o.Key] = id
-	}
+	t.IndexKeys()
 	e := &Entry{Op: OpAdopt}
 	objects := map[ObjectID]Object{}
 	numbers := map[ObjectID]ObjectID{} // from the other tree's
@@ -33,7 +41,7 @@ func (t *Tree) Adopting(from *Tree, ids []kafka.PartitionID) (*Entry, map[Object
 				id, seen := numbers[other]
 				if !seen {
 					o := from.objects[other]
-					if id, seen = known[o.Key]; !seen {
+					if id, seen = t.byKey[o.Key]; !seen {
 						id = nextObject
 						nextObject++
 					}
@@ -47,6 +55,20 @@ func (t *Tree) Adopting(from *Tree, ids []kafka.PartitionID) (*Entry, map[Object
 		e.Listings = append(e.Listings, l)
 	}
 	return e, objects
+}
+
+// Portions splits directories into lists of at most so many, with about so many extents at most.
+func (t *Tree) Portions(ids []kafka.PartitionID, dirs, extents int) (portions [][]kafka.PartitionID) {
+	first, sum := 0, 0
+	for i, id := range ids {
+		for _, n := range t.dirs[id] {
+			sum += len(n.Extents)
+		}
+		if sum >= extents || i+1-first == dirs || i+1 == len(ids) {
+			portions, first, sum = append(portions, ids[first:i+1]), i+1, 0
+		}
+	}
+	return portions
 }
 
 // adopt replaces directories by those of another journal.

@@ -113,13 +113,14 @@ func (r *reader) objects() map[ObjectID]Object {
 
 // dir reads a directory into a tree that has its objects.
 func (r *reader) dir(t *Tree) map[string]*Node {
-	files := r.files()
-	for _, f := range files {
-		for _, e := range f.Extents {
-			r.bad = r.bad || t.objects[e.Object] == nil
+	dir := r.files()
+	for _, n := range dir {
+		n.links, t.nodes[n.ID], t.NextNode = 1, n, max(t.NextNode, n.ID+1)
+		for _, e := range n.Extents {
+			r.bad = !t.count(e, 1) || r.bad
 		}
 	}
-	return t.own(files)
+	return dir
 }
 
 // files reads what appendDir wrote.

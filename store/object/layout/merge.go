@@ -25,7 +25,7 @@ func (t *Tree) PlanMerge() []ObjectID {
 	var sparseLive int64
 	for id, o := range t.objects {
 		switch {
-		case o.Live == 0 || o.Size == 0 || o.damaged || o.readsWell():
+		case o.Live == 0 || o.Size == 0 || o.damaged || o.sorting || o.readsWell():
 		case o.Live < RunBytes/2 && o.Size < RunBytes:
 			class := 0
 			for size := o.Live; size > 256<<10; size /= 8 {
@@ -74,13 +74,13 @@ func (t *Tree) oldest(list []ObjectID) []ObjectID {
 // Copies lists where the used bytes of objects are, in the order in which a merged object should hold them: by directory, file and offset.
 // The places in the new object are filled in.
 func (t *Tree) Copies(objects []ObjectID, to ObjectID) (moves []Move, size int64) {
-	wanted := make(map[ObjectID]bool, len(objects))
+	wanted, oldest := make(map[ObjectID]bool, len(objects)), t.NextObject
 	for _, id := range objects {
-		wanted[id] = true
+		wanted[id], oldest = true, min(oldest, id)
 	}
 	t.each(func(n *Node) {
 		for _, e := range n.Extents {
-			if wanted[e.Object] {
+			if e.Object >= oldest && wanted[e.Object] {
 				moves = append(moves, Move{Node: n.ID, From: e.Object, At: e.At, Len: e.Len, To: to, ToAt: size})
 				size += e.Len
 			}

@@ -86,7 +86,9 @@ type Object struct {
 	Size    int64 // in bytes; 0 while it is being written
 	Live    int64 // bytes of it that files consist of; shared bytes count for each file
 	long    int64 // the part of Live that is in extents of at least longExtent
+	extents int64 // that lie in it
 	damaged bool  // it cannot be merged. This is not stored
+	sorting bool  // a sort is about to replace it. This is not stored
 	// Shared says that another journal may refer to the object, too. It is not stored: a later life takes every object for shared.
 	Shared bool
 }
@@ -97,6 +99,7 @@ type Tree struct {
 	aside   map[string]map[string]*Node // directories that were set aside, by their new names
 	nodes   map[NodeID]*Node
 	objects map[ObjectID]*Object
+	byKey   map[string]ObjectID // nil until IndexKeys
 	// NextNode and NextObject are the next free numbers.
 	NextNode   NodeID
 	NextObject ObjectID
@@ -131,6 +134,9 @@ func (t *Tree) Object(id ObjectID) *Object { return t.objects[id] }
 // AddObject makes an object known, before an entry refers to it.
 func (t *Tree) AddObject(id ObjectID, key string, size int64) {
 	t.NextObject = max(t.NextObject, id+1)
+	if t.byKey != nil && key != "" {
+		t.byKey[key] = id
+	}
 	if o := t.objects[id]; o != nil {
 		o.Key, o.Size = key, size
 		return
@@ -154,6 +160,9 @@ func (t *Tree) Unused() []ObjectID {
 func (t *Tree) Forget(id ObjectID) {
 	if o := t.objects[id]; o != nil && o.Live == 0 {
 		delete(t.objects, id)
+		if t.byKey[o.Key] == id {
+			delete(t.byKey, o.Key)
+		}
 	}
 }
 
@@ -294,14 +303,16 @@ func (t *Tree) drop(dir map[string]*Node) {
 	}
 }
 
-// count notes that an extent is used once more, or once less.
-func (t *Tree) count(e Extent, sign int64) {
-	if o := t.objects[e.Object]; o != nil {
-		o.Live += sign * e.Len
+// count notes that an extent is used once more, or once less. It reports whether the tree knows its object.
+func (t *Tree) count(e Extent, sign int64) bool {
+	o := t.objects[e.Object]
+	if o != nil {
+		o.Live, o.extents = o.Live+sign*e.Len, o.extents+sign
 		if e.Len >= longExtent {
 			o.long += sign * e.Len
 		}
 	}
+	return o != nil
 }
 
 // Grow appends an extent to a file.
