@@ -342,9 +342,36 @@ func throughFailback(t *testing.T, kinds []appKind, patience time.Duration) map[
 var appPatience = time.Duration(tier.Size("HAWSER_CLIENT_SECONDS", 180, 180)) * time.Second
 
 func TestRunningClients_Failover(t *testing.T) {
-	tier.Nightly(t, "a client sometimes does not continue for more than a minute, and the cause is not known")
 	t.Parallel()
 	expectDocumented(t, quickApps(t), columnKilled, throughFailover(t, documentedToContinue(t, quickApps(t), columnKilled), syscall.SIGKILL, appPatience))
+}
+
+// Both brokers have the ID 1. Only a failed write would make the producer read the metadata, and it has none.
+func TestRunningClients_TheSourceDiesBeforeACommit(t *testing.T) {
+	t.Parallel()
+	source, h, address := StartHawser(t), StartHawser(t), freeAddress(t)
+	CreateTopic(t, Client(t, source.Kafka), "t", 1, 1, nil)
+	h.CreateLink("dr", source.Kafka, map[string]string{"client.bootstrap.listener": address})
+	h.says(0, "mirror create t --link dr --wait")
+	h.sendsClients("dr", "SOURCE")
+	producer := producerFor(t, address, kgo.TransactionalID("waiting"), kgo.MetadataMaxAge(time.Hour))
+	transact(t, producer, nil, &kgo.Record{Topic: "t", Value: []byte("open")})
+	for _, b := range source.brokers() {
+		b.Kill()
+	}
+	h.Command("dr", "failover", "t")
+	h.sendsClients("dr", "HERE")
+	eventually.Within(t, time.Minute, "the producer has reached its new coordinator", func() (bool, error) {
+		err := producer.EndTransaction(testContext(t), kgo.TryAbort)
+		if err == nil {
+			_, _, err = producer.ProducerID(testContext(t))
+		}
+		return err == nil, err
+	})
+	transact(t, producer, new(kgo.TryCommit), &kgo.Record{Topic: "t", Value: []byte("next")})
+	if got := values(t, h.Kafka, "t", kgo.ReadCommitted(), 1); !slices.Equal(got, []string{"next"}) {
+		t.Errorf("the topic has %q", got)
+	}
 }
 
 func TestRunningClients_Reversal(t *testing.T) {

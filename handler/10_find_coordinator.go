@@ -37,8 +37,9 @@ func (c *call) coordinator(ctx context.Context, kind int8, key string) kmsg.Find
 	out := kmsg.NewFindCoordinatorResponseCoordinator()
 	out.Key = key
 	err := c.coordinates(kind, key)
-	if err == nil {
-		err = c.keepsCoordinator(kind)
+	stale := err == nil && c.mayKeepOldAddress(kind)
+	if stale && c.conn.software.isLibrdkafka() {
+		err = errAskAgain
 	}
 	at := c.me()
 	switch {
@@ -51,6 +52,9 @@ func (c *call) coordinator(ctx context.Context, kind int8, key string) kmsg.Find
 		out.NodeID, out.Port = -1, -1
 		out.ErrorCode, out.ErrorMessage = code(err), kafka.MessageOf(err)
 		return out
+	}
+	if stale {
+		at.id = unknownBroker
 	}
 	out.NodeID, out.Host, out.Port = at.id, at.host, at.port
 	return out

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -195,17 +196,23 @@ func (c *call) remoteCoordinator(ctx context.Context, kind int8, key string) (no
 	return node{id: b.NodeID, host: b.Host, port: b.Port}, nil
 }
 
-// keepsCoordinator returns an error for the first search of librdkafka for a coordinator, while clients may be arriving. If the new coordinator
-// has the broker ID of the old one, librdkafka would stay with the old address for good. After an error, it forgets the old coordinator.
-func (c *call) keepsCoordinator(kind int8) error {
-	if c.conn == nil || !c.conn.software.isLibrdkafka() || kind < 0 || int(kind) >= len(c.conn.searched) || c.conn.searched[kind] {
-		return nil
+// mayKeepOldAddress reports whether this is the first search of a connection for a coordinator, while clients may be arriving. The new
+// coordinator can have the broker ID of the old one, and some clients would then stay with the old address.
+func (c *call) mayKeepOldAddress(kind int8) bool {
+	if c.conn == nil || kind < 0 || int(kind) >= len(c.conn.searched) || c.conn.searched[kind] {
+		return false
 	}
-	if c.conn.searched[kind] = true; c.Clients == nil || !c.away && !c.Clients.Arrived() {
-		return nil
-	}
-	return kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator may have moved from another cluster. Ask again.")
+	c.conn.searched[kind] = true
+	affected := c.conn.software.isLibrdkafka() || c.conn.software.isFranzGo() && kind == coordinatorTransaction
+	return affected && c.follows() && (c.away || c.Clients.Arrived())
 }
+
+// After this error, librdkafka forgets its old coordinator.
+var errAskAgain = kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator may have moved from another cluster. Ask again.")
+
+// unknownBroker is an ID that makes franz-go read the metadata, and ask again. It ignores the address in the response, and nothing else makes a
+// producer read the metadata while it ends a transaction.
+const unknownBroker = math.MaxInt32
 
 // software is what a client has said about itself in ApiVersions.
 type software struct{ name, version string }
@@ -213,6 +220,8 @@ type software struct{ name, version string }
 func (s software) isLibrdkafka() bool {
 	return strings.Contains(s.name, "rdkafka") || strings.Contains(s.version, "rdkafka") || strings.HasPrefix(s.name, "confluent-kafka")
 }
+
+func (s software) isFranzGo() bool { return s.name == "kgo" }
 
 // Adopt serves a connection that was accepted elsewhere, as one of a listener. "" is the first listener.
 func (s *Server) Adopt(name string, nc net.Conn) error {
