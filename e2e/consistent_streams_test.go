@@ -110,10 +110,9 @@ func setTransactionVersion(t *testing.T, k *Kafka, level int16) {
 
 // Three Kafka brokers are killed under Kafka Streams, while some mirror topics lag. After the failover, its result is exact.
 func TestConsistent_StreamsSurvivesKills(t *testing.T) {
-	tier.Nightly(t, "each round restarts three Kafka brokers, and starts Kafka Streams twice")
 	t.Parallel()
 	k, rng := NewKafka(t, KafkaOptions{Brokers: 3}), tier.Rand(t)
-	for round := range tier.Size("HAWSER_STREAMS_KILLS", 2, 6) {
+	for round := range tier.Size("HAWSER_STREAMS_KILLS", 5, 20) {
 		passed := t.Run(fmt.Sprint(round), func(t *testing.T) {
 			for _, node := range k.nodes {
 				if round > 0 {
