@@ -96,14 +96,15 @@ func TestBucket(t *testing.T) {
 		createTopic(t, source.client, "bulk", 4, nil)
 		writeAll(t, broker{name: "source", address: source.bootstrap}, shape{1024, 4}, mb<<10, "bulk")
 		for name, settings := range map[string][]string{"disk": nil, "bucket": startCloud(t, 1).settings(250)} {
-			h := startHawser(t, source.bootstrap, settings...)
-			begun := time.Now()
+			h := startHawser(t, source.bootstrap, append(settings, profilesOn)...)
+			begun, profiled := time.Now(), h.profileAfter(t, 0, name)
 			h.mirror(t, "bulk")
 			eventuallyAsked(t, 5*time.Minute, "all is mirrored", func(ctx context.Context) (bool, string) {
 				n, err := landed(ctx, h.client, "bulk", 4)
 				return err == nil && n == int64(mb<<10), fmt.Sprint(n, err)
 			})
 			say("mirror to the "+name+", MB/s", rate(mb, time.Since(begun)))
+			profiled()
 			h.remove()
 		}
 	})

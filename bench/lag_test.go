@@ -30,21 +30,22 @@ var lagPartitions int32
 // at the destination has them, beside a consumer at the source.
 func TestLag(t *testing.T) {
 	lagPartitions = int32(envInt(t, "HAWSER_LAG_PARTITIONS", 100))
-	source, destination := startKafka(t, "source"), startKafka(t, "destination")
+	source, second := startKafka(t, "source"), sync.OnceValue(func() *kafkaBroker { return startKafka(t, "destination") })
 	createTopic(t, source.client, lagTopic, lagPartitions, nil)
 	fmt.Printf("lag: %d records of %d bytes a second over %d partitions for %v after %v, load average %.1f\n", lagRate, recordBytes, lagPartitions, lagFor, lagWarm, load())
-	ours := func(settings ...string) func(*testing.T, string, int64) {
+	ours := func(binary string, settings ...string) func(*testing.T, string, int64) {
 		return func(t *testing.T, name string, before int64) {
-			h := startHawser(t, source.bootstrap, settings...)
+			h := startBinary(t, binary, source.bootstrap, append(settings, profilesOn)...)
 			defer h.remove()
 			h.mirror(t, lagTopic)
 			waitFor(t, h.client, lagTopic, before)
+			defer h.profileAfter(t, 2*lagWarm, "lag")()
 			lagRun(t, name, source, h.kafka, lagTopic, h.pid())
 		}
 	}
 	theirs := func(alias string, configs map[string]*string) func(*testing.T, string, int64) {
 		return func(t *testing.T, name string, before int64) {
-			topic := alias + "." + lagTopic
+			topic, destination := alias+"."+lagTopic, second()
 			createTopic(t, destination.client, topic, lagPartitions, configs)
 			mm := startMirrorMaker(t, alias, source, destination, lagTopic, "0")
 			defer mm.kill()
@@ -53,15 +54,17 @@ func TestLag(t *testing.T) {
 		}
 	}
 	one := "1"
-	for i, way := range []struct {
+	type way struct {
 		name string
 		run  func(t *testing.T, name string, before int64)
-	}{
-		{"hawser", ours()},
-		{"hawser without sync", ours(unsynced)},
-		{"MirrorMaker 2", theirs("lag1", nil)},
-		{"MirrorMaker 2, flush.messages=1", theirs("lag2", map[string]*string{"flush.messages": &one})},
-	} {
+	}
+	own := way{"hawser", ours(hawserBinary(t))}
+	ways := []way{own, {"hawser without sync", ours(hawserBinary(t), unsynced)}, {"MirrorMaker 2", theirs("lag1", nil)},
+		{"MirrorMaker 2, flush.messages=1", theirs("lag2", map[string]*string{"flush.messages": &one})}}
+	if beside := os.Getenv("HAWSER_BENCH_BESIDE"); beside != "" {
+		ways = slices.Repeat([]way{{"beside", ours(beside)}, own}, envInt(t, "HAWSER_BENCH_RUNS", 3))
+	}
+	for i, way := range ways {
 		prime(t, source)
 		before := int64(i+1)*int64(lagPartitions) + int64(i)*lagTotal
 		t.Run(way.name, func(t *testing.T) { way.run(t, way.name, before) })

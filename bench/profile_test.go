@@ -10,12 +10,27 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 )
 
 // profileFor is how long, in seconds, the processor is looked at.
 const profileFor = 4
+
+const profilesOn = "hawser.http.profiles.enable=true"
+
+// profileAfter takes a profile after a while if HAWSER_BENCH_PROFILES is set. The result waits for it.
+func (h *hawser) profileAfter(t *testing.T, delay time.Duration, name string) (wait func()) {
+	var taking sync.WaitGroup
+	if dir := os.Getenv("HAWSER_BENCH_PROFILES"); dir != "" {
+		taking.Go(func() {
+			pause(t.Context(), delay)
+			h.profile(t, filepath.Join(dir, name))
+		})
+	}
+	return taking.Wait
+}
 
 // TestProfile says where hawser's CPU time goes while it mirrors and while it serves producers, as profiles and as
 // pictures of them (which need graphviz) in the folder HAWSER_BENCH_PROFILES. Without that it is skipped.
@@ -24,17 +39,16 @@ func TestProfile(t *testing.T) {
 	if dir == "" {
 		t.Skip("HAWSER_BENCH_PROFILES names no folder for profiles")
 	}
-	const on = "hawser.http.profiles.enable=true"
 	t.Run("mirror", func(t *testing.T) {
 		source := startKafka(t, "source")
 		fill(t, source, int64(envInt(t, "HAWSER_BENCH_MB", 6144))<<20)
-		h := startHawser(t, source.bootstrap, on)
+		h := startHawser(t, source.bootstrap, profilesOn)
 		defer h.remove()
 		h.mirror(t, bulkTopic)
 		h.profile(t, filepath.Join(dir, "mirror"))
 	})
 	t.Run("produce", func(t *testing.T) {
-		h := startHawser(t, "", on)
+		h := startHawser(t, "", profilesOn)
 		defer h.remove()
 		done := make(chan struct{})
 		go func() {
@@ -75,6 +89,10 @@ func (h *hawser) profile(t *testing.T, file string) {
 		t.Error(err)
 		return
 	}
+	if _, err := exec.LookPath("dot"); err != nil {
+		t.Log("no picture of the profile, because graphviz is not installed")
+		return
+	}
 	// Not pprof's own picture, which has a script of somebody else's in it.
 	for _, step := range [][]string{
 		{"go", "tool", "pprof", "-dot", "-nodecount=45", "-output", file + ".dot", file + ".pprof"},
@@ -83,7 +101,7 @@ func (h *hawser) profile(t *testing.T, file string) {
 		draw := exec.CommandContext(t.Context(), step[0], step[1:]...)
 		draw.WaitDelay = time.Second
 		if out, err := draw.CombinedOutput(); err != nil {
-			t.Errorf("draw the profile (is graphviz installed?): %v\n%s", err, out)
+			t.Errorf("draw the profile: %v\n%s", err, out)
 			return
 		}
 	}

@@ -116,7 +116,7 @@ func TestRecoveryCPU(t *testing.T) {
 func TestRecoveryConsistent(t *testing.T) {
 	const goal, partitions = 10 * time.Second, 10
 	source, names := emptyTopics(t, envInt(t, "HAWSER_BENCH_TOPICS", 1000), partitions)
-	h := startHawser(t, source.kafka)
+	h := startHawser(t, source.kafka, profilesOn)
 	h.keepTransactionsWhole(t)
 	h.mirrorAll(t, names)
 	commitEverywhere(t, source.kafka, names, partitions, 2)
@@ -127,10 +127,15 @@ func TestRecoveryConsistent(t *testing.T) {
 	source.kill()
 	syncDisk(t)
 	begun := time.Now()
+	defer h.profileAfter(t, 3*time.Second, "consistent")()
 	h.post(t, mirrorsPath+":recover", map[string]any{"mirror_topic_name_pattern": ".*", "recovery": api.Recovery{Consistent: true, DiscardTail: true}})
 	planned, list := time.Since(begun), ""
 	eventuallyAsked(t, startWithin, "all topics are stopped", func(ctx context.Context) (bool, string) {
 		pause(ctx, 200*time.Millisecond)
+		// A list of all topics takes CPU time from the failover.
+		if one := get(t, h.cluster+mirrorsPath+"/"+names[len(names)-1]); !strings.Contains(one, `"mirror_status":"STOPPED"`) {
+			return false, one
+		}
 		list = get(t, h.cluster+mirrorsPath)
 		return strings.Count(list, `"mirror_status":"STOPPED"`) == len(names), ""
 	})
