@@ -196,8 +196,16 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 		}
 	}
 	for id, topic := range now.Topics {
-		if before := old.Topics[id]; before != nil && before != topic {
-			b.topics.Configure(topic)
+		before := old.Topics[id]
+		if before == nil || before == topic {
+			continue
+		}
+		b.topics.Configure(topic)
+		if before.UndeletedMs == topic.UndeletedMs {
+			continue
+		}
+		if err := b.topics.Revive(id); err != nil {
+			b.log.Error("cannot open an undeleted topic again", "topic", topic.Name, "error", err)
 		}
 	}
 	b.followCreated(old, now)
@@ -205,9 +213,15 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 		if now.Topics[id] != nil {
 			continue
 		}
-		b.topics.Forget(id)
-		if err := b.owner.Delete(id, topic.Partitions); err != nil {
-			b.log.Error("the files of a deleted topic are not removed yet", "topic", topic.Name, "error", err)
+		var err error
+		if now.IsKept(id) {
+			err = b.topics.Shelve(id)
+		} else {
+			b.topics.Forget(id)
+			err = b.owner.Delete(id, topic.Partitions)
+		}
+		if err != nil {
+			b.log.Error("cannot close or remove the files of a deleted topic", "topic", topic.Name, "error", err)
 		}
 		b.groups.TopicDeleted(ctx, topic.Name)
 	}

@@ -79,3 +79,12 @@ func (b *Broker) HoldMover(t *testing.T) (release func()) {
 func (b *Broker) WouldGuardREST(l handler.Listener) bool {
 	return b.restAccess([]handler.Listener{l}) != nil
 }
+
+// Directories lists the directories in the store.
+func (b *Broker) Directories() []kafka.PartitionID {
+	ids, _ := b.store.Partitions() // the test fails without them
+	return ids
+}
+
+// Image returns the metadata.
+func (b *Broker) Image() *meta.Image { return b.meta.Image() }

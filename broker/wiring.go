@@ -42,12 +42,13 @@ func (b *Broker) topicsEnv() topics.Env {
 		Partitions:    b.owner,
 		CheckDeletion: func(ctx context.Context, id kafka.TopicID) error { return b.allLinks.CheckDeletion(ctx, id) },
 		Deleted: func(ctx context.Context, name string) {
-			b.links.TopicDeleted()
+			b.links.TopicsChanged()
 			b.groups.TopicDeleted(ctx, name)
 		},
-		Leads:  b.leads,
-		Events: b.events,
-		Logger: b.log,
+		Undeleted: func() { b.links.TopicsChanged() },
+		Leads:     b.leads,
+		Events:    b.events,
+		Logger:    b.log,
 	}
 	if b.bucket == nil {
 		env.DataDir = filepath.Join(b.cfg.Dir, "data")

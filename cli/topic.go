@@ -16,8 +16,8 @@ import (
 
 func (a *app) topic() *cobra.Command {
 	return a.group("topic", "Manage topics",
-		a.topicList(), a.topicCreate(), a.topicDescribe(), a.topicDelete(), a.topicUpdate("update"), a.produce("produce"), a.consume("consume"),
-		a.group("configuration", "Manage the configs of a topic", a.topicConfigList(), a.topicUpdate("update")))
+		a.topicList(), a.topicCreate(), a.topicDescribe(), a.topicDelete(), a.topicUndelete(), a.topicUpdate("update"), a.produce("produce"),
+		a.consume("consume"), a.group("configuration", "Manage the configs of a topic", a.topicConfigList(), a.topicUpdate("update")))
 }
 
 type topicRow struct {
@@ -33,10 +33,14 @@ func topicRowOf(t api.Topic) topicRow {
 
 func (a *app) topicList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List topics", Args: noArgs}
+	deleted := cmd.Flags().Bool("deleted", false, "list the deleted topics that can be undeleted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err
+		}
+		if *deleted {
+			return a.listDeleted(cmd.Context(), c)
 		}
 		topics, err := c.Topics(cmd.Context())
 		if err != nil {

@@ -252,6 +252,9 @@ func storeKeys() []Key {
 	return []Key{
 		{Name: "hawser.broker.drain", Type: Bool, Default: "false",
 			Doc: "Keeps a broker free of partitions. Other brokers take them over. 'hawser broker drain' sets it."},
+		Key{Name: "hawser.topic.undelete.ms", Type: Long, Unset: true,
+			Doc: "Time in ms for which 'hawser topic undelete' can bring back a deleted topic. Its records take space until then. If it is not set, " +
+				"this is one day with a bucket, and 0 on a local disk."}.with(atLeast(0)),
 		Key{Name: "hawser.start.retry.ms", Type: Long, Default: "120000", Fixed: true,
 			Doc: "Time in ms for which a broker keeps trying to start while its bucket or its external etcd does not answer."}.with(atLeast(0)),
 		Key{Name: "hawser.store.cache.bytes", Type: Long, Default: "10737418240", Fixed: true,
@@ -264,7 +267,7 @@ func storeKeys() []Key {
 		Key{Name: "hawser.backup.keep", Type: Int, Default: "7", Fixed: true,
 			Doc: "Number of backups that stay in hawser.backup.url, including those of 'hawser backup create'. 0 keeps all."}.with(atLeast(0)),
 		{Name: "hawser.backup.url", Type: String, Unset: true, Fixed: true,
-			Doc: "Bucket and prefix for scheduled backups, in the form of hawser.store.url. Needs a bucket and an external etcd."},
+			Doc: "Bucket and prefix for scheduled backups, in the form of hawser.store.url. Not for a broker with only a bucket."},
 		Key{Name: "hawser.store.fast.acks.bytes.per.second", Type: Long, Default: "12582912", Fixed: true,
 			Doc: "Bytes per second that all brokers together acknowledge from etcd. Further records wait for the bucket. At most a hundredth of " +
 				"etcd's quota is used. Set the same value on all brokers."}.with(atLeast(64 << 10)),

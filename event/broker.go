@@ -80,6 +80,15 @@ func (e TopicDeleted) Line() Line {
 	return line("topic_deleted", slog.LevelInfo).of("", e.Topic).with(slog.String("topic_id", e.ID))
 }
 
+// TopicUndeleted means that a deleted topic is back, with the name Topic.
+type TopicUndeleted struct{ Topic, ID string }
+
+func (e TopicUndeleted) String() string { return fmt.Sprintf("Topic %s was undeleted.", e.Topic) }
+
+func (e TopicUndeleted) Line() Line {
+	return line("topic_undeleted", slog.LevelInfo).of("", e.Topic).with(slog.String("topic_id", e.ID))
+}
+
 // PartitionOutOfService means that a partition is offline: it cannot be read or written on this broker.
 type PartitionOutOfService struct {
 	Topic     string

@@ -126,8 +126,9 @@ func (ls *Links) named(name string) (*meta.Image, *meta.Link, error) {
 	return img, rec, nil
 }
 
-// TopicDeleted makes each link look for mirrors without a topic, as after a crash. It stops fetching them and removes their records.
-func (ls *Links) TopicDeleted() {
+// TopicsChanged makes each link compare its mirrors with the topics, as after a crash. It stops fetching those without one, and removes their
+// records.
+func (ls *Links) TopicsChanged() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for _, r := range ls.running {

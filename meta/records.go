@@ -30,6 +30,8 @@ type Topic struct {
 	// ShownID is the ID that clients see, if it is not ID: that of the topic's source. Directories and records use ID, because a mirror topic can
 	// be deleted and created again.
 	ShownID kafka.TopicID `json:"shown_id,omitzero"`
+	// UndeletedMs is when the topic was last undeleted, in Unix ms, or 0.
+	UndeletedMs int64 `json:"undeleted_ms,omitempty"`
 }
 
 // Origin remains after a mirror record is deleted (rule T4). With the lineages of the partitions, it allows a restore over a later
@@ -93,6 +95,8 @@ type Partition struct {
 	Handover json.RawMessage `json:"handover,omitempty"`
 	// New is set until the partition has had a second life. Only a new partition may have no directory.
 	New bool `json:"new,omitempty"`
+	// Undeleted is the first epoch after the topic was last undeleted, or 0. A transaction from an earlier one may have missed its marker.
+	Undeleted kafka.LeaderEpoch `json:"undeleted,omitempty"`
 }
 
 // HeldBy reports whether a run of a broker may open and change the partition.
@@ -325,14 +329,4 @@ type Hold struct {
 	Name    string        `json:"name"` // of that topic
 	Cluster string        `json:"cluster"`
 	SinceMs int64         `json:"since_ms"`
-}
-
-// Deletion remembers that a topic was deleted, so that its directories may be
-// removed after a crash (rule D7). It goes when they are gone.
-type Deletion struct {
-	Topic      kafka.TopicID `json:"topic"`
-	Name       string        `json:"name"`
-	Partitions int32         `json:"partitions"`
-	// DeletedMs is set while brokers that do not run may have files of the topic. Unix ms.
-	DeletedMs int64 `json:"deleted_ms,omitempty"`
 }

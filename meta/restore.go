@@ -65,7 +65,7 @@ func (t *Transfer) NewIdentity(records map[string][]byte) (opens func(sealed str
 	return func(sealed string) bool { return strings.HasPrefix(sealed, sealVersion+":"+next.KeyID+":") }, err
 }
 
-// Restore replaces everything in an external etcd. NewIdentity must come first. No broker starts before it has finished, and it can be
+// Restore replaces everything in an etcd. NewIdentity must come first. No broker starts before it has finished, and it can be
 // repeated.
 func (t *Transfer) Restore(ctx context.Context, r Restored) error {
 	t.m.schema = newSchema(t.m.sealer)
@@ -104,6 +104,9 @@ func (m *Meta) restoredKeys(r Restored, img *Image) (map[string][]byte, error) {
 			if highest = max(highest, states.List[n].Life); states.CopyOf.IsZero() {
 				states.List[n].Epoch += epochStep
 			}
+			if e := &states.List[n]; m.embedded != nil {
+				e.Leader, e.Life, e.Target, e.Handover = 0, 0, nil, nil
+			}
 		}
 		value, err := m.encode(idKey(kindPartitions, id), states)
 		put(idKey(kindPartitions, id).path(), value, err)
@@ -116,6 +119,9 @@ func (m *Meta) restoredKeys(r Restored, img *Image) (map[string][]byte, error) {
 	for name, claim := range r.Claims {
 		value, err := json.Marshal(claim)
 		put(claimsPrefix+name, value, err)
+	}
+	if m.embedded != nil {
+		return all, errors.Join(errs...)
 	}
 	all[baseKey] = strconv.AppendInt(nil, (highest/baseStep+2)*baseStep, 10)
 	all[levelKey] = []byte(strconv.Itoa(Recovery.Level)) // earlier versions do not know the base

@@ -84,6 +84,12 @@ func readKey(dir string) ([]byte, error) {
 	return key, nil
 }
 
+// KeyIn returns the key for secrets in the metadata directory of a broker, in hex. It is "" if there is none.
+func KeyIn(dir string) (string, error) {
+	key, err := readKey(dir)
+	return hex.EncodeToString(key), err
+}
+
 // makeKey creates a key and writes the key file, which must not exist. The file appears only when it is complete and synced.
 func makeKey(dir string) ([]byte, error) {
 	key := make([]byte, keySize)

@@ -57,7 +57,12 @@ func (p *Partition) settleLog(entry meta.Partition) error {
 	}
 	p.derived.replayJumps(entry.Jumps, math.MaxInt64)
 	if entry.Role == meta.RoleOpen && entry.Stop != nil {
-		return p.finishStop(entry)
+		if err := p.finishStop(entry); err != nil {
+			return err
+		}
+	}
+	if entry.Role == meta.RoleOpen && entry.Undeleted > 0 {
+		return p.abortInterrupted(entry)
 	}
 	if f := entry.Frozen; entry.Role == meta.RoleFrozen && f != nil && p.end() < f.End {
 		return kafka.Errorf(kafka.KafkaStorageError,
@@ -119,18 +124,11 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 		if o.start >= stop {
 			continue
 		}
-		s, outcome := p.derived.byID[o.id], batch.Abort
+		outcome := batch.Abort
 		if slices.Contains(entry.Stop.Commits, o.id) {
 			outcome = batch.Commit
 		}
-		// The coordinator epoch is the last one seen for this producer, otherwise 0 (rule P4).
-		marker := batch.BuildMarker(batch.Spec{
-			BaseOffset:    p.end(),
-			LeaderEpoch:   entry.Epoch,
-			ProducerID:    o.id,
-			ProducerEpoch: s.epoch,
-		}, outcome, max(s.coordinatorEpoch, 0), now.UnixMilli())
-		if err := p.appendAtStop(marker, now); err != nil {
+		if err := p.endOpen(o.id, outcome, entry, now); err != nil {
 			return p.storageError("write the ABORT markers", err)
 		}
 	}
@@ -144,6 +142,14 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 		return p.storageError("sync the ABORT markers", err)
 	}
 	return nil
+}
+
+// endOpen writes the marker of an open transaction in the place of its coordinator.
+func (p *Partition) endOpen(id kafka.ProducerID, outcome batch.Marker, entry meta.Partition, now time.Time) error {
+	s := p.derived.byID[id]
+	spec := batch.Spec{BaseOffset: p.end(), LeaderEpoch: entry.Epoch, ProducerID: id, ProducerEpoch: s.epoch}
+	// The coordinator epoch is the last one seen for this producer, otherwise 0 (rule P4).
+	return p.appendAtStop(batch.BuildMarker(spec, outcome, max(s.coordinatorEpoch, 0), now.UnixMilli()), now)
 }
 
 // leaveGap writes one empty batch that spans the gap of a stop. Consumers move only with the batches that they get, so without it they would

@@ -135,6 +135,48 @@ paths:
                 properties:
                   lost: {type: array, items: {$ref: '#/components/schemas/LostRecords'}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/deleted-topics:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+    get:
+      operationId: listDeletedTopics
+      summary: List the topics that can be undeleted, the last deleted one first (hawser only)
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [kind, metadata, data]
+                properties:
+                  kind: {type: string}
+                  metadata: {type: object}
+                  data: {type: array, items: {$ref: '#/components/schemas/DeletedTopic'}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/deleted-topics/{topic_name}/undelete:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/topic_name'
+    post:
+      operationId: undeleteTopic
+      summary: Bring a deleted topic back with its records and configs (hawser only)
+      parameters:
+        - {name: validate_only, in: query, schema: {type: boolean, default: false}, description: Only check that it can return}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                topic_id: {type: string, description: 'One of several topics that had this name. Default: the last deleted one'}
+                new_name: {type: string}
+                validate_only: {type: boolean}
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/DeletedTopic'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/events:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -1977,6 +2019,15 @@ components:
         partition_id: {type: integer, format: int32}
         first_offset: {type: integer, format: int64}
         last_offset: {type: integer, format: int64, nullable: true, description: Null if the partition is offline and its end is unknown}
+    DeletedTopic:
+      type: object
+      required: [topic_name, topic_id, partitions_count, deleted_ms, kept_until_ms]
+      properties:
+        topic_name: {type: string}
+        topic_id: {type: string}
+        partitions_count: {type: integer, format: int32}
+        deleted_ms: {type: integer, format: int64}
+        kept_until_ms: {type: integer, format: int64}
     Scrub:
       type: object
       required: [kind, metadata, brokers, damaged]

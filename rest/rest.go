@@ -38,11 +38,12 @@ type Deps struct {
 	// Profiles serves /debug/pprof/ for users who may alter the cluster.
 	Profiles bool
 	// Audit is called after every command; nil: no audit log.
-	Audit      func(event.AuditEntry)
-	Timeline   Timeline   // nil: there are no events
-	Scrubs     Scrubs     // nil: there is no bucket
-	Rehearsals Rehearsals // nil: there are none
-	Trends     Trends     // nil: there are no graphs
+	Audit         func(event.AuditEntry)
+	Timeline      Timeline      // nil: there are no events
+	Scrubs        Scrubs        // nil: there is no bucket
+	DeletedTopics DeletedTopics // nil: none are kept
+	Rehearsals    Rehearsals    // nil: there are none
+	Trends        Trends        // nil: there are no graphs
 	// Ready returns an error with the reason if the broker is not ready; nil: always ready.
 	Ready func() error
 	// Troubles lists what fails at present although the broker is ready, such as requests to its bucket; nil: nothing.

@@ -29,6 +29,7 @@ const (
 	atPushes      = atLink + "/pushes"
 	atRehearsal   = atLink + "/rehearsals/{rehearsal_id}"
 	atTopics      = atCluster + "/topics"
+	atDeleted     = atCluster + "/deleted-topics"
 	atTopic       = atTopics + "/{topic_name}"
 	atConfigs     = atTopic + "/configs"
 	atConfig      = atConfigs + "/{config_name}"
@@ -53,6 +54,8 @@ var routes = []route{
 	{"GET", atCluster + "/scrub", readBrokers, aboutTopic, getScrub},
 	{"POST", atCluster + "/scrub", writeBrokers, aboutTopic, startScrub},
 	{"POST", atPartition + "/skip-lost", skipRecords, aboutTopic, skipLost},
+	{"GET", atDeleted, describeCluster, aboutTopic, listDeletedTopics},
+	{"POST", atDeleted + "/{topic_name}/undelete", alterCluster, aboutTopic, undeleteTopic}, // another name gives the records other ACLs
 	{"GET", atBrokers, describeCluster, aboutTopic, listBrokers},
 	{"GET", atBroker, describeCluster, aboutTopic, getBroker},
 	{"DELETE", atBroker, writeBrokers, aboutTopic, removeBroker},

@@ -108,6 +108,7 @@ func (b *Backend) Serve(deps rest.Deps) rest.Deps {
 	deps.Cluster = &restCluster{b}
 	deps.Links = b.AllLinks
 	deps.Topics = &restTopics{b}
+	deps.DeletedTopics = restDeleted{b.Topics}
 	deps.Records = newRestRecords(b)
 	deps.Groups = &restGroups{b}
 	deps.Configs = &restConfigs{b}

@@ -12,7 +12,13 @@ import (
 // homes returns the directories that the metadata knows: those of partitions, and those of copies that can replace them (rule T3).
 func homes(img *meta.Image) map[kafka.PartitionID]bool {
 	known := map[kafka.PartitionID]bool{}
-	for id, topic := range img.Topics {
+	topics := maps.Clone(img.Topics)
+	for id, d := range img.Deletions {
+		if d.Kept != nil {
+			topics[id] = d.Kept.Topic
+		}
+	}
+	for id, topic := range topics {
 		var list []meta.Partition
 		if states := img.Partitions[id]; states != nil {
 			list = states.List

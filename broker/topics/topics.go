@@ -20,7 +20,6 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -48,6 +47,8 @@ type Env struct {
 	// CheckDeletion can refuse to delete a topic. Deleted is called before the partitions of a deleted topic are removed.
 	CheckDeletion func(ctx context.Context, id kafka.TopicID) error
 	Deleted       func(ctx context.Context, name string)
+	// Undeleted is called when a topic is back.
+	Undeleted func()
 	// Leads is called with the partitions of a coordinator's new topic that this broker leads.
 	Leads  func(ids []kafka.PartitionID)
 	Events event.Sink
@@ -111,13 +112,8 @@ func (t *Topics) Sweep(ctx context.Context, img *meta.Image) error {
 	if err := t.forgetCopies(ctx, dropped); err != nil {
 		return err
 	}
-	for id, deletion := range img.Deletions {
-		if deletion.DeletedMs != 0 {
-			continue // other brokers can have files of the topic
-		}
-		if err := t.forgetDeletion(ctx, id); err != nil {
-			return err
-		}
+	if err := t.forgetFinished(ctx, slices.Collect(maps.Values(img.Deletions))); err != nil {
+		return err
 	}
 	if t.env.DataDir != "" {
 		t.withholdMissing(img, found)
@@ -362,65 +358,6 @@ func (t *Topics) Grow(ctx context.Context, id kafka.TopicID, count int32, leader
 		return err
 	}
 	return t.Open(ctx, id)
-}
-
-// Delete implements handler.Topics. It records the deletion before it removes anything, so that the next start can finish it after a
-// crash.
-func (t *Topics) Delete(ctx context.Context, id kafka.TopicID) error {
-	if err := t.env.CheckDeletion(ctx, id); err != nil {
-		return err
-	}
-	var gone *meta.Topic
-	var others []kafka.TopicID
-	var deletedMs int64
-	err := t.env.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		topic := img.Topics[id]
-		if topic == nil {
-			return nil, ErrNoTopic
-		}
-		gone = topic
-		if err := link.Forbids(img, id); err != nil {
-			return nil, err
-		}
-		deletedMs = t.deletionTime(img)
-		changes := []meta.Change{
-			meta.DeleteTopic(id, topic.Name), meta.DeletePartitions(id),
-			meta.PutDeletion(&meta.Deletion{Topic: id, Name: topic.Name, Partitions: topic.Partitions, DeletedMs: deletedMs}),
-		}
-		changes = append(changes, oldDeletions(img)...)
-		if img.Mirrors[id] != nil {
-			changes = append(changes, meta.DeleteMirror(id))
-		}
-		others = otherHomes(img, id)
-		for _, home := range others {
-			changes = append(changes, meta.PutDeletion(&meta.Deletion{Topic: home, Name: topic.Name, Partitions: topic.Partitions}))
-			if img.Partitions[home] != nil {
-				changes = append(changes, meta.DeletePartitions(home))
-			}
-		}
-		return changes, nil
-	})
-	if err != nil {
-		return err
-	}
-	t.env.Events.Emit(event.TopicDeleted{Topic: gone.Name, ID: id.String()})
-	t.env.Deleted(ctx, gone.Name)
-	defer t.Opening.Lock(id)()
-	if err := t.env.Partitions.Delete(id, gone.Partitions); err != nil {
-		return fmt.Errorf("remove partitions of topic %s: %w", gone.Name, err)
-	}
-	for _, home := range others {
-		if err := t.env.Partitions.DropCopy(ctx, id, home, gone.Partitions); err != nil {
-			return fmt.Errorf("remove partitions of topic %s: %w", gone.Name, err)
-		}
-		if err := t.forgetDeletion(ctx, home); err != nil {
-			return err
-		}
-	}
-	if deletedMs != 0 {
-		return nil // stopped brokers delete their files when they start
-	}
-	return t.forgetDeletion(ctx, id)
 }
 
 // Partition finds a partition by its topic's name. Only one that the cluster does not have is unknown.

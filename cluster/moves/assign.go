@@ -47,10 +47,14 @@ func Drained(img *meta.Image, broker int32) bool {
 
 // Leaders lists all partitions with the brokers that lead them, or are about to.
 func Leaders(img *meta.Image, live func(int32) bool) []placement.Partition {
+	return leadersOf(img, live, func(topic kafka.TopicID) bool { return img.Topics[topic] != nil }) // a copy moves with its topic
+}
+
+func leadersOf(img *meta.Image, live func(int32) bool, wanted func(kafka.TopicID) bool) []placement.Partition {
 	var list []placement.Partition
 	for topic, states := range img.Partitions {
-		if img.Topics[topic] == nil {
-			continue // a copy moves with its topic
+		if !wanted(topic) {
+			continue
 		}
 		for n := range states.List {
 			e := &states.List[n]
@@ -79,14 +83,16 @@ func (m *Mover) assign(ctx context.Context, img *meta.Image, members []meta.Memb
 		return false, nil
 	}
 	brokers := Brokers(members, img)
-	now := Leaders(img, func(id int32) bool { return live[id] })
+	isLive := func(id int32) bool { return live[id] }
+	// The files of deleted topics leave a broker too, but do not count in the balance.
+	now, kept := Leaders(img, isLive), leadersOf(img, isLive, img.IsKept)
 	if time.Since(a.since) < returnTime {
-		known := len(now)
-		now = slices.DeleteFunc(now, func(p placement.Partition) bool { return !a.seen[p.Leader] })
-		later = len(now) < known
+		known, unseen := len(now)+len(kept), func(p placement.Partition) bool { return !a.seen[p.Leader] }
+		now, kept = slices.DeleteFunc(now, unseen), slices.DeleteFunc(kept, unseen)
+		later = len(now)+len(kept) < known
 	}
 	balanced := a.balanced
-	moves := placement.Evacuate(brokers, now)
+	moves := append(placement.Evacuate(brokers, now), placement.Evacuate(brokers, kept)...)
 	if len(moves) == 0 && !plant.On("move-waits-for-dead-target") {
 		moves = stranded(img, live)
 	}
