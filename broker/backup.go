@@ -1,11 +1,16 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
 	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object"
 )
 
@@ -33,15 +38,44 @@ func RestoreBackup(ctx context.Context, cfg BackupConfig, stderr io.Writer) (rec
 	if err != nil {
 		return recovery.Report{}, err
 	}
+	if run.DataDir != "" && cfg.Settings["hawser.metadata.endpoints"] != "" {
+		return recovery.Report{}, errors.New("a restored data directory has its own metadata. Remove hawser.metadata.endpoints, or add --store")
+	}
 	run.Cluster, run.ForgetSecrets, run.DryRun, run.InPlace = cfg.ClusterID, cfg.ForgetSecrets, cfg.DryRun, cfg.InPlace
 	return recovery.Restore(ctx, run, backups, cfg.Name)
 }
 
 func (cfg BackupConfig) connect(ctx context.Context, stderr io.Writer) (run recovery.Config, backups recovery.Store, err error) {
-	if run, err = recoveryConfig(ctx, cfg.Settings, true, stderr); err == nil {
+	values, log, err := commandSettings(cfg.Settings, stderr)
+	if err == nil {
+		run, err = backupConfig(ctx, values, cmp.Or(cfg.Settings["log.dirs"], cfg.Settings["log.dir"]), log)
+	}
+	if err == nil {
 		backups, err = recoveryStore(ctx, cfg.Backups)
 	}
 	return run, backups, err
+}
+
+// backupConfig describes a cluster, or the data directory of a broker without a bucket.
+func backupConfig(ctx context.Context, values config.Values, dir string, log *slog.Logger) (run recovery.Config, err error) {
+	if values.Text("hawser.store.url") != "" {
+		return recoveryConfigOf(ctx, values, true, log)
+	}
+	if dir == "" {
+		return run, errors.New("name the data directory with --data, or the bucket of a cluster with --store")
+	}
+	run.DataDir, run.Logger = dir, log
+	run.Passphrase, err = optionalPassphrase(values)
+	return run, err
+}
+
+// serveSnapshots lets 'hawser backup create' copy the disk while this broker runs.
+func (b *Broker) serveSnapshots(context.Context) error {
+	if st, is := b.store.(*disk.Store); is {
+		records := func() map[string][]byte { return b.meta.Image().ChangesSince(nil) }
+		b.background(func(ctx context.Context) { st.ServeSnapshots(ctx, b.cfg.NodeID, records, b.log) })
+	}
+	return nil
 }
 
 // ListBackups describes the backups in a store, oldest first.
@@ -71,14 +105,14 @@ func (b *Broker) scheduleBackups(ctx context.Context) error {
 	if _, err := object.ParseLocation(url); err != nil {
 		return fmt.Errorf("hawser.backup.url: %w", err)
 	}
-	run, err := recoveryConfigOf(ctx, b.values, true, b.log)
+	run, err := backupConfig(ctx, b.values, b.cfg.Dir, b.log)
 	if err != nil {
 		return fmt.Errorf("hawser.backup.url: %w", err)
 	}
 	run.Cluster = b.ClusterID()
 	var to recovery.Store
 	b.backups = &recovery.Schedule{Config: run, Every: b.values.Millis("hawser.backup.interval.ms"), Keep: int(b.values.Int("hawser.backup.keep")),
-		InCharge: func() bool { return b.view.Controller() == b.cfg.NodeID },
+		InCharge: func() bool { return b.view == nil || b.view.Controller() == b.cfg.NodeID },
 		Connect: func(ctx context.Context) (_ recovery.Store, err error) {
 			if to.Below == nil {
 				to, err = recoveryStore(ctx, url)

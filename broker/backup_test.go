@@ -2,9 +2,12 @@ package broker_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -181,4 +184,66 @@ func TestARestoreInPlaceReturnsToTheBackup(t *testing.T) {
 	s.holds(b, "t", "before", "after")
 	s.says(b, 1, "", "topic", "describe", "later")
 	s.says(b, 0, "", "scrub")
+}
+
+func TestABrokerOnADiskIsBackedUpUnderLoad(t *testing.T) {
+	t.Parallel()
+	s, backups, dir, ctx := newCloud(t), storetest.StartS3(t), t.TempDir(), t.Context()
+	const key = "sixteen bytes or more"
+	with := func(dir, name string) broker.BackupConfig {
+		return broker.BackupConfig{Backups: backups.URL, Name: name, Settings: map[string]string{"log.dirs": dir, "hawser.store.passphrase": key}}
+	}
+	b := s.onDisk(dir, nil)
+	for _, topic := range []string{"a", "b", "large"} {
+		create(t, client(t, b), topic, 1)
+	}
+	large := rand.Text()
+	for len(large) < 20_000 {
+		large += rand.Text()
+	}
+	s.write(b, "large", large)
+	s.addSecrets(b, "alice")
+	first, err := broker.CreateBackup(ctx, with(dir, ""), io.Discard)
+	s.ok(err)
+	committed, stopPairs := writePairs(t, b)
+	defer stopPairs()
+	eventually.True(t, "transactions are committed", func() bool { return committed.Load() >= 50 })
+	least := committed.Load()
+	second, err := broker.CreateBackup(ctx, with(dir, ""), io.Discard)
+	s.ok(err)
+	stopPairs()
+	copies := 0
+	for _, content := range backups.Objects() {
+		copies += strings.Count(string(content), large[:1000])
+	}
+	if copies != 1 {
+		t.Errorf("two backups have %d copies of a segment", copies)
+	}
+	s.ok(broker.DeleteBackup(ctx, with(dir, first.Name)))
+	eventually.True(t, "the snapshots are removed", func() bool {
+		left, err := os.ReadDir(filepath.Join(dir, "data", "snapshots"))
+		return err == nil && len(left) == 0
+	})
+	if _, err := broker.RestoreBackup(ctx, with(dir, second.Name), io.Discard); err == nil || !strings.Contains(err.Error(), "is not empty") {
+		t.Errorf("a restore into the used directory ends with %v", err)
+	}
+	stop(t, b)
+	if _, err := broker.CreateBackup(ctx, with(dir, ""), io.Discard); err == nil || !strings.Contains(err.Error(), "no broker runs") {
+		t.Errorf("a backup of a stopped broker ends with %v", err)
+	}
+
+	dir, s.more["hawser.store.passphrase"] = t.TempDir(), key
+	inBucket := with("", second.Name)
+	inBucket.Settings = s.config(1).Settings
+	for _, cfg := range []broker.BackupConfig{with(dir, second.Name), inBucket} {
+		if report, err := broker.RestoreBackup(ctx, cfg, io.Discard); err != nil || len(report.Passwords) > 0 || report.Users != 1 {
+			t.Fatalf("the restore reports %+v: %v", report, err)
+		}
+	}
+	for _, b := range []*broker.Broker{s.onDisk(dir, nil), s.start(1)} {
+		if got := s.pairsIn(b); !slices.Equal(got["a"], got["b"]) || int64(len(got["a"])) <= least {
+			t.Errorf("%d transactions were committed before the backup, and it has %v", least, got)
+		}
+		s.holds(b, "large", large)
+	}
 }

@@ -159,7 +159,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
 		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openClone,
-		b.openBackend, b.openKafka, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+		b.openBackend, b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err

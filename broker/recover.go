@@ -23,7 +23,11 @@ type RecoverConfig struct {
 
 // Recover builds the etcd of a cluster again from its bucket.
 func Recover(ctx context.Context, cfg RecoverConfig, stderr io.Writer) (recovery.Report, error) {
-	run, err := recoveryConfig(ctx, cfg.Settings, !cfg.DryRun, stderr)
+	values, log, err := commandSettings(cfg.Settings, stderr)
+	if err != nil {
+		return recovery.Report{}, err
+	}
+	run, err := recoveryConfigOf(ctx, values, !cfg.DryRun, log)
 	if err != nil {
 		return recovery.Report{}, err
 	}
@@ -31,16 +35,14 @@ func Recover(ctx context.Context, cfg RecoverConfig, stderr io.Writer) (recovery
 	return recovery.Run(ctx, run)
 }
 
-// recoveryConfig connects to the bucket that the settings of a broker name.
-func recoveryConfig(ctx context.Context, settings map[string]string, needsEtcd bool, stderr io.Writer) (run recovery.Config, err error) {
+// commandSettings checks the settings of a broker for a command that is none.
+func commandSettings(settings map[string]string, stderr io.Writer) (config.Values, *slog.Logger, error) {
 	log := slog.New(slog.NewTextHandler(stderr, nil))
 	settings = withoutKafkas(settings, log)
-	if err := config.Broker.Check(settings); err != nil {
-		return run, err
-	}
-	return recoveryConfigOf(ctx, config.Broker.Values(settings), needsEtcd, log)
+	return config.Broker.Values(settings), log, config.Broker.Check(settings)
 }
 
+// recoveryConfigOf connects to the bucket that the settings of a broker name.
 func recoveryConfigOf(ctx context.Context, values config.Values, needsEtcd bool, log *slog.Logger) (run recovery.Config, err error) {
 	run.Logger = log
 	if run.Etcd, err = commandEtcd(values, "", run.Logger); err != nil {

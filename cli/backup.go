@@ -49,7 +49,7 @@ func backupRowOf(b Backup) backupRow {
 }
 
 func (a *app) backup() *cobra.Command {
-	return a.group("backup", "Back up a running cluster that has a bucket and an external etcd, and restore it",
+	return a.group("backup", "Back up a running cluster or a broker on a local disk, and restore it",
 		a.backupCreate(), a.backupList(), a.backupDelete(), a.backupRestore())
 }
 
@@ -59,8 +59,10 @@ func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *b
 	if cmd.Name() != "create" {
 		cmd.Flags().StringVar(&opts.ClusterID, "cluster-id", "", "cluster whose backups to use, if the prefix has those of several")
 	}
+	var dir string
 	if settings != nil {
 		settings.addTo(cmd)
+		cmd.Flags().StringVar(&dir, "data", "", "data `directory` of a broker without a bucket (default: log.dirs)")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
@@ -78,6 +80,9 @@ func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *b
 				return err
 			}
 		}
+		if dir != "" {
+			opts.Settings["log.dirs"] = dir
+		}
 		return run(cmd.Context())
 	}
 	return cmd
@@ -86,8 +91,9 @@ func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *b
 func (a *app) backupCreate() *cobra.Command {
 	var opts BackupOptions
 	cmd := &cobra.Command{Use: "create", Short: "Copy the state of one moment, while the brokers run", Args: noArgs,
-		Long:    "Copy the records and the metadata of one moment. Only objects that no earlier backup has are copied. The cluster is only read.",
-		Example: "  hawser backup create --config broker.properties --backups s3://backups/production --keep 7"}
+		Long: "Copy the records and the metadata of one moment. Only objects that no earlier backup has are copied. The cluster is only read.",
+		Example: "  hawser backup create --config broker.properties --backups s3://backups/production --keep 7\n" +
+			"  hawser backup create --data /var/lib/hawser --backups s3://backups/production"}
 	cmd.Flags().IntVar(&opts.Keep, "keep", 0, "afterwards, delete all but this `number` of the newest backups (default: delete none)")
 	return a.backupCommand(cmd, &opts, new(brokerSettings), func(ctx context.Context) error {
 		made, err := a.hooks.Backups.Create(ctx, opts)
@@ -130,8 +136,9 @@ func (a *app) backupDelete() *cobra.Command {
 
 func (a *app) backupRestore() *cobra.Command {
 	var opts BackupOptions
-	cmd := &cobra.Command{Use: "restore <name>", Short: "Copy a backup into an empty prefix and an empty etcd, or back into its cluster", Args: exactArgs("<name>"),
-		Long:    "Copy a backup into the prefix of --store and into an etcd. Both must be empty, unless you add --in-place. If the command is interrupted, run it again.",
+	cmd := &cobra.Command{Use: "restore <name>", Short: "Copy a backup into an empty cluster or directory, or back into its cluster", Args: exactArgs("<name>"),
+		Long: "Copy a backup into the prefix of --store and into an etcd, or into the directory of --data. They must be empty, unless you add --in-place.\n" +
+			"If the command is interrupted, run it again.",
 		Example: "  hawser backup restore 20261224T020000.000Z --backups s3://backups/production --config restored.properties"}
 	cmd.Flags().BoolVar(&opts.ForgetSecrets, "forget-secrets", false, "continue without the lost key of hawser.store.key.file. Links and users lose their passwords.")
 	cmd.Flags().BoolVar(&opts.InPlace, "in-place", false, "replace the stopped cluster that the backup is from. All that it got since is deleted.")

@@ -81,7 +81,7 @@ func (a *app) showRecovered(found Recovered, dryRun bool) error {
 	if err := printOne(a, found); err != nil {
 		return err
 	}
-	next := "Start the brokers with this etcd. Then run 'hawser scrub' to check the records."
+	next := "Start the brokers. If they have a bucket, run 'hawser scrub' to check the records."
 	if dryRun {
 		next = "This was a dry run. Nothing was changed."
 	}

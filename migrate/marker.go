@@ -16,24 +16,32 @@ import (
 // markerName is a file in a data directory into which a cluster is being moved.
 const markerName = "migration.json"
 
-// beginOnDisk refuses a directory that holds anything but an unfinished migration of the same cluster.
-func beginOnDisk(dir string, want meta.Migration) error {
+// checkFree refuses a directory that holds anything but the same migration, unfinished.
+func checkFree(dir string, want meta.Migration) (continued bool, _ error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("look at the data directory: %w", err)
+		return false, fmt.Errorf("look at the data directory: %w", err)
 	}
 	// A new volume has this directory.
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
 	begun, err := unfinished(dir)
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case begun != nil && *begun == want:
-		return nil
+		return true, nil
 	case begun != nil:
-		return fmt.Errorf("%s has an unfinished migration of cluster %s from %s. Continue that one, or use an empty directory", dir, begun.Cluster, begun.Store)
+		return false, fmt.Errorf("%s has an unfinished migration of cluster %s from %s. Continue that one, or use an empty directory", dir, begun.Cluster, begun.Store)
 	case len(entries) > 0:
-		return fmt.Errorf("%s is not empty. Use an empty directory. If an earlier migration into it has finished, start the broker", dir)
+		return false, fmt.Errorf("%s is not empty. Use an empty directory. If an earlier migration into it has finished, start the broker", dir)
+	}
+	return false, nil
+}
+
+// beginOnDisk marks a free directory.
+func beginOnDisk(dir string, want meta.Migration) error {
+	if continued, err := checkFree(dir, want); err != nil || continued {
+		return err
 	}
 	text, err := json.Marshal(want)
 	if err != nil {
@@ -77,6 +85,9 @@ func CheckFinished(dir string) error {
 	begun, err := unfinished(dir)
 	if err != nil || begun == nil {
 		return err
+	}
+	if begun.Recovery {
+		return fmt.Errorf("the restore of %s to %s has not finished. Run the same 'hawser backup restore' command again", begun.Store, dir)
 	}
 	return fmt.Errorf("the migration of cluster %s from %s to %s has not finished. Run the same 'hawser migrate' command again. It continues where "+
 		"it stopped", begun.Cluster, begun.Store, dir)

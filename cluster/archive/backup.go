@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/store/object/layout"
 )
@@ -29,6 +30,23 @@ func (b *Backup) SetRecords(records map[string][]byte, key string, lock *Lock) (
 	b.Records, err = hideAll(records, lock)
 	return err
 }
+
+// Hidden returns the records with hidden secrets.
+func (b *Backup) Hidden() map[string][]byte {
+	records := make(map[string][]byte, len(b.Records))
+	for path, value := range b.Records {
+		records[path] = []byte(value)
+	}
+	return records
+}
+
+// KeyCopy returns the key for the secrets as a meta.KeyCopy. It is empty unless the lock opens it.
+func (b *Backup) KeyCopy(lock *Lock) meta.KeyCopy { return givenKey(lock.open(b.Key)) }
+
+type givenKey string
+
+func (k givenKey) Load(string) (string, error) { return string(k), nil }
+func (givenKey) Save(_, _ string) error        { return nil }
 
 // Opens reports whether the backup has no secrets, or the lock opens them.
 func (b *Backup) Opens(lock *Lock) bool { return b.Key == "" || lock.open(b.Key) != "" }

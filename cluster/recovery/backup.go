@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,30 +60,50 @@ func withEtcd(ctx context.Context, cfg meta.Config, do func(*meta.Transfer) erro
 // Create backs a cluster up into another store while it runs. It only reads the cluster, and copies only objects that no earlier backup
 // has. Afterwards, it deletes all but the newest backups, unless keep is 0.
 func Create(ctx context.Context, cfg Config, to Store, keep int) (made Summary, err error) {
+	if cfg.DataDir != "" {
+		return createFromDisk(ctx, cfg, to, keep)
+	}
 	err = withEtcd(ctx, cfg.Etcd, func(etcd *meta.Transfer) error {
 		cluster, err := etcd.Cluster(ctx)
 		if err != nil || cluster == "" {
 			return errors.Join(errors.New("cannot read a cluster from this etcd. Check hawser.metadata.endpoints"), err)
 		}
-		r := repository{to.Below(repositoryPrefix + cluster), cluster}
-		return r.exclusively(ctx, func() (err error) {
-			if made, err = r.create(ctx, cfg, etcd); err != nil || keep == 0 {
-				return err
-			}
-			found, err := r.List(ctx, backupsDir, "")
-			if err != nil {
-				return err
-			}
-			var old []string
-			for _, o := range found[:max(len(found)-keep, 0)] {
-				if name := strings.TrimPrefix(o.Key, backupsDir); name != made.Name { // the clock may have gone back
-					old = append(old, name)
-				}
-			}
-			return r.remove(ctx, old...)
-		})
+		made, err = addBackup(ctx, to, cluster, keep, func(r repository) (Summary, error) { return r.create(ctx, cfg, etcd) })
+		return err
 	})
 	return made, err
+}
+
+// addBackup calls create while no other command changes the backups, and then deletes the old ones.
+func addBackup(ctx context.Context, to Store, cluster string, keep int, create func(repository) (Summary, error)) (made Summary, err error) {
+	r := repository{to.Below(repositoryPrefix + cluster), cluster}
+	err = r.exclusively(ctx, func() (err error) {
+		if made, err = create(r); err != nil || keep == 0 {
+			return err
+		}
+		found, err := r.List(ctx, backupsDir, "")
+		if err != nil {
+			return err
+		}
+		var old []string
+		for _, o := range found[:max(len(found)-keep, 0)] {
+			if name := strings.TrimPrefix(o.Key, backupsDir); name != made.Name { // the clock may have gone back
+				old = append(old, name)
+			}
+		}
+		return r.remove(ctx, old...)
+	})
+	return made, err
+}
+
+// finish writes a backup whose objects were copied.
+func (r repository) finish(ctx context.Context, b *archive.Backup) (Summary, error) {
+	absent, err := absentIn(ctx, r, b.Objects)
+	if err != nil || len(absent) > 0 {
+		return Summary{}, cmp.Or(err, fmt.Errorf("%d objects of the backup were deleted meanwhile. Run the command again", len(absent)))
+	}
+	name := b.Taken.Format(nameLayout)
+	return r.summary(name, b), b.Write(ctx, r, backupsDir+name)
 }
 
 // create copies a state of the cluster. If brokers delete some of its objects meanwhile, it goes on with a later state. Each round has
@@ -109,8 +130,7 @@ func (r repository) create(ctx context.Context, cfg Config, etcd *meta.Transfer)
 			return Summary{}, err
 		}
 		if err = r.copyState(ctx, cfg, source, refs, &b); err == nil {
-			name := b.Taken.Format(nameLayout)
-			return r.summary(name, &b), b.Write(ctx, r, backupsDir+name)
+			return r.finish(ctx, &b)
 		}
 		if ctx.Err() != nil || before != nil && before.Error() == err.Error() {
 			return Summary{}, fmt.Errorf("%w. If an object is damaged, 'hawser scrub' repairs it or names its records", err)
@@ -139,23 +159,22 @@ func (r repository) copyState(ctx context.Context, cfg Config, source object.Buc
 			b.Objects[key] = size
 		}
 	}
-	if err := copyObjects(ctx, cfg, source, r, b.Objects); err != nil {
-		return err
-	}
-	absent, err := absentIn(ctx, r, b.Objects)
-	if err == nil && len(absent) > 0 {
-		err = fmt.Errorf("object %s of the backup was deleted meanwhile", absent[0].Key)
-	}
-	return err
+	return copyObjects(ctx, cfg, source, r, b.Objects)
 }
 
-// absentIn lists the objects that a bucket lacks, or has with another size.
-func absentIn(ctx context.Context, bucket object.Bucket, sizes map[string]int64) (absent []object.Info, err error) {
+// sizesIn returns the sizes of all objects by their keys.
+func sizesIn(ctx context.Context, bucket object.Bucket) (map[string]int64, error) {
 	found, err := bucket.List(ctx, "", "")
 	there := make(map[string]int64, len(found))
 	for _, o := range found {
 		there[o.Key] = o.Size
 	}
+	return there, err
+}
+
+// absentIn lists the objects that a bucket lacks, or has with another size.
+func absentIn(ctx context.Context, bucket object.Bucket, sizes map[string]int64) (absent []object.Info, err error) {
+	there, err := sizesIn(ctx, bucket)
 	for key, size := range sizes {
 		if there[key] != size {
 			absent = append(absent, object.Info{Key: key, Size: size})

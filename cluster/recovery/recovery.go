@@ -33,6 +33,7 @@ type Store struct {
 // Config has the arguments of a recovery.
 type Config struct {
 	Store   Store
+	DataDir string // of a broker without a bucket, in the place of Store and Etcd
 	Cluster string // "" if the store has only one
 	// Etcd has the endpoints and the process that registers. Its Dir is not used.
 	Etcd       meta.Config
@@ -167,6 +168,20 @@ func (p *plan) showSecrets(show func(hidden string) string) error {
 	return nil
 }
 
+// renew gives the cluster a new identity, and puts back the secrets that its key opens. known is as for Lock.Show.
+func (p *plan) renew(to *meta.Transfer, lock *archive.Lock, known map[string]string) error {
+	opens, err := to.NewIdentity(p.state.Records)
+	if err != nil {
+		return err
+	}
+	return p.showSecrets(func(hidden string) string {
+		if sealed := lock.Show(hidden, known); opens(sealed) {
+			return sealed
+		}
+		return ""
+	})
+}
+
 // restore fences the old etcd, reads the bucket again, and writes the new etcd.
 func restore(ctx context.Context, cfg Config, cluster string, key *archive.KeyCopy, lock *archive.Lock) (_ Report, err error) {
 	etcd, bucket := cfg.Etcd, cfg.Store.Below(cluster)
@@ -192,16 +207,7 @@ func restore(ctx context.Context, cfg Config, cluster string, key *archive.KeyCo
 	if err != nil {
 		return p.Report, err
 	}
-	opens, err := to.NewIdentity(p.state.Records)
-	if err != nil {
-		return p.Report, err
-	}
-	err = p.showSecrets(func(hidden string) string {
-		if sealed := lock.Show(hidden, known); opens(sealed) {
-			return sealed
-		}
-		return ""
-	})
+	err = p.renew(to, lock, known)
 	for stream, journal := range p.journals {
 		if err == nil {
 			restored.Journals[stream], err = journal.Commit(ctx, bucket)

@@ -36,6 +36,7 @@ func Restore(ctx context.Context, cfg Config, from Store, name string) (Report, 
 		err = errors.New("the passwords in this backup need their key. Correct hawser.store.key.file, or add --forget-secrets")
 	}
 	switch {
+	case cfg.DataDir != "":
 	case err == nil && cfg.InPlace:
 		err = checkInPlace(ctx, cfg, r.cluster)
 	case err == nil:
@@ -46,6 +47,9 @@ func Restore(ctx context.Context, cfg Config, from Store, name string) (Report, 
 	}
 	if absent, err := absentIn(ctx, r, b.Objects); err != nil || len(absent) > 0 {
 		return Report{}, cmp.Or(err, fmt.Errorf("%d objects of backup %s are missing. Restore another one", len(absent), name))
+	}
+	if cfg.DataDir != "" {
+		return r.restoreToDisk(ctx, cfg, name, &b, lock)
 	}
 	if cfg.DryRun {
 		return describe(&b)
@@ -82,11 +86,7 @@ func Restore(ctx context.Context, cfg Config, from Store, name string) (Report, 
 }
 
 func describe(b *archive.Backup) (found Report, err error) {
-	records := make(map[string][]byte, len(b.Records))
-	for path, value := range b.Records {
-		records[path] = []byte(value)
-	}
-	found.Contents, err = meta.ContentsOf(records)
+	found.Contents, err = meta.ContentsOf(b.Hidden())
 	return found, err
 }
 

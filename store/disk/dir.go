@@ -58,6 +58,8 @@ func (d *Dir) List() ([]store.Info, error) {
 
 // Create creates an empty file.
 func (d *Dir) Create(name string) (store.File, error) {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	return d.open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 }
 
@@ -123,6 +125,8 @@ func (d *Dir) ReadFile(name string) ([]byte, error) {
 
 // WriteAtomic replaces the content of a small file.
 func (d *Dir) WriteAtomic(name string, content []byte) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	path := d.join(name)
 	return errors.Join(WriteAtomic(path, content), d.store.hints.part(path))
 }
@@ -161,6 +165,8 @@ func writeTemp(path string, fill func(*os.File) error) error {
 
 // WriteHint overwrites one sector in place.
 func (d *Dir) WriteHint(name string, content []byte) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	if len(content) > store.HintMax {
 		panic(fmt.Sprintf("BUG: hint %s has %d bytes", name, len(content)))
 	}
@@ -183,6 +189,8 @@ func (d *Dir) WriteHint(name string, content []byte) error {
 
 // CopyPrefix copies the first bytes of a file to a new one.
 func (d *Dir) CopyPrefix(from, to string, size int64) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	source, err := os.Open(d.join(from))
 	if err != nil {
 		return fmt.Errorf("copy start of file: %w", notExist(err))
@@ -207,6 +215,8 @@ func (d *Dir) CopyPrefix(from, to string, size int64) error {
 
 // Cut truncates a file: in place if nobody uses it, otherwise by replacing it with a shorter copy.
 func (d *Dir) Cut(name string, size int64) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	path := d.join(name)
 	info, err := os.Stat(path)
 	if err != nil {
@@ -234,30 +244,37 @@ func (d *Dir) Cut(name string, size int64) error {
 	return nil
 }
 
-// truncateUnused truncates a file in place, unless somebody has it open or a socket refers to its bytes.
+// truncateUnused truncates a file in place, unless somebody has it open, or a snapshot or a socket refers to its bytes. It waits for the disk
+// without mu, because a failover truncates thousands of files.
 func (d *Dir) truncateUnused(path string, size int64) (done bool, err error) {
-	d.store.mu.Lock()
-	defer d.store.mu.Unlock() // so that nobody opens it between the check and the truncation
-	if d.store.nodes[path] != nil {
-		return false, nil
-	}
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return false, err
 	}
-	if err := dataSync(f); err != nil { // for pageInUse
-		return false, errors.Join(err, f.Close())
+	if pageInUse(f, size) {
+		err = dataSync(f) // the page may only be dirty
+	}
+	if err == nil {
+		done, err = d.truncateOpen(f, size)
+	}
+	if done && err == nil {
+		err = f.Sync()
+	}
+	return done, errors.Join(err, f.Close())
+}
+
+func (d *Dir) truncateOpen(f *os.File, size int64) (done bool, err error) {
+	d.store.mu.Lock()
+	defer d.store.mu.Unlock() // so that nobody opens it between the check and the truncation
+	if d.store.nodes[f.Name()] != nil || isInSnapshot(f.Name()) {
+		return false, nil
 	}
 	// After sendfile, a socket refers to the pages of the file until the bytes are delivered. A truncation writes zeros into the page
 	// where it cuts, and the consumer would get them (rule T9). That is still better than a full volume.
 	if pageInUse(f, size) && d.RoomForCopy(size) == nil {
-		return false, f.Close()
+		return false, nil
 	}
-	err = f.Truncate(size)
-	if err == nil {
-		err = f.Sync()
-	}
-	return true, errors.Join(err, f.Close())
+	return true, f.Truncate(size)
 }
 
 func truncateByCopy(path string, size int64) error {
@@ -274,6 +291,8 @@ func truncateByCopy(path string, size int64) error {
 
 // Rename renames a file, and replaces a file that has the new name.
 func (d *Dir) Rename(from, to string) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
 	source, target := d.join(from), d.join(to)
@@ -294,6 +313,8 @@ func (d *Dir) Rename(from, to string) error {
 
 // Remove deletes a file.
 func (d *Dir) Remove(name string) error {
+	d.store.changing.RLock()
+	defer d.store.changing.RUnlock()
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
 	path := d.join(name)

@@ -47,6 +47,9 @@ type Store struct {
 	namesMu     sync.Mutex
 	namesSynced int64 // number of these directories with durable names; guarded by namesMu
 
+	// changing is held for reading during each change of a file or a name, and for writing during a snapshot. It is locked before mu.
+	changing sync.RWMutex
+
 	mu sync.Mutex
 	// nodes has an entry for each open path, so Cut knows whether a file is in use. Guarded by mu.
 	nodes map[string]*node
@@ -190,6 +193,8 @@ func (s *Store) SyncNames() error {
 }
 
 func (s *Store) dir(id kafka.PartitionID) (*Dir, error) {
+	s.changing.RLock()
+	defer s.changing.RUnlock()
 	path := s.path(id)
 	err := os.Mkdir(path, 0o755)
 	if err != nil && !errors.Is(err, os.ErrExist) {
@@ -203,6 +208,8 @@ func (s *Store) dir(id kafka.PartitionID) (*Dir, error) {
 
 // Remove deletes the directory of a partition. It first renames the directory, so that a crash leaves no incomplete partition.
 func (s *Store) Remove(id kafka.PartitionID) error {
+	s.changing.RLock()
+	defer s.changing.RUnlock()
 	path := s.path(id)
 	gone := path + removedSuffix
 	if err := os.RemoveAll(gone); err != nil {
@@ -229,6 +236,8 @@ func (s *Store) Remove(id kafka.PartitionID) error {
 
 // SetAside moves the directory of a partition to set-aside/.
 func (s *Store) SetAside(id kafka.PartitionID) (string, error) {
+	s.changing.RLock()
+	defer s.changing.RUnlock()
 	aside := filepath.Join(s.root, setAsideName)
 	if err := os.MkdirAll(aside, 0o755); err != nil {
 		return "", fmt.Errorf("move partition directory aside: %w", err)

@@ -25,6 +25,8 @@ func (f *File) ReadAt(p []byte, at int64) (int, error) { return f.f.ReadAt(p, at
 
 // Append writes at the end, with one system call.
 func (f *File) Append(p []byte) error {
+	f.store.changing.RLock()
+	defer f.store.changing.RUnlock()
 	if f.failed.Load() {
 		return fmt.Errorf("append to %s: %w", f.path, store.ErrFailed)
 	}
