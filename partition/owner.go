@@ -227,7 +227,7 @@ func (o *Owner) HighestProducerID() kafka.ProducerID {
 // Delete closes the partitions of a topic, notifies their waiters and removes their directories. It can be repeated.
 func (o *Owner) Delete(topic kafka.TopicID, partitions int32) error {
 	defer o.changing(topic)()
-	gone := kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic with id %s was deleted.", topic)
+	gone := errDeleted(topic)
 	o.mu.Lock()
 	delete(o.sizes, topic)
 	o.mu.Unlock()
@@ -329,8 +329,14 @@ func (o *Owner) atOnce() int {
 
 // inParallel calls do for each partition, some at a time, and joins the errors.
 func (o *Owner) inParallel(list []*Partition, do func(*Partition) error) error {
-	errs, limit := make([]error, len(list)), o.atOnce()
+	return o.upTo(o.atOnce(), list, do)
+}
+
+// upTo is inParallel with another limit.
+func (o *Owner) upTo(limit int, list []*Partition, do func(*Partition) error) error {
+	errs := make([]error, len(list))
 	if o.cfg.Workers == 1 {
+		limit = 1
 		slices.SortFunc(list, byID)
 	}
 	if limit == 1 || len(list) == 1 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/descriptors"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 )
@@ -73,7 +74,7 @@ func (o *Owner) each(transitions []*transition, step func(*transition) error) {
 			todo = append(todo, w.p)
 		}
 	}
-	_ = o.inParallel(todo, func(p *Partition) error {
+	_ = o.upTo(max(o.atOnce(), transitionsAtOnce()), todo, func(p *Partition) error {
 		byPartition[p].err = step(byPartition[p]) // each transition keeps its own error
 		return nil
 	})
@@ -191,3 +192,7 @@ func (p *Partition) finishUnapplied() bool {
 	p.reopen()
 	return true
 }
+
+// transitionsAtOnce is how many transitions take a step at the same time. A truncation waits for the file system's journal several times, and
+// many share each wait. Their files must fit into the descriptors that are reserved.
+func transitionsAtOnce() int { return min(128, descriptors.Limit()/16) }
