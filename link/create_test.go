@@ -491,7 +491,7 @@ func TestMirrorGoesWithItsTopic(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
-		r.links.TopicDeleted()
+		r.links.TopicsChanged()
 		r.eventually("the record goes and nobody fetches", func() bool {
 			return r.meta.Image().Mirrors[id] == nil && r.pool().fetches("t") == 0
 		})

@@ -108,6 +108,13 @@ func (a *agent) check(ctx context.Context) error {
 	if spec.Local, err = source.Dial(pinned); err != nil {
 		return err
 	}
+	// Without one response on record, a source that goes away would be reported as a wrong security.protocol, and fail the link.
+	asking, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	if _, err := spec.Local.Probe(asking); err != nil {
+		spec.Local.Close()
+		return fmt.Errorf("reach the source: %w", err)
+	}
 	spec.Agent = &reverseconn.Agent{Writes: a.AllowWrites, Pass: func(to io.Writer, from io.Reader) {
 		if err := pass(to, from, a.AllowWrites); errors.Is(err, errRefused) {
 			a.Logger.Warn("the agent has closed a connection", "link", a.Link, "error", err)
