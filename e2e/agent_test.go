@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
 )
@@ -55,16 +54,19 @@ func (h *Hawser) linkThroughAgents(name, bootstrap string, configs map[string]st
 	all, list := maps.Clone(fastLink), []map[string]string{{"name": "connection.mode", "value": "INBOUND"}}
 	maps.Copy(all, configs)
 	args := []string{"--link", name, "--allow-writes", "--source-bootstrap-server", bootstrap, "--destination-bootstrap-server", h.Kafka}
+	direct := map[string]string{}
 	for key, value := range all {
 		if strings.HasPrefix(key, "bootstrap.") || strings.HasPrefix(key, "s") {
-			args = append(args, "--source-config", key+"="+value)
+			args, direct[key] = append(args, "--source-config", key+"="+value), value
 		} else {
 			list = append(list, map[string]string{"name": key, "value": value})
 		}
 	}
-	found, err := kmsg.NewPtrMetadataRequest().RequestWith(testContext(h.t), Client(h.t, bootstrap))
-	fatal(h.t, err)
-	h.Must("POST", h.path("/links?link_name=%s", name), map[string]any{"configs": list, "source_cluster_id": *found.ClusterID})
+	direct["bootstrap.servers"] = bootstrap // a direct link finds the cluster ID, with the same login
+	h.mustCreateLink(name, "", direct)
+	cluster := h.Must("GET", h.path("/links/%s", name), nil)["source_cluster_id"]
+	h.Must("DELETE", h.path("/links/%s?force=true", name), nil)
+	h.Must("POST", h.path("/links?link_name=%s", name), map[string]any{"configs": list, "source_cluster_id": cluster})
 	first := startAgent(h.t, args...).logs(serving)
 	h.linkIs(name, map[string]string{"link_state": "ACTIVE"})
 	startAgent(h.t, args...).logs(serving)

@@ -47,20 +47,29 @@ func TestOneSourceBrokerAway(t *testing.T) {
 	fatal(t, err)
 	var here, away []string
 	hidden := int32(0) // a broker that coordinates groups and does not lead the topic
-	for name, found := range kadm.NewClient(w.source).FindGroupCoordinators(testContext(t), names...) {
-		fatal(t, found.Err)
-		if hidden == 0 && found.NodeID != leader {
-			hidden = found.NodeID
+	eventually.Within(t, 2*time.Minute, "the groups have several coordinators", func() (bool, any) {
+		here, away, hidden = nil, nil, 0
+		admin := kadm.NewClient(w.source)
+		for name, found := range admin.FindGroupCoordinators(testContext(t), names...) {
+			if found.Err != nil {
+				return false, found.Err
+			}
+			if hidden == 0 && found.NodeID != leader {
+				hidden = found.NodeID
+			}
+			if found.NodeID == hidden {
+				away = append(away, name)
+			} else {
+				here = append(here, name)
+			}
 		}
-		if found.NodeID == hidden {
-			away = append(away, name)
-		} else {
-			here = append(here, name)
+		if len(away) > 0 && len(here) > 0 {
+			return true, nil
 		}
-	}
-	if len(away) == 0 || len(here) == 0 {
-		t.Fatalf("%d groups with one broker, %d with others: nothing to see", len(away), len(here))
-	}
+		// On a busy machine, Kafka fences brokers for a moment, and their partitions stay with the others.
+		_, err := admin.ElectLeaders(testContext(t), kadm.ElectPreferredReplica, kadm.TopicsSet{"__consumer_offsets": {0: {}, 1: {}, 2: {}}})
+		return false, err
+	})
 	proxy := w.proxies[hidden-1]
 	proxy.Refuse()
 	commitAll(2)
