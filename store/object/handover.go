@@ -1,10 +1,10 @@
 package object
 
 import (
-	"runtime"
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"

@@ -423,7 +423,7 @@ func (m *model) meanwhile(steps int) {
 func (m *model) upkeep(n *node) {
 	ctx, cancel := context.WithTimeout(m.Context(), time.Minute)
 	defer cancel()
-	pick := m.rng.IntN(5)
+	pick := m.rng.IntN(6)
 	var err error
 	switch pick {
 	case 0:
@@ -443,6 +443,11 @@ func (m *model) upkeep(n *node) {
 		err = n.st.Delete(ctx)
 	case 4:
 		err = n.st.Sweep(ctx)
+	case 5: // by chance, something else would nearly always copy the ledger between an image and the deletions that it allows
+		err = errors.Join(n.st.WriteImage(ctx), n.st.Delete(ctx))
+		time.Sleep(deleteDelay)
+		err = errors.Join(err, n.st.Delete(m.Context()))
+		m.checkRecovery()
 	}
 	m.logf("broker %d does upkeep %d: %v", n.id, pick, err)
 }
@@ -560,6 +565,7 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 				m.checkAll()
 				m.checkRestore()
 				m.checkRecovery()
+				m.checkBackup()
 			}
 		}
 		m.checkAll()

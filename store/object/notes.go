@@ -201,7 +201,7 @@ func (s *Store) readEnded(ctx context.Context, stream string, at *Committed) (*l
 
 // AddNotes uploads the notes of the journal into a bucket, and adds them to the tree.
 func (r *Rebuilt) AddNotes(ctx context.Context, bucket Bucket, at Committed) error {
-	if len(at.Notes) == 0 {
+	if len(at.Notes) == 0 || plant.On("backup-skips-notes") {
 		return nil
 	}
 	ref, err := putLastFlush(ctx, bucket.Put, layout.RunKey(r.Life, Config{}.withDefaults().name()), r.Tree, at)
