@@ -114,7 +114,7 @@ func (t *Topics) Undelete(ctx context.Context, u Undeletion, validateOnly bool) 
 // undeleting returns the changes that bring a topic back under a name.
 func undeleting(img *meta.Image, d *meta.Deletion, name string, now time.Time) ([]meta.Change, error) {
 	if err := kafka.CheckTopicName(name); err != nil || kafka.IsInternal(name) {
-		return nil, cmp.Or(err, error(kafka.Errorf(kafka.InvalidTopicException, "The name '%s' is reserved. Choose another one.", name)))
+		return nil, cmp.Or(err, kafka.Errorf(kafka.InvalidTopicException, "The name '%s' is reserved. Choose another one.", name))
 	}
 	if err := checkFree(img, name); err != nil {
 		return nil, kafka.Errorf(kafka.CodeOf(err), "%s Delete that topic first, or choose another name with --as.", *kafka.MessageOf(err))
