@@ -23,6 +23,8 @@ const (
 	aheadAtOnce = 8
 	// aheadSlots is the same for all consumers together. A block takes about 25 ms.
 	aheadSlots = 32
+	// writesAtOnce is by how many blocks the cache can exceed its size: a block counts when its file is written.
+	writesAtOnce = 4
 	// memoryBlocks is how many blocks stay in memory if the disk is full, because readers read a block in many small steps.
 	memoryBlocks = 16
 	// readTimeout is how long a read waits for a bucket that does not respond.
@@ -38,6 +40,7 @@ type cache struct {
 	life    context.Context
 	log     *slog.Logger
 	slots   chan struct{} // for reading ahead
+	writes  chan struct{} // for writing a file
 	tasks   sync.WaitGroup
 
 	mu     sync.Mutex // guards the following fields
@@ -84,7 +87,7 @@ func openCache(cfg Config, bucket Bucket, life context.Context) (*cache, error) 
 		return nil, err
 	}
 	c := &cache{dir: cfg.CacheDir, max: cfg.CacheMax, checker: newChecker(bucket), life: life, log: cfg.Logger,
-		slots: make(chan struct{}, aheadSlots), blocks: map[blockID]*block{}}
+		slots: make(chan struct{}, aheadSlots), writes: make(chan struct{}, writesAtOnce), blocks: map[blockID]*block{}}
 	var err error
 	if c.old, c.bytes, err = findOldFiles(cfg.CacheDir); err != nil {
 		return nil, err
@@ -111,6 +114,8 @@ func (c *cache) add(key string, body []byte) {
 
 // keep writes a block to its file and removes others if necessary. A block that cannot be written stays in memory for a while.
 func (c *cache) keep(b *block, content []byte) {
+	c.writes <- struct{}{}
+	defer func() { <-c.writes }()
 	file := filepath.Join(c.dir, b.id.file())
 	err := writeBlock(file, content)
 	if err != nil {
