@@ -287,8 +287,7 @@ func throughFailover(t *testing.T, kinds []appKind, signal syscall.Signal, patie
 				t.Errorf("the failover of %s reports no RPO", topic)
 			}
 		}
-		const transit = 2 * time.Second // the RPO counts from the arrival of a response, and a busy machine delays that
-		return commanded.Add(-time.Duration(rpo*float64(time.Second)) - transit)
+		return commanded.Add(-time.Duration(rpo * float64(time.Second)))
 	})
 	return f.stuck
 }

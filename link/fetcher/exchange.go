@@ -27,7 +27,8 @@ type exchange struct {
 	answers []Fetched
 	err     error
 	elapsed time.Duration
-	memory  *Memory // memory for the response; used again after its batches are appended
+	asOf    time.Time // the omitted partitions were unchanged until then; zero if the response does not show that
+	memory  *Memory   // memory for the response; used again after its batches are appended
 }
 
 // entry is the state of a partition when the exchange was built.
@@ -123,7 +124,7 @@ func (l *loop) ask(x *exchange) {
 	if x.err == nil {
 		ctx, cancel := context.WithCancel(l.pool.ctx)
 		l.waiting.Store(&waiting{since: begun, cancel: cancel})
-		x.answers, x.err = x.session.Fetch(ctx, x.wants, ask)
+		x.answers, x.asOf, x.err = fetchDated(ctx, x.session, x.wants, ask)
 		l.waiting.Store(nil)
 		cancel()
 		l.last, l.answered = bytesOf(x.answers), x.err == nil
@@ -132,6 +133,24 @@ func (l *loop) ask(x *exchange) {
 	if x.elapsed = time.Since(begun); x.err != nil {
 		x.err = fmt.Errorf("fetch from source broker %d: %w", l.at.broker, x.err)
 	}
+}
+
+// fetchDated is Session.Fetch, and returns the earliest time at which the source can have made the response. Its arrival would make the mirror
+// look too young, by as much as the response was delayed (rule X3). The time is zero for a response that a quota has emptied.
+func fetchDated(ctx context.Context, s Session, wants []Want, ask Ask) (answers []Fetched, asOf time.Time, err error) {
+	asOf, withheld := time.Now(), false
+	ask.Withheld = &withheld
+	answers, err = s.Fetch(ctx, wants, ask)
+	for i := range answers {
+		answers[i].asOf = asOf
+	}
+	switch waited := asOf.Add(ask.MaxWait); {
+	case withheld:
+		asOf = time.Time{}
+	case len(answers) == 0 && ask.MinBytes > 0 && !time.Now().Before(waited): // with nothing to say, the source waits to the end
+		asOf = waited
+	}
+	return answers, asOf, err
 }
 
 // learn updates the loop from a response.
@@ -161,6 +180,9 @@ func (x *exchange) noteUnchanged(now time.Time) {
 	for _, e := range x.index {
 		if !reported[e.at] {
 			e.q.report.omitted.Store(now.UnixNano())
+			if !x.asOf.IsZero() {
+				e.q.report.quiet.Store(x.asOf.UnixNano())
+			}
 		}
 	}
 }

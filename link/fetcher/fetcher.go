@@ -66,6 +66,8 @@ type Ask struct {
 	// Pipelined sends the request without waiting for earlier responses. Up to PipelineMost such fetches can run at once. The response has all wanted
 	// partitions. Set it for all fetches of a Session, or for none.
 	Pipelined bool
+	// Withheld, if not nil, is set if the source has left everything out of the response because of a quota.
+	Withheld *bool
 }
 
 // PipelineMost is the maximum number of running fetches on one connection.
@@ -94,7 +96,8 @@ type Fetched struct {
 	DivergingEnd   kafka.Offset
 	Batches        batch.Batches // can end with an incomplete batch
 
-	walked *parsed // result of parse, after the first call
+	asOf   time.Time // the source made the response at this time or later
+	walked *parsed   // result of parse, after the first call
 }
 
 // Target is the mirror partition. partition.Partition implements it.

@@ -10,7 +10,7 @@ import (
 // can look older than it is, but never younger.
 const seenMax = 64
 
-// seen is an end offset of the source (exclusive), and the time range in which the source had it.
+// seen is an end offset of the source (exclusive), when it was first seen, and the last time at which the source is known to have had no more.
 type seen struct {
 	end         kafka.Offset
 	first, last time.Time
@@ -23,12 +23,13 @@ type freshness struct {
 	caught time.Time // the last time at which the mirror had all records of the source; zero for unknown
 }
 
-// saw notes that the end of the source is end at the time now. before is the time of the previous response.
-func (f *freshness) saw(end kafka.Offset, before, now time.Time) {
+// saw notes a response that has arrived now, and says that the source had no records from end on at the time asOf. before is that time of the
+// previous response.
+func (f *freshness) saw(end kafka.Offset, before, asOf, now time.Time) {
 	n := len(f.ends)
 	switch {
 	case n > 0 && f.ends[n-1].end == end:
-		f.ends[n-1].last = now
+		f.ends[n-1].last = asOf
 		return
 	case n > 0 && f.ends[n-1].end > end:
 		// The end decreased because a leader was lost. What was seen of the lost records no longer matters.
@@ -42,7 +43,7 @@ func (f *freshness) saw(end kafka.Offset, before, now time.Time) {
 	if len(f.ends) == seenMax {
 		f.thin()
 	}
-	f.ends = append(f.ends, seen{end, now, now})
+	f.ends = append(f.ends, seen{end, now, asOf})
 }
 
 // thin forgets the least useful end: the one that was seen soonest after the one before it.
@@ -56,7 +57,7 @@ func (f *freshness) thin() {
 	f.ends = append(f.ends[:least], f.ends[least+1:]...)
 }
 
-// applied notes that everything below end is synced. heard is the time of the last response without new records.
+// applied notes that everything below end is synced. heard is until when the source is known to have had no new records.
 func (f *freshness) applied(end kafka.Offset, heard time.Time) {
 	for i, s := range f.ends {
 		if s.end > end {

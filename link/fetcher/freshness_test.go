@@ -26,19 +26,19 @@ func TestAgeDependsOnWhenAnEndWasSeen(t *testing.T) {
 		}
 	}
 	check("never heard", 0, 0, -1, -1)
-	f.saw(100, time.Time{}, at(0))
+	f.saw(100, time.Time{}, at(0), at(0))
 	check("nothing copied yet", 0, 0, -1, 0)
 	check("copied", 100, 1, 1, -1)
 	check("quiet, the session says nothing", 100, 9, 9, -1)
-	f.saw(150, at(9), at(10))
-	f.saw(200, at(10), at(12))
+	f.saw(150, at(9), at(10), at(10))
+	f.saw(200, at(10), at(12), at(12))
 	check("a part is copied", 120, 12, 9, 10)
 	check("more", 150, 12, 10, 12)
 	check("the source is dead: it grows from the last end that is here", 150, 12, 10, 12)
 	check("all", 200, 13, 13, -1)
-	f.saw(180, at(13), at(14)) // after an unclean leader election
+	f.saw(180, at(13), at(14), at(14)) // after an unclean leader election
 	check("the end went back", 200, 14, 14, -1)
-	f.saw(201, at(14), at(20))
+	f.saw(201, at(14), at(20), at(20))
 	check("and rises again", 200, 20, 14, 20)
 }
 
@@ -47,7 +47,7 @@ func TestForgottenEndsOnlyMakeTheMirrorOlder(t *testing.T) {
 	var f freshness
 	begin := time.Unix(1000, 0)
 	for n := range 1000 {
-		f.saw(kafka.Offset(n+1), begin.Add(time.Duration(n-1)*time.Second), begin.Add(time.Duration(n)*time.Second))
+		f.saw(kafka.Offset(n+1), begin.Add(time.Duration(n-1)*time.Second), begin.Add(time.Duration(n)*time.Second), begin.Add(time.Duration(n)*time.Second))
 		if len(f.ends) > seenMax {
 			t.Fatalf("%d ends are kept", len(f.ends))
 		}

@@ -153,7 +153,7 @@ func (l *lanes) fill(conn *lane, x *stretch) (again bool, err error) {
 			x.memory = l.takeMemory(x)
 			ask.Memory = x.memory
 		}
-		answers, err := conn.session.Fetch(s.ctx, []Want{want}, ask)
+		answers, _, err := fetchDated(s.ctx, conn.session, []Want{want}, ask)
 		l.paid(answers, reserved)
 		if err != nil {
 			return true, err

@@ -14,10 +14,12 @@ import (
 type report struct {
 	begun   time.Time
 	omitted atomic.Int64 // Unix ns of the last response that omitted the partition as unchanged
+	quiet   atomic.Int64 // Unix ns until which such responses prove that
 
 	mu     sync.Mutex // guards the following fields
 	status Status
 	fresh  freshness
+	asOf   time.Time // of the last response with the end of the source
 	moved  time.Time // when records were last appended, or mirroring began
 }
 
@@ -48,7 +50,7 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 		synced := mirror.Offsets().HighWatermark
 		s.LagRecords = max(0, int64(s.SourceEnd-synced))
 		r.mu.Lock()
-		r.fresh.applied(synced, s.LastContact)
+		r.fresh.applied(synced, r.knownUntil())
 		s.CaughtUp, s.Behind = r.fresh.caught, r.fresh.behind(synced)
 		r.mu.Unlock()
 	}
@@ -56,12 +58,17 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 }
 
 // lastHeard returns the time of the last response that showed the end of the source. It needs mu.
-func (r *report) lastHeard() time.Time {
-	at := r.status.LastContact
-	if omitted := r.omitted.Load(); !at.IsZero() && omitted > at.UnixNano() {
-		at = time.Unix(0, omitted)
+func (r *report) lastHeard() time.Time { return extended(r.status.LastContact, r.omitted.Load()) }
+
+// knownUntil returns the last time at which the source is known to have had no more than its last end. It needs mu.
+func (r *report) knownUntil() time.Time { return extended(r.asOf, r.quiet.Load()) }
+
+// extended returns the later of two times. An omission counts only after a response that has stated something.
+func extended(stated time.Time, omittedNs int64) time.Time {
+	if !stated.IsZero() && omittedNs > stated.UnixNano() {
+		return time.Unix(0, omittedNs)
 	}
-	return at
+	return stated
 }
 
 // setFault returns the previous fault.
@@ -84,7 +91,8 @@ func (r *report) noteResponse(f *Fetched) {
 	now := time.Now()
 	if f.HighWatermark >= 0 {
 		r.status.SourceEnd = f.HighWatermark
-		r.fresh.saw(f.HighWatermark, r.lastHeard(), now)
+		r.fresh.saw(f.HighWatermark, r.knownUntil(), f.asOf, now)
+		r.asOf = f.asOf
 	}
 	r.status.LastContact = now
 	if f.LogStart >= 0 {

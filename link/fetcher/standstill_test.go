@@ -38,7 +38,7 @@ func TestMirrorWithoutProgressIsDetected(t *testing.T) {
 	} {
 		q := &part{Assignment: Assignment{Target: ending{end: 5}}, report: report{begun: began, moved: began.Add(c.moved)}}
 		q.report.status.Fault, q.report.status.SourceEnd = c.fault, c.source
-		q.report.fresh.saw(c.source, time.Time{}, began.Add(10*time.Second))
+		q.report.fresh.saw(c.source, time.Time{}, began.Add(10*time.Second), began.Add(10*time.Second))
 		if err := q.standstill(began.Add(c.after)); (err != nil) != c.want {
 			t.Errorf("%s: %v", c.name, err)
 		}

@@ -165,6 +165,9 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 		if answer.ErrorCode == 0 {
 			s.took(answer)
 			list := s.read(answer)
+			if ask.Withheld != nil {
+				*ask.Withheld = answer.ThrottleMillis > 0 && len(list) == 0
+			}
 			if i := slices.IndexFunc(list, func(f fetcher.Fetched) bool { return len(f.Batches) > 0 }); i >= 0 {
 				s.served = list[i].TopicPartition
 			}
