@@ -4,10 +4,12 @@ package e2e
 
 import (
 	"encoding/pem"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,12 +50,43 @@ func (a agent) logs(text string) agent {
 
 const serving = "the agent serves the link"
 
+// listenForAgents adds a listener with SASL and TLS, unless the test has its own listeners.
+func (h *Hawser) listenForAgents(port int) {
+	h.t.Helper()
+	if configIn(h.t, h.args, "listeners")+configIn(h.t, h.args, "advertised.listeners") != "" {
+		return
+	}
+	address := freeAddress(h.t)
+	keystore, trust := localKeystore(h.t, h.dir)
+	h.args = append(h.args, "--set", fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,SASL_SSL://%s", port, address),
+		"--set", "ssl.keystore.location="+keystore, "--set", "hawser.http.authentication=none",
+		"--set", `listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="bob-secret";`)
+	h.forAgents = asBob(address, trust)
+}
+
+// localKeystore writes the key and the certificate of a listener on loopback, and the file that trusts them.
+func localKeystore(t *testing.T, dir string) (keystore, trust string) {
+	t.Helper()
+	certificate, trust := localTLS(t, dir)
+	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})
+	return saved(t, dir, "server.pem", keyPEM(t, certificate.PrivateKey)+string(chain)), trust
+}
+
+func asBob(address, trust string) []string {
+	return []string{"--destination-bootstrap-server", address, "--destination-config",
+		"security.protocol=SASL_SSL,sasl.mechanism=PLAIN,sasl.username=bob,sasl.password=bob-secret,ssl.ca.location=" + trust}
+}
+
 // linkThroughAgents is CreateLink for HAWSER_E2E_AGENT. The link gets two agents, of which the one with its connections is killed after 3 s.
 func (h *Hawser) linkThroughAgents(name, bootstrap string, configs map[string]string) {
 	h.t.Helper()
 	all, list := maps.Clone(fastLink), []map[string]string{{"name": "connection.mode", "value": "INBOUND"}}
 	maps.Copy(all, configs)
 	args := []string{"--link", name, "--allow-writes", "--source-bootstrap-server", bootstrap, "--destination-bootstrap-server", h.Kafka}
+	if h.forAgents != nil {
+		args = append(args[:len(args)-2], h.forAgents...)
+		list = append(list, map[string]string{"name": "agent.principals", "value": "User:bob"})
+	}
 	direct := map[string]string{}
 	for key, value := range all {
 		if strings.HasPrefix(key, "bootstrap.") || strings.HasPrefix(key, "s") {
@@ -84,18 +117,16 @@ func TestAgent_FromTheFirstRecordToTheFailback(t *testing.T) {
 	CreateTopic(t, source, topic, 2, 1, nil)
 	fenceUsers(t, source, topic)
 	allowOn(t, source, kadm.NewACLs().Groups("agents-group"), "agents-admin", kadm.OpRead)
-	certificate, trust := localTLS(t, dir)
-	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})
+	keystore, trust := localKeystore(t, dir)
 	args, secured := securedArgs(t)
 	plain, err := os.ReadFile(args[1])
 	fatal(t, err)
 	saved(t, filepath.Dir(args[1]), filepath.Base(args[1]), strings.NewReplacer("SASL_PLAINTEXT", "SASL_SSL", "sasl_plaintext", "sasl_ssl").Replace(string(plain))+
-		"ssl.keystore.location="+saved(t, dir, "server.pem", keyPEM(t, certificate.PrivateKey)+string(chain))+"\n")
+		"ssl.keystore.location="+keystore+"\n")
 	h := StartHawser(t, args...)
 	start := func(link string, more ...string) agent {
-		return startAgent(t, append(more, "--link", link, "--source-bootstrap-server", k.Logins(), "--source-config", loginFile(t, "agents-admin"),
-			"--destination-bootstrap-server", secured, "--destination-config",
-			"security.protocol=SASL_SSL,sasl.mechanism=PLAIN,sasl.username=bob,sasl.password=bob-secret,ssl.ca.location="+trust)...)
+		return startAgent(t, slices.Concat(more, asBob(secured, trust),
+			[]string{"--link", link, "--source-bootstrap-server", k.Logins(), "--source-config", loginFile(t, "agents-admin")})...)
 	}
 	first := start("east").logs("hawser link create east --source-cluster " + k.ID)
 	inbound := " --source-cluster " + k.ID + " --config connection.mode=INBOUND,availability.check.ms=500,agent.principals="

@@ -77,6 +77,8 @@ type Hawser struct {
 	others  []*Hawser // the other brokers of its cluster
 	log     string    // the file that all of them log to
 	node    string    // its ID, if there are several
+
+	forAgents []string // the flags with which an agent logs in
 }
 
 // readyLine is the line that serve prints on stderr when it is ready.
@@ -127,6 +129,9 @@ func newBroker(t *testing.T, env, args []string) *Hawser {
 		"--kafka", fmt.Sprintf("127.0.0.1:%d", ports[0]), "--http", fmt.Sprintf("127.0.0.1:%d", ports[1]),
 		"--set", "group.initial.rebalance.delay.ms=0"}, args...)
 	h.log = filepath.Join(h.dir, "log")
+	if os.Getenv("HAWSER_E2E_AGENT") != "" {
+		h.listenForAgents(ports[0])
+	}
 	return h
 }
 
