@@ -128,18 +128,8 @@ func withoutAMember(t *testing.T, leader, frozen bool) {
 	admin, err := clientv3.New(clientv3.Config{Endpoints: etcd.clients, Logger: zap.NewNop()})
 	fatal(t, err)
 	defer admin.Close()
-	registrations := func() (created []int64) {
-		eventually.Within(t, time.Minute, "etcd answers", func() (bool, error) {
-			found, err := admin.Get(testContext(t), "/hawser/reg/", clientv3.WithPrefix())
-			for i := 0; err == nil && i < len(found.Kvs); i++ {
-				created = append(created, found.Kvs[i].CreateRevision)
-			}
-			return err == nil, err
-		})
-		return created
-	}
 	eventually.True(t, "the producers write", func() bool { return acked.Load() > 10 })
-	before, usual := registrations(), rate(5*time.Second)
+	before, usual := registrations(t, admin), rate(5*time.Second)
 	n := slices.IndexFunc(etcd.clients, func(address string) bool {
 		status, err := admin.Status(testContext(t), address)
 		fatal(t, err)
@@ -155,7 +145,7 @@ func withoutAMember(t *testing.T, leader, frozen bool) {
 	if t.Logf("%.0f %% of %.1f records/s", 100*share, usual); share < 0.8 {
 		tier.TooSlow(t, "the producers keep less than 80 %% of their rate")
 	}
-	if after := registrations(); len(before) != 3 || !slices.Equal(before, after) {
+	if after := registrations(t, admin); len(before) != 3 || !slices.Equal(before, after) {
 		t.Errorf("the registrations were created at %v, and now at %v", before, after)
 	}
 	if !frozen {
