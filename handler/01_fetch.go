@@ -27,31 +27,34 @@ import (
 func fetch(ctx context.Context, c *call, rq *kmsg.FetchRequest) (kmsg.Response, error) {
 	scratch := takeScratch()
 	defer scratch.give()
-	plan, err := c.sessions.begin(rq, c.version, scratch)
+	who := asker{principal: c.from.Principal, host: c.from.Host, rack: rq.Rack, version: c.version, isolation: isolationOf(rq.IsolationLevel),
+		follower: rq.ReplicaID >= 0 || rq.ReplicaState.ID >= 0, away: c.away}
+	plan, err := c.sessions.begin(rq, who, scratch)
 	if err != nil {
 		resp := kmsg.NewPtrFetchResponse()
 		resp.ErrorCode = code(err)
 		return &fetchAnswer{FetchResponse: resp}, nil
 	}
-	f := &fetching{call: c, rq: rq, parts: scratch.partsOf(plan.parts)}
-	f.resolveAll()
+	f := &fetching{call: c, rq: rq, plan: plan, parts: scratch.addParts(plan.parts)}
+	f.resolve(f.parts)
 	f.maxBytes = int(max(0, min(rq.MaxBytes, c.Settings.FetchMaxBytes, c.fetchMax())))
 	f.minBytes = min(int(rq.MinBytes), f.maxBytes)
 	defer f.unwatch()
 	f.locate(ctx)
-	f.readAll()
+	f.read(f.parts)
 	f.wait(ctx)
 	if f.overQuota() {
-		return f.nothing(plan), nil
+		return f.nothing(), nil
 	}
 	defer func() { scratch.sent = plan.sent }() // it may have grown
-	return f.finish(plan), nil
+	return f.finish(), nil
 }
 
 // fetching is the state of one Fetch request.
 type fetching struct {
 	*call
 	rq       *kmsg.FetchRequest
+	plan     *fetchPlan
 	parts    []fetchPart
 	maxBytes int
 	minBytes int
@@ -85,13 +88,13 @@ func (part *fetchPart) sent() fetchSent {
 	return fetchSent{highWatermark: o.HighWatermark, logStart: o.LogStart, bytes: part.size(), telling: part.ans.Diverging || part.redirected}
 }
 
-// resolveAll finds the partitions that the caller may read. Partitions of one topic are usually next to each other.
-func (f *fetching) resolveAll() {
+// resolve finds the partitions that the caller may read. Partitions of one topic are usually next to each other.
+func (f *fetching) resolve(parts []fetchPart) {
 	var t *meta.Topic
 	var err error
-	for i := range f.parts {
-		part := &f.parts[i]
-		if i == 0 || part.want.topic != f.parts[i-1].want.topic || part.want.id != f.parts[i-1].want.id {
+	for i := range parts {
+		part := &parts[i]
+		if i == 0 || part.want.topic != parts[i-1].want.topic || part.want.id != parts[i-1].want.id {
 			t, err = f.readableTopic(part.want)
 		}
 		if part.err = err; err == nil {
@@ -113,7 +116,7 @@ func (f *fetching) resolveAll() {
 // readableTopic returns the topic if the caller may read it.
 func (f *fetching) readableTopic(want fetchWant) (*meta.Topic, error) {
 	mode := f.namingFrom(13)
-	follower := f.rq.ReplicaID >= 0 || f.rq.ReplicaState.ID >= 0
+	follower := f.plan.asker.follower
 	may := func(topic string) bool {
 		if follower { // brokers may read every topic
 			return f.clusterAllowed(kmsg.ACLOperationClusterAction)
@@ -136,10 +139,10 @@ func (f *fetching) readableTopic(want fetchWant) (*meta.Topic, error) {
 	return t, nil
 }
 
-// readAll reads every partition once.
-func (f *fetching) readAll() {
-	for i := range f.parts {
-		if part := &f.parts[i]; part.p != nil {
+// read reads each of the partitions once.
+func (f *fetching) read(parts []fetchPart) {
+	for i := range parts {
+		if part := &parts[i]; part.p != nil {
 			f.readOne(part)
 		} else if part.located != nil {
 			f.takeLocated(part)
@@ -171,7 +174,7 @@ func (f *fetching) readOne(part *fetchPart) {
 
 // satisfied reports whether the response can be sent now.
 func (f *fetching) satisfied() bool {
-	waitable := false
+	waitable := f.plan.changed != nil
 	for i := range f.parts {
 		part := &f.parts[i]
 		if part.failed || part.ans.Diverging || part.redirected {
@@ -193,11 +196,7 @@ func (f *fetching) wait(ctx context.Context) {
 	defer f.conn.watchGone(cancel)()
 	defer f.waiting()()
 	f.waiter = partition.NewWaiter()
-	for i := range f.parts {
-		if part := &f.parts[i]; part.p != nil {
-			part.p.Watch(f.waiter)
-		}
-	}
+	f.watch(f.parts)
 	for {
 		// Also before the first wait: something may have changed before the watch began.
 		f.readChanged()
@@ -206,6 +205,8 @@ func (f *fetching) wait(ctx context.Context) {
 		}
 		select {
 		case <-f.waiter.C:
+		case <-f.plan.changed:
+			f.readWoken()
 		case <-f.near.changed:
 			f.locate(ctx) // the end of the wait must not make this fail
 			for _, part := range f.near.parts {
@@ -215,6 +216,14 @@ func (f *fetching) wait(ctx context.Context) {
 			return
 		case <-waiting.Done():
 			return
+		}
+	}
+}
+
+func (f *fetching) watch(parts []fetchPart) {
+	for i := range parts {
+		if part := &parts[i]; part.p != nil {
+			part.p.Watch(f.waiter)
 		}
 	}
 }
@@ -261,24 +270,27 @@ const fetchPartHead = 48
 
 // nothing returns the response for a client that is over its quota: it has no partitions (KIP-219). A session continues as if there
 // had been no request. A new session is not created.
-func (f *fetching) nothing(plan *fetchPlan) *fetchAnswer {
+func (f *fetching) nothing() *fetchAnswer {
 	for i := range f.parts {
 		f.parts[i].ans.Slice.Close()
 	}
 	answer := &fetchAnswer{FetchResponse: kmsg.NewPtrFetchResponse()}
-	if plan.session != nil {
-		answer.SessionID = plan.session.id
+	if s := f.plan.session; s != nil {
+		answer.SessionID = s.id
 	}
 	return answer
 }
 
 // finish builds the response and stores it in the session.
-func (f *fetching) finish(plan *fetchPlan) *fetchAnswer {
-	answer := &fetchAnswer{FetchResponse: kmsg.NewPtrFetchResponse()}
+func (f *fetching) finish() *fetchAnswer {
+	plan, answer := f.plan, &fetchAnswer{FetchResponse: kmsg.NewPtrFetchResponse()}
 	for i := range f.parts {
 		part := &f.parts[i]
 		sent := part.sent()
 		plan.sent = append(plan.sent, sent)
+		if plan.session != nil && f.bytes > 0 && f.isQuiet(part) {
+			plan.quiet = append(plan.quiet, fetchQuiet{i, part.p, part.ans.Offsets})
+		}
 		if plan.omits(i, sent) {
 			part.ans.Slice.Close()
 			continue

@@ -5,8 +5,7 @@ import "sync"
 // scratchMax is for how many partitions memory is kept for the next fetch.
 const scratchMax = 1 << 14
 
-// fetchScratch has the memory for one fetch. A consumer of many quiet partitions that is up to date requests all of them again for
-// each new record.
+// fetchScratch has the memory for one fetch. A consumer without a session requests all its partitions again for each new record.
 type fetchScratch struct {
 	wants        []fetchWant
 	before, sent []fetchSent
@@ -18,9 +17,8 @@ var scratches = sync.Pool{New: func() any { return new(fetchScratch) }}
 
 func takeScratch() *fetchScratch { return scratches.Get().(*fetchScratch) }
 
-// partsOf returns the parts for a plan.
-func (s *fetchScratch) partsOf(wants []fetchWant) []fetchPart {
-	s.parts = s.parts[:0]
+// addParts adds a part for each want, and returns all parts.
+func (s *fetchScratch) addParts(wants []fetchWant) []fetchPart {
 	for _, want := range wants {
 		s.parts = append(s.parts, fetchPart{want: want})
 	}

@@ -2,10 +2,12 @@ package handler
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -43,6 +45,13 @@ type fetchSent struct {
 	telling                 bool // an error or a diverging history, which is always sent
 }
 
+// fetchQuiet is a partition that had nothing more for the consumer, and its offsets then.
+type fetchQuiet struct {
+	at      int // index in the plan
+	p       *partition.Partition
+	offsets partition.Offsets
+}
+
 // sessionCache has a limited number of incremental fetch sessions.
 type sessionCache struct {
 	mu         sync.Mutex
@@ -54,18 +63,24 @@ type sessionCache struct {
 
 // session remembers what a client wants, so that requests and responses have only changes. The lock of the cache guards it.
 type session struct {
-	id     int32
-	epoch  int32 // epoch of the next request
-	naming naming
-	used   time.Time
-	parts  map[fetchKey]*sessionPart
-	order  []*sessionPart // partitions that got records last are at the end
+	id      int32
+	epoch   int32 // epoch of the next request
+	naming  naming
+	used    time.Time
+	parts   map[fetchKey]*sessionPart
+	order   []*sessionPart // those that are awake; partitions that got records last are at the end
+	woken   []*sessionPart // awake, and not in order yet
+	quiet   *sleepers      // nil for none
+	joins   int
+	running *fetchPlan // the last request, until it ends
 }
 
 type sessionPart struct {
 	want   fetchWant
 	sent   fetchSent
-	served bool // the last response had records for it
+	served bool                 // the last response had records for it
+	joined int                  // rises with each partition that the session gets
+	asleep *partition.Partition // nil if it is awake
 }
 
 func newSessionCache(max int, now func() time.Time) *sessionCache {
@@ -75,26 +90,41 @@ func newSessionCache(max int, now func() time.Time) *sessionCache {
 // fetchPlan says which partitions a response must cover.
 type fetchPlan struct {
 	parts   []fetchWant
-	before  []fetchSent    // of an incremental request: what was sent last; nil for a full request
+	before  []fetchSent    // of an incremental request: what was sent last
 	sent    []fetchSent    // what is sent now
 	asked   []*sessionPart // of an incremental request: the entries in the session
 	session *session       // nil: none
 	create  bool           // the client wants a session
 	naming  naming
+	asker   asker
+	scratch *fetchScratch
+	changed <-chan struct{} // has a value if a partition that the plan skips has changed; nil if it skips none
+	quiet   []fetchQuiet    // which partitions later requests can skip
+}
+
+// ask adds partitions of the session to an incremental request.
+func (plan *fetchPlan) ask(parts []*sessionPart) {
+	scratch := plan.scratch
+	for _, part := range parts {
+		scratch.wants = append(scratch.wants, part.want)
+		scratch.before = append(scratch.before, part.sent)
+		scratch.asked = append(scratch.asked, part)
+	}
+	plan.parts, plan.before, plan.asked = scratch.wants, scratch.before, scratch.asked
 }
 
 // begin handles the session fields of a request. Its errors apply to the whole response.
-func (sc *sessionCache) begin(rq *kmsg.FetchRequest, version int16, scratch *fetchScratch) (*fetchPlan, error) {
+func (sc *sessionCache) begin(rq *kmsg.FetchRequest, who asker, scratch *fetchScratch) (*fetchPlan, error) {
 	mode := byName
-	if version >= 13 {
+	if who.version >= 13 {
 		mode = byID
 	}
 	sc.mu.Lock()
 	defer sc.mu.Unlock()
 	if rq.SessionEpoch == sessionFirstEpoch || rq.SessionEpoch == sessionFinalEpoch {
 		sc.remove(sc.byID[rq.SessionID])
-		create := rq.SessionEpoch == sessionFirstEpoch && version >= 7
-		return &fetchPlan{parts: wants(rq), sent: scratch.sent, create: create, naming: mode}, nil
+		create := rq.SessionEpoch == sessionFirstEpoch && who.version >= 7
+		return &fetchPlan{parts: wants(rq), sent: scratch.sent, create: create, naming: mode, asker: who, scratch: scratch}, nil
 	}
 	s := sc.byID[rq.SessionID]
 	switch {
@@ -105,17 +135,19 @@ func (sc *sessionCache) begin(rq *kmsg.FetchRequest, version int16, scratch *fet
 	case s.epoch != rq.SessionEpoch:
 		return nil, kafka.InvalidFetchSessionEpoch
 	}
+	s.wakeFor(who, sc.now())
 	if !sc.update(s, rq) {
 		sc.remove(s)
 		return nil, kafka.FetchSessionIDNotFound
 	}
 	s.used, s.epoch = sc.now(), nextEpoch(s.epoch)
-	for _, part := range s.order {
-		scratch.wants = append(scratch.wants, part.want)
-		scratch.before = append(scratch.before, part.sent)
-		scratch.asked = append(scratch.asked, part)
+	plan := &fetchPlan{session: s, naming: mode, sent: scratch.sent, asker: who, scratch: scratch}
+	if s.quiet != nil && len(s.quiet.parts) > 0 {
+		plan.changed = s.quiet.alarm.C
 	}
-	return &fetchPlan{session: s, naming: mode, parts: scratch.wants, before: scratch.before, sent: scratch.sent, asked: scratch.asked}, nil
+	plan.ask(s.order)
+	s.running = plan
+	return plan, nil
 }
 
 // nextEpoch returns the next epoch from 1 on, because 0 and -1 are special.
@@ -140,6 +172,7 @@ func (sc *sessionCache) update(s *session, rq *kmsg.FetchRequest) bool {
 	for _, want := range wants(rq) {
 		if part := s.parts[want.fetchKey]; part != nil {
 			part.want = want
+			s.wake(part)
 			continue
 		}
 		if sc.partitions >= sessionPartitionsMax {
@@ -147,31 +180,25 @@ func (sc *sessionCache) update(s *session, rq *kmsg.FetchRequest) bool {
 		}
 		sc.add(s, want, fetchSent{highWatermark: -1, logStart: -1})
 	}
-	if len(rq.ForgottenTopics) == 0 {
-		return true
-	}
 	for _, topic := range rq.ForgottenTopics {
 		for _, number := range topic.Partitions {
 			key := fetchKey{topic.Topic, topic.TopicID, number}
-			if _, ok := s.parts[key]; ok {
+			if part := s.parts[key]; part != nil {
+				s.wake(part)
 				delete(s.parts, key)
 				sc.partitions--
 			}
 		}
 	}
-	kept := s.order[:0]
-	for _, part := range s.order {
-		if s.parts[part.want.fetchKey] == part {
-			kept = append(kept, part)
-		}
+	if s.takeWoken(); len(rq.ForgottenTopics) > 0 {
+		s.order = slices.DeleteFunc(s.order, func(part *sessionPart) bool { return s.parts[part.want.fetchKey] != part })
 	}
-	clear(s.order[len(kept):])
-	s.order = kept
 	return true
 }
 
 func (sc *sessionCache) add(s *session, want fetchWant, sent fetchSent) {
-	part := &sessionPart{want: want, sent: sent}
+	s.joins++
+	part := &sessionPart{want: want, sent: sent, joined: s.joins}
 	s.parts[want.fetchKey] = part
 	s.order = append(s.order, part)
 	sc.partitions++
@@ -179,7 +206,7 @@ func (sc *sessionCache) add(s *session, want fetchWant, sent fetchSent) {
 
 // omits reports whether partition i has no changes and is left out of an incremental response.
 func (plan *fetchPlan) omits(i int, sent fetchSent) bool {
-	if plan.before == nil || sent.bytes > 0 || sent.telling {
+	if plan.session == nil || sent.bytes > 0 || sent.telling {
 		return false
 	}
 	return sent.highWatermark == plan.before[i].highWatermark && sent.logStart == plan.before[i].logStart
@@ -225,15 +252,24 @@ func (sc *sessionCache) remember(plan *fetchPlan) {
 			served++
 		}
 	}
+	latest := s.running == plan
+	if latest {
+		s.running = nil
+	}
 	if served == 0 || served == len(s.order) {
-		return
+		return // an idle consumer asks less often than sleepMost
+	}
+	if now := sc.now(); latest {
+		for _, q := range plan.quiet {
+			s.sleep(plan.asked[q.at], q, plan.asker, now)
+		}
 	}
 	last := make([]*sessionPart, 0, served)
 	kept := s.order[:0]
 	for _, part := range s.order {
 		if part.served {
 			last = append(last, part)
-		} else {
+		} else if part.asleep == nil {
 			kept = append(kept, part)
 		}
 	}
@@ -261,6 +297,8 @@ func (sc *sessionCache) remove(s *session) {
 	if s == nil || sc.byID[s.id] != s {
 		return
 	}
+	s.wakeAll()
+	s.running = nil
 	delete(sc.byID, s.id)
 	sc.partitions -= len(s.parts)
 }

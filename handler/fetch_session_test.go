@@ -29,7 +29,7 @@ func sessionRequest(id, epoch int32, topics ...string) *kmsg.FetchRequest {
 // open makes a session over the topics and returns its id.
 func open(t *testing.T, sc *sessionCache, version int16, topics ...string) int32 {
 	t.Helper()
-	plan, err := sc.begin(sessionRequest(0, 0, topics...), version, new(fetchScratch))
+	plan, err := sc.begin(sessionRequest(0, 0, topics...), asker{version: version}, new(fetchScratch))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestSessionRemembersAndForgets(t *testing.T) {
 	forget := kmsg.NewFetchRequestForgottenTopic()
 	forget.Topic, forget.Partitions = "b", []int32{0}
 	rq.ForgottenTopics = append(rq.ForgottenTopics, forget)
-	plan, err := sc.begin(rq, 12, new(fetchScratch))
+	plan, err := sc.begin(rq, asker{version: 12}, new(fetchScratch))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestSessionRemembersAndForgets(t *testing.T) {
 	if got := end(sc, plan, sent...); got != id {
 		t.Fatalf("session id %d became %d", id, got)
 	}
-	plan, err = sc.begin(sessionRequest(id, 2), 12, new(fetchScratch))
+	plan, err = sc.begin(sessionRequest(id, 2), asker{version: 12}, new(fetchScratch))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestSessionRemembersAndForgets(t *testing.T) {
 
 func TestSessionAnswersOnlyWhatChanged(t *testing.T) {
 	sc := newSessionCache(10, time.Now)
-	plan, _ := sc.begin(sessionRequest(0, 0, "a"), 12, new(fetchScratch))
+	plan, _ := sc.begin(sessionRequest(0, 0, "a"), asker{version: 12}, new(fetchScratch))
 	if plan.omits(0, fetchSent{}) {
 		t.Fatal("a full answer left a partition out")
 	}
@@ -103,7 +103,7 @@ func TestSessionAnswersOnlyWhatChanged(t *testing.T) {
 		{"same error", fetchSent{highWatermark: -1, logStart: -1, telling: true}, false},
 		{"well again", fetchSent{highWatermark: 6, logStart: 2}, false},
 	} {
-		plan, err := sc.begin(sessionRequest(id, next), 12, new(fetchScratch))
+		plan, err := sc.begin(sessionRequest(id, next), asker{version: 12}, new(fetchScratch))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +133,7 @@ func TestSessionErrors(t *testing.T) {
 		{"final epoch closes", id, -1, 12, kafka.None},
 		{"closed", id, 2, 12, kafka.FetchSessionIDNotFound},
 	} {
-		if _, err := sc.begin(sessionRequest(tc.id, tc.epoch), tc.version, new(fetchScratch)); kafka.CodeOf(err) != tc.want {
+		if _, err := sc.begin(sessionRequest(tc.id, tc.epoch), asker{version: tc.version}, new(fetchScratch)); kafka.CodeOf(err) != tc.want {
 			t.Fatalf("%s: %v, want %v", tc.name, err, tc.want)
 		}
 	}
@@ -151,14 +151,14 @@ func TestSessionCacheIsBounded(t *testing.T) {
 		t.Fatalf("a third session, %d, although both others are in use", id)
 	}
 	at.at = at.at.Add(sessionEvictable)
-	if _, err := sc.begin(sessionRequest(second, 1), 12, new(fetchScratch)); err != nil {
+	if _, err := sc.begin(sessionRequest(second, 1), asker{version: 12}, new(fetchScratch)); err != nil {
 		t.Fatal(err)
 	}
 	third := open(t, sc, 12, "c")
 	if third == 0 {
 		t.Fatal("a session that rested long enough was not evicted")
 	}
-	if _, err := sc.begin(sessionRequest(first, 1), 12, new(fetchScratch)); kafka.CodeOf(err) != kafka.FetchSessionIDNotFound {
+	if _, err := sc.begin(sessionRequest(first, 1), asker{version: 12}, new(fetchScratch)); kafka.CodeOf(err) != kafka.FetchSessionIDNotFound {
 		t.Fatalf("the stalest session is there: %v", err)
 	}
 	if len(sc.byID) != 2 || sc.partitions != 2 {

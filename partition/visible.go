@@ -33,7 +33,9 @@ type visible struct {
 	aborted   abortedIndex // shares the memory of derived, which only grows after its end
 
 	watchers map[*Waiter]struct{}
-	waits    []*syncWait // callers of WaitSynced
+	alarms   map[*Alarm]*Partition // to this partition
+	told     [3]kafka.Offset       // log start, last stable offset and high watermark when move last woke them
+	waits    []*syncWait           // callers of WaitSynced
 }
 
 // syncWait is a caller of WaitSynced.
@@ -73,12 +75,15 @@ func (m *visible) wake() {
 		default: // it was notified already
 		}
 	}
+	for a, p := range m.alarms {
+		a.ring(p)
+	}
+	clear(m.alarms)
 }
 
 // move updates high watermark and last stable offset after a change, and answers callers that waited for it. It returns an error if
 // the offsets are not in order.
 func (m *visible) move() error {
-	before := [2]kafka.Offset{m.highWatermark, m.stable}
 	m.highWatermark = min(m.synced, m.logEnd)
 	if len(m.gates) > 0 {
 		m.highWatermark = min(m.highWatermark, m.gates[0].Start)
@@ -96,7 +101,8 @@ func (m *visible) move() error {
 		m.stable = min(m.stable, d.start)
 	}
 	m.stable = max(m.stable, m.logStart)
-	if before != [2]kafka.Offset{m.highWatermark, m.stable} {
+	if now := [3]kafka.Offset{m.logStart, m.stable, m.highWatermark}; now != m.told {
+		m.told = now
 		m.wake()
 	}
 	m.answerWaits()
