@@ -22,6 +22,9 @@ type exchange struct {
 	wait  time.Duration // until a partition that was left out can be fetched; 0 for none
 	limit int           // bytes
 
+	basis   basis
+	amended bool // it is an earlier exchange with some new positions
+
 	session Session       // its session; the loop may have closed it meanwhile
 	done    chan struct{} // closed after the response, for a fetch that was sent ahead
 	answers []Fetched
@@ -155,7 +158,10 @@ func fetchDated(ctx context.Context, s Session, wants []Want, ask Ask) (answers 
 
 // learn updates the loop from a response.
 func (l *loop) learn(x *exchange) {
-	x.noteUnchanged(time.Now())
+	// Skipping this makes the RPO longer than it is by at most amendMost.
+	if now := time.Now(); !x.amended || !now.Before(x.basis.expires) {
+		x.noteUnchanged(now)
+	}
 	if l.failures > 0 {
 		l.failures = 0
 		l.connected()

@@ -45,7 +45,7 @@ type Leader struct {
 type Session interface {
 	// Fetch changes the set of partitions (wanted is the whole set with positions) and sends one request. The response contains only partitions
 	// that have changed. After a Fetch of nothing, which sends no request, it contains all. Batches in the response belong to the caller, or to
-	// the owner of Ask.Memory. After an error, close the session: it may not work any more.
+	// the owner of Ask.Memory. The caller can change wanted afterwards. After an error, close the session: it may not work any more.
 	Fetch(ctx context.Context, wanted []Want, ask Ask) ([]Fetched, error)
 	// RoundTrip returns how long the broker takes for a response without work, 0 if unknown.
 	RoundTrip() time.Duration

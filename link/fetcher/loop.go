@@ -56,14 +56,17 @@ func newLoop(p *Pool, at slot) *loop {
 
 func (l *loop) run() {
 	defer l.end()
+	var x *exchange
 	for l.pool.ctx.Err() == nil {
-		l.receive()
-		x := l.inFlight
-		l.inFlight = nil
-		if x != nil {
+		if l.inFlight != nil {
+			l.receive()
+			x, l.inFlight = l.inFlight, nil
 			<-x.done
+		} else if x = l.amend(x, time.Now()); x != nil {
+			l.askNow(x)
 		} else {
-			if len(l.parts) == 0 {
+			changes := l.pool.changes.Load() // first, so that no change is missed
+			if l.receive(); len(l.parts) == 0 {
 				if l.linger(); l.retire() {
 					return
 				}
@@ -72,8 +75,8 @@ func (l *loop) run() {
 			if x = l.open(); x == nil {
 				continue
 			}
-			x.memory = l.takeMemory()
-			l.ask(x)
+			x.basis = l.basis(changes)
+			l.askNow(x)
 		}
 		if x.err != nil {
 			if x.elapsed > frameTime+l.pool.cfg.Load().MaxWait {
@@ -86,6 +89,11 @@ func (l *loop) run() {
 		l.fetchAhead(x)
 		l.handleAll(x)
 	}
+}
+
+func (l *loop) askNow(x *exchange) {
+	x.memory = l.takeMemory()
+	l.ask(x)
 }
 
 // end closes the connection, and waits for a running fetch.

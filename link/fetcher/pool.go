@@ -42,6 +42,7 @@ type Pool struct {
 	times  event.Histogram
 
 	refining atomic.Int64 // appends whose epochs are being refined beside the loops
+	changes  atomic.Int64 // rises after a partition got a loop or a hint, or was dropped, and after Reconfigure
 
 	mu     sync.Mutex // guards the following fields; never held while waiting
 	parts  map[kafka.TopicPartition]*part
@@ -152,6 +153,7 @@ func (p *Pool) Drop(mirrorTopic string) {
 func drop(parts []*part) {
 	for _, q := range parts {
 		q.off.Store(true)
+		q.pool.changes.Add(1)
 		q.cancel()
 	}
 	for _, q := range parts {
@@ -171,6 +173,7 @@ func (p *Pool) Reconfigure(cfg Config) {
 	defer p.mu.Unlock()
 	p.spare += cfg.MemoryMax - p.cfg.Load().MemoryMax
 	p.cfg.Store(&cfg)
+	p.changes.Add(1)
 	p.nudge() // findLeaders may have to run sooner
 }
 
@@ -237,6 +240,7 @@ func (p *Pool) place(q *part) {
 		p.wg.Go(l.run)
 	}
 	l.inbox = append(l.inbox, q)
+	p.changes.Add(1)
 	select {
 	case l.wake <- struct{}{}:
 	default:

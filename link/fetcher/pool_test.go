@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hawserio/hawser/internal/bubble"
@@ -290,6 +292,45 @@ func TestIdlePartitionsCostLittle(t *testing.T) {
 		}
 		if n := runtime.NumGoroutine() - goroutines; n > 50 {
 			t.Errorf("%d goroutines more", n)
+		}
+	})
+}
+
+// countedTarget counts how often the pool looks at it.
+type countedTarget struct {
+	*stubtest.Target
+	looks *atomic.Int64
+}
+
+func (c countedTarget) Offsets() partition.Offsets {
+	c.looks.Add(1)
+	return c.Target.Offsets()
+}
+
+func TestARecordCostsNothingInTheQuietPartitions(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		b := newBench(t, 1, func(cfg *fetcher.Config) { cfg.Fetchers = 1 })
+		const partitions, records = 500, 100
+		b.stub.Create("t", topicID, partitions)
+		var list []fetcher.Assignment
+		var looks atomic.Int64
+		for i := range int32(partitions) {
+			tp := kafka.TopicPartition{Topic: "t", Partition: i}
+			list = append(list, fetcher.Assignment{Source: tp, SourceID: topicID, Mirror: tp, Target: countedTarget{stubtest.NewTarget(0), &looks}})
+		}
+		b.pool.Assign(list)
+		for i := range records + 1 {
+			b.stub.Partition(list[i].Source).Produce(1, "v")
+			if synctest.Wait(); i == 0 {
+				b.reach(list[i].Target.(countedTarget).Target, 1)
+				looks.Store(0)
+			}
+		}
+		if n := looks.Load(); n > partitions*records/10 {
+			t.Errorf("%d looks at partitions for %d records", n, records)
+		}
+		for i := range records + 1 {
+			b.reach(list[i].Target.(countedTarget).Target, 1)
 		}
 	})
 }

@@ -64,6 +64,7 @@ type incremental struct {
 	epoch int32 // 0: the next request has all partitions
 	sent  map[kafka.TopicPartition]fetcher.Want
 	names map[kafka.TopicID]string
+	last  []fetcher.Want // what the last request wanted, in its order; comparing with it is faster than a lookup in sent
 }
 
 var _ fetcher.Session = (*session)(nil)
@@ -335,7 +336,7 @@ func withoutID(wanted []fetcher.Want) bool {
 func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.FetchRequest {
 	if s.epoch == 0 {
 		s.sent = make(map[kafka.TopicPartition]fetcher.Want, len(wanted))
-		s.names = make(map[kafka.TopicID]string)
+		s.names, s.last = make(map[kafka.TopicID]string), s.last[:0]
 	}
 	req := kmsg.NewPtrFetchRequest()
 	req.MaxWaitMillis = int32(min(ask.MaxWait.Milliseconds(), math.MaxInt32))
@@ -345,6 +346,9 @@ func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.Fetc
 	var topic *kmsg.FetchRequestTopic
 	for i := range wanted {
 		w := &wanted[i]
+		if i < len(s.last) && s.last[i] == *w {
+			continue
+		}
 		old, ok := s.sent[w.TopicPartition]
 		if ok && old == *w {
 			continue
@@ -369,6 +373,7 @@ func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.Fetc
 		p.PartitionMaxBytes = int32(min(w.MaxBytes, math.MaxInt32))
 		topic.Partitions = append(topic.Partitions, p)
 	}
+	s.last = append(s.last[:0], wanted...)
 	if len(s.sent) > len(wanted) {
 		req.ForgottenTopics = s.forget(wanted)
 	}

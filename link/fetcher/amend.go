@@ -1,0 +1,46 @@
+package fetcher
+
+import "time"
+
+// A response for many quiet partitions has only a few of them, and building a fetch looks at all. So the loop amends its last fetch for a
+// while, which is longer the more there is to save. A long poll already uses positions that are older than that.
+const (
+	amendEach = 100 * time.Microsecond // for each partition
+	amendMost = 100 * time.Millisecond
+)
+
+// basis is what the positions of an exchange depend on, apart from responses.
+type basis struct {
+	changes      int64 // Pool.changes
+	partitionMax int
+	expires      time.Time // zero if the exchange cannot be amended
+}
+
+func (l *loop) basis(changes int64) basis {
+	n := len(l.parts)
+	return basis{changes, l.frame.partitionMax(l.pool.cfg.Load(), n), time.Now().Add(min(amendEach*time.Duration(n), amendMost))}
+}
+
+// amend returns the handled exchange x as the next one, with new positions for the partitions of its response. It returns nil if the next
+// one must be built.
+func (l *loop) amend(x *exchange, now time.Time) *exchange {
+	if x == nil || x.err != nil || !now.Before(x.basis.expires) || x.basis.changes != l.pool.changes.Load() || len(x.wants) != len(l.parts) {
+		return nil
+	}
+	cfg := l.pool.cfg.Load()
+	if l.size(cfg); l.frame.size != x.limit || l.frame.partitionMax(cfg, len(l.parts)) != x.basis.partitionMax {
+		return nil
+	}
+	for i := range x.answers {
+		e, ok := x.index[x.answers[i].TopicPartition]
+		if !ok || e.q.notBefore.After(now) {
+			return nil
+		}
+		if x.wants[e.at], ok = e.q.want(l, cfg); !ok {
+			return nil
+		}
+		e.asked = e.q.asked
+		x.index[e.q.Source] = e
+	}
+	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, amended: true}
+}
