@@ -16,6 +16,25 @@ const (
 	runsKept = 8
 )
 
+// spareBlocks has the memory of blocks that were read ahead. Without it, each few blocks start a garbage collection.
+var spareBlocks sync.Pool
+
+// newBlock returns n bytes with any content.
+func newBlock(n int64) []byte {
+	if n == blockBytes {
+		if spare, ok := spareBlocks.Get().(*[blockBytes]byte); ok {
+			return spare[:]
+		}
+	}
+	return make([]byte, n)
+}
+
+func reuseBlock(content []byte) {
+	if len(content) == blockBytes {
+		spareBlocks.Put((*[blockBytes]byte)(content))
+	}
+}
+
 // run is a range that was read in a row.
 type run struct{ from, to int64 }
 

@@ -30,7 +30,8 @@ type Info struct {
 // Bucket has the S3 operations that hawser uses. Keys are never reused for other content, and no object is empty.
 type Bucket interface {
 	Put(ctx context.Context, key string, body []byte) error
-	// Get reads n bytes, starting at from, or fewer if the object ends before. It returns ErrNoObject if there is no such object.
+	// Get reads n bytes, starting at from, or fewer if the object ends before. It returns ErrNoObject if there is no such object. The
+	// caller owns the result.
 	Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 	// List lists the objects whose keys start with prefix and are greater than after, sorted by key.
 	List(ctx context.Context, prefix, after string) ([]Info, error)

@@ -353,7 +353,8 @@ func (c *cache) ahead(key string, size, at, length int64) bool {
 		}
 		c.tasks.Go(func() {
 			defer func() { <-c.slots }()
-			_, _ = c.fetch(b, size) // the reader of this block tries again
+			content, _ := c.fetch(b, size) // the reader of this block tries again
+			reuseBlock(content)
 		})
 	}
 	return true

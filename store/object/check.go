@@ -37,12 +37,12 @@ type checker struct {
 	holes atomic.Pointer[map[string]layout.Holes]
 
 	mu       sync.Mutex // guards the following fields, and writes of holes
-	footers  map[string]layout.Footer
+	footers  map[string]*footerRead
 	problems map[string]string
 }
 
 func newChecker(bucket Bucket) *checker {
-	return &checker{bucket: bucket, found: make(chan struct{}, 1), footers: map[string]layout.Footer{}, problems: map[string]string{}}
+	return &checker{bucket: bucket, found: make(chan struct{}, 1), footers: map[string]*footerRead{}, problems: map[string]string{}}
 }
 
 // known returns the damaged objects. The caller must not change them.
@@ -68,11 +68,26 @@ func (c *checker) read(ctx context.Context, id blockID, size int64) ([]byte, err
 
 func (c *checker) readOnce(ctx context.Context, id blockID, size int64) ([]byte, error) {
 	from := id.n * blockBytes
+	checked := layout.IsGuarded(id.key) && !plant.On("block-unchecked")
+	var beside *footerRead
+	if checked && from+blockBytes < size { // the last block usually has the footer
+		beside = c.footer(ctx, id.key, size)
+	}
 	content, err := getExactly(ctx, c.bucket, id.key, from, min(blockBytes, size-from))
-	if err != nil || !layout.IsGuarded(id.key) || plant.On("block-unchecked") {
+	if beside != nil {
+		<-beside.done
+	}
+	if err != nil || !checked {
 		return content, err
 	}
-	footer, err := c.footer(ctx, id.key, size, from, content)
+	var footer layout.Footer
+	if beside != nil {
+		footer, err = beside.footer, beside.err
+	} else if f, ok := layout.ParseFooter(id.key, size, content); ok {
+		footer = f
+	} else {
+		footer, err = readFooter(ctx, c.bucket, id.key, size)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -94,29 +109,35 @@ func getExactly(ctx context.Context, bucket Bucket, key string, from, n int64) (
 	return content, err
 }
 
-// footer returns the footer of an object. block has the bytes at from.
-func (c *checker) footer(ctx context.Context, key string, size, from int64, block []byte) (layout.Footer, error) {
-	if from+int64(len(block)) == size {
-		if f, ok := layout.ParseFooter(key, size, block); ok {
-			return f, nil
-		}
-	}
-	c.mu.Lock()
-	f, known := c.footers[key]
-	c.mu.Unlock()
-	if known && from+int64(len(block)) < size {
-		return f, nil
-	}
-	f, err := readFooter(ctx, c.bucket, key, size)
+// footerRead is a footer that was read or is being read.
+type footerRead struct {
+	done   chan struct{} // closed when the other fields are set
+	footer layout.Footer
+	err    error
+}
+
+// footer begins to read the footer of an object, unless that has begun. Blocks that are read at the same time then need only one more
+// request, which runs beside theirs.
+func (c *checker) footer(ctx context.Context, key string, size int64) *footerRead {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if r := c.footers[key]; r != nil {
+		return r
+	}
 	if len(c.footers) >= footersKept {
 		clear(c.footers)
 	}
-	if c.footers[key] = f; err != nil {
-		delete(c.footers, key)
-	}
-	return f, err
+	r := &footerRead{done: make(chan struct{})}
+	c.footers[key] = r
+	go func() {
+		defer close(r.done)
+		if r.footer, r.err = readFooter(ctx, c.bucket, key, size); r.err != nil {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			delete(c.footers, key)
+		}
+	}()
+	return r
 }
 
 func readFooter(ctx context.Context, bucket Bucket, key string, size int64) (layout.Footer, error) {

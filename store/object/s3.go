@@ -220,7 +220,7 @@ func (s *S3) Get(ctx context.Context, key string, from, n int64) ([]byte, error)
 	}
 	var content []byte
 	if head.Size >= 0 {
-		content = make([]byte, min(n, head.Size))
+		content = newBlock(min(n, head.Size))
 		_, err = io.ReadFull(body, content)
 	} else {
 		content, err = io.ReadAll(io.LimitReader(body, n))
