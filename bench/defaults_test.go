@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"net/http"
@@ -47,14 +48,15 @@ func (c *cloud) slowed(t *testing.T) *atomic.Int64 {
 }
 
 // TestDefaults measures Java clients with default settings on three brokers: of Kafka, of hawser with fast acknowledgements, and without them.
+// One broker on its own disk follows.
 func TestDefaults(t *testing.T) {
 	var names []string
 	figures := map[string]map[string][]float64{}
-	measure := func(t *testing.T, c *three) {
+	measure := func(t *testing.T, address string, create func(*testing.T, string, int32)) {
 		for topic, partitions := range map[string]int32{"one": 1, "twelve": 12, "rate": 12, "bulk": 3} {
-			c.create(t, topic, partitions)
+			create(t, topic, partitions)
 		}
-		out, err := exec.CommandContext(t.Context(), "java", "-cp", libs(t), "testdata/Defaults.java", c.address,
+		out, err := exec.CommandContext(t.Context(), "java", "-cp", libs(t), "testdata/Defaults.java", address,
 			fmt.Sprint(envInt(t, "HAWSER_BENCH_RUNS", 3))).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
@@ -74,23 +76,67 @@ func TestDefaults(t *testing.T) {
 		return func(t *testing.T) {
 			cloud := startCloud(t, 3)
 			uploads, begun := cloud.slowed(t), time.Now()
-			measure(t, startHawsersIn(t, cloud, append(cloud.settings(250), settings...)))
+			c := startHawsersIn(t, cloud, append(cloud.settings(250), settings...))
+			measure(t, c.address, c.create)
 			fmt.Printf("%s: %.1f uploads of records per second\n", t.Name(), float64(uploads.Load())/time.Since(begun).Seconds())
 		}
 	}
-	t.Run("Kafka", func(t *testing.T) { measure(t, startThreeKafkas(t)) })
+	t.Run("Kafka", func(t *testing.T) {
+		c := startThreeKafkas(t)
+		measure(t, c.address, c.create)
+	})
 	t.Run("fast", hawsers(fastAcks))
 	t.Run("bucket", hawsers())
+	t.Run("disk", func(t *testing.T) {
+		h := startHawser(t, "")
+		measure(t, h.kafka, func(t *testing.T, topic string, partitions int32) { createTopic(t, h.client, topic, partitions, nil) })
+	})
 	median := func(system, name string) float64 {
 		if list := figures[system][name]; len(list) > 0 {
 			return slices.Sorted(slices.Values(list))[len(list)/2]
 		}
 		return math.NaN()
 	}
-	fmt.Println("| | Kafka | Fast acknowledgements | Ratio | Without them |\n|---|---|---|---|---|")
+	fmt.Println("| | Kafka | Fast acknowledgements | Ratio | Without them | One broker on disk |\n|---|---|---|---|---|---|")
 	for _, name := range names {
 		kafka, fast := median("Kafka", name), median("fast", name)
-		fmt.Printf("| %s | %.1f | %.1f | %.2f | %.1f |\n", name, kafka, fast, fast/kafka, median("bucket", name))
+		fmt.Printf("| %s | %.1f | %.1f | %.2f | %.1f | %.1f |\n", name, kafka, fast, fast/kafka, median("bucket", name), median("disk", name))
+	}
+}
+
+// TestDefaultsBesideACatchUp measures send().get() with fast acknowledgements while the same brokers copy a backlog from Kafka.
+func TestDefaultsBesideACatchUp(t *testing.T) {
+	source, cloud := startKafka(t, "source"), startCloud(t, 3)
+	mb := envInt(t, "HAWSER_BENCH_MB", 1024)
+	records := fill(t, source, int64(mb)<<20)
+	cloud.slowed(t)
+	c := startHawsersIn(t, cloud, append(cloud.settings(250), fastAcks))
+	c.create(t, "one", 1)
+	h := &hawser{process: c.brokers[0]}
+	h.client = client(t, h.ready(t))
+	h.post(t, "/links?link_name=east", map[string]any{"configs": []map[string]string{{"name": "bootstrap.servers", "value": source.bootstrap}}})
+	sender := startJava(t, filepath.Join(t.TempDir(), "log"), nil, "testdata/Defaults.java", c.address)
+	sends := func() (times []time.Duration) {
+		text, _ := os.ReadFile(sender.log)
+		for line := range strings.Lines(string(text)) {
+			if ns, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64); err == nil && strings.HasSuffix(line, "\n") {
+				times = append(times, time.Duration(ns))
+			}
+		}
+		return times
+	}
+	eventuallyAsked(t, startWithin, "the producer is warm", func(context.Context) (bool, string) { return len(sends()) > 1000, sender.tail() })
+	for range envInt(t, "HAWSER_BENCH_RUNS", 3) {
+		syncDisk(t)
+		before, begun := len(sends()), time.Now()
+		h.mirror(t, bulkTopic)
+		eventuallyAsked(t, copyWithin, "all is mirrored", func(ctx context.Context) (bool, string) {
+			n, err := landed(ctx, h.client, bulkTopic, bulkPartitions)
+			return n == records, fmt.Sprint(n, err)
+		})
+		times := sends()[before:]
+		fmt.Printf("send().get() beside a catch-up at %.0f MB/s: p50 %.1f ms, p99 %.1f ms\n", rate(mb, time.Since(begun)), ms(quantile(times, 0.5)), ms(quantile(times, 0.99)))
+		deleteTopic(t, h.client, bulkTopic)
 	}
 }
 
@@ -119,8 +165,11 @@ func TestColdRead(t *testing.T) {
 		if err := os.RemoveAll(h.dir); err != nil {
 			t.Fatal(err)
 		}
-		h = startHawser(t, "", cloud.settings(250)...)
-		cold, cached := read(), read()
+		h = startHawser(t, "", append(cloud.settings(250), profilesOn)...)
+		profiled := h.profileAfter(t, 0, "cold")
+		cold := read()
+		profiled()
+		cached := read()
 		fmt.Printf("from the bucket %.0f MB/s, from the cache %.0f MB/s: %.0f %%\n", cold, cached, 100*cold/cached)
 	}
 }

@@ -8,7 +8,10 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 
-/** Defaults BOOTSTRAP RUNS: what applications with default settings get. It prints lines of "figure|name|value" for each run after the first. */
+/**
+ * Defaults BOOTSTRAP RUNS: what applications with default settings get. It prints lines of "figure|name|value" for each run after the first.
+ * Defaults BOOTSTRAP: prints the nanoseconds of each send().get() for 30 minutes, or until it is killed.
+ */
 public class Defaults {
   static final long SECOND = 1_000_000_000L;
   static final byte[] VALUE = new byte[1000];
@@ -120,8 +123,22 @@ public class Defaults {
     rate("records/s, 12 partitions", "rate");
   }
 
+  static void eachSend() throws Exception {
+    try (var p = producer()) {
+      for (long end = System.nanoTime() + 1800 * SECOND; System.nanoTime() < end;) {
+        long begun = System.nanoTime();
+        p.send(new ProducerRecord<>("one", VALUE)).get();
+        System.out.println(System.nanoTime() - begun);
+      }
+    }
+  }
+
   public static void main(String[] args) throws Exception {
     bootstrap = args[0];
+    if (args.length == 1) {
+      eachSend();
+      return;
+    }
     for (int run = 0; run <= Integer.parseInt(args[1]); run++, warm = true) run();
   }
 }
