@@ -48,7 +48,7 @@ func TestCluster_EtcdWithstandsTwiceTheBudget(t *testing.T) {
 	c := newBrokers(t, 3, []string{"--set", "hawser.metadata.endpoints=" + addresses, "--set", fastAcks, "--set", "hawser.store.cache.bytes=268435456",
 		"--set", "log.retention.check.interval.ms=5000", "--store", "s3://hawser/budget?endpoint=" + s3.URL})
 	c.start()
-	const partitions, size = 48, 5000
+	const partitions, size = 192, 5000 // through the bucket, a partition takes only about 200 KB/s
 	producer := Client(t, c.all.Kafka, kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(5*time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	CreateTopic(t, producer, "t", partitions, 3, map[string]string{"retention.ms": "10000", "segment.ms": "10000"})
@@ -81,8 +81,8 @@ func TestCluster_EtcdWithstandsTwiceTheBudget(t *testing.T) {
 		}
 		return sum
 	}
-	// observe returns the bytes per second that went through etcd.
-	observe := func(phase string, seconds int) float64 {
+	// observe returns the bytes per second that were acknowledged, and those that went through etcd.
+	observe := func(phase string, seconds int) (all, fast float64) {
 		begun, ackedBefore, notedBefore, largest := time.Now(), acked.Load(), noted(), int64(0)
 		for ; time.Since(begun) < time.Duration(seconds)*time.Second; pause(t.Context(), time.Second) {
 			for _, member := range etcd.Endpoints() {
@@ -95,13 +95,16 @@ func TestCluster_EtcdWithstandsTwiceTheBudget(t *testing.T) {
 			}
 		}
 		took := time.Since(begun).Seconds()
-		rate := (noted() - notedBefore) / took
-		t.Logf("%s, %d s: %.1f MB/s acknowledged, %.1f MB/s through etcd, which had at most %d MB", phase, seconds,
-			float64((acked.Load()-ackedBefore)*size)/1e6/took, rate/1e6, largest/1e6)
-		return rate
+		all, fast = float64((acked.Load()-ackedBefore)*size)/took, (noted()-notedBefore)/took
+		t.Logf("%s, %d s: %.1f MB/s acknowledged, %.1f MB/s through etcd, which had at most %d MB", phase, seconds, all/1e6, fast/1e6, largest/1e6)
+		return all, fast
 	}
-	if rate := observe("with the bucket", envInt("HAWSER_BUDGET_SECONDS", 90)); rate == 0 || rate > 1.1*fastBudget {
-		t.Errorf("%.0f bytes per second went through etcd, and the budget is %d", rate, fastBudget)
+	all, fast := observe("with the bucket", envInt("HAWSER_BUDGET_SECONDS", 90))
+	if fast == 0 || fast > 1.1*fastBudget {
+		t.Errorf("%.0f bytes per second went through etcd, and the budget is %d", fast, fastBudget)
+	}
+	if all < 1.9*fastBudget {
+		tier.TooSlow(t, "the brokers took less than twice the budget, so this run shows less than it should")
 	}
 	fatal(t, s3.process.end(syscall.SIGKILL, time.Minute))
 	observe("without the bucket", envInt("HAWSER_BUDGET_OUTAGE_SECONDS", 30))

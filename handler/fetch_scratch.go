@@ -1,6 +1,9 @@
 package handler
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // scratchMax is for how many partitions memory is kept for the next fetch.
 const scratchMax = 1 << 14
@@ -19,6 +22,7 @@ func takeScratch() *fetchScratch { return scratches.Get().(*fetchScratch) }
 
 // addParts adds a part for each want, and returns all parts.
 func (s *fetchScratch) addParts(wants []fetchWant) []fetchPart {
+	s.parts = slices.Grow(s.parts, len(wants))
 	for _, want := range wants {
 		s.parts = append(s.parts, fetchPart{want: want})
 	}

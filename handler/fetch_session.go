@@ -104,7 +104,8 @@ type fetchPlan struct {
 
 // ask adds partitions of the session to an incremental request.
 func (plan *fetchPlan) ask(parts []*sessionPart) {
-	scratch := plan.scratch
+	scratch, n := plan.scratch, len(parts)
+	scratch.wants, scratch.before, scratch.asked = slices.Grow(scratch.wants, n), slices.Grow(scratch.before, n), slices.Grow(scratch.asked, n)
 	for _, part := range parts {
 		scratch.wants = append(scratch.wants, part.want)
 		scratch.before = append(scratch.before, part.sent)
