@@ -73,15 +73,29 @@ func (s *Store) due(closed time.Time) time.Duration {
 	return s.currentPace().Due(now)
 }
 
-// withRoom returns the body of a flush with room for more bytes. append grows in small steps, and would copy each byte four times.
-func (s *Store) withRoom(body []byte, more int) []byte {
-	const small = 256 << 10
-	need := len(body) + more
-	if need <= cap(body) || need < small {
-		return body
+// largeBody is the size from which the body of a flush grows in large steps. append would copy each byte four times.
+const largeBody = 256 << 10
+
+// makeRoom lets the current flush take more bytes. The caller must hold mu, which is released meanwhile: getting megabytes of memory can take
+// 100 ms on a busy machine, and small writes must not wait for that.
+func (s *Store) makeRoom(more int) {
+	need := len(s.filling.body) + more
+	if more >= largeBody {
+		need += largeBody / 4 // so that the next small writes need not grow it
+	}
+	if need <= cap(s.filling.body) || need < largeBody || more == 0 {
+		return
 	}
 	full := int(s.cfg.Bytes + s.cfg.Bytes/4) // records arrive until it is closed
-	return append(make([]byte, 0, max(min(16*need, full), need+need/2)), body...)
+	s.mu.Unlock()
+	room := make([]byte, max(min(16*need, full), need+need/2))
+	for at := 0; at < len(room); at += 4096 {
+		room[at] = 0 // the system provides a page when it is first written
+	}
+	s.mu.Lock()
+	if f := s.filling; cap(f.body) < len(room) {
+		f.body = append(room[:0], f.body...)
+	}
 }
 
 // closeFlush starts a new flush and completes the previous one.

@@ -274,6 +274,7 @@ func (s *Store) fill() {
 func (s *Store) Do(e *layout.Entry, data []byte, check func(*layout.Tree) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.makeRoom(len(data))
 	for s.failed == nil && s.pending > 0 && s.pending+int64(len(data)) > s.cfg.Memory {
 		s.nudge()
 		s.moved.Wait()
@@ -306,7 +307,7 @@ func (s *Store) record(e *layout.Entry, data []byte) error {
 	if len(f.Entries) == 0 {
 		f.first = f.latest
 	}
-	f.body = append(s.withRoom(f.body, len(data)), data...)
+	f.body = append(f.body, data...)
 	f.Entries = append(f.Entries, *e)
 	s.last++
 	if s.noting.lanes != nil {
