@@ -104,19 +104,11 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestDefaultsBesideACatchUp measures send().get() with fast acknowledgements while the same brokers copy a backlog from Kafka.
-func TestDefaultsBesideACatchUp(t *testing.T) {
-	source, cloud := startKafka(t, "source"), startCloud(t, 3)
-	mb := envInt(t, "HAWSER_BENCH_MB", 1024)
-	records := fill(t, source, int64(mb)<<20)
-	cloud.slowed(t)
-	c := startHawsersIn(t, cloud, append(cloud.settings(250), fastAcks))
+// startSender calls send().get() without a pause. The result returns the time of each call so far.
+func startSender(t *testing.T, c *three) (sends func() []time.Duration) {
 	c.create(t, "one", 1)
-	h := &hawser{process: c.brokers[0]}
-	h.client = client(t, h.ready(t))
-	h.post(t, "/links?link_name=east", map[string]any{"configs": []map[string]string{{"name": "bootstrap.servers", "value": source.bootstrap}}})
 	sender := startJava(t, filepath.Join(t.TempDir(), "log"), nil, "testdata/Defaults.java", c.address)
-	sends := func() (times []time.Duration) {
+	sends = func() (times []time.Duration) {
 		text, _ := os.ReadFile(sender.log)
 		for line := range strings.Lines(string(text)) {
 			if ns, err := strconv.ParseInt(strings.TrimSpace(line), 10, 64); err == nil && strings.HasSuffix(line, "\n") {
@@ -126,18 +118,57 @@ func TestDefaultsBesideACatchUp(t *testing.T) {
 		return times
 	}
 	eventuallyAsked(t, startWithin, "the producer is warm", func(context.Context) (bool, string) { return len(sends()) > 1000, sender.tail() })
-	for range envInt(t, "HAWSER_BENCH_RUNS", 3) {
-		syncDisk(t)
+	return sends
+}
+
+// TestDefaultsBesideACatchUp measures send().get() while the same brokers get a backlog: hawser with fast acknowledgements from a link, and Kafka
+// from MirrorMaker 2.
+func TestDefaultsBesideACatchUp(t *testing.T) {
+	source, runs := startKafka(t, "source"), envInt(t, "HAWSER_BENCH_RUNS", 3)
+	records := fill(t, source, int64(envInt(t, "HAWSER_BENCH_MB", 1024))<<20)
+	// measure begins with the first copied record, so that the start of a JVM does not count.
+	measure := func(t *testing.T, c *three, topic string, sends func() []time.Duration) {
+		reader := client(t, c.address)
+		reach := func(least int64) (n int64) {
+			eventuallyAsked(t, copyWithin, "records are copied", func(ctx context.Context) (bool, string) {
+				var err error
+				n, err = landed(ctx, reader, topic, bulkPartitions)
+				return n >= least, fmt.Sprint(n, err)
+			})
+			return n
+		}
+		first := reach(1)
 		before, begun := len(sends()), time.Now()
-		h.mirror(t, bulkTopic)
-		eventuallyAsked(t, copyWithin, "all is mirrored", func(ctx context.Context) (bool, string) {
-			n, err := landed(ctx, h.client, bulkTopic, bulkPartitions)
-			return n == records, fmt.Sprint(n, err)
-		})
+		reach(records)
 		times := sends()[before:]
-		fmt.Printf("send().get() beside a catch-up at %.0f MB/s: p50 %.1f ms, p99 %.1f ms\n", rate(mb, time.Since(begun)), ms(quantile(times, 0.5)), ms(quantile(times, 0.99)))
-		deleteTopic(t, h.client, bulkTopic)
+		fmt.Printf("%s at %.0f MB/s: p50 %.1f ms, p99 %.1f ms\n", t.Name(), float64((records-first)*recordBytes)/1e6/time.Since(begun).Seconds(),
+			ms(quantile(times, 0.5)), ms(quantile(times, 0.99)))
+		deleteTopic(t, reader, topic)
+		syncDisk(t)
 	}
+	t.Run("fast", func(t *testing.T) {
+		cloud := startCloud(t, 3)
+		cloud.slowed(t)
+		c := startHawsersIn(t, cloud, append(cloud.settings(250), fastAcks))
+		sends, h := startSender(t, c), &hawser{process: c.brokers[0]}
+		h.ready(t)
+		h.post(t, "/links?link_name=east", map[string]any{"configs": []map[string]string{{"name": "bootstrap.servers", "value": source.bootstrap}}})
+		for range runs {
+			h.mirror(t, bulkTopic)
+			measure(t, c, bulkTopic, sends)
+		}
+	})
+	t.Run("Kafka", func(t *testing.T) {
+		c := startThreeKafkas(t)
+		sends := startSender(t, c)
+		for run := range runs {
+			alias := fmt.Sprint("copy", run)
+			c.create(t, alias+"."+bulkTopic, bulkPartitions)
+			mm := startMirrorMaker(t, alias, source, &kafkaBroker{bootstrap: c.address}, bulkTopic, "5")
+			measure(t, c, alias+"."+bulkTopic, sends)
+			mm.kill()
+		}
+	})
 }
 
 // TestColdRead reads one partition from the bucket, and then from the cache.
