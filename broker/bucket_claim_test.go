@@ -17,6 +17,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/meta/metatest"
 	"github.com/hawserio/hawser/store/storetest"
 )
@@ -31,6 +32,7 @@ type cloud struct {
 }
 
 func newCloud(t *testing.T) *cloud {
+	tier.NotInCheck(t, "it starts a cluster")
 	dir := t.TempDir()
 	return &cloud{t: t, bucket: storetest.StartS3(t), etcd: metatest.StartEtcd(t, metatest.EtcdConfig{Dir: dir}), etcdDir: dir, more: map[string]string{}}
 }

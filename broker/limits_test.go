@@ -88,6 +88,9 @@ func boundedMemory(t *testing.T, most int) func() {
 	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		most *= 5 // for the memory of the race detector
 	}
+	usual := debug.SetGCPercent(100) // as in a broker; the scripts set another GOGC
+	t.Cleanup(func() { debug.SetGCPercent(usual) })
+	debug.FreeOSMemory()
 	if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil { // forgets the peak
 		return func() {}
 	}

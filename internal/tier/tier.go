@@ -1,6 +1,6 @@
 // Package tier says in which run a test belongs, and how large it is there. Only tests use it.
 //
-// HAWSER_TIER names the run. It is empty in make check and make test, "nightly" in make nightly and "bench" in make bench.
+// HAWSER_TIER names the run. It is "check" in make check, empty in make test, "nightly" in make nightly and "bench" in make bench.
 // The last two find their tests by the calls of this package, so a new test needs no entry in a script.
 package tier
 
@@ -21,6 +21,14 @@ func Nightly(t testing.TB, reason string) {
 	t.Helper()
 	if !IsNightly() {
 		t.Skipf("nightly only: %s. To run it, set HAWSER_TIER=nightly", reason)
+	}
+}
+
+// NotInCheck skips the test in make check, which must stay short. All other runs have it.
+func NotInCheck(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv("HAWSER_TIER") == "check" {
+		t.Skipf("not in make check: %s. To run it, use go test", reason)
 	}
 }
 
