@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
@@ -370,6 +371,17 @@ func TestRunningClients_TheSourceDiesBeforeACommit(t *testing.T) {
 	transact(t, producer, new(kgo.TryCommit), &kgo.Record{Topic: "t", Value: []byte("next")})
 	if got := values(t, h.Kafka, "t", kgo.ReadCommitted(), 1); !slices.Equal(got, []string{"next"}) {
 		t.Errorf("the topic has %q", got)
+	}
+	// librdkafka waits in the same way, and reads the metadata only if it does not know the coordinator's ID.
+	seed := Client(t, h.Kafka, kgo.SoftwareNameAndVersion("librdkafka", "2.11.1")).SeedBrokers()[0]
+	for _, unknown := range []bool{true, false} {
+		rq := kmsg.NewPtrFindCoordinatorRequest()
+		rq.CoordinatorType, rq.CoordinatorKeys = 1, []string{"waiting"}
+		rs, err := rq.RequestWith(testContext(t), seed)
+		fatal(t, err)
+		if at := rs.Coordinators[0]; at.ErrorCode != 0 || (at.NodeID == math.MaxInt32) != unknown {
+			t.Errorf("librdkafka gets %+v. Want an unknown ID: %t", at, unknown)
+		}
 	}
 }
 

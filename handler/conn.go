@@ -61,9 +61,9 @@ type conn struct {
 	later responseQueue
 
 	software software
-	searched [coordinatorShare]bool // by kind: the client has asked for a coordinator
-	refused  time.Time              // of the first request that belonged to another cluster
-	sentBack map[producerKey]int32  // the last sequence number that each producer must send again
+	searched [coordinatorShare]search // by kind of coordinator
+	refused  time.Time                // of the first request that belonged to another cluster
+	sentBack map[producerKey]int32    // the last sequence number that each producer must send again
 
 	mu       sync.Mutex
 	draining bool

@@ -196,22 +196,25 @@ func (c *call) remoteCoordinator(ctx context.Context, kind int8, key string) (no
 	return node{id: b.NodeID, host: b.Host, port: b.Port}, nil
 }
 
-// mayKeepOldAddress reports whether this is the first search of a connection for a coordinator, while clients may be arriving. The new
-// coordinator can have the broker ID of the old one, and some clients would then stay with the old address.
+// mayKeepOldAddress reports whether this is the first search of a connection for a coordinator on this side, while clients may be arriving.
+// The new coordinator can have the broker ID of the old one, and some clients would then stay with the old address.
 func (c *call) mayKeepOldAddress(kind int8) bool {
-	if c.conn == nil || kind < 0 || int(kind) >= len(c.conn.searched) || c.conn.searched[kind] {
+	if c.conn == nil || kind < 0 || int(kind) >= len(c.conn.searched) || c.conn.searched[kind] == (search{true, c.away}) {
 		return false
 	}
-	c.conn.searched[kind] = true
+	c.conn.searched[kind] = search{true, c.away}
 	affected := c.conn.software.isLibrdkafka() || c.conn.software.isFranzGo() && kind == coordinatorTransaction
 	return affected && c.follows() && (c.away || c.Clients.Arrived())
 }
 
-// After this error, librdkafka forgets its old coordinator.
+// search is the last time that a connection asked for a kind of coordinator.
+type search struct{ done, away bool }
+
+// After this error, librdkafka forgets the old coordinator of a group.
 var errAskAgain = kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator may have moved from another cluster. Ask again.")
 
-// unknownBroker is an ID that makes franz-go read the metadata, and ask again. It ignores the address in the response, and nothing else makes a
-// producer read the metadata while it ends a transaction.
+// unknownBroker is an ID that makes a transactional producer of franz-go or librdkafka read the metadata, and ask again. Both ignore the
+// address in the response, and nothing else makes a producer read the metadata while it ends a transaction.
 const unknownBroker = math.MaxInt32
 
 // software is what a client has said about itself in ApiVersions.
