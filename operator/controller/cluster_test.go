@@ -25,7 +25,8 @@ import (
 
 func kafkaClient(t *testing.T, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append(options, kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
+	// A load balancer without a pod accepts a connection and closes it. By default, franz-go takes that for a missing login, and fails its records.
+	c, err := kgo.NewClient(append(options, kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))...)
 	must(t, err)
 	t.Cleanup(c.Close)
 	return c
