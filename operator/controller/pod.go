@@ -26,6 +26,8 @@ const (
 	secretsDir   = "/etc/hawser-secrets"
 	placementDir = "/etc/hawser-placement"
 
+	brokerContainer = "hawser"
+
 	podVariable = "POD_NAME"
 	idVariable  = "BROKER_ID"
 
@@ -116,7 +118,7 @@ func containerOf(h *v1alpha1.Hawser, g given) corev1.Container {
 		return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: path}}}
 	}
 	c := corev1.Container{
-		Name: "hawser", Image: h.Spec.Image, ImagePullPolicy: h.Spec.Pod.ImagePullPolicy, Args: argsOf(h, g), Resources: h.Spec.Resources,
+		Name: brokerContainer, Image: h.Spec.Image, ImagePullPolicy: h.Spec.Pod.ImagePullPolicy, Args: argsOf(h, g), Resources: h.Spec.Resources,
 		Env: slices.Clone(h.Spec.Pod.Env), VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: dataDir}},
 		Ports:        []corev1.ContainerPort{port("kafka", kafkaPort), port("http", httpPort)},
 		StartupProbe: probe("/health/live", 1, startTime), ReadinessProbe: probe("/health/ready", 5, 3), LivenessProbe: probe("/health/live", 5, 12),

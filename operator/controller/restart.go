@@ -21,18 +21,14 @@ type broker struct {
 	pod             *corev1.Pod
 	id              int32 // the number of a pod of a StatefulSet
 	ready, stopping bool
+	running         bool   // its process runs, ready or not
 	outdated        bool   // it does not match the spec
 	trouble         string // why it is not ready
 }
 
 // nextRestart decides which pods to delete now, and says what the cluster waits for. brokers are sorted by ID.
 func nextRestart(brokers []broker, want int) (restart []broker, working string) {
-	// A pod that is not ready serves nobody, and may never be ready with its old spec.
-	for _, b := range brokers {
-		if b.outdated && !b.ready && !b.stopping {
-			restart = append(restart, b)
-		}
-	}
+	restart = brokenToReplace(brokers, want)
 	for _, b := range brokers {
 		switch {
 		case b.stopping:
@@ -50,6 +46,28 @@ func nextRestart(brokers []broker, want int) (restart []broker, working string) 
 		}
 	}
 	return nil, ""
+}
+
+// brokenToReplace returns the outdated pods to delete although they are not ready: they may never be ready with their old spec.
+// A broker that runs may only wait for etcd, and the new spec may be wrong. So those go one at a time, each once the one before is ready.
+func brokenToReplace(brokers []broker, want int) (restart []broker) {
+	var waiting []broker
+	replacing := len(brokers) < want
+	for _, b := range brokers {
+		switch {
+		case b.ready:
+		case b.stopping || !b.outdated:
+			replacing = true
+		case b.running:
+			waiting = append(waiting, b)
+		default:
+			restart = append(restart, b)
+		}
+	}
+	if replacing || len(restart) > 0 || len(waiting) == 0 {
+		return restart
+	}
+	return waiting[len(waiting)-1:]
 }
 
 // tend places the pods of a StatefulSet, and replaces those that are outdated.
@@ -95,6 +113,7 @@ func (r *hawserReconciler) brokers(ctx context.Context, h *v1alpha1.Hawser, revi
 		b.ready = !b.stopping && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		})
+		b.running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == brokerContainer && c.State.Running != nil })
 		if brokers = append(brokers, b); b.ready {
 			ready++
 		}

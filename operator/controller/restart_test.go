@@ -11,7 +11,7 @@ import (
 )
 
 func TestNextRestart(t *testing.T) {
-	// A word is a pod: r is ready, o is outdated, s is stopping.
+	// A word is a pod: r is ready, u is up but not ready, o is outdated, s is stopping.
 	for _, row := range []struct{ pods, restart, working string }{
 		{"r r r", "", ""},
 		{"ro ro ro", "3", "pod 3 is being replaced"},
@@ -21,11 +21,18 @@ func TestNextRestart(t *testing.T) {
 		{"ro ro so", "", "pod 3 is stopping"},
 		{"ro ro", "", "2 of 3 pods"},
 		{"o ro o", "13", "pod 1 is not ready"},
+		{"o o -", "12", "pod 1 is not ready"},
+		{"uo uo uo", "3", "pod 1 is not ready"},
+		{"uo uo so", "", "pod 1 is not ready"},
+		{"uo uo", "", "pod 1 is not ready"},
+		{"uo uo -", "", "pod 1 is not ready"},
+		{"uo uo r", "2", "pod 1 is not ready"},
+		{"uo uo o", "3", "pod 1 is not ready"},
 	} {
 		var brokers []broker
 		for i, word := range strings.Fields(row.pods) {
 			b := broker{pod: &corev1.Pod{}, ready: strings.Contains(word, "r"), outdated: strings.Contains(word, "o"), stopping: strings.Contains(word, "s")}
-			b.pod.Name = fmt.Sprint(i + 1)
+			b.pod.Name, b.running = fmt.Sprint(i+1), strings.ContainsAny(word, "ru")
 			brokers = append(brokers, b)
 		}
 		restart, working := nextRestart(brokers, 3)
