@@ -55,10 +55,7 @@ func TestAutoCreateOfAwkwardNames(t *testing.T) {
 		good = append(good, fmt.Sprintf("more-%02d", i))
 	}
 	never := []string{"_confluent-x", "__confluent.y", "confluent-audit-log-events", "_schemas"}
-	rs, err := kadm.NewClient(source).CreateTopics(testContext(t), 1, 1, nil, slices.Concat(good, never, []string{"taken", "usa_clicks"})...)
-	if err != nil || rs.Error() != nil {
-		t.Fatal(err, rs.Error())
-	}
+	CreateTopics(t, source, slices.Concat(good, never, []string{"taken", "usa_clicks"})...)
 	produce(t, source, texts(longer, "v", 0, 3)...)
 	produce(t, source, texts(long, "v", 0, 3)...)
 	open := Client(t, src.Kafka, kgo.TransactionalID("makes-transaction-state"))

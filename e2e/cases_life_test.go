@@ -30,10 +30,7 @@ func TestPromoteAnswersBeforeItIsDone(t *testing.T) {
 	for i := range topics {
 		names = append(names, fmt.Sprintf("%s-%03d", base, i))
 	}
-	rs, err := kadm.NewClient(w.source).CreateTopics(testContext(t), 1, 1, nil, names...)
-	if err != nil || rs.Error() != nil {
-		t.Fatal(err, rs.Error())
-	}
+	CreateTopics(t, w.source, names...)
 	for _, name := range names {
 		eventually.Within(t, time.Minute, name+" can be mirrored", func() (bool, string) {
 			status, body := w.h.Call("POST", w.h.path("/links/east/mirrors"), map[string]any{"source_topic_name": name})
@@ -168,10 +165,7 @@ func TestFailoverFromEveryState(t *testing.T) {
 			t.Fatal(err, rs.Error())
 		}
 	}
-	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
-		rs, err := admin.CreateTopic(testContext(t), 1, 1, nil, recreated)
-		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
-	})
+	createAgain(t, source, recreated, 1)
 	h.alter("wrong", loginConfigs("SCRAM-SHA-256", "c55", "no-longer"))
 	proxy.Refuse()
 

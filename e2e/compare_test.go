@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -290,29 +291,56 @@ func CreateTopic(t *testing.T, client *kgo.Client, topic string, partitions int3
 	knownToAll(t, client, topic)
 }
 
-// knownToAll waits until each broker of a cluster knows a topic: the one that is asked next may be the last to hear of it.
-func knownToAll(t *testing.T, client *kgo.Client, topic string) {
+// CreateTopics creates topics of one partition in one request, and waits until the brokers know them.
+func CreateTopics(t *testing.T, client *kgo.Client, topics ...string) {
+	t.Helper()
+	if rs, err := kadm.NewClient(client).CreateTopics(testContext(t), 1, 1, nil, topics...); err != nil || rs.Error() != nil {
+		t.Fatal(err, rs.Error())
+	}
+	knownToAll(t, client, topics...)
+}
+
+// createAgain creates a topic that was just deleted, and waits until no broker knows the old one.
+func createAgain(t *testing.T, client *kgo.Client, topic string, replicas int16) {
+	t.Helper()
+	var id kadm.TopicID
+	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, error) {
+		rs, err := kadm.NewClient(client).CreateTopic(testContext(t), 1, replicas, nil, topic)
+		id, err = rs.ID, cmp.Or(err, rs.Err)
+		return err == nil, err
+	})
+	onAllBrokers(t, client, []string{topic}, func(seen kmsg.MetadataResponseTopic) bool { return seen.TopicID == id })
+}
+
+// knownToAll waits until each broker of a cluster knows the topics: the one that is asked next may be the last to hear of them.
+func knownToAll(t *testing.T, client *kgo.Client, topics ...string) {
+	t.Helper()
+	onAllBrokers(t, client, topics, func(kmsg.MetadataResponseTopic) bool { return true })
+}
+
+// onAllBrokers waits until each broker describes the topics with leaders, and as wanted.
+func onAllBrokers(t *testing.T, client *kgo.Client, topics []string, wanted func(kmsg.MetadataResponseTopic) bool) {
 	t.Helper()
 	ctx := testContext(t)
 	rq := kmsg.NewPtrMetadataRequest()
-	one := kmsg.NewMetadataRequestTopic()
-	one.Topic = &topic
-	rq.Topics = append(rq.Topics, one)
-	eventually.Within(t, time.Minute, "all brokers know topic "+topic, func() (bool, string) {
+	for _, topic := range topics {
+		rq.Topics = append(rq.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	eventually.Within(t, time.Minute, "all brokers know topic "+topics[0], func() (bool, string) {
 		brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 		if err != nil {
 			return false, err.Error()
 		}
 		for _, id := range brokers.NodeIDs() {
 			rs, err := rq.RequestWith(ctx, client.Broker(int(id)))
-			if err == nil && len(rs.Topics) == 1 {
-				err = kerr.ErrorForCode(rs.Topics[0].ErrorCode)
-				if slices.ContainsFunc(rs.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }) {
-					err = kerr.LeaderNotAvailable // it is still opening the partition
-				}
-			}
 			if err != nil {
 				return false, fmt.Sprintf("broker %d: %v", id, err)
+			}
+			for _, seen := range rs.Topics {
+				opening := slices.ContainsFunc(seen.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })
+				if err := kerr.ErrorForCode(seen.ErrorCode); err != nil || opening || !wanted(seen) {
+					return false, fmt.Sprintf("broker %d: %v, ID %x, partitions %v", id, err, seen.TopicID, seen.Partitions)
+				}
 			}
 		}
 		return true, ""

@@ -15,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -32,10 +31,7 @@ func TestFailover_SourceDead100Topics(t *testing.T) {
 	for i := range topics {
 		names = append(names, fmt.Sprintf("f-%03d", i))
 	}
-	rs, err := kadm.NewClient(w.source).CreateTopics(testContext(t), 1, 1, nil, names...)
-	if err != nil || rs.Error() != nil {
-		t.Fatal(err, rs.Error())
-	}
+	CreateTopics(t, w.source, names...)
 	for _, name := range names { // Kafka names the leaders first, and answers slowly until it has made all logs
 		Ends(t, w.source, name, 0)
 	}
@@ -367,9 +363,7 @@ func TestFailover_KilledRightAfterTheCommand(t *testing.T) {
 	for i := range topics {
 		names = append(names, fmt.Sprintf("fk-%02d", i))
 	}
-	if rs, err := kadm.NewClient(w.source).CreateTopics(testContext(t), 1, 1, nil, names...); err != nil || rs.Error() != nil {
-		t.Fatal(err, rs.Error())
-	}
+	CreateTopics(t, w.source, names...)
 	left := map[string]batch.Batch{}
 	for _, name := range names {
 		w.h.CreateMirror("east", name)

@@ -38,10 +38,7 @@ func TestSourceTopicDeletedAndRecreated(t *testing.T) {
 	if rs, err := admin.DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 		t.Fatal(err, rs.Error())
 	}
-	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
-		rs, err := admin.CreateTopic(testContext(t), 1, 3, nil, topic)
-		return err == nil && rs.Err == nil, fmt.Sprint(err, rs.Err)
-	})
+	createAgain(t, w.source, topic, 3)
 	fresh := Client(t, w.k.Bootstrap(), kgo.RecordRetries(100))
 	produce(t, fresh, texts(topic, "new", 0, 10)...)
 	eventually.Within(t, time.Minute, topic+" is FAILED", func() (bool, string) {

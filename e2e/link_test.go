@@ -224,13 +224,7 @@ func TestRecreatedTopicFailsItsMirror(t *testing.T) {
 	if _, err := kadm.NewClient(source).DeleteTopics(ctx, "l-anew"); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Within(t, time.Minute, "the topic is created again", func() (bool, string) {
-		rs, err := kadm.NewClient(source).CreateTopics(ctx, 1, 1, nil, "l-anew")
-		if err == nil {
-			err = rs["l-anew"].Err
-		}
-		return err == nil, fmt.Sprint(err)
-	})
+	createAgain(t, source, "l-anew", 1)
 	source = byHand(t, k.Bootstrap()) // the client library holds on to the old topic's id
 	write(t, source, "l-anew", 0, 10, "new")
 	h.WaitStatus("l", "l-anew", "FAILED", time.Minute)

@@ -2,6 +2,7 @@ package source_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/fetcher"
 	"github.com/hawserio/hawser/link/fetcher/stubtest"
@@ -49,9 +51,7 @@ func TestRealKafkaIsMirrored(t *testing.T) {
 	if !target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd >= records }) {
 		t.Fatalf("mirror ends at %d: %+v", target.Offsets().LogEnd, pool.Status(b.tp))
 	}
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
-		t.Fatalf("%q, %v: %+v", text, err, pool.Status(b.tp))
-	}
+	b.waitCaughtUp(pool)
 
 	// In idle topics, the lag is about one round trip.
 	var worst time.Duration
@@ -91,19 +91,33 @@ func newKafkaBed(t *testing.T, configs map[string]*string) *kafkaBed {
 	}
 	t.Cleanup(client.Close)
 	b.producer, b.admin = client, kadm.NewClient(client)
-	b.create(configs)
 	if b.cluster, err = source.Dial(source.Config{Bootstrap: []string{address}}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.cluster.Close)
+	b.create(configs)
 	return b
 }
 
+// create returns when the topic is served. Kafka's controller answers before the broker knows of it.
 func (b *kafkaBed) create(configs map[string]*string) {
 	b.Helper()
 	if resp, err := b.admin.CreateTopic(b.ctx, 1, 1, configs, b.topic); err != nil || resp.Err != nil {
 		b.Fatal(resp, err)
 	}
+	eventually.Within(b, time.Minute, "the topic is served", func() (bool, error) {
+		_, err := b.cluster.LastStable(b.ctx, b.tp)
+		return err == nil, err
+	})
+}
+
+// waitCaughtUp asks again, as a promotion does: Kafka shows a marker a moment before the last stable offset passes it.
+func (b *kafkaBed) waitCaughtUp(pool *fetcher.Pool) {
+	b.Helper()
+	eventually.Within(b, time.Minute, "the mirror has caught up", func() (bool, string) {
+		ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1)
+		return ok && err == nil, fmt.Sprintf("%q, %v: %+v", text, err, pool.Status(b.tp))
+	})
 }
 
 func (b *kafkaBed) produce(n int, value string) {
@@ -178,9 +192,7 @@ func TestRealKafkaTrimsRecreatesAndIsCaughtUp(t *testing.T) {
 	if e := <-events; e.Kind != fetcher.Lost || e.From != 20 || e.To != 30 {
 		t.Errorf("event %+v", e)
 	}
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
-		t.Errorf("caught up: %v %q %v", ok, text, err)
-	}
+	b.waitCaughtUp(pool)
 	if _, err := b.admin.DeleteTopic(b.ctx, b.topic); err != nil {
 		t.Fatal(err)
 	}
@@ -239,9 +251,7 @@ func TestRealKafkaOpenTransactionIsNotCaughtUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd == 2 })
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); !ok || err != nil {
-		t.Errorf("caught up: %v %q %v", ok, text, err)
-	}
+	b.waitCaughtUp(pool)
 }
 
 func TestRealKafkaGroupsAndConfigs(t *testing.T) {
