@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -25,7 +26,7 @@ type timed struct {
 
 func main() {
 	fail := flag.Bool("fail", false, "print the output of failed tests and the summary")
-	summary := flag.Bool("summary", false, "print the packages' closing lines")
+	summary := flag.Bool("summary", false, "print the packages' closing lines, and the last messages of failed tests")
 	top := flag.Int("top", 0, "print the n slowest tests")
 	flag.Parse()
 	var tests []timed
@@ -76,6 +77,8 @@ func read(path string, fail, summary bool) ([]timed, error) {
 			if (summary || fail) && isSummary {
 				fmt.Print(e.Output)
 			}
+		case e.Action == "fail" && summary && e.Test != "":
+			printReasons(e.Test, output[key])
 		case e.Action == "fail" && fail:
 			fmt.Print(strings.Join(output[key], ""))
 		}
@@ -87,6 +90,18 @@ func read(path string, fail, summary bool) ([]timed, error) {
 		}
 	}
 	return tests, lines.Err()
+}
+
+// message matches a line that a test has logged.
+var message = regexp.MustCompile(`^\s+\w+_test\.go:\d+: `)
+
+// printReasons repeats the last messages of a failed test in short. Its whole output is far above, and mostly the logs of brokers.
+func printReasons(test string, said []string) {
+	fmt.Println("--- FAIL:", test)
+	said = slices.DeleteFunc(said, func(line string) bool { return !message.MatchString(line) || strings.Contains(line, ": log of ") })
+	for _, line := range said[max(0, len(said)-4):] {
+		fmt.Printf("    %.400s\n", strings.TrimSpace(line))
+	}
 }
 
 // printUnended prints what the tests said that never ended, for what ended their process is often found there only:
