@@ -288,13 +288,13 @@ func (c *Cluster) learn(answer *kmsg.MetadataResponse) {
 			delete(c.callers, address)
 		}
 	}
-	groups := c.groups
+	router := c.router
 	c.mu.Unlock()
 	for _, peer := range gone {
 		peer.Close()
 	}
-	if groups != nil && len(gone) > 0 {
-		if err := groups.UpdateSeedBrokers(c.candidates()...); err != nil {
+	if router != nil && len(gone) > 0 {
+		if err := router.client.UpdateSeedBrokers(c.candidates()...); err != nil {
 			c.cfg.Logger.Warn("cannot use the new brokers of the source", "error", err)
 		}
 	}

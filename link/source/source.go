@@ -74,7 +74,7 @@ type Cluster struct {
 	sizes     sizes       // of Fetch responses
 
 	mu      sync.Mutex             // guards the following fields
-	groups  *kgo.Client            // created when it is first needed
+	router  *router                // created when it is first needed
 	peers   map[string]*kgo.Client // by advertised address
 	callers map[string]*callers    // for private requests, by advertised address
 	pipes   map[string][]*pipe     // unused ones, by advertised address
@@ -238,15 +238,15 @@ func (c *Cluster) Close() {
 	for _, own := range c.callers {
 		clients = append(clients, own.all...)
 	}
-	if c.groups != nil {
-		clients = append(clients, c.groups)
+	if c.router != nil {
+		clients = append(clients, c.router.client)
 	}
 	for _, kept := range c.pipes {
 		for _, p := range kept {
 			p.conn.Close()
 		}
 	}
-	c.peers, c.callers, c.groups, c.pipes = nil, nil, nil, nil
+	c.peers, c.callers, c.router, c.pipes = nil, nil, nil, nil
 	c.mu.Unlock()
 	c.cancel()
 	for _, client := range clients {

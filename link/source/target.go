@@ -49,22 +49,6 @@ type Target interface {
 
 var _ Target = (*Cluster)(nil)
 
-// change sends a request to the controller or coordinator that it belongs to.
-func change[R kmsg.Response](ctx context.Context, c *Cluster, rq kmsg.Request) (none R, _ error) {
-	client, err := c.routed()
-	if err != nil {
-		return none, err
-	}
-	asked, cancel := context.WithTimeout(ctx, c.groupsTime())
-	defer cancel()
-	resp, err := client.Request(asked, rq)
-	c.dropGroups(asked, ctx)
-	if err != nil {
-		return none, c.classify(err, "")
-	}
-	return resp.(R), nil
-}
-
 // refusal is the error for an error code in the response to a change. It is nil for the codes that say that the change is made already.
 func refusal(code int16, text *string, what string, done ...kafka.ErrorCode) error {
 	if code == 0 || slices.Contains(done, kafka.ErrorCode(code)) {

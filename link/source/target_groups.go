@@ -59,17 +59,14 @@ func (c *Cluster) describeGroups(ctx context.Context, groups []string) (map[stri
 
 // askGroups describes groups. Kafka does not even name the coordinator of a group that the principal may not describe.
 func (c *Cluster) askGroups(ctx context.Context, groups []string) (described []kmsg.DescribeGroupsResponseGroup, _ error) {
-	client, err := c.routed()
+	shards, err := c.askCoordinators(ctx, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true})
 	if err != nil {
 		return nil, err
 	}
-	asked, cancel := context.WithTimeout(ctx, c.groupsTime())
-	defer cancel()
-	shards := client.RequestSharded(asked, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true})
-	c.dropGroups(asked, ctx)
 	for _, shard := range shards {
 		switch code := codeOf(shard.Err); {
 		case shard.Err == nil:
+			c.greeted.Store(true)
 			described = append(described, shard.Resp.(*kmsg.DescribeGroupsResponse).Groups...)
 		case code == kafka.GroupAuthorizationFailed:
 			for _, group := range shard.Req.(*kmsg.DescribeGroupsRequest).Groups {
