@@ -44,6 +44,7 @@ type process struct {
 	registered int64
 	dead       bool
 	revoked    bool  // the bucket refuses its uploads
+	unanswered bool  // the responses of etcd are lost
 	landedFor  *etcd // the owner when its last record arrived in the bucket
 	*claim.Holder
 }
@@ -123,7 +124,12 @@ func (b bucket) Delete(ctx context.Context, keys ...string) error {
 type records struct{ *process }
 
 func (r records) All(ctx context.Context) (all map[string]meta.Claim, err error) {
-	err = r.request(ctx, func() error { all = maps.Clone(r.etcd.claims); return nil })
+	err = r.request(ctx, func() error {
+		if all = maps.Clone(r.etcd.claims); r.unanswered {
+			return errDown
+		}
+		return nil
+	})
 	return all, err
 }
 

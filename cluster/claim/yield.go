@@ -49,6 +49,7 @@ func (o *outage) check(ctx context.Context, h *Holder, failed error) error {
 	all, err := h.records.All(ctx)
 	if err != nil { // the fault may be that of etcd, and then the lease decides
 		*o = outage{}
+		return failed
 	}
 	for name, c := range all {
 		if _, seen := o.beats[name]; !seen {

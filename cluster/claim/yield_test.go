@@ -45,3 +45,22 @@ func TestABrokerGivesUpOnlyIfOthersCanWrite(t *testing.T) {
 		}
 	})
 }
+
+func TestABrokerWithoutEtcdDoesNotBlameTheBucket(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, map[string]int{})
+		p, err := w.start(w.etcds[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.Release()
+		w.mu.Lock()
+		p.unanswered = true
+		w.mu.Unlock()
+		time.Sleep(time.Minute)
+		if err := p.write(); err == nil || errors.Is(err, claim.ErrCannotWrite) {
+			t.Errorf("the broker without etcd writes with %v", err)
+		}
+	})
+}
