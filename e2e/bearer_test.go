@@ -132,7 +132,7 @@ func (w *bearerWorld) java(t *testing.T, options []string, args ...string) (stri
 	t.Helper()
 	cmd := javaProgram(t, "Client", append(args, options...)...)
 	cmd.Env = append(os.Environ(), "JDK_JAVA_OPTIONS=-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="+w.issuer.Endpoint())
-	return runWithin(javaPatience, cmd)
+	return bounded(t, cmd)
 }
 
 func TestSecurity_BearerTokens(t *testing.T) {

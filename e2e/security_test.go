@@ -28,8 +28,9 @@ type login struct{ mechanism, user, password string }
 type loggingIn struct {
 	produce func(t *testing.T, l login, address, topic string, n int) (string, error)
 	read    func(t *testing.T, l login, address, topic, group string, n int) (string, error) // n records as a member of a group
-	// silent is a client that tries for ever without a word where others give up, against Apache Kafka 4.1 as well.
-	silent bool
+	// silent is set if the client tries for ever without a word where others give up, against Apache Kafka 4.1 as well.
+	// It is the same client, killed after a short time.
+	silent *loggingIn
 }
 
 // startSecured starts a hawser with a listener for logins beside the open one, whose users may do everything.
@@ -99,7 +100,7 @@ func logsIn(t *testing.T, c loggingIn) {
 			t.Errorf("%v was not refused:\n%s", l, out)
 			return
 		}
-		if c.silent && strings.Contains(err.Error(), "killed") {
+		if c.silent != nil && strings.Contains(err.Error(), "killed") {
 			return
 		}
 		wantText(t, out+err.Error(), why)
@@ -107,23 +108,23 @@ func logsIn(t *testing.T, c loggingIn) {
 	// An idempotent producer that may write to no topic at all is refused its id, with the cluster's code, as by Kafka.
 	const topicRefused, groupRefused, loginRefused = `(?i)topic.?authorization|not authorized to access topic|cluster.?authorization`, `(?i)group.?authorization|not authorized to access group`, `(?i)authentication|NoBrokersAvailable`
 	wrong := []login{{"PLAIN", "bob", "wrong"}, {"SCRAM-SHA-256", "alice", "wrong"}, {"SCRAM-SHA-512", "nobody", "x"}, {"PLAIN", "alice", "alice-secret"}}
-	few := good[:2]
-	if c.silent { // each refusal costs all patience
-		wrong, few = wrong[1:2], good[:1]
+	few, refused := good[:2], c
+	if c.silent != nil { // each refusal lasts until the client is killed
+		wrong, few, refused = wrong[1:2], good[:1], *c.silent
 	}
 	for _, l := range few {
-		out, err := c.produce(t, l, secured, "secret", 1)
+		out, err := refused.produce(t, l, secured, "secret", 1)
 		denied(l, topicRefused, out, err)
-		out, err = c.read(t, l, secured, "secret", "readers", 1)
+		out, err = refused.read(t, l, secured, "secret", "readers", 1)
 		denied(l, topicRefused, out, err)
-		out, err = c.read(t, l, secured, "orders", "others", 1)
+		out, err = refused.read(t, l, secured, "orders", "others", 1)
 		denied(l, groupRefused, out, err)
 	}
 	eve := login{"PLAIN", "eve", "eve-secret"}
-	out, err := c.produce(t, eve, secured, "orders", 1)
+	out, err := refused.produce(t, eve, secured, "orders", 1)
 	denied(eve, topicRefused, out, err)
 	for _, l := range wrong {
-		out, err := c.produce(t, l, secured, "orders", 1)
+		out, err := refused.produce(t, l, secured, "orders", 1)
 		denied(l, loginRefused, out, err)
 	}
 	if _, end := Ends(t, admin, "secret", 0); end != 0 {
@@ -136,7 +137,7 @@ func logsIn(t *testing.T, c loggingIn) {
 	h.Tool(aclsTool, "--remove", "--force", "--allow-principal", "User:alice", "--operation", "Write", "--topic", "orders")
 	h.Tool(aclsTool, "--add", "--deny-principal", "User:bob", "--operation", "Write", "--topic", "ord", "--resource-pattern-type", "prefixed")
 	for _, l := range good[:2] {
-		out, err := c.produce(t, l, secured, "orders", 1)
+		out, err := refused.produce(t, l, secured, "orders", 1)
 		denied(l, topicRefused, out, err)
 	}
 }
@@ -152,10 +153,7 @@ func allowed(t *testing.T, c loggingIn, l login, address string) {
 }
 
 // patience is much longer than the slowest client needs on a busy machine to log in and to write or read a few records.
-const patience = 15 * time.Second
-
-// javaPatience is longer, because a busy machine needs long to start a JVM. The Java client ends by itself after an error.
-const javaPatience = 2 * time.Minute
+const patience = 2 * time.Minute
 
 // bounded runs a command with patience: some clients try a wrong password for ever.
 func bounded(t *testing.T, cmd *exec.Cmd) (string, error) {
@@ -180,15 +178,16 @@ func javaLogin() loggingIn {
 		return []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=" + l.mechanism,
 			fmt.Sprintf(`sasl.jaas.config=%s required username="%s" password="%s";`, module, l.user, l.password)}
 	}
-	return programLogin(javaPatience, func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
+	return programLogin(patience, func(t *testing.T, args ...string) *exec.Cmd { return javaProgram(t, "Client", args...) }, options)
 }
 
 func pythonLogin() loggingIn {
 	options := func(l login) []string {
 		return []string{"security_protocol=SASL_PLAINTEXT", "sasl_mechanism=" + l.mechanism, "sasl_plain_username=" + l.user, "sasl_plain_password=" + l.password}
 	}
-	c := programLogin(patience, func(t *testing.T, args ...string) *exec.Cmd { return pythonProgram(t, "kafka_python.py", args...) }, options)
-	c.silent = true
+	command := func(t *testing.T, args ...string) *exec.Cmd { return pythonProgram(t, "kafka_python.py", args...) }
+	c, silent := programLogin(patience, command, options), programLogin(15*time.Second, command, options)
+	c.silent = &silent
 	return c
 }
 
