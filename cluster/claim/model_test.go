@@ -43,9 +43,10 @@ type process struct {
 	etcd       *etcd
 	registered int64
 	dead       bool
-	revoked    bool  // the bucket refuses its uploads
-	unanswered bool  // the responses of etcd are lost
-	landedFor  *etcd // the owner when its last record arrived in the bucket
+	resumes    time.Time // it is paused until then
+	revoked    bool      // the bucket refuses its uploads
+	unanswered bool      // the responses of etcd are lost
+	landedFor  *etcd     // the owner when its last record arrived in the bucket
 	*claim.Holder
 }
 
@@ -62,6 +63,7 @@ func (p *process) request(_ context.Context, act func() error) error {
 		if pick == 0 {
 			delay *= 1000
 		}
+		delay = max(delay, time.Until(p.resumes))
 		p.w.mu.Unlock()
 		time.Sleep(delay)
 		p.w.mu.Lock()
@@ -298,15 +300,46 @@ func TestADrillWritesNothingAndStopsNobody(t *testing.T) {
 		defer running.Release()
 		time.Sleep(time.Second)
 		drill := w.copyOf(w.etcds[0])
-		if p, err := w.start(drill); err == nil || !strings.Contains(err.Error(), "this etcd is a copy") {
+		if p, err := w.start(drill); err == nil {
 			p.Release()
-			t.Errorf("the drill starts with %v", err)
+			t.Error("the drill starts")
+		} else if !strings.Contains(err.Error(), "this etcd is a copy") {
+			t.Errorf("the drill is refused with %v", err)
 		}
 		if len(drill.claims) != 1 {
 			t.Errorf("the drill has begun a claim: %v", drill.claims)
 		}
 		if err := running.write(); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestAnUploadAfterATakeoverIsNotAcknowledged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, map[string]int{})
+		paused, err := w.start(w.etcds[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer paused.Release()
+		w.mu.Lock()
+		paused.resumes = time.Now().Add(10 * time.Minute)
+		w.mu.Unlock()
+		written := make(chan error, 1)
+		go func() { written <- paused.write() }()
+		time.Sleep(time.Second)
+		next, err := w.start(w.copyOf(w.etcds[0]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer next.Release()
+		err = <-written
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if err == nil || paused.landedFor != next.etcd {
+			t.Errorf("the write ended with %v, and arrived after the takeover: %t", err, paused.landedFor == next.etcd)
 		}
 	})
 }
