@@ -32,12 +32,14 @@ var errCrashed = errors.New("the broker has crashed")
 
 // world is one broker with real partitions and metadata, a simulated disk and a simulated clock. It can crash after any write.
 type world struct {
-	t       *testing.T
-	link    kafka.TopicID
-	memory  *meta.Memory
-	disk    storetest.Crashable
+	t      *testing.T
+	link   kafka.TopicID
+	memory *meta.Memory
+	disk   storetest.Crashable
+	nowMs  atomic.Int64
+
+	groups  sync.Mutex // guards offsets while topics stop, which they do in parallel
 	offsets []group.Position
-	nowMs   atomic.Int64
 
 	mu       sync.Mutex // guards the fields below
 	steps    int        // until the crash; negative for never
@@ -158,6 +160,8 @@ func (w *world) UpdatePartitions(ctx context.Context, ids []kafka.TopicID, decid
 // The world is also the coordinator of groups, and the link.
 
 func (w *world) Positions(topics []string) []group.Position {
+	w.groups.Lock()
+	defer w.groups.Unlock()
 	return slices.DeleteFunc(slices.Clone(w.offsets), func(p group.Position) bool { return !slices.Contains(topics, p.TopicPartition.Topic) })
 }
 
@@ -165,11 +169,15 @@ func (w *world) SetPositions(_ context.Context, topics []string, positions []gro
 	if err := w.step(); err != nil {
 		return err
 	}
+	w.groups.Lock()
+	defer w.groups.Unlock()
 	w.offsets = append(slices.DeleteFunc(w.offsets, func(p group.Position) bool { return slices.Contains(topics, p.TopicPartition.Topic) }), positions...)
 	return nil
 }
 
 func (w *world) Clamp(_ context.Context, topic string, ends []kafka.Offset) (int, error) {
+	w.groups.Lock()
+	defer w.groups.Unlock()
 	for i, p := range w.offsets {
 		if p.TopicPartition.Topic == topic {
 			w.offsets[i].Offset = min(p.Offset, ends[0])
