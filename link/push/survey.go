@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/compare"
@@ -230,7 +231,8 @@ func (s *surveyor) passShifted() error {
 			return err
 		}
 		for _, b := range page.Batches {
-			if b.ProducerID() != plan.PushProducer {
+			// A page can have batches that arrived after the target was asked for its end. The writer will find them there.
+			if b.ProducerID() != plan.PushProducer || b.BaseOffset() >= rest.To && !plant.On("late-batch-passed-twice") {
 				continue
 			}
 			one := compare.Range{From: max(b.BaseOffset(), at), To: b.NextOffset(), Read: func(kafka.Offset) (compare.Page, error) {

@@ -49,6 +49,13 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
+// In this schedule, a batch of a failed push lands while the next one compares the logs. A planted fault shows that the seed still does that.
+func TestALateBatchDuringASurveyIsNotPushedAgain(t *testing.T) {
+	if result := run(t, 45254); result.Failure != "" {
+		t.Errorf("\n%s", strings.Join(result.Trace, "\n"))
+	}
+}
+
 // TestPlanted must fail with each fault that scripts/faults plants.
 func TestPlanted(t *testing.T) {
 	if os.Getenv("HAWSER_PLANT") != "" {
