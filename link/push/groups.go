@@ -254,16 +254,17 @@ func (r *Runner) commitAll(ctx context.Context, target source.Target, byGroup ma
 		g.SetLimit(1)
 	}
 	for i, group := range groups {
-		byGroup[group] = slices.DeleteFunc(byGroup[group], func(c plan.Commit) bool {
+		commits := slices.DeleteFunc(byGroup[group], func(c plan.Commit) bool {
 			return slices.ContainsFunc(present[group].List, func(theirs plan.Commit) bool {
 				// If nothing was written here, the group may have continued on the source.
 				ahead := byName[c.TopicPartition.Topic].method() == plan.MirrorAgain && theirs.Offset >= c.Offset
 				return theirs == c || theirs.TopicPartition == c.TopicPartition && ahead
 			})
 		})
+		byGroup[group] = commits // so the goroutines must not read the map
 		g.Go(func() error {
-			if errs[i] = present[group].Err; errs[i] == nil && len(byGroup[group]) > 0 {
-				errs[i] = r.change(ctx, func() error { return target.Commit(ctx, group, byGroup[group], ids) })
+			if errs[i] = present[group].Err; errs[i] == nil && len(commits) > 0 {
+				errs[i] = r.change(ctx, func() error { return target.Commit(ctx, group, commits, ids) })
 			}
 			return nil
 		})
