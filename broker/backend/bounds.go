@@ -130,6 +130,9 @@ func (b *Backend) askLeaders(ctx context.Context, asked boundsAsked, partitions 
 			switch list := answers[node]; {
 			case failed[node] != nil:
 				found[id] = bounds{Problem: *kafka.MessageOf(failed[node]), Code: kafka.CodeOf(failed[node])}
+				if b.hasLeft(id, node) {
+					moving = append(moving, id)
+				}
 			case i >= len(list):
 				found[id] = bounds{Problem: "Its leader does not know it"}
 			default:
@@ -140,6 +143,15 @@ func (b *Backend) askLeaders(ctx context.Context, asked boundsAsked, partitions 
 		}
 	}
 	return moving
+}
+
+// hasLeft reports whether a partition has moved away from a broker, which may have shut down since.
+func (b *Backend) hasLeft(id kafka.PartitionID, node int32) bool {
+	if b.Router.View == nil {
+		return false
+	}
+	now, _, led := b.Router.View.Leader(id)
+	return !led || now != node
 }
 
 // endsOf returns the high watermarks of partitions, NoOffset where it is unknown. Partitions that do not exist are left out.

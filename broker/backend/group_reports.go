@@ -212,8 +212,11 @@ func (b *Backend) missingGroups(has map[int32]bool, failed map[int32]error) erro
 	}
 	missing := fmt.Sprintf("The consumer groups in %d of %d partitions of topic %s are unknown. ", int(topic.Partitions)-len(has), topic.Partitions,
 		kafka.ConsumerOffsetsTopic)
-	if len(failed) > 0 {
-		return &rest.Incomplete{Missing: missing + routing.Why(failed).Error()}
+	for n := range topic.Partitions {
+		// A broker that is shutting down does not answer either, but its partitions have moved.
+		if node, _, led := b.Router.View.Leader(kafka.PartitionID{Topic: topic.ID, Partition: n}); led && !has[n] && failed[node] != nil {
+			return &rest.Incomplete{Missing: missing + routing.Why(failed).Error()}
+		}
 	}
 	return &movingGroups{rest.Incomplete{Missing: missing + "They are moving to another broker. Try again."}}
 }
