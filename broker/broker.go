@@ -79,7 +79,8 @@ type Config struct {
 
 // Broker is a running broker.
 type Broker struct {
-	given, cfg   Config // cfg has more settings, as clients see them
+	cfg          Config
+	shown        atomic.Pointer[map[string]string] // the settings as clients see them. The HTTP address comes when other parts already run
 	values       config.Values
 	log          *slog.Logger
 	lock         *os.File // holds the data directory
@@ -147,7 +148,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	b := &Broker{given: cfg, cfg: cfg, values: config.Broker.Values(cfg.Settings), log: cfg.Logger, started: time.Now(),
+	b := &Broker{cfg: cfg, values: config.Broker.Values(cfg.Settings), log: cfg.Logger, started: time.Now(),
 		failed: make(chan error, 5), timeline: event.NewRing(timelineLength, nil)}
 	b.events = event.All(event.Log(b.log), b.timeline)
 	b.showFlags()
@@ -156,7 +157,6 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 			err = errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 		}
 	}()
-	// The HTTP port is bound, and so put into the settings, before anything runs that reads them.
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
 		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openClone,
 		b.openBackend, b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
@@ -174,6 +174,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 // showFlags adds the values of flags to the settings, so that DescribeConfigs shows what is in effect. As in Kafka, the node ID is
 // also shown under its older name.
 func (b *Broker) showFlags() {
+	b.shown.Store(&b.cfg.Settings)
 	id := strconv.Itoa(int(b.cfg.NodeID))
 	b.show("node.id", id)
 	b.show("broker.id", id)
@@ -189,11 +190,10 @@ func (b *Broker) showFlags() {
 
 // show changes the value that is reported for a setting. It does not affect the start.
 func (b *Broker) show(name, value string) {
-	b.cfg.Settings = maps.Clone(b.cfg.Settings)
-	if b.cfg.Settings == nil {
-		b.cfg.Settings = map[string]string{}
-	}
-	b.cfg.Settings[name] = value
+	next := map[string]string{}
+	maps.Copy(next, *b.shown.Load())
+	next[name] = value
+	b.shown.Store(&next)
 }
 
 // boundListeners returns the Kafka listeners as NAME://host:port, separated by commas.

@@ -23,7 +23,7 @@ type configs struct{ b *Broker }
 // Broker implements handler.Configs.
 func (c *configs) Broker() (node, cluster, static map[string]string) {
 	all := c.b.meta.Image().Configs
-	return all[strconv.Itoa(int(c.b.cfg.NodeID))], all[""], c.b.cfg.Settings
+	return all[strconv.Itoa(int(c.b.cfg.NodeID))], all[""], *c.b.shown.Load()
 }
 
 // values returns all broker configs, including dynamic ones.

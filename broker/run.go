@@ -123,7 +123,7 @@ func (b *Broker) startAgain(ctx context.Context, why error) (*Broker, error) {
 	if errors.Is(why, claim.ErrCannotWrite) && !sleep(ctx, takeOverWait) {
 		return nil, ctx.Err()
 	}
-	cfg := b.given
+	cfg := b.cfg
 	cfg.Kafka = b.KafkaAddress()
 	if cfg.Settings["listeners"] != "" {
 		cfg.Settings = maps.Clone(cfg.Settings)
