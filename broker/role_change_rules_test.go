@@ -156,7 +156,7 @@ func TestFailoverOfTheSourceEndsTheReversal(t *testing.T) {
 // for a mirror that hears of it only after a restart of either side.
 func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 	t.Parallel()
-	grace := "60000"
+	grace := "600000"
 	a, b := twoSites(t, api.ConfigData{Name: "reverse.transaction.grace.ms", Value: &grace})
 	a.create("t", 1)
 	b.mirror("t")
@@ -165,7 +165,8 @@ func TestFailoverEndsAReversalThatWaitsForATransaction(t *testing.T) {
 		a.status("t", "STOPPED")
 	}
 	for round, end := range []func(){failover, func() { b.again(failover, func() { a.again() }) }} {
-		open := client(t, a.b, kgo.TransactionalID(fmt.Sprint("open", round)), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		open := client(t, a.b, kgo.TransactionalID(fmt.Sprint("open", round)), kgo.TransactionTimeout(10*time.Minute),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		a.must(open.BeginTransaction())
 		a.must(open.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte("open")}).FirstErr())
 		b.mustCommand("reverse-and-start-mirror", "t")
@@ -290,12 +291,12 @@ func TestAMirrorOfAMirrorIsNotReversed(t *testing.T) {
 // records are committed on both sides or on none.
 func TestOpenTransactionsAreWaitedForThenAborted(t *testing.T) {
 	t.Parallel()
-	grace := "600"
+	grace := "600000"
 	a, b := twoSites(t, api.ConfigData{Name: "reverse.transaction.grace.ms", Value: &grace})
 	a.create("t", 1)
 	b.mirror("t")
 	begin := func(id string) *kgo.Client {
-		c := client(t, a.b, kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		c := client(t, a.b, kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		a.must(c.BeginTransaction())
 		a.must(c.ProduceSync(within(t), &kgo.Record{Topic: "t", Value: []byte(id)}).FirstErr())
 		return c
@@ -312,6 +313,7 @@ func TestOpenTransactionsAreWaitedForThenAborted(t *testing.T) {
 	if m := b.status("t", "PENDING_SYNCHRONIZE"); m.MirrorStatus == "" {
 		t.Error("no status")
 	}
+	a.alter("reverse.transaction.grace.ms", "600")
 	b.status("t", "STOPPED")
 	a.status("t", "ACTIVE")
 	bounded, cancel := context.WithTimeout(t.Context(), 5*time.Second)

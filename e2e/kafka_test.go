@@ -169,6 +169,7 @@ func (k *Kafka) properties(node *kafkaNode, controllerPort int, options KafkaOpt
 	fmt.Fprintf(&b, "controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT\n")
 	fmt.Fprintf(&b, "log.dirs=%s\n", filepath.Join(k.dir, fmt.Sprintf("data-%d", node.id)))
 	fmt.Fprintf(&b, "offsets.topic.replication.factor=%d\noffsets.topic.num.partitions=8\n", replicas)
+	b.WriteString("offsets.commit.timeout.ms=60000\n") // a busy machine can take longer than the default of 5 s
 	fmt.Fprintf(&b, "transaction.state.log.replication.factor=%d\ntransaction.state.log.min.isr=1\ntransaction.state.log.num.partitions=4\n", replicas)
 	b.WriteString(`group.initial.rebalance.delay.ms=0
 log.cleaner.backoff.ms=500
