@@ -13,8 +13,13 @@ import (
 	"github.com/hawserio/hawser/meta/metatest"
 )
 
-// TestAllLeadersChangeTheSameRecordsAtOnce does what brokers do in a failover: each changes its entry in the record of every topic.
-func TestAllLeadersChangeTheSameRecordsAtOnce(t *testing.T) {
+func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) { changeAtOnce(t, 1) }
+
+// So many topics need more transactions than are sent together.
+func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) { changeAtOnce(t, 330) }
+
+// changeAtOnce does what brokers do in a failover: each changes its entry in the record of every topic.
+func changeAtOnce(t *testing.T, count int) {
 	t.Parallel()
 	const brokers = 16
 	etcd, key := metatest.StartEtcd(t, metatest.EtcdConfig{}), t.TempDir()
@@ -23,36 +28,34 @@ func TestAllLeadersChangeTheSameRecordsAtOnce(t *testing.T) {
 		all = append(all, metatest.Open(t, meta.Config{Dir: key, NodeID: node, Endpoints: []string{etcd.Endpoint}, Store: "s3://records/",
 			Process: meta.Process{NodeID: node, Token: kafka.NewTopicID().String()}}))
 	}
-	for _, count := range []int{1, 330} { // the second needs more transactions than are sent together
-		topics := make([]kafka.TopicID, count)
-		for i := range topics {
-			topics[i] = kafka.NewTopicID()
-		}
-		for some := range slices.Chunk(topics, 60) {
-			if err := all[0].Update(t.Context(), func(*meta.Image) (changes []meta.Change, _ error) {
-				for _, id := range some {
-					changes = append(changes, meta.PutPartitions(&meta.Partitions{Topic: id, List: make([]meta.Partition, brokers)}))
-				}
-				return changes, nil
-			}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		awaitEntries(t, all, topics, 0)
-		var g errgroup.Group
-		for node, m := range all {
-			g.Go(func() error {
-				return m.UpdatePartitions(t.Context(), topics, func(now *meta.Partitions) (*meta.Partitions, error) {
-					now.List[node].Generation++
-					return now, nil
-				})
-			})
-		}
-		if err := g.Wait(); err != nil {
-			t.Fatalf("%d topics: %v", count, err)
-		}
-		awaitEntries(t, all, topics, 1)
+	topics := make([]kafka.TopicID, count)
+	for i := range topics {
+		topics[i] = kafka.NewTopicID()
 	}
+	for some := range slices.Chunk(topics, 60) {
+		if err := all[0].Update(t.Context(), func(*meta.Image) (changes []meta.Change, _ error) {
+			for _, id := range some {
+				changes = append(changes, meta.PutPartitions(&meta.Partitions{Topic: id, List: make([]meta.Partition, brokers)}))
+			}
+			return changes, nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitEntries(t, all, topics, 0)
+	var g errgroup.Group
+	for node, m := range all {
+		g.Go(func() error {
+			return m.UpdatePartitions(t.Context(), topics, func(now *meta.Partitions) (*meta.Partitions, error) {
+				now.List[node].Generation++
+				return now, nil
+			})
+		})
+	}
+	if err := g.Wait(); err != nil {
+		t.Fatalf("%d topics: %v", count, err)
+	}
+	awaitEntries(t, all, topics, 1)
 }
 
 // awaitEntries waits until all brokers see this generation in all entries of the topics.
