@@ -202,8 +202,9 @@ func (c *rawTalk) ready() {
 // respond alike. Two differences are left out: hawser keeps no group whose only member was refused, and shows decisions sooner.
 func TestGroupsAndTransactionsAnswerAsKafkaDoes(t *testing.T) {
 	t.Parallel()
-	k := NewKafka(t, KafkaOptions{Brokers: 1})
-	h := StartHawser(t)
+	// Some records are dated 1970. Retention would delete them in the middle of a slow run.
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"log.retention.ms=-1"}})
+	h := StartHawser(t, "--set", "log.retention.ms=-1")
 	theirs, ours := newRawTalk(t, k.Bootstrap()), newRawTalk(t, h.Kafka)
 	for _, c := range []*rawTalk{theirs, ours} {
 		c.ready()
