@@ -74,7 +74,8 @@ type Config struct {
 	LogLevel *slog.LevelVar
 	Version  string
 
-	clone *cloning // nil except in a rehearsal
+	clone     *cloning      // nil except in a rehearsal
+	stepDelay time.Duration // after each step of the start. Tests set it, so that background work meets a broker that is not complete
 }
 
 // Broker is a running broker.
@@ -158,12 +159,14 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 		}
 	}()
 	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.openRouter, b.openPartitions, b.openGroups,
-		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.watchDamage, b.openCleaner, b.openReopener, b.openSecurity, b.openClone,
-		b.openBackend, b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
+		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openDamage, b.openSecurity, b.openClone, b.openBackend,
+		b.startLinks, b.watchDamage, b.openCleaner, b.openReopener,
+		b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
+		time.Sleep(cfg.stepDelay)
 	}
 	b.ready.Store(true)
 	b.events.Emit(event.BrokerReady{NodeID: cfg.NodeID, ClusterID: b.ClusterID(), Listeners: b.boundListeners(), HTTP: b.HTTPAddress(),
@@ -413,7 +416,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		OffsetsPartitions: b.topics.OffsetsPartitions,
 		Bounds:            b.topics.Bounds,
 		Mirrored:          b.topics.Mirrored,
-		Unsynced:          func(group, topic string) bool { return b.links.CannotSync(group, topic) },
+		Unsynced:          b.offsetsUnsynced,
 		TopicID:           b.topics.IDOf,
 		ConfirmTxn:        b.confirmTxn,
 		Refuse:            b.topics.RefuseCommit,
@@ -432,7 +435,12 @@ func (b *Broker) openGroups(ctx context.Context) error {
 	return nil
 }
 
-func (b *Broker) openLinks(ctx context.Context) error {
+// offsetsUnsynced keeps offsets from expiring. Groups are loaded before the links run, and until then nobody knows which offsets they sync.
+func (b *Broker) offsetsUnsynced(group, topic string) bool {
+	return !b.ready.Load() || b.links.CannotSync(group, topic)
+}
+
+func (b *Broker) openLinks(context.Context) error {
 	noted := rpo.Open(rpo.Config{
 		Path:   filepath.Join(b.cfg.Dir, "mirrors.journal"),
 		Live:   func(topic kafka.TopicID) bool { return b.meta.Image().Mirrors[topic] != nil },
@@ -470,6 +478,12 @@ func (b *Broker) openLinks(ctx context.Context) error {
 		Serve:        b.serveBootstrap,
 	})
 	b.onClose(func() error { b.links.Close(); return nil })
+	return nil
+}
+
+// startLinks runs after the back end exists, because links at once finish what a crash has interrupted, and may delete topics for it. It
+// runs before the listeners open, so that no client meets a link that does not run yet.
+func (b *Broker) startLinks(ctx context.Context) error {
 	if err := b.links.Start(ctx); err != nil {
 		return fmt.Errorf("start links: %w", err)
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/hawserio/hawser/store/object"
 )
 
-// watchDamage reports and repairs the damaged objects of a bucket.
-func (b *Broker) watchDamage(context.Context) error {
+func (b *Broker) openDamage(context.Context) error {
 	st, inBucket := b.store.(*object.Store)
 	if !inBucket {
 		return nil
@@ -22,6 +21,13 @@ func (b *Broker) watchDamage(context.Context) error {
 				b.leads([]kafka.PartitionID{id})
 			}
 		}})
-	b.background(b.damage.Run)
+	return nil
+}
+
+// watchDamage reports and repairs the damaged objects of a bucket. A repair involves all coordinators, so it waits for that of the links.
+func (b *Broker) watchDamage(context.Context) error {
+	if b.damage != nil {
+		b.background(b.damage.Run)
+	}
 	return nil
 }

@@ -19,6 +19,12 @@ import (
 // OpenAloud is openAloud.
 var OpenAloud = openAloud
 
+// Slowly returns a config whose start pauses after each step.
+func (cfg Config) Slowly() Config {
+	cfg.stepDelay = 50 * time.Millisecond
+	return cfg
+}
+
 // Watch is the watch of the broker's metadata.
 func (b *Broker) Watch(ctx context.Context, fn func(old, new *meta.Image)) { b.meta.Watch(ctx, fn) }
 
@@ -88,3 +94,6 @@ func (b *Broker) Directories() []kafka.PartitionID {
 
 // Image returns the metadata.
 func (b *Broker) Image() *meta.Image { return b.meta.Image() }
+
+// CloseLinks stops the work of all links.
+func (b *Broker) CloseLinks() { b.links.Close() }
