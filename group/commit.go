@@ -118,7 +118,7 @@ func (c *Coordinator) commitAsked(ctx context.Context, rq *kmsg.OffsetCommitRequ
 	}
 	code = g.mayCommit(membership{memberID, rq.InstanceID, generation}, rq.Version >= 9, time.Now())
 	if code == kafka.None {
-		if err := c.write(ctx, g, coordinator.Producer{}, c.records(g, list, expires)); err != nil {
+		if err := c.write(ctx, g, coordinator.Producer{}, c.records(g, list, expires, false)); err != nil {
 			code = storeCode(err)
 		}
 	}
@@ -139,12 +139,12 @@ func (c *Coordinator) forCommit(id string, generation int32) (*group, kafka.Erro
 }
 
 // records returns the records of the allowed offsets, and sets the error codes of the others.
-func (c *Coordinator) records(g *group, list []asked, expires int64) []batch.Record {
+func (c *Coordinator) records(g *group, list []asked, expires int64, transactional bool) []batch.Record {
 	now := time.Now().UnixMilli()
 	records := make([]batch.Record, 0, len(list))
 	for i := range list {
 		a := &list[i]
-		if a.code = c.mayCommit(a); a.code != kafka.None {
+		if a.code = c.mayCommit(a, transactional); a.code != kafka.None {
 			continue
 		}
 		id, _ := c.env.TopicID(a.tp.Topic)
@@ -154,7 +154,7 @@ func (c *Coordinator) records(g *group, list []asked, expires int64) []batch.Rec
 	return records
 }
 
-func (c *Coordinator) mayCommit(a *asked) kafka.ErrorCode {
+func (c *Coordinator) mayCommit(a *asked, transactional bool) kafka.ErrorCode {
 	if _, _, ok := c.env.Bounds(a.tp); !ok {
 		return kafka.UnknownTopicOrPartition
 	}
@@ -162,7 +162,7 @@ func (c *Coordinator) mayCommit(a *asked) kafka.ErrorCode {
 		return kafka.OffsetMetadataTooLarge
 	}
 	if c.env.Refuse != nil {
-		return kafka.CodeOf(c.env.Refuse(a.tp))
+		return kafka.CodeOf(c.env.Refuse(a.tp, transactional))
 	}
 	return kafka.None
 }

@@ -47,8 +47,8 @@ type Env struct {
 	Unsynced func(group, topic string) bool
 	// TopicID returns the current id of a topic, so that the commits of a deleted topic do not apply to a new topic with its name.
 	TopicID func(name string) (kafka.TopicID, bool)
-	// Refuse returns the reason why nobody can commit on the partition now (rules T8, R8). nil if there is no such check.
-	Refuse func(tp kafka.TopicPartition) error
+	// Refuse returns the reason why nobody can commit on the partition now (rules T8, R8, F5). nil if there is no such check.
+	Refuse func(tp kafka.TopicPartition, transactional bool) error
 	// ConfirmTxn asks the transaction coordinator whether a partition of the offsets topic is part of the producer's ongoing transaction
 	// (rule P2). nil: no offsets can be committed in transactions.
 	ConfirmTxn func(ctx context.Context, transactionalID string, tp kafka.TopicPartition, id kafka.ProducerID, epoch int16) error

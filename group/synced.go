@@ -193,6 +193,29 @@ func (c *Coordinator) Committed(topic string) map[string][]Synced {
 	return all
 }
 
+// Undecided returns the groups for which an open transaction has committed offsets on a topic.
+func (c *Coordinator) Undecided(topic string) (groups []string) {
+	for _, g := range c.table.All() {
+		g.Lock()
+		if !g.Gone && g.undecidedOn(topic) {
+			groups = append(groups, g.ID)
+		}
+		g.Unlock()
+	}
+	return groups
+}
+
+func (g *group) undecidedOn(topic string) bool {
+	for _, held := range g.pending {
+		for tp := range held {
+			if tp.Topic == topic {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // CommittedBy returns the committed offsets of one group, in any order, or why this broker does not know them.
 func (c *Coordinator) CommittedBy(id string) ([]Synced, kafka.ErrorCode) {
 	g, code := c.table.Find(id)

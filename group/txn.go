@@ -94,7 +94,7 @@ func (c *Coordinator) writePending(ctx context.Context, s *shard, rq *kmsg.TxnOf
 		return 0, code
 	}
 	by := coordinator.Producer{Transactional: true, ID: kafka.ProducerID(rq.ProducerID), Epoch: rq.ProducerEpoch}
-	if err := c.writeConfirmed(ctx, g, by, c.records(g, list, -1), still); err != nil {
+	if err := c.writeConfirmed(ctx, g, by, c.records(g, list, -1, true), still); err != nil {
 		return 0, storeCode(err)
 	}
 	return g.End, kafka.None

@@ -474,6 +474,8 @@ func (c *fakeCommits) Clamp(_ context.Context, topic string, ends []kafka.Offset
 	return n, nil
 }
 
+func (*fakeCommits) Undecided(string) []string { return nil }
+
 func (c *fakeCommits) Committed(topic string) map[string][]group.Synced {
 	c.mu.Lock()
 	defer c.mu.Unlock()

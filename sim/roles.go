@@ -172,6 +172,8 @@ func (g coordinator) Clamp(_ context.Context, _ string, ends []kafka.Offset) (lo
 	return 0, nil
 }
 
+func (coordinator) Undecided(string) []string { return nil }
+
 func (g coordinator) Committed(string) map[string][]group.Synced {
 	list := map[string][]group.Synced{}
 	for name, commits := range g.s.c.topic.groups {

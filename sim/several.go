@@ -211,6 +211,8 @@ func (idle) DropCopy(context.Context, kafka.TopicID, kafka.TopicID, int32) error
 
 func (idle) Clamp(context.Context, string, []kafka.Offset) (int, error) { return 0, nil }
 
+func (idle) Undecided(string) []string { return nil }
+
 func (idle) Committed(string) map[string][]group.Synced { return nil }
 
 func (idle) Holding(string) []txn.Open { return nil }

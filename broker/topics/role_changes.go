@@ -44,7 +44,7 @@ func (t *Topics) RefuseTransaction(tp kafka.TopicPartition) error {
 // RefuseCommit returns an error if no offset may be committed for the partition. During a restore, members would commit positions in
 // records that are being removed (rule T8). After the hand-over in a reversal, the new source has already read the offsets (rule
 // R8). Clients retry after this error code.
-func (t *Topics) RefuseCommit(tp kafka.TopicPartition) error {
+func (t *Topics) RefuseCommit(tp kafka.TopicPartition, transactional bool) error {
 	id, _ := t.IDOf(tp.Topic)
 	switch state, is := t.roleChangeState(id); {
 	case !is:
@@ -55,6 +55,8 @@ func (t *Topics) RefuseCommit(tp kafka.TopicPartition) error {
 		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is returning to its source, which has got its offsets.", tp.Topic)
 	case state == mirror.HandedOver:
 		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' is being reversed: the other cluster becomes its source.", tp.Topic)
+	case transactional && state != mirror.Stopped && stored.ReturnedEarly(t.env.Metadata.Image(), id):
+		return kafka.Errorf(kafka.CoordinatorLoadInProgress, "Topic '%s' has returned to its source, and other topics are following it.", tp.Topic)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package leaders
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -102,6 +103,30 @@ func byGroup(shares []map[string][]group.Synced, err error) (map[string][]group.
 		maps.Copy(all, some)
 	}
 	return all, err
+}
+
+var undecidedCall = onCoordinators("groups.undecided", kafka.ConsumerOffsetsTopic,
+	func(_ context.Context, b *local.Broker, topic string) ([]string, error) {
+		return b.Groups.Undecided(topic), nil
+	})
+
+// Undecided returns the groups whose offsets on a topic can still change although it refuses commits, because they are in open transactions.
+func Undecided(ctx context.Context, b *local.Broker, topic string) ([]string, error) {
+	shares, err := undecidedCall.await(ctx, b, topic)
+	return slices.Concat(shares...), err
+}
+
+// AwaitDecided waits until Undecided finds no group, or ctx ends.
+func AwaitDecided(ctx context.Context, b *local.Broker, topic string) error {
+	for {
+		groups, err := Undecided(ctx, b, topic)
+		if err != nil || len(groups) == 0 {
+			return err
+		}
+		if awaitMove(ctx, b) != nil {
+			return fmt.Errorf("an open transaction has offsets of group '%s'", groups[0])
+		}
+	}
 }
 
 // Sync has the offsets of one group that a link has read on the other cluster.

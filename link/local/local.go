@@ -102,6 +102,7 @@ type Groups interface {
 	Renew(group string, offsets []group.Synced)
 	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
 	Committed(topic string) map[string][]group.Synced
+	Undecided(topic string) (groups []string)
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

@@ -35,6 +35,7 @@ func (r *Runner) planDiscard(j *job, a *assessment, rec *meta.Push) {
 
 // handOver commits the group offsets on the target, and saves the records that a failback discards.
 func (r *Runner) handOver(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.method() != plan.DiscardWrites || j.Quarantine == "" {
 			return true, nil

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -134,7 +135,7 @@ func (r *Runner) findBlockers(ctx context.Context, target source.Target, jobs []
 	return found, nil
 }
 
-// groupsInUse means that groups on the other cluster have members.
+// groupsInUse means that groups have members on the other cluster, or open transactions on this one.
 type groupsInUse struct{ text string }
 
 func (e *groupsInUse) Error() string { return e.text }
@@ -158,6 +159,20 @@ func (r *Runner) withoutReaders(ctx context.Context, target source.Target, jobs 
 		}
 		return true, nil
 	}), nil
+}
+
+// offsetsAreFinal reports whether no open transaction has offsets on the topic of a failback. If it committed after the hand-over, its records
+// would reach the source without them (rule F5).
+func (r *Runner) offsetsAreFinal(ctx context.Context, j *job) (bool, error) {
+	if !j.Failback || j.method() == plan.DiscardWrites {
+		return true, nil
+	}
+	groups, err := leaders.Undecided(ctx, r.broker, j.topic.Name)
+	if err != nil || len(groups) == 0 || r.broker.Now().Sub(time.UnixMilli(j.StageMs)) < transactionGrace {
+		return len(groups) == 0, err
+	}
+	return false, &groupsInUse{fmt.Sprintf("Open transactions have offsets of the groups %s for topic '%s'. The failback continues when they "+
+		"end or time out.", someGroups(groups), j.topic.Name)}
 }
 
 // syncGroupsInTime commits the group offsets of pushes on the target, once in each consumer.offset.sync.ms.

@@ -190,6 +190,7 @@ func (w *world) CommitSynced(context.Context, string, []group.Synced, func(kafka
 	return 0, errors.ErrUnsupported
 }
 func (w *world) Renew(string, []group.Synced)                             {}
+func (w *world) Undecided(string) []string                                { return nil }
 func (w *world) Committed(string) map[string][]group.Synced               { return nil }
 func (w *world) Note(kafka.TopicID, []plan.Problem)                       {}
 func (w *world) WarnOfDeletions(context.Context, []stored.Mirror) error   { return nil }

@@ -341,10 +341,19 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	return nil, nil
 }
 
-// endCommits waits until all group coordinators know of the hand-over, because the other cluster reads the last offsets next (rule R8). Both
-// topics are read-only, so the reversal continues if that fails.
+// decideTime is how long a hand-over waits for transactions that have committed offsets. Producers end them right after that.
+const decideTime = 2 * time.Second
+
+// endCommits waits until all group coordinators know of the hand-over and have the final offsets, because the other cluster reads these next
+// (rule R8). Both topics are read-only, so the reversal continues if that fails.
 func (r *Runner) endCommits(ctx context.Context, m stored.Mirror) {
-	if err := leaders.Inform(ctx, r.broker.Broker); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, decideTime)
+	defer cancel()
+	err := leaders.Inform(ctx, r.broker.Broker)
+	if err == nil {
+		err = leaders.AwaitDecided(ctx, r.broker.Broker, m.Topic.Name)
+	}
+	if err != nil {
 		r.broker.Logger.Warn("a broker may still accept commits for a reversed topic. Consumer groups may read some records again",
 			"link", r.name, "topic", m.Topic.Name, "error", err)
 	}

@@ -120,9 +120,26 @@ type otherBroker struct {
 func (otherBroker) Self() int32     { return 0 }
 func (otherBroker) Others() []int32 { return []int32{1} }
 
+func (otherBroker) Served(string) []int32 { return nil }
+func (otherBroker) Alive() bool           { return true }
+
 func (b otherBroker) Call(context.Context, int32, string, kafka.TopicID, any, any) error {
 	b.called()
 	return nil
+}
+
+// openOffsets is a group whose offsets are in an open transaction for some more questions.
+type openOffsets struct {
+	local.Groups
+	questions int
+}
+
+func (o *openOffsets) Undecided(string) []string {
+	if o.questions == 0 {
+		return nil
+	}
+	o.questions--
+	return []string{"billing"}
 }
 
 // reversing is the metadata of a topic with one empty, frozen partition.
@@ -142,10 +159,15 @@ func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
 		metadata, m := reversing(state)
 		r, known := metadata.runner(quietLink{}, m.Rec.Link), false
 		r.broker.Cluster = otherBroker{called: func() { known = state == mirror.HandedOver || len(metadata.changes) > 0 }}
+		offsets := &openOffsets{questions: 3}
+		r.broker.Groups, r.broker.AwaitMove = offsets, func() error { return nil }
 		body := protocol.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
 		rq := &protocol.Request{Ask: protocol.Ask{Key: protocol.HandOver, Topics: []string{"orders"}, Body: body}}
 		if _, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true}); err != nil || !known {
 			t.Errorf("asked in %v: the other broker knows of the hand-over: %v, error: %v", state, known, err)
+		}
+		if offsets.questions > 0 {
+			t.Errorf("asked in %v: the response has not waited for the offsets of a transaction", state)
 		}
 	}
 }

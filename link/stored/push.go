@@ -123,6 +123,21 @@ func RefuseWrite(img *meta.Image, topic kafka.TopicID, code kafka.ErrorCode) err
 	return nil
 }
 
+// ReturnedEarly reports whether the failback of a topic is complete, while one that has run beside it still takes records to the source. A
+// transaction that reads the first topic and writes the second would arrive there without its offsets (rule F5).
+func ReturnedEarly(img *meta.Image, topic kafka.TopicID) bool {
+	own := img.FailbackOf(topic)
+	if StageOf(own) != plan.Complete {
+		return false
+	}
+	for _, p := range img.Pushes {
+		if p.Failback && p.Link == own.Link && p.Finish && p.SinceMs <= own.StageMs && Running(p) && !StageOf(p).HoldsCommits() {
+			return true
+		}
+	}
+	return false
+}
+
 // Locks returns the ACLs that the pushes of a link, and the fences of any link, have created on its other cluster, or are about to create.
 func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
 	locks := map[plan.ACL]bool{}

@@ -192,6 +192,8 @@ func (p *process) Clamp(_ context.Context, _ string, ends []kafka.Offset) (int, 
 	return 0, nil
 }
 
+func (*process) Undecided(string) []string { return nil }
+
 func (p *process) Committed(topic string) map[string][]group.Synced {
 	all := map[string][]group.Synced{}
 	for name, offsets := range p.w.groups {
