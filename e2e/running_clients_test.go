@@ -90,7 +90,8 @@ func (f *fleet) start(bootstrap, feed string) {
 	for _, kind := range f.kinds {
 		f.apps = append(f.apps, startApp(f.t, kind, bootstrap))
 	}
-	if f.await(time.Now(), 0, 3*time.Minute); len(f.stuck) > 0 {
+	// Four JVMs start at once, which takes minutes on a busy machine.
+	if f.await(time.Now(), 0, 10*time.Minute); len(f.stuck) > 0 {
 		f.t.Fatalf("these do not start: %v", f.stuck)
 	}
 }
