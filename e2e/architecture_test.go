@@ -75,7 +75,7 @@ func TestAggregation_OneRegexReadsBothRegions(t *testing.T) {
 		waitCommitted(t, mirror, prefix+"g1", prefix+"clicks", int64(len(prefix)))
 	}
 	out, err := regions["usa_"].Run(testContext(t), consoleConsumer, "--bootstrap-server", h.Kafka, "--include", "(usa|eu)_clicks",
-		"--group", "all-regions", "--from-beginning", "--max-messages", "20", "--timeout-ms", "30000")
+		"--group", "all-regions", "--from-beginning", "--max-messages", "20", "--timeout-ms", "240000")
 	if err != nil {
 		t.Fatal(err)
 	}

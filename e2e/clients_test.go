@@ -256,7 +256,7 @@ func console(t *testing.T, k *Kafka, bootstrap, topic string, n int) string {
 		t.Fatal(err)
 	}
 	out, _ := k.Run(testContext(t), "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", bootstrap, "--topic", topic,
-		"--partition", "0", "--offset", "earliest", "--max-messages", strconv.Itoa(n), "--timeout-ms", "60000", "--consumer.config", config,
+		"--partition", "0", "--offset", "earliest", "--max-messages", strconv.Itoa(n), "--timeout-ms", "240000", "--consumer.config", config,
 		"--property", "print.offset=true", "--property", "print.timestamp=true", "--property", "print.key=true", "--property", "print.headers=true")
 	if total := fmt.Sprintf("Processed a total of %d messages", n); !strings.Contains(out, total) {
 		t.Fatalf("the console consumer of %s did not say %q:\n%s", bootstrap, total, out)

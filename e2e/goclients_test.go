@@ -98,6 +98,7 @@ func saramaConfig(version sarama.KafkaVersion) *sarama.Config {
 	c.Consumer.Offsets.AutoCommit.Enable = false
 	c.Consumer.MaxWaitTime = 200 * time.Millisecond
 	c.Metadata.Retry.Max = 50
+	c.Producer.Retry.Max = 300 // its default gives a partition 0.3 s to move to another broker
 	return c
 }
 
