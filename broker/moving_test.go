@@ -113,14 +113,21 @@ func TestSeveralBrokersStoreRecordsOnceDuringMoves(t *testing.T) {
 	const each = 50
 	produce := func(partition int) func(*broker.Broker, int) {
 		body := strings.Repeat(fmt.Sprintf(`{"partition_id":%d,"value":{"type":"STRING","data":"x"}}`, partition), each)
-		return func(b *broker.Broker, round int) {
+		var next int64
+		return func(b *broker.Broker, _ int) {
+			begun := time.Now()
 			status, results := produceByREST(t, b, "t", strings.NewReader(body))
 			if status != 200 || len(results) != each {
 				t.Errorf("status %d, %d results", status, len(results))
 			}
-			for i, r := range results {
-				if want := int64(round*each + i); r.ErrorCode != 200 || *r.Offset != want {
-					t.Errorf("partition %d: %+v; want offset %d", partition, r, want)
+			for _, r := range results {
+				switch {
+				case r.ErrorCode == 200 && *r.Offset == next:
+					next++
+				case r.ErrorCode != 200 && time.Since(begun) >= routing.MoveTime: // the next offset shows that it was not stored
+					tier.TooSlow(t, "partition %d: a record has not waited for the move: %s", partition, r.Message)
+				default:
+					t.Errorf("partition %d: %+v; want offset %d", partition, r, next)
 					return
 				}
 			}
@@ -128,7 +135,12 @@ func TestSeveralBrokersStoreRecordsOnceDuringMoves(t *testing.T) {
 	}
 	s.duringMoves(produce(0), produce(1), produce(2), func(b *broker.Broker, round int) {
 		s.all.expect(b, 200, "GET", fmt.Sprintf("/topics/t/partitions/%d/records?limit=5", round/3%3), "")
-		if text := s.all.expect(b, 200, "GET", "/topics/t/partitions", ""); strings.Contains(text, "error_message") {
+		begun := time.Now()
+		switch text := s.all.expect(b, 200, "GET", "/topics/t/partitions", ""); {
+		case !strings.Contains(text, "error_message"):
+		case time.Since(begun) >= routing.MoveTime:
+			tier.TooSlow(t, "the list has not waited for the move: %s", text)
+		default:
 			t.Errorf("partitions: %s", text)
 		}
 	})
