@@ -37,10 +37,12 @@ type fleet struct {
 	stopFeed func()
 	// stuck has the roles that did not continue after a move, by application.
 	stuck map[string][]string
+	// mayHang has the roles that get less time, because the table says that they need a restart.
+	mayHang map[string][]string
 }
 
 // newFleet creates the topics. Each group starts at the beginning.
-func newFleet(t *testing.T, kinds []appKind, bootstrap string) *fleet {
+func newFleet(t *testing.T, kinds []appKind, column int, bootstrap string) *fleet {
 	admin := Client(t, bootstrap)
 	CreateTopic(t, admin, "in", 2, 1, nil)
 	for _, kind := range kinds {
@@ -55,7 +57,13 @@ func newFleet(t *testing.T, kinds []appKind, bootstrap string) *fleet {
 		})
 	}
 	admin.Close()
-	return &fleet{t: t, kinds: kinds, stuck: map[string][]string{}, stopFeed: func() {}}
+	f := &fleet{t: t, kinds: kinds, stuck: map[string][]string{}, mayHang: map[string][]string{}, stopFeed: func() {}}
+	if os.Getenv("HAWSER_UPDATE") == "" {
+		for _, kind := range kinds {
+			f.mayHang[kind.name] = documented(t, kind, column)
+		}
+	}
+	return f
 }
 
 // mirror mirrors all topics that are not mirrored yet, and returns the names of all.
@@ -91,7 +99,7 @@ func (f *fleet) start(bootstrap, feed string) {
 		f.apps = append(f.apps, startApp(f.t, kind, bootstrap))
 	}
 	// Four JVMs start at once, which takes minutes on a busy machine.
-	if f.await(time.Now(), 0, 10*time.Minute); len(f.stuck) > 0 {
+	if f.await(time.Now(), 0, 5*time.Minute); len(f.stuck) > 0 {
 		f.t.Fatalf("these do not start: %v", f.stuck)
 	}
 }
@@ -137,13 +145,17 @@ func (a *runningApp) progress(role string, moved time.Time, first int) (at time.
 
 // await waits until each role has continued or failed, and notes those that have not continued.
 func (f *fleet) await(moved time.Time, first int, patience time.Duration) {
-	deadline := time.Now().Add(patience)
+	begun := time.Now()
 	var took []string
 	defer func() { f.t.Logf("these continue: %s", strings.Join(took, ", ")) }()
 	for _, a := range f.apps {
 		for _, role := range a.roles {
 			if slices.Contains(f.stuck[a.name], role) {
 				continue
+			}
+			deadline := begun.Add(patience)
+			if !slices.Contains(f.mayHang[a.name], role) {
+				deadline = deadline.Add(patience) // the clients' own timeouts add up to about one patience
 			}
 			at, failure := a.progress(role, moved, first)
 			for ; at.IsZero() && failure == "" && time.Now().Before(deadline); at, failure = a.progress(role, moved, first) {
@@ -267,7 +279,7 @@ func (h *Hawser) sendsClients(link, side string) {
 // throughFailover loses a stock Kafka under running applications. Both clusters have a broker with the ID 1.
 func throughFailover(t *testing.T, kinds []appKind, signal syscall.Signal, patience time.Duration) map[string][]string {
 	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
-	f := newFleet(t, kinds, k.Bootstrap())
+	f := newFleet(t, kinds, map[syscall.Signal]int{syscall.SIGKILL: columnKilled, syscall.SIGSTOP: columnSilent}[signal], k.Bootstrap())
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "failover.offset.gap", fmt.Sprint(fleetGap)))
 	h.sendsClients("dr", "SOURCE")
 	f.start(address, k.Bootstrap())
@@ -298,7 +310,7 @@ func throughFailover(t *testing.T, kinds []appKind, signal syscall.Signal, patie
 // the sessions of the members that have left have ended.
 func throughReversals(t *testing.T, kinds []appKind, reversals int, patience time.Duration) map[string][]string {
 	a, b := StartHawser(t), StartHawser(t)
-	f := newFleet(t, kinds, a.Kafka)
+	f := newFleet(t, kinds, columnReversal, a.Kafka)
 	configs := withConfigs(syncedGroups, "link.mode", "BIDIRECTIONAL", "client.redirect.listeners", "PLAINTEXT", "reverse.transaction.grace.ms", "600000")
 	a.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", b.Kafka))
 	b.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", a.Kafka))
@@ -323,7 +335,7 @@ func throughReversals(t *testing.T, kinds []appKind, reversals int, patience tim
 // throughFailback returns topics to a stock Kafka under running applications.
 func throughFailback(t *testing.T, kinds []appKind, patience time.Duration) map[string][]string {
 	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
-	f := newFleet(t, kinds, k.Bootstrap())
+	f := newFleet(t, kinds, columnFailback, k.Bootstrap())
 	CreateTopic(t, Client(t, k.Bootstrap()), "streams-KSTREAM-REDUCE-STATE-STORE-0000000001-changelog", 2, 1, map[string]string{"cleanup.policy": "compact"})
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "client.redirect.listeners", "PLAINTEXT"))
 	topics := f.mirror(k.Bootstrap(), h)
