@@ -277,9 +277,9 @@ func (h *Hawser) sendsClients(link, side string) {
 }
 
 // throughFailover loses a stock Kafka under running applications. Both clusters have a broker with the ID 1.
-func throughFailover(t *testing.T, kinds []appKind, signal syscall.Signal, patience time.Duration) map[string][]string {
+func throughFailover(t *testing.T, kinds []appKind, column int, signal syscall.Signal, patience time.Duration) map[string][]string {
 	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
-	f := newFleet(t, kinds, map[syscall.Signal]int{syscall.SIGKILL: columnKilled, syscall.SIGSTOP: columnSilent}[signal], k.Bootstrap())
+	f := newFleet(t, kinds, column, k.Bootstrap())
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "failover.offset.gap", fmt.Sprint(fleetGap)))
 	h.sendsClients("dr", "SOURCE")
 	f.start(address, k.Bootstrap())
@@ -356,7 +356,8 @@ var appPatience = time.Duration(tier.Size("HAWSER_CLIENT_SECONDS", 180, 180)) * 
 
 func TestRunningClients_Failover(t *testing.T) {
 	t.Parallel()
-	expectDocumented(t, quickApps(t), columnKilled, throughFailover(t, documentedToContinue(t, quickApps(t), columnKilled), syscall.SIGKILL, appPatience))
+	kinds := documentedToContinue(t, quickApps(t), columnKilled)
+	expectDocumented(t, quickApps(t), columnKilled, throughFailover(t, kinds, columnKilled, syscall.SIGKILL, appPatience))
 }
 
 // Both brokers have the ID 1. Only a failed write would make the producer read the metadata, and it has none.
@@ -409,8 +410,12 @@ func TestClients_KeepRunning(t *testing.T) {
 	t.Parallel()
 	kinds := append(javaApps(t), quickApps(t)...)
 	for column, run := range []func(*testing.T) map[string][]string{
-		columnKilled:   func(t *testing.T) map[string][]string { return throughFailover(t, kinds, syscall.SIGKILL, appPatience) },
-		columnSilent:   func(t *testing.T) map[string][]string { return throughFailover(t, kinds, syscall.SIGSTOP, appPatience) },
+		columnKilled: func(t *testing.T) map[string][]string {
+			return throughFailover(t, kinds, columnKilled, syscall.SIGKILL, appPatience)
+		},
+		columnSilent: func(t *testing.T) map[string][]string {
+			return throughFailover(t, kinds, columnSilent, syscall.SIGSTOP, appPatience)
+		},
 		columnReversal: func(t *testing.T) map[string][]string { return throughReversals(t, kinds, 2, appPatience) },
 		columnFailback: func(t *testing.T) map[string][]string { return throughFailback(t, kinds, appPatience) },
 	} {
