@@ -136,7 +136,8 @@ func linkAvailabilityKeys() []Key {
 			Doc: "Time in ms for which the source must have had no new records before a promotion ends. Time before the command counts. " +
 				"0 turns that off."}.with(between(0, 3600000)),
 		Key{Name: "reverse.transaction.grace.ms", Type: Int, Default: "10000",
-			Doc: "Time in ms that a source topic waits for open transactions during a reversal, before it aborts them."}.with(between(0, 900000)),
+			Doc: "Time in ms that a source topic waits for open transactions during a reversal, before it aborts them. " +
+				"Those that only have group offsets on it get this time after the hand-over, and are not aborted."}.with(between(0, 900000)),
 	}
 }
 

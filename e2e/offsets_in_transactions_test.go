@@ -6,7 +6,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -114,7 +113,7 @@ func TestFailback_KeepsOffsetsWithTheirTransactions(t *testing.T) {
 func TestReverse_WaitsForOffsetsInTransactions(t *testing.T) {
 	t.Parallel()
 	a, b := StartHawser(t), StartHawser(t)
-	configs := withConfigs(syncedGroups, "link.mode", "BIDIRECTIONAL")
+	configs := withConfigs(syncedGroups, "link.mode", "BIDIRECTIONAL", "reverse.transaction.grace.ms", "600000")
 	a.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", b.Kafka))
 	b.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", a.Kafka))
 	source := producerFor(t, a.Kafka)
@@ -124,21 +123,8 @@ func TestReverse_WaitsForOffsetsInTransactions(t *testing.T) {
 	b.says(0, "mirror create in --link dr --wait")
 	app := newOffsetsProducer(t, olderTransactions(t, a.Kafka), "app")
 	app.mustCommit("in", 3)
-	accepted := time.Now() // the hand-over is later
 	b.Command("dr", "reverse-and-start-mirror", "in")
-	eventually.Within(t, pushPatience, "the topic is handed over", func() (bool, any) {
-		asked := time.Now()
-		if app.commit("in", 3) != nil {
-			return true, nil
-		}
-		accepted = asked
-		return false, nil
-	})
-	pause(testContext(t), 300*time.Millisecond) // enough to read the old offset
+	b.waitSays("mirror state-transition-error list in", "open transaction has offsets of group 'app'")
 	app.end()
-	eventually.Within(t, pushPatience, "the transaction has ended", func() (bool, any) { return committed(t, source, "app", "in") == 3, nil })
-	if time.Since(accepted) > 1500*time.Millisecond {
-		t.Skip("this machine was too slow to end the transaction while the hand-over waits")
-	}
 	waitCommitted(t, Client(t, b.Kafka), "app", "in", 3)
 }

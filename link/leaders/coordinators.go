@@ -2,7 +2,6 @@ package leaders
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -114,19 +113,6 @@ var undecidedCall = onCoordinators("groups.undecided", kafka.ConsumerOffsetsTopi
 func Undecided(ctx context.Context, b *local.Broker, topic string) ([]string, error) {
 	shares, err := undecidedCall.await(ctx, b, topic)
 	return slices.Concat(shares...), err
-}
-
-// AwaitDecided waits until Undecided finds no group, or ctx ends.
-func AwaitDecided(ctx context.Context, b *local.Broker, topic string) error {
-	for {
-		groups, err := Undecided(ctx, b, topic)
-		if err != nil || len(groups) == 0 {
-			return err
-		}
-		if awaitMove(ctx, b) != nil {
-			return fmt.Errorf("an open transaction has offsets of group '%s'", groups[0])
-		}
-	}
 }
 
 // Sync has the offsets of one group that a link has read on the other cluster.

@@ -155,6 +155,9 @@ func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duratio
 	switch {
 	case err != nil && isFinal(err):
 		return 0, r.giveUp(ctx, m, &failure{errcode.OfPeer(err), "the source cluster does not complete the reversal", err})
+	case kafka.CodeOf(err) == kafka.ReassignmentInProgress:
+		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is being handed over: " + err.Error()})
+		return restLong, nil
 	case err != nil && !plant.On("hand-over-assumed"):
 		return restLong, &failure{errcode.OfPeer(err), "complete the reversal on the source cluster", err}
 	}

@@ -311,8 +311,7 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 	ends := stored.FrozenEnds(q.Image, m.Topic, rq.RoleChange)
 	switch {
 	case m.State == mirror.HandedOver:
-		r.endCommits(ctx, m)
-		return nil, nil
+		return nil, r.endCommits(ctx, m, time.UnixMilli(m.Rec.StateMs))
 	case ends == nil:
 		return nil, kafka.Errorf(kafka.ReassignmentInProgress, "Topic '%s' is not frozen yet.", m.Topic.Name)
 	case !slices.Equal(ends, rq.Ends):
@@ -337,26 +336,31 @@ func (r *Runner) answerHandOver(ctx context.Context, q Question) ([]byte, error)
 		}
 	}
 	r.Wake()
-	r.endCommits(ctx, m)
-	return nil, nil
+	return nil, r.endCommits(ctx, m, r.broker.Now())
 }
 
-// decideTime is how long a hand-over waits for transactions that have committed offsets. Producers end them right after that.
-const decideTime = 2 * time.Second
-
-// endCommits waits until all group coordinators know of the hand-over and have the final offsets, because the other cluster reads these next
-// (rule R8). Both topics are read-only, so the reversal continues if that fails.
-func (r *Runner) endCommits(ctx context.Context, m stored.Mirror) {
-	ctx, cancel := context.WithTimeout(ctx, decideTime)
+// endCommits makes sure that the group offsets are final, because the other cluster reads them next (rule R8). It returns a retriable error
+// while an open transaction has some, until the grace time after the hand-over has passed. Both topics are read-only, so the reversal does
+// not wait for a broker that has failed.
+func (r *Runner) endCommits(ctx context.Context, m stored.Mirror, handedOver time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, freezeWaits*freezeWait)
 	defer cancel()
+	var groups []string
 	err := leaders.Inform(ctx, r.broker.Broker)
 	if err == nil {
-		err = leaders.AwaitDecided(ctx, r.broker.Broker, m.Topic.Name)
+		groups, err = leaders.Undecided(ctx, r.broker.Broker, m.Topic.Name)
+	}
+	if len(groups) > 0 {
+		err = kafka.Errorf(kafka.ReassignmentInProgress, "An open transaction has offsets of group '%s' for topic '%s'.", groups[0], m.Topic.Name)
+		if age := r.broker.Now().Sub(handedOver); age >= 0 && age < r.link.Grace() {
+			return err
+		}
 	}
 	if err != nil {
-		r.broker.Logger.Warn("a broker may still accept commits for a reversed topic. Consumer groups may read some records again",
+		r.broker.Logger.Warn("the group offsets of a reversed topic may still change. Consumer groups may read some records again",
 			"link", r.name, "topic", m.Topic.Name, "error", err)
 	}
+	return nil
 }
 
 // reopen makes a frozen topic writable again, because its role change was canceled.

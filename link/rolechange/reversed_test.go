@@ -81,6 +81,7 @@ func TestNoRoleChangeBeginsBeforeAllPartitionsAreOpen(t *testing.T) {
 
 type quietLink struct{ Link }
 
+func (quietLink) Grace() time.Duration               { return time.Minute }
 func (quietLink) Wake()                              {}
 func (quietLink) Note(kafka.TopicID, []plan.Problem) {}
 
@@ -128,19 +129,13 @@ func (b otherBroker) Call(context.Context, int32, string, kafka.TopicID, any, an
 	return nil
 }
 
-// openOffsets is a group whose offsets are in an open transaction for some more questions.
+// openOffsets are the groups whose offsets are in open transactions.
 type openOffsets struct {
 	local.Groups
-	questions int
+	names []string
 }
 
-func (o *openOffsets) Undecided(string) []string {
-	if o.questions == 0 {
-		return nil
-	}
-	o.questions--
-	return []string{"billing"}
-}
+func (o openOffsets) Undecided(string) []string { return o.names }
 
 // reversing is the metadata of a topic with one empty, frozen partition.
 func reversing(state mirror.State) (*fixedMetadata, stored.Mirror) {
@@ -159,17 +154,40 @@ func TestAllBrokersKnowOfAHandOverBeforeItIsAnswered(t *testing.T) {
 		metadata, m := reversing(state)
 		r, known := metadata.runner(quietLink{}, m.Rec.Link), false
 		r.broker.Cluster = otherBroker{called: func() { known = state == mirror.HandedOver || len(metadata.changes) > 0 }}
-		offsets := &openOffsets{questions: 3}
-		r.broker.Groups, r.broker.AwaitMove = offsets, func() error { return nil }
-		body := protocol.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
-		rq := &protocol.Request{Ask: protocol.Ask{Key: protocol.HandOver, Topics: []string{"orders"}, Body: body}}
-		if _, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true}); err != nil || !known {
+		r.broker.Groups = openOffsets{}
+		if err := handOver(t, r, metadata, m); err != nil || !known {
 			t.Errorf("asked in %v: the other broker knows of the hand-over: %v, error: %v", state, known, err)
 		}
-		if offsets.questions > 0 {
-			t.Errorf("asked in %v: the response has not waited for the offsets of a transaction", state)
+	}
+}
+
+// Rule R8: a transaction that commits after the response would change offsets that the other cluster has read.
+func TestAHandOverGivesTransactionsWithOffsetsTheGraceTime(t *testing.T) {
+	for _, c := range []struct {
+		state mirror.State
+		age   time.Duration // of the state
+		waits bool
+	}{
+		{mirror.PendingMirror, time.Hour, true},
+		{mirror.HandedOver, time.Minute - time.Second, true},
+		{mirror.HandedOver, time.Minute, false},
+		{mirror.HandedOver, -time.Hour, false}, // the clock was set back
+	} {
+		metadata, m := reversing(c.state)
+		r := metadata.runner(quietLink{}, m.Rec.Link)
+		r.broker.Groups = openOffsets{names: []string{"billing"}}
+		r.broker.Now = func() time.Time { return time.UnixMilli(m.Rec.StateMs).Add(c.age) }
+		if err := handOver(t, r, metadata, m); (err != nil) != c.waits || c.waits && plan.Final(kafka.CodeOf(err)) {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
+}
+
+func handOver(t *testing.T, r *Runner, metadata *fixedMetadata, m stored.Mirror) error {
+	body := protocol.HandOverRequest{RoleChange: "there", Topic: m.Topic.ID, Ends: m.Rec.RoleChange.Ends}.Encode()
+	rq := &protocol.Request{Ask: protocol.Ask{Key: protocol.HandOver, Topics: []string{"orders"}, Body: body}}
+	_, err := r.Answer(t.Context(), Question{Request: rq, Image: metadata.image, TwoWay: true})
+	return err
 }
 
 // groupInUse is a link that cannot sync a group, and a cluster whose partitions are empty.
