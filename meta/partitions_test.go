@@ -25,7 +25,7 @@ func changeAtOnce(t *testing.T, count int) {
 	etcd, key := metatest.StartEtcd(t, metatest.EtcdConfig{}), t.TempDir()
 	var all []*meta.Meta
 	for node := range int32(brokers) {
-		all = append(all, metatest.Open(t, meta.Config{Dir: key, NodeID: node, Endpoints: []string{etcd.Endpoint}, Store: "s3://records/",
+		all = append(all, openLiving(t, meta.Config{Dir: key, NodeID: node, Endpoints: []string{etcd.Endpoint}, Store: "s3://records/",
 			Process: meta.Process{NodeID: node, Token: kafka.NewTopicID().String()}}))
 	}
 	topics := make([]kafka.TopicID, count)

@@ -46,7 +46,7 @@ type Registration struct {
 	done     chan struct{}
 	begun    time.Time
 	stream   keepAlive
-	until    atomic.Int64 // when the lease ends at the earliest, as time since begun
+	until    atomic.Int64 // when the lease ends at the earliest, as time since begun. 0 if the registration is lost
 	// fencing is lease, for writers that must not wait for mu.
 	fencing atomic.Int64
 

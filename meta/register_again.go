@@ -40,6 +40,19 @@ func (r *Registration) again(ctx context.Context) error {
 	return r.refused((*clientv3.GetResponse)(answer.Responses[0].GetResponseRange()))
 }
 
+// awaitAgain waits until another lease has replaced one that has expired. A write that was repeated before that would use up its attempts.
+func (r *Registration) awaitAgain(ctx context.Context, expired clientv3.LeaseID) error {
+	ctx, cancel := context.WithTimeout(ctx, registrationTTL)
+	defer cancel()
+	for attempt := 0; r.fencing.Load() == int64(expired); attempt++ {
+		if lost := r.until.Load() == 0; lost || r.m.pause(ctx, attempt) != nil {
+			return fmt.Errorf("%w: this broker is not registered, because it could not renew its lease in time. Check its connection to etcd",
+				errRefused)
+		}
+	}
+	return nil
+}
+
 // refused explains what prevents registering again.
 func (r *Registration) refused(found *clientv3.GetResponse) error {
 	if own := findKey(found, registrationKey(r.self.NodeID)); own != nil && string(own.Value) == r.value {

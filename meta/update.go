@@ -155,13 +155,19 @@ func (m *Meta) pause(ctx context.Context, attempt int) error {
 }
 
 // commit writes in one transaction and returns its revision, or 0 if there was nothing to do. After ErrConflict, Image has the
-// conflicting change.
+// conflicting change, or the broker has registered again.
 func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if err := m.Err(); err != nil {
 		return 0, err
 	}
-	compares := m.fence(w)
+	var compares []clientv3.Cmp
 	var writes, looks []clientv3.Op
+	lease := m.fence(w)
+	if lease != clientv3.NoLease {
+		own := registrationKey(m.cfg.Process.NodeID)
+		compares = append(compares, clientv3.Compare(clientv3.LeaseValue(own), "=", lease))
+		looks = append(looks, clientv3.OpGet(own))
+	}
 	for k, o := range w.ops {
 		path := k.path()
 		compares = append(compares, clientv3.Compare(clientv3.ModRevision(path), "=", o.rev))
@@ -188,6 +194,13 @@ func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if resp.Succeeded {
 		m.noteWritten(ctx, w.size)
 		return resp.Header.Revision, nil
+	}
+	if lease != clientv3.NoLease {
+		if own := resp.Responses[0].GetResponseRange().Kvs; len(own) == 0 || own[0].Lease != int64(lease) {
+			if err := m.registration.awaitAgain(ctx, lease); err != nil {
+				return 0, err
+			}
+		}
 	}
 	found := make(map[recordKey]int64, len(w.ops))
 	for _, r := range resp.Responses {
