@@ -18,9 +18,14 @@ import (
 // offered offers a connection in the background and returns the answer.
 func offered(t *testing.T, a *Acceptor, wait time.Duration) <-chan protocol.ConnectAnswer {
 	t.Helper()
+	return offeredBy(t, a, wait, nil)
+}
+
+func offeredBy(t *testing.T, a *Acceptor, wait time.Duration, agent *Agent) <-chan protocol.ConnectAnswer {
+	t.Helper()
 	got := make(chan protocol.ConnectAnswer, 1)
 	go func() {
-		body, take, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds())})
+		body, take, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Offer, WaitMs: int32(wait.Milliseconds()), Code: agent.code()})
 		if err != nil || take != nil {
 			t.Errorf("offer: %v", err)
 		}
@@ -147,6 +152,32 @@ func TestAcceptorSaysWhyThereIsNoConnection(t *testing.T) {
 		}
 		if n := a.inUse(); n != 0 {
 			t.Errorf("%d are counted as in use", n)
+		}
+	})
+}
+
+func TestOnlyAgentsThatAllowWritesGetWriters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, failed := NewAcceptor(), make(chan error)
+		write := func() {
+			_, err := a.DialWriter(t.Context(), "tcp", settings.AnyBroker)
+			failed <- err
+		}
+		go write()
+		synctest.Wait()
+		if answer := <-offeredBy(t, a, time.Second, &Agent{}); answer.Wanted {
+			t.Fatal("a writer got the connection of an agent that only reads")
+		}
+		go write()
+		if err := <-failed; err == nil || !strings.Contains(err.Error(), "pass only reads") {
+			t.Errorf("a writer that comes after that offer: %v", err)
+		}
+		answer := <-offeredBy(t, a, time.Second, &Agent{Writes: true})
+		if _, _, err := a.Answer(t.Context(), protocol.ConnectRequest{Phase: protocol.Failed, Token: answer.Token, Words: "no route"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-failed; err == nil || !strings.Contains(err.Error(), "an agent cannot connect to the source: no route") {
+			t.Errorf("the first writer: %v", err)
 		}
 	})
 }
