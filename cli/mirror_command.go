@@ -236,7 +236,7 @@ func (a *app) printResult(v verb, done []api.AlteredMirror, withPartitions, dryR
 			}
 		}
 		for _, open := range topic.OpenTransactions {
-			if err := a.say("%s", openLine(topic.MirrorTopicName, open, dryRun)); err != nil {
+			if err := a.say("%s", openLine(v, topic.MirrorTopicName, open, dryRun)); err != nil {
 				return err
 			}
 		}
@@ -290,10 +290,17 @@ func resultTopicRows(done []api.AlteredMirror) []resultTopicRow {
 	return rows
 }
 
-// openLine describes what happens to an open transaction when a mirror topic is stopped.
-func openLine(topic string, open api.OpenTransaction, dryRun bool) string {
+// openLine describes what a command does to an open transaction.
+func openLine(v verb, topic string, open api.OpenTransaction, dryRun bool) string {
+	fate := would(dryRun, "is aborted", "would be aborted")
+	if strings.HasPrefix(v.use, "reverse") {
+		fate += " unless it ends within reverse.transaction.grace.ms"
+	}
+	if open.PartitionID < 0 { // its coordinator has reported it
+		return fmt.Sprintf("%s: the open transaction of %q (producer %d) %s.", topic, open.TransactionalID, open.ProducerID, fate)
+	}
 	line := fmt.Sprintf("%s, partition %d: the transaction of producer %d that is open since offset %d %s.", topic, open.PartitionID,
-		open.ProducerID, open.FirstOffset, would(dryRun, "is aborted", "would be aborted"))
+		open.ProducerID, open.FirstOffset, fate)
 	if open.OpenElsewhere {
 		line += " The transaction also has records in another mirror topic that this command does not stop. It can still be committed there."
 	}
