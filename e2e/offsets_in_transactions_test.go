@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -109,10 +110,9 @@ func TestFailback_KeepsOffsetsWithTheirTransactions(t *testing.T) {
 	app.mustCommit(in, 4)
 }
 
-// A transaction that has committed offsets ends after the hand-over (rule R8).
-func TestReverse_WaitsForOffsetsInTransactions(t *testing.T) {
-	t.Parallel()
-	a, b := StartHawser(t), StartHawser(t)
+// reversibleInput returns two clusters whose reversals wait long for transactions. b mirrors topic "in", where group "app" is at offset 1.
+func reversibleInput(t *testing.T) (a, b *Hawser) {
+	a, b = StartHawser(t), StartHawser(t)
 	configs := withConfigs(syncedGroups, "link.mode", "BIDIRECTIONAL", "reverse.transaction.grace.ms", "600000")
 	a.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", b.Kafka))
 	b.mustCreateLink("dr", "", withConfigs(configs, "bootstrap.servers", a.Kafka))
@@ -121,10 +121,46 @@ func TestReverse_WaitsForOffsetsInTransactions(t *testing.T) {
 	produce(t, source, texts("in", "a", 0, 5)...)
 	commit(t, source, "app", "in", 1)
 	b.says(0, "mirror create in --link dr --wait")
+	return a, b
+}
+
+// A transaction that has committed offsets ends after the hand-over (rule R8).
+func TestReverse_WaitsForOffsetsInTransactions(t *testing.T) {
+	t.Parallel()
+	a, b := reversibleInput(t)
 	app := newOffsetsProducer(t, olderTransactions(t, a.Kafka), "app")
 	app.mustCommit("in", 3)
 	b.Command("dr", "reverse-and-start-mirror", "in")
 	b.waitSays("mirror state-transition-error list in", "open transaction has offsets of group 'app'")
 	app.end()
 	waitCommitted(t, Client(t, b.Kafka), "app", "in", 3)
+}
+
+// A transaction has written its output when the reversal begins, and adds its offsets later, as those of Kafka Streams do (rule R10).
+func TestReverse_KeepsOffsetsWithTheirTransactions(t *testing.T) {
+	t.Parallel()
+	a, b := reversibleInput(t)
+	app := &offsetsProducer{t: t, client: olderTransactions(t, a.Kafka), group: "app"}
+	CreateTopic(t, Client(t, a.Kafka), "out", 1, 1, nil)
+	output := producerFor(t, a.Kafka, kgo.MaxVersions(kversion.V3_5_0()), kgo.TransactionalID("app"), kgo.TransactionTimeout(10*time.Minute))
+	transact(t, output, nil, texts("out", "a", 1, 3)...)
+	var err error
+	app.id, app.epoch, err = output.ProducerID(testContext(t))
+	fatal(t, err)
+	b.says(0, "mirror create out --link dr --wait")
+
+	b.says(0, "mirror reverse-and-start in out --link dr", `out: the open transaction of "app"`, "is aborted unless it ends")
+	eventually.Within(t, pushPatience, "the input cannot get further", func() (bool, string) {
+		out, _ := b.CLI("mirror", "state-transition-error", "list", "in")
+		return strings.Contains(out, "transactions can still write") || b.Mirror("dr", "in").Status == "STOPPED", out
+	})
+	app.mustCommit("in", 3)
+	app.end()
+	for _, topic := range []string{"in", "out"} {
+		b.WaitStatus("dr", topic, "STOPPED", pushPatience)
+	}
+	moved := Client(t, b.Kafka)
+	if end, offset := stable(t, moved, "out"), committed(t, moved, "app", "in"); end != 3 || offset != 3 {
+		t.Errorf("the output is stable up to offset %d, and the group is at offset %d, want 3 for both", end, offset)
+	}
 }

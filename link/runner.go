@@ -64,7 +64,7 @@ type runner struct {
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
 	// storing counts the commands that are being stored, in several transactions. No stop begins meanwhile. So a command stops fetching on all its
-	// topics before it decides about any of them (rule P5).
+	// topics before it decides about any of them (rule P5). Reversals are not woken either, because each must see the others (rule R10).
 	storing atomic.Int32
 }
 
@@ -238,7 +238,7 @@ func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors 
 	if slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return m.State == mirror.PendingStopped || r.creation.unfinished(img, m) }) {
 		poke(r.checks)
 	}
-	if slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return rolechange.Unfinished(img, m.Rec) }) {
+	if r.storing.Load() == 0 && slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return rolechange.Unfinished(img, m.Rec) }) {
 		r.roles.Wake()
 	}
 }

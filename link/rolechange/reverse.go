@@ -28,6 +28,7 @@ func (r *Runner) synchronize(ctx context.Context, m stored.Mirror) (time.Duratio
 		return restLong, nil
 	}
 	if m.Rec.RoleChange.Ends == nil {
+		r.findTransactions(ctx, m)
 		if problems := r.prepare(ctx, m); len(problems) > 0 {
 			r.link.Note(m.Topic.ID, problems)
 			return restLong, nil
@@ -129,6 +130,9 @@ func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration,
 	case err != nil:
 		return restLong, &failure{errcode.OfPeer(err), "make the source topic read-only", err}
 	case !answer.Ready:
+		if len(answer.Open) > 0 { // their records may not be mirrored yet
+			r.outputs.set(m.Rec, true)
+		}
 		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the source topic is becoming read-only: " + answer.Text})
 		return restShort, nil
 	}
@@ -141,6 +145,11 @@ func (r *Runner) askFreeze(ctx context.Context, m stored.Mirror) (time.Duration,
 
 // askHandOver copies the last metadata, then asks the source to hand the topic over. The source's consent decides the reversal.
 func (r *Runner) askHandOver(ctx context.Context, m stored.Mirror) (time.Duration, error) {
+	if r.awaitsOutputs(m) && !plant.On("input-before-output") {
+		r.note(m, plan.Problem{Code: string(mirror.LagNotZero), Text: "the group offsets are not final, because transactions can still write to " +
+			"other topics of this reversal. See the topics in PENDING_SYNCHRONIZE"})
+		return restLong, nil // each change of their records wakes this topic
+	}
 	if r.lacksRecords(ctx, m) {
 		return restShort, nil
 	}

@@ -86,6 +86,7 @@ type Runner struct {
 
 	other   *otherCluster
 	ahead   *lookahead
+	outputs outputs
 	busy    busyTopics
 	running sync.WaitGroup // goroutines of topics
 }
@@ -165,6 +166,7 @@ func Unfinished(img *meta.Image, rec *meta.Mirror) bool {
 func (r *Runner) finish(ctx context.Context, id kafka.TopicID, woken <-chan struct{}) {
 	defer func() {
 		r.ahead.forget(id) // first, because the next goroutine of the topic can begin right after the release
+		r.outputs.forget(id)
 		r.busy.release(id)
 		img := r.broker.Metadata.Image()
 		if rec := img.Mirrors[id]; rec != nil && Unfinished(img, rec) {
