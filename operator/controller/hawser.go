@@ -15,7 +15,7 @@ import (
 type hawserReconciler struct{ *Operator }
 
 func (r *hawserReconciler) setup(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).Named("hawser").For(&v1alpha1.Hawser{}).Owns(&appsv1.StatefulSet{}).Owns(&appsv1.Deployment{}).Complete(r)
+	return r.watch(mgr, "hawser", &v1alpha1.Hawser{}).Owns(&appsv1.StatefulSet{}).Owns(&appsv1.Deployment{}).Complete(r)
 }
 
 // Reconcile implements reconcile.Reconciler.

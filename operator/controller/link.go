@@ -19,7 +19,7 @@ import (
 type linkReconciler struct{ *Operator }
 
 func (r *linkReconciler) setup(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).Named("clusterlink").For(&v1alpha1.ClusterLink{}).Complete(r)
+	return r.watch(mgr, "clusterlink", &v1alpha1.ClusterLink{}).Complete(r)
 }
 
 func linkName(l *v1alpha1.ClusterLink) string {

@@ -19,7 +19,7 @@ import (
 type mirrorReconciler struct{ *Operator }
 
 func (r *mirrorReconciler) setup(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).Named("mirrortopic").For(&v1alpha1.MirrorTopic{}).Complete(r)
+	return r.watch(mgr, "mirrortopic", &v1alpha1.MirrorTopic{}).Complete(r)
 }
 
 // Reconcile implements reconcile.Reconciler.

@@ -17,8 +17,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/events"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/hawserio/hawser/manifest"
@@ -59,6 +63,19 @@ func Direct(secured *tls.Config) http.RoundTripper {
 func (o *Operator) Setup(mgr ctrl.Manager) error {
 	return errors.Join((&hawserReconciler{o}).setup(mgr), (&linkReconciler{o}).setup(mgr), (&mirrorReconciler{o}).setup(mgr))
 }
+
+// watch begins the controller of a kind of resource. It ignores changes of the status: a lag or an error text that differs each time would
+// make it reconcile without a pause.
+func (o *Operator) watch(mgr ctrl.Manager, name string, kind client.Object) *builder.Builder {
+	edited := predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{},
+		predicate.LabelChangedPredicate{})
+	retries := workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](o.Soon, o.retryMax())
+	return ctrl.NewControllerManagedBy(mgr).Named(name).For(kind, builder.WithPredicates(edited)).
+		WithOptions(controller.Options{RateLimiter: retries})
+}
+
+// retryMax is the longest wait after an error. With the library's default, a failover could begin 16 minutes after the end of an outage.
+func (o *Operator) retryMax() time.Duration { return min(o.Poll, 10*o.Soon) }
 
 // Reconcilers are the three reconcilers, for a caller that has no manager.
 func (o *Operator) Reconcilers() (hawsers, links, mirrors reconcile.Reconciler) {
@@ -167,7 +184,7 @@ func (o *Operator) say(about runtime.Object, reason, format string, args ...any)
 }
 
 // outcome ends a reconciliation. What people have to correct is in the condition and in an event, and is looked at again after a while;
-// other errors are tried again sooner, and less and less often.
+// other errors are tried again sooner, with waits that grow to the same time.
 func (o *Operator) outcome(about runtime.Object, err error, working string) (ctrl.Result, error) {
 	var known *problem
 	var refused *rest.Error
@@ -182,7 +199,7 @@ func (o *Operator) outcome(about runtime.Object, err error, working string) (ctr
 	}
 	o.Recorder.Eventf(about, nil, corev1.EventTypeWarning, "Failed", "Reconcile", "%s", err.Error())
 	if errors.As(err, &known) || errors.As(err, &refused) || errors.As(err, &impossible) {
-		return ctrl.Result{RequeueAfter: min(o.Poll, 10*o.Soon)}, nil
+		return ctrl.Result{RequeueAfter: o.retryMax()}, nil
 	}
 	return ctrl.Result{}, err
 }
