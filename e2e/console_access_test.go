@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/internal/browser"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -32,10 +33,14 @@ func TestConsole_IsAccessible(t *testing.T) {
 	person := atPage(t, h.HTTP)
 	person.sees("Mirror topic")
 	fatal(t, person.page.Run(string(axe)))
-	for _, screen := range []struct {
+	screens := []struct {
 		width  int
 		scheme string
-	}{{1240, "dark"}, {390, "light"}} {
+	}{{390, "light"}, {1240, "dark"}}
+	if !tier.IsNightly() {
+		screens = screens[:1]
+	}
+	for _, screen := range screens {
 		fatal(t, person.page.Resize(screen.width, 900))
 		fatal(t, person.page.Prefer(screen.scheme))
 		for _, at := range []struct{ hash, shows string }{

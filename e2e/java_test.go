@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +23,9 @@ var javaClasses []string
 // flags favor a cheap start over a fast program.
 func javaArgs(heap, libs string, more ...string) []string {
 	args := []string{"-Xmx" + heap, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xlog:disable"}
+	if runtime.GOOS == "linux" {
+		args = append(args, "-XX:+UseTransparentHugePages") // page faults are slow in virtual machines
+	}
 	if libs == os.Getenv("HAWSER_KAFKA_LIBS") {
 		args = append(args, javaClasses...)
 	}

@@ -171,6 +171,7 @@ func (k *Kafka) properties(node *kafkaNode, controllerPort int, options KafkaOpt
 	fmt.Fprintf(&b, "offsets.topic.replication.factor=%d\noffsets.topic.num.partitions=8\n", replicas)
 	b.WriteString("offsets.commit.timeout.ms=60000\n") // a busy machine can take longer than the default of 5 s
 	fmt.Fprintf(&b, "transaction.state.log.replication.factor=%d\ntransaction.state.log.min.isr=1\ntransaction.state.log.num.partitions=4\n", replicas)
+	b.WriteString("log.cleaner.dedupe.buffer.size=8388608\n") // each start and each compaction would clear 128 MiB
 	b.WriteString(`group.initial.rebalance.delay.ms=0
 log.cleaner.backoff.ms=500
 log.retention.check.interval.ms=1000
