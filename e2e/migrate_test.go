@@ -165,7 +165,8 @@ func migrateWithKills(t *testing.T, how, dir string, bucket []string) (kills int
 		fatal(t, cmd.Start())
 		timer := time.AfterFunc(after, func() { _ = cmd.Process.Kill() })
 		err := cmd.Wait()
-		if err == nil || strings.Contains(said.String(), "the migration has finished") { // the kill came after the last change
+		// A kill can come after the last change. The next run then finds a finished migration, whose files the caller compares.
+		if err == nil || kills > 0 && strings.Contains(said.String(), "has finished") {
 			return kills
 		}
 		if timer.Stop() {

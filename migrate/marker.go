@@ -22,8 +22,8 @@ func checkFree(dir string, want meta.Migration) (continued bool, _ error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, fmt.Errorf("look at the data directory: %w", err)
 	}
-	// A new volume has this directory.
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
+	// A new volume has the first, and a kill while the marker is written leaves the second.
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" || e.Name() == disk.TempName(markerName) })
 	begun, err := unfinished(dir)
 	switch {
 	case err != nil:
@@ -58,7 +58,8 @@ func beginOnDisk(dir string, want meta.Migration) error {
 }
 
 func endOnDisk(dir string) error {
-	if err := os.Remove(filepath.Join(dir, markerName)); err != nil {
+	// If a power failure brought the marker back, a repeated migration would overwrite what the broker has written since.
+	if err := disk.Remove(filepath.Join(dir, markerName)); err != nil {
 		return fmt.Errorf("end the migration: %w", err)
 	}
 	return nil

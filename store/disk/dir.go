@@ -143,9 +143,20 @@ func WriteAtomic(path string, content []byte) error {
 	return nil
 }
 
+// TempName is the name of the file that WriteAtomic leaves if it is interrupted. The next call replaces it.
+func TempName(name string) string { return name + tempSuffix }
+
+// Remove deletes a file, so that a power failure does not bring it back.
+func Remove(path string) error {
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(path))
+}
+
 // writeTemp writes a temporary file, syncs it, and renames it to path.
 func writeTemp(path string, fill func(*os.File) error) error {
-	temp := path + tempSuffix
+	temp := TempName(path)
 	f, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return notExist(err)
@@ -226,7 +237,7 @@ func (d *Dir) Cut(name string, size int64) error {
 		return fmt.Errorf("truncate file: %s has %d bytes, not %d", name, info.Size(), size)
 	}
 	// A crash can have left the copy of an earlier Cut, which can be as large as a segment.
-	if err := os.Remove(path + tempSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(TempName(path)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("truncate file: %w", err)
 	}
 	done, err := d.truncateUnused(path, size)
