@@ -49,7 +49,7 @@ func TestPush_ACompactedTopicWithAHighStart(t *testing.T) {
 		n := len(visible(t, h.Kafka, topic, 0))
 		return n < 60, n // of 84
 	})
-	alterTopic(t, own, topic, "min.compaction.lag.ms", "864000000") // both sides then keep what is compared
+	stopCompaction(t, own, topic, 2) // both sides then keep what is compared
 	allowOn(t, own, kadm.NewACLs().Topics(topic), "reader", kadm.OpRead)
 	allowOn(t, own, kadm.NewACLs().Topics(topic), "writer", kadm.OpWrite)
 	commit(t, own, topic, topic, 10_000_040)

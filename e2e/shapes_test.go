@@ -159,24 +159,24 @@ func fillCompacted(t *testing.T, k *Kafka, topic string, round int) {
 // going on: two cleaners would be right and yet not byte for byte the same.
 func compactAndStop(t *testing.T, k *Kafka, topic string) {
 	waitForHoles(t, k, topic)
-	client := Client(t, k.Bootstrap())
-	rs, err := kadm.NewClient(client).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "min.compaction.lag.ms", Value: kadm.StringPtr("86400000")}}, topic)
-	if err == nil && len(rs) > 0 {
-		err = rs[0].Err
+	stopCompaction(t, Client(t, k.Bootstrap()), topic, 1)
+}
+
+// stopCompaction returns when the leaders of a topic no longer compact it. A compaction that has begun can last long on a busy disk. But a
+// broker has one cleaner, so it has ended when the broker has compacted a newer topic.
+func stopCompaction(t *testing.T, client *kgo.Client, topic string, partitions int32) {
+	t.Helper()
+	alterTopic(t, client, topic, "min.compaction.lag.ms", "864000000")
+	for p := range partitions {
+		broker, _, _, err := leader(testContext(t), client, topic, p)
+		fatal(t, err)
+		newer := again(fmt.Sprintf("after-%s-%d", topic, p))
+		createOn(t, client, newer, []int32{broker}, compactedAtOnce)
+		eventually.Within(t, 5*time.Minute, "the cleaner has compacted a newer topic", func() (bool, string) {
+			produce(t, client, keyed(newer, "latest", "key")...)
+			return len(Raw(t, client, newer, 0, 0, 1)) == 0, "it has its first record"
+		})
 	}
-	if err != nil {
-		t.Fatalf("stop the cleaner of %s: %v", topic, err)
-	}
-	// A running compaction ends within half a second. If nothing changes for a second, none is running.
-	_, end := Ends(t, client, topic, 0)
-	before := Raw(t, client, topic, 0, 0, end)
-	eventually.Within(t, time.Minute, "the cleaner rests", func() (bool, string) {
-		pause(testContext(t), time.Second)
-		now := Raw(t, client, topic, 0, 0, end)
-		same := bytes.Equal(before, now)
-		before = now
-		return same, "the log still changes"
-	})
 }
 
 // waitForHoles waits until the source's cleaner has removed records: a batch then
