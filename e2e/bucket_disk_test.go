@@ -136,6 +136,7 @@ func (p *pairs) goesOn(t *testing.T) {
 	eventually.Within(t, 5*time.Minute, "another transaction is committed", func() (bool, string) { return p.count.Load() > before, fmt.Sprint(before) })
 }
 
+// startPairs returns when there is a committed transaction that a fault could lose.
 func startPairs(t *testing.T, h *Hawser) *pairs {
 	ctx, cancel := context.WithCancel(testContext(t))
 	p := &pairs{cancel: cancel}
@@ -155,6 +156,7 @@ func startPairs(t *testing.T, h *Hawser) *pairs {
 			client.Close()
 		}
 	})
+	p.goesOn(t)
 	return p
 }
 

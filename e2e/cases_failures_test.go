@@ -278,15 +278,13 @@ func TestPlaintextToTLSUnderLoad(t *testing.T) {
 	}
 	follows("it is mirrored over plaintext")
 	h.alter("east", overTLS(front.address, src.Kafka, trusted))
+	eventually.Within(t, time.Minute, "the link connects with TLS", func() (bool, string) { return front.accepted.Load() > 0, "no connection" })
 	follows("it is mirrored over TLS")
 	follows("it goes on")
 	stop()
 	<-done
 	WaitCaughtUp(t, source, mirror, "c73-tls", 1, time.Minute)
 	SameAll(t, source, mirror, "c73-tls", 1)
-	if front.accepted.Load() == 0 {
-		t.Error("nothing went over TLS")
-	}
 	if m := h.Mirror("east", "c73-tls"); m.Status != "ACTIVE" {
 		t.Errorf("it is %v", m.Raw)
 	}

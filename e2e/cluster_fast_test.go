@@ -94,6 +94,8 @@ func TestCluster_FastAcksSurviveABrokerAndAMemberOfEtcd(t *testing.T) {
 		c.leads(1, 2, 3)
 	}
 	events.more(20)
+	group.goOn(t)
+	pairs.goesOn(t)
 	sent := events.stop()
 	committed, unsure := pairs.stop()
 	group.stop()

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -257,8 +258,11 @@ func (e *events) check(records []*kgo.Record) {
 type readers struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
+	// commits and ends count how often a committed offset or a high watermark was seen to rise.
+	commits, ends atomic.Int64
 }
 
+// startReaders returns when the group has offsets that a fault could lose.
 func startReaders(t *testing.T, from *Hawser) *readers {
 	ctx, cancel := context.WithCancel(testContext(t))
 	g := &readers{cancel: cancel}
@@ -273,7 +277,7 @@ func startReaders(t *testing.T, from *Hawser) *readers {
 	}
 	admin := kadm.NewClient(Client(t, from.Kafka))
 	g.done.Go(func() {
-		neverFalls(ctx, t, "committed offset", func(ctx context.Context, see func(int32, int64)) {
+		neverFalls(ctx, t, "committed offset", &g.commits, func(ctx context.Context, see func(int32, int64)) {
 			offsets, _ := admin.FetchOffsets(ctx, "readers")
 			offsets.Each(func(o kadm.OffsetResponse) {
 				if o.Err == nil {
@@ -283,7 +287,7 @@ func startReaders(t *testing.T, from *Hawser) *readers {
 		})
 	})
 	g.done.Go(func() {
-		neverFalls(ctx, t, "high watermark", func(ctx context.Context, see func(int32, int64)) {
+		neverFalls(ctx, t, "high watermark", &g.ends, func(ctx context.Context, see func(int32, int64)) {
 			ends, _ := admin.ListEndOffsets(ctx, "events")
 			ends.Each(func(o kadm.ListedOffset) {
 				if o.Err == nil {
@@ -292,11 +296,22 @@ func startReaders(t *testing.T, from *Hawser) *readers {
 			})
 		})
 	})
+	g.goOn(t)
 	return g
 }
 
+// goOn waits until the topic has grown and the group has committed more.
+func (g *readers) goOn(t *testing.T) {
+	t.Helper()
+	commits, ends := g.commits.Load(), g.ends.Load()
+	eventually.Within(t, 5*time.Minute, "the group commits new offsets", func() (bool, string) {
+		commits, ends := g.commits.Load()-commits, g.ends.Load()-ends
+		return commits > 0 && ends > 0, fmt.Sprintf("%d committed offsets and %d high watermarks rose", commits, ends)
+	})
+}
+
 // neverFalls asks for an offset of each partition until ctx ends.
-func neverFalls(ctx context.Context, t *testing.T, what string, ask func(ctx context.Context, see func(partition int32, offset int64))) {
+func neverFalls(ctx context.Context, t *testing.T, what string, rises *atomic.Int64, ask func(ctx context.Context, see func(partition int32, offset int64))) {
 	highest := map[int32]int64{}
 	for ; ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
 		asked, end := context.WithTimeout(ctx, 5*time.Second)
@@ -304,12 +319,12 @@ func neverFalls(ctx context.Context, t *testing.T, what string, ask func(ctx con
 			if offset < highest[partition] {
 				t.Errorf("the %s of partition %d fell from %d to %d", what, partition, highest[partition], offset)
 			}
-			highest[partition] = max(highest[partition], offset)
+			if offset > highest[partition] {
+				highest[partition] = offset
+				rises.Add(1)
+			}
 		})
 		end()
-	}
-	if len(highest) == 0 {
-		t.Errorf("no partition had a %s", what)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 )
 
@@ -75,26 +76,19 @@ func TestReverse100TopicsAtOnce(t *testing.T) {
 	for _, topic := range topics {
 		w[0].WaitStatus("ab", topic, "ACTIVE", time.Minute)
 	}
-	pause(ctx, time.Second)
+	for i, topic := range topics {
+		eventually.Within(t, time.Minute, "the new source accepts writes", func() (bool, string) { return sums[i].last().site == 1, topic })
+	}
 	stop()
 	riders.Wait()
-	var acked, unknown, failed, moved int
+	var acked, unknown, failed int
 	from, to := Client(t, w[1].Kafka), Client(t, w[0].Kafka)
 	for i, topic := range topics {
 		WaitCaughtUp(t, from, to, topic, 1, time.Minute)
 		checkTally(t, w, topic, 1, sums[i])
 		acked, unknown, failed = acked+len(sums[i].acked), unknown+len(sums[i].unknown), failed+len(sums[i].failed)
-		for _, a := range sums[i].acks {
-			if a.site == 1 {
-				moved++
-				break
-			}
-		}
 	}
-	t.Logf("%d topics reversed in %v; acknowledged %d, unknown %d, failed %d, the slowest refusal took %v; %d topics were written on the other side", n, took, acked, unknown, failed, time.Duration(slowest.Load()), moved)
-	if moved < n/2 {
-		t.Errorf("only %d topics were written to after the reversal", moved)
-	}
+	t.Logf("%d topics reversed in %v; acknowledged %d, unknown %d, failed %d, the slowest refusal took %v", n, took, acked, unknown, failed, time.Duration(slowest.Load()))
 	if slow := time.Duration(slowest.Load()); slow > 10*time.Second {
 		tier.TooSlow(t, "a refusal took %v", slow)
 	}
