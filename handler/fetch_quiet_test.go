@@ -74,6 +74,13 @@ func (w *quietWorld) send(wait time.Duration, forget ...int32) *kmsg.FetchReques
 	return rq
 }
 
+// begun reports whether a request has chosen the partitions that it skips.
+func (w *quietWorld) begun() bool {
+	w.sessions.mu.Lock()
+	defer w.sessions.mu.Unlock()
+	return w.sessions.byID[w.id].running != nil
+}
+
 func (w *quietWorld) answer(rq *kmsg.FetchRequest) map[int32]kmsg.FetchResponseTopicPartition {
 	w.t.Helper()
 	read, err := w.reader.read(rq)
@@ -145,7 +152,7 @@ func TestASkippedPartitionStillReportsEverything(t *testing.T) {
 	t.Run("that it was closed", func(t *testing.T) {
 		w := asleep(t)
 		rq := w.send(time.Hour)
-		eventually.True(t, "the request has arrived", w.midRequest)
+		eventually.True(t, "the request has begun", w.begun)
 		if _, err := w.owner.Release([]kafka.PartitionID{w.partition("t", 1).ID()}); err != nil {
 			t.Fatal(err)
 		}
@@ -175,11 +182,7 @@ func TestASkippedPartitionStillReportsEverything(t *testing.T) {
 	t.Run("to the next request, if the client gave up one that waits", func(t *testing.T) {
 		w := asleep(t)
 		w.send(time.Hour)
-		eventually.True(t, "the request has begun", func() bool {
-			w.sessions.mu.Lock()
-			defer w.sessions.mu.Unlock()
-			return w.sessions.byID[w.id].running != nil
-		})
+		eventually.True(t, "the request has begun", w.begun)
 		w.reader = w.dial()
 		rq := w.send(time.Hour)
 		w.write(1)
