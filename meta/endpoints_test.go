@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -61,6 +62,7 @@ func startMember(t *testing.T, etcd string) *member {
 
 // Each member is frozen in turn, so that one of them has the watch and one the stream of the lease.
 func TestAFrozenMemberOfEtcdIsLeftOut(t *testing.T) {
+	tier.NotInCheck(t, "it waits for real timeouts")
 	t.Parallel()
 	etcd := metatest.StartEtcd(t, metatest.EtcdConfig{})
 	members := []*member{startMember(t, etcd.Endpoint), startMember(t, etcd.Endpoint)}

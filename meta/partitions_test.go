@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -16,7 +17,10 @@ import (
 func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) { changeAtOnce(t, 1) }
 
 // So many topics need more transactions than are sent together.
-func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) { changeAtOnce(t, 330) }
+func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
+	tier.NotInCheck(t, "it needs much CPU time")
+	changeAtOnce(t, 330)
+}
 
 // changeAtOnce does what brokers do in a failover: each changes its entry in the record of every topic.
 func changeAtOnce(t *testing.T, count int) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store/object"
@@ -17,6 +18,7 @@ import (
 // TestTakeoverReadsLittle stops a broker while it writes, and counts the bytes that the next leader reads from the bucket before it
 // is ready.
 func TestTakeoverReadsLittle(t *testing.T) {
+	tier.NotInCheck(t, "it needs much CPU time")
 	for _, c := range []struct {
 		name                      string
 		partitions, batches, size int
