@@ -11,8 +11,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/hawserio/hawser/internal/tier"
 )
 
 // mirrorClient is a row of the README's table.
@@ -40,9 +38,6 @@ func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 		{"kafkajs", "JavaScript", versions["kafkajs"], kafkaJSClient()},
 		{"@platformatic/kafka", "JavaScript", versions["@platformatic/kafka"], platformaticClient()},
 	}
-	if !tier.IsNightly() {
-		rows = rows[:4] // Java, librdkafka and franz-go
-	}
 	var mu sync.Mutex
 	came := map[string]int{} // by client: how many of the columns it got through
 	t.Run("each", func(t *testing.T) {
@@ -57,9 +52,7 @@ func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 			})
 		}
 	})
-	if tier.IsNightly() {
-		checkReadme(t, rows, came)
-	}
+	checkReadme(t, rows, came)
 }
 
 // failOverWith is one client's disaster. passed is told of each step that it got through, from 1.
