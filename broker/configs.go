@@ -101,23 +101,16 @@ func (c *configs) UpdateResource(ctx context.Context, kind kmsg.ConfigResourceTy
 	return c.Update(ctx, entityOf(kind, name), change)
 }
 
-// consumerTimes returns the session timeout and heartbeat interval of a group, which are those of the broker by default.
-func (b *Broker) consumerTimes(group string) (session, interval time.Duration) {
+// groupConfigs returns the configs that apply to a group.
+func (b *Broker) groupConfigs(group string) config.Values {
 	node, cluster, static := (&configs{b}).Broker()
-	broker := config.Broker.Values(node, cluster, static)
-	session, interval = broker.Millis("group.consumer.session.timeout.ms"), broker.Millis("group.consumer.heartbeat.interval.ms")
-	own := (&configs{b}).Resource(kmsg.ConfigResourceTypeGroupConfig, group)
-	if len(own) == 0 {
-		return session, interval
-	}
-	v := config.Group.Values(own)
-	if !v.IsDefault("consumer.session.timeout.ms") {
-		session = v.Millis("consumer.session.timeout.ms")
-	}
-	if !v.IsDefault("consumer.heartbeat.interval.ms") {
-		interval = v.Millis("consumer.heartbeat.interval.ms")
-	}
-	return session, interval
+	return config.GroupValues((&configs{b}).Resource(kmsg.ConfigResourceTypeGroupConfig, group), node, cluster, static)
+}
+
+// consumerTimes returns the session timeout and heartbeat interval of a consumer group.
+func (b *Broker) consumerTimes(group string) (session, interval time.Duration) {
+	v := b.groupConfigs(group)
+	return v.Millis("consumer.session.timeout.ms"), v.Millis("consumer.heartbeat.interval.ms")
 }
 
 // UpdateTopic implements handler.Configs.

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// brokerKeys are the broker configs of Apache Kafka 4.1 that have an effect, and hawser's own configs, which start with "hawser.".
+// brokerKeys are the broker configs of Apache Kafka that have an effect, and hawser's own configs, which start with "hawser.".
 func brokerKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
 		brokerServerKeys(), brokerSocketKeys(), brokerLogKeys(), brokerCleanerKeys(), brokerTopicKeys(),
 		brokerGroupKeys(), brokerOffsetsKeys(), brokerTransactionKeys(), brokerSecurityKeys(), brokerPeerKeys(), brokerQuotaKeys(), brokerOwnKeys(),
 		brokerLinkKeys(), brokerLoggingKeys(), storeKeys(),
-		brokerIdleKeys(), brokerPluginKeys(), brokerControllerKeys(),
+		brokerGroupKindKeys(), brokerIdleKeys(), brokerPluginKeys(), brokerControllerKeys(),
 	} {
 		all = append(all, group...)
 	}
@@ -175,23 +175,19 @@ func brokerTopicKeys() []Key {
 }
 
 func brokerRules() []rule {
-	pair := func(low, high string) rule {
-		return func(v Values) (string, string) {
-			if v.Int(low) <= v.Int(high) {
-				return "", ""
-			}
-			return low, low + " (" + v.Text(low) + ") must not be more than " + high + " (" + v.Text(high) + ")"
+	return append(groupLimitRules(),
+		notAbove("group.min.session.timeout.ms", "group.max.session.timeout.ms"),
+		notAbove("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"),
+		notAbove("hawser.sync.bytes", "hawser.unsynced.max.bytes"),
+		isBroker, fastAcksFit, kerberosNamed, listenersAgree)
+}
+
+func notAbove(low, high string) rule {
+	return func(v Values) (string, string) {
+		if v.Int(low) <= v.Int(high) {
+			return "", ""
 		}
-	}
-	return []rule{
-		pair("group.min.session.timeout.ms", "group.max.session.timeout.ms"),
-		pair("group.consumer.min.session.timeout.ms", "group.consumer.session.timeout.ms"),
-		pair("group.consumer.session.timeout.ms", "group.consumer.max.session.timeout.ms"),
-		pair("group.consumer.min.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms"),
-		pair("group.consumer.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"),
-		pair("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"),
-		pair("hawser.sync.bytes", "hawser.unsynced.max.bytes"),
-		isBroker, fastAcksFit, kerberosNamed, listenersAgree,
+		return low, low + " (" + v.Text(low) + ") must not be more than " + high + " (" + v.Text(high) + ")"
 	}
 }
 

@@ -45,10 +45,11 @@ type Key struct {
 	Fixed     bool                     // cannot be changed after the creation, for example the mode of a link
 	Sensitive bool                     // never shown, for example passwords
 	Idle      bool                     // accepted, stored and shown like in Kafka, but without effect. Doc says why
+	Internal  bool                     // Kafka does not document it, and DescribeConfigs shows it only if it is set
 	Check     func(value string) error // checks more than the type, or nil. Its error describes the allowed values
 	Allowed   string                   // the values that Check allows, for help and documentation, or "" for all values of the type
 	Doc       string                   // a short description with the unit
-	BrokerKey string                   // for a topic config: the broker config with its default, for example log.retention.ms, or ""
+	BrokerKey string                   // for a topic or group config: the broker config with its default, for example log.retention.ms, or ""
 }
 
 // Table has the configs of one kind of object, sorted by name.
@@ -85,7 +86,7 @@ var (
 	Broker = withListeners(newTable("broker", brokerKeys(), brokerRules()...))
 	Topic  = newTable("topic", topicKeys(), topicRules()...)
 	Link   = newTable("link", linkKeys(), linkRules()...)
-	// Group has the configs of a consumer group. ClientMetrics has those of a subscription to client metrics.
+	// Group has the configs of a group. ClientMetrics has those of a subscription to client metrics.
 	Group         = newTable("group", groupKeys(), groupRules()...)
 	ClientMetrics = newTable("client metrics", clientMetricsKeys())
 )

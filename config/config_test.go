@@ -34,11 +34,10 @@ func TestDocsAreFresh(t *testing.T) {
 
 // ours has the keys whose default or values differ from Kafka intentionally.
 var ours = map[string]string{
-	"node.id":                               "has a default",
-	"log.dir":                               "not in /tmp",
-	"group.coordinator.rebalance.protocols": "no streams groups",
-	"sasl.enabled.mechanisms":               "no GSSAPI",
-	"process.roles":                         "not required",
+	"node.id":                 "has a default",
+	"log.dir":                 "not in /tmp",
+	"sasl.enabled.mechanisms": "no GSSAPI",
+	"process.roles":           "not required",
 }
 
 // TestTablesAgreeWithKafka compares the tables with those of Apache Kafka 4.1.
@@ -75,7 +74,8 @@ func TestTablesAgreeWithKafka(t *testing.T) {
 			t.Errorf("%s has default %q (unset: %v), in Kafka %q", name, k.Default, k.Unset, def)
 		}
 	}
-	if topics != len(config.Topic.Keys()) {
+	const since41 = 4 // errors.deadletterqueue.group.enable, max.decompressed.message.bytes and remote.copy.lag.*
+	if topics+since41 != len(config.Topic.Keys()) {
 		t.Errorf("%d of our %d topic keys are Kafka's", topics, len(config.Topic.Keys()))
 	}
 }
@@ -101,7 +101,7 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 		}
 	}
 	// These keys are read by a part of their name, by the rules of the table, or through flags.
-	elsewhere := []string{"group.consumer.max.", "group.consumer.min.", "controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
+	elsewhere := []string{"group.share.max.s", "group.streams.max.size", "share.coordinator.", "controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
 		"log.roll.hours", "remote.storage.enable",
 		"controller.listener.names", "process.roles"}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }
@@ -115,6 +115,11 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 		obeyed := read(k.Name) || slices.ContainsFunc(elsewhere, func(part string) bool { return strings.HasPrefix(k.Name, part) })
 		for _, topic := range config.Topic.Keys() {
 			obeyed = obeyed || topic.BrokerKey == k.Name && read(topic.Name)
+		}
+		for _, group := range config.Group.Keys() { // its default or one of its limits
+			plain := strings.NewReplacer("streams.max.standby", "streams.num.standby", "consumer.min.", "consumer.", "consumer.max.", "consumer.",
+				"share.min.", "share.", "share.max.", "share.", "streams.min.", "streams.", "streams.max.", "streams.").Replace(k.Name)
+			obeyed = obeyed || group.BrokerKey == plain && !group.Idle
 		}
 		if k.Idle == obeyed {
 			t.Errorf("%s: read somewhere: %v, said to be without effect: %v", k.Name, obeyed, k.Idle)

@@ -9,7 +9,7 @@ import (
 func Markdown() string {
 	var b, idle strings.Builder
 	b.WriteString("# Configuration\n\n" +
-		"Generated from the tables in package `config`; do not edit. Names, types and defaults are the same as in Apache Kafka 4.1 if Kafka has " +
+		"Generated from the tables in package `config`; do not edit. Names, types and defaults are the same as in Apache Kafka 4.4 if Kafka has " +
 		"the config.\n" +
 		"*Fixed* configs cannot be changed after the resource is created or the broker is started. *Sensitive* values are stored encrypted and " +
 		"never shown.\n" +
@@ -23,7 +23,7 @@ func Markdown() string {
 		{"Topics", "Set these configs when you create a topic, or later with IncrementalAlterConfigs. If a config is not set, the value of its " +
 			"*broker key* applies.", Topic},
 		{"Groups", "Set these configs with IncrementalAlterConfigs on a group. The group does not need to exist. If a config is not set, the value of " +
-			"its broker key applies. Configs of share groups are accepted as in Apache Kafka 4.1 without share groups.", Group},
+			"its broker key applies.", Group},
 		{"Client metrics", "Set these configs with IncrementalAlterConfigs on a subscription. They are stored but have no effect: like Apache Kafka " +
 			"without a metrics plug-in, hawser does not offer the APIs to push metrics (API keys 71 and 72).",
 			ClientMetrics},

@@ -8,11 +8,7 @@ import (
 // DropKafkaDefaults removes those defaults of Apache Kafka from a broker's configs that hawser does not support, where no login depends on them.
 // It returns a note for each.
 func DropKafkaDefaults(set map[string]string) (notes []string) {
-	const protocols, mechanisms = "group.coordinator.rebalance.protocols", "sasl.enabled.mechanisms"
-	if list := splitList(set[protocols]); len(list) > 1 && slices.Contains(list, "streams") {
-		set[protocols] = strings.Join(slices.DeleteFunc(list, func(name string) bool { return name == "streams" }), ",")
-		notes = append(notes, protocols+" has streams. Kafka Streams needs group.protocol=classic with hawser")
-	}
+	const mechanisms = "sasl.enabled.mechanisms"
 	if strings.TrimSpace(set[mechanisms]) == "GSSAPI" && !inheritsMechanisms(Broker.Values(set)) {
 		delete(set, mechanisms)
 		notes = append(notes, mechanisms+" is GSSAPI, and no listener uses it")

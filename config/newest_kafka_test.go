@@ -27,7 +27,7 @@ func TestABrokerFileCanHaveTheDefaultsOfTheNewestKafka(t *testing.T) {
 		}
 	}
 	withLogins := maps.Clone(set)
-	if notes, err := config.DropKafkaDefaults(set), config.Broker.Check(set); len(notes) != 2 || err != nil {
+	if notes, err := config.DropKafkaDefaults(set), config.Broker.Check(set); len(notes) != 1 || err != nil {
 		t.Error(notes, err)
 	}
 	withLogins["listeners"] = "SASL_PLAINTEXT://:9092"

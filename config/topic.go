@@ -13,7 +13,7 @@ const (
 	noEndD = math.MaxInt64
 )
 
-// topicKeys are the topic configs of Apache Kafka 4.1.
+// topicKeys are the topic configs of Apache Kafka 4.4.
 func topicKeys() []Key {
 	return idled(append(topicLogKeys(), topicOtherKeys()...))
 }
@@ -35,7 +35,7 @@ func topicLogKeys() []Key {
 			Doc: "No effect. Accepted for compatibility with Kafka. Every write is synced to disk before consumers can read it."}.with(atLeast(0)),
 		Key{Name: "index.interval.bytes", Type: Int, Default: "4096", BrokerKey: "log.index.interval.bytes",
 			Doc: "Number of bytes of log between two entries of the offset index. A smaller value makes the index larger and searches faster."}.with(atLeast(0)),
-		{Name: "internal.segment.bytes", Type: Int, Unset: true,
+		{Name: "internal.segment.bytes", Type: Int, Unset: true, Internal: true,
 			Doc: "Segment size in bytes for tests, below what segment.bytes allows."},
 		Key{Name: "max.compaction.lag.ms", Type: Long, Default: noEnd, BrokerKey: "log.cleaner.max.compaction.lag.ms",
 			Doc: "Maximum time in ms that a record of a compacted topic can stay uncompacted."}.with(atLeast(1)),
@@ -74,6 +74,7 @@ func topicOtherKeys() []Key {
 			with(oneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")),
 		Key{Name: "compression.zstd.level", Type: Int, Default: "3", BrokerKey: "compression.zstd.level",
 			Doc: "Compression level if the broker compresses batches of this topic with zstd."}.with(between(-131072, 22)),
+		{Name: "errors.deadletterqueue.group.enable", Type: Bool, Default: "false", Idle: true, Doc: noDeadLetters},
 		Key{Name: "follower.replication.throttled.replicas", Type: List, Default: "",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser does not replicate between brokers."}.with(throttledReplicas()),
 		Key{Name: "leader.replication.throttled.replicas", Type: List, Default: "",
@@ -82,6 +83,9 @@ func topicOtherKeys() []Key {
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."}.with(atLeast(-2)),
 		Key{Name: "local.retention.ms", Type: Long, Default: "-2", BrokerKey: "log.local.retention.ms",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."}.with(atLeast(-2)),
+		Key{Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639", Idle: true,
+			Doc: "No effect. Accepted for compatibility with Kafka. A batch can have 64 MiB after decompression."}.
+			with(between(1, 2147483639)),
 		Key{Name: "max.message.bytes", Type: Int, Default: "1048588", BrokerKey: "message.max.bytes",
 			Doc: "Maximum size in bytes of a record batch from a producer, after compression."}.with(atLeast(0)),
 		Key{Name: "message.timestamp.after.max.ms", Type: Long, Default: "3600000", BrokerKey: "log.message.timestamp.after.max.ms",
@@ -94,6 +98,8 @@ func topicOtherKeys() []Key {
 			with(oneOf("CreateTime", "LogAppendTime")),
 		Key{Name: "min.insync.replicas", Type: Int, Default: "1", BrokerKey: "min.insync.replicas",
 			Doc: "No effect. Accepted for compatibility with Kafka. A write with acks=all is acknowledged when it is synced to disk."}.with(atLeast(1)),
+		Key{Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Idle: true, Doc: noTiers}.with(atLeast(-1)),
+		Key{Name: "remote.copy.lag.ms", Type: Long, Default: "0", Idle: true, Doc: noTiers}.with(atLeast(-1)),
 		{Name: "remote.log.copy.disable", Type: Bool, Default: "false",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."},
 		{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",

@@ -18,6 +18,7 @@ func (t *Table) Values(layers ...map[string]string) Values { return Values{table
 type Values struct {
 	table  *Table
 	layers []map[string]string
+	broker []map[string]string // the layers in which Key.BrokerKey sets the default
 }
 
 // lookup returns the value as written, and whether there is one.
@@ -28,6 +29,11 @@ func (v Values) lookup(name string) (string, bool) {
 	}
 	for _, layer := range v.layers {
 		if value, ok := layer[name]; ok {
+			return value, true
+		}
+	}
+	for _, layer := range v.broker {
+		if value, ok := layer[k.BrokerKey]; ok {
 			return value, true
 		}
 	}

@@ -57,7 +57,7 @@ func (s *Server) topicEntries(set map[string]string) []entry {
 		if key.BrokerKey != "" {
 			found = append(found, lookUp(broker, key.BrokerKey)...)
 		}
-		if len(found) == 0 && strings.HasPrefix(key.Name, "internal.") {
+		if len(found) == 0 && key.Internal {
 			continue // Kafka returns these only if they are set
 		}
 		list = append(list, entryOf(key, found))

@@ -3,7 +3,6 @@ package handler
 import (
 	"context"
 	"maps"
-	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/config"
@@ -38,6 +37,9 @@ func (s *Server) namedEntries(kind kmsg.ConfigResourceType, name string) []entry
 		var found []synonym
 		if value, ok := set[key.Name]; ok {
 			found = append(found, synonym{key.Name, &value, source})
+		}
+		if len(found) == 0 && key.Internal {
+			continue
 		}
 		e := entryOf(key, found)
 		if len(found) > 0 && kind == kmsg.ConfigResourceTypeClientMetrics {
@@ -119,27 +121,6 @@ func (c *call) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string]s
 	if err != nil || kind != kmsg.ConfigResourceTypeGroupConfig {
 		return err
 	}
-	for _, what := range []string{"session.timeout.ms", "heartbeat.interval.ms"} {
-		value, set := wanted["consumer."+what]
-		if !set {
-			continue
-		}
-		n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 32)
-		least, most := c.brokerNumber("group.consumer.min."+what), c.brokerNumber("group.consumer.max."+what)
-		switch {
-		case err != nil || n < least:
-			return kafka.Errorf(kafka.InvalidConfig, "consumer.%s must be greater than or equal to group.consumer.min.%s", what, what)
-		case n > most:
-			return kafka.Errorf(kafka.InvalidConfig, "consumer.%s must be less than or equal to group.consumer.max.%s", what, what)
-		}
-	}
-	return nil
-}
-
-// brokerNumber returns the effective value of a broker config.
-func (s *Server) brokerNumber(name string) int64 {
-	key, _ := config.Broker.Key(name)
-	key.BrokerKey = name
-	n, _ := strconv.ParseInt(s.brokerDefault(key), 10, 64) // it was checked when it was set
-	return n
+	node, cluster, static := c.Configs.Broker()
+	return invalidConfigs(config.CheckGroupLimits(wanted, config.Broker.Values(node, cluster, static)))
 }

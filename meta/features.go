@@ -31,6 +31,10 @@ var Recovery = Feature{2, "recovery from the bucket"}
 // FastAcks is needed for notes in etcd. An older broker would ignore them when it takes over, and lose their records.
 var FastAcks = Feature{2, "fast acknowledgements"}
 
+// NewGroupKinds is needed for the records of share groups and streams groups. An older coordinator would skip them, and give their names to
+// other groups.
+var NewGroupKinds = Feature{3, "share groups and streams groups"}
+
 // ErrTooOld means that the cluster uses features that this version does not have.
 var ErrTooOld = errors.New("this version of hawser is too old for the cluster")
 

@@ -25,6 +25,7 @@ var alwaysSynced = config.AlwaysSynced()
 var neverSynced = []string{
 	"min.insync.replicas", "replication.factor", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
 	"remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable", "local.retention.ms", "local.retention.bytes",
+	"remote.copy.lag.bytes", "remote.copy.lag.ms",
 	"unclean.leader.election.enable",
 }
 
