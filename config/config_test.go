@@ -106,8 +106,9 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 		"controller.listener.names", "process.roles"}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }
 	for _, k := range config.Link.Keys() {
-		// The code reads the configs for connections to this cluster without this prefix. TokenVendor reads the handlers.
-		if name := strings.TrimPrefix(k.Name, "local."); !k.Idle && !read(k.Name) && !read(name) && !strings.HasSuffix(name, ".handler.class") {
+		// The code reads the configs for connections to this cluster and to registries without their prefixes. TokenVendor reads the handlers.
+		name := strings.NewReplacer("schema.sync.source.", "", "schema.sync.target.", "").Replace(strings.TrimPrefix(k.Name, "local."))
+		if !k.Idle && !read(k.Name) && !read(name) && !strings.HasSuffix(name, ".handler.class") {
 			t.Errorf("no code reads the link config %s", k.Name)
 		}
 	}

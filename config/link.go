@@ -23,7 +23,7 @@ const (
 func linkKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
-		linkIdentityKeys(), linkClientKeys(), linkTaskKeys(), linkRecoveryKeys(), linkAvailabilityKeys(), linkFetchKeys(),
+		linkIdentityKeys(), linkClientKeys(), linkTaskKeys(), linkSchemaKeys(), linkRecoveryKeys(), linkAvailabilityKeys(), linkFetchKeys(),
 		linkSecurityKeys(""), linkSecurityKeys("local."), linkLoginKeys(),
 	} {
 		all = append(all, group...)
@@ -49,7 +49,7 @@ func linkIdentityKeys() []Key {
 			Doc: "DNS lookup of host names: try all addresses of a name, or first resolve bootstrap names to canonical names."}.
 			with(oneOf("use_all_dns_ips", "resolve_canonical_bootstrap_servers_only")),
 		{Name: "cluster.link.paused", Type: Bool, Default: "false",
-			Doc: "Pauses the whole link: records, configs, consumer offsets, ACLs and quotas."},
+			Doc: "Pauses the whole link: records, configs, consumer offsets, ACLs, quotas and schemas."},
 		{Name: "cluster.link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Prefix for mirror topic names. The mirror topic name is the prefix followed by the source topic name, without a separator."},
 		Key{Name: "connection.mode", Type: String, Default: Outbound, Fixed: true,

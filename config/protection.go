@@ -46,7 +46,11 @@ func Protection(set map[string]string, keep []string, can Protectable) map[strin
 	}
 	topics, _ := ParseTopicFilters(set["auto.create.mirror.topics.filters"]) // here and below, the table has checked them
 	groups, _ := ParseGroupFilters(set["consumer.offset.group.filters"])
-	enable("auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters", topics.including("topicFilters", "*", SchemasTopic))
+	mirrored := []string{"*", SchemasTopic}
+	if values.Bool("schema.sync.enable") { // a failback would lock that topic, and the source registry could not take the new schemas
+		mirrored = mirrored[:1]
+	}
+	enable("auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters", topics.including("topicFilters", mirrored...))
 	enable("consumer.offset.sync.enable", "consumer.offset.group.filters", groups.including("groupFilters", "*"))
 	atMost("auto.create.mirror.topics.interval.ms", 5000)
 	atMost("consumer.offset.sync.ms", 5000)

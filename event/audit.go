@@ -24,7 +24,8 @@ type AuditEntry struct {
 	Users     []string  `json:"users,omitempty"`   // users whose credentials or quotas were changed
 	ACLs      []string  `json:"acls,omitempty"`    // in the format of ACLText
 	Groups    []string  `json:"groups,omitempty"`
-	Brokers   []string  `json:"brokers,omitempty"` // IDs
+	Subjects  []string  `json:"subjects,omitempty"` // of a schema registry
+	Brokers   []string  `json:"brokers,omitempty"`  // IDs
 	DryRun    bool      `json:"dry_run,omitempty"`
 	Forced    bool      `json:"forced,omitempty"` // a failover that may leave two writable topics, or end a restore
 	Err       string    `json:"error,omitempty"`

@@ -44,7 +44,8 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		return Info{}, err
 	}
 	deal.warnings = append(config.LinkWarnings(set), deal.warnings...)
-	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && (deal.hasSchemas || seems && !deal.asked) {
+	if does, seems := config.MirrorsSchemas(set); !does && canMirror(rec) && !settings.SchemasOf(rec).Enabled &&
+		(deal.hasSchemas || seems && !deal.asked) {
 		deal.warnings = append(deal.warnings, config.SchemasWarning)
 	}
 	if spec.ValidateOnly {

@@ -92,7 +92,7 @@ type Info struct {
 
 // Task describes a task of a link.
 type Task struct {
-	Name   string // AclSync, AutoCreateMirror, ConsumerOffsetSync, TopicConfigsSync, and QuotaSync if it is on
+	Name   string // AclSync, AutoCreateMirror, ConsumerOffsetSync, TopicConfigsSync, and QuotaSync and SchemaSync if they are on
 	State  string
 	Errors []Coded
 }

@@ -103,6 +103,11 @@ func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, vali
 			return refused(err)
 		}
 	}
+	if !validateOnly && settings.NamesRegistries(next) && ls.env.Require != nil {
+		if err := ls.env.Require(ctx, meta.SyncedSchemas); err != nil { // an older broker does not know the configs
+			return refused(err)
+		}
+	}
 	if settings.Forwards(next) && (changed(settings.KeyForward) || changed(settings.KeyForwardOpen)) {
 		if err := ls.checkForwarding(img, before, next); err != nil {
 			return err

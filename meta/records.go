@@ -228,6 +228,8 @@ type Link struct {
 	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
 	Rehearsals  []Rehearsal `json:"rehearsals,omitempty"`
 	RehearsedMs int64       `json:"rehearsed_ms,omitempty"`
+	// Schemas is nil until schema sync has run.
+	Schemas *SchemaSync `json:"schemas,omitempty"`
 }
 
 // Mirror is a mirror topic, or what was one: STOPPED mirrors stay while their link exists.

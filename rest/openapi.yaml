@@ -2022,7 +2022,7 @@ components:
         data: {type: array, items: {$ref: '#/components/schemas/Broker'}}
     LinkState: {type: string, enum: [ACTIVE, FAILED, PAUSED, UNAVAILABLE, UNKNOWN]}
     TaskState: {type: string, enum: [UNKNOWN, ACTIVE, IN_ERROR, NOT_CONFIGURED, LINK_FAILED, LINK_UNAVAILABLE, LINK_PAUSED, FAILED_OVER]}
-    TaskName: {type: string, enum: [AclSync, AutoCreateMirror, ConsumerOffsetSync, TopicConfigsSync, QuotaSync], description: QuotaSync is listed only while it is on.}
+    TaskName: {type: string, enum: [AclSync, AutoCreateMirror, ConsumerOffsetSync, TopicConfigsSync, QuotaSync, SchemaSync], description: QuotaSync and SchemaSync are listed only while they are on.}
     Reason:
       type: string
       description: Error of a link, mirror topic or task. docs/reasons.md explains each error

@@ -38,7 +38,7 @@ func reasonsPage() string {
 	for _, r := range mirror.Reasons() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", r.Reason, r.Cause, r.Remedy)
 	}
-	b.WriteString("\n## States of a task\n\nTasks are `" + strings.Join([]string{TopicConfigsSync, ConsumerOffsetSync, AutoCreateMirror, ACLSync, QuotaSync}, "`, `") + "`.\n\n")
+	b.WriteString("\n## States of a task\n\nTasks are `" + strings.Join([]string{TopicConfigsSync, ConsumerOffsetSync, AutoCreateMirror, ACLSync, QuotaSync, SchemaSync}, "`, `") + "`.\n\n")
 	b.WriteString("| State | Meaning | What to do |\n|---|---|---|\n")
 	for _, s := range States() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", s.State, s.Meaning, s.Remedy)

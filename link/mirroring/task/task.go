@@ -21,6 +21,7 @@ const (
 	AutoCreateMirror   = "AutoCreateMirror"
 	ACLSync            = "AclSync"
 	QuotaSync          = "QuotaSync"
+	SchemaSync         = "SchemaSync"
 )
 
 // States of a task in the REST API.

@@ -36,7 +36,7 @@ func CheckNew(name string, configs map[string]string) (map[string]string, error)
 	faults = append(faults, checkMode(set), checkFeatures(set))
 	if checked == nil {
 		_, err := Read(name, set)
-		faults = append(faults, err, checkRecovery(set))
+		faults = append(faults, err, checkRecovery(set), checkSchemas(set))
 	}
 	return set, errors.Join(faults...)
 }
@@ -123,7 +123,7 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	faults = append(faults, checked, checkMode(set))
 	if checked == nil {
 		_, err := Read(rec.Name, set)
-		faults = append(faults, err, checkRecovery(set))
+		faults = append(faults, err, checkRecovery(set), checkSchemas(set))
 	}
 	if err := errors.Join(faults...); err != nil {
 		return nil, err

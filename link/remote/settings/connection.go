@@ -86,20 +86,13 @@ func readSecurity(r reader) (source.Security, error) {
 			EscapeHeader: r.on("sasl.oauthbearer.header.urlencode"),
 			Assertion:    readAssertion(r),
 		},
-		Kerberos:  source.Kerberos{Service: r.text("sasl.kerberos.service.name"), Config: r.text("sasl.kerberos.config.file")},
-		AWSRegion: r.text("sasl.aws.region"),
-		KeyStore: stores.Store{
-			Certificates: r.text("ssl.keystore.certificate.chain"), Key: r.text("ssl.keystore.key"), Location: r.text("ssl.keystore.location"),
-			Password: r.text("ssl.keystore.password"), KeyPassword: r.text("ssl.key.password"), KeyLocation: r.text("ssl.key.location"),
-		},
-		TrustStore: stores.Store{
-			Certificates: r.text("ssl.truststore.certificates"), Location: r.text("ssl.truststore.location"),
-			Password: r.text("ssl.truststore.password"),
-		},
+		Kerberos:    source.Kerberos{Service: r.text("sasl.kerberos.service.name"), Config: r.text("sasl.kerberos.config.file")},
+		AWSRegion:   r.text("sasl.aws.region"),
 		Versions:    versionsUpTo(r.text("ssl.protocol"), r.list("ssl.enabled.protocols")),
 		Ciphers:     r.list("ssl.cipher.suites"),
 		NoHostCheck: r.text("ssl.endpoint.identification.algorithm") == "",
 	}
+	s.KeyStore, s.TrustStore = readStores(r)
 	if r.prefix == "" {
 		s.OAuth.Vendor = config.TokenVendor(r.v)
 	}
@@ -117,6 +110,17 @@ func readSecurity(r reader) (source.Security, error) {
 		}
 	}
 	return s, nil
+}
+
+func readStores(r reader) (keys, trusted stores.Store) {
+	keys = stores.Store{
+		Certificates: r.text("ssl.keystore.certificate.chain"), Key: r.text("ssl.keystore.key"), Location: r.text("ssl.keystore.location"),
+		Password: r.text("ssl.keystore.password"), KeyPassword: r.text("ssl.key.password"), KeyLocation: r.text("ssl.key.location"),
+	}
+	trusted = stores.Store{
+		Certificates: r.text("ssl.truststore.certificates"), Location: r.text("ssl.truststore.location"), Password: r.text("ssl.truststore.password"),
+	}
+	return keys, trusted
 }
 
 func readAssertion(r reader) source.Assertion {

@@ -54,6 +54,10 @@ const (
 	SavingRecords              Reason = "SAVING_RECORDS"
 	TransactionsMayTear        Reason = "TRANSACTIONS_MAY_TEAR"
 	PushedRecordsTruncated     Reason = "PUSHED_RECORDS_TRUNCATED"
+	RegistryUnavailable        Reason = "SCHEMA_REGISTRY_UNAVAILABLE"
+	RegistryUnsuitable         Reason = "SCHEMA_REGISTRY_UNSUITABLE"
+	SchemaRefused              Reason = "SCHEMA_REFUSED"
+	SchemaIDConflict           Reason = "SCHEMA_ID_CONFLICT"
 	Suppressed                 Reason = "SUPPRESSED_ERRORS"
 	InternalError              Reason = "INTERNAL_ERROR"
 	Unknown                    Reason = "UNKNOWN"
@@ -166,6 +170,13 @@ var reasons = []Explained{
 	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},
 	{TransactionsMayTear, "A failover warns that transactions can end up committed in only some of their partitions.",
 		"Set `transaction.sync.enable`, and fail over with `--consistent`."},
+	{RegistryUnavailable, "A schema registry does not answer, or refuses the login.",
+		"Start it, or correct its schema.sync.* configs. The link tries again by itself."},
+	{RegistryUnsuitable, "A schema registry does not keep the IDs that it is given, or the target registry seems to be in use.",
+		"Follow the instructions in the message. The target must be a registry of its own, with the mode IMPORT (docs/schemas.md)."},
+	{SchemaRefused, "A schema registry has refused a schema, a deletion or a compatibility level.", "Correct the cause in the message."},
+	{SchemaIDConflict, "One ID means different schemas in the two registries, so some records would be decoded wrongly.",
+		"Delete one of the two schemas permanently. Its records can then no longer be decoded."},
 	{Suppressed, "There are more errors than the list can show.", "Correct the listed errors first."},
 	{InternalError, "An internal error occurred.", "Report this error with the broker log."},
 	{Unknown, "The cause is unknown.", "Look for the cause in the error message and in the broker log. If the error stays, report it with both."},
