@@ -112,6 +112,23 @@ func (p *Partition) GapEnd() kafka.Offset {
 	return p.Stop.GapEnd
 }
 
+// TruncatedTo returns the lowest offset to which a partition was truncated after its first n truncations. is is false if it was not.
+func (p Partition) TruncatedTo(n int64) (lowest kafka.Offset, is bool) {
+	later := p.Truncations - n
+	if later <= 0 {
+		return 0, false
+	}
+	if later > int64(len(p.Cuts)) {
+		return 0, true // the entry has forgotten where
+	}
+	cuts := p.Cuts[int64(len(p.Cuts))-later:]
+	lowest = cuts[0].Kept()
+	for _, cut := range cuts {
+		lowest = min(lowest, cut.Kept())
+	}
+	return lowest, true
+}
+
 // LogID is where the store keeps the log of a topic's partition.
 func (p *Partition) LogID(id kafka.PartitionID) kafka.PartitionID {
 	if !p.Home.IsZero() {

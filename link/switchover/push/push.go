@@ -136,23 +136,6 @@ func theirs(remote source.Partition, start, from, to kafka.Offset) compare.Range
 // some records are better than the loss of all offsets.
 func restamped(b batch.Batch) bool { return b.ProducerID() == plan.PushProducer && b.IsLogAppendTime() }
 
-// truncatedTo returns the lowest offset to which a partition was truncated after its first n truncations. is is false if it was not.
-func truncatedTo(entry meta.Partition, n int64) (lowest kafka.Offset, is bool) {
-	later := entry.Truncations - n
-	if later <= 0 {
-		return 0, false
-	}
-	if later > int64(len(entry.Cuts)) {
-		return 0, true // the entry has forgotten where
-	}
-	cuts := entry.Cuts[int64(len(entry.Cuts))-later:]
-	lowest = cuts[0].Kept()
-	for _, cut := range cuts {
-		lowest = min(lowest, cut.Kept())
-	}
-	return lowest, true
-}
-
 func errTruncated(to, pushed kafka.Offset) error {
 	return &spoiled{mirror.PushedRecordsTruncated, fmt.Sprintf("the partition was truncated to offset %d, but the target has its records up to "+
 		"offset %d", to, pushed)}

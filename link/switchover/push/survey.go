@@ -251,7 +251,7 @@ func (s *surveyor) checkAbove() (err error) {
 	}
 	if int(s.partition) < len(s.Earlier) {
 		e := s.Earlier[s.partition]
-		if to, is := truncatedTo(s.log.Entry(), e.Truncations); (!is || to >= e.Local) && e.Local > max(from, s.gap) && e.Local <= f.Target.End {
+		if to, is := s.log.Entry().TruncatedTo(e.Truncations); (!is || to >= e.Local) && e.Local > max(from, s.gap) && e.Local <= f.Target.End {
 			from, f.Matched = e.Local, true
 		}
 	}
@@ -297,7 +297,7 @@ func (s *surveyor) checkReturned(from kafka.Offset) (kafka.Offset, error) {
 // continueTranslated finds the last record that an earlier push with translated offsets has written.
 func (s *surveyor) continueTranslated(e meta.PushPart) error {
 	f := &s.found
-	if to, is := truncatedTo(s.log.Entry(), e.Truncations); is && to < e.Local {
+	if to, is := s.log.Entry().TruncatedTo(e.Truncations); is && to < e.Local {
 		return errTruncated(to, e.Local)
 	}
 	lost, err := s.hasLost(e)

@@ -159,7 +159,7 @@ func (r *round) checkTruncations() error {
 	if r.dense() {
 		pushed = max(r.Pushed.Local, r.Compared.Local)
 	}
-	if to, is := truncatedTo(entry, r.Truncations); is && to < pushed {
+	if to, is := entry.TruncatedTo(r.Truncations); is && to < pushed {
 		return errTruncated(to, pushed)
 	}
 	r.Truncations = entry.Truncations
