@@ -24,7 +24,7 @@ const module = "github.com/hawserio/hawser"
 var layers = [][]string{
 	{"kafka", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
-	{"link/state/mirror", "link/remote/protocol", "group/rebalance", "commitlog/retain", "quota", "cluster/placement"},
+	{"link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/compare", "link/recovery/cut", "store/object/layout"},
 	{"link/state/standing", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
 	{"store"},
@@ -63,7 +63,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -11,6 +11,7 @@ const TopicNameMax = 249
 const (
 	ConsumerOffsetsTopic  = "__consumer_offsets"
 	TransactionStateTopic = "__transaction_state"
+	ShareStateTopic       = "__share_group_state"
 )
 
 // OwnPrefix begins the names of the internal topics that only hawser has.
@@ -40,7 +41,7 @@ func CheckTopicName(name string) error {
 
 // IsInternal reports whether this is the name of an internal topic.
 func IsInternal(name string) bool {
-	return name == ConsumerOffsetsTopic || name == TransactionStateTopic || strings.HasPrefix(name, OwnPrefix)
+	return name == ConsumerOffsetsTopic || name == TransactionStateTopic || name == ShareStateTopic || strings.HasPrefix(name, OwnPrefix)
 }
 
 // CollisionKey returns the same text for two names that collide in Kafka. Its metric names replace '.' by '_', so a.b and a_b cannot

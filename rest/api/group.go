@@ -24,7 +24,7 @@ type Group struct {
 	IsSimple             bool     `json:"is_simple"`
 	PartitionAssignor    string   `json:"partition_assignor"`
 	State                string   `json:"state"`
-	Type                 string   `json:"type"` // CLASSIC or CONSUMER
+	Type                 string   `json:"type"` // CLASSIC, CONSUMER, SHARE or STREAMS
 	IsMixedConsumerGroup bool     `json:"is_mixed_consumer_group"`
 	Coordinator          Related  `json:"coordinator"`
 	Consumers            Related  `json:"consumers"`
