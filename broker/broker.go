@@ -403,9 +403,10 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		MaxSize:          int(v.Int("group.max.size")),
 		OffsetsRetention: time.Duration(v.Int("offsets.retention.minutes")) * time.Minute,
 		MetadataMaxBytes: int(v.Int("offset.metadata.max.bytes")),
-		ConsumerSession:  v.Millis("group.consumer.session.timeout.ms"),
-		ConsumerInterval: v.Millis("group.consumer.heartbeat.interval.ms"),
 		ConsumerMaxSize:  int(v.Int("group.consumer.max.size")),
+		ShareMaxSize:     int(v.Int("group.share.max.size")),
+		StreamsMaxSize:   int(v.Int("group.streams.max.size")),
+		NoStreams:        !slices.Contains(v.List("group.coordinator.rebalance.protocols"), "streams"),
 		Migration:        group.Migration(strings.ToLower(v.Text("group.consumer.migration.policy"))),
 		ClassicOnly:      !slices.Contains(v.List("group.coordinator.rebalance.protocols"), "consumer"),
 		Logger:           b.log,
@@ -421,7 +422,8 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		Refuse:            b.topics.RefuseCommit,
 		Image:             b.meta.Image,
 		MayDescribe:       b.mayDescribe,
-		ConsumerTimes:     b.consumerTimes,
+		Configs:           b.groupConfigs,
+		AllowKinds:        func(ctx context.Context) error { return b.meta.Require(ctx, meta.NewGroupKinds) },
 	})
 	b.onClose(func() error { b.groups.Close(); return nil })
 	load := b.groups.Load

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/config"
@@ -105,12 +104,6 @@ func (c *configs) UpdateResource(ctx context.Context, kind kmsg.ConfigResourceTy
 func (b *Broker) groupConfigs(group string) config.Values {
 	node, cluster, static := (&configs{b}).Broker()
 	return config.GroupValues((&configs{b}).Resource(kmsg.ConfigResourceTypeGroupConfig, group), node, cluster, static)
-}
-
-// consumerTimes returns the session timeout and heartbeat interval of a consumer group.
-func (b *Broker) consumerTimes(group string) (session, interval time.Duration) {
-	v := b.groupConfigs(group)
-	return v.Millis("consumer.session.timeout.ms"), v.Millis("consumer.heartbeat.interval.ms")
 }
 
 // UpdateTopic implements handler.Configs.

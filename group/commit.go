@@ -116,7 +116,7 @@ func (c *Coordinator) commitAsked(ctx context.Context, rq *kmsg.OffsetCommitRequ
 	if rq.Version >= 2 && rq.Version <= 4 && rq.RetentionTimeMillis >= 0 {
 		expires = time.Now().UnixMilli() + rq.RetentionTimeMillis
 	}
-	code = g.mayCommit(membership{memberID, rq.InstanceID, generation}, rq.Version >= 9, time.Now())
+	code = g.mayCommit(membership{memberID, rq.InstanceID, generation}, list, rq.Version >= 9, time.Now())
 	if code == kafka.None {
 		if err := c.write(ctx, g, coordinator.Producer{}, c.records(g, list, expires, false)); err != nil {
 			code = storeCode(err)

@@ -55,22 +55,11 @@ func (c *Coordinator) ConsumerGroupHeartbeat(ctx context.Context, from Client,
 	}
 	g.noteFresh()
 	c.restartStuck(ctx, g, from, b.MemberID)
-	answer, err := c.beat(ctx, g, b, image)
-	end := g.End
-	c.leave(g)
-	if err == nil {
-		if err = g.shard.Synced(ctx, end); err != nil {
-			err = waitCode(err)
-		}
-	}
+	answer, err := c.beat(ctx, g, KindConsumer, b, image)
 	if err != nil {
 		return fail(err)
 	}
-	resp.MemberID, resp.MemberEpoch = &b.MemberID, answer.Epoch
-	if answer.Epoch >= 0 {
-		_, interval := c.consumerTimes(rq.Group)
-		resp.HeartbeatIntervalMillis = int32(interval.Milliseconds())
-	}
+	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &b.MemberID, answer.Epoch, c.intervalOf(KindConsumer, rq.Group, answer.Epoch)
 	if answer.Assignment != nil {
 		resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{Topics: []kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{}}
 		for _, topic := range answer.Assignment.Topics() {
@@ -83,25 +72,24 @@ func (c *Coordinator) ConsumerGroupHeartbeat(ctx context.Context, from Client,
 
 // checkBeat rejects requests that are not valid for any group.
 func (c *Coordinator) checkBeat(rq *kmsg.ConsumerGroupHeartbeatRequest) error {
-	invalid := func(text string) error { return kafka.Errorf(kafka.InvalidRequest, "%s", text) }
 	empty := func(s *string) bool { return s != nil && *s == "" }
 	switch {
 	case c.env.Image == nil || c.cfg.ClassicOnly:
 		return kafka.Errorf(kafka.UnsupportedVersion, "The consumer group protocol is not enabled.")
 	case rq.Group == "":
-		return invalid("GroupId can't be empty.")
+		return invalidRequest("GroupId can't be empty.")
 	case len(rq.Group) > nameMax || len(rq.MemberID) > nameMax:
-		return invalid("GroupId or MemberId is too long.")
+		return invalidRequest("GroupId or MemberId is too long.")
 	case rq.MemberID == "" && (rq.Version >= 1 || rq.MemberEpoch != rebalance.EpochJoin):
-		return invalid("MemberId can't be empty.")
+		return invalidRequest("MemberId can't be empty.")
 	case rq.MemberEpoch < rebalance.EpochLeaveStatic:
-		return invalid("MemberEpoch is invalid.")
+		return invalidRequest("MemberEpoch is invalid.")
 	case empty(rq.InstanceID):
-		return invalid("InstanceId can't be empty.")
+		return invalidRequest("InstanceId can't be empty.")
 	case empty(rq.RackID):
-		return invalid("RackId can't be empty.")
+		return invalidRequest("RackId can't be empty.")
 	case rq.MemberEpoch == rebalance.EpochLeaveStatic && rq.InstanceID == nil:
-		return invalid("InstanceId can't be null.")
+		return invalidRequest("InstanceId can't be null.")
 	case rq.ServerAssignor != nil && !rebalance.KnownAssignor(*rq.ServerAssignor):
 		return kafka.Errorf(kafka.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s, %s.",
 			*rq.ServerAssignor, rebalance.Uniform, rebalance.Range)
@@ -111,11 +99,11 @@ func (c *Coordinator) checkBeat(rq *kmsg.ConsumerGroupHeartbeatRequest) error {
 	}
 	switch {
 	case rq.RebalanceTimeoutMillis < 0:
-		return invalid("RebalanceTimeoutMs must be provided in first request.")
+		return invalidRequest("RebalanceTimeoutMs must be provided in first request.")
 	case len(rq.Topics) > 0:
-		return invalid("TopicPartitions must be empty when (re-)joining.")
+		return invalidRequest("TopicPartitions must be empty when (re-)joining.")
 	case rq.SubscribedTopicNames == nil && rq.SubscribedTopicRegex == nil:
-		return invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+		return invalidRequest("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
 	}
 	return nil
 }
@@ -175,65 +163,63 @@ func (c *Coordinator) enterConsumer(rq *kmsg.ConsumerGroupHeartbeatRequest) (*gr
 		return nil, code
 	case g == nil && rq.MemberEpoch > rebalance.EpochJoin && len(c.env.Image().Links) > 0:
 		// The member may come from another cluster, as below, without synced offsets.
-		return nil, kafka.Errorf(kafka.UnknownMemberID, "Member %s is not a member of group %s.", rq.MemberID, rq.Group)
+		return nil, unknownMember(rq.MemberID, rq.Group)
 	case g == nil:
 		return nil, kafka.Errorf(kafka.GroupIDNotFound, "Consumer group %s not found.", rq.Group)
-	case g.consumer == nil && rq.MemberEpoch > rebalance.EpochJoin && g.empty():
+	case g.kind() == KindConsumer:
+	case rq.MemberEpoch > rebalance.EpochJoin && g.converts(KindConsumer):
 		// The member comes from a cluster whose committed offsets were synced to this one. Java's consumer joins again after
 		// this error; after GROUP_ID_NOT_FOUND, Kafka's answer, it ends.
 		c.leave(g)
-		return nil, kafka.Errorf(kafka.UnknownMemberID, "Member %s is not a member of group %s.", rq.MemberID, rq.Group)
-	case g.consumer == nil && rq.MemberEpoch != rebalance.EpochJoin:
+		return nil, unknownMember(rq.MemberID, rq.Group)
+	case rq.MemberEpoch != rebalance.EpochJoin || g.kind() != KindClassic && !g.converts(KindConsumer):
 		c.leave(g)
-		return nil, kafka.Errorf(kafka.GroupIDNotFound, "Group %s is not a consumer group.", rq.Group)
+		return nil, notOfKind(rq.Group, KindConsumer)
 	}
 	return g, nil
 }
 
-// beat decides, stores and responds. The group is locked. A classic group without members becomes a consumer group.
-func (c *Coordinator) beat(ctx context.Context, g *group, b rebalance.Beat, image *meta.Image) (rebalance.BeatAnswer, error) {
-	now := time.Now()
-	core, before, err := c.consumerOf(g, image)
+// beat decides and stores the heartbeat of a consumer group or share group. It unlocks the group, and returns when the answer is durable.
+func (c *Coordinator) beat(ctx context.Context, g *group, kind Kind, b rebalance.Beat, image *meta.Image) (rebalance.BeatAnswer, error) {
+	core, before, err := c.consumerOf(g, kind, image)
 	if err != nil {
+		c.leave(g)
 		return rebalance.BeatAnswer{}, err
 	}
-	core.Limit(c.consumerLimits(g.ID))
-	changes, answer := core.Beat(b, catalog{image}, now)
-	if answer.Code == kafka.UnknownMemberID && b.InstanceID == nil {
-		answer.Message = fmt.Sprintf("Member %s is not a member of group %s.", b.MemberID, g.ID)
-	}
+	core.Limit(c.limitsOf(kind, g.ID))
+	changes, answer := core.Beat(b, catalog{image}, time.Now())
 	if answer.Code != kafka.None {
-		return answer, kafka.Errorf(answer.Code, "%s", answer.Message)
+		c.leave(g)
+		return answer, refusal(g.ID, b, answer)
 	}
-	was := g.consumer
-	downgraded, err := c.storeConsumer(ctx, g, before, core, changes)
-	if err != nil {
-		return answer, storeCode(err)
-	}
-	if downgraded {
-		return answer, nil
-	}
-	if was == nil {
-		// Waiting classic members must join again, and then find the other protocol.
-		c.answer(g, g.core.Kill(kafka.RebalanceInProgress, now).Answers)
-		g.core = rebalance.NewClassic(c.limits(), now)
-		g.consumer.Wake(now)
-	}
-	if b.Epoch >= 0 {
-		g.consumer.Heard(b.MemberID, now)
-	}
-	g.arm(c, g.consumer.Next())
-	return answer, nil
+	return answer, c.finish(ctx, g, c.settle(ctx, g, before, core, changes, b))
 }
 
-// consumerOf returns the group as a consumer group, and the records that convert it.
-func (c *Coordinator) consumerOf(g *group, image *meta.Image) (*rebalance.Consumer, []batch.Record, error) {
-	if g.consumer != nil {
-		return g.consumer, nil, nil
+func refusal(group string, b rebalance.Beat, answer rebalance.BeatAnswer) error {
+	if answer.Code == kafka.UnknownMemberID && b.InstanceID == nil {
+		return unknownMember(b.MemberID, group)
 	}
-	core := rebalance.NewConsumer(c.consumerLimits(g.ID))
-	records := g.metadataTombstones()
-	if g.empty() { // ids without a member do not count: a client that joins with one becomes a classic member
+	return kafka.Errorf(answer.Code, "%s", answer.Message)
+}
+
+// settle stores the changes of an accepted heartbeat, and restarts the session of its member. The group is locked.
+func (c *Coordinator) settle(ctx context.Context, g *group, before []batch.Record, core *rebalance.Consumer, changes []rebalance.Change,
+	b rebalance.Beat) error {
+	if downgraded, err := c.storeConsumer(ctx, g, before, core, changes); err != nil || downgraded {
+		return err
+	}
+	c.converted(g, core)
+	if b.Epoch >= 0 {
+		g.consumer.Heard(b.MemberID, time.Now())
+	}
+	g.arm(c, g.consumer.Next())
+	return nil
+}
+
+// consumerOf is as, but also converts a classic group with members to a consumer group.
+func (c *Coordinator) consumerOf(g *group, kind Kind, image *meta.Image) (*rebalance.Consumer, []batch.Record, error) {
+	core, records := c.as(kind, g)
+	if g.kind() == kind || g.empty() { // ids without a member do not count: a client that joins with one becomes a classic member
 		return core, records, nil
 	}
 	members, err := c.upgrade(g, image)
@@ -243,25 +229,13 @@ func (c *Coordinator) consumerOf(g *group, image *meta.Image) (*rebalance.Consum
 			"Cannot upgrade classic group %s to consumer group because an unsupported custom assignor is in use. "+
 				"Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.", g.ID)
 	case err != nil:
-		return nil, nil, kafka.Errorf(kafka.GroupIDNotFound, "Group %s is not a consumer group.", g.ID)
+		return nil, nil, notOfKind(g.ID, KindConsumer)
 	}
 	for _, change := range rebalance.Upgrade(g.core.Generation(), members) {
 		core.Apply(change)
-		records = append(records, changeRecord(g.ID, change))
+		records = append(records, recordOf(g.ID, core, change))
 	}
 	return core, records, nil
-}
-
-func (c *Coordinator) consumerLimits(group string) rebalance.ConsumerLimits {
-	session, _ := c.consumerTimes(group)
-	return rebalance.ConsumerLimits{Session: session, MaxSize: c.cfg.ConsumerMaxSize}
-}
-
-func (c *Coordinator) consumerTimes(group string) (session, interval time.Duration) {
-	if c.env.ConsumerTimes == nil {
-		return c.cfg.ConsumerSession, c.cfg.ConsumerInterval
-	}
-	return c.env.ConsumerTimes(group)
 }
 
 // storeAgain is the wait before a timer's changes are stored again after an error.
@@ -292,25 +266,18 @@ func (c *Coordinator) ConsumerGroupDescribe(ctx context.Context,
 func (c *Coordinator) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group = id
-	fail := func(code kafka.ErrorCode, format string) kmsg.ConsumerGroupDescribeResponseGroup {
-		text := fmt.Sprintf(format, id)
-		d.ErrorCode, d.ErrorMessage = int16(code), &text
+	fail := func(err error) kmsg.ConsumerGroupDescribeResponseGroup {
+		d.ErrorCode, d.ErrorMessage = int16(kafka.CodeOf(err)), kafka.MessageOf(err)
 		return d
 	}
 	if c.cfg.ClassicOnly {
-		return fail(kafka.UnsupportedVersion, "The consumer group protocol is not enabled: group %s is not shown.")
+		return fail(kafka.Errorf(kafka.UnsupportedVersion, "The consumer group protocol is not enabled: group %s is not shown.", id))
 	}
-	g, code := c.table.Find(id)
-	if code != kafka.None {
-		return fail(code, "Group %s is not ready.")
-	}
-	if g == nil {
-		return fail(kafka.GroupIDNotFound, "Group %s not found.")
+	g, err := c.findOfKind(id, KindConsumer)
+	if err != nil {
+		return fail(err)
 	}
 	defer c.leave(g)
-	if g.consumer == nil {
-		return fail(kafka.GroupIDNotFound, "Group %s is not a consumer group.")
-	}
 	d.State, d.Epoch, d.AssignmentEpoch = g.state(), g.consumer.Epoch(), g.consumer.TargetEpoch()
 	d.AssignorName = g.consumer.Assignor()
 	var image *meta.Image

@@ -3,65 +3,45 @@ package group
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/twmb/franz-go/pkg/kbin"
 )
 
-// Records of the consumer protocol, in Kafka's formats: ConsumerGroupMetadata (key 3), ConsumerGroupMemberMetadata (5),
-// ConsumerGroupTargetAssignmentMetadata (6) and -Member (7), ConsumerGroupCurrentMemberAssignment (8),
-// ConsumerGroupRegularExpression (16). Keys have strings after the number. Values have version 0, in the flexible encoding.
+// Values of the records of the consumer protocol, in Kafka's formats: ConsumerGroupMetadata (key 3), ConsumerGroupMemberMetadata (5),
+// ConsumerGroupTargetAssignmentMember (7), ConsumerGroupCurrentMemberAssignment (8) and ConsumerGroupRegularExpression (16).
 
-func consumerKey(kind int16, parts ...string) []byte {
-	key := kbin.AppendInt16(nil, kind)
-	for _, part := range parts {
-		key = kbin.AppendString(key, part)
-	}
-	return key
-}
-
-// changeRecord is the record that stores a change.
-func changeRecord(group string, c rebalance.Change) batch.Record {
-	value := []byte{0, 0} // version
+func appendConsumerValue(value []byte, c rebalance.Change) []byte {
 	switch {
 	case c.Epoch != nil:
-		value = kbin.AppendInt32(value, c.Epoch.Epoch)
-		value = append(value, 1, 0, 8) // one tag, number 0, of 8 bytes
-		return batch.Record{Key: consumerKey(keyEpoch, group), Value: kbin.AppendInt64(value, c.Epoch.Hash)}
-	case c.Target != nil:
-		return batch.Record{Key: consumerKey(keyTarget, group), Value: noTags(kbin.AppendInt32(value, *c.Target))}
+		return oneTag(kbin.AppendInt32(value, c.Epoch.Epoch), kbin.AppendInt64(nil, c.Epoch.Hash))
 	case c.Put != nil:
-		return batch.Record{Key: consumerKey(keyMember, group, c.Member), Value: appendSubscription(value, *c.Put)}
-	case c.Gone:
-		return batch.Record{Key: consumerKey(keyMember, group, c.Member)}
+		return appendSubscription(value, *c.Put)
 	case c.Assign != nil:
-		return batch.Record{Key: consumerKey(keyTargetMember, group, c.Member), Value: noTags(appendAssignment(value, *c.Assign))}
-	case c.Unplan:
-		return batch.Record{Key: consumerKey(keyTargetMember, group, c.Member)}
+		value = appendAssignment(value, *c.Assign)
 	case c.Now != nil:
 		value = kbin.AppendInt32(value, c.Now.Epoch)
 		value = kbin.AppendInt32(value, c.Now.Previous)
 		value = kbin.AppendInt8(value, int8(c.Now.State))
 		value = appendAssignment(value, c.Now.Assigned)
 		value = appendAssignment(value, c.Now.Revoking)
-		return batch.Record{Key: consumerKey(keyCurrent, group, c.Member), Value: noTags(value)}
-	case c.Drop:
-		return batch.Record{Key: consumerKey(keyCurrent, group, c.Member)}
 	case c.Topics != nil:
 		value = appendStrings(value, c.Topics.Topics)
 		value = kbin.AppendInt64(value, c.Topics.Revision)
 		value = kbin.AppendInt64(value, c.Topics.At.UnixMilli())
-		return batch.Record{Key: consumerKey(keyRegex, group, c.Regex), Value: noTags(value)}
 	}
-	return batch.Record{Key: consumerKey(keyRegex, group, c.Regex)}
+	return noTags(value)
 }
 
 func noTags(value []byte) []byte { return append(value, 0) }
+
+// oneTag ends a structure with the tag 0.
+func oneTag(value, tag []byte) []byte {
+	return append(kbin.AppendUvarint(append(value, 1, 0), uint32(len(tag))), tag...)
+}
 
 func appendStrings(out []byte, list []string) []byte {
 	out = kbin.AppendCompactArrayLen(out, len(list))
@@ -90,9 +70,7 @@ func appendSubscription(out []byte, s rebalance.Subscription) []byte {
 		classic = kbin.AppendCompactString(classic, p.Name)
 		classic = noTags(kbin.AppendCompactBytes(classic, p.Metadata))
 	}
-	classic = noTags(classic)
-	out = append(out, 1, 0) // one tag, number 0
-	return append(kbin.AppendUvarint(out, uint32(len(classic))), classic...)
+	return oneTag(out, noTags(classic))
 }
 
 func readClassic(r *kbin.Reader) *rebalance.ClassicMember {
@@ -122,78 +100,24 @@ func appendAssignment(out []byte, a rebalance.Assignment) []byte {
 	return out
 }
 
-// replayConsumer applies a record of a group of the consumer protocol.
-func (c *Coordinator) replayConsumer(g *group, r batch.Record) error {
-	change, err := decodeChange(r)
-	if err != nil {
-		return fmt.Errorf("read a record of group %q: %w", g.ID, err)
-	}
-	if r.Value == nil && binary.BigEndian.Uint16(r.Key) == keyEpoch {
-		g.consumer, g.stored = nil, g.loaded != nil
-		return nil
-	}
-	if g.consumer == nil {
-		if r.Value == nil {
-			return nil // a record of a deleted group
-		}
-		g.consumer = rebalance.NewConsumer(c.consumerLimits(g.ID))
-	}
-	g.stored = true
-	g.consumer.Apply(change)
-	return nil
-}
-
-// decodeChange reads a record. For tombstones of epochs, which delete the group, the change is empty.
-func decodeChange(r batch.Record) (c rebalance.Change, err error) {
-	kind := int16(binary.BigEndian.Uint16(r.Key))
-	key := kbin.Reader{Src: r.Key[2:]}
-	_ = key.String() // the group
-	if kind != keyEpoch && kind != keyTarget {
-		name := key.String()
-		c.Member = name
-		if kind == keyRegex {
-			c.Member, c.Regex = "", name
-		}
-	}
-	if err := key.Complete(); err != nil {
-		return c, fmt.Errorf("key of kind %d: %w", kind, err)
-	}
-	if r.Value == nil {
-		c.Gone, c.Unplan, c.Drop = kind == keyMember, kind == keyTargetMember, kind == keyCurrent
-		if kind == keyTarget {
-			c.Target = new(int32)
-		}
-		return c, nil
-	}
-	value := kbin.Reader{Src: r.Value}
-	if version := value.Int16(); version != 0 {
-		return c, fmt.Errorf("value of kind %d: version %d is not known", kind, version)
-	}
-	switch kind {
-	case keyEpoch:
-		c.Epoch = &rebalance.EpochChange{Epoch: value.Int32(), Hash: readHash(&value)}
-	case keyTarget:
-		epoch := value.Int32()
-		c.Target = &epoch
-		skipTags(&value)
-	case keyMember:
-		c.Put = readSubscription(&value)
-	case keyTargetMember:
-		a := readAssignment(&value)
+func readConsumerValue(r *kbin.Reader, what part, c *rebalance.Change) {
+	switch what {
+	case partEpoch:
+		c.Epoch = &rebalance.EpochChange{Epoch: r.Int32(), Hash: readHash(r)}
+	case partMember:
+		c.Put = readSubscription(r)
+	case partTargetMember:
+		a := readAssignment(r)
 		c.Assign = &a
-		skipTags(&value)
-	case keyCurrent:
-		c.Now = &rebalance.Current{Epoch: value.Int32(), Previous: value.Int32(), State: rebalance.MemberState(value.Int8()),
-			Assigned: readAssignment(&value), Revoking: readAssignment(&value)}
-		skipTags(&value)
-	case keyRegex:
-		c.Topics = &rebalance.Resolved{Topics: readStrings(&value), Revision: value.Int64(), At: time.UnixMilli(value.Int64())}
-		skipTags(&value)
+		skipTags(r)
+	case partCurrent:
+		c.Now = &rebalance.Current{Epoch: r.Int32(), Previous: r.Int32(), State: rebalance.MemberState(r.Int8()),
+			Assigned: readAssignment(r), Revoking: readAssignment(r)}
+		skipTags(r)
+	case partRegex:
+		c.Topics = &rebalance.Resolved{Topics: readStrings(r), Revision: r.Int64(), At: time.UnixMilli(r.Int64())}
+		skipTags(r)
 	}
-	if err := value.Complete(); err != nil {
-		return c, fmt.Errorf("value of kind %d: %w", kind, err)
-	}
-	return c, nil
 }
 
 // tags calls take with each tag until the bytes end.

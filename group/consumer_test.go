@@ -261,7 +261,7 @@ func TestKIP848_ListDescribeDelete(t *testing.T) {
 	}
 	list := kmsg.NewPtrListGroupsRequest()
 	list.Version, list.TypesFilter, list.StatesFilter = 5, []string{"Consumer"}, []string{"stable"}
-	if got := b.ListGroups(t.Context(), list).Groups; len(got) != 1 || got[0].GroupType != typeConsumer || got[0].ProtocolType != consumerProtocol {
+	if got := b.ListGroups(t.Context(), list).Groups; len(got) != 1 || got[0].GroupType != string(KindConsumer) || got[0].ProtocolType != consumerProtocol {
 		t.Errorf("listed %+v", got)
 	}
 	if d := b.state(t, "g"); kafka.ErrorCode(d.ErrorCode) != kafka.GroupIDNotFound {
@@ -307,21 +307,21 @@ func TestChangesCanBeReadBack(t *testing.T) {
 		{Member: "m", Now: &rebalance.Current{Epoch: 4, Previous: 3, State: rebalance.MemberUnrevoked, Assigned: a, Revoking: rebalance.Assignment{}}},
 		{Member: "m", Drop: true}, {Regex: "x.*", Topics: &rebalance.Resolved{Topics: []string{"xa"}, Revision: 9, At: time.UnixMilli(5)}}, {Regex: "x.*"},
 	} {
-		r := changeRecord("g", c)
+		r := recordOf("g", rebalance.NewConsumer(rebalance.ConsumerLimits{}), c)
 		if id, ok := groupOf(r.Key); !ok || id != "g" {
 			t.Errorf("%+v: group %q", c, id)
 		}
-		back, err := decodeChange(r)
+		_, back, err := decodeChange(r)
 		if err != nil {
 			t.Errorf("%+v: %v", c, err)
 			continue
 		}
-		again := changeRecord("g", back)
+		again := recordOf("g", rebalance.NewConsumer(rebalance.ConsumerLimits{}), back)
 		if !slices.Equal(r.Key, again.Key) || !slices.Equal(r.Value, again.Value) {
 			t.Errorf("%+v came back as %+v", c, back)
 		}
 		for n := range r.Value { // cut short
-			if _, err := decodeChange(batch.Record{Key: r.Key, Value: r.Value[:n]}); err == nil {
+			if _, _, err := decodeChange(batch.Record{Key: r.Key, Value: r.Value[:n]}); err == nil {
 				t.Errorf("%+v: %d of %d bytes were accepted", c, n, len(r.Value))
 			}
 		}

@@ -30,20 +30,23 @@ type Coordinator struct {
 	nextTicket atomic.Uint64
 	work       sync.WaitGroup
 	expiring   sync.Once
+	// kindsAllowed is set once Env.AllowKinds has succeeded.
+	kindsAllowed atomic.Bool
 }
 
-// group is one consumer group.
+// group is one group of any kind.
 type group struct {
 	coordinator.Entry
 	shard *shard
 
 	reading bool               // it is being read from the offsets topic, and core is not set up yet
 	core    *rebalance.Classic // always idle while consumer is set
-	// consumer is set for a group of the consumer protocol (KIP-848).
+	// consumer is set for a group in which the broker assigns: a consumer, share or streams group.
 	consumer *rebalance.Consumer
 	stored   bool // there is metadata in the log
 	loaded   *kmsg.GroupMetadataValue
 	parked   map[rebalance.Ticket]chan parkedAnswer
+	held     chan struct{} // set during hold, and closed at its end
 
 	offsets map[string]map[int32]commit
 	// pending holds the offsets that open transactions have committed.
@@ -63,17 +66,10 @@ type parkedAnswer struct {
 }
 
 func newCoordinator(cfg Config, env Env, open func(context.Context, int32) (coordinator.Log, error)) *Coordinator {
-	if cfg.MaxSize <= 0 {
-		cfg.MaxSize = math.MaxInt32
-	}
-	if cfg.ConsumerSession <= 0 {
-		cfg.ConsumerSession = 45 * time.Second
-	}
-	if cfg.ConsumerInterval <= 0 {
-		cfg.ConsumerInterval = 5 * time.Second
-	}
-	if cfg.ConsumerMaxSize <= 0 {
-		cfg.ConsumerMaxSize = math.MaxInt32
+	for _, size := range []*int{&cfg.MaxSize, &cfg.ConsumerMaxSize, &cfg.ShareMaxSize, &cfg.StreamsMaxSize} {
+		if *size <= 0 {
+			*size = math.MaxInt32
+		}
 	}
 	if cfg.Migration == "" {
 		cfg.Migration = MigrateBoth

@@ -145,8 +145,8 @@ func (m *offsetsModel) check(when string) {
 func FuzzReplay(f *testing.F) {
 	f.Add(offsetKey("g", tp("t", 1)), []byte{0, 3, 0, 0})
 	f.Add(groupKey("g"), []byte{0, 3})
-	for kind := int16(3); kind < 18; kind++ {
-		f.Add(consumerKey(kind, "g", "m"), []byte{0, 0, 0, 0, 0, 1, 2, 3})
+	for _, kind := range recordTypes {
+		f.Add(kind.key("g", "m"), []byte{0, 0, 0, 0, 0, 1, 2, 3})
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		b := &broker{logs: map[int32]*fakeLog{}, topics: map[string]kafka.TopicID{kafka.ConsumerOffsetsTopic: {1}}}

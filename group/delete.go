@@ -32,9 +32,9 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, rq *kmsg.DeleteGroupsReq
 }
 
 func (c *Coordinator) deleteGroup(ctx context.Context, id string) (Written, kafka.ErrorCode) {
-	g, code := c.table.Find(id)
-	if code != kafka.None {
-		return Written{}, code
+	g, err := c.enterFree(ctx, id, false)
+	if err != nil {
+		return Written{}, kafka.CodeOf(err)
 	}
 	if g == nil {
 		return Written{}, kafka.GroupIDNotFound
@@ -43,7 +43,13 @@ func (c *Coordinator) deleteGroup(ctx context.Context, id string) (Written, kafk
 		c.leave(g)
 		return Written{}, kafka.NonEmptyGroup
 	}
-	err := c.write(ctx, g, coordinator.Producer{}, g.tombstones())
+	if g.kind() == KindShare && c.env.DeleteShareState != nil {
+		// The group goes last, so that a failed deletion can be repeated, and no later group with this name finds the state.
+		err = g.hold(ctx, func(ctx context.Context) error { return c.env.DeleteShareState(ctx, id) })
+	}
+	if err == nil {
+		err = c.write(ctx, g, coordinator.Producer{}, g.tombstones())
+	}
 	if err == nil {
 		c.carryOut(g, g.core.Kill(kafka.GroupIDNotFound, time.Now()))
 		c.forget(g)
@@ -88,8 +94,8 @@ func (c *Coordinator) OffsetDelete(ctx context.Context, rq *kmsg.OffsetDeleteReq
 		resp.ErrorCode = int16(kafka.GroupIDNotFound)
 		return resp
 	}
-	if !g.empty() && g.protocolType() != consumerProtocol {
-		resp.ErrorCode = int16(kafka.NonEmptyGroup)
+	if code := g.mayDeleteOffsets(); code != kafka.None {
+		resp.ErrorCode = int16(code)
 		c.leave(g)
 		return resp
 	}
@@ -123,6 +129,16 @@ func (c *Coordinator) OffsetDelete(ctx context.Context, rq *kmsg.OffsetDeleteReq
 		resp.Topics, resp.ErrorCode = nil, int16(waitCode(err))
 	}
 	return resp
+}
+
+func (g *group) mayDeleteOffsets() kafka.ErrorCode {
+	switch {
+	case g.kind() == KindShare:
+		return kafka.GroupIDNotFound
+	case g.consumer == nil && !g.empty() && g.protocolType() != consumerProtocol:
+		return kafka.NonEmptyGroup // the topics of its members are not known
+	}
+	return kafka.None
 }
 
 // subscription has the topics of the members.

@@ -11,12 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The types of groups, by Kafka's names.
-const (
-	typeClassic  = "classic"
-	typeConsumer = "consumer"
-)
-
 // ListGroups lists the groups, filtered by state and type.
 func (c *Coordinator) ListGroups(ctx context.Context, rq *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
 	resp := rq.ResponseKind().(*kmsg.ListGroupsResponse)
@@ -29,7 +23,7 @@ func (c *Coordinator) ListGroups(ctx context.Context, rq *kmsg.ListGroupsRequest
 		if !g.Gone {
 			listed := kmsg.NewListGroupsResponseGroup()
 			listed.Group, listed.ProtocolType = g.ID, g.protocolType()
-			listed.GroupState, listed.GroupType = g.state(), g.kind()
+			listed.GroupState, listed.GroupType = g.state(), string(g.kind())
 			if passes(rq.StatesFilter, listed.GroupState) && passes(rq.TypesFilter, listed.GroupType) {
 				resp.Groups = append(resp.Groups, listed)
 			}

@@ -51,6 +51,8 @@ func (c *Coordinator) expire(now time.Time) {
 func (c *Coordinator) expired(g *group, now time.Time) []batch.Record {
 	var since time.Time // the time counts from here if it is later than the commit
 	switch state := g.core.State(); {
+	case g.kind() == KindShare:
+		return nil // its state is elsewhere, and does not expire
 	case g.protocolType() == "", g.consumer != nil:
 	case state == rebalance.Empty:
 		since = g.core.Since()

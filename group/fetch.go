@@ -80,6 +80,11 @@ func (c *Coordinator) fetchGroup(ctx context.Context, want kmsg.OffsetFetchReque
 		resp.Topics = refusedTopics(want.Topics, kafka.None)
 		return resp
 	}
+	if g.kind() == KindShare {
+		c.leave(g)
+		resp.ErrorCode = int16(kafka.GroupIDNotFound)
+		return resp
+	}
 	if g.consumer != nil && (want.MemberID != nil || want.MemberEpoch >= 0) {
 		if code := g.consumer.CheckEpoch(deref(want.MemberID), want.MemberEpoch); code != kafka.None {
 			c.leave(g)

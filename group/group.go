@@ -1,4 +1,4 @@
-// Package group implements consumer groups: membership and committed offsets, stored in an internal compacted topic. Request
+// Package group implements groups: the members of consumer, share and streams groups, and committed offsets, stored in an internal compacted topic. Request
 // handlers call it, and the offset sync of links writes synced offsets. It does not depend on connections.
 package group
 
@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -20,11 +21,12 @@ type Config struct {
 	MaxSize                int           // group.max.size
 	OffsetsRetention       time.Duration // offsets.retention.minutes
 	MetadataMaxBytes       int           // offset.metadata.max.bytes
-	ConsumerSession        time.Duration // group.consumer.session.timeout.ms; 45 s where zero
-	ConsumerInterval       time.Duration // group.consumer.heartbeat.interval.ms; 5 s where zero
 	ConsumerMaxSize        int           // group.consumer.max.size; no limit where zero
+	ShareMaxSize           int           // group.share.max.size; no limit where zero
+	StreamsMaxSize         int           // group.streams.max.size; no limit where zero
 	Migration              Migration     // group.consumer.migration.policy; bidirectional where empty
 	ClassicOnly            bool          // group.coordinator.rebalance.protocols does not list the consumer protocol
+	NoStreams              bool          // it does not list the streams protocol
 	Logger                 *slog.Logger
 }
 
@@ -56,9 +58,12 @@ type Env struct {
 	Image func() *meta.Image
 	// MayDescribe reports whether the client may see a topic that matches its regular expression; nil: always.
 	MayDescribe func(from Client, topic string) bool
-	// ConsumerTimes returns the session timeout and heartbeat interval of a group of the consumer protocol. It is called for each
-	// heartbeat; nil: the times in Config.
-	ConsumerTimes func(group string) (session, interval time.Duration)
+	// Configs returns the configs that apply to a group. It is called for each heartbeat; nil: the defaults.
+	Configs func(group string) config.Values
+	// AllowKinds must succeed before the first record of a share group or streams group is written; nil: always.
+	AllowKinds func(ctx context.Context) error
+	// DeleteShareState deletes the delivery state of a share group that is being deleted. It is called as in WhileEmpty, and may be nil.
+	DeleteShareState func(ctx context.Context, group string) error
 }
 
 // Client is the sender of a request.

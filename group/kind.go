@@ -2,100 +2,241 @@ package group
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/coordinator"
 	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// Questions about a group that both protocols can answer. The group is locked.
+// All kinds of groups share one namespace. This file decides when a group can change its kind.
 
-func (g *group) kind() string {
+// Kind is the protocol of a group.
+type Kind = rebalance.Kind
+
+// The kinds, by Kafka's names.
+const (
+	KindClassic  Kind = "classic"
+	KindConsumer      = rebalance.KindConsumer
+	KindShare         = rebalance.KindShare
+	KindStreams       = rebalance.KindStreams
+)
+
+// Summary describes a group of any kind.
+type Summary struct {
+	Kind    Kind
+	State   string
+	Epoch   int32    // or generation
+	Members []string // their IDs
+	Topics  []string // that the members read, sorted
+}
+
+// Summary returns GROUP_ID_NOT_FOUND if the group does not exist.
+func (c *Coordinator) Summary(id string) (Summary, kafka.ErrorCode) {
+	g, code := c.table.Find(id)
+	if code != kafka.None {
+		return Summary{}, code
+	}
+	if g == nil {
+		return Summary{}, kafka.GroupIDNotFound
+	}
+	defer c.leave(g)
+	s := Summary{Kind: g.kind(), State: g.state(), Epoch: g.core.Generation()}
+	for _, l := range g.leavers() {
+		s.Members = append(s.Members, l.MemberID)
+	}
 	if g.consumer != nil {
-		return typeConsumer
+		s.Epoch, s.Topics = g.consumer.Epoch(), g.consumer.Topics()
+		return s, kafka.None
 	}
-	return typeClassic
+	for topic := range g.subscription().topics {
+		s.Topics = append(s.Topics, topic)
+	}
+	slices.Sort(s.Topics)
+	return s, kafka.None
 }
 
-func (g *group) state() string {
-	if g.consumer != nil {
-		return string(g.consumer.State())
+// OfKind lists the groups of one kind that this broker coordinates.
+func (c *Coordinator) OfKind(kind Kind) (ids []string) {
+	for _, g := range c.table.All() {
+		g.Lock()
+		if !g.Gone && g.kind() == kind {
+			ids = append(ids, g.ID)
+		}
+		g.Unlock()
 	}
-	return g.core.State().String()
+	return ids
 }
 
-func (g *group) protocolType() string {
-	if g.consumer != nil {
-		return consumerProtocol
+// Ensure creates an empty share group or streams group, durably, unless the group has this kind already. It returns GROUP_ID_NOT_FOUND if a group of
+// another kind cannot be converted.
+func (c *Coordinator) Ensure(ctx context.Context, id string, kind Kind) error {
+	if id == "" || len(id) > nameMax {
+		return kafka.InvalidGroupID
 	}
-	return g.core.ProtocolType()
+	g, err := c.enterAs(ctx, kind, id, "", rebalance.EpochJoin)
+	if err != nil {
+		return err
+	}
+	core, records := c.as(kind, g)
+	if err = c.write(ctx, g, coordinator.Producer{}, records); err == nil {
+		c.converted(g, core)
+	}
+	return c.finish(ctx, g, err)
 }
 
-// empty reports whether the group has no members.
-func (g *group) empty() bool {
-	if g.consumer != nil {
-		return g.consumer.State() == rebalance.ConsumerEmpty
-	}
-	return g.core.State() == rebalance.Empty
-}
-
-// idle reports whether the group has no members and nobody is joining.
-func (g *group) idle() bool { return g.empty() && g.core.Idle() }
-
-// membership is the member that a client claims to be.
-type membership struct {
-	id       string
-	instance *string
-	epoch    int32 // or generation; -1 for none
-}
-
-// mayCommit returns an error code if the client cannot commit offsets. knows means that the client knows the errors of the consumer
-// protocol.
-func (g *group) mayCommit(who membership, knows bool, now time.Time) kafka.ErrorCode {
-	if g.consumer == nil {
-		return g.core.Commit(who.id, who.instance, who.epoch, false, now)
-	}
-	if m := g.consumer.Member(who.id); m != nil && m.Classic == nil && !knows {
-		return kafka.UnsupportedVersion
-	}
-	return g.consumer.Commit(who.id, who.instance, who.epoch, false)
-}
-
-// mayCommitPending is mayCommit for a transaction.
-func (g *group) mayCommitPending(who membership, now time.Time) kafka.ErrorCode {
-	if g.consumer == nil {
-		return g.core.Commit(who.id, who.instance, who.epoch, true, now)
-	}
-	code := g.consumer.Commit(who.id, who.instance, who.epoch, true)
-	if code == kafka.StaleMemberEpoch {
-		return kafka.IllegalGeneration
-	}
-	return code
-}
-
-// metadataTombstones returns the tombstones for everything stored about the group except offsets.
-func (g *group) metadataTombstones() []batch.Record {
-	switch {
-	case !g.stored:
-		return nil
-	case g.consumer == nil:
-		return []batch.Record{{Key: groupKey(g.ID)}}
-	}
-	var records []batch.Record
-	for _, change := range g.consumer.Everything() {
-		records = append(records, changeRecord(g.ID, change))
-	}
-	return append(records, batch.Record{Key: consumerKey(keyTarget, g.ID)}, batch.Record{Key: consumerKey(keyEpoch, g.ID)})
-}
-
-// classic converts a consumer group without members to a classic group.
-func (c *Coordinator) classic(ctx context.Context, g *group) kafka.ErrorCode {
-	if err := c.write(ctx, g, coordinator.Producer{}, g.metadataTombstones()); err != nil {
+// finish unlocks the group, and waits until its records are durable. err is that of the last write.
+func (c *Coordinator) finish(ctx context.Context, g *group, err error) error {
+	end := g.End
+	c.leave(g)
+	if err != nil {
 		return storeCode(err)
 	}
-	g.consumer, g.stored = nil, false
-	g.core = rebalance.NewClassic(c.limits(), time.Now())
-	return kafka.None
+	if err := g.shard.Synced(ctx, end); err != nil {
+		return waitCode(err)
+	}
+	return nil
 }
+
+// converts reports whether a group of another kind can become one of this kind. A share group has no committed offsets, and no other group has its
+// state, so neither replaces the other.
+func (g *group) converts(kind Kind) bool {
+	return g.empty() && g.kind() != KindShare && (kind != KindShare || len(g.offsets)+len(g.pending) == 0)
+}
+
+func notOfKind(id string, kind Kind) error {
+	return kafka.Errorf(kafka.GroupIDNotFound, "Group %s is not a %s group.", id, kind)
+}
+
+func unknownMember(member, group string) error {
+	return kafka.Errorf(kafka.UnknownMemberID, "Member %s is not a member of group %s.", member, group)
+}
+
+// enterAs returns the locked group for a heartbeat to a share group or streams group. If the member joins, the group may still have to be converted.
+func (c *Coordinator) enterAs(ctx context.Context, kind Kind, id, member string, epoch int32) (*group, error) {
+	joins := epoch == rebalance.EpochJoin
+	if joins {
+		if err := c.allowKinds(ctx); err != nil {
+			return nil, err
+		}
+	}
+	g, err := c.enterFree(ctx, id, joins)
+	switch {
+	case err != nil:
+		return nil, err
+	case g == nil:
+		// The member may come from another cluster. Java joins again after this error, but ends after GROUP_ID_NOT_FOUND, Kafka's answer.
+		return nil, unknownMember(member, id)
+	case g.kind() == kind, joins && g.converts(kind):
+		return g, nil
+	}
+	defer c.leave(g)
+	if g.converts(kind) {
+		return nil, unknownMember(member, id)
+	}
+	return nil, notOfKind(id, kind)
+}
+
+// allowKinds returns a retriable error while a broker of the cluster would not understand the records of share groups and streams groups.
+func (c *Coordinator) allowKinds(ctx context.Context) error {
+	if c.env.AllowKinds == nil || c.kindsAllowed.Load() {
+		return nil
+	}
+	if err := c.env.AllowKinds(ctx); err != nil {
+		return kafka.Errorf(kafka.CoordinatorNotAvailable, "%s", *kafka.MessageOf(err))
+	}
+	c.kindsAllowed.Store(true)
+	return nil
+}
+
+// as returns a locked group as one of this kind, and the records that convert it. A group of another kind is empty.
+func (c *Coordinator) as(kind Kind, g *group) (*rebalance.Consumer, []batch.Record) {
+	if g.kind() == kind {
+		return g.consumer, nil
+	}
+	core, records := rebalance.NewOfKind(kind, c.limitsOf(kind, g.ID)), g.metadataTombstones()
+	if kind != KindConsumer {
+		for _, change := range rebalance.Creation() {
+			core.Apply(change)
+			records = append(records, recordOf(g.ID, core, change))
+		}
+	}
+	return core, records
+}
+
+// converted finishes the conversion of a group whose records are written, if core was only its draft.
+func (c *Coordinator) converted(g *group, core *rebalance.Consumer) {
+	if g.consumer == core {
+		return
+	}
+	now := time.Now()
+	// Waiting classic members must join again, and then find the other protocol.
+	c.answer(g, g.core.Kill(kafka.RebalanceInProgress, now).Answers)
+	g.core = rebalance.NewClassic(c.limits(), now)
+	g.consumer.Wake(now)
+}
+
+// configs returns the configs that apply to a group.
+func (c *Coordinator) configs(id string) config.Values {
+	if c.env.Configs == nil {
+		return config.GroupValues(nil)
+	}
+	return c.env.Configs(id)
+}
+
+func (c *Coordinator) limitsOf(kind Kind, id string) rebalance.ConsumerLimits {
+	limits := rebalance.ConsumerLimits{Session: c.configs(id).Millis(string(kind) + ".session.timeout.ms"), MaxSize: c.cfg.ConsumerMaxSize}
+	switch kind {
+	case KindShare:
+		limits.MaxSize = c.cfg.ShareMaxSize
+	case KindStreams:
+		limits.MaxSize = c.cfg.StreamsMaxSize
+	}
+	return limits
+}
+
+// intervalOf returns the heartbeat interval in ms for a member, or 0 if it has left.
+func (c *Coordinator) intervalOf(kind Kind, id string, epoch int32) int32 {
+	if epoch < 0 {
+		return 0
+	}
+	return int32(c.configs(id).Int(string(kind) + ".heartbeat.interval.ms"))
+}
+
+// findOfKind returns a locked group to describe.
+func (c *Coordinator) findOfKind(id string, kind Kind) (*group, error) {
+	g, code := c.table.Find(id)
+	switch {
+	case code != kafka.None:
+		return nil, kafka.Errorf(code, "Group %s is not ready.", id)
+	case g == nil:
+		return nil, kafka.Errorf(kafka.GroupIDNotFound, "Group %s not found.", id)
+	case g.kind() != kind:
+		c.leave(g)
+		return nil, notOfKind(id, kind)
+	}
+	return g, nil
+}
+
+// checkNames rejects a heartbeat whose names cannot be stored.
+func checkNames(group, member string, instance, rack *string) error {
+	switch {
+	case strings.TrimSpace(member) == "":
+		return invalidRequest("MemberId can't be empty.")
+	case strings.TrimSpace(group) == "":
+		return invalidRequest("GroupId can't be empty.")
+	case len(group) > nameMax || len(member) > nameMax:
+		return invalidRequest("GroupId or MemberId is too long.")
+	case instance != nil && *instance == "":
+		return invalidRequest("InstanceId can't be empty.")
+	case rack != nil && *rack == "":
+		return invalidRequest("RackId can't be empty.")
+	}
+	return nil
+}
+
+func invalidRequest(text string) error { return kafka.Errorf(kafka.InvalidRequest, "%s", text) }

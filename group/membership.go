@@ -41,6 +41,10 @@ func (c *Coordinator) JoinGroup(ctx context.Context, from Client, rq *kmsg.JoinG
 	case g == nil:
 		return fail(kafka.UnknownMemberID)
 	}
+	if g.kind() == KindShare || g.kind() == KindStreams && !g.empty() {
+		c.leave(g)
+		return fail(kafka.InconsistentGroupProtocol)
+	}
 	g.noteFresh()
 	if g.consumer != nil && !g.empty() {
 		return c.joinConsumer(ctx, g, from, rq, resp)

@@ -44,7 +44,7 @@ func (c *Coordinator) storeConsumer(ctx context.Context, g *group, before []batc
 	after := core.After(changes)
 	if !c.cfg.Migration.down() || !after.AllClassic() || core.AllClassic() {
 		for _, change := range changes {
-			before = append(before, changeRecord(g.ID, change))
+			before = append(before, recordOf(g.ID, after, change))
 		}
 		return false, c.write(ctx, g, coordinator.Producer{}, before)
 	}

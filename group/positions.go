@@ -73,6 +73,10 @@ func (c *Coordinator) SetPositions(ctx context.Context, topics []string, positio
 		if code != kafka.None {
 			return fmt.Errorf("set the offsets of group %q: %w", id, code)
 		}
+		if g.kind() == KindShare { // the name was free, and has been used again
+			c.leave(g)
+			continue
+		}
 		err := c.write(ctx, g, coordinator.Producer{}, c.replacing(g, wanted, offsets))
 		written = append(written, Written{g, g.End})
 		c.leave(g)

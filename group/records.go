@@ -16,17 +16,10 @@ import (
 // The records of the offsets topic have Kafka's formats, as Kafka 4.1 writes them: OffsetCommitKey 1 and OffsetCommitValue 1 or 4,
 // GroupMetadataKey 2 and GroupMetadataValue 3. A record without a value is a tombstone.
 
-// Versions of keys, which identify the kind of a record.
+// Versions of keys, which identify the kind of a record. recordTypes has the others.
 const (
-	keyOffset       = 1 // 0 is its older version
-	keyGroup        = 2
-	keyEpoch        = 3 // of a group of the consumer protocol, like those below
-	keyTopics       = 4 // written by Kafka 4.0 and older; not used
-	keyMember       = 5
-	keyTarget       = 6
-	keyTargetMember = 7
-	keyCurrent      = 8
-	keyRegex        = 16
+	keyOffset = 1 // 0 is its older version
+	keyGroup  = 2
 )
 
 // commit is a committed offset.
@@ -105,7 +98,7 @@ func groupOf(key []byte) (string, bool) {
 	if len(key) < 4 {
 		return "", false
 	}
-	if version := binary.BigEndian.Uint16(key); version > keyCurrent && version != keyRegex || version == keyTopics {
+	if version := binary.BigEndian.Uint16(key); version > keyGroup && recordTypes[int16(version)].kind == "" {
 		return "", false
 	}
 	size := int(int16(binary.BigEndian.Uint16(key[2:])))
@@ -127,7 +120,7 @@ func (c *Coordinator) replay(g *group, r batch.Record, by coordinator.Producer) 
 	case version == keyGroup:
 		return g.replayGroup(r)
 	}
-	return c.replayConsumer(g, r)
+	return c.replayChange(g, r)
 }
 
 func (c *Coordinator) replayOffset(g *group, r batch.Record, by coordinator.Producer) error {

@@ -25,6 +25,10 @@ func (c *Coordinator) CommitSynced(ctx context.Context, group string, offsets []
 	if code != kafka.None {
 		return 0, code
 	}
+	if g.kind() == KindShare {
+		c.leave(g)
+		return 0, kafka.Errorf(kafka.GroupIDNotFound, "group %q is a share group on this cluster, so it cannot have committed offsets", group)
+	}
 	if !g.idle() {
 		c.leave(g)
 		return 0, kafka.Errorf(kafka.NonEmptyGroup, "group %q has members on this cluster, so its offsets are not synced from the source",

@@ -83,6 +83,8 @@ func (c *Coordinator) writePending(ctx context.Context, s *shard, rq *kmsg.TxnOf
 	switch {
 	case code != kafka.None:
 		return 0, code
+	case g == nil && rq.Version >= 6:
+		return 0, kafka.GroupIDNotFound
 	case g == nil:
 		return 0, kafka.IllegalGeneration
 	}
@@ -90,7 +92,7 @@ func (c *Coordinator) writePending(ctx context.Context, s *shard, rq *kmsg.TxnOf
 	if g.shard != s {
 		return 0, kafka.CoordinatorLoadInProgress // the partition was released and taken again meanwhile
 	}
-	if code := g.mayCommitPending(membership{memberID, rq.InstanceID, generation}, time.Now()); code != kafka.None {
+	if code := g.mayCommitPending(membership{memberID, rq.InstanceID, generation}, list, rq.Version >= 6, time.Now()); code != kafka.None {
 		return 0, code
 	}
 	by := coordinator.Producer{Transactional: true, ID: kafka.ProducerID(rq.ProducerID), Epoch: rq.ProducerEpoch}

@@ -15,7 +15,8 @@ import (
 //	v3 flexible encoding; the client's name and version are checked.
 //	v4 no feature has minimum version 0.
 //	v5 the cluster and broker that the client wants to reach; another one is REBOOTSTRAP_REQUIRED (KIP-1242).
-//	Finalized features: group.version 1 (KIP-848), and transaction.version 2 (KIP-890) where transactions are offered.
+//	Finalized features: group.version 1 (KIP-848), share.version 1 (KIP-932), streams.version 1 (KIP-1071), and
+//	transaction.version 2 (KIP-890) where transactions are offered.
 func apiVersions(_ context.Context, c *call, rq *kmsg.ApiVersionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	if c.version >= 3 && !(softwareName(rq.ClientSoftwareName) && softwareName(rq.ClientSoftwareVersion)) {
@@ -59,6 +60,8 @@ func (s *Server) features(resp *kmsg.ApiVersionsResponse) {
 	}
 	resp.FinalizedFeaturesEpoch = 1 // they never change while the broker runs
 	add("group.version", 1)
+	add("share.version", 1)
+	add("streams.version", 1)
 	if s.Transactions != nil {
 		add("transaction.version", 2)
 	}

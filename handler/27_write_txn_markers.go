@@ -6,9 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteTxnMarkers, key 27, version 1. Writes the markers that end transactions; for brokers and the tool that aborts hanging ones.
+// WriteTxnMarkers, key 27, versions 1-2. Writes the markers that end transactions; for brokers and the tool that aborts hanging ones.
 //
 //	On a partition that is not open for producers it succeeds without writing.
+//	v2 the transaction version, which only the coordinators of Apache Kafka set (KIP-1228). It has no effect.
 func writeTxnMarkers(ctx context.Context, c *call, rq *kmsg.WriteTxnMarkersRequest) (kmsg.Response, error) {
 	if c.clusterAllowed(kmsg.ACLOperationClusterAction) || c.clusterAllowed(kmsg.ACLOperationAlter) {
 		return c.Transactions.WriteTxnMarkers(ctx, rq), nil

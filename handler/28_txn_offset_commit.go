@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TxnOffsetCommit, key 28, versions 0-5. Commits a group's offsets within a transaction. Offsets of mirror topics may be committed.
+// TxnOffsetCommit, key 28, versions 0-6. Commits a group's offsets within a transaction. Offsets of mirror topics may be committed.
 //
 //	v2 leader epochs. v3 flexible encoding, the member (KIP-447). v4 TRANSACTION_ABORTABLE.
-//	v5 adds the offsets to the transaction by itself (KIP-890).
+//	v5 adds the offsets to the transaction by itself (KIP-890). v6 topic ids, and the errors of the consumer protocol (KIP-1319).
 func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitRequest) (kmsg.Response, error) {
 	var refuse error
 	switch {
@@ -22,8 +22,11 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 	forward := *rq
 	forward.Topics = nil
 	codes := map[kafka.TopicPartition]int16{}
-	for _, in := range rq.Topics {
-		_, err := c.groupTopic(in.Topic, kafka.TopicID{}, byName, kmsg.ACLOperationRead)
+	names := make([]string, len(rq.Topics))
+	for i, in := range rq.Topics {
+		var err error
+		in.Topic, err = c.groupTopic(in.Topic, in.TopicID, c.namingFrom(6), kmsg.ACLOperationRead)
+		names[i] = in.Topic // all unknown ids have no name, and the same error
 		topic := in
 		topic.Partitions = nil
 		for _, p := range in.Partitions {
@@ -53,12 +56,12 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 		}
 	}
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
-	for _, in := range rq.Topics {
+	for i, in := range rq.Topics {
 		out := kmsg.NewTxnOffsetCommitResponseTopic()
-		out.Topic = in.Topic
+		out.Topic, out.TopicID = in.Topic, in.TopicID
 		for _, p := range in.Partitions {
 			part := kmsg.NewTxnOffsetCommitResponseTopicPartition()
-			part.Partition, part.ErrorCode = p.Partition, codes[kafka.TopicPartition{Topic: in.Topic, Partition: p.Partition}]
+			part.Partition, part.ErrorCode = p.Partition, codes[kafka.TopicPartition{Topic: names[i], Partition: p.Partition}]
 			out.Partitions = append(out.Partitions, part)
 		}
 		resp.Topics = append(resp.Topics, out)

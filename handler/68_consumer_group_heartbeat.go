@@ -11,16 +11,7 @@ import (
 //
 //	v1 subscription by a regular expression; the member draws its own id (KIP-1082).
 func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroupHeartbeatRequest) (kmsg.Response, error) {
-	var refuse error
-	if !c.groupAllowed(kmsg.ACLOperationRead, rq.Group) {
-		refuse = errGroupDenied
-	}
-	for _, topic := range rq.SubscribedTopicNames {
-		if refuse == nil && !c.topicAllowed(kmsg.ACLOperationDescribe, topic) {
-			refuse = topicDenied(topic)
-		}
-	}
-	if refuse != nil {
+	if refuse := c.mayJoin(rq.Group, rq.SubscribedTopicNames); refuse != nil {
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 		resp.ErrorCode, resp.ErrorMessage = code(refuse), kafka.MessageOf(refuse)
 		return resp, nil

@@ -8,8 +8,9 @@ import (
 // Checks that several group APIs share. Package group handles the requests.
 
 var (
-	errGroupDenied  = kafka.Errorf(kafka.GroupAuthorizationFailed, "Group authorization failed.")
-	errNoSuchNumber = kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic has no such partition.")
+	errGroupDenied       = kafka.Errorf(kafka.GroupAuthorizationFailed, "Group authorization failed.")
+	errGroupTopicsDenied = kafka.Errorf(kafka.TopicAuthorizationFailed, "The group has described topic(s) that the client is not authorized to describe.")
+	errNoSuchNumber      = kafka.Errorf(kafka.UnknownTopicOrPartition, "The topic has no such partition.")
 )
 
 // groupTopic returns the name of a topic in a group request, by name or by id, if the caller may do op on it.
@@ -30,4 +31,38 @@ func (c *call) groupPartition(topic string, number int32) error {
 		return errNoSuchNumber
 	}
 	return nil
+}
+
+// mayJoin returns an error if the caller may not be a member of a group that has these topics.
+func (c *call) mayJoin(group string, topics []string) error {
+	if !c.groupAllowed(kmsg.ACLOperationRead, group) {
+		return errGroupDenied
+	}
+	for _, topic := range topics {
+		if !c.topicAllowed(kmsg.ACLOperationDescribe, topic) {
+			return topicDenied(topic)
+		}
+	}
+	return nil
+}
+
+// mayDescribeGroup returns an error if the caller may not see a group that has these topics.
+func (c *call) mayDescribeGroup(group string, topics []string) error {
+	if !c.groupAllowed(kmsg.ACLOperationDescribe, group) {
+		return errGroupDenied
+	}
+	for _, topic := range topics {
+		if !c.topicAllowed(kmsg.ACLOperationDescribe, topic) {
+			return errGroupTopicsDenied
+		}
+	}
+	return nil
+}
+
+// groupOperations returns the bit field of what the caller may do with a group, if it is wanted.
+func (c *call) groupOperations(group string, wanted bool) int32 {
+	if !wanted {
+		return noAuthorizedOps
+	}
+	return c.authorizedOps(groupOps, kmsg.ACLResourceTypeGroup, group)
 }

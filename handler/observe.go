@@ -35,6 +35,10 @@ func (c *call) observeRequest(api string, rq kmsg.Request, resp kmsg.Response) {
 		group = rq.Group
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		group = rq.Group
+	case *kmsg.ShareGroupHeartbeatRequest:
+		group = rq.GroupID
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		group = rq.Group
 	case *kmsg.OffsetCommitRequest:
 		group = rq.Group
 	case *kmsg.TxnOffsetCommitRequest:

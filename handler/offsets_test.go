@@ -242,6 +242,17 @@ func TestKIP890_WhatIsNotInATransactionAbortsIt(t *testing.T) {
 			t.Errorf("TxnOffsetCommit version %d: %v, want %v", version, got, want)
 		}
 	}
+	byID := &kmsg.TxnOffsetCommitRequest{TransactionalID: "x", Group: "g"}
+	ids := []kafka.TopicID{kafka.NewTopicID(), (worldTopics{w}).ByName("t").ID}
+	for _, id := range ids {
+		byID.Topics = append(byID.Topics, kmsg.TxnOffsetCommitRequestTopic{TopicID: id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}})
+	}
+	resp := ask[*kmsg.TxnOffsetCommitResponse](c, 6, byID)
+	for i, want := range []kafka.ErrorCode{kafka.UnknownTopicID, kafka.TransactionAbortable} {
+		if got := resp.Topics[i]; got.TopicID != ids[i] || got.Partitions[0].ErrorCode != int16(want) {
+			t.Errorf("TxnOffsetCommit version 6: %+v, want %v", got, want)
+		}
+	}
 }
 
 // With acks=1, the response comes before the sync. The next request must still see the records.

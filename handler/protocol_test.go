@@ -311,8 +311,8 @@ func TestApiVersionsFeatures(t *testing.T) {
 	c := newWorld(t, nil).serve().dial()
 	for _, version := range []int16{3, 4, 5} {
 		got := ask[*kmsg.ApiVersionsResponse](c, version, apiVersionsRequest())
-		if len(got.SupportedFeatures) != 1 || got.SupportedFeatures[0].Name != "group.version" ||
-			len(got.FinalizedFeatures) != 1 || got.FinalizedFeatures[0].MaxVersionLevel != 1 || got.FinalizedFeaturesEpoch < 0 {
+		if len(got.SupportedFeatures) != 3 || got.SupportedFeatures[0].Name != "group.version" ||
+			len(got.FinalizedFeatures) != 3 || got.FinalizedFeatures[0].MaxVersionLevel != 1 || got.FinalizedFeaturesEpoch < 0 {
 			t.Errorf("version %d, without transactions: %+v", version, got)
 		}
 	}

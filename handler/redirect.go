@@ -112,6 +112,10 @@ func (c *call) refuse(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 		return &kmsg.SyncGroupResponse{ErrorCode: moved}, nil
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: moved}, nil
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: moved}, nil
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return &kmsg.StreamsGroupHeartbeatResponse{ErrorCode: moved}, nil
 	case *kmsg.InitProducerIDRequest:
 		return &kmsg.InitProducerIDResponse{ErrorCode: moved, ProducerID: -1, ProducerEpoch: -1}, nil
 	case *kmsg.AddOffsetsToTxnRequest:

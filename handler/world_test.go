@@ -406,6 +406,13 @@ func (w *world) groups() *group.Coordinator {
 			}
 			return t.ID, true
 		},
+		Image: func() *meta.Image {
+			image := &meta.Image{Revision: time.Now().UnixNano(), TopicIDs: map[string]kafka.TopicID{}, Topics: map[kafka.TopicID]*meta.Topic{}}
+			for _, t := range topics.All() {
+				image.TopicIDs[t.Name], image.Topics[t.ID] = t.ID, t
+			}
+			return image
+		},
 	})
 	if err := groups.Load(w.t.Context()); err != nil {
 		w.t.Fatal(err)

@@ -27,8 +27,11 @@ type wish struct {
 // assign distributes the partitions of the topics to the members that subscribe to them. had is the previous assignment.
 func assign(assignor string, wishes []wish, counts map[kafka.TopicID]int32, had map[string]Assignment) map[string]Assignment {
 	slices.SortFunc(wishes, func(a, b wish) int { return cmp.Or(cmp.Compare(a.order, b.order), cmp.Compare(a.member, b.member)) })
-	if assignor == Range {
+	switch assignor {
+	case Range:
 		return assignRange(wishes, counts)
+	case Simple:
+		return assignShared(wishes, counts, had)
 	}
 	return assignUniform(wishes, counts, had)
 }

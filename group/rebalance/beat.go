@@ -94,7 +94,7 @@ func (g *Consumer) Beat(b Beat, topics Catalog, now time.Time) ([]Change, BeatAn
 	}
 	after := d.members[b.MemberID]
 	answer := BeatAnswer{Epoch: after.Epoch}
-	full := b.Rebalance >= 0 && (b.Topics != nil || b.Regex != nil) && b.Owned != nil
+	full := b.Rebalance >= 0 && (b.Topics != nil || b.Regex != nil) && b.Owned != nil || g.kind == KindShare && b.Topics != nil
 	if b.Epoch == EpochJoin || full || before == nil || !before.Assigned.Equal(after.Assigned) {
 		answer.Assignment = &after.Assigned
 	}
@@ -122,8 +122,8 @@ func (d *draft) admit(b Beat) (*ConsumerMember, BeatAnswer) {
 		return nil, refuse(kafka.UnknownMemberID, "Member %s is not a member of the group.", b.MemberID)
 	}
 	if len(d.members) >= d.limits.MaxSize {
-		return nil, refuse(kafka.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.",
-			d.limits.MaxSize)
+		return nil, refuse(kafka.GroupMaxSizeReached, "The %s group has reached its maximum capacity of %d members.",
+			d.kind, d.limits.MaxSize)
 	}
 	return nil, BeatAnswer{}
 }
@@ -163,13 +163,13 @@ func (d *draft) checkEpoch(m *ConsumerMember, b Beat) BeatAnswer {
 	case b.Epoch == m.Epoch:
 		return BeatAnswer{}
 	case b.Epoch > m.Epoch:
-		return refuse(kafka.FencedMemberEpoch, "The consumer group member has a greater member epoch (%d) than the one known by "+
-			"the group coordinator (%d). The member must abandon all its partitions and rejoin.", b.Epoch, m.Epoch)
-	case b.Epoch == m.Previous && b.Owned != nil && b.Owned.within(m.Assigned):
+		return refuse(kafka.FencedMemberEpoch, "The %s group member has a greater member epoch (%d) than the one known by "+
+			"the group coordinator (%d). The member must abandon all its partitions and rejoin.", d.kind, b.Epoch, m.Epoch)
+	case b.Epoch == m.Previous && (d.kind == KindShare || b.Owned != nil && b.Owned.within(d.covered(m))):
 		return BeatAnswer{}
 	}
-	return refuse(kafka.FencedMemberEpoch, "The consumer group member has a smaller member epoch (%d) than the one known by "+
-		"the group coordinator (%d). The member must abandon all its partitions and rejoin.", b.Epoch, m.Epoch)
+	return refuse(kafka.FencedMemberEpoch, "The %s group member has a smaller member epoch (%d) than the one known by "+
+		"the group coordinator (%d). The member must abandon all its partitions and rejoin.", d.kind, b.Epoch, m.Epoch)
 }
 
 // subscription returns the member's subscription after the heartbeat.
@@ -289,7 +289,11 @@ func (d *draft) plan(seen *view) {
 		}
 		wishes = append(wishes, w)
 	}
-	plan := assign(d.Assignor(), wishes, seen.counts, d.targets)
+	d.aim(assign(d.Assignor(), wishes, seen.counts, d.targets))
+}
+
+// aim makes a plan the target assignment of the group's epoch.
+func (d *draft) aim(plan map[string]Assignment) {
 	for _, m := range d.Members() {
 		next := plan[m.ID]
 		if had, ok := d.targets[m.ID]; !ok || !had.Equal(next) {
@@ -307,6 +311,12 @@ func (g *Consumer) topicsOf(m *ConsumerMember) []string {
 
 // Assignor returns the assignor that most members request, the first one by name of equals.
 func (g *Consumer) Assignor() string {
+	switch g.kind {
+	case KindShare:
+		return Simple
+	case KindStreams:
+		return Sticky
+	}
 	votes := map[string]int{}
 	for _, m := range g.members {
 		if m.Subscription.Assignor != "" {
@@ -333,7 +343,7 @@ func (d *draft) reconcile(id string, owned *Assignment) {
 			return
 		}
 	case MemberUnrevoked:
-		if owned == nil || owned.meets(m.Revoking) {
+		if (&step{kind: d.kind, kept: m.Assigned, revoking: m.Revoking, owned: owned}).mustRevoke() {
 			return
 		}
 		epoch++ // it has revoked its partitions and gets the next epoch
@@ -344,46 +354,68 @@ func (d *draft) reconcile(id string, owned *Assignment) {
 	}
 }
 
-func (d *draft) next(m *ConsumerMember, epoch int32, owned *Assignment) Current {
+// step is the difference between the assignment of a member and its target.
+type step struct {
+	kind Kind
+	kept, revoking, taken Assignment
+	unreleased            bool        // others still have a part of the target
+	owned                 *Assignment // as reported by the member; nil if unknown
+}
+
+func (s *step) mustRevoke() bool {
+	return len(s.revoking) > 0 && (s.owned == nil || s.owned.meets(s.revoking) || s.kind == KindStreams && s.missedRoleChange())
+}
+
+func (d *draft) step(m *ConsumerMember, owned *Assignment) *step {
 	target := d.targets[m.ID]
-	kept, revoking, taken := Assignment{}, Assignment{}, Assignment{}
+	s := &step{kind: d.kind, kept: Assignment{}, revoking: Assignment{}, taken: Assignment{}, owned: owned}
+	if d.kind == KindShare {
+		s.taken = target
+		return s
+	}
 	for topic, list := range m.Assigned {
 		for _, p := range list {
 			if target.has(topic, p) {
-				kept[topic] = append(kept[topic], p)
+				s.kept[topic] = append(s.kept[topic], p)
 			} else {
-				revoking[topic] = append(revoking[topic], p)
+				s.revoking[topic] = append(s.revoking[topic], p)
 			}
 		}
 	}
-	unreleased := false
+	blocked := d.blocker(m)
 	for topic, list := range target {
 		for _, p := range list {
-			switch owner := d.owners[topic][p]; {
+			switch {
 			case m.Assigned.has(topic, p):
-			case owner == "" || owner == m.ID:
-				taken[topic] = append(taken[topic], p)
+			case blocked(topic, p):
+				s.unreleased = true
 			default:
-				unreleased = true
+				s.taken[topic] = append(s.taken[topic], p)
 			}
 		}
 	}
-	next := Current{Epoch: d.target, Previous: m.Epoch, Assigned: kept}
-	if len(revoking) > 0 && (owned == nil || owned.meets(revoking)) {
-		next.Epoch, next.State, next.Revoking = epoch, MemberUnrevoked, revoking
-		if epoch == m.Epoch {
-			next.Previous = m.Previous
+	if d.kind == KindStreams {
+		s.changeRoles(target)
+	}
+	return s
+}
+
+func (d *draft) next(m *ConsumerMember, epoch int32, owned *Assignment) Current {
+	s := d.step(m, owned)
+	next := Current{Epoch: d.target, Previous: m.Epoch, Assigned: s.kept}
+	if s.mustRevoke() {
+		next.Epoch, next.State, next.Revoking = epoch, MemberUnrevoked, s.revoking
+	} else {
+		next.Assigned.addAll(s.taken)
+		if s.unreleased {
+			next.State = MemberUnreleased
 		}
-		return next
 	}
 	if next.Epoch == m.Epoch {
 		next.Previous = m.Previous
 	}
-	for topic, list := range taken {
-		kept[topic] = slices.Sorted(slices.Values(slices.Concat(kept[topic], list)))
-	}
-	if unreleased {
-		next.State = MemberUnreleased
+	if d.kind == KindStreams {
+		next.noteSince(m.Since)
 	}
 	return next
 }
@@ -435,7 +467,7 @@ func (g *Consumer) Remove(ids ...string) []Change {
 	if len(list) == 0 {
 		return nil
 	}
-	return append(list, Change{Epoch: &EpochChange{g.epoch + 1, g.hash}})
+	return append(list, Change{Epoch: &EpochChange{Epoch: g.epoch + 1, Hash: g.hash, Ready: g.ready}})
 }
 
 // Tick removes members whose session has expired, or that did not revoke partitions in time.

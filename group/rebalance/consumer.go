@@ -9,6 +9,16 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
+// Kind is the protocol of a group in which the broker assigns.
+type Kind string
+
+// The kinds, by Kafka's names.
+const (
+	KindConsumer Kind = "consumer" // KIP-848
+	KindShare    Kind = "share"    // KIP-932: members share partitions, so they revoke none
+	KindStreams  Kind = "streams"  // KIP-1071: members get the tasks of a topology
+)
+
 // ConsumerState is the state of a consumer group. It is computed and never stored.
 type ConsumerState string
 
@@ -18,6 +28,7 @@ const (
 	ConsumerAssigning   ConsumerState = "Assigning"   // a new target assignment must be computed
 	ConsumerReconciling ConsumerState = "Reconciling" // members move towards the target assignment
 	ConsumerStable      ConsumerState = "Stable"
+	ConsumerNotReady    ConsumerState = "NotReady" // the topics do not fit the topology of a streams group
 )
 
 // MemberState is the state of a member between its assignment and the target, with Kafka's numbers.
@@ -53,6 +64,26 @@ func (a Assignment) has(topic kafka.TopicID, p int32) bool {
 	return ok
 }
 
+// add, addAll and remove change an assignment that is still being built.
+func (a Assignment) add(topic kafka.TopicID, p int32) {
+	if at, ok := slices.BinarySearch(a[topic], p); !ok {
+		a[topic] = slices.Insert(a[topic], at, p)
+	}
+}
+
+func (a Assignment) addAll(b Assignment) {
+	for topic, list := range b {
+		a[topic] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a[topic], list))))
+	}
+}
+
+func (a Assignment) remove(topic kafka.TopicID, p int32) {
+	a[topic] = slices.DeleteFunc(a[topic], func(other int32) bool { return other == p })
+	if len(a[topic]) == 0 {
+		delete(a, topic)
+	}
+}
+
 // within reports whether b contains all of a.
 func (a Assignment) within(b Assignment) bool {
 	for topic, list := range a {
@@ -75,6 +106,7 @@ type Subscription struct {
 	Rebalance  time.Duration
 	Assignor   string         // requested server-side assignor; empty for the default
 	Classic    *ClassicMember // set for a member of the classic protocol
+	Process    Process        // only in a streams group
 }
 
 func (s Subscription) sameTopics(o Subscription) bool {
@@ -84,7 +116,8 @@ func (s Subscription) sameTopics(o Subscription) bool {
 func (s Subscription) equal(o Subscription) bool {
 	same := func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 	return s.sameTopics(o) && same(s.InstanceID, o.InstanceID) && same(s.RackID, o.RackID) && s.Client == o.Client &&
-		s.Rebalance == o.Rebalance && s.Assignor == o.Assignor && s.Classic.equal(o.Classic)
+		s.Rebalance == o.Rebalance && s.Assignor == o.Assignor && s.Classic.equal(o.Classic) &&
+		s.Process.assignsAlike(o.Process) && s.Process.Endpoint == o.Process.Endpoint
 }
 
 // Current is the current assignment of a member.
@@ -93,6 +126,8 @@ type Current struct {
 	State           MemberState
 	Assigned        Assignment
 	Revoking        Assignment // partitions to revoke
+	// Since has the epoch in which a member of a streams group has got each active task.
+	Since map[kafka.PartitionID]int32
 }
 
 func (c Current) equal(o Current) bool {
@@ -129,12 +164,15 @@ type Change struct {
 	Drop   bool          // member's assignment removed
 	Regex  string        // a regular expression
 	Topics *Resolved     // its topics; nil with Regex: removed
+
+	Topology *Topology // of a streams group
 }
 
 // EpochChange raises the group's epoch. Hash is the hash of the subscribed topics' metadata.
 type EpochChange struct {
 	Epoch int32
 	Hash  int64
+	Ready bool // the topics fit the topology of a streams group
 }
 
 // ConsumerLimits has the limits of a consumer group.
@@ -146,7 +184,11 @@ type ConsumerLimits struct {
 // Consumer is a group of the consumer protocol (KIP-848), in which the broker assigns partitions. Members report their subscription
 // and partitions in heartbeats, and learn which partitions to revoke and to take. Beat, Tick and Leave only decide and return
 // changes. When these are stored, Apply makes them. Timers are not stored.
+//
+// Share groups and streams groups are variants of it. See Kind.
 type Consumer struct {
+	kind Kind
+	streamsState
 	limits  ConsumerLimits
 	epoch   int32
 	hash    int64
@@ -174,9 +216,20 @@ type revoke struct {
 	by    time.Time
 }
 
-// NewConsumer returns an empty group.
-func NewConsumer(limits ConsumerLimits) *Consumer {
-	return &Consumer{limits: limits, members: map[string]*ConsumerMember{}, statics: map[string]string{}, targets: map[string]Assignment{},
+// NewConsumer returns an empty group of the consumer protocol.
+func NewConsumer(limits ConsumerLimits) *Consumer { return NewOfKind(KindConsumer, limits) }
+
+// Creation returns the first changes of a share group or streams group. As in Kafka, it begins with epoch 1, which members get while they wait for
+// the first assignment.
+func Creation() []Change {
+	first := int32(1)
+	return []Change{{Epoch: &EpochChange{Epoch: first}}, {Target: &first}}
+}
+
+// NewOfKind returns an empty group.
+func NewOfKind(kind Kind, limits ConsumerLimits) *Consumer {
+	return &Consumer{kind: kind, streamsState: streamsState{progress: map[string]Progress{}},
+		limits: limits, members: map[string]*ConsumerMember{}, statics: map[string]string{}, targets: map[string]Assignment{},
 		regexes: map[string]Resolved{}, owners: map[kafka.TopicID]map[int32]string{}, sessions: map[string]time.Time{},
 		revokes: map[string]revoke{},
 		matched: map[string]match{}}
@@ -194,15 +247,18 @@ func (g *Consumer) clone() *Consumer {
 	for topic, list := range g.owners {
 		c.owners[topic] = maps.Clone(list)
 	}
-	c.sessions, c.revokes = map[string]time.Time{}, map[string]revoke{}
+	c.sessions, c.revokes, c.progress = map[string]time.Time{}, map[string]revoke{}, maps.Clone(g.progress)
 	return &c
 }
 
 // Apply makes a stored change. Only Apply changes the stored state.
 func (g *Consumer) Apply(c Change) {
+	g.endpoints = nil
 	switch {
 	case c.Epoch != nil:
-		g.epoch, g.hash = c.Epoch.Epoch, c.Epoch.Hash
+		g.epoch, g.hash, g.ready = c.Epoch.Epoch, c.Epoch.Hash, c.Epoch.Ready
+	case c.Topology != nil:
+		g.topology = c.Topology
 	case c.Target != nil:
 		g.target = *c.Target
 	case c.Put != nil:
@@ -261,11 +317,19 @@ func (g *Consumer) gone(id string) {
 	delete(g.members, id)
 	delete(g.sessions, id)
 	delete(g.revokes, id)
+	delete(g.progress, id)
+	if len(g.members) == 0 {
+		g.shutdown = ""
+	}
 	g.seen = nil
 }
 
 func (g *Consumer) move(id string, to Current) {
 	m := g.member(id)
+	if g.kind == KindShare {
+		m.Current = to
+		return
+	}
 	for _, held := range []Assignment{m.Assigned, m.Revoking} {
 		for topic, list := range held {
 			for _, p := range list {
@@ -336,7 +400,8 @@ func (g *Consumer) After(changes []Change) *Consumer {
 	return c
 }
 
-// Epoch and TargetEpoch, State, Assignor, Members and TargetOf describe the group.
+// Kind, Epoch and TargetEpoch, State, Assignor, Members and TargetOf describe the group.
+func (g *Consumer) Kind() Kind                       { return g.kind }
 func (g *Consumer) Epoch() int32                     { return g.epoch }
 func (g *Consumer) TargetEpoch() int32               { return g.target }
 func (g *Consumer) TargetOf(id string) Assignment    { return g.targets[id] }
@@ -352,6 +417,10 @@ func (g *Consumer) State() ConsumerState {
 	switch {
 	case len(g.members) == 0:
 		return ConsumerEmpty
+	case g.kind == KindShare:
+		return ConsumerStable
+	case g.kind == KindStreams && !g.ready:
+		return ConsumerNotReady
 	case g.epoch > g.target:
 		return ConsumerAssigning
 	}
@@ -365,12 +434,28 @@ func (g *Consumer) State() ConsumerState {
 
 // Subscribed reports whether a member subscribes to the topic.
 func (g *Consumer) Subscribed(topic string) bool {
+	if g.kind == KindStreams {
+		return slices.Contains(g.Topics(), topic)
+	}
 	for _, m := range g.members {
 		if slices.Contains(m.Topics, topic) || m.Regex != "" && slices.Contains(g.regexes[m.Regex].Topics, topic) {
 			return true
 		}
 	}
 	return false
+}
+
+// Topics returns the sorted topics that the members read.
+func (g *Consumer) Topics() (names []string) {
+	for _, m := range g.members {
+		names = append(names, g.topicsOf(m)...)
+	}
+	if g.topology != nil && len(g.members) > 0 {
+		for _, s := range g.topology.Subtopologies {
+			names = append(names, s.Inputs()...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // Everything returns the changes that delete everything stored about the group.

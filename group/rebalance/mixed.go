@@ -76,7 +76,7 @@ func (g *Consumer) Joined(id string, now time.Time) {
 func (d *draft) catchUp(changed bool, topics Catalog) *view {
 	seen := d.look(topics)
 	if changed || seen.hash != d.hash {
-		d.do(Change{Epoch: &EpochChange{d.epoch + 1, seen.hash}})
+		d.do(Change{Epoch: &EpochChange{Epoch: d.epoch + 1, Hash: seen.hash}})
 	}
 	if d.epoch > d.target {
 		d.plan(seen)

@@ -1,4 +1,4 @@
-// Package rebalance decides about the states and assignments of consumer groups. Its input are events, and its output is the new
+// Package rebalance decides about the states and assignments of groups. Its input are events, and its output is the new
 // state and the responses. The coordinator in package group has the locks, the timers and the waiting requests. rebalance has no
 // clock, log or connections.
 //

@@ -95,9 +95,13 @@ func (a *transfers) transfer(ctx context.Context, client *kgo.Client, id string,
 			return errors.Join(err, errors.New("the offsets were not added"))
 		}
 	}
+	_, topicID, _, err := leader(ctx, client, topics[0], instance)
+	if err != nil {
+		return err
+	}
 	rq := kmsg.NewPtrTxnOffsetCommitRequest()
 	rq.TransactionalID, rq.ProducerID, rq.ProducerEpoch, rq.Group = id, producer, epoch, a.name
-	rq.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: topics[0],
+	rq.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: topics[0], TopicID: topicID,
 		Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: instance, Offset: request + 1, LeaderEpoch: -1}}}}
 	for {
 		resp, err := rq.RequestWith(ctx, client)

@@ -46,8 +46,12 @@ func (p *offsetsProducer) commit(topic string, offset int64) error {
 			RequestWith(testContext(p.t), p.client)
 		return err == nil && rs.ErrorCode == 0, []any{rs, err}
 	})
+	_, id, _, err := leader(testContext(p.t), p.client, topic, 0)
+	if err != nil {
+		return err
+	}
 	rs, err := (&kmsg.TxnOffsetCommitRequest{TransactionalID: p.group, Group: p.group, ProducerID: p.id, ProducerEpoch: p.epoch, Generation: -1,
-		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}).
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: topic, TopicID: id, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}).
 		RequestWith(testContext(p.t), p.client)
 	if err != nil {
 		return err
