@@ -30,6 +30,7 @@ import (
 	"github.com/hawserio/hawser/cluster/moves"
 	"github.com/hawserio/hawser/cluster/peers"
 	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/group"
@@ -363,6 +364,8 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Unsafe:         !b.values.Bool("hawser.sync.enable"),
 		Refuse:         b.refuseAppend,
 		Gap:            func(topic kafka.TopicID) int64 { return stored.Gap(b.meta.Image(), topic) },
+		GapMax:         func(topic kafka.TopicID) int64 { return link.GapMax(b.meta.Image(), topic) },
+		Hold:           func(topic kafka.TopicID) retain.Hold { return link.CompactionHold(b.meta.Image(), topic) },
 		Unpushed:       func(id kafka.PartitionID) kafka.Offset { return stored.Unpushed(b.meta.Image(), id) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
 		Kept:           b.kept,

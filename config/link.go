@@ -54,13 +54,25 @@ func linkIdentityKeys() []Key {
 			Doc: "Prefix for mirror topic names. The mirror topic name is the prefix followed by the source topic name, without a separator."},
 		Key{Name: "connection.mode", Type: String, Default: Outbound, Fixed: true,
 			Doc: "Direction of the connections. OUTBOUND: this cluster opens them. INBOUND: the other cluster opens them."}.with(oneOf(Outbound, Inbound)),
+		Key{Name: "failover.compaction.hold.bytes", Type: Long, Default: "1073741824",
+			Doc: "Size to which the new records of a partition may grow while failover.compaction.hold.ms keeps them from being compacted."}.
+			with(atLeast(0)),
+		Key{Name: "failover.compaction.hold.ms", Type: Long, Default: "0",
+			Doc: "Time after a failover for which new records are not compacted, so that a failback is fast and has all tombstones. " +
+				"max.compaction.lag.ms of a topic still applies. 0: compaction goes on."}.with(atLeast(0)),
 		Key{Name: "failover.offset.gap", Type: Long, Default: "0",
 			Doc: "Number of offsets that a failover leaves unused in each partition. If the source has fewer records that were not mirrored, a " +
 				"failback keeps them and all offsets. 0: no gap."}.with(between(0, OffsetGapMax)),
+		Key{Name: "failover.offset.gap.max", Type: Long, Default: "0",
+			Doc: "If this is above failover.offset.gap, each partition gets a gap between the two, sized from its rate and its RPO."}.
+			with(between(0, OffsetGapMax)),
 		Key{Name: "link.mode", Type: String, Default: ModeDestination, Fixed: true,
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +
 				"BIDIRECTIONAL: it can have both. PUSH: it writes its topics into the other cluster, which can be Kafka 2.8 or later."}.
 			with(oneOf(ModeDestination, ModeSource, ModeBidirectional, ModePush)),
+		{Name: "push.fillers.enable", Type: Bool, Default: "true",
+			Doc: "Lets a push or failback copy a compacted topic that it creates with fillers, which the other cluster's cleaner removes. Turn it " +
+				"off if that cluster does not remove them."},
 		{Name: "link.prefix", Type: String, Unset: true, Fixed: true, Check: CheckPrefix, Allowed: "letters, digits, '.', '_' and '-'",
 			Doc: "Another name for cluster.link.prefix, accepted when you create a link."},
 		Key{Name: "live.applied.ms", Type: Long, Unset: true,

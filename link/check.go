@@ -111,7 +111,8 @@ func (r *runner) knownHere() readiness.Here {
 		return here
 	}
 	here.FailsBack = here.FailsBack && settings.Admin(link) == nil // those credentials were tried
-	here.OffsetGap, here.Recovery = settings.OffsetGap(link), r.recoveryHere(img, link)
+	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
+	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
 	here.Clients = r.checkedClients(img, link)
 	here.Login.Listener = settings.Entrance(link).Link
 	if strings.HasPrefix(here.Login.Protocol, "SASL") {

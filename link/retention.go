@@ -3,6 +3,7 @@ package link
 import (
 	"time"
 
+	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -21,6 +22,24 @@ func SourceRetains(img *meta.Image, topic kafka.TopicID) bool {
 		return true
 	}
 	return plan.FollowsLogStart(settings.SyncedConfigs(img.Links[rec.Link]))
+}
+
+// GapMax returns up to which size the gaps of a topic are sized. A failover that names another gap than the link gets exactly that one.
+func GapMax(img *meta.Image, topic kafka.TopicID) int64 {
+	if rec := img.Mirrors[topic]; rec != nil && img.Links[rec.Link] != nil && rec.Gap == settings.OffsetGap(img.Links[rec.Link]) {
+		return settings.OffsetGapMax(img.Links[rec.Link])
+	}
+	return 0
+}
+
+// CompactionHold returns for how long a topic keeps the records uncompacted that it has got since it stopped mirroring.
+func CompactionHold(img *meta.Image, topic kafka.TopicID) retain.Hold {
+	rec := img.Mirrors[topic]
+	if rec == nil || img.Links[rec.Link] == nil {
+		return retain.Hold{}
+	}
+	ms, bytes := settings.CompactionHold(img.Links[rec.Link])
+	return retain.Hold{SinceMs: rec.StateMs, Ms: ms, Bytes: bytes}
 }
 
 // CaughtUp returns when a mirror partition last held all records of its source. It returns the zero time if that is unknown.

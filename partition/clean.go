@@ -73,10 +73,20 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 	if kept, is := p.kept(); is {
 		stable = min(stable, kept.Floor)
 	}
+	segments := p.segments()
+	if hold := p.owner.cfg.Hold; hold != nil && offsets.Role == meta.RoleOpen {
+		var own kafka.Offset // of a partition that was added after the failover
+		if stop := p.Entry().Stop; stop != nil {
+			own = stop.Offset
+		}
+		if policy.Holds(hold(p.id.Topic), segments, own, p.log.DirtyFrom(), now.UnixMilli()) {
+			stable = min(stable, own)
+		}
+	}
 	if plant.On("cleaned-above-stable") {
 		stable = offsets.HighWatermark
 	}
-	d = policy.Dirt(p.segments(), p.log.DirtyFrom(), stable, now.UnixMilli())
+	d = policy.Dirt(segments, p.log.DirtyFrom(), stable, now.UnixMilli())
 	return d, policy.Worth(d)
 }
 

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -10,6 +11,64 @@ import (
 
 // The gap of a failover is only reserved (rule F10). The log ends where mirroring stopped until the first record arrives, which gets the offset
 // GapEnd. No batch marks the gap: some clients loop at an empty batch, and others wait for a record at the last offset.
+
+// A sized gap has room for gapMargin times the offsets that the source would use at the partition's peak rate, in its RPO and gapLead more.
+const gapMargin, gapLead = 2, 10 * time.Second
+
+// rateWindows are the times before the RPO in which that rate is measured, the longest first.
+var rateWindows = [...]time.Duration{10 * time.Minute, time.Minute, 10 * time.Second}
+
+func (p *Partition) gapLimits() (least, most int64) {
+	if gap := p.owner.cfg.Gap; gap != nil {
+		least = gap(p.id.Topic)
+	}
+	if gap := p.owner.cfg.GapMax; gap != nil && least > 0 {
+		most = gap(p.id.Topic)
+	}
+	return least, max(least, most)
+}
+
+// gapSize returns how many offsets the partition leaves unused when it stops. away is its RPO, or 0 if that is unknown. The rate comes from the
+// timestamps in the log, so it is also known on a broker that has started during the outage.
+func (p *Partition) gapSize(away time.Duration) int64 {
+	size, most := p.gapLimits()
+	if size == most {
+		return size
+	}
+	end := p.log.EndOffset()
+	last, err := p.LastBatch()
+	if err != nil {
+		return most
+	}
+	if last == nil || last.MaxTimestamp() < 0 {
+		return size
+	}
+	newest := time.UnixMilli(last.MaxTimestamp())
+	if away == 0 {
+		away = max(p.now().Sub(newest), 0)
+	}
+	caughtUp := p.now().Add(-away)
+	behind := min(max(newest.Sub(caughtUp), 0), away) // a mirror that lags has got records since
+	for _, window := range rateWindows {
+		first, err := p.log.OffsetForTime(caughtUp.Add(-window).UnixMilli(), end)
+		if err != nil {
+			return most
+		}
+		if first.Offset == kafka.NoOffset {
+			break
+		}
+		size = max(size, gapFor(end-first.Offset, window+behind, away, most))
+		if gapFor(end-first.Offset, rateWindows[len(rateWindows)-1]+behind, away, most) <= size {
+			break // no shorter window can give more, and each search may read from a bucket
+		}
+	}
+	return size
+}
+
+// gapFor returns the gap for a partition that has used some offsets in a time.
+func gapFor(used kafka.Offset, in, away time.Duration, most int64) int64 {
+	return int64(min(gapMargin*float64(used)/in.Seconds()*(away+gapLead).Seconds(), float64(most)))
+}
 
 // nextOffset returns the offset for the batch of a producer. A push has counted on the log end. It needs mu.
 func (p *Partition) nextOffset(b batch.Batch, entry *meta.Partition) kafka.Offset {
@@ -51,8 +110,12 @@ func (o *Owner) ReserveGaps(ctx context.Context, topic kafka.TopicID, failback s
 			if now.Stop != nil {
 				stop = *now.Stop
 			}
+			size := kafka.Offset(n)
+			if least, most := p.gapLimits(); least == n && stop.GapEnd < now.Frozen.End+size { // the last gap was sized for this partition
+				size = max(size, min(stop.GapEnd-max(stop.Offset, stop.Returned), kafka.Offset(most)))
+			}
 			stop.Returned = max(stop.Returned, returned[p.id.Partition])
-			stop.GapEnd = max(stop.GapEnd, max(stop.Returned, now.Frozen.End)+kafka.Offset(n))
+			stop.GapEnd = max(stop.GapEnd, max(stop.Returned, now.Frozen.End)+size)
 			now.Stop = &stop
 			return now, nil
 		}}

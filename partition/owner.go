@@ -47,6 +47,10 @@ type Config struct {
 	Refuse func(topic kafka.TopicID) error
 	// Gap returns how many offsets a mirror topic leaves unused when it is stopped. nil: none.
 	Gap func(topic kafka.TopicID) int64
+	// GapMax returns up to which size that gap grows with the rate and the RPO of a partition. nil: it does not.
+	GapMax func(topic kafka.TopicID) int64
+	// Hold returns for how long a former mirror topic does not compact its own records. nil: none waits.
+	Hold func(topic kafka.TopicID) retain.Hold
 	// Unpushed returns the first offset that a push still needs unchanged, so compaction must stay below it (rule F3). nil, or NoOffset: none.
 	Unpushed func(id kafka.PartitionID) kafka.Offset
 	// Kept returns what a mirror keeps although its source may have removed it, if it keeps anything. It must be fast. nil: none does.

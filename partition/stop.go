@@ -95,13 +95,12 @@ func (p *Partition) stopTransition(link string, fingerprints int) *transition {
 // stopPoint describes where mirroring stops. Appends must have stopped, and everything must be synced.
 func (p *Partition) stopPoint(link string, fingerprints int) (meta.StopPoint, error) {
 	away := p.away()
+	gap := p.gapSize(away)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds()}
-	if gap := p.owner.cfg.Gap; gap != nil {
-		if n := gap(p.id.Topic); n > 0 {
-			stop.GapEnd = stop.Offset + kafka.Offset(n)
-		}
+	if gap > 0 {
+		stop.GapEnd = stop.Offset + kafka.Offset(gap)
 	}
 	if commits := p.owner.cfg.Commits; commits != nil {
 		stop.Commits = commits(p.id)

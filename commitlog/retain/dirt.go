@@ -53,6 +53,28 @@ func (p Policy) Dirt(segments []Segment, cleaned, lastStable kafka.Offset, nowMs
 	return d
 }
 
+// Hold is the budget within which a topic does not compact the records that it got after a failover. The zero value holds nothing.
+type Hold struct {
+	SinceMs, Ms int64 // the failover in Unix ms, and the time after it
+	Bytes       int64 // of each partition
+}
+
+// Holds reports whether the records from own on must stay as they are. Once compaction has passed own, a hold has no use.
+func (p Policy) Holds(h Hold, segments []Segment, own, cleaned kafka.Offset, nowMs int64) bool {
+	age := nowMs - h.SinceMs
+	if h.Ms <= 0 || age >= h.Ms || p.MaxLagMs > 0 && age >= p.MaxLagMs || cleaned > own {
+		return false
+	}
+	var held int64
+	for _, s := range segments {
+		if s.Next > own { // the first one can have older records too
+			from := max(own, s.Base)
+			held += int64(float64(s.Bytes) * float64(s.Next-from) / float64(max(s.Next-s.Base, 1)))
+		}
+	}
+	return held <= h.Bytes
+}
+
 // newest is the time of the newest record in the segment, if known, in Unix ms.
 func (s Segment) newest() int64 {
 	ms, _ := s.time()

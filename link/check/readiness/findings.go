@@ -93,7 +93,8 @@ type Here struct {
 	Quotas      map[meta.QuotaEntity]*meta.Quota
 	QuotaFactor float64   // of quota sync; 0 if it is off
 	Certificate time.Time // when the link's own ends; zero for none
-	OffsetGap   int64
+	OffsetGap   int64     // the largest that a failover leaves
+	SizesGaps   bool
 	FailsBack   bool                   // the way back is a failback, and not a restore
 	HasRoom     func(bytes int64) bool // on the disk
 	Clients     Clients

@@ -23,7 +23,11 @@ func (f *findings) gap(here Here, there There) {
 	}
 	const step = 10_000
 	enough := min((rate*suggestedSeconds+step-1)/step*step, config.OffsetGapMax)
-	fix := func(gap int64) string { return here.update("--config", fmt.Sprint("failover.offset.gap=", gap)) }
+	name := "failover.offset.gap="
+	if here.SizesGaps {
+		name = "failover.offset.gap.max="
+	}
+	fix := func(gap int64) string { return here.update("--config", fmt.Sprint(name, gap)) }
 	switch {
 	case here.OffsetGap == 0 && len(here.Mirrors) > 0:
 		f.add(Warning, "NO_OFFSET_GAP", "", fix(max(enough, 10_000)),

@@ -78,6 +78,10 @@ type Facts struct {
 	Own                int
 	Unmirrored         []string
 
+	// HeldUntil is when the first compacted topic stops holding its compaction, or zero. HeldBytes is the limit for each partition.
+	HeldUntil time.Time
+	HeldBytes int64
+
 	Protects, HasAdmin, HasReport bool
 }
 
@@ -218,6 +222,7 @@ func (j *judging) failingOver() {
 
 func (j *judging) failedOver() {
 	j.is(api.FailedOver, api.LiveHere, "This cluster is live, with %s and no standby.", Count(j.TopicsHere+j.Created, "topic"))
+	j.held()
 	j.oldSource()
 	j.missing()
 	j.problems(api.SeverityError, func(Topic) bool { return true })
@@ -231,6 +236,16 @@ func (j *judging) failedOver() {
 		j.next(api.ActionFailback, "failback", "--dry-run")
 	default:
 		j.next(api.ActionPrepare, "failback", "--prepare")
+	}
+}
+
+func (j *judging) held() {
+	switch until := j.HeldUntil.UTC().Format(timeFormat); {
+	case j.HeldUntil.IsZero():
+	case j.Now.Before(j.HeldUntil):
+		j.Summary += fmt.Sprintf(" Compaction waits until %s, or until a partition has grown by %s.", until, Size(j.HeldBytes))
+	default:
+		j.warn("COMPACTION_RESUMED", "Compaction runs again since %s. A failback of compacted topics can take longer, or need --recreate.", until)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 // namesShown is how many names one line lists.
 const namesShown = 5
 
+const timeFormat = "2006-01-02 15:04:05 UTC"
+
 // List names a few things, and counts the others.
 func List(names []string) string { return brief.List(names, namesShown) }
 
@@ -35,8 +37,24 @@ func Duration(d *time.Duration) string {
 		return fmt.Sprintf("%.0f s", d.Seconds())
 	case *d < 2*time.Hour:
 		return fmt.Sprintf("%.0f minutes", d.Minutes())
+	case *d < 72*time.Hour:
+		return fmt.Sprintf("%.0f hours", d.Hours())
 	}
-	return fmt.Sprintf("%.0f hours", d.Hours())
+	return fmt.Sprintf("%.0f days", d.Hours()/24)
+}
+
+// Size returns a number of bytes for people.
+func Size(bytes int64) string {
+	if bytes < 1<<30 {
+		return fmt.Sprintf("%.4g MiB", float64(bytes)/(1<<20))
+	}
+	return fmt.Sprintf("%.4g GiB", float64(bytes)/(1<<30))
+}
+
+// HoldTime returns failover.compaction.hold.ms, which can be longer than any duration.
+func HoldTime(ms int64) time.Duration {
+	const century = 100 * 365 * 24 * time.Hour
+	return time.Duration(min(ms, century.Milliseconds())) * time.Millisecond
 }
 
 // Millis returns a time in ms. nil stays nil.
@@ -52,5 +70,5 @@ func AtRisk(rpo *time.Duration, now time.Time) string {
 	if rpo == nil {
 		return "It is unknown which records would be lost, because some topics have not caught up since they were created or this broker started."
 	}
-	return fmt.Sprintf("Records that the source has accepted since %s may be lost.", now.Add(-*rpo).UTC().Format("2006-01-02 15:04:05 UTC"))
+	return fmt.Sprintf("Records that the source has accepted since %s may be lost.", now.Add(-*rpo).UTC().Format(timeFormat))
 }

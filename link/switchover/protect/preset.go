@@ -149,8 +149,14 @@ func describe(link *meta.Link, done *api.Protection) {
 		}
 	}
 	say(true, "Syncs %s.", strings.Join(synced, ", "))
-	say(settings.OffsetGap(link) > 0, "A failover leaves a gap of %d offsets, so that unmirrored records do not change offsets in the failback.",
-		settings.OffsetGap(link))
+	gap := fmt.Sprintf("%d offsets", settings.OffsetGap(link))
+	if most := settings.OffsetGapMax(link); most > settings.OffsetGap(link) {
+		gap = fmt.Sprintf("%d to %d offsets, by rate and RPO", settings.OffsetGap(link), most)
+	}
+	say(settings.OffsetGap(link) > 0, "A failover leaves a gap of %s, so that unmirrored records do not change offsets in the failback.", gap)
+	holdMs, holdBytes := settings.CompactionHold(link)
+	say(holdMs > 0, "After a failover, new records are not compacted for %s, or up to %s in a partition. That keeps the failback fast.",
+		standing.Duration(new(standing.HoldTime(holdMs))), standing.Size(holdBytes))
 	recovery := settings.RecoveryOf(link)
 	say(recovery.Transactions, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
 		standing.Duration(&recovery.Window))

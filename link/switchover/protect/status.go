@@ -87,6 +87,7 @@ func (r *Runner) Status(ctx context.Context, look Look) api.LinkStatus {
 	}
 	f.Missing = r.missed(f.Missing)
 	r.addFences(img, &f)
+	addHold(img, link, &f)
 	if f.Problem.Code != "" && look == Fresh { // it may be back, and the checks of a lost source are rare
 		r.Remote.Check()
 	}
@@ -115,6 +116,19 @@ func (r *Runner) addSwitchover(img *meta.Image, s meta.Switchover, f *standing.F
 	if s.Return != nil {
 		f.Finish, f.NoLock = s.Return.Finish, s.Return.NoLock
 		f.Topics = slices.DeleteFunc(f.Topics, func(t standing.Topic) bool { return slices.Contains(s.Return.Leave, t.Name) })
+	}
+}
+
+func addHold(img *meta.Image, link *meta.Link, f *standing.Facts) {
+	ms, bytes := settings.CompactionHold(link)
+	for _, t := range f.Topics {
+		m := img.Mirrors[img.TopicIDs[t.Name]]
+		if ms == 0 || m == nil || t.State.Live() || !plan.Compacts(img.Topics[m.Topic].Configs["cleanup.policy"]) {
+			continue
+		}
+		if until := time.UnixMilli(m.StateMs).Add(standing.HoldTime(ms)); f.HeldUntil.IsZero() || until.Before(f.HeldUntil) {
+			f.HeldUntil, f.HeldBytes = until, bytes
+		}
 	}
 }
 
