@@ -86,6 +86,22 @@ type PushMerge struct {
 	Shares []PushCommit `json:"shares,omitempty"`
 	// Translated has the offsets that the groups of this cluster get when the topic has the offsets of the source.
 	Translated []PushCommit `json:"translated,omitempty"`
+	// Fill is set if the push uses up offsets with fillers that the target's cleaner removes.
+	Fill *PushFill `json:"fill,omitempty"`
+}
+
+// PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).
+type PushFill struct {
+	Step  string     `json:"step"` // a link/state/plan.FillStep
+	Parts []FillPart `json:"parts,omitempty"`
+}
+
+// FillPart is one partition of a PushFill. It has the fields of link/state/plan.FillPart, which explains them.
+type FillPart struct {
+	To     kafka.Offset `json:"to,omitempty"`
+	Rolled kafka.Offset `json:"rolled,omitempty"`
+	Ms     int64        `json:"ms,omitempty"`
+	Filled kafka.Offset `json:"filled,omitempty"`
 }
 
 // Merged returns Merge, or its zero value.

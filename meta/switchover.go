@@ -52,6 +52,8 @@ type Return struct {
 	Delete           map[string]kafka.TopicID `json:"delete,omitempty"`
 	NoLock           bool                     `json:"no_lock,omitempty"`
 	AcceptDifference bool                     `json:"accept_difference,omitempty"`
+	// NoClients is set if the operator has asked for NoLock, and so keeps clients away from the source.
+	NoClients bool `json:"no_clients,omitempty"`
 }
 
 // PushWhole marks a failback that switches together with all topics of its link.

@@ -39,7 +39,13 @@ func Build(spec Spec, records []Record) (Batch, error) {
 		lastDelta = max(lastDelta, int32(record.Offset-spec.BaseOffset))
 		plain, body = appendRecord(plain, body, record, baseTime, spec.BaseOffset)
 	}
-	payload, err := Compress(spec.Codec, plain)
+	spec.LastDelta = lastDelta
+	return spec.encode(plain, len(records), baseTime, maxTime)
+}
+
+// encode makes a batch of n encoded records.
+func (s Spec) encode(plain []byte, n int, baseTime, maxTime int64) (Batch, error) {
+	payload, err := Compress(s.Codec, plain)
 	if err != nil {
 		return nil, err
 	}
@@ -47,17 +53,17 @@ func Build(spec Spec, records []Record) (Batch, error) {
 	b = append(b, payload...)
 	be := binary.BigEndian
 	be.PutUint32(b[8:], uint32(len(b)-lengthEnd))
-	b.SetBaseOffset(spec.BaseOffset)
-	b.SetLeaderEpoch(spec.LeaderEpoch)
+	b.SetBaseOffset(s.BaseOffset)
+	b.SetLeaderEpoch(s.LeaderEpoch)
 	b[posMagic] = 2
-	be.PutUint16(b[posAttrs:], spec.attrs())
-	be.PutUint32(b[posLastDelta:], uint32(lastDelta))
+	be.PutUint16(b[posAttrs:], s.attrs())
+	be.PutUint32(b[posLastDelta:], uint32(s.LastDelta))
 	be.PutUint64(b[posBaseTime:], uint64(baseTime))
 	be.PutUint64(b[posMaxTime:], uint64(maxTime))
-	be.PutUint64(b[posProducer:], uint64(spec.ProducerID))
-	be.PutUint16(b[posProdEpoch:], uint16(spec.ProducerEpoch))
-	be.PutUint32(b[posSequence:], uint32(spec.BaseSequence))
-	be.PutUint32(b[posCount:], uint32(len(records)))
+	be.PutUint64(b[posProducer:], uint64(s.ProducerID))
+	be.PutUint16(b[posProdEpoch:], uint16(s.ProducerEpoch))
+	be.PutUint32(b[posSequence:], uint32(s.BaseSequence))
+	be.PutUint32(b[posCount:], uint32(n))
 	b.SetCRC()
 	return b, nil
 }

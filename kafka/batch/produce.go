@@ -69,9 +69,23 @@ func appendRun(runs []Batch, records []Record, codec Codec, maxBytes int) ([]Bat
 
 // Filler returns a batch of n records without key and value, which only use up offsets. ms is their timestamp.
 func Filler(n int, ms int64) (Batch, error) {
-	records := make([]Record, n)
-	for i := range records {
-		records[i] = Record{Offset: kafka.Offset(i), Timestamp: ms}
+	return Filled(0, []Record{{Offset: kafka.Offset(n - 1), Timestamp: ms}}, CodecZstd)
+}
+
+// FillerBytes is the most that a filler adds to the decompressed records of a batch of fewer than a million.
+const FillerBytes = 9
+
+// Filled returns a batch from an offset up to the last of some records. The other offsets get fillers with the timestamp of the first record.
+func Filled(from kafka.Offset, records []Record, codec Codec) (Batch, error) {
+	baseTime, maxTime, next := records[0].Timestamp, records[0].Timestamp, from
+	var plain, body []byte
+	for _, record := range records {
+		for ; next < record.Offset; next++ {
+			plain, body = appendRecord(plain, body, Record{Offset: next, Timestamp: baseTime}, baseTime, from)
+		}
+		plain, body = appendRecord(plain, body, record, baseTime, from)
+		maxTime, next = max(maxTime, record.Timestamp), next+1
 	}
-	return Build(Spec{Codec: CodecZstd, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}, records)
+	spec := Spec{BaseOffset: from, Codec: codec, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1, LastDelta: int32(next - from - 1)}
+	return spec.encode(plain, int(next-from), baseTime, maxTime)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -24,6 +25,8 @@ type Target interface {
 	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (Partition, error)
 
 	Describe(ctx context.Context, topics []string) (map[string]plan.Target, error)
+	// Copies lists the brokers that have a log of a topic: the leaders, then a follower of each partition, and so on.
+	Copies(ctx context.Context, topic string) ([]fetcher.Leaders, error)
 	// Denied lists the operations on the cluster that the principal may not perform, as far as the cluster tells.
 	Denied(ctx context.Context) ([]string, error)
 	// ProducerExpiration is producer.id.expiration.ms, or Kafka's default if the principal may not read it.

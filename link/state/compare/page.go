@@ -54,6 +54,8 @@ type Range struct {
 	Read     func(from kafka.Offset) (Page, error)
 	// Restamped reports whether the timestamps of a batch do not count, because its broker has replaced them. nil: all count.
 	Restamped func(batch.Batch) bool
+	// Filler reports whether Visible passes over a record, because it only uses up an offset. nil: none does.
+	Filler func(batch.Batch, batch.Record) bool
 }
 
 // page reads the next page, and returns an error if that does not move forward.

@@ -108,7 +108,7 @@ func (c *cursor) decode() error {
 		if err != nil {
 			return err
 		}
-		if record.Offset >= c.low && record.Offset < c.To {
+		if record.Offset >= c.low && record.Offset < c.To && (c.Filler == nil || !c.Filler(b, record)) {
 			c.records = append(c.records, record)
 		}
 	}

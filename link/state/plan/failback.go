@@ -34,6 +34,9 @@ type Survey struct {
 
 	// Holes estimates the runs of offsets without a record that the target lacks, and EarlierHoles those that it has already.
 	Holes, EarlierHoles int64
+	// Empty estimates the offsets in all those runs. Fill says which of them could get fillers, in a compacted topic.
+	Empty int64
+	Fill  FillPart
 
 	Unmirrored Unmirrored
 	Copy       bool // the target is not a known topic, but begins with records of this one
@@ -58,6 +61,8 @@ type PushFacts struct {
 	Follows bool
 	// LiveWins asks for the values of this cluster for the keys of unmirrored records. Widens says that the target has fewer partitions.
 	LiveWins, Widens bool
+	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
+	KeepsPolicy bool
 	// Earlier has the partitions of an earlier push to this topic that translated offsets.
 	Earlier []PushPart
 	Parts   []Survey
@@ -77,6 +82,16 @@ type PushPlan struct {
 // FillTime estimates the broker CPU time for using up those offsets. The rates are in docs/failback.md.
 func (p PushPlan) FillTime() time.Duration {
 	return time.Duration(p.Markers)*9*time.Microsecond + time.Duration(p.Fillers)*90*time.Nanosecond
+}
+
+// UseFillers changes the estimates for a topic whose holes get fillers.
+func (p *PushPlan) UseFillers(parts []Survey) {
+	p.Trips = 0
+	for _, s := range parts {
+		if s.Fill.To == 0 {
+			p.Trips = max(p.Trips, 2*(s.Holes+s.EarlierHoles))
+		}
+	}
 }
 
 const failbackChoices = "To append this cluster's records after those of the source, use --translate-offsets. To keep the offsets, use " +
@@ -105,7 +120,7 @@ func PlanPush(f PushFacts) PushPlan {
 		p.Parts = append(p.Parts, part)
 		var markers int64
 		switch {
-		case p.Method == Recreate, p.Method == SameOffsets && !f.Failback:
+		case p.Method == Recreate, p.Method == SameOffsets && !f.Failback && !f.KeepsPolicy:
 			p.Fillers += int64(max(s.Start-part.Target, 0))
 		case p.Method == SameOffsets:
 			markers = int64(max(max(s.Start, min(s.Own, s.End))-s.Target.End, 0))

@@ -120,6 +120,7 @@ func CarriedConfigs(effective, own map[string]string, include []string) map[stri
 const (
 	aclAllow  = "ALLOW"
 	aclWrite  = "WRITE"
+	aclRead   = "READ"
 	aclAll    = "ALL"
 	everybody = "User:*"
 )
@@ -130,14 +131,20 @@ func (a ACL) covers(topic string) bool {
 }
 
 // LetsWrite reports whether the entry allows a principal to write to a topic.
-func (a ACL) LetsWrite(topic string) bool {
-	return a.covers(topic) && a.Permission == aclAllow && (a.Operation == aclWrite || a.Operation == aclAll)
+func (a ACL) LetsWrite(topic string) bool { return a.lets(aclWrite, topic) }
+
+func (a ACL) lets(operation, topic string) bool {
+	return a.covers(topic) && a.Permission == aclAllow && (a.Operation == operation || a.Operation == aclAll)
 }
 
 // Lock returns the new ACLs that keep everybody but one principal from writing to a topic, or why there are none. A DENY for everybody would
 // also lock out that principal, so each writer gets its own. A topic without any ACL may be open to everybody (allow.everyone.if.no.acl.found),
 // and the first ACL closes it.
 func Lock(existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
+	return lockFor(aclWrite, existing, topic, principal)
+}
+
+func lockFor(operation string, existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
 	if principal == "" {
 		return nil, "hawser cannot tell the principal of its credentials. Name it with --principal"
 	}
@@ -146,13 +153,13 @@ func Lock(existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
 	if !slices.ContainsFunc(existing, func(a ACL) bool { return a.covers(topic) }) {
 		return []ACL{entry}, ""
 	}
-	entry.Operation, entry.Permission = aclWrite, aclDeny
+	entry.Operation, entry.Permission = operation, aclDeny
 	for _, a := range existing {
-		if !a.LetsWrite(topic) || a.Principal == principal {
+		if !a.lets(operation, topic) || a.Principal == principal {
 			continue
 		}
 		if a.Principal == everybody {
-			return nil, "an ACL lets everybody write (" + a.String() + ")"
+			return nil, "an ACL lets everybody " + strings.ToLower(operation) + " (" + a.String() + ")"
 		}
 		entry.Principal = a.Principal
 		if !slices.Contains(existing, entry) && !slices.Contains(lock, entry) {

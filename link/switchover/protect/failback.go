@@ -180,6 +180,7 @@ func (f *failback) chooseOptions() error {
 	o.Recreate, o.Translate = union(without(o.Recreate, named), rq.Recreate), union(without(o.Translate, named), rq.TranslateOffsets)
 	o.Leave = union(without(o.Leave, named), rq.Leave)
 	o.NoLock, o.AcceptDifference = o.NoLock || rq.NoLock, o.AcceptDifference || rq.AcceptDifference
+	o.NoClients = o.NoClients || rq.NoLock
 	f.away = f.Runner.away(img, f.s, o.Leave)
 	return nil
 }
@@ -265,7 +266,7 @@ func (f *failback) connect(ctx context.Context) (a admin, cluster string, _ erro
 
 // pushCommand returns the command that begins the failbacks of some topics.
 func pushCommand(o meta.Return, topics, created []string) push.Command {
-	whole := &push.Whole{Methods: map[string]plan.Method{}, New: created}
+	whole := &push.Whole{Methods: map[string]plan.Method{}, New: created, NoClients: o.NoClients}
 	for _, name := range o.Recreate {
 		whole.Methods[name] = plan.Recreate
 	}
@@ -350,6 +351,7 @@ func (f *failback) planTopics() {
 		add("Return", found.Exists && out.Method != plan.Recreate && out.Method != plan.TranslateOffsets)
 		add("Keep", found.Unmirrored > 0 && out.Method != plan.Recreate)
 		add("Repair", found.Keys > 0)
+		add("Clean", found.Fillers)
 		add("Change", found.Configs > 0 || found.Widens && out.Method != plan.Recreate)
 		total.Offsets, total.Keys, groups = total.Offsets+found.Offsets, total.Keys+found.Keys, append(groups, found.Groups...)
 		unused, fill = unused+out.OffsetsToFill, fill+out.FillTime
@@ -381,6 +383,8 @@ func (f *failback) planTopics() {
 		f.line("Fill", "up to %s, such as those of the gap, with transaction markers. That takes about %s", standing.Count(int(unused), "unused offset"),
 			standing.Duration(&fill))
 	}
+	f.about("Clean", "%s of the fillers that use up their holes: %s. For that, hawser turns on compaction and new segments, and keeps consumers "+
+		"out if it can lock", byVerb["Clean"])
 	groups = union(groups, nil)
 	if len(groups) > 0 {
 		f.line("Commit", "the offsets of %s: %s", standing.Count(len(groups), "group"), standing.List(groups))

@@ -36,7 +36,7 @@ func (r *Runner) syncACLsInTime(ctx context.Context) {
 }
 
 // syncACLs creates this cluster's ACLs on the target, and deletes copies whose original is gone. An ACL that lets somebody write to a pushed topic
-// waits until the push is complete, because it would open the lock.
+// waits until the push is complete, because it would open the lock. One that lets somebody read waits while it has fillers.
 func (r *Runner) syncACLs(ctx context.Context, target source.Target) error {
 	set, img := r.link.Settings().Push.ACLs, r.broker.Metadata.Image()
 	if !set.Enabled || img.Links[r.id] == nil {
@@ -60,7 +60,10 @@ func (r *Runner) syncACLs(ctx context.Context, target source.Target) error {
 	locked := slices.DeleteFunc(r.records(img), func(p *meta.Push) bool { return !stored.Running(p) || stored.StageOf(p) == plan.Opening })
 	for _, own := range img.ACLs {
 		a := stored.PlanACL(own)
-		if pushed[a] || !slices.ContainsFunc(locked, func(p *meta.Push) bool { return a.LetsWrite(p.Target.Name) }) {
+		opens := func(p *meta.Push) bool {
+			return a.LetsWrite(p.Target.Name) || fillStep(p).Open() && a.LetsRead(p.Target.Name)
+		}
+		if pushed[a] || !slices.ContainsFunc(locked, opens) {
 			facts.Source = append(facts.Source, a)
 		}
 	}

@@ -71,14 +71,15 @@ func (r *round) drain(keep int) error {
 	return nil
 }
 
-// fill sends one batch of records that only use up offsets below start. They are deleted before anybody reads them.
-func (r *round) fill(start kafka.Offset) error {
+// fill sends one batch of records that only use up offsets below end. They are removed before anybody reads them.
+func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 	share, err := r.remote.Share() // a filler has little more than a byte
 	if err != nil {
 		return err
 	}
-	if n := min(start-r.Pushed.Local, fillerSize, kafka.Offset(share)); r.filler == nil || kafka.Offset(r.filler.Count()) != n {
-		ms, err := r.fillerTime(start)
+	n := min(end-r.Pushed.Local, fillerSize, kafka.Offset(min(share, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))))
+	if r.filler == nil || kafka.Offset(r.filler.Count()) != n {
+		ms, err := timestamp()
 		if err != nil {
 			return err
 		}
@@ -94,6 +95,9 @@ func (r *round) fill(start kafka.Offset) error {
 // that is below its log start. After later fillers, it would find nothing. After earlier ones, it would forget the producer sooner.
 func (r *round) fillerTime(start kafka.Offset) (ms int64, _ error) {
 	ms = r.leader.Broker.Now().UnixMilli()
+	if start < r.filled.To {
+		ms = min(ms, r.filled.Ms-plan.RollAge)
+	}
 	rest := ours(r.ctx, r.log, start, r.log.Offsets().LastStable)
 	err := rest.Batches(func(b batch.Batch) (bool, error) {
 		if b.MaxTimestamp() >= 0 {

@@ -85,6 +85,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
 	compacted := plan.Compacts(a.topic.Configs["cleanup.policy"])
 	a.facts = plan.PushFacts{Topic: rec.Target.Name, Failback: rec.Failback, Asked: a.asked, Prepare: a.prepare, Exists: t.Exists, Known: known}
 	compactedThere := plan.Compacts(t.Configs["cleanup.policy"])
+	a.facts.KeepsPolicy = compactedThere && !(rec.Target.Created && known)
 	a.facts.LiveWins, a.facts.Widens = rec.Merged().LiveWins, t.Exists && t.Partitions < a.topic.Partitions
 	if m := img.Mirrors[a.topic.ID]; rec.Failback && m != nil && compacted {
 		const kafkaDefault = 86_400_000
@@ -159,6 +160,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 		if a.facts.Known {
 			m.Producers = a.facts.Unmirrored().Producers
 		}
+		a.applyFill(m)
 		m.Starts = nil
 		if rec.Failback && !a.creates() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Start > 0 }) {
 			for _, s := range a.facts.Parts {
@@ -168,7 +170,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 	})
 	empty := !slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.End > 0 })
 	t := &rec.Target
-	t.Created = a.creates() || !rec.Failback && (empty || t.Created && a.facts.Known)
+	t.Created = a.creates() || !rec.Failback && (empty && !a.facts.KeepsPolicy || t.Created && a.facts.Known)
 	t.ID, t.Partitions = a.target.ID, a.target.Partitions
 	switch {
 	case !a.creates():

@@ -70,6 +70,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	if err != nil {
 		return err
 	}
+	v.noClients = e.cmd.NoLock && (e.cmd.Whole == nil || e.cmd.Whole.NoClients)
 	var planned []candidate
 	var later []plan.Returning
 	for i, a := range list {

@@ -32,8 +32,11 @@ func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) er
 			return err
 		}
 	}
-	jobs, err := r.restore(ctx, target, jobs, false)
+	jobs, err := r.dropFilled(ctx, target, jobs)
 	if err != nil {
+		return err
+	}
+	if jobs, err = r.restore(ctx, target, jobs, false); err != nil {
 		return err
 	}
 	img := r.broker.Metadata.Image()

@@ -168,6 +168,9 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		return nil
 	}
 	out.Method, e.changes[out] = methodOf(old), change
+	if verb := e.cmd.Verb; stored.Running(old) && fillStep(old).MayShow() && (verb == Delete || verb == Abandon) {
+		out.Changes = append(out.Changes, "Delete the incomplete copy, because it still has fillers.")
+	}
 	return nil
 }
 
@@ -297,7 +300,7 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	case method == plan.Recreate && a.asked == plan.Recreate: // the topic that these came from may be gone
 		rec.Target.Groups, rec.Target.Configs, rec.Target.Replicas = old.Target.Groups, old.Target.Configs, old.Target.Replicas
 		rec.Merge = new(old.Merged())
-		rec.Merge.Temporary = nil
+		rec.Merge.Temporary, rec.Merge.Fill = nil, nil
 	}
 }
 

@@ -26,7 +26,16 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 	if largest := j.Merged().Largest; largest > plan.BatchMax(own) {
 		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
 	}
-	return plan.CopyConfigs(t.Configs, own, j.Target.Created)
+	needed := plan.CopyConfigs(t.Configs, own, j.Target.Created)
+	if step := j.fillStep(); step.Open() && t.Configs != nil {
+		for name, value := range plan.FillConfigs(step, j.lastingConfigs(t)) {
+			needed[name] = value
+			if now, known := t.Configs[name]; !known || plan.SameValue(now, value) {
+				delete(needed, name)
+			}
+		}
+	}
+	return needed
 }
 
 // lasting returns the value that a config of the target has without the push. That is the stored one, unless someone has set another since.
@@ -115,6 +124,9 @@ var errRestamps = kafka.Errorf(kafka.InvalidConfig, "the topic has LogAppendTime
 
 // warnOfReset names the configs for the copy that someone has changed back.
 func (r *Runner) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
+	if !j.fillStep().Writes() { // the push itself changes them back and forth
+		return nil
+	}
 	var texts []string
 	needed := j.copyConfigs(t)
 	for _, name := range slices.Sorted(maps.Keys(needed)) {

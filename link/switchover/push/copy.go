@@ -35,7 +35,8 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	}
 	writing := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.method().Writes() })
 	r.syncShape(ctx, target, writing)
-	caughtUp, err := r.round(ctx, target, writing, func(p Progress, before Progress) bool {
+	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
+	caughtUp, err := r.round(ctx, target, inRound, func(p Progress, before Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
 		return p.Known && (p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
@@ -43,7 +44,7 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 		return err
 	}
 	r.mu.Lock()
-	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp })
+	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() })
 	for _, j := range writing {
 		j.live.keepsUp = slices.Contains(caughtUp, j)
 	}
@@ -55,10 +56,11 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	if ready, err = r.withoutReaders(ctx, target, ready); err != nil {
 		return err
 	}
-	return r.advance(ctx, ready, plan.Draining, func(j *job, rec *meta.Push) {
+	err = r.advance(ctx, ready, plan.Draining, func(j *job, rec *meta.Push) {
 		j.live.failingSince = time.Time{}
 		storeProgress(j, rec)
 	})
+	return cmp.Or(err, r.fill(ctx, target, writing))
 }
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
@@ -146,6 +148,13 @@ func storeProgress(j *job, rec *meta.Push) {
 	if j.method().Writes() {
 		rec.Parts = progressOf(j)
 	}
+	if fillStep(rec).Open() {
+		changeFill(rec, func(fill *meta.PushFill) {
+			for p := range fill.Parts {
+				fill.Parts[p].Filled = max(fill.Parts[p].Filled, j.live.parts[int32(p)].Filled)
+			}
+		})
+	}
 }
 
 // syncShape gives the target the partitions that were added since. For a push, it also syncs the configs that the copy leaves alone.
@@ -192,7 +201,7 @@ func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, 
 	if !j.Failback {
 		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
-			if !plan.ChangesCopy(name) {
+			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {
 				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 			}
 		}

@@ -13,14 +13,21 @@ import (
 // holeSamples is how many pages of a range are read to estimate its holes. Compaction leaves more of them in older records.
 const holeSamples = 3
 
-func (s *surveyor) countHoles() {
+func (s *surveyor) countHoles() (err error) {
 	f := &s.found
 	from, end := max(f.Start, f.Own, f.Local), s.log.Offsets().LastStable
-	f.Holes, f.EarlierHoles = holesIn(s.log, from, end), holesIn(s.log, f.Start, min(from, end))
+	var earlier int64
+	f.Holes, f.Empty = holesIn(s.log, from, end)
+	f.EarlierHoles, earlier = holesIn(s.log, f.Start, min(from, end))
+	f.Empty += earlier
+	if s.Compacted && f.Empty > 0 {
+		f.Fill, err = s.planFill()
+	}
+	return err
 }
 
-// holesIn estimates how many runs of offsets in a range have no visible record.
-func holesIn(l log, from, to kafka.Offset) (holes int64) {
+// holesIn estimates how many runs of offsets in a range have no visible record, and how many offsets those are.
+func holesIn(l log, from, to kafka.Offset) (holes, empty int64) {
 	var room []byte
 	for n := kafka.Offset(holeSamples); n > 0 && from < to; n-- {
 		page, err := readPage(l, from, &room)
@@ -28,21 +35,22 @@ func holesIn(l log, from, to kafka.Offset) (holes int64) {
 			break // retention has passed it. An estimate must not refuse a command
 		}
 		read, end := min(page.Next, to), max(min(page.Next, to), from+(to-from)/n)
-		found, next := 0, from
+		found, next, unused := 0, from, read-from
 		_ = compare.Range{From: from, To: read, Read: func(kafka.Offset) (compare.Page, error) { return page, nil }}.Offsets(
 			func(first, after kafka.Offset) bool {
 				if first > next {
 					found++
 				}
-				next = after
+				next, unused = after, unused-(after-first)
 				return true
 			}) // the copy reports a damaged batch
 		if next < read {
 			found++
 		}
-		holes, from = holes+int64(float64(found)*float64(end-from)/float64(read-from)), end
+		scale := float64(end-from) / float64(read-from)
+		holes, empty, from = holes+int64(float64(found)*scale), empty+int64(float64(unused)*scale), end
 	}
-	return holes
+	return holes, empty
 }
 
 // longCopy is the time from which a command warns of the round trips of its markers.

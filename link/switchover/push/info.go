@@ -72,7 +72,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.aclsError), l.keepsUp && info.Stage == plan.Copying
 		if f := l.pace.Forecast(); info.Stage == plan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain
-		} else if info.Stage == plan.Copying && (info.Problem.Code == "" || f.LosesGround) {
+		} else if info.Stage == plan.Copying && !fillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
 			info.TimeLeft, info.LosesGround = f.CatchUp, f.LosesGround
 		}
 		for p := range info.Partitions {

@@ -223,7 +223,8 @@ func (l *Leader) round(ctx context.Context, part leaders.Led, open dial, in roun
 	}
 	defer w.mu.Unlock()
 	w.catchUp(partOf(rec, part.ID.Partition))
-	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, log: log, until: until, oldAfter: in.OldAfter}
+	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, log: log, until: until, oldAfter: in.OldAfter,
+		filled: fillPart(rec, part.ID.Partition)}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
 	if !w.Spoiled && !r.idle() {
 		if r.remote, err = open(Login{Name: rec.Login}, rec.Target, part.ID.Partition, w.Problem.Code != ""); err == nil {

@@ -3,6 +3,7 @@ package push
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -55,7 +56,7 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 		want := map[plan.ACL]bool{}
 		for _, j := range slices.DeleteFunc(locking, ended) {
 			for _, a := range lockOf(j.Push) {
-				want[a] = !a.Shuts(j.Principal)
+				want[a] = j.needs(a)
 			}
 		}
 		if done, err := r.matchACLs(ctx, target, existing, want); !done {
@@ -63,6 +64,11 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 		}
 	}
 	return r.passFences(ctx, target, slices.DeleteFunc(slices.Clone(jobs), ended))
+}
+
+// needs reports whether an entry of the lock must exist now.
+func (j *job) needs(a plan.ACL) bool {
+	return !a.Shuts(j.Principal) && (!a.IsReadLock() || hidesFillers(j.Push))
 }
 
 // matchACLs creates the ACLs that are true in want, and deletes the others. It reports whether all brokers show that.
@@ -93,11 +99,19 @@ func (r *Runner) storeLocks(ctx context.Context, jobs []*job, existing []plan.AC
 		if whyNot != "" && j.stage() == plan.Locking {
 			return false, refused(errNoLock(j.Target.Name, whyNot))
 		}
+		if hidesFillers(j.Push) {
+			readers, whyNot := plan.ReadLock(without(existing, own), j.Target.Name, j.Principal)
+			if whyNot != "" && j.fillStep().MayShow() {
+				return false, refused(fmt.Sprintf("Consumers can no longer be kept from the fillers of topic '%s' on the other cluster, because %s. "+
+					"Run the command again.", j.Target.Name, whyNot))
+			}
+			lock = withNew(lock, readers)
+		}
 		for _, a := range withNew(own, lock) {
 			locks[j] = append(locks[j], *stored.MetaACL(a, kafka.TopicID{}))
 		}
 		if j.stage() != plan.Locking && !slices.Contains(j.Warnings, lockRemoved) &&
-			slices.ContainsFunc(own, func(a plan.ACL) bool { return !has[a] && !a.Shuts(j.Principal) }) {
+			slices.ContainsFunc(own, func(a plan.ACL) bool { return !has[a] && j.needs(a) && (!a.IsReadLock() || j.stage() == plan.Copying) }) {
 			warnings[j] = []string{lockRemoved}
 		}
 		return len(locks[j]) > len(own) || warnings[j] != nil, nil

@@ -209,9 +209,14 @@ func (r *Runner) prepare(ctx context.Context, target source.Target, jobs []*job)
 	if err != nil {
 		return err
 	}
+	if configured, err = r.admitFillers(ctx, target, configured, found); err != nil {
+		return err
+	}
 	return r.advance(ctx, r.filter(ctx, configured, func(j *job) (bool, error) {
 		return len(j.Target.Changed) == 0 || r.settled(j), nil
-	}), plan.Copying, nil)
+	}), plan.Copying, func(_ *job, rec *meta.Push) {
+		changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(plan.Filling) })
+	})
 }
 
 // shape creates the target's topic or adds partitions. It reports whether neither was needed.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
@@ -60,6 +61,7 @@ func problemOf(err error) plan.Problem {
 type log interface {
 	local.MirrorPartition
 	Entry() meta.Partition
+	SearchBelow(ms int64, below kafka.Offset) (commitlog.TimedOffset, error)
 	Committed(from kafka.Offset, maxBytes int, room []byte) (batch.Batches, []kafka.Aborted, error)
 }
 

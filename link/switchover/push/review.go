@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -22,12 +23,17 @@ type review struct {
 	noACLs    string // why they cannot be read or changed
 	probe     string // the scratch topic
 	roundTrip time.Duration
+	fills     bool // push.fillers.enable
+	noClients bool // the operator keeps them away from the other cluster
 }
 
 func (r *Runner) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
 	if !writes {
 		return v, nil
+	}
+	if link := r.broker.Metadata.Image().Links[r.id]; link != nil {
+		v.fills = settings.Fills(link)
 	}
 	began := r.broker.Now()
 	if v.denied, err = target.Denied(ctx); err != nil {
@@ -96,6 +102,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 		return
 	}
 	out.Warnings = append(out.Warnings, notes...)
+	v.chooseFillers(a, out)
 	v.describeWrites(a, out, carried)
 	if a.target.Exists && len(carried)+len(plan.CopyConfigs(a.target.Configs, a.topic.Configs, a.creates())) > 0 && a.plan.Method != plan.Recreate {
 		need("ALTER_CONFIGS")

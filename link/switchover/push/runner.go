@@ -98,6 +98,7 @@ type live struct {
 	lockedAt  time.Time // when the lock was last checked
 	lockedFor string    // the principal then
 	measured  map[int32]measured
+	unclean   int32    // a partition that was last seen with fillers
 	notes     []string // about configs, for the warnings at the end
 }
 

@@ -49,7 +49,7 @@ var surveyQuery = leaders.Query[*Leader, surveyAsked, surveyResult]{Name: "push.
 			s := &surveyor{ctx: ctx, surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
 			err := s.run(part, open, in.Login)
 			if err == nil && !s.Translate {
-				s.countHoles()
+				err = s.countHoles()
 			}
 			if err != nil {
 				return surveyResult{Problem: problemOf(err), Spoiled: isSpoiled(err)}

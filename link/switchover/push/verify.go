@@ -54,6 +54,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID) (found compar
 	to = max(from, to, pushed.Local)
 	found.HereRead, found.ThereRead = compare.Range{From: from, To: to}, compare.Range{From: from, To: to}
 	v := compare.Visible{Ours: ours(ctx, log, from, to), Theirs: theirs(remote, bounds.Start, from, to)}
+	passFillers(&v, fillPart(rec, id.Partition).To, func(kafka.Offset) {})
 	if compacted {
 		v.Keys = &compare.Keys{}
 	}

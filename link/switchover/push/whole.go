@@ -22,6 +22,8 @@ type Whole struct {
 	Methods map[string]plan.Method // by topic. The others keep their offsets
 	// New has topics that were created on this cluster. They get a mirror record, and so become mirror topics in place.
 	New []string
+	// NoClients says that the operator has asked for Command.NoLock. It is also set without that, for a source that has no authorizer.
+	NoClients bool
 }
 
 // Found is what a command has found out about a topic, for the plan of a whole link.
@@ -33,7 +35,7 @@ type Found struct {
 	// Unmirrored is how many offsets only the source has used for records, at most. Offsets is how many get copied.
 	Unmirrored, Offsets int64
 	Keys, Configs       int // that get the values of this cluster
-	Widens              bool
+	Widens, Fillers     bool
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed
 }
@@ -140,6 +142,7 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 
 func (a *assessment) summarize(f *Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
+	f.Fillers = fillStep(a.rec).Open()
 	if plan.PlanPush(a.facts).Refusal != "" {
 		f.Passing = slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Stable < s.Target.High })
 		f.NeedsMethod = !f.Passing

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -26,6 +28,7 @@ type Progress struct {
 	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
 	CleanedTo        kafka.Offset
 	Truncations      int64
+	Filled           kafka.Offset `json:",omitempty"` // as in plan.FillPart
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
 	Sealed  bool
 	Problem plan.Problem
@@ -44,6 +47,7 @@ type writer struct {
 	relayed int // appends, by an agent in its last request
 	deleted deletedKeys
 	first   Position // of the push
+	lastMs  *int64   // the timestamp for fillers: that of a record before them
 }
 
 func newWriter(part plan.PushPart) *writer {
@@ -61,6 +65,7 @@ type round struct {
 	until  time.Time
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
+	filled   plan.FillPart
 
 	remote source.Partition
 	bounds plan.Bounds
@@ -79,7 +84,7 @@ func (r *round) enough() bool { return r.leader.Broker.Now().After(r.until) }
 // idle reports whether the round has nothing to do.
 func (r *round) idle() bool {
 	at := r.log.Offsets()
-	if !r.Known || r.Problem.Code != "" || r.Pushed.Local < at.LastStable || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
+	if !r.Known || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
 		return false
 	}
 	if stored.StageOf(r.rec) == plan.Draining {
@@ -101,7 +106,7 @@ func (r *round) run() error {
 		r.Known, r.Pushed = true, r.Compared
 	}
 	// Records that arrive meanwhile wait for the next round. Otherwise, a steady producer would leave no time to compare.
-	before, goal := r.Pushed, r.log.Offsets().LastStable
+	before, goal := r.Pushed, r.goal()
 	if err := r.write(goal); err != nil {
 		return err
 	}
@@ -134,6 +139,9 @@ func (r *round) resume() error {
 		return err
 	}
 	r.bounds, r.sequence, r.knownProducer = found.Bounds, found.Sequence, found.Known
+	if !found.Known && found.End <= r.filled.To {
+		r.sequence = sequenceAt(found.End) // so that a cancellation can tell that nobody else has written
+	}
 	switch {
 	case r.bounds.Stable < r.bounds.High:
 		return kafka.Errorf(kafka.ConcurrentTransactions, "the target has an open transaction from offset %d on", r.bounds.Stable)
@@ -159,6 +167,9 @@ func (r *round) checkTruncations() error {
 	if r.dense() {
 		pushed = max(r.Pushed.Local, r.Compared.Local)
 	}
+	if fillStep(r.rec).Open() {
+		pushed = max(pushed, r.filled.Rolled) // the plan counts on these records
+	}
 	if to, is := entry.TruncatedTo(r.Truncations); is && to < pushed {
 		return errTruncated(to, pushed)
 	}
@@ -181,6 +192,12 @@ func (r *round) compareTo(end kafka.Offset) error {
 		// What retention has removed here cannot be compared. In a topic that the push has created, the target has fillers there.
 		from := min(max(r.Compared.Target, at.LogStart), end)
 		v.Ours, v.Theirs = ours(r.ctx, r.log, from, end), theirs(r.remote, r.bounds.Start, from, end)
+		if r.Compared.Target < r.filled.To {
+			passFillers(&v, r.filled.To, func(at kafka.Offset) { r.Filled = max(r.Filled, at+1) })
+			if err := r.deleteBefore(min(at.LogStart, end)); err != nil { // fillers there would not be counted
+				return err
+			}
+		}
 	case r.Compared.Local < at.LogStart:
 		return differs("retention has removed the records from offset %d on before they were compared with the target's", r.Compared.Local)
 	default:
@@ -230,7 +247,7 @@ func (r *round) followStart() error {
 		return nil
 	}
 	for r.Pushed.Local < start {
-		if err := r.fill(start); err != nil {
+		if err := r.fill(start, func() (int64, error) { return r.fillerTime(start) }); err != nil {
 			return err
 		}
 		if r.enough() {
@@ -240,7 +257,11 @@ func (r *round) followStart() error {
 	if err := r.drain(0); err != nil {
 		return err
 	}
-	if to := min(start, r.Pushed.Target); to > max(r.bounds.Start, r.start) {
+	return r.deleteBefore(min(start, r.Pushed.Target))
+}
+
+func (r *round) deleteBefore(to kafka.Offset) error {
+	if to > max(r.bounds.Start, r.start) {
 		if err := r.remote.DeleteBefore(to); err != nil {
 			return err
 		}
@@ -262,6 +283,13 @@ func (r *round) writePage() error {
 	}
 	if page.Next == r.Pushed.Local || r.log.Entry().Truncations != r.Truncations {
 		return errMoving
+	}
+	if r.fills() {
+		return r.writeFilled(page)
+	}
+	if fillStep(r.rec).Open() { // each batch can begin a segment now
+		page.Next = min(page.Next, r.filled.Rolled)
+		page.Batches = slices.DeleteFunc(page.Batches, func(b batch.Batch) bool { return b.BaseOffset() >= page.Next })
 	}
 	if r.relays(page) {
 		return r.relay(page)

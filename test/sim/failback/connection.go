@@ -18,7 +18,7 @@ var errLost = kafka.Errorf(kafka.NetworkException, "the connection was lost")
 // other connections, or after the failback. That is also what Kafka sees of a broker that was paused.
 type connection struct {
 	target
-	stalled bool
+	stalled, follows bool
 	// near is set for that of an agent, which has no distance. With belated, nobody waits for it any more, and nothing happens meanwhile.
 	near, belated bool
 	late          []func()
@@ -47,8 +47,8 @@ func (t target) Leaders(_ context.Context, name string, refresh bool) (found fet
 	return found, err
 }
 
-func (t target) Broker(context.Context, int32) (source.Exchanger, error) {
-	return &connection{target: t}, nil
+func (t target) Broker(_ context.Context, id int32) (source.Exchanger, error) {
+	return &connection{target: t, follows: id == followerID}, nil
 }
 
 // onLog finds the partition by name, as these requests do.
@@ -56,6 +56,9 @@ func (c *connection) onLog(tp kafka.TopicPartition, do func(*stockLog) error) er
 	topic := c.kafka.topics[tp.Topic]
 	if topic == nil || int(tp.Partition) >= len(topic.logs) {
 		return kafka.UnknownTopicOrPartition
+	}
+	if c.follows {
+		return do(topic.logs[tp.Partition].follower())
 	}
 	return do(topic.logs[tp.Partition])
 }

@@ -32,6 +32,7 @@ type stockTopic struct {
 var stockDefaults = map[string]string{
 	"cleanup.policy": "delete", "retention.ms": "604800000", "retention.bytes": "-1", "compression.type": "producer",
 	"message.timestamp.type": "CreateTime", "message.timestamp.after.max.ms": "3600000", "max.message.bytes": "1048588",
+	"segment.ms": "604800000", "min.cleanable.dirty.ratio": "0.5",
 }
 
 func (t *stockTopic) effective() map[string]string {
@@ -52,6 +53,7 @@ type stockLog struct {
 	batches    []batch.Batch
 	aborted    []abortedRange
 	producers  map[kafka.ProducerID]*producer
+	segments
 }
 
 type abortedRange struct {
@@ -74,6 +76,7 @@ func (l *stockLog) producer(id kafka.ProducerID) *producer {
 }
 
 func (l *stockLog) add(b batch.Batch) {
+	l.roll(b)
 	b.SetBaseOffset(l.end)
 	b.SetLeaderEpoch(0)
 	l.batches, l.end = append(l.batches, b), b.NextOffset()
@@ -83,7 +86,7 @@ func (l *stockLog) produce(b batch.Batch) (kafka.Offset, error) {
 	switch configs := l.topic.effective(); {
 	case b.CheckCRC() != nil:
 		return 0, kafka.CorruptMessage
-	case !b.IsPlain():
+	case !b.IsPlain(), b.ProducerID() == plan.PushProducer && plan.Compacts(configs["cleanup.policy"]) && lacksKey(b):
 		return 0, kafka.InvalidRecord
 	case len(b) > plan.BatchMax(configs):
 		return 0, kafka.MessageTooLarge
@@ -174,7 +177,7 @@ func (k *stock) lets(principal, topic string) bool {
 // shuts reports whether a principal may not write even with a role.
 func (k *stock) shuts(principal, topic string) bool {
 	return slices.ContainsFunc(k.acls, func(a plan.ACL) bool {
-		return (a.Principal == principal || a.Principal == "User:*") && a.Resource == topic && a.Permission == "DENY"
+		return (a.Principal == principal || a.Principal == "User:*") && a.Resource == topic && a.Permission == "DENY" && !a.IsReadLock()
 	})
 }
 

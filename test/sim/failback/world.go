@@ -152,7 +152,7 @@ func (w *world) step(operate func()) {
 	}
 	before := stored.StageOf(w.push())
 	time.Sleep(min(w.process.runner.Step(w.process.ctx), time.Second) + 50*time.Millisecond)
-	if rec := w.push(); stored.StageOf(rec) != before {
+	if rec := w.push(); rec != nil && stored.StageOf(rec) != before {
 		w.log("the stage of %s is %s %s", w.name, rec.Stage, rec.ErrorText)
 	}
 	w.meanwhile()

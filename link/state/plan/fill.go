@@ -1,0 +1,122 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// A compacted topic has many holes, and markers cost two round trips for each. A record without a key uses up an offset in the same batch as its
+// neighbors, and Kafka's cleaner removes it. Until then, consumers would get it (rule F12).
+
+// FillStep says how far a push with such fillers is. Its name is stored, so it never changes.
+type FillStep string
+
+// The steps, in their order. The first belongs to the stages before COPYING, and the others to that stage.
+const (
+	FillPlanned FillStep = "PLANNED"
+	Filling     FillStep = "FILLING"   // copies and compares up to FillPart.To
+	Sealing     FillStep = "SEALING"   // sets segment.ms, because the cleaner leaves the newest segment alone
+	Rolling     FillStep = "ROLLING"   // copies and compares up to FillPart.Rolled, which begins a new segment
+	Cleaning    FillStep = "CLEANING"  // turns compaction on, until no replica has a filler
+	Resetting   FillStep = "RESETTING" // turns it off again
+	Cleaned     FillStep = "CLEANED"
+)
+
+// Next returns the following step.
+func (s FillStep) Next() FillStep {
+	order := []FillStep{FillPlanned, Filling, Sealing, Rolling, Cleaning, Resetting, Cleaned, Cleaned}
+	return order[slices.Index(order, s)+1]
+}
+
+// Open reports whether the push has fillers, and has not returned to markers yet.
+func (s FillStep) Open() bool { return s != "" && s != Cleaned }
+
+// Writes reports whether records are written in this step, or in a push without fillers.
+func (s FillStep) Writes() bool { return !s.Open() || s == Filling || s == Rolling }
+
+// MayShow reports whether a consumer of the target could get a filler.
+func (s FillStep) MayShow() bool { return s.Open() && s != FillPlanned && s != Resetting }
+
+// FillPart is one partition of a push with fillers. Ends are exclusive. The zero value has none.
+type FillPart struct {
+	// Holes below To get fillers, and later ones markers. The two do not exclude each other, so all writers must agree on it.
+	To kafka.Offset
+	// The record before Rolled has at least the timestamp Ms. Nothing below To is newer than Ms-RollAge.
+	Rolled kafka.Offset
+	Ms     int64
+	// Filled is the end of the last filler that a comparison has found.
+	Filled kafka.Offset
+}
+
+// RollAge is how much newer than the first batch of a segment another must be to begin the next one, in ms, if segment.ms is 1.
+const RollAge = 2
+
+// Limit returns the offset at which the writer waits for the next step.
+func (p FillPart) Limit(s FillStep) kafka.Offset {
+	if s == FillPlanned || s == Filling || s == Sealing {
+		return p.To
+	}
+	return p.Rolled
+}
+
+// From these numbers on, markers cost more than the wait for the cleaner: runs of holes in one partition, and holes in the topic.
+const fillRuns, fillHoles = 500, 1_000_000
+
+// WorthFilling reports whether a new topic gets fillers.
+func WorthFilling(parts []Survey) bool {
+	var holes int64
+	for _, s := range parts {
+		if s.Fill.To > 0 {
+			holes += s.Empty
+			if s.Holes+s.EarlierHoles >= fillRuns || holes >= fillHoles {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Configs for the cleaning.
+const (
+	segmentMs  = "segment.ms"
+	dirtyRatio = "min.cleanable.dirty.ratio"
+)
+
+// FillConfigs returns what a step needs instead of CopyConfigs. lasting has the values of the topic without the push.
+func FillConfigs(s FillStep, lasting map[string]string) map[string]string {
+	switch s {
+	case Sealing, Rolling:
+		return map[string]string{segmentMs: "1"}
+	case Cleaning: // a follower that was away must still begin the new segment
+		return map[string]string{segmentMs: "1", cleanupPolicy: "compact", dirtyRatio: "0.0"}
+	case Resetting:
+		return map[string]string{segmentMs: lasting[segmentMs], dirtyRatio: lasting[dirtyRatio]}
+	}
+	return nil
+}
+
+// ChangesFill reports whether FillConfigs decides about a config that CopyConfigs leaves alone.
+func ChangesFill(name string) bool { return name == segmentMs || name == dirtyRatio }
+
+// CannotClean says why the cleaner would not remove the fillers of a topic with these configs, or must not run. It is empty if it can.
+func CannotClean(configs map[string]string) string {
+	switch lag := configs["min.compaction.lag.ms"]; {
+	case !Compacts(configs[cleanupPolicy]):
+		return "the topic is not compacted there"
+	case lag != "" && lag != "0":
+		return "the topic has min.compaction.lag.ms"
+	}
+	return ""
+}
+
+// IsReadLock reports whether an entry of a lock is one of ReadLock.
+func (a ACL) IsReadLock() bool { return a.Permission == aclDeny && a.Operation == aclRead }
+
+// LetsRead reports whether the entry allows a principal to read a topic.
+func (a ACL) LetsRead(topic string) bool { return a.lets(aclRead, topic) }
+
+// ReadLock is Lock for consumers.
+func ReadLock(existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
+	return lockFor(aclRead, existing, topic, principal)
+}

@@ -1,0 +1,268 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The steps of a push with fillers. No consumer may get one, so they are gone before the topic can be read, or the topic is (rule F12).
+
+func (j *job) fillStep() plan.FillStep { return fillStep(j.Push) }
+
+// chooseFillers decides whether a push gets fillers.
+func (v review) chooseFillers(a *assessment, out *Outcome) {
+	if !v.fills || !a.creates() || !plan.Compacts(a.topic.Configs["cleanup.policy"]) || !a.plan.Method.KeepsOffsets() ||
+		!plan.WorthFilling(a.facts.Parts) {
+		return
+	}
+	lock, whyNot := plan.ReadLock(v.acls, a.rec.Target.Name, a.rec.Principal)
+	if whyNot = cmp.Or(v.noACLs, whyNot); whyNot == "" && a.rec.NoLock {
+		whyNot = "the topic has no lock"
+	}
+	if whyNot != "" {
+		whyNot = "consumers cannot be kept from reading them, because " + whyNot + ". If no client uses the topic there, add --no-lock"
+	}
+	if v.noClients {
+		lock, whyNot = nil, ""
+	}
+	if whyNot = cmp.Or(plan.CannotClean(a.topic.Configs), whyNot); whyNot != "" {
+		out.Warnings = append(out.Warnings, withoutFillers(whyNot))
+		return
+	}
+	a.rec.Merge.Fill = &meta.PushFill{Step: string(plan.FillPlanned)}
+	a.plan.UseFillers(a.facts.Parts)
+	out.Changes = append(out.Changes, "Write a record without a key for each offset that has none. Then set segment.ms=1, cleanup.policy=compact and "+
+		"min.cleanable.dirty.ratio=0 until the cleaner has removed them from all replicas. If the copy ends before that, delete the topic.")
+	for _, entry := range slices.DeleteFunc(lock, func(entry plan.ACL) bool { return !entry.IsReadLock() }) {
+		out.Changes = append(out.Changes, "Until those records are removed, add the ACL "+entry.String()+".")
+	}
+	if v.noClients {
+		out.Warnings = append(out.Warnings, fillersShow)
+	}
+}
+
+const fillersShow = "Without a lock, a consumer that reads the topic on the other cluster during the copy gets records without key and value. " +
+	"Start consumers there only when the copy has caught up."
+
+func withoutFillers(why string) string {
+	return "The holes of this compacted topic get markers, which are much slower than fillers: " + why + "."
+}
+
+// applyFill puts the offsets of the fillers into the record, or removes them if the push no longer creates the topic.
+func (a *assessment) applyFill(m *meta.PushMerge) {
+	if m.Fill == nil || !a.creates() {
+		m.Fill = nil
+		return
+	}
+	m.Fill = &meta.PushFill{Step: string(plan.FillPlanned)}
+	for _, s := range a.facts.Parts {
+		m.Fill.Parts = append(m.Fill.Parts, meta.FillPart(s.Fill))
+	}
+}
+
+// changeFill replaces the fill of a record by a changed copy.
+func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
+	if fill := rec.Merged().Fill; fill != nil {
+		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts)}
+		change(next)
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = next })
+	}
+}
+
+// lastingConfigs returns the configs that the target's topic has without the push.
+func (j *job) lastingConfigs(t plan.Target) map[string]string {
+	configs := maps.Clone(t.Configs)
+	for name := range j.Target.Changed {
+		configs[name] = j.lasting(t, name).Value
+	}
+	return configs
+}
+
+// admitFillers returns the jobs that may begin to copy. Those with fillers lock consumers out first, or do without fillers.
+func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) ([]*job, error) {
+	filling := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != plan.FillPlanned })
+	if len(filling) == 0 {
+		return jobs, nil
+	}
+	changes := map[string]map[string]*string{}
+	for _, j := range filling {
+		for name, value := range plan.FillConfigs(plan.Cleaning, nil) {
+			changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
+		}
+	}
+	refusals, err := target.TryConfigs(ctx, changes)
+	var existing []plan.ACL
+	if err == nil && slices.ContainsFunc(filling, func(j *job) bool { return !j.NoLock }) {
+		existing, err = target.ACLs(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	reasons := map[*job]string{}
+	for _, j := range filling {
+		why := refusals[j.Target.Name]
+		if why != nil && !refusesConfig(why) {
+			return nil, why
+		}
+		if !j.NoLock {
+			_, reasons[j] = plan.ReadLock(without(existing, lockOf(j.Push)), j.Target.Name, j.Principal)
+		}
+		if why != nil {
+			reasons[j] = why.Error()
+		}
+		reasons[j] = cmp.Or(plan.CannotClean(j.lastingConfigs(found[j.Target.Name])), reasons[j])
+	}
+	dropped := slices.DeleteFunc(slices.Clone(filling), func(j *job) bool { return reasons[j] == "" })
+	err = r.advance(ctx, dropped, "", func(j *job, rec *meta.Push) {
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = nil })
+		rec.Warnings = withNew(rec.Warnings, []string{withoutFillers(reasons[j])})
+	})
+	if err != nil {
+		return nil, err
+	}
+	if locked, err := r.applyLocks(ctx, target, filling); !locked {
+		return slices.DeleteFunc(jobs, func(j *job) bool { return slices.Contains(filling, j) }), err
+	}
+	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != plan.Preparing }), nil
+}
+
+// hidesFillers reports whether the lock of a push keeps out consumers too.
+func hidesFillers(rec *meta.Push) bool {
+	if step := fillStep(rec); step != plan.FillPlanned {
+		return step.Open()
+	}
+	return plan.Stage(rec.Stage) == plan.Preparing && !plant.On("fillers-not-hidden")
+}
+
+// fill takes the pushes with fillers to their next step, if they are ready for it. Those that write have just had their round.
+func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) error {
+	var done, waiting []*job
+	for _, j := range jobs {
+		switch step := j.fillStep(); {
+		case !step.Open() || j.stage() != plan.Copying:
+		case !step.Writes():
+			waiting = append(waiting, j)
+		case j.atLimit():
+			done = append(done, j)
+		}
+	}
+	configured, err := r.configureStep(ctx, target, waiting)
+	if err != nil {
+		return err
+	}
+	done = append(done, r.filter(ctx, configured, func(j *job) (bool, error) {
+		if !r.settled(j) || j.fillStep() != plan.Cleaning {
+			return r.settled(j), nil
+		}
+		return r.isClean(ctx, target, j)
+	})...)
+	from := map[*job]plan.FillStep{}
+	for _, j := range done {
+		from[j], r.busy, j.live.settledAt, j.live.lockedAt = j.fillStep(), true, time.Time{}, time.Time{}
+		r.show(j, plan.Problem{})
+		r.mu.Lock()
+		j.live.pace = plan.Pace{} // the steps have different rates
+		r.mu.Unlock()
+	}
+	return r.advance(ctx, done, "", func(j *job, rec *meta.Push) {
+		if fillStep(rec) == from[j] {
+			storeProgress(j, rec)
+			changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(from[j].Next()) })
+		}
+		if !fillStep(rec).Open() {
+			rec.Warnings = slices.DeleteFunc(slices.Clone(rec.Warnings), func(text string) bool { return text == fillersShow })
+		}
+	})
+}
+
+// atLimit reports whether all partitions were compared up to where the step ends.
+func (j *job) atLimit() bool {
+	for p, part := range progressOf(j) {
+		if part.Local < fillPart(j.Push, int32(p)).Limit(j.fillStep()) {
+			return false
+		}
+	}
+	return true
+}
+
+// configureStep returns the jobs for which all brokers of the target have the configs of their step.
+func (r *Runner) configureStep(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	found, err := target.Describe(ctx, targetNames(jobs))
+	if err != nil {
+		return nil, err
+	}
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shape(ctx, target, j, found[j.Target.Name]) })
+	changes, err := r.storeCopyConfigs(ctx, target, jobs, found)
+	if err != nil {
+		return nil, err
+	}
+	for _, j := range jobs {
+		if len(changes[j.Target.Name]) > 0 {
+			j.live.settledAt = time.Time{}
+		} else if j.live.settledAt.IsZero() { // before a restart, only one broker may have got them
+			for name := range plan.FillConfigs(j.fillStep(), nil) {
+				if value, set := found[j.Target.Name].Set[name]; set {
+					j.live.awaited = with(j.live.awaited, name, &value)
+				}
+			}
+		}
+	}
+	return r.configure(ctx, target, jobs, changes)
+}
+
+// dropFilled deletes the topics that may still have fillers, and returns the jobs that have none. Their lock stays until then.
+func (r *Runner) dropFilled(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	filled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.fillStep().MayShow() || plant.On("fillers-left-by-cancel") })
+	if len(filled) == 0 {
+		return jobs, nil
+	}
+	found, err := target.Describe(ctx, targetNames(filled))
+	if err != nil {
+		return nil, err
+	}
+	return r.filter(ctx, jobs, func(j *job) (bool, error) {
+		t := found[j.Target.Name]
+		if !slices.Contains(filled, j) || !t.Exists || t.ID != j.Target.ID {
+			return true, checkVisible(j, t)
+		}
+		err := r.checkOnlyCopy(ctx, target, j, t)
+		if err == nil {
+			err = r.change(ctx, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
+		}
+		if err != nil {
+			return false, fmt.Errorf("topic '%s' has fillers on the other cluster, so it must be deleted there before it can be unlocked: %w", j.Target.Name, err)
+		}
+		r.busy = true
+		return false, nil
+	}), nil
+}
+
+// checkOnlyCopy returns an error unless the push has written all that the target's topic has.
+func (r *Runner) checkOnlyCopy(ctx context.Context, target source.Target, j *job, t plan.Target) error {
+	errs := make([]error, t.Partitions)
+	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(errs), func(p int, open source.Open) {
+		var found source.Producing
+		remote, err := open(target, kafka.TopicPartition{Topic: j.Target.Name, Partition: int32(p)}, t.ID, true)
+		if err == nil {
+			found, err = remote.Producer(plan.PushProducer)
+		}
+		if err == nil && found.End != partOf(j.Push, int32(p)).Target && (!found.Known || found.Sequence != sequenceAt(found.End)) {
+			err = kafka.Errorf(kafka.InvalidRequest, "partition %d may have records of someone else. Save what you need, and delete the topic yourself", p)
+		}
+		errs[p] = err
+	})
+	return cmp.Or(errs...)
+}

@@ -1,0 +1,130 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/source"
+)
+
+// Each replica has its own cleaner, and can become the leader. A cleaner works from the log start on, so the last filler is the last to go.
+
+const (
+	cleanPoll = 500 * time.Millisecond
+	// cleanPatience is the wait for the cleaner from which a push shows it as its problem. Kafka's cleaner looks for work every 15 s.
+	cleanPatience = 2 * time.Minute
+)
+
+// replicas reaches one replica of each partition of a topic as if it were the leader. Kafka serves fetches from followers too.
+type replicas struct {
+	source.Brokers
+	brokers fetcher.Leaders
+}
+
+func (c *replicas) Leaders(context.Context, string, bool) (fetcher.Leaders, error) {
+	return c.brokers, nil
+}
+
+// replica is one of those.
+type replica struct {
+	on        *replicas
+	partition int32
+}
+
+// isClean reports whether no replica has a filler. While one is known to have some, the others are not asked.
+func (r *Runner) isClean(ctx context.Context, target source.Target, j *job) (bool, error) {
+	copies, err := target.Copies(ctx, j.Target.Name)
+	if err != nil {
+		return false, err
+	}
+	if plant.On("followers-not-cleaned") {
+		copies = copies[:1]
+	}
+	bounds, err := r.allBounds(ctx, target, j.Target.Name, j.Target.ID, 0, len(j.Merge.Fill.Parts))
+	if err != nil {
+		return false, err
+	}
+	var all []replica
+	for _, brokers := range copies {
+		on := &replicas{target, brokers}
+		for p, b := range bounds {
+			if fillPart(j.Push, int32(p)).Filled > b.Start {
+				all = append(all, replica{on, int32(p)})
+			}
+		}
+	}
+	for _, some := range [][]replica{slices.DeleteFunc(slices.Clone(all), func(one replica) bool { return one.partition != j.live.unclean }), all} {
+		dirty, err := r.withFillers(ctx, j, some)
+		if err != nil {
+			return false, fmt.Errorf("look for fillers on all replicas: %w", err)
+		}
+		if len(dirty) > 0 {
+			return false, r.awaitCleaner(j, dirty)
+		}
+	}
+	return true, nil
+}
+
+func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
+	longest := slices.MaxFunc(dirty, func(a, b replica) int {
+		return cmp.Compare(fillPart(j.Push, a.partition).Filled, fillPart(j.Push, b.partition).Filled)
+	})
+	j.live.unclean, j.live.notBefore = longest.partition, r.broker.Now().Add(cleanPoll)
+	if r.broker.Now().Sub(j.live.settledAt) < cleanPatience {
+		r.show(j, j.live.syncProblem)
+		return nil
+	}
+	return &notCaughtUp{fmt.Sprintf("the cleaner of broker %d on the other cluster has not removed the fillers of partition %d yet. A large partition "+
+		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, end this copy, and begin it again",
+		longest.on.brokers.List[longest.partition].Broker, longest.partition)}
+}
+
+// withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.
+func (r *Runner) withFillers(ctx context.Context, j *job, list []replica) (dirty []replica, _ error) {
+	clean, errs := make([]bool, len(list)), make([]error, len(list))
+	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(list), func(i int, open source.Open) {
+		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)
+		if err == nil {
+			clean[i], err = lacksRecord(remote, fillPart(j.Push, list[i].partition).Filled-1)
+		}
+		errs[i] = err
+	})
+	for i, one := range list {
+		if !clean[i] {
+			dirty = append(dirty, one)
+		}
+	}
+	return dirty, cmp.Or(errs...)
+}
+
+// lacksRecord reports whether a log has passed an offset, and has no record there.
+func lacksRecord(remote source.Partition, at kafka.Offset) (bool, error) {
+	read, _, err := remote.Fetch(at, kafka.ReadUncommitted)
+	if err != nil {
+		return false, err
+	}
+	for b, err := range wholeBatches(read).All() {
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err != nil {
+			return false, err
+		}
+		if b.NextOffset() <= at {
+			continue
+		}
+		for record, err := range b.Records(plainMax) {
+			if err != nil || record.Offset >= at {
+				return err == nil && record.Offset > at, err
+			}
+		}
+		return true, nil
+	}
+	return false, nil
+}
