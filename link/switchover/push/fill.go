@@ -26,7 +26,8 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 		return
 	}
 	lock, whyNot := plan.ReadLock(v.acls, a.rec.Target.Name, a.rec.Principal)
-	if whyNot = cmp.Or(v.noACLs, whyNot); whyNot == "" && a.rec.NoLock {
+	whyNot = cmp.Or(v.noACLs, whyNot)
+	if whyNot == "" && a.rec.NoLock {
 		whyNot = "the topic has no lock"
 	}
 	if whyNot != "" {
@@ -35,7 +36,8 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 	if v.noClients {
 		lock, whyNot = nil, ""
 	}
-	if whyNot = cmp.Or(plan.CannotClean(a.topic.Configs), whyNot); whyNot != "" {
+	whyNot = cmp.Or(plan.CannotClean(a.topic.Configs), whyNot)
+	if whyNot != "" {
 		out.Warnings = append(out.Warnings, withoutFillers(whyNot))
 		return
 	}
