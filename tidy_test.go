@@ -34,7 +34,7 @@ var layers = [][]string{
 	{"partition", "auth", "cluster/moves", "cluster/recovery"},
 	{"coordinator", "cluster/peers", "cluster/nearby"},
 	{"group"},
-	{"txn"},
+	{"txn", "share"},
 	{"link/remote/fetcher"},
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
 	{"link/local", "link/remote/errcode", "link/remote/settings"},

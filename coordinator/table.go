@@ -1,4 +1,5 @@
-// Package coordinator keeps the entries of a Kafka coordinator: consumer groups or transactional IDs. Packages group and txn use it.
+// Package coordinator keeps the entries of a Kafka coordinator: groups, transactional IDs or the states of share groups. Packages group, txn
+// and share use it.
 //
 // Each entry belongs to one partition of an internal topic, its shard. Take reads a partition and serves its entries. Release stops
 // serving them. A request locks an entry, decides, appends records and applies them to memory. It then unlocks the entry, and waits until
