@@ -104,6 +104,7 @@ type Broker struct {
 	coordinators []*coordinating // as view
 	cleaner      *topics.Cleaner
 	groups       *group.Coordinator
+	shares       shares
 	links        *link.Links
 	allLinks     *backend.Links // the same on all brokers
 	backend      *backend.Backend
@@ -158,8 +159,8 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 			err = errors.Join(err, b.Close(context.WithoutCancel(ctx)))
 		}
 	}()
-	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.startRestored, b.openRouter, b.openPartitions, b.openGroups,
-		b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openDamage, b.openSecurity, b.openClone, b.openBackend,
+	steps := []func(context.Context) error{b.openDir, b.openStore, b.openMeta, b.openBucket, b.startRestored, b.openRouter, b.openPartitions, b.openShares,
+		b.openGroups, b.openTransactions, b.bindHTTP, b.openAudit, b.openLinks, b.openDamage, b.openSecurity, b.openClone, b.openBackend,
 		b.startLinks, b.watchDamage, b.openCleaner, b.openReopener,
 		b.openKafka, b.serveSnapshots, b.scheduleBackups, b.openTrends, b.openHTTP, b.openCertificates, b.joinCluster}
 	for _, step := range steps {
@@ -415,6 +416,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		Logger:           b.log,
 	}, group.Env{
 		Alive:             b.alive(),
+		DeleteShareState:  func(ctx context.Context, id string) error { return b.shares.States.Delete(ctx, id, nil) },
 		OffsetsPartition:  b.topics.OffsetsPartition,
 		OffsetsPartitions: b.topics.OffsetsPartitions,
 		Bounds:            b.topics.Bounds,
@@ -521,6 +523,7 @@ func (b *Broker) openKafka(context.Context) error {
 		Moves:        moving,
 		Nearby:       near,
 		Groups:       b.groups,
+		Shares:       &handler.Shares{Leader: b.shares.Leader, States: b.shares.States, Lags: b.backend.ShareLags},
 		Configs:      &configs{b},
 		ProducerID:   b.ids.Next,
 		CommitFirst:  b.bucket != nil,

@@ -64,8 +64,11 @@ func (c linkCluster) Prepare(ctx context.Context) error {
 // Served implements link.Cluster. An offline partition counts, because it must not block a failover.
 func (c linkCluster) Served(name string) []int32 {
 	served := c.b.groups.Served()
-	if name == kafka.TransactionStateTopic {
+	switch name {
+	case kafka.TransactionStateTopic:
 		served = c.b.txns.Served()
+	case kafka.ShareStateTopic:
+		served = c.b.shares.Store.Served()
 	}
 	for topic, n := c.b.topics.ByName(name), int32(0); topic != nil && n < topic.Partitions; n++ {
 		if p := (local.Owned{Owner: c.b.owner}).Mirror(kafka.PartitionID{Topic: topic.ID, Partition: n}); p != nil && p.Err() != nil {

@@ -33,7 +33,7 @@ func (b *Broker) openReopener(context.Context) error {
 
 // retryCoordinators makes the coordinators load what they could not load at the start.
 func (b *Broker) retryCoordinators(ctx context.Context) {
-	err := errors.Join(b.groups.Retry(ctx), b.txns.Retry(ctx))
+	err := errors.Join(b.groups.Retry(ctx), b.txns.Retry(ctx), b.shares.Store.Retry(ctx))
 	// As after the first load, producer ids that only these logs contain must not be assigned again (rule P3).
 	err = errors.Join(err, b.raiseProducerIDs(ctx))
 	if err != nil && ctx.Err() == nil {

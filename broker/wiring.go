@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/broker/topics"
 	"github.com/hawserio/hawser/cluster"
 	"github.com/hawserio/hawser/cluster/peers"
+	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/trend"
 )
@@ -78,6 +79,7 @@ func (b *Broker) openBackend(context.Context) error {
 		Topics:     b.topics,
 		Partitions: b.owner,
 		Groups:     b.groups,
+		Shares:     b.shares.States,
 		Links:      b.links,
 		Mirrors:    &mirrors{b},
 		Damage:     b.damage,
@@ -87,6 +89,9 @@ func (b *Broker) openBackend(context.Context) error {
 		Configs:    &configs{b},
 		AlterBroker: func(ctx context.Context, entity string, validateOnly bool, change func(map[string]string) (map[string]string, error)) error {
 			return b.kafka.AlterBroker(ctx, entity, validateOnly, change)
+		},
+		AlterGroup: func(ctx context.Context, group string, validateOnly bool, change handler.ConfigChange) error {
+			return b.kafka.AlterGroup(ctx, group, validateOnly, change)
 		},
 		Listener: func() (name, host string, port int32) {
 			host, port = portOf(b.kafka.Advertised(b.first))
@@ -120,6 +125,7 @@ func (b *Broker) metricsEnv() *metrics.Env {
 		Links:        b.links,
 		Kafka:        b.kafka,
 		Events:       b.timeline,
+		Shares:       b.shares.Leader.Stats,
 		GroupLags:    b.backend.OwnLags,
 		Certificates: b.certificates.all,
 		Logger:       b.log,

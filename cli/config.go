@@ -11,21 +11,22 @@ import (
 )
 
 func (a *app) config() *cobra.Command {
-	return a.group("config", "Manage topic and broker configs", a.configDescribe(), a.configAlter())
+	return a.group("config", "Manage the configs of topics, groups and brokers", a.configDescribe(), a.configAlter())
 }
 
-// configTarget is the topic or broker of a command.
-type configTarget struct{ topic, broker string }
+// configTarget is the topic, group or broker of a command.
+type configTarget struct{ topic, group, broker string }
 
 func (t *configTarget) bind(cmd *cobra.Command) {
 	nameVar(cmd, &t.topic, "topic", "", "show the configs of this `topic`")
-	t.bindBroker(cmd)
+	t.bindOthers(cmd)
 }
 
-func (t *configTarget) bindBroker(cmd *cobra.Command) {
+func (t *configTarget) bindOthers(cmd *cobra.Command) {
 	nameVar(cmd, &t.broker, "broker", "", "configs of the broker with this `ID`, or 'all' for the cluster-wide defaults")
-	cmd.MarkFlagsMutuallyExclusive("topic", "broker")
-	cmd.MarkFlagsOneRequired("topic", "broker")
+	nameVar(cmd, &t.group, "group", "", "configs of this `group`. It need not exist yet.")
+	cmd.MarkFlagsMutuallyExclusive("topic", "broker", "group")
+	cmd.MarkFlagsOneRequired("topic", "broker", "group")
 }
 
 // brokerID reads --broker.
@@ -69,6 +70,16 @@ func (a *app) configDescribe() *cobra.Command {
 			}
 			return printRows(a, rows)
 		}
+		if t.group != "" {
+			configs, err := c.GroupConfigs(cmd.Context(), t.group)
+			if err != nil {
+				return err
+			}
+			for _, cfg := range configs {
+				add(a.configRowOf(cfg.Name, cfg.Value, false, false, cfg.Source, []string{}), cfg.IsDefault)
+			}
+			return printRows(a, rows)
+		}
 		broker, err := t.brokerID()
 		if err != nil {
 			return err
@@ -93,9 +104,10 @@ func (a *app) configAlter() *cobra.Command {
 	cmd := &cobra.Command{Use: "alter", Short: "Set configs, or reset them to their defaults", Args: noArgs,
 		Example: "  hawser config alter --topic orders --config retention.ms=3600000\n" +
 			"  hawser config alter --topic orders --topic payments --remove retention.ms\n" +
+			"  hawser config alter --group workers --config share.auto.offset.reset=earliest\n" +
 			"  hawser config alter --broker all --remove log.retention.ms"}
 	cmd.Flags().StringSliceVar(&topics, "topic", nil, "change the configs of this `topic`. Can be repeated.")
-	t.bindBroker(cmd)
+	t.bindOthers(cmd)
 	configFlags(cmd, &configs, &files)
 	removeFlag(cmd, &remove)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
@@ -113,7 +125,7 @@ func (a *app) configAlter() *cobra.Command {
 			return err
 		}
 		if len(topics) == 0 {
-			if err := t.alterBroker(cmd, c, changes, mode(dryRun)); err != nil {
+			if err := t.alter(cmd, c, changes, mode(dryRun)); err != nil {
 				return err
 			}
 			return a.say("%sChanged %s.", dryRunMark(dryRun), numbered(len(changes), "config"))
@@ -137,7 +149,11 @@ func synonymTexts(synonyms []api.ConfigSynonym) []string {
 	return texts
 }
 
-func (t *configTarget) alterBroker(cmd *cobra.Command, c *client.Client, changes []api.AlterConfig, mode client.Mode) error {
+// alter changes the configs of the group or the broker.
+func (t *configTarget) alter(cmd *cobra.Command, c *client.Client, changes []api.AlterConfig, mode client.Mode) error {
+	if t.group != "" {
+		return c.AlterGroupConfigs(cmd.Context(), t.group, changes, mode)
+	}
 	broker, err := t.brokerID()
 	if err != nil {
 		return err

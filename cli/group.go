@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) consumerGroup() *cobra.Command {
-	return a.group("group", "Manage consumer groups and their offsets", a.groupList(), a.groupDescribe(), a.groupMembers(),
+	return a.group("group", "Manage consumer groups, share groups and streams groups", a.groupList(), a.groupDescribe(), a.groupMembers(),
 		a.groupResetOffsets(), a.groupDeleteOffsets(), a.groupDelete())
 }
 
@@ -34,7 +34,7 @@ func groupRowOf(g api.Group) groupRow {
 
 func (a *app) groupList() *cobra.Command {
 	var lag bool
-	cmd := &cobra.Command{Use: "list", Short: "List the consumer groups", Args: noArgs, SuggestFor: []string{"lag", "lags"},
+	cmd := &cobra.Command{Use: "list", Short: "List the consumer groups, share groups and streams groups", Args: noArgs, SuggestFor: []string{"lag", "lags"},
 		Example: "  hawser group list --lag"}
 	cmd.Flags().BoolVar(&lag, "lag", false, "show how many records each group is behind")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -104,6 +104,15 @@ type groupLagRow struct {
 	Client    string `human:"Client" json:"client_id"`
 }
 
+// shareLagRow is a partition of a share group. Its lag leaves out the finished records above the start offset.
+type shareLagRow struct {
+	Topic     string `human:"Topic" json:"topic_name"`
+	Partition int32  `human:"Partition" json:"partition_id"`
+	Start     int64  `human:"Start Offset" unit:"lag" json:"current_offset"`
+	End       int64  `human:"Log End Offset" unit:"lag" json:"log_end_offset"`
+	Lag       int64  `human:"Lag" unit:"lag" json:"lag"`
+}
+
 // groupDetail is the JSON or YAML output for a group.
 type groupDetail struct {
 	groupRow
@@ -139,7 +148,14 @@ func (a *app) groupDescribe() *cobra.Command {
 		if err := a.say(""); err != nil {
 			return err
 		}
-		return printRows(a, detail.Lags)
+		if g.Type != "SHARE" {
+			return printRows(a, detail.Lags)
+		}
+		var rows []shareLagRow
+		for _, lag := range detail.Lags {
+			rows = append(rows, shareLagRow{lag.Topic, lag.Partition, lag.Current, lag.End, lag.Lag})
+		}
+		return printRows(a, rows)
 	}
 	return cmd
 }

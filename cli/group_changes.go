@@ -117,7 +117,7 @@ func (a *app) groupDeleteOffsets() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{Use: "delete-offsets <group>", Short: "Delete the committed offsets of a consumer group on topics", Args: exactArgs("<group>"),
 		Long: "Delete the committed offsets of a consumer group on topics that its consumers do not subscribe to. Consumers that read the topic later " +
-			"start as their auto.offset.reset says.",
+			"start as their auto.offset.reset says. A share group must have no members, and loses its state on whole topics.",
 		Example: "  hawser group delete-offsets billing --topic orders\n  hawser group delete-offsets billing --topic orders:0,1 --dry-run"}
 	cmd.Flags().StringArrayVar(&topics, "topic", nil, "`TOPIC` or TOPIC:PARTITION,PARTITION. Can be repeated.")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the offsets without deleting them")

@@ -29,7 +29,8 @@ func (a *app) groupResetOffsets() *cobra.Command {
 	cmd := &cobra.Command{Use: "reset-offsets <group-1> [group-2 …]", Aliases: []string{"reset"}, Short: "Change where consumer groups continue to read",
 		Args: atLeastOne("<group>"),
 		Long: "Change the committed offsets of consumer groups. Stop their consumers first. Set where to move the offsets, and the topics. An offset " +
-			"outside of a partition becomes its first offset or its end.",
+			"outside of a partition becomes its first offset or its end. A share group gets all records from its new start offset on, also those that it had " +
+			"finished.",
 		Example: "  hawser group reset-offsets billing --topic orders --to-datetime 2026-12-24T08:00:00 --dry-run\n" +
 			"  hawser group reset-offsets billing --topic orders:0,1 --to-offset 1200\n" +
 			"  hawser group reset-offsets billing --all-topics --to-current --export > billing.csv\n" +

@@ -101,7 +101,7 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 		}
 	}
 	// These keys are read by a part of their name, by the rules of the table, or through flags.
-	elsewhere := []string{"group.share.max.share.", "share.coordinator.", "controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
+	elsewhere := []string{"controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
 		"log.roll.hours", "remote.storage.enable",
 		"controller.listener.names", "process.roles"}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }

@@ -125,6 +125,16 @@ func aboutOthers(o *event.AuditEntry, rq kmsg.Request) bool {
 		for _, t := range rq.Topics {
 			o.Topics = append(o.Topics, t.Topic)
 		}
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		o.Groups = append(o.Groups, rq.GroupID)
+		for _, t := range rq.Topics {
+			o.Topics = append(o.Topics, t.Topic)
+		}
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		o.Groups = append(o.Groups, rq.GroupID)
+		for _, t := range rq.Topics {
+			o.Topics = append(o.Topics, t.Topic)
+		}
 	case *kmsg.ElectLeadersRequest, *kmsg.AlterPartitionAssignmentsRequest:
 	default:
 		return false
@@ -215,6 +225,11 @@ func failuresOf(resp kmsg.Response, o *event.AuditEntry) []failedName {
 		for _, g := range resp.Groups {
 			note(g.Group, g.ErrorCode, nil)
 		}
+	case *kmsg.DeleteShareGroupOffsetsResponse:
+		note("", resp.ErrorCode, resp.ErrorMessage)
+		for _, t := range resp.Topics {
+			note(t.Topic, t.ErrorCode, t.ErrorMessage)
+		}
 	case *kmsg.AlterUserSCRAMCredentialsResponse:
 		for _, r := range resp.Results {
 			note(r.User, r.ErrorCode, r.ErrorMessage)
@@ -246,6 +261,13 @@ func notePartitions(resp kmsg.Response, note func(name string, code int16, text 
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				note(name(t.Topic, p.Partition), p.ErrorCode, nil)
+			}
+		}
+	case *kmsg.AlterShareGroupOffsetsResponse:
+		note("", resp.ErrorCode, resp.ErrorMessage)
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				note(name(t.Topic, p.Partition), p.ErrorCode, p.ErrorMessage)
 			}
 		}
 	case *kmsg.AlterPartitionAssignmentsResponse:

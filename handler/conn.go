@@ -66,6 +66,7 @@ type conn struct {
 
 	order      batchOrder
 	forwarding uint32 // its number among the connections that forward; 0 for none
+	shares     bool   // it may have opened share sessions
 
 	mu       sync.Mutex
 	draining bool
@@ -94,6 +95,7 @@ func (c *conn) serve(ctx context.Context) {
 	defer cancel()
 	defer c.close()
 	defer c.endLater()
+	defer c.endShares()
 	log := c.server.Logger.With("listener", c.listener.Name, "client", c.host)
 	if err := c.handshake(ctx); err != nil {
 		c.server.noise.line(slog.LevelInfo, "TLS handshake failed", "listener", c.listener.Name, "client", c.host, "err", err)

@@ -34,6 +34,7 @@ type Deps struct {
 	// Partition returns an open partition, nil if it is not on this broker: partition.Owner.Get.
 	Partition func(kafka.PartitionID) *partition.Partition
 	Groups    *group.Coordinator
+	Shares    *Shares // nil: share groups get no records
 	Configs   Configs
 	// ProducerID returns a new producer id.
 	ProducerID func(context.Context) (kafka.ProducerID, error)

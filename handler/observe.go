@@ -3,6 +3,7 @@ package handler
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,6 +57,12 @@ func (c *call) observeRequest(api string, rq kmsg.Request, resp kmsg.Response) {
 			}
 		}
 		resp = fetched
+	case *kmsg.ShareFetchResponse:
+		for _, t := range answer.Topics {
+			if slices.ContainsFunc(t.Partitions, func(p kmsg.ShareFetchResponseTopicPartition) bool { return len(p.AcquiredRecords) > 0 }) {
+				o.Read = append(o.Read, c.nameOf("", t.TopicID))
+			}
+		}
 	case *kmsg.ProduceResponse:
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {

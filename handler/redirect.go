@@ -92,7 +92,8 @@ func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 func (c *call) refuse(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Response, error) {
 	const moved = int16(kafka.NotCoordinator)
 	switch rq := rq.(type) {
-	case *kmsg.ProduceRequest, *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest, *kmsg.FindCoordinatorRequest:
+	case *kmsg.ProduceRequest, *kmsg.FetchRequest, *kmsg.ListOffsetsRequest, *kmsg.OffsetForLeaderEpochRequest, *kmsg.FindCoordinatorRequest,
+		*kmsg.ShareFetchRequest, *kmsg.ShareAcknowledgeRequest:
 		return row.handle(ctx, c, rq) // see open and coordinator
 	case *kmsg.OffsetCommitRequest:
 		n := 0

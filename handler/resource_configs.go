@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"strings"
 
@@ -88,18 +89,30 @@ func (c *call) alterNamed(ctx context.Context, r resource, validateOnly bool, ch
 	if err := c.mayNamed(kmsg.ACLOperationAlterConfigs, r.kind, r.name); err != nil {
 		return err
 	}
+	return c.changeNamed(ctx, r, validateOnly, change)
+}
+
+// AlterGroup checks and changes the configs of a group, as a request of a client with all permissions does.
+func (s *Server) AlterGroup(ctx context.Context, name string, validateOnly bool, change ConfigChange) error {
+	if err := s.changeNamed(ctx, resource{kind: kmsg.ConfigResourceTypeGroupConfig, name: name}, validateOnly, change); !errors.Is(err, errValidated) {
+		return err
+	}
+	return nil
+}
+
+func (s *Server) changeNamed(ctx context.Context, r resource, validateOnly bool, change ConfigChange) error {
 	switch {
 	case r.name == "" && r.kind == kmsg.ConfigResourceTypeGroupConfig:
 		return kafka.Errorf(kafka.InvalidRequest, "Default group resources are not allowed.")
 	case r.name == "":
 		return kafka.Errorf(kafka.InvalidRequest, "Subscription name can't be empty")
 	}
-	return c.Configs.UpdateResource(ctx, r.kind, r.name, func(old map[string]string) (map[string]string, error) {
+	return s.Configs.UpdateResource(ctx, r.kind, r.name, func(old map[string]string) (map[string]string, error) {
 		wanted, err := change(maps.Clone(old))
 		if err != nil {
 			return nil, err
 		}
-		if err := c.checkNamed(r.kind, old, wanted); err != nil {
+		if err := s.checkNamed(r.kind, old, wanted); err != nil {
 			return nil, err
 		}
 		if validateOnly {
@@ -109,10 +122,10 @@ func (c *call) alterNamed(ctx context.Context, r resource, validateOnly bool, ch
 	})
 }
 
-func (c *call) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string]string) error {
+func (s *Server) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string]string) error {
 	configs, defaults := tableOf(kind), map[string]string{}
 	for _, key := range configs.Keys() {
-		defaults[key.Name] = c.brokerDefault(key)
+		defaults[key.Name] = s.brokerDefault(key)
 	}
 	err := invalidConfigs(configs.CheckChange(wanted, configs.Values(old, defaults), configs.Values(wanted, defaults)))
 	if err != nil && kind == kmsg.ConfigResourceTypeClientMetrics && !strings.Contains(err.Error(), "matching pattern") {
@@ -121,6 +134,6 @@ func (c *call) checkNamed(kind kmsg.ConfigResourceType, old, wanted map[string]s
 	if err != nil || kind != kmsg.ConfigResourceTypeGroupConfig {
 		return err
 	}
-	node, cluster, static := c.Configs.Broker()
+	node, cluster, static := s.Configs.Broker()
 	return invalidConfigs(config.CheckGroupLimits(wanted, config.Broker.Values(node, cluster, static)))
 }

@@ -30,6 +30,7 @@ const (
 	always needs = iota
 	transactions
 	security
+	shares
 )
 
 // on converts a typed function to a handle.
@@ -96,9 +97,14 @@ var apis = []api{
 	{key: 75, name: "DescribeTopicPartitions", min: 0, max: 0, handle: on(describeTopicPartitions)},
 	{key: 76, name: "ShareGroupHeartbeat", min: 1, max: 1, handle: on(shareGroupHeartbeat), note: "an unknown group returns UNKNOWN_MEMBER_ID"},
 	{key: 77, name: "ShareGroupDescribe", min: 1, max: 1, handle: on(shareGroupDescribe)},
+	{key: 78, name: "ShareFetch", min: 1, max: 2, handle: on(shareFetch), needs: shares},
+	{key: 79, name: "ShareAcknowledge", min: 1, max: 2, handle: on(shareAcknowledge), needs: shares},
 	{key: 88, name: "StreamsGroupHeartbeat", min: 0, max: 1, handle: on(streamsGroupHeartbeat),
 		note: "an unknown group returns UNKNOWN_MEMBER_ID. A group without members accepts a changed topology"},
 	{key: 89, name: "StreamsGroupDescribe", min: 0, max: 1, handle: on(streamsGroupDescribe)},
+	{key: 90, name: "DescribeShareGroupOffsets", min: 0, max: 1, handle: on(describeShareGroupOffsets), needs: shares},
+	{key: 91, name: "AlterShareGroupOffsets", min: 0, max: 0, handle: on(alterShareGroupOffsets), needs: shares},
+	{key: 92, name: "DeleteShareGroupOffsets", min: 0, max: 0, handle: on(deleteShareGroupOffsets), needs: shares},
 }
 
 // table has the rows that this broker offers, by key.
@@ -107,7 +113,7 @@ type table map[int16]*api
 func newTable(d *Deps) table {
 	t := make(table, len(apis))
 	for _, row := range apis {
-		if row.needs == transactions && d.Transactions == nil || row.needs == security && d.Security == nil {
+		if row.needs == transactions && d.Transactions == nil || row.needs == security && d.Security == nil || row.needs == shares && d.Shares == nil {
 			continue
 		}
 		t[row.key] = &row

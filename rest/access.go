@@ -60,6 +60,8 @@ var (
 	readTopic        = []right{{Read, "TOPIC"}}
 	describeGroup    = []right{{Describe, "GROUP"}}
 	readGroup        = []right{{Read, "GROUP"}}
+	readGroupConfig  = []right{{DescribeConfigs, "GROUP"}}
+	writeGroupConfig = []right{{AlterConfigs, "GROUP"}}
 	deleteGroupRight = []right{{Delete, "GROUP"}}
 )
 

@@ -59,6 +59,7 @@ var orders = map[string]string{
 	"POST " + atBroker + "/drain":                           "drain-broker",
 	"DELETE " + atBroker + "/drain":                         "undrain-broker",
 	"DELETE " + atGroup:                                     "delete-group",
+	"POST " + atGroup + "/configs:alter":                    "alter-group-configs",
 	"POST " + atGroup + "/offsets:reset":                    "reset-group-offsets",
 	"POST " + atGroup + "/offsets:delete":                   "delete-group-offsets",
 	"POST " + atUsers:                                       "set-user", "DELETE " + atUsers + "/{user_name}": "delete-user",

@@ -10,26 +10,21 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// listGroups shows the groups that the caller may DESCRIBE.
+// listGroups leaves out share groups and streams groups unless they are wanted, because generated clients reject a type that they do not know.
 func listGroups(c *call) error {
-	groups, err := c.Groups.Groups(c.r.Context())
-	missing, err := incomplete(err)
+	all, err := c.queryBool("all_types", false)
 	if err != nil {
 		return err
 	}
-	groups = slices.SortedFunc(slices.Values(groups), func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
+	groups, missing, err := c.visibleGroups(func(g Group) bool { return all || g.Type != ShareGroup && g.Type != StreamsGroup })
+	if err != nil {
+		return err
+	}
 	var out []api.Group
 	for _, g := range groups {
-		if c.allowed(Describe, groupResource(g.ID)) {
-			out = append(out, c.groupJSON(g))
-		}
+		out = append(out, c.groupJSON(g))
 	}
 	return listPart(c, api.KindGroupList, c.self("consumer-groups"), out, missing)
-}
-
-// noGroups returns an empty list for group types that hawser does not support. Clients list all types.
-func noGroups(kind, segment string) func(*call) error {
-	return func(c *call) error { return list(c, kind, c.self(segment), []api.Group(nil)) }
 }
 
 func getGroup(c *call) error {

@@ -1274,6 +1274,11 @@ paths:
     get:
       operationId: listConsumerGroups
       summary: List the consumer groups
+      parameters:
+        - name: all_types
+          in: query
+          description: Also list share groups and streams groups. The paths of a consumer group work for them too. The current offset of a share group is its start offset, and its lag counts the unfinished records.
+          schema: {type: boolean, default: false}
       responses:
         '200':
           description: OK
@@ -1284,22 +1289,22 @@ paths:
       - $ref: '#/components/parameters/cluster_id'
     get:
       operationId: listShareGroups
-      summary: List the share groups. The list is always empty, because hawser does not support them
+      summary: List the share groups
       responses:
         '200':
           description: OK
-          content: {application/json: {schema: {$ref: '#/components/schemas/EmptyGroupList'}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/ShareGroupList'}}}
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/streams-groups:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
     get:
       operationId: listStreamsGroups
-      summary: List the streams groups. The list is always empty, because hawser does not support them
+      summary: List the streams groups
       responses:
         '200':
           description: OK
-          content: {application/json: {schema: {$ref: '#/components/schemas/EmptyGroupList'}}}
+          content: {application/json: {schema: {$ref: '#/components/schemas/StreamsGroupList'}}}
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/consumer-groups/{consumer_group_id}:
     parameters:
@@ -1644,6 +1649,34 @@ paths:
         '200':
           description: The offsets before and after the change
           content: {application/json: {schema: {$ref: '#/components/schemas/ChangedOffsetList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/consumer-groups/{consumer_group_id}/configs:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/consumer_group_id'
+    get:
+      operationId: listGroupConfigs
+      summary: List all configs of a group. It need not exist yet (hawser only)
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/GroupConfigList'}}}
+        default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/consumer-groups/{consumer_group_id}/configs:alter:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/consumer_group_id'
+    post:
+      operationId: alterGroupConfigs
+      summary: Change configs of a group. If one change is not valid, none is made (hawser only)
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/AlterConfigsRequest'}}}
+      responses:
+        '204':
+          description: Done
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/consumer-groups/{consumer_group_id}/offsets:delete:
     parameters:
@@ -2863,7 +2896,7 @@ components:
         kind: {type: string, enum: [KafkaReplicaList]}
         metadata: {$ref: '#/components/schemas/ListMetadata'}
         data: {type: array, items: {$ref: '#/components/schemas/Replica'}}
-    GroupState: {type: string, enum: [UNKNOWN, PREPARING_REBALANCE, COMPLETING_REBALANCE, STABLE, DEAD, EMPTY, ASSIGNING, RECONCILING]}
+    GroupState: {type: string, enum: [UNKNOWN, PREPARING_REBALANCE, COMPLETING_REBALANCE, STABLE, DEAD, EMPTY, ASSIGNING, RECONCILING, NOT_READY]}
     Group:
       type: object
       additionalProperties: false
@@ -2876,7 +2909,7 @@ components:
         is_simple: {type: boolean}
         partition_assignor: {type: string}
         state: {$ref: '#/components/schemas/GroupState'}
-        type: {type: string, enum: [CLASSIC, CONSUMER, UNKNOWN]}
+        type: {type: string, enum: [CLASSIC, CONSUMER, SHARE, STREAMS, UNKNOWN]}
         is_mixed_consumer_group: {type: boolean}
         coordinator: {$ref: '#/components/schemas/Related'}
         consumers: {$ref: '#/components/schemas/Related'}
@@ -2889,14 +2922,69 @@ components:
         kind: {type: string, enum: [KafkaConsumerGroupList]}
         metadata: {$ref: '#/components/schemas/ListMetadata'}
         data: {type: array, items: {$ref: '#/components/schemas/Group'}}
-    EmptyGroupList:
+    GroupConfig:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, cluster_id, consumer_group_id, name, value, is_default, source]
+      properties:
+        kind: {type: string, enum: [KafkaGroupConfig]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        cluster_id: {type: string}
+        consumer_group_id: {type: string}
+        name: {type: string}
+        value: {type: string, nullable: true}
+        is_default: {type: boolean}
+        source: {type: string, enum: [DYNAMIC_GROUP_CONFIG, DEFAULT_CONFIG]}
+    GroupConfigList:
       type: object
       additionalProperties: false
       required: [kind, metadata, data]
       properties:
-        kind: {type: string, enum: [KafkaShareGroupList, KafkaStreamsGroupList]}
+        kind: {type: string, enum: [KafkaGroupConfigList]}
         metadata: {$ref: '#/components/schemas/ListMetadata'}
-        data: {type: array, maxItems: 0, items: {type: object}}
+        data: {type: array, items: {$ref: '#/components/schemas/GroupConfig'}}
+    ShareGroup:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, cluster_id, share_group_id, state, coordinator, consumers, consumer_count, partition_count]
+      properties:
+        kind: {type: string, enum: [KafkaShareGroup]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        cluster_id: {type: string}
+        share_group_id: {type: string}
+        state: {$ref: '#/components/schemas/GroupState'}
+        coordinator: {$ref: '#/components/schemas/Related'}
+        consumers: {$ref: '#/components/schemas/Related'}
+        consumer_count: {type: integer, format: int32}
+        partition_count: {type: integer, format: int32}
+    ShareGroupList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [KafkaShareGroupList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/ShareGroup'}}
+    StreamsGroup:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, cluster_id, group_id, state, members, member_count]
+      properties:
+        kind: {type: string, enum: [KafkaStreamsGroup]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        cluster_id: {type: string}
+        group_id: {type: string}
+        state: {$ref: '#/components/schemas/GroupState'}
+        members: {$ref: '#/components/schemas/Related'}
+        member_count: {type: integer, format: int32}
+    StreamsGroupList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [KafkaStreamsGroupList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/StreamsGroup'}}
     ProduceRequest:
       type: object
       properties:

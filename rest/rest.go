@@ -207,6 +207,9 @@ type Configs interface {
 	// BrokerConfigs returns the configs of a broker, or the defaults that are set for EveryBroker.
 	BrokerConfigs(ctx context.Context, broker int32) ([]TopicConfig, error)
 	AlterBrokerConfigs(ctx context.Context, change BrokerConfigChange) error
+	// GroupConfigs returns all configs of a group. They can be set before it exists.
+	GroupConfigs(group string) []TopicConfig
+	AlterGroupConfigs(ctx context.Context, group string, changes []ConfigChange, validateOnly bool) error
 }
 
 // BrokerConfigChange changes configs of a broker or of EveryBroker. If one change is not valid, none is made.
@@ -318,7 +321,7 @@ type GroupLag struct {
 	Partition int32
 	Committed int64  // -1 for none
 	End       int64  // high watermark of the partition, exclusive; -1 if it is offline
-	Unused    int64  // offsets between the two that a failover has left unused
+	Unused    int64  // offsets between the two that a failover has left unused, or that a share group has finished
 	Member    Member // zero if no member owns the partition
 	SyncedBy  string // the link that syncs the offset from its source cluster; empty if there is none
 }

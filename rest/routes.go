@@ -5,7 +5,6 @@ import (
 
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/switchover/push"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // route is one row of the API. Its path is the same as in openapi.yaml.
@@ -169,8 +168,10 @@ var routes = []route{
 	{"DELETE", atGroup, deleteGroupRight, aboutTopic, deleteGroup},
 	{"POST", atGroup + "/offsets:reset", readGroup, aboutTopic, resetOffsets},
 	{"POST", atGroup + "/offsets:delete", deleteGroupRight, aboutTopic, deleteOffsets},
-	{"GET", atCluster + "/share-groups", open, aboutTopic, noGroups(api.KindShareGroupList, "share-groups")},
-	{"GET", atCluster + "/streams-groups", open, aboutTopic, noGroups(api.KindStreamsGroupList, "streams-groups")},
+	{"GET", atGroup + "/configs", readGroupConfig, aboutTopic, listGroupConfigs},
+	{"POST", atGroup + "/configs:alter", writeGroupConfig, aboutTopic, alterGroupConfigs},
+	{"GET", atCluster + "/share-groups", open, aboutTopic, listShareGroups},
+	{"GET", atCluster + "/streams-groups", open, aboutTopic, listStreamsGroups},
 	{"GET", atGroup + "/consumers", describeGroup, aboutTopic, listConsumers},
 	{"GET", atConsumer, describeGroup, aboutTopic, getConsumer},
 	{"GET", atConsumer + "/assignments", describeGroup, aboutTopic, listAssignments},

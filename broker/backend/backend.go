@@ -21,6 +21,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/schema"
+	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/trend"
 )
 
@@ -33,6 +34,7 @@ type Env struct {
 	Topics     *topics.Topics
 	Partitions *partition.Owner
 	Groups     *group.Coordinator
+	Shares     *share.States
 	Links      *link.Links
 	Mirrors    handler.Mirrors
 	Events     *event.Ring
@@ -45,6 +47,8 @@ type Env struct {
 	Samples func(now time.Time) ([]trend.Sample, error)
 	// AlterBroker checks and changes the configs of a broker, as a Kafka request does.
 	AlterBroker func(ctx context.Context, entity string, validateOnly bool, change func(map[string]string) (map[string]string, error)) error
+	// AlterGroup is the same for a group.
+	AlterGroup func(ctx context.Context, group string, validateOnly bool, change handler.ConfigChange) error
 	// Listener returns the first Kafka listener of this broker, with the address that clients get.
 	Listener func() (name, host string, port int32)
 	// Mover is nil with embedded storage. HasOther reports whether a broker other than the given one can lead partitions.

@@ -9,9 +9,10 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// restConfigs provides broker configs to the REST API. It implements rest.Configs.
+// restConfigs provides the configs of brokers and groups to the REST API. It implements rest.Configs.
 type restConfigs struct{ b *Backend }
 
 // BrokerConfigs implements rest.Configs.
@@ -110,4 +111,29 @@ func changed(table *config.Table, set map[string]string, changes []rest.ConfigCh
 		delete(next, c.Name)
 	}
 	return next, nil
+}
+
+// GroupConfigs implements rest.Configs.
+func (c *restConfigs) GroupConfigs(group string) (list []rest.TopicConfig) {
+	node, cluster, static := c.b.Configs.Broker()
+	own := c.b.Configs.Resource(kmsg.ConfigResourceTypeGroupConfig, group)
+	values := config.GroupValues(own, node, cluster, static)
+	for _, key := range config.Group.Keys() {
+		_, set := own[key.Name]
+		entry := rest.TopicConfig{Name: key.Name, Default: !set}
+		if set || !key.Unset {
+			entry.Value = kmsg.StringPtr(values.Text(key.Name))
+		}
+		if set || !key.Internal {
+			list = append(list, entry)
+		}
+	}
+	return list
+}
+
+// AlterGroupConfigs implements rest.Configs.
+func (c *restConfigs) AlterGroupConfigs(ctx context.Context, group string, changes []rest.ConfigChange, validateOnly bool) error {
+	return c.b.AlterGroup(ctx, group, validateOnly, func(set map[string]string) (map[string]string, error) {
+		return changed(config.Group, set, changes)
+	})
 }

@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/broker/routing"
+	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/share"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -29,6 +31,8 @@ type groupsFound struct {
 type groupReport struct {
 	rest.Group
 	Offsets []rest.PartitionOffset `json:",omitempty"`
+	Shares  []share.Position       `json:",omitempty"` // the states behind the offsets of a share group
+	Unknown bool                   `json:",omitempty"` // they cannot be read
 }
 
 // committed has the offsets by partition.
@@ -57,7 +61,11 @@ func (b *Backend) groupsHere(ctx context.Context, asked groupsAsked) (groupsFoun
 	before := b.Groups.Served()
 	found := groupsFound{Groups: []groupReport{}}
 	for _, id := range b.Groups.IDs() {
-		if one, err := b.reportGroup(ctx, id, asked.Offsets); err == nil { // else it was deleted since, or has moved
+		one, err := b.reportGroup(ctx, id, asked.Offsets)
+		if err != nil && one.Type == rest.ShareGroup { // its state is on another broker, and its lag must not look like 0
+			one.Unknown, err = true, nil
+		}
+		if err == nil { // else it was deleted since, or has moved
 			found.Groups = append(found.Groups, one)
 		}
 	}
@@ -70,6 +78,10 @@ func (b *Backend) reportGroup(ctx context.Context, id string, offsets bool) (rep
 	if report.Group, err = b.groupHere(ctx, id); err != nil || !offsets {
 		return report, err
 	}
+	if report.Type == rest.ShareGroup {
+		err = b.addShares(ctx, &report)
+		return report, err
+	}
 	committed, code := b.Groups.CommittedBy(id)
 	if code != kafka.None {
 		return report, notDescribed(id, code)
@@ -80,8 +92,15 @@ func (b *Backend) reportGroup(ctx context.Context, id string, offsets bool) (rep
 	return report, nil
 }
 
-// groupHere describes a group of either protocol.
+// groupHere describes a group of any kind.
 func (b *Backend) groupHere(ctx context.Context, id string) (rest.Group, error) {
+	found, _ := b.Groups.Summary(id) // the requests below report an error
+	if found.Kind == group.KindShare {
+		return b.shareGroup(ctx, id)
+	}
+	if found.Kind == group.KindStreams {
+		return b.streamsGroup(ctx, id)
+	}
 	rq := kmsg.NewPtrConsumerGroupDescribeRequest()
 	rq.Groups = []string{id}
 	for _, d := range b.Groups.ConsumerGroupDescribe(ctx, rq).Groups {
@@ -101,9 +120,7 @@ func (b *Backend) newerGroup(d kmsg.ConsumerGroupDescribeResponseGroup) rest.Gro
 			member.InstanceID = *m.InstanceID
 		}
 		for _, topic := range m.Assignment.TopicPartitions {
-			for _, partition := range topic.Partitions {
-				member.Owns = append(member.Owns, rest.Owned{Topic: topic.Topic, Partition: partition})
-			}
+			member.Owns = appendOwned(member.Owns, topic.Topic, topic.Partitions)
 		}
 		group.Members = append(group.Members, member)
 	}
@@ -155,9 +172,7 @@ func owned(assignment []byte) []rest.Owned {
 	}
 	var list []rest.Owned
 	for _, topic := range read.Topics {
-		for _, partition := range topic.Partitions {
-			list = append(list, rest.Owned{Topic: topic.Topic, Partition: partition})
-		}
+		list = appendOwned(list, topic.Topic, topic.Partitions)
 	}
 	return list
 }

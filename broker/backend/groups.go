@@ -41,6 +41,9 @@ func (g *restGroups) Lags(ctx context.Context, id string) ([]rest.GroupLag, erro
 // AllLags implements rest.Groups.
 func (g *restGroups) AllLags(ctx context.Context) (map[string][]rest.GroupLag, error) {
 	reports, err := g.b.allGroups(ctx, true)
+	if i := slices.IndexFunc(reports, func(r groupReport) bool { return r.Unknown }); i >= 0 && err == nil {
+		err = &rest.Incomplete{Missing: "The state of share group '" + reports[i].ID + "' cannot be read. Try again."}
+	}
 	return g.b.lagsOf(ctx, reports), err
 }
 
@@ -63,7 +66,9 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 		for _, m := range reports[i].Members {
 			for _, o := range m.Owns {
 				tp := kafka.TopicPartition{Topic: o.Topic, Partition: o.Partition}
-				owners[i][tp] = m
+				if reports[i].Type != rest.ShareGroup { // its members share their partitions
+					owners[i][tp] = m
+				}
 				if _, is := positions[i][tp]; !is {
 					positions[i][tp] = -1 // its consumer has committed nothing yet
 				}
@@ -76,7 +81,13 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 	ends := b.endsOf(ctx, slices.Collect(maps.Keys(used)))
 	all := make(map[string][]rest.GroupLag, len(reports))
 	for i := range reports {
-		id, list := reports[i].ID, []rest.GroupLag{}
+		if reports[i].Unknown {
+			continue
+		}
+		id, list, finished := reports[i].ID, []rest.GroupLag{}, map[kafka.TopicPartition]int64{}
+		for _, p := range reports[i].Shares {
+			finished[p.TopicPartition] = b.finished(p, ends[p.TopicPartition])
+		}
 		syncs := map[string]string{} // the link that syncs the group, by topic
 		for tp, offset := range positions[i] {
 			end, is := ends[tp]
@@ -86,8 +97,12 @@ func (b *Backend) lagsOf(ctx context.Context, reports []groupReport) map[string]
 			if _, known := syncs[tp.Topic]; !known {
 				syncs[tp.Topic] = b.Links.SyncsOffsets(id, tp.Topic)
 			}
+			unused, is := finished[tp]
+			if !is {
+				unused = stored.Unused(b.Metadata.Image(), tp, kafka.Offset(offset), end)
+			}
 			list = append(list, rest.GroupLag{Topic: tp.Topic, Partition: tp.Partition, Committed: offset, End: int64(end), Member: owners[i][tp],
-				SyncedBy: syncs[tp.Topic], Unused: stored.Unused(b.Metadata.Image(), tp, kafka.Offset(offset), end)})
+				SyncedBy: syncs[tp.Topic], Unused: unused})
 		}
 		all[id] = list
 	}

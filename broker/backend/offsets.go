@@ -15,11 +15,11 @@ import (
 
 // ResetOffsets implements rest.GroupOffsets. The rules are those of kafka-consumer-groups.sh --reset-offsets.
 func (g *restGroups) ResetOffsets(ctx context.Context, reset rest.OffsetReset) ([]rest.OffsetChange, error) {
-	committed, err := g.idle(ctx, reset.Group)
+	report, err := g.idle(ctx, reset.Group)
 	if err != nil {
 		return nil, err
 	}
-	wanted := map[kafka.TopicPartition]int64{}
+	committed, wanted := report.committed(), map[kafka.TopicPartition]int64{}
 	var places []kafka.TopicPartition
 	for _, o := range reset.Offsets {
 		tp := kafka.TopicPartition{Topic: o.Topic, Partition: o.Partition}
@@ -50,25 +50,29 @@ func (g *restGroups) ResetOffsets(ctx context.Context, reset rest.OffsetReset) (
 		}
 		changes = append(changes, change)
 	}
-	if !reset.ValidateOnly {
+	switch {
+	case reset.ValidateOnly:
+	case report.Type == rest.ShareGroup:
+		g.resetShares(ctx, reset.Group, changes)
+	default:
 		g.commit(ctx, reset.Group, changes)
 	}
 	return changes, nil
 }
 
-// idle returns the offsets of a group without members. It refuses one with members: they would overwrite the change with their next commit. A
+// idle returns a group without members. It refuses one with members: they would overwrite the change with their next commit. A
 // group that does not exist may get offsets before its first member comes.
-func (g *restGroups) idle(ctx context.Context, id string) (map[kafka.TopicPartition]int64, error) {
+func (g *restGroups) idle(ctx context.Context, id string) (groupReport, error) {
 	found, err := g.b.group(ctx, id, true)
 	switch {
 	case kafka.CodeOf(err) == kafka.GroupIDNotFound:
-		return nil, nil
+		return groupReport{}, nil
 	case err != nil:
-		return nil, err
+		return groupReport{}, err
 	case len(found.Members) > 0 || found.State != "Empty" && found.State != "Dead":
-		return nil, activeGroup(id, found.State, len(found.Members))
+		return groupReport{}, activeGroup(id, found.State, len(found.Members))
 	}
-	return found.committed(), nil
+	return found, nil
 }
 
 func activeGroup(id, state string, members int) error {
@@ -221,6 +225,9 @@ func (g *restGroups) DeleteOffsets(ctx context.Context, id string, from []rest.T
 		topic.Topic = tp.Topic
 		topic.Partitions = []kmsg.OffsetDeleteRequestTopicPartition{{Partition: tp.Partition}}
 		rq.Topics = append(rq.Topics, topic)
+	}
+	if found.Type == rest.ShareGroup {
+		return changes, g.deleteShares(ctx, found, changes, validateOnly)
 	}
 	if validateOnly || len(changes) == 0 {
 		return changes, nil

@@ -15,8 +15,8 @@ const endsTime = 3 * time.Second
 const groupSeriesMax = 10_000
 
 var (
-	metricGroupLag = gaugeOfMany("hawser_group_lag_records", "Records that a consumer group is behind on a topic. Absent while unknown, as for an offline "+
-		"partition. Only the 10,000 largest.", "group", "topic")
+	metricGroupLag = gaugeOfMany("hawser_group_lag_records", "Records that a group is behind on a topic, or that a share group has not finished. "+
+		"Absent while unknown, as for an offline partition. Only the 10,000 largest.", "group", "topic")
 	metricGroupLagMore = gaugeOfMany("hawser_group_lag_omitted", "Number of groups' topics that are not among the 10,000 in hawser_group_lag_records.")
 )
 

@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest"
+	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/prometheus/client_golang/prometheus"
@@ -45,6 +46,7 @@ type Env struct {
 	Events     *event.Ring
 	// GroupLags returns the lags of the groups that this broker coordinates, by ID.
 	GroupLags func(context.Context) (map[string][]rest.GroupLag, error)
+	Shares    func() share.Stats
 	// Certificates returns when each certificate of the broker expires.
 	Certificates func() map[string]time.Time
 	Logger       *slog.Logger
@@ -73,6 +75,7 @@ func Handler(env *Env) http.Handler {
 	return withMany(promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}), func(text metricsText) {
 		env.collectLogs(text)
 		env.collectGroups(text)
+		env.collectShares(text)
 		collectMirrors(env.Links, text)
 		collectPushes(env.Links, text)
 		collectClients(env.Links, text)

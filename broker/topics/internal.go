@@ -22,6 +22,8 @@ func (t *Topics) internalSpec(spec handler.NewTopic) (handler.NewTopic, error) {
 		key, count = "offsets.topic.num.partitions", t.OffsetsPartitions()
 	case kafka.TransactionStateTopic:
 		key, count = "transaction.state.log.num.partitions", t.StatePartitions()
+	case kafka.ShareStateTopic:
+		key, count = "share.coordinator.state.topic.num.partitions", t.SharePartitions()
 	default:
 		if kafka.IsInternal(spec.Name) {
 			return spec, kafka.Errorf(kafka.InvalidTopicException, "Topic names that begin with %s are reserved.", kafka.OwnPrefix)
@@ -65,6 +67,25 @@ func (t *Topics) StatePartitions() int32 {
 // StatePartition is one partition of the transaction state topic, which is made on first need.
 func (t *Topics) StatePartition(ctx context.Context, n int32) (*partition.Partition, error) {
 	return t.internal(ctx, kafka.TransactionStateTopic, t.StatePartitions(), n)
+}
+
+// SharePartitions returns the current or future number of partitions of the topic with the state of share groups.
+func (t *Topics) SharePartitions() int32 {
+	if topic := t.ByName(kafka.ShareStateTopic); topic != nil {
+		return topic.Partitions
+	}
+	return int32(t.env.Values.Int("share.coordinator.state.topic.num.partitions"))
+}
+
+// SharePartition returns one partition of that topic.
+func (t *Topics) SharePartition(ctx context.Context, n int32) (*partition.Partition, error) {
+	return t.internal(ctx, kafka.ShareStateTopic, t.SharePartitions(), n)
+}
+
+// CreateShareTopic creates that topic if it is missing.
+func (t *Topics) CreateShareTopic(ctx context.Context) error {
+	_, err := t.coordinated(ctx, kafka.ShareStateTopic, t.SharePartitions(), "")
+	return err
 }
 
 func (t *Topics) internal(ctx context.Context, name string, count, n int32) (*partition.Partition, error) {

@@ -17,12 +17,12 @@ const lagEvery = 5000; // ms
 /** @param {any} box @param {string} name */
 export async function groupsPage(box, name) {
   if (name) return groupPage(box, name);
-  const groups = (await ask(root() + "/consumer-groups")).data, lags = new Map();
+  const groups = (await ask(root() + "/consumer-groups?all_types=true")).data, lags = new Map();
   const load = (/** @type {any[]} */ shown) => each(shown.filter((g) => !lags.has(g.consumer_group_id)), async (g) => {
     lags.set(g.consumer_group_id, await ask(root() + "/consumer-groups/" + encodeURIComponent(g.consumer_group_id) + "/lag-summary").then((s) => number(s.total_lag), () => "unknown"));
   });
-  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "State", "#Lag"], items: groups, name: (g) => g.consumer_group_id,
-    row: (g) => [pageLink("groups", g.consumer_group_id), words(g.state), lags.get(g.consumer_group_id) || "…"], load, empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
+  box.replaceChildren(listCard({ title: "Consumer groups", columns: ["Group", "Type", "State", "#Lag"], items: groups, name: (g) => g.consumer_group_id,
+    row: (g) => [pageLink("groups", g.consumer_group_id), words(g.type), words(g.state), lags.get(g.consumer_group_id) || "…"], load, empty: "No consumer groups yet. A group appears here when its first consumer joins or commits an offset." }));
 }
 
 /** @param {any} box @param {string} name */
@@ -34,13 +34,15 @@ async function groupPage(box, name) {
   };
   let now = await load();
   const summary = make("p", "quiet"), sync = make("div"), said = message();
-  const lagList = listed({ title: "Lag by partition", columns: ["Topic", "#Partition", "#Committed offset", "#End offset", "#Lag", "Member"], items: now.lags, name: (l) => l.topic_name,
-    row: (l) => [pageLink("topics", l.topic_name), String(l.partition_id), l.current_offset < 0 ? "none" : count(l.current_offset), number(l.log_end_offset), number(l.lag), l.client_id || "none"], empty: "The group has no committed offsets." });
-  const memberList = listed({ title: "Members", columns: ["Client", "Member", "Partitions"], items: now.members, name: (m) => m.client_id + " " + m.consumer_id, row: (m) => [m.client_id, m.instance_id || m.consumer_id, owned(now.lags, m.consumer_id)],
+  const shared = now.group.type === "SHARE", kind = shared ? "Share group" : now.group.type === "STREAMS" ? "Streams group" : "Consumer group";
+  const unlessShared = (/** @type {string} */ cell) => shared ? [] : [cell]; // the members of a share group have no partitions of their own
+  const lagList = listed({ title: "Lag by partition", columns: ["Topic", "#Partition", shared ? "#Start offset" : "#Committed offset", "#End offset", "#Lag", ...unlessShared("Member")], items: now.lags, name: (l) => l.topic_name,
+    row: (l) => [pageLink("topics", l.topic_name), String(l.partition_id), l.current_offset < 0 ? "none" : count(l.current_offset), number(l.log_end_offset), number(l.lag), ...unlessShared(l.client_id || "none")], empty: shared ? "The group has no start offsets." : "The group has no committed offsets." });
+  const memberList = listed({ title: "Members", columns: ["Client", "Member", ...unlessShared("Partitions")], items: now.members, name: (m) => m.client_id + " " + m.consumer_id, row: (m) => [m.client_id, m.instance_id || m.consumer_id, ...unlessShared(owned(now.lags, m.consumer_id))],
     empty: "The group has no members now." });
   const draw = () => {
     const total = now.lags.some((l) => l.lag < 0) ? "unknown" : count(now.lags.reduce((n, l) => n + l.lag, 0));
-    summary.textContent = "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total;
+    summary.textContent = "State " + words(now.group.state) + ", " + words(now.group.type) + " protocol, total lag " + total + (shared ? ". The lag leaves out finished records above the start offset." : "");
     sync.replaceChildren(...syncStatus(name, now.lags));
   };
   const refresh = async () => {
@@ -50,7 +52,7 @@ async function groupPage(box, name) {
     draw();
   };
   const remove = button("Delete the group", async () => {
-    if (!await sure("Delete consumer group " + name + "?", ["Its " + count(now.lags.length) + " committed offsets are deleted. Consumers that join later start as configured by auto.offset.reset."], "Delete")) return;
+    if (!await sure("Delete " + kind.toLowerCase() + " " + name + "?", ["Its " + count(now.lags.length) + (shared ? " start" : " committed") + " offsets are deleted. Consumers that join later start as configured by " + (shared ? "share." : "") + "auto.offset.reset."], "Delete")) return;
     try {
       await send("DELETE", at, undefined);
       location.hash = "#groups";
@@ -59,7 +61,7 @@ async function groupPage(box, name) {
     }
   }, "grave");
   draw();
-  box.replaceChildren(back("groups", "All consumer groups"), card("Consumer group " + name, summary, lagList.node), card("Members", memberList.node), card("Offset sync", sync),
+  box.replaceChildren(back("groups", "All consumer groups"), card(kind + " " + name, summary, lagList.node), card("Members", memberList.node), card("Offset sync", sync),
     resetCard(at, () => now.lags, refresh), card("Delete", make("div", "buttons", remove), said.node));
   again(box, lagEvery, refresh);
 }

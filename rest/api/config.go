@@ -37,3 +37,21 @@ type BrokerConfig struct {
 	Source      string          `json:"source"`
 	Synonyms    []ConfigSynonym `json:"synonyms"`
 }
+
+// Kinds of answers about the configs of groups.
+const (
+	KindGroupConfig     = "KafkaGroupConfig"
+	KindGroupConfigList = "KafkaGroupConfigList"
+)
+
+// GroupConfig is a config of a group. Source is DYNAMIC_GROUP_CONFIG, or DEFAULT_CONFIG for the value of the broker.
+type GroupConfig struct {
+	Kind            string   `json:"kind"`
+	Metadata        Metadata `json:"metadata"`
+	ClusterID       string   `json:"cluster_id"`
+	ConsumerGroupID string   `json:"consumer_group_id"`
+	Name            string   `json:"name"`
+	Value           *string  `json:"value"`
+	IsDefault       bool     `json:"is_default"`
+	Source          string   `json:"source"`
+}

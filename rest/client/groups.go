@@ -8,10 +8,10 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// Groups lists the consumer groups.
+// Groups lists the consumer groups, share groups and streams groups.
 func (c *Client) Groups(ctx context.Context) ([]api.Group, error) {
 	var out api.List[api.Group]
-	err := c.do(ctx, request{method: http.MethodGet, path: []string{"consumer-groups"}}, &out)
+	err := c.do(ctx, request{method: http.MethodGet, path: []string{"consumer-groups"}, query: url.Values{"all_types": {"true"}}}, &out)
 	return out.Data, err
 }
 
@@ -64,4 +64,17 @@ func (c *Client) DeleteOffsets(ctx context.Context, group string, body api.Delet
 // DeleteGroup deletes a group without members, and its offsets.
 func (c *Client) DeleteGroup(ctx context.Context, group string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: groupPath(group)}, nil)
+}
+
+// GroupConfigs lists all configs of a group. It need not exist yet.
+func (c *Client) GroupConfigs(ctx context.Context, group string) ([]api.GroupConfig, error) {
+	var out api.List[api.GroupConfig]
+	err := c.do(ctx, request{method: http.MethodGet, path: groupPath(group, "configs")}, &out)
+	return out.Data, err
+}
+
+// AlterGroupConfigs changes configs of a group. If one change is not valid, none is made.
+func (c *Client) AlterGroupConfigs(ctx context.Context, group string, changes []api.AlterConfig, mode Mode) error {
+	return c.do(ctx, request{method: http.MethodPost, path: groupPath(group, "configs:alter"), query: mode.query(),
+		body: api.AlterConfigsRequest{Data: changes}}, nil)
 }

@@ -1,6 +1,7 @@
 package resttest
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"maps"
@@ -347,8 +348,35 @@ func (gs *Groups) DeleteGroup(ctx context.Context, group string) error {
 
 // Configs is the configs of brokers in memory, by broker; rest.EveryBroker is the defaults of all.
 type Configs struct {
-	mu  sync.Mutex
-	set map[int32]map[string]string // guarded by mu
+	mu     sync.Mutex
+	set    map[int32]map[string]string // guarded by mu
+	resets map[string]*string          // share.auto.offset.reset, by group
+}
+
+const resetConfig = "share.auto.offset.reset"
+
+// GroupConfigs is one config.
+func (cs *Configs) GroupConfigs(group string) []rest.TopicConfig {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	latest := "latest"
+	return []rest.TopicConfig{{Name: resetConfig, Value: cmp.Or(cs.resets[group], &latest), Default: cs.resets[group] == nil}}
+}
+
+// AlterGroupConfigs knows only that config.
+func (cs *Configs) AlterGroupConfigs(_ context.Context, group string, changes []rest.ConfigChange, validateOnly bool) error {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if i := slices.IndexFunc(changes, func(c rest.ConfigChange) bool { return c.Name != resetConfig }); i >= 0 {
+		return kafka.Errorf(kafka.InvalidConfig, "Unknown group config name: %s", changes[i].Name)
+	}
+	if cs.resets == nil {
+		cs.resets = map[string]*string{}
+	}
+	if len(changes) > 0 && !validateOnly {
+		cs.resets[group] = changes[0].Value
+	}
+	return nil
 }
 
 // BrokerConfigs is two configs of a broker, one of them a secret, or what was set for all.
