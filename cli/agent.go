@@ -23,12 +23,14 @@ func (a *app) agent() *cobra.Command {
 	}{{word: "source", what: "the Kafka beside the agent", into: &opts.Source}, {word: "destination", what: "hawser", into: &opts.Destination}}
 	cmd := &cobra.Command{Use: "agent", Short: "Open the connections of a link from beside its source", Args: noArgs,
 		Long: "Run beside any Kafka, and open the connections to a hawser that cannot reach it. The credentials of the source stay with the agent.\n" +
-			"Create the link on hawser with connection.mode=INBOUND. Run two agents, so that one can fail.",
+			"Create the link on hawser with connection.mode=INBOUND. Run two agents, so that one can fail.\n" +
+			"With --allow-writes, it also writes the failbacks and pushes of a link that connects directly. Transactions then need not cross\n" +
+			"the distance one by one. Give it the login of the failback. For a push, the source of the agent is the target of the link.",
 		Example: "  hawser agent --link from-prod --source-bootstrap-server broker-1:9092 --source-config kafka.properties \\\n" +
 			"    --destination-bootstrap-server hawser.example:9093 --destination-config hawser.properties"}
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Link, "link", "", "`name` of the link on hawser")
-	flags.BoolVar(&opts.AllowWrites, "allow-writes", false, "also pass the requests of failbacks, fences and forwarding, which change the source")
+	flags.BoolVar(&opts.AllowWrites, "allow-writes", false, "also serve failbacks, pushes, fences and forwarding, which change the Kafka beside the agent")
 	for i := range sides {
 		s := &sides[i]
 		flags.StringVar(&s.bootstrap, s.word+"-bootstrap-server", "", "`HOST:PORT` of "+s.what+", or several with commas")

@@ -79,13 +79,14 @@ func (ls *Links) Connect(ctx context.Context, _ string, rq *protocol.Request) ([
 	if err != nil {
 		return nil, nil, err
 	}
-	if connection := settings.ConnectionOf(q.link.Configs); connection != protocol.Inbound {
-		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' of cluster %s has %s=%s. It opens connections itself and accepts none.",
-			q.link.Name, q.img.Cluster.ID, settings.KeyConnection, connection)
-	}
 	m, err := protocol.DecodeConnectRequest(rq.Body)
 	if err != nil {
 		return nil, nil, errcode.Malformed(err)
+	}
+	// The later phases need the token of an offer.
+	if connection := settings.ConnectionOf(q.link.Configs); connection != protocol.Inbound && m.Phase == protocol.Offer && m.Code != protocol.WritingAgent {
+		return nil, nil, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' of cluster %s has %s=%s. It opens connections itself and accepts none, "+
+			"except from an agent with --allow-writes.", q.link.Name, q.img.Cluster.ID, settings.KeyConnection, connection)
 	}
 	r := ls.runner(q.link.ID)
 	if r == nil {

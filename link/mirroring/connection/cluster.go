@@ -122,6 +122,8 @@ func (c *Cluster) Connect() source.Client {
 func (c *Cluster) DialTarget(set settings.Settings) (source.Target, error) {
 	if set.Connection == protocol.Inbound {
 		set.Source.Dial = c.accepted.DialWriter
+	} else {
+		set.Source.Agents = c.accepted
 	}
 	src, err := c.local.Dial(set.Source)
 	if target, is := src.(source.Target); is || err != nil {

@@ -59,7 +59,7 @@ func (c *Cluster) compareLinks(ctx context.Context, src source.Client, rec *meta
 	c.mu.Lock()
 	known := c.greeted == src
 	c.mu.Unlock()
-	twoSided := own.TwoSided() && !c.accepted.ByAgents() // the source of an agent has no link
+	twoSided := own.TwoSided() && !(own.Connection == protocol.Inbound && c.accepted.ByAgents()) // the source of an agent has no link
 	if known && !twoSided {
 		return nil
 	}
@@ -186,6 +186,9 @@ func (c *Cluster) Start(ctx context.Context, partition kafka.TopicPartition) (ka
 
 // Accepted provides the connections that the other cluster opens.
 func (c *Cluster) Accepted() *reverseconn.Acceptor { return c.accepted }
+
+// HasAgent reports whether an agent can write the copies of the link now.
+func (c *Cluster) HasAgent() bool { return c.accepted.HasWritingAgent() }
 
 // OpenConnections starts and stops opening connections for the other cluster, as the links on both clusters ask for.
 func (c *Cluster) OpenConnections(ctx context.Context) {

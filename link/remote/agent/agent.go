@@ -1,5 +1,5 @@
-// Package agent implements `hawser agent`. It runs beside any Kafka, and opens the connections of a link that cannot reach that Kafka. It stores
-// nothing, so several agents can serve one link (ADR 0012).
+// Package agent implements `hawser agent`. It runs beside any Kafka, and opens the connections of a link that cannot reach that Kafka. For any
+// link, it can also write the copies of failbacks and pushes (ADR 0047). It stores nothing, so several agents can serve one link (ADR 0012).
 package agent
 
 import (
@@ -118,9 +118,9 @@ func (a *agent) check(ctx context.Context) error {
 		return fmt.Errorf("reach the source: %w", err)
 	}
 	spec.Agent = &reverseconn.Agent{Writes: a.AllowWrites, Pass: func(to io.Writer, from io.ReadWriter) {
-		var relay func([]byte) error
+		var relay func(context.Context, []byte) error
 		if a.AllowWrites {
-			relay = func(frame []byte) error {
+			relay = func(ctx context.Context, frame []byte) error {
 				response, err := local.AnswerRelay(ctx, frame)
 				if err != nil {
 					return fmt.Errorf("%w: %w", errRefused, err)
@@ -129,7 +129,7 @@ func (a *agent) check(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := pass(to, from, relay); errors.Is(err, errRefused) {
+		if err := pass(ctx, to, from, relay); errors.Is(err, errRefused) {
 			a.Logger.Warn("the agent has closed a connection", "link", a.Link, "error", err)
 		}
 	}}
@@ -160,13 +160,17 @@ func (a *agent) findLink(ctx context.Context) (spec reverseconn.Spec, _ error) {
 	create := fmt.Sprintf("'hawser link create %s --source-cluster %s --config connection.mode=INBOUND'", a.Link, own.ClusterID)
 	switch {
 	case kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed:
-		return spec, fmt.Errorf("the destination refuses the agent. Create the link with %s, and add the agent's principal to its config %s: %w",
-			create, settings.KeyAgents, err)
+		return spec, fmt.Errorf("the destination refuses the agent. Add the agent's principal to the config %s of the link. If there is no link "+
+			"yet, create it with %s: %w", settings.KeyAgents, create, err)
 	case err != nil:
 		return spec, fmt.Errorf("ask the destination for the link: %w", err)
 	case answer.Link == nil:
 		return spec, fmt.Errorf("the destination has no such link to this source. Create it with %s", create)
-	case answer.Link.Mode != protocol.Destination || answer.Link.Connection != protocol.Inbound:
+	case answer.Link.Connection != protocol.Inbound && answer.Link.Mode != protocol.Source:
+		if !a.AllowWrites {
+			return spec, errors.New("the link connects directly, so it needs an agent only to write its failbacks or pushes. For that, add --allow-writes")
+		}
+	case answer.Link.Mode != protocol.Destination:
 		return spec, fmt.Errorf("the link on the destination cannot use an agent. Create one with %s", create)
 	}
 	return reverseconn.Spec{Link: a.Link, LinkID: answer.Link.ID, Own: own.ClusterID, RemoteID: other.ClusterID, Remote: a.there, Brokers: 1,

@@ -82,6 +82,8 @@ func TestAnAgentServesOnlyWhileItsLinkListsIt(t *testing.T) {
 	d.listed.Store(true)
 	says("has no such link")
 	d.link.Store(&protocol.LinkInfo{Name: "l", ID: kafka.TopicID{1}, Mode: protocol.Destination, Connection: protocol.Outbound})
+	says("add --allow-writes")
+	d.link.Store(&protocol.LinkInfo{Name: "l", ID: kafka.TopicID{1}, Mode: protocol.Source, Connection: protocol.Outbound})
 	says("cannot use an agent")
 	d.link.Store(&protocol.LinkInfo{Name: "l", ID: kafka.TopicID{1}, Mode: protocol.Destination, Connection: protocol.Inbound})
 	says("serves the link")

@@ -3,6 +3,7 @@ package agent
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ var errRefused = errors.New("the agent does not pass this request")
 
 // pass copies requests until one is not allowed, or a connection ends. No byte of that request reaches the source. relay answers the
 // requests for the agent itself. It is nil unless writes are allowed.
-func pass(to io.Writer, from io.Reader, relay func(frame []byte) error) error {
+func pass(ctx context.Context, to io.Writer, from io.Reader, relay func(ctx context.Context, frame []byte) error) error {
 	in, out, allowWrites := bufio.NewReader(from), bufio.NewWriter(to), relay != nil
 	for {
 		const sizeAndKey = 6
@@ -49,7 +50,7 @@ func pass(to io.Writer, from io.Reader, relay func(frame []byte) error) error {
 		case allowWrites && isForRelay(in, key, size):
 			var frame bytes.Buffer // it grows only as the bytes arrive
 			if _, err = io.CopyN(&frame, in, 4+size); err == nil {
-				err = relay(frame.Bytes())
+				err = whileOpen(ctx, in, func(ctx context.Context) error { return relay(ctx, frame.Bytes()) })
 			}
 		case size < sizeAndKey || !slices.Contains(reads, key) && !(allowWrites && slices.Contains(writes, key)):
 			return fmt.Errorf("%w: API key %d (%s). Failbacks, fences and forwarding need --allow-writes", errRefused, key, key.Name())
@@ -65,6 +66,25 @@ func pass(to io.Writer, from io.Reader, relay func(frame []byte) error) error {
 			return err
 		}
 	}
+}
+
+// whileOpen ends the context of do when hawser closes the connection. It does that when a push is canceled, and then lifts the lock. Without an
+// error, whileOpen returns when the next request begins or the connection ends. After one, in must not be used.
+func whileOpen(ctx context.Context, in *bufio.Reader, do func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	next := make(chan error, 1)
+	go func() {
+		_, err := in.Peek(1)
+		if err != nil {
+			cancel()
+		}
+		next <- err
+	}()
+	if err := do(ctx); err != nil {
+		return err
+	}
+	return <-next
 }
 
 func isForRelay(in *bufio.Reader, key kmsg.Key, size int64) bool {

@@ -17,7 +17,7 @@ func FuzzOnlyReadsPass(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		var passed bytes.Buffer
-		if err := pass(&passed, bytes.NewReader(sent), nil); !bytes.HasPrefix(sent, passed.Bytes()) {
+		if err := pass(t.Context(), &passed, bytes.NewReader(sent), nil); !bytes.HasPrefix(sent, passed.Bytes()) {
 			t.Fatalf("the requests were changed: %v", err)
 		}
 		for rest := passed.Bytes(); len(rest) >= 6; rest = rest[min(len(rest), 4+int(binary.BigEndian.Uint32(rest))):] {

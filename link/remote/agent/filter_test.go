@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -49,11 +50,11 @@ func TestOnlyRequestsOfLinksPass(t *testing.T) {
 				want, end = sent, io.EOF
 			}
 			var got bytes.Buffer
-			var relay func([]byte) error
+			var relay func(context.Context, []byte) error
 			if allowWrites {
-				relay = func([]byte) error { return errors.New("the request is not for the agent") }
+				relay = func(context.Context, []byte) error { return errors.New("the request is not for the agent") }
 			}
-			if err := pass(&got, bytes.NewReader(sent), relay); !errors.Is(err, end) || !bytes.Equal(got.Bytes(), want) {
+			if err := pass(t.Context(), &got, bytes.NewReader(sent), relay); !errors.Is(err, end) || !bytes.Equal(got.Bytes(), want) {
 				t.Errorf("%s, with writes %v: %d of %d bytes have passed, %v", name, allowWrites, got.Len(), len(sent), err)
 			}
 		}
@@ -66,15 +67,34 @@ func TestOnlyAnAgentThatWritesRelays(t *testing.T) {
 	binary.BigEndian.PutUint16(appends[4:], uint16(protocol.Relay))
 	sent := slices.Concat(probe, appends)
 	var passed, relayed bytes.Buffer
-	if err := pass(&passed, bytes.NewReader(sent), nil); !errors.Is(err, errRefused) || !bytes.Equal(passed.Bytes(), probe) {
+	if err := pass(t.Context(), &passed, bytes.NewReader(sent), nil); !errors.Is(err, errRefused) || !bytes.Equal(passed.Bytes(), probe) {
 		t.Errorf("without writes, %d bytes have passed: %v", passed.Len(), err)
 	}
 	passed.Reset()
-	err := pass(&passed, bytes.NewReader(sent), func(frame []byte) error {
+	err := pass(t.Context(), &passed, bytes.NewReader(sent), func(_ context.Context, frame []byte) error {
 		_, err := relayed.Write(frame)
 		return err
 	})
 	if !errors.Is(err, io.EOF) || passed.Len() > 0 || !bytes.Equal(relayed.Bytes(), sent) {
 		t.Errorf("with writes, %d bytes have passed, and %d were relayed: %v", passed.Len(), relayed.Len(), err)
+	}
+}
+
+// Otherwise, it would go on writing after a canceled push has lifted its lock.
+func TestARelayEndsWithItsConnection(t *testing.T) {
+	appends := framed(&kmsg.ApiVersionsRequest{}, 0)
+	binary.BigEndian.PutUint16(appends[4:], uint16(protocol.Relay))
+	from, hawser := io.Pipe()
+	go hawser.Write(appends)
+	err := pass(t.Context(), io.Discard, from, func(ctx context.Context, _ []byte) error {
+		if ctx.Err() != nil {
+			t.Error("the relay has ended early")
+		}
+		hawser.Close()
+		<-ctx.Done()
+		return nil
+	})
+	if !errors.Is(err, io.EOF) {
+		t.Error(err)
 	}
 }

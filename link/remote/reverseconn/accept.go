@@ -25,10 +25,12 @@ const (
 	readyMax = 10 * time.Second
 	// offerAge is a time within which each agent that runs makes an offer.
 	offerAge = 2 * offerWaitMax
+	// offerGap is a time within which an agent repeats an offer that was used, or has run out.
+	offerGap = 2 * time.Second
 )
 
 // Acceptor provides connections to a link that cannot open them. The other cluster opens connections and offers them. Each is used when the
-// link needs one.
+// link needs one. A link that connects directly uses them only to reach the writer of an agent.
 type Acceptor struct {
 	requests chan *request
 	writers  chan *request // requests that an agent which only reads must not get
@@ -38,6 +40,8 @@ type Acceptor struct {
 	used            int
 	readAt, writeAt time.Time          // of the last offer that passes only reads, and of the last other one
 	byAgents        bool               // the last offer came from an agent
+	writing         int                // the offers of agents that allow writes
+	answeredAt      time.Time          // the last of those
 	accepted        map[int64]*request // by token: offers that were accepted, and whose connections are not ready yet
 }
 
@@ -100,6 +104,13 @@ func (a *Acceptor) HasReadingAgent() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return time.Since(a.readAt) < offerAge
+}
+
+// HasWritingAgent reports whether an agent that allows writes is connected now.
+func (a *Acceptor) HasWritingAgent() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.writing > 0 || time.Since(a.answeredAt) < offerGap
 }
 
 // DialWriter is Dial for a connection that changes the other cluster.
@@ -239,9 +250,12 @@ func (a *Acceptor) offer(ctx context.Context, wait time.Duration, code string) (
 	} else {
 		a.writeAt = time.Now()
 	}
-	full := a.offers >= offersMax
+	full, writing := a.offers >= offersMax, 0
+	if code == protocol.WritingAgent {
+		writing = 1
+	}
 	if !full {
-		a.offers++
+		a.offers, a.writing = a.offers+1, a.writing+writing
 	}
 	a.mu.Unlock()
 	if full {
@@ -250,7 +264,10 @@ func (a *Acceptor) offer(ctx context.Context, wait time.Duration, code string) (
 	defer func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.offers--
+		a.offers, a.writing = a.offers-1, a.writing-writing
+		if writing > 0 && ctx.Err() == nil {
+			a.answeredAt = time.Now()
+		}
 	}()
 	t := time.NewTimer(wait)
 	defer t.Stop()

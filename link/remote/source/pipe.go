@@ -31,6 +31,7 @@ type pipe struct {
 	conn           net.Conn
 	in             *bufio.Reader
 	opened         time.Time
+	patience       time.Duration // for a request or a response. A broker may wait for its replicas for as long as a request says
 	format         *kmsg.RequestFormatter
 	out            []byte
 	fetched        []byte // the responses to the last fetches
@@ -46,11 +47,8 @@ func (c *Cluster) pipe(ctx context.Context, broker int32) (*pipe, error) {
 	if err != nil {
 		return nil, err
 	}
-	for p := c.keptPipe(address); p != nil; p = c.keptPipe(address) {
-		if p.isOpen() {
-			return p, nil
-		}
-		p.conn.Close()
+	if p := c.openPipe(address); p != nil {
+		return p, nil
 	}
 	offered, err := offeredIn(c.ask(ctx, address, versionsRequest()))
 	if err != nil {
@@ -64,8 +62,25 @@ func (c *Cluster) pipe(ctx context.Context, broker int32) (*pipe, error) {
 	if err != nil {
 		return nil, c.classify(err, address)
 	}
-	return &pipe{cluster: c, address: address, conn: conn, in: bufio.NewReader(conn), opened: time.Now(), offered: offered,
-		format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.cfg.ClientID))}, nil
+	p := c.newPipe(address, conn)
+	p.offered = offered
+	return p, nil
+}
+
+func (c *Cluster) newPipe(address string, conn net.Conn) *pipe {
+	return &pipe{cluster: c, address: address, conn: conn, in: bufio.NewReader(conn), opened: time.Now(),
+		format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.cfg.ClientID)), patience: 2 * c.cfg.RequestTimeout}
+}
+
+// openPipe returns an unused connection that still works, or nil.
+func (c *Cluster) openPipe(address string) *pipe {
+	for p := c.keptPipe(address); p != nil; p = c.keptPipe(address) {
+		if p.isOpen() {
+			return p
+		}
+		p.conn.Close()
+	}
+	return nil
 }
 
 func (c *Cluster) keptPipe(address string) *pipe {
@@ -137,8 +152,7 @@ func (p *pipe) write(requests []kmsg.Request, correlation int32) {
 
 func (p *pipe) send(rq kmsg.Request, correlation int32) error {
 	p.out = p.format.AppendRequest(p.out[:0], rq, correlation)
-	// The broker may be waiting for its replicas because of an earlier request.
-	err := p.conn.SetWriteDeadline(time.Now().Add(2 * p.cluster.cfg.RequestTimeout))
+	err := p.conn.SetWriteDeadline(time.Now().Add(p.patience))
 	if err == nil {
 		_, err = p.conn.Write(p.out)
 	}
@@ -168,8 +182,7 @@ func (p *pipe) receive(resp kmsg.Response, correlation int32) {
 }
 
 func (p *pipe) read(resp kmsg.Response, correlation int32) error {
-	// The broker may wait for its replicas for as long as the request says.
-	if err := p.conn.SetReadDeadline(time.Now().Add(2 * p.cluster.cfg.RequestTimeout)); err != nil {
+	if err := p.conn.SetReadDeadline(time.Now().Add(p.patience)); err != nil {
 		return err
 	}
 	var head [answerHead]byte

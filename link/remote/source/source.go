@@ -43,6 +43,7 @@ type Config struct {
 	MetadataAge    time.Duration
 	Logger         *slog.Logger
 	Dial           func(ctx context.Context, network, address string) (net.Conn, error) // nil: net.Dialer
+	Agents         Agents                                                               // for a cluster that is reached directly; nil: none
 }
 
 // Defaults and limits of Config.

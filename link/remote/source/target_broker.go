@@ -20,7 +20,7 @@ type Exchanger interface {
 	// Exchange carries out calls for different partitions in one round trip, and sets their results. No request is sent twice. After the
 	// connection has failed, all calls fail.
 	Exchange(calls []*Call)
-	// Relays reports whether it leads through an agent that takes RelayAppends.
+	// Relays reports whether an agent takes RelayAppends.
 	Relays() bool
 	Close()
 }
@@ -104,6 +104,7 @@ const produceBytes = 4 << 20
 type leader struct {
 	*pipe
 	id   int32
+	ctx  context.Context
 	stop func() bool
 	// The requests of the present wave, and the function that takes the response to each, or the reason why there is none.
 	requests []kmsg.Request
@@ -116,7 +117,7 @@ func (c *Cluster) Broker(ctx context.Context, id int32) (Exchanger, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &leader{pipe: p, id: id, stop: context.AfterFunc(ctx, func() { p.conn.Close() })}
+	l := &leader{pipe: p, id: id, ctx: ctx, stop: context.AfterFunc(ctx, func() { p.conn.Close() })}
 	if c.cfg.Dial != nil && !p.probed { // the other side has opened the connection
 		p.probeRelay()
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -27,11 +28,22 @@ const (
 	relayTimeMax = 2 * time.Second
 	// relayFlight is how many batches of a partition an agent sends without waiting.
 	relayFlight = 16
+	// An agent counts as gone if it gives no connection within agentDialMax, or no response within agentPatience and the time for sending the
+	// request at agentRateLeast bytes per second. Hawser then writes alone, which is safe, so it does not wait as long as for a broker.
+	agentDialMax, agentPatience, agentRateLeast = 5 * time.Second, 10 * time.Second, 256 << 10
+	// agentAddress stands for any agent among the addresses of brokers.
+	agentAddress = "agent"
 	// RelayBytesMax is the largest request to relay.
 	RelayBytesMax = 256 << 20
 	// relayProbe is the client ID of an ApiVersions request that an agent answers itself if it can relay. Others pass it on, so it harms nobody.
 	relayProbe = "hawser-relay"
 )
+
+// Agents are the agents beside a cluster that a link reaches directly. They get only appends. All else, including the comparison, stays direct.
+type Agents interface {
+	HasWritingAgent() bool
+	DialWriter(ctx context.Context, network, address string) (net.Conn, error)
+}
 
 // Append is a batch, or some markers, and the offset at which that must land.
 type Append struct {
@@ -129,21 +141,58 @@ func (p *pipe) probeRelay() {
 	p.format, p.probed = usual, true
 }
 
-func (l *leader) Relays() bool { return l.relays }
+func (l *leader) Relays() bool {
+	agents := l.cluster.cfg.Agents
+	return l.relays || agents != nil && agents.HasWritingAgent()
+}
 
 // relay has a round trip of its own. The agent writes its response between those of the broker, so none of them may be on its way.
 func (l *leader) relay(calls []*Call) {
 	if len(calls) == 0 {
 		return
 	}
-	l.exchange([]kmsg.Request{&relayed{encodeAppends(l.id, calls)}}, func(_ int, resp kmsg.Response, err error) {
-		if err == nil {
-			err = decodeDone(resp.(*relayed).body, calls)
+	send := l.askAgent
+	if l.relays {
+		send = l.call
+	}
+	response, err := send(encodeAppends(l.id, calls))
+	if err == nil {
+		err = decodeDone(response, calls)
+	}
+	for _, c := range calls {
+		c.Err = cmp.Or(err, c.Err)
+	}
+}
+
+// call sends a request to relay, and returns the response.
+func (p *pipe) call(request []byte) (response []byte, failed error) {
+	p.exchange([]kmsg.Request{&relayed{request}}, func(_ int, resp kmsg.Response, err error) { response, failed = resp.(*relayed).body, err })
+	return response, failed
+}
+
+// askAgent is call over a connection of its own. The request names the broker by its ID, so the agent may use another listener than the link.
+func (l *leader) askAgent(request []byte) ([]byte, error) {
+	p := l.cluster.openPipe(agentAddress)
+	if p == nil {
+		dialing, cancel := context.WithTimeout(l.ctx, agentDialMax)
+		defer cancel()
+		conn, err := l.cluster.cfg.Agents.DialWriter(dialing, "tcp", "")
+		if err != nil {
+			var known *Error
+			if errors.As(err, &known) {
+				err = known.Err // its hint is for links that depend on their agents
+			}
+			return nil, kafka.Errorf(kafka.NetworkException, "reach the agent: %v", err)
 		}
-		for _, c := range calls {
-			c.Err = cmp.Or(err, c.Err)
-		}
-	})
+		p = l.cluster.newPipe(agentAddress, conn)
+	}
+	p.patience = agentPatience + time.Duration(len(request)/agentRateLeast)*time.Second
+	stop := context.AfterFunc(l.ctx, func() { p.conn.Close() })
+	response, err := p.call(request)
+	if stop() {
+		p.release()
+	}
+	return response, err
 }
 
 func encodeAppends(broker int32, calls []*Call) []byte {
@@ -220,7 +269,8 @@ func IsRelayProbe(frame []byte) bool {
 	return len(frame) > requestHead && string(frame[requestHead:]) == string(kbin.AppendString(nil, relayProbe))
 }
 
-// AnswerRelay is the part of an agent. It takes a request to relay or its probe, and returns the response. Both begin with their size.
+// AnswerRelay is the part of an agent. It takes a request to relay or its probe, and returns the response. Both begin with their size. When ctx
+// ends, it sends nothing more.
 func (c *Cluster) AnswerRelay(ctx context.Context, frame []byte) ([]byte, error) {
 	in := kbin.Reader{Src: frame}
 	_, key, version, correlation, _ := in.Int32(), in.Int16(), in.Int16(), in.Int32(), in.NullableString()
@@ -238,7 +288,7 @@ func (c *Cluster) AnswerRelay(ctx context.Context, frame []byte) ([]byte, error)
 	until := time.Now().Add(limit)
 	broker, err := c.Broker(ctx, id)
 	if err == nil {
-		Perform(broker, calls, func() bool { return time.Now().After(until) })
+		Perform(broker, calls, func() bool { return time.Now().After(until) || ctx.Err() != nil })
 		broker.Close()
 	}
 	for _, call := range calls {

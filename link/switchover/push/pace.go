@@ -65,7 +65,7 @@ func (r *Runner) measurePace(j *job, began time.Time, current bool) plan.Problem
 		remedy += fmt.Sprintf(": without them, the rest takes about %v", f.Drain.Round(time.Second))
 	}
 	if j.method().KeepsOffsets() {
-		remedy += ". At the same offsets, each transaction costs two round trips, unless the link has an agent. So it also helps to commit less often"
+		remedy += ". " + r.markerRemedy(j)
 	}
 	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.0f offsets per second, and "+
 		"%.0f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}

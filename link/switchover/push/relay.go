@@ -1,6 +1,11 @@
 package push
 
 import (
+	"fmt"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -12,6 +17,17 @@ import (
 
 // An agent gets twice as many appends as it has last done, within these limits. What it has no time for must cross the distance again.
 const scriptLeast, scriptMax = 64, 1024
+
+// After an agent has failed twice in a row, the writer works alone for a time that doubles between these. An agent that can never write, for
+// example because the lock keeps its user out, must not slow the copy down.
+const aloneLeast, aloneMax = 2 * time.Second, time.Minute
+
+// agentUse is what a writer remembers of agents.
+type agentUse struct {
+	done       int // appends, in the last request
+	failures   int // in a row
+	aloneUntil time.Time
+}
 
 // script is some appends of a partition.
 type script struct {
@@ -39,7 +55,7 @@ func (s *script) full() bool {
 
 // relays reports whether an agent writes a page. After an error, the writer works alone for a round, because only it can tell the reason.
 func (r *round) relays(page compare.Page) bool {
-	if r.dense() || r.Problem.Code != "" || !r.remote.Relays() {
+	if r.dense() || r.Problem.Code != "" || r.leader.Broker.Now().Before(r.agent.aloneUntil) || !r.remote.Relays() {
 		return false
 	}
 	holes := page.Next - r.Pushed.Local
@@ -66,19 +82,54 @@ func (r *round) relay(page compare.Page) error {
 	r.doubted = true
 	done, err := r.remote.Relay(s.appends, r.until.Sub(r.leader.Broker.Now()))
 	if err != nil {
+		r.noteAgentError(err)
 		return err
 	}
-	r.relayed = done
+	r.agent, r.AgentError = agentUse{done: done}, ""
 	now := s.after[done-1] // the agent has not sent the others
 	r.doubted, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
 	return nil
+}
+
+func (r *round) noteAgentError(err error) {
+	if r.ctx.Err() != nil {
+		return
+	}
+	r.agent.failures++
+	if r.agent.failures == 1 { // a leader may have moved
+		return
+	}
+	r.agent.aloneUntil = r.leader.Broker.Now().Add(backoff.Doubled(aloneLeast, aloneMax, r.agent.failures-2))
+	r.AgentError = *kafka.MessageOf(err)
+	if code := kafka.CodeOf(err); code == kafka.TopicAuthorizationFailed || code == kafka.ClusterAuthorizationFailed {
+		r.AgentError += ". Give the agent the login that hawser writes with, because the lock keeps other users out"
+	}
+}
+
+// agentRemedy says how to get an agent for a link.
+func agentRemedy(link string) string {
+	return fmt.Sprintf("To remove that limit, run 'hawser agent --link %s --allow-writes' beside the other cluster", shellword.Quote(link))
+}
+
+// markerRemedy says what helps a copy at the same offsets that is too slow.
+func (r *Runner) markerRemedy(j *job) string {
+	const limit = "At the same offsets, each transaction costs two round trips"
+	if !r.link.HasAgent() {
+		return limit + ", so it also helps to commit less often. " + agentRemedy(r.name)
+	}
+	for p := range j.topic.Partitions {
+		if why := j.live.parts[p].AgentError; why != "" {
+			return limit + ", because the agent of the link fails: " + why
+		}
+	}
+	return "The agent of the link writes its transactions. It also helps to commit less often"
 }
 
 // scriptOf returns the first appends of a page. There is at least one.
 func (r *round) scriptOf(page compare.Page) (*script, error) {
 	const markerWaves = 16
 	s := &script{scriptState: scriptState{r.Pushed.Target, r.sequence, r.knownProducer}, markersLeft: markerWaves * r.remote.MarkersMax(),
-		bytesLeft: 2 * max(len(r.room), batch.HeaderSize), most: min(max(2*r.relayed, scriptLeast), scriptMax)}
+		bytesLeft: 2 * max(len(r.room), batch.HeaderSize), most: min(max(2*r.agent.done, scriptLeast), scriptMax)}
 	skipTo := func(end kafka.Offset) {
 		for s.next < end && !s.full() {
 			a := source.Append{Base: s.next, Markers: plan.Markers(s.next, s.sequence, min(int64(end-s.next), r.remote.MarkersMax()), r.attempt, 0)}

@@ -25,10 +25,13 @@ type review struct {
 	roundTrip time.Duration
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
+	link      string
+	hasAgent  bool
 }
 
 func (r *Runner) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
+	v.link, v.hasAgent = r.name, r.link.HasAgent()
 	if !writes {
 		return v, nil
 	}

@@ -37,6 +37,8 @@ type Link interface {
 	Settings() settings.Settings
 	// Loop says how a topic would become a mirror of itself if it mirrored a source topic with these configs. It is empty if it would not.
 	Loop(ctx context.Context, topic, source string, configs map[string]string) string
+	// HasAgent reports whether an agent can write the copies now.
+	HasAgent() bool
 	// Wake makes the link read what is stored.
 	Wake()
 	// MirrorLag says what a mirror topic of any link still lacks of its source. It is empty if nothing, and for other topics.

@@ -33,6 +33,8 @@ type Progress struct {
 	Sealed  bool
 	Problem plan.Problem
 	Spoiled bool // the problem is final
+	// AgentError is why the agent has failed, until it succeeds again.
+	AgentError string `json:",omitempty"`
 }
 
 // writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
@@ -44,7 +46,7 @@ type writer struct {
 	// attempt numbers its markers. If doubted is set, some of them may still arrive, so the next ones need another number.
 	attempt int64
 	doubted bool
-	relayed int // appends, by an agent in its last request
+	agent   agentUse
 	deleted deletedKeys
 	first   Position // of the push
 	lastMs  *int64   // the timestamp for fillers: that of a record before them

@@ -213,6 +213,8 @@ func (p *process) Committed(topic string) map[string][]group.Synced {
 	return all
 }
 
+func (*process) HasAgent() bool { return false } // only messages depend on it
+
 func (*process) Originals(context.Context, []*meta.Topic) map[kafka.TopicID]plan.Target { return nil }
 
 func (p *process) Positions(topics []string) (list []group.Position) {
