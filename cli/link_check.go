@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,16 +26,38 @@ type findingRow struct {
 
 func (a *app) linkCheck() *cobra.Command {
 	var acknowledge []string
-	var all bool
+	var all, try, dryRun bool
+	var configs, files []string
+	var trial api.FailbackTrialRequest
 	cmd := &cobra.Command{Use: "check <link>", Short: "Show what applications would miss if the source died now", Args: exactArgs("<link>")}
 	cmd.Flags().StringArrayVar(&acknowledge, "acknowledge", nil, "accept a `finding` from now on: CODE, or CODE:SUBJECT. A subject can end with *.")
 	cmd.Flags().BoolVar(&all, "all", false, "print each finding, instead of each cause once")
+	cmd.Flags().BoolVar(&try, "try-failback", false, "try a failback on a scratch topic of the source, and remove that again. Later checks show the result.")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what --try-failback would do on the source, and change nothing")
+	configFlags(cmd, &configs, &files)
+	cmd.Flags().Lookup("config").Usage = "client properties `file` or key=value with the credentials for --try-failback. Without it, the link's admin " +
+		"credentials or else its own are used."
+	cmd.Flags().StringVar(&trial.Principal, "principal", "", "`name` of those credentials on the source, such as User:hawser, if hawser cannot tell it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case !try && (dryRun || trial.Principal != "" || len(configs)+len(files) > 0):
+			return errors.New("--dry-run, --config and --principal are for the trial. Add --try-failback")
+		case dryRun && len(acknowledge) > 0:
+			return errors.New("--acknowledge changes the link, so it cannot be used with --dry-run")
+		}
+		set, err := readLinkConfigs(a.err, files, configs)
+		if err != nil {
+			return err
+		}
 		c, err := a.client(cmd.Context())
 		if err == nil && len(acknowledge) > 0 {
 			err = acknowledgeFindings(cmd.Context(), c, args[0], acknowledge)
 		}
-		if err != nil {
+		if err == nil && try {
+			trial.Configs = configData(a.connectionConfigs(set))
+			err = a.tryFailback(cmd.Context(), c, args[0], trial, dryRun)
+		}
+		if err != nil || dryRun {
 			return err
 		}
 		report, err := c.Readiness(cmd.Context(), args[0], true)
@@ -75,7 +98,7 @@ func (a *app) printReadiness(report api.Readiness, all bool) error {
 		return a.printData(report)
 	}
 	causes := report.Causes()
-	lines := readinessTotals(report, causes)
+	lines := append(readinessTotals(report, causes), wayBackLines(report, time.Now())...)
 	if all && len(causes) > 0 {
 		var rows []findingRow
 		for _, f := range slices.Concat(causes...) {

@@ -89,7 +89,6 @@ func (r *runner) knownHere() readiness.Here {
 	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Prefix: set.Prefix, Quotas: img.Quotas,
 		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
 		Users: map[string][]string{}, Certificate: r.ls.Certificates()[r.name],
-		FailsBack:  set.Mode == protocol.Destination,
 		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
@@ -110,9 +109,9 @@ func (r *runner) knownHere() readiness.Here {
 	if link == nil {
 		return here
 	}
-	here.FailsBack = here.FailsBack && settings.Admin(link) == nil // those credentials were tried
 	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
 	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
+	here.Failback = r.checkedFailback(link)
 	here.Clients = r.checkedClients(img, link)
 	here.Login.Listener = settings.Entrance(link).Link
 	if strings.HasPrefix(here.Login.Protocol, "SASL") {

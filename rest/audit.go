@@ -28,6 +28,7 @@ var orders = map[string]string{
 	"POST " + atLink + "/switchover:failover":      "failover-link",
 	"POST " + atLink + "/switchover:failback":      "failback-link",
 	"POST " + atLink + "/switchover:cancel":        "cancel-switchover",
+	"POST " + atLink + "/readiness:try-failback":   "try-failback",
 	"POST " + atLink + "/fences:create":            "fence",
 	"POST " + atLink + "/fences:delete":            "unfence",
 	"POST " + atMirrors:                            "create-mirror",

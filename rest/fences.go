@@ -23,8 +23,8 @@ func fenceCommand(lift bool) func(*call) error {
 		}
 		cmd := push.FenceCommand{Lift: lift, Topics: rq.TopicNames, Principal: rq.Principal}
 		c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
-		if rq.Principal != "" && !strings.Contains(rq.Principal, ":") {
-			return badRequest("The principal '%s' has no type. Use a name such as User:hawser.", rq.Principal)
+		if err := checkPrincipal(rq.Principal); err != nil {
+			return err
 		}
 		if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 			return err
@@ -42,6 +42,14 @@ func fenceCommand(lift bool) func(*call) error {
 		}
 		return c.fenceList(infos)
 	}
+}
+
+// checkPrincipal checks the name of credentials on the other cluster. It can be empty.
+func checkPrincipal(name string) error {
+	if name != "" && !strings.Contains(name, ":") {
+		return badRequest("The principal '%s' has no type. Use a name such as User:hawser.", name)
+	}
+	return nil
 }
 
 func listFences(c *call) error {

@@ -425,6 +425,23 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Readiness'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/readiness:try-failback:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: tryFailback
+      summary: hawser only. Try a failback on a scratch topic of the source, remove that again, and keep the result
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/FailbackTrialRequest'}}}
+      responses:
+        '200':
+          description: What the trial changes, and its result unless it is a dry run
+          content: {application/json: {schema: {$ref: '#/components/schemas/FailbackTrialResponse'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/rehearsals:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -2088,6 +2105,42 @@ components:
             since_ms: {type: integer, format: int64, description: The last time at which the topics had all records}
             topics_behind: {type: integer, description: Topics that never had all records. They do not count for since_ms}
             records_at_least: {type: integer, format: int64, description: What the source was known to have beyond the mirror topics}
+        way_back:
+          type: object
+          description: Which failback the source would take, as far as reading tells. Absent if that is unknown, or if the way back is a restore
+          additionalProperties: false
+          required: [method, round_trip_ms, agent]
+          properties:
+            method: {type: string, enum: [SAME_OFFSETS, TRANSLATE_OFFSETS, NONE]}
+            needs: {type: array, items: {type: string}, description: What that failback needs beside its command}
+            round_trip_ms: {type: number}
+            agent: {type: boolean, description: An agent that allows writes is connected}
+        failback_trial: {$ref: '#/components/schemas/FailbackTrial'}
+    FailbackTrial:
+      type: object
+      additionalProperties: false
+      required: [at_ms, method, lock]
+      properties:
+        at_ms: {type: integer, format: int64}
+        principal: {type: string}
+        method: {type: string, enum: [SAME_OFFSETS, TRANSLATE_OFFSETS, NONE], description: The best one that has worked}
+        lock: {type: boolean, description: The source has accepted the ACLs of a lock}
+        problems: {type: array, items: {type: string}}
+    FailbackTrialRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace those of the link. They are not stored}
+        principal: {type: string, description: 'Their name on the source, if hawser cannot tell it'}
+    FailbackTrialResponse:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, changes]
+      properties:
+        kind: {type: string, enum: [FailbackTrialData]}
+        metadata: {$ref: '#/components/schemas/Metadata'}
+        changes: {type: array, items: {type: string}}
+        result: {$ref: '#/components/schemas/FailbackTrial'}
     Finding:
       type: object
       additionalProperties: false

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -22,7 +23,7 @@ func getReadiness(c *call) error {
 	}
 	out := api.Readiness{Kind: api.KindReadiness, Metadata: api.Metadata{Self: c.self("links", escape(c.linkName()), "readiness")},
 		LinkName: c.linkName(), Ready: report.Open(readiness.Error) == 0, Findings: []api.Finding{}}
-	out.LastRehearsalMs = report.LastRehearsalMs
+	out.LastRehearsalMs, out.WayBack, out.FailbackTrial = report.LastRehearsalMs, report.WayBack, report.Trial
 	if !report.Read.IsZero() {
 		out.SourceReadMs = report.Read.UnixMilli()
 	}
@@ -37,4 +38,27 @@ func getReadiness(c *call) error {
 			FixAll: f.FixAll, Acknowledged: f.Acknowledged})
 	}
 	return c.json(http.StatusOK, out)
+}
+
+func tryFailback(c *call) (err error) {
+	var rq api.FailbackTrialRequest
+	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	cmd := push.TrialCommand{Principal: rq.Principal}
+	if err := checkPrincipal(rq.Principal); err != nil {
+		return err
+	}
+	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
+		return err
+	}
+	if cmd.Configs, err = credentialsOf(rq.Configs); err != nil {
+		return err
+	}
+	out, err := c.Links.TryFailback(c.r.Context(), c.linkName(), cmd)
+	if err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, api.FailbackTrialResponse{Kind: api.KindFailbackTrial, Changes: append([]string{}, out.Changes...), Result: out.Result,
+		Metadata: api.Metadata{Self: c.self("links", escape(c.linkName()), "readiness")}})
 }

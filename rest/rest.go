@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/trend"
 )
@@ -80,6 +81,7 @@ type Links interface {
 	Replays
 	Switchovers
 	Readiness(ctx context.Context, name string, refresh bool) (readiness.Report, error)
+	TryFailback(ctx context.Context, name string, cmd push.TrialCommand) (push.TrialOutcome, error)
 	Create(ctx context.Context, spec link.CreateSpec) (link.Info, error)
 	Delete(ctx context.Context, name string, force, validateOnly bool) error
 	List() []link.Info

@@ -103,6 +103,7 @@ var routes = []route{
 	{"POST", atLink + "/switchover:cancel", alterCluster, aboutLink, cancelSwitch},
 	{"GET", atLink + "/outage-report", alterCluster, aboutLink, getOutageReport}, // it names topics, groups and principals
 	{"GET", atLink + "/readiness", describeCluster, aboutLink, getReadiness},
+	{"POST", atLink + "/readiness:try-failback", alterCluster, aboutLink, tryFailback},
 	{"GET", atLink + "/source-topics", createMirrors, aboutLink, listSourceTopics},
 	{"GET", atMirrors, describeCluster, aboutTopic, listMirrors},
 	{"POST", atMirrors, createMirrors, aboutTopic, createMirror},

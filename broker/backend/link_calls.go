@@ -33,6 +33,7 @@ type linkAsked struct {
 	Command      *link.Command      `json:",omitempty"`
 	Push         *push.Command      `json:",omitempty"`
 	Fence        *push.FenceCommand `json:",omitempty"`
+	Trial        *push.TrialCommand `json:",omitempty"`
 	Protect      *protect.Request   `json:",omitempty"`
 	Switch       *protect.Command   `json:",omitempty"`
 	Refresh      bool               `json:",omitempty"`

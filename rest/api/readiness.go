@@ -18,6 +18,9 @@ type Readiness struct {
 	Findings     []Finding `json:"findings"`
 	// Loss is set while the source cannot be read.
 	Loss *FailoverLoss `json:"failover_loss,omitempty"`
+	// WayBack is absent if it is unknown, or not a failback. FailbackTrial is the last one.
+	WayBack       *WayBack       `json:"way_back,omitempty"`
+	FailbackTrial *FailbackTrial `json:"failback_trial,omitempty"`
 }
 
 // FailoverLoss is what a failover of all mirror topics of a link would lose now.

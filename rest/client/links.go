@@ -213,6 +213,13 @@ func (c *Client) CompareLinkConfigs(ctx context.Context, name string, changes []
 	return out.Differing, err
 }
 
+// TryFailback tries a failback on a scratch topic of the link's source, and removes that again. Readiness shows the result from then on.
+func (c *Client) TryFailback(ctx context.Context, link string, body api.FailbackTrialRequest, mode Mode) (api.FailbackTrialResponse, error) {
+	var out api.FailbackTrialResponse
+	err := c.do(ctx, request{method: http.MethodPost, path: linkPath(link, "readiness:try-failback"), query: mode.query(), body: body}, &out)
+	return out, err
+}
+
 // Readiness says what applications would miss if the source of a link died now. Without refresh, it is the result of the last check.
 func (c *Client) Readiness(ctx context.Context, link string, refresh bool) (api.Readiness, error) {
 	var out api.Readiness

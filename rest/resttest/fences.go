@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Fence implements rest.Fences. A fence is in effect at once, and locks out User:app.
@@ -40,4 +41,16 @@ func (ls *Links) Fences(name string) ([]push.FenceInfo, error) {
 	defer ls.mu.Unlock()
 	_, err := ls.find(name)
 	return ls.fences, err
+}
+
+// TryFailback implements rest.Links.
+func (ls *Links) TryFailback(_ context.Context, name string, cmd push.TrialCommand) (push.TrialOutcome, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	_, err := ls.find(name)
+	out := push.TrialOutcome{Changes: []string{"Create a scratch topic."}}
+	if !cmd.ValidateOnly {
+		out.Result = &api.FailbackTrial{AtMs: ls.nowMs, Principal: cmd.Principal, Method: string(plan.SameOffsets), Problems: []string{"There is no lock."}}
+	}
+	return out, err
 }

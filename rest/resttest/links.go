@@ -547,5 +547,6 @@ func (ls *Links) Readiness(_ context.Context, name string, _ bool) (readiness.Re
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	_, err := ls.find(name)
-	return readiness.Report{Findings: []readiness.Finding{{Code: "NO_OFFSET_GAP", Severity: readiness.Warning, Text: "No gap.", Fix: "Set one."}}}, err
+	return readiness.Report{Findings: []readiness.Finding{{Code: "NO_OFFSET_GAP", Severity: readiness.Warning, Text: "No gap.", Fix: "Set one."}},
+		WayBack: &api.WayBack{Method: "SAME_OFFSETS", Needs: []string{"--no-lock"}, RoundTripMs: 50}}, err
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/hawserio/hawser/rest/api"
 )
 
 const (
@@ -26,6 +28,9 @@ type Report struct {
 	LastRehearsalMs int64
 	// Loss is set if the source cannot be read now.
 	Loss *Loss `json:",omitempty"`
+	// WayBack is nil if it is unknown. Trial is the last one, or nil.
+	WayBack *api.WayBack       `json:",omitempty"`
+	Trial   *api.FailbackTrial `json:",omitempty"`
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -118,16 +123,16 @@ func (c *Checker) Current() (Report, bool) {
 func (c *Checker) compare(here Here, unread error) Report {
 	_, acknowledged := c.Settings()
 	c.mu.Lock()
-	there, report := c.there, Report{Read: c.read, LastRehearsalMs: here.Recovery.LastRehearsalMs}
+	there, report := c.there, Report{Read: c.read, LastRehearsalMs: here.Recovery.LastRehearsalMs, Trial: here.Failback.Trials.Last}
 	c.mu.Unlock()
 	if unread != nil {
 		report.Loss = lossOf(here)
 		here = here.withoutSource()
 	}
 	if saved := c.Saved.load(); saved.Read.After(report.Read) {
-		report.Read, report.Findings = saved.Read, Recall(here, saved.Findings, acknowledged)
+		report.Read, report.Findings, report.WayBack = saved.Read, Recall(here, saved.Findings, acknowledged), saved.WayBack
 	} else {
-		report.Findings = Evaluate(here, there, acknowledged)
+		report.Findings, report.WayBack = Evaluate(here, there, acknowledged), wayBack(here, there)
 	}
 	if unread != nil {
 		report.Findings = slices.Insert(report.Findings, 0, notRead(here.Link, report.Loss, unread.Error()))

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -95,7 +96,7 @@ type Here struct {
 	Certificate time.Time // when the link's own ends; zero for none
 	OffsetGap   int64     // the largest that a failover leaves
 	SizesGaps   bool
-	FailsBack   bool                   // the way back is a failback, and not a restore
+	Failback    Failback
 	HasRoom     func(bytes int64) bool // on the disk
 	Clients     Clients
 	Recovery    Recovery
@@ -113,7 +114,8 @@ type There struct {
 	Bytes    map[string]int64 // of each topic
 	ReadOnly []string         // mirrored topics that the link's user may not write to or configure
 	NoWrite  []string         // those that it may not write to
-	NoLock   bool             // that user may not create ACLs
+	Denied   []string         // the operations on the cluster that it may not perform
+	Writes   *source.Writes   // nil if unknown
 	Traffic  Traffic
 	Unread   map[string]string // why a part could not be read, by its name
 }
@@ -335,19 +337,5 @@ func (f *findings) disk(here Here, there There) {
 	if here.OneDisk && lacking > 0 && !here.HasRoom(lacking) {
 		f.add(Warning, "DISK_TOO_SMALL", "", "add disk space, or keep the records in a bucket: see docs/cluster.md",
 			"To keep what the source keeps, the mirror topics need %d MiB more, which the disk does not have. Mirroring stops when it is full.", lacking>>20)
-	}
-}
-
-func (f *findings) failback(here Here, there There) {
-	var lacks []string
-	if n := len(there.ReadOnly); n > 0 {
-		lacks = append(lacks, fmt.Sprintf("WRITE or ALTER_CONFIGS on %d topics, such as '%s'", n, slices.Min(there.ReadOnly)))
-	}
-	if there.NoLock {
-		lacks = append(lacks, "ALTER on the cluster")
-	}
-	if here.FailsBack && len(lacks) > 0 {
-		f.add(Warning, "NO_FAILBACK_PERMISSION", "", "have other credentials ready for hawser mirror failback --config, and acknowledge this",
-			"For a failback, the link's user lacks %s.", strings.Join(lacks, ", and "))
 	}
 }

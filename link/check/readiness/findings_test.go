@@ -17,7 +17,7 @@ func ready() (Here, There) {
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
 	sasl := Listener{Listener: plan.Listener{Name: "IN", Protocol: "SASL_SSL"}, Mechanisms: []string{"SCRAM-SHA-512"}}
-	return Here{Broker: Broker{Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, FailsBack: true,
+	return Here{Broker: Broker{Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, Failback: Failback{Planned: true},
 			Recovery: Recovery{Window: time.Hour, LastRehearsalMs: now.UnixMilli()},
 			HasRoom:  func(bytes int64) bool { return bytes <= 100 }, Certificate: now.AddDate(1, 0, 0),
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},

@@ -21,6 +21,7 @@ type Source interface {
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 	TopicBytes(ctx context.Context) (map[string]int64, error)
 	Denied(ctx context.Context) ([]string, error)
+	Writes(ctx context.Context) (source.Writes, error)
 }
 
 var _ Source = (*source.Cluster)(nil)
@@ -74,7 +75,10 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 		there.Bytes, err = src.TopicBytes(ctx)
 		note("topic sizes", err)
 	}
-	if here.FailsBack || here.Clients.Forwards {
+	if here.Failback.Planned {
+		note("request versions", readWayBack(ctx, src, &there))
+	}
+	if here.Failback.Planned && !here.Failback.HasAdmin || here.Clients.Forwards {
 		note("permissions", readPermissions(ctx, src, here, &there))
 	}
 	if len(there.Unread) > 0 { // a source that has failed meanwhile must not replace what is known of it
@@ -136,8 +140,9 @@ func readPermissions(ctx context.Context, src Source, here Here, there *There) e
 	}
 	there.NoWrite = slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return len(found[name].Missing(source.Write)) == 0 })
 	there.ReadOnly = slices.DeleteFunc(topics, func(name string) bool { return len(found[name].Missing(source.Write, source.AlterConfigs)) == 0 })
-	denied, err := src.Denied(ctx)
-	there.NoLock = slices.Contains(denied, string(source.Alter))
+	if there.Writes != nil && there.Writes.NoRecords == "" { // an older source cannot list them
+		there.Denied, err = src.Denied(ctx)
+	}
 	return err
 }
 

@@ -4,20 +4,25 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 const (
 	// savedMax is how many findings outlive a restart.
 	savedMax = 500
 	// savedAge is how often a report is stored while its findings stay the same.
-	savedAge = time.Hour
-	savedKey = "report"
+	savedAge            = time.Hour
+	savedKey, trialsKey = "report", "trials"
+	// TrialMax limits the time for the trial of a failback.
+	TrialMax = 45 * time.Second
 )
 
 // Saved keeps the last report of a link in metadata, for a broker that starts or takes over while the source is down.
@@ -44,18 +49,63 @@ func (s Saved) load() (report Report) {
 
 func (s Saved) store(ctx context.Context, report Report) error {
 	report.Findings = shortened(report.Findings)
-	if old := s.load(); slices.Equal(old.Findings, report.Findings) && report.Read.Sub(old.Read) < savedAge {
+	report.Trial = nil
+	if old := s.load(); slices.Equal(old.Findings, report.Findings) && sameWay(old.WayBack, report.WayBack) && report.Read.Sub(old.Read) < savedAge {
 		return nil
 	}
-	text, err := json.Marshal(report)
-	if err != nil {
-		return err
+	return s.put(ctx, savedKey, func(*meta.Image) any { return report })
+}
+
+// sameWay ignores the round trip, which is never the same.
+func sameWay(a, b *api.WayBack) bool {
+	if a == nil || b == nil {
+		return a == b
 	}
+	return a.Method == b.Method && slices.Equal(a.Needs, b.Needs)
+}
+
+func (s Saved) put(ctx context.Context, key string, value func(*meta.Image) any) error {
 	return s.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		if img.Links[s.Link] == nil {
-			return nil, nil
+		text, err := json.Marshal(value(img))
+		if err != nil || img.Links[s.Link] == nil {
+			return nil, err
 		}
-		return []meta.Change{meta.PutConfigs(entityOf(s.Link), map[string]string{savedKey: string(text)}), meta.KeepLink(s.Link)}, nil
+		all := map[string]string{}
+		maps.Copy(all, img.Configs[entityOf(s.Link)])
+		all[key] = string(text)
+		return []meta.Change{meta.PutConfigs(entityOf(s.Link), all), meta.KeepLink(s.Link)}, nil
+	})
+}
+
+// Trials is what a link keeps of the trials of its failback.
+type Trials struct {
+	Last       *api.FailbackTrial `json:",omitempty"`
+	Unfinished *Scratch           `json:",omitempty"`
+}
+
+// Scratch is what a trial may have created on the source.
+type Scratch struct {
+	Began time.Time
+	Topic string
+	ACLs  []plan.ACL `json:",omitempty"`
+}
+
+// Trials returns the stored ones.
+func (s Saved) Trials() Trials { return s.trialsIn(s.Metadata.Image()) }
+
+func (s Saved) trialsIn(img *meta.Image) (t Trials) {
+	if json.Unmarshal([]byte(img.Configs[entityOf(s.Link)][trialsKey]), &t) != nil {
+		return Trials{}
+	}
+	return t
+}
+
+// ChangeTrials stores a change. It can call change repeatedly.
+func (s Saved) ChangeTrials(ctx context.Context, change func(*Trials)) error {
+	return s.put(ctx, trialsKey, func(img *meta.Image) any {
+		t := s.trialsIn(img)
+		change(&t)
+		return t
 	})
 }
 

@@ -18,6 +18,7 @@ type Traffic struct {
 	BytesPerSecond   int64
 	BatchBytes       int64 // the average
 	OffsetsPerSecond int64
+	CommitsPerSecond float64 // markers that follow each other count once
 }
 
 // trafficMeter takes the rate from the growth of the source's end, and only the sizes from fetched batches. Otherwise, a backlog would
@@ -28,6 +29,8 @@ type trafficMark struct {
 	at                      time.Time
 	end                     kafka.Offset // of the source
 	bytes, batches, offsets int64        // fetched so far
+	commits                 int64
+	marker                  bool // the last batch is one
 }
 
 func (m *trafficMeter) sawEnd(end kafka.Offset, now time.Time) {
@@ -48,7 +51,10 @@ func (m *trafficMeter) fetched(all batch.Batches) {
 		m.latest.offsets += int64(b.NextOffset() - b.BaseOffset())
 		if !b.IsControl() {
 			m.latest.batches++
+		} else if !m.latest.marker {
+			m.latest.commits++
 		}
+		m.latest.marker = b.IsControl()
 	}
 }
 
@@ -62,5 +68,6 @@ func (m *trafficMeter) until(heard time.Time) Traffic {
 	const most = 1 << 40 // the end comes from outside
 	rate := float64(to.end-from.end) * float64(bytes) / float64(to.offsets-from.offsets) / span.Seconds()
 	offsets := float64(to.end-from.end) / span.Seconds()
-	return Traffic{BytesPerSecond: int64(min(rate, most)), BatchBytes: bytes / (to.batches - from.batches), OffsetsPerSecond: int64(min(offsets, most))}
+	return Traffic{BytesPerSecond: int64(min(rate, most)), BatchBytes: bytes / (to.batches - from.batches), OffsetsPerSecond: int64(min(offsets, most)),
+		CommitsPerSecond: min(offsets, most) * float64(to.commits-from.commits) / float64(to.offsets-from.offsets)}
 }

@@ -94,6 +94,9 @@ func (c *Cluster) Describe(ctx context.Context, topics []string) (map[string]pla
 			name := orEmpty(t.Topic)
 			switch code := kafka.ErrorCode(t.ErrorCode); {
 			case code == kafka.UnknownTopicOrPartition:
+				if t.AuthorizedOperations != 0 { // whoever learns this may at least describe it
+					all[name] = plan.Target{DeniedIfCreated: denied(t.AuthorizedOperations)}
+				}
 			case code == kafka.TopicAuthorizationFailed:
 				all[name] = plan.Target{Denied: denied(0)}
 			case code != kafka.None || len(t.Partitions) == 0 || len(t.Partitions) > partitionsMax:

@@ -27,17 +27,11 @@ func (c *Cluster) TryWrites(ctx context.Context, markers bool) (whyNot string, _
 	if err != nil {
 		return "", err
 	}
-	needed := []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.DescribeProducers}
-	if markers {
-		needed = append(needed, kmsg.WriteTxnMarkers, kmsg.DeleteRecords)
-	}
-	for _, key := range needed {
-		if _, whyNot := negotiate(offered, key); whyNot != "" {
-			return whyNot, nil
-		}
-	}
-	if !markers {
-		return "", nil
+	switch w := writesOf(offered); {
+	case w.NoRecords != "" || !markers:
+		return w.NoRecords, nil
+	case w.NoMarkers != "":
+		return w.NoMarkers, nil
 	}
 	return c.tryMarker(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // configsAsked is the maximum number of topics in one DescribeConfigs request.
@@ -55,7 +56,7 @@ func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) (
 			ID:         kafka.TopicID(t.TopicID),
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
-			Internal:   t.IsInternal,
+			Internal:   t.IsInternal || strings.HasPrefix(orEmpty(t.Topic), plan.ScratchPrefix),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})
 	}

@@ -26,9 +26,12 @@ var neverCreated = []string{
 // schemasTopic is matched only by a LITERAL INCLUDE filter.
 const schemasTopic = config.SchemasTopic
 
+// ScratchPrefix begins the names of the topics that hawser creates for a moment to try another cluster.
+const ScratchPrefix = "hawser.probe."
+
 func internalName(name string) bool {
 	return slices.Contains(neverCreated, name) || strings.HasPrefix(name, "_confluent") || strings.HasPrefix(name, "__confluent") ||
-		strings.HasPrefix(name, "hawser.cut.") || kafka.IsInternal(name)
+		strings.HasPrefix(name, "hawser.cut.") || strings.HasPrefix(name, ScratchPrefix) || kafka.IsInternal(name)
 }
 
 // AutoCreateFacts has the facts for AutoCreate.

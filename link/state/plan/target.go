@@ -19,6 +19,8 @@ type Target struct {
 	Configs    map[string]string // effective values
 	Set        map[string]string // those that are set on the topic
 	Denied     []string          // operations on it that the push may not perform, as far as the cluster tells
+	// DeniedIfCreated is Denied for a topic that does not exist.
+	DeniedIfCreated []string
 }
 
 // Names of topic configs.

@@ -14,7 +14,7 @@ import (
 // probeTries is how often a target must fail the probe. A late request of an interrupted probe can spoil one.
 const probeTries = 3
 
-func (r *Runner) probeTopic() string { return "hawser.probe." + r.id.String() }
+func (r *Runner) probeTopic() string { return plan.ScratchPrefix + r.id.String() }
 
 // probe checks on a scratch topic that the target refuses a second marker and a second batch for one offset. Other implementations of the
 // protocol may not, and a push would find out too late. It sets probed when the target has passed, and the topic is deleted.
@@ -26,14 +26,14 @@ func (r *Runner) probe(ctx context.Context, target source.Target) error {
 	}
 	if !found[name].Exists {
 		return r.change(ctx, func() error {
-			return target.CreateTopic(ctx, name, 1, -1, map[string]string{"cleanup.policy": "delete"})
+			return target.CreateTopic(ctx, name, 1, -1, scratchConfigs)
 		})
 	}
 	remote, err := target.Partition(ctx, kafka.TopicPartition{Topic: name}, found[name].ID, true)
 	if err != nil {
 		return err
 	}
-	verdict := r.tryTwice(remote)
+	verdict := r.tryTwice(remote, true)
 	remote.Close()
 	if verdict != nil && !isSpoiled(verdict) {
 		return fmt.Errorf("probe the other cluster with topic '%s': %w", name, verdict)
@@ -52,12 +52,17 @@ func (r *Runner) probe(ctx context.Context, target source.Target) error {
 	return verdict
 }
 
-func (r *Runner) tryTwice(remote source.Partition) error {
+// tryTwice writes a batch twice, and with markers, first one of those three times.
+func (r *Runner) tryTwice(remote source.Partition, markers bool) error {
 	before, err := remote.Producer(plan.PushProducer)
 	if err != nil {
 		return err
 	}
-	for _, attempt := range []int64{2, 1, 3} {
+	attempts, want := []int64{2, 1, 3}, before.End+2
+	if !markers {
+		attempts, want = nil, before.End+1
+	}
+	for _, attempt := range attempts {
 		_, refusal, err := remote.Mark(plan.Markers(before.End, before.Sequence, 1, attempt, 0))
 		if err != nil {
 			return err
@@ -78,7 +83,7 @@ func (r *Runner) tryTwice(remote source.Partition) error {
 		}
 	}
 	after, err := remote.Bounds()
-	if err == nil && after.End != before.End+2 {
+	if err == nil && after.End != want {
 		return refused(fmt.Sprintf("The other cluster cannot be written to at the same offsets. Three markers and two batches for two offsets "+
 			"have used %d offsets of a scratch topic. Use --translate-offsets.", after.End-before.End))
 	}

@@ -56,6 +56,7 @@ type Runner struct {
 	id     kafka.TopicID // the link's
 	name   string        // the link's
 	wakes  chan struct{} // room for one
+	trying sync.Mutex    // held during a trial
 
 	// Used by Step alone:
 	busy                       bool // there is more to do at once

@@ -1,0 +1,51 @@
+package link
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/meta"
+)
+
+// TryFailback tries a failback on a scratch topic of a link's source. Later checks show the result.
+func (ls *Links) TryFailback(ctx context.Context, link string, cmd push.TrialCommand) (out push.TrialOutcome, _ error) {
+	_, rec, err := ls.named(link)
+	if err != nil {
+		return out, err
+	}
+	if mode := settings.ModeOf(rec.Configs); mode != protocol.Destination {
+		return out, badRequest("Cluster link '%s' has the mode %s, so its way back is not a failback. Only a link with the mode DESTINATION can "+
+			"try one.", link, mode)
+	}
+	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
+		return out, err
+	}
+	if err := ls.checkConfirmed(rec); err != nil {
+		return out, err
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return out, notRunning(link)
+	}
+	out, err = r.pushes.Trial(ctx, cmd)
+	switch {
+	case err == nil:
+		return out, nil
+	case errors.As(err, new(push.Refusal)):
+		return out, badRequest("%v", err)
+	case errcode.Of(err) == string(mirror.BrokerUnavailable):
+		return out, internal("try the failback", err)
+	}
+	return out, unreachable("try the failback", err)
+}
+
+func (r *runner) checkedFailback(link *meta.Link) readiness.Failback {
+	return readiness.Failback{Planned: settings.ModeOf(link.Configs) == protocol.Destination, HasAdmin: settings.Admin(link) != nil,
+		ByAgents: settings.ConnectionOf(link.Configs) == protocol.Inbound, HasAgent: r.remote.HasAgent(), Trials: r.checker.Saved.Trials()}
+}
