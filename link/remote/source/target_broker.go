@@ -62,6 +62,8 @@ type Call struct {
 	Aborted []kafka.Aborted
 	// Crowded says that a fetch has returned no batch, perhaps only because those of other partitions came first.
 	Crowded bool
+	// Dropped says that it has returned none although there are some. Kafka does that if its tiered storage is too slow for the size.
+	Dropped bool
 }
 
 // Landing is the result of a batch.
@@ -345,8 +347,11 @@ func (l *leader) deleteRecords(calls []*Call) {
 	})
 }
 
+// remoteWait is the wait of a fetch. Without a minimum size, it only gives Kafka 3.6 and 3.7 time to read from tiered storage.
+const remoteWait = 5 * time.Second
+
 func (l *leader) fetch(calls []*Call) {
-	rq := &kmsg.FetchRequest{ReplicaID: consumer, MaxBytes: fetchBytes, IsolationLevel: int8(calls[0].Isolation), SessionEpoch: -1,
+	rq := &kmsg.FetchRequest{ReplicaID: consumer, MaxWaitMillis: int32(remoteWait.Milliseconds()), MaxBytes: fetchBytes, IsolationLevel: int8(calls[0].Isolation), SessionEpoch: -1,
 		Topics: byTopic(calls,
 			func(c *Call) kmsg.FetchRequestTopicPartition {
 				return kmsg.FetchRequestTopicPartition{Partition: c.Partition.Partition, CurrentLeaderEpoch: -1, FetchOffset: int64(c.Offset),
@@ -363,6 +368,7 @@ func (l *leader) fetch(calls []*Call) {
 			for _, p := range t.Partitions {
 				c := open.of(t.Topic, p.Partition)
 				c.Read = p.RecordBatches
+				c.Dropped = p.ErrorCode == 0 && len(c.Read) == 0 && int64(c.Offset) < min(p.HighWatermark, p.LastStableOffset)
 				if p.ErrorCode != 0 {
 					c.fail(c.refused(p.ErrorCode, fmt.Sprintf("read offset %d of", c.Offset), nil))
 				}

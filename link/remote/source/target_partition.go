@@ -122,6 +122,7 @@ type seat struct {
 	landed  []Landing
 	fetched []byte
 	large   bool // a batch has not fitted into its share of a response
+	most    int  // the bytes to ask for after a dropped read; 0 for no limit
 	// In bytes: the batches of call, and the records of the caller.
 	queued, held int
 }
@@ -187,9 +188,9 @@ func (s *seat) DeleteBefore(offset kafka.Offset) error {
 }
 
 func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
-	for tries := 0; ; tries++ {
+	for crowded := 0; ; {
 		share, err := s.Share()
-		if tries > 1 && s.givesUp() {
+		if crowded > 1 && s.givesUp() {
 			err = cmp.Or(err, ErrNoTurn)
 		}
 		if err != nil {
@@ -198,11 +199,15 @@ func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batche
 		if s.large {
 			share = fetchBytes
 		}
-		c := s.ask(Call{Step: FetchRecords, Offset: from, Isolation: isolation, MaxBytes: min(share, fetchBytes)})
-		if !c.Crowded {
+		size := min(share, cmp.Or(s.most, fetchBytes))
+		switch c := s.ask(Call{Step: FetchRecords, Offset: from, Isolation: isolation, MaxBytes: size}); {
+		case c.Crowded:
+			s.large, crowded = true, crowded+1
+		case c.Dropped && size > shareLeast:
+			s.most = size / 4
+		default:
 			return c.Read, c.Aborted, c.Err
 		}
-		s.large = true
 	}
 }
 
