@@ -29,6 +29,7 @@ type Line struct {
 	drops    atomic.Bool  // full-size packets
 	conns    atomic.Int64 // open now
 	most     atomic.Int64 // open at once
+	trips    atomic.Int64
 
 	mu     sync.Mutex // guards open
 	open   map[net.Conn]bool
@@ -70,6 +71,9 @@ func (l *Line) DropFullSize(drop bool) { l.drops.Store(drop) }
 
 // Most is how many connections were open at once.
 func (l *Line) Most() int { return int(l.most.Load()) }
+
+// Trips is how often a client has sent something after it had got a response, on all connections together.
+func (l *Line) Trips() int { return int(l.trips.Load()) }
 
 // Open is how many connections are open.
 func (l *Line) Open() int { return int(l.conns.Load()) }
@@ -127,8 +131,14 @@ func (l *Line) serve(near net.Conn) {
 		}
 	}
 	var both sync.WaitGroup
-	both.Go(func() { l.carry(far, near) })
-	both.Go(func() { l.carry(near, far) })
+	var answered atomic.Bool
+	asks := func() {
+		if answered.Swap(false) {
+			l.trips.Add(1)
+		}
+	}
+	both.Go(func() { l.carry(far, near, asks, func() {}) })
+	both.Go(func() { l.carry(near, far, func() {}, func() { answered.Store(true) }) })
 	both.Wait()
 	l.conns.Add(-1)
 	l.mu.Lock()
@@ -143,8 +153,9 @@ type piece struct {
 	bytes []byte
 }
 
-// carry is one direction. A piece arrives after half a round trip, and makes room in the window after a whole one.
-func (l *Line) carry(to, from net.Conn) {
+// carry is one direction. A piece arrives after half a round trip, and makes room in the window after a whole one. It calls leaves and
+// arrives for each.
+func (l *Line) carry(to, from net.Conn, leaves, arrives func()) {
 	defer from.Close()
 	line := make(chan piece, 1<<12)
 	var sent sync.WaitGroup
@@ -152,6 +163,7 @@ func (l *Line) carry(to, from net.Conn) {
 		defer to.Close()
 		for p := range line {
 			time.Sleep(time.Until(p.at))
+			arrives()
 			if _, err := to.Write(p.bytes); err != nil {
 				from.Close()
 			}
@@ -166,6 +178,7 @@ func (l *Line) carry(to, from net.Conn) {
 		n, err := from.Read(buf)
 		trip := time.Duration(l.trip.Load())
 		if n > 0 && !(l.drops.Load() && n > fullSize) {
+			leaves()
 			now := time.Now()
 			if now.Sub(last) > trip+idle {
 				window = segment
