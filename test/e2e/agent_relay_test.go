@@ -4,54 +4,56 @@ package e2e
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/hawserio/hawser/internal/distance"
-	"github.com/hawserio/hawser/internal/tier"
+	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Without the agent, each commit would cost two round trips.
-func TestAgent_FailsBackTransactionsFromAfar(t *testing.T) {
-	tier.Nightly(t, "it copies many transactions. The test of the agent's whole life relays a few")
+// A link that connects directly fails back beside an agent whose user the lock keeps out, through one that may write, and after its end.
+func TestAgent_WritesForALinkThatConnectsDirectly(t *testing.T) {
 	t.Parallel()
-	partitions, replicas := int32(tier.Size("HAWSER_AFAR_PARTITIONS", 2, 32)), int16(tier.Size("HAWSER_AFAR_REPLICAS", 1, 3))
-	const commits, roundTrip, window = 600, 50 * time.Millisecond, 4 << 20
-	k, topic := SharedKafka(t), again("afar")
-	source, far := Client(t, k.Bootstrap()), freeAddress(t)
-	line, err := distance.New(far, 0, window)
-	fatal(t, err)
-	t.Cleanup(line.Close)
-	near := freeAddress(t)
-	h := StartHawser(t, "--set", fmt.Sprintf("listeners=PLAINTEXT://%s,FAR://%s", near, far),
-		"--set", fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,FAR://%s", near, line.Addr()),
-		"--set", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT")
-	CreateTopic(t, source, topic, partitions, replicas, map[string]string{"retention.ms": "-1"})
-	h.says(0, "link create east --source-cluster "+k.ID+" --config connection.mode=INBOUND")
-	startAgent(t, "--link", "east", "--allow-writes", "--source-bootstrap-server", k.Bootstrap(), "--destination-bootstrap-server", line.Addr()).logs(serving)
-	h.linkIs("east", map[string]string{"link_state": "ACTIVE"})
+	const commits = 30
+	k, topic := GuardedKafka(t), again("direct")
+	source, h, proxy := Client(t, k.Bootstrap()), StartHawser(t), NewProxy(t, k.Logins())
+	CreateTopic(t, source, topic, 2, 1, nil)
+	fenceUsers(t, source, topic)
+	allowOn(t, source, kadm.NewACLs().Clusters(), topic+"-app", kadm.OpAlter)
+	h.says(0, "link create east --source-bootstrap-server "+k.Logins()+" --config "+loginFile(t, topic+"-admin"))
 	h.says(0, "mirror create --link east --wait "+topic)
-	h.says(0, "mirror failover --wait "+topic)
-
-	app := producerFor(t, near, kgo.TransactionalID(topic))
-	for n := range commits {
-		var records []*kgo.Record
-		for p := range partitions {
-			records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: fmt.Append(nil, n)})
+	start := func(user string, more ...string) agent {
+		return startAgent(t, append(more, "--link", "east", "--destination-bootstrap-server", h.Kafka, "--source-bootstrap-server", k.Logins(),
+			"--source-config", loginFile(t, topic+user), "--source-config", "bootstrap.address.map="+k.Logins()+"="+proxy.Addr())...)
+	}
+	failBack := func() {
+		t.Helper()
+		h.says(0, "mirror failover --wait "+topic)
+		commitMany(t, h.Kafka, topic, 2, commits)
+		want := []string{seen(visible(t, h.Kafka, topic, 0)), seen(visible(t, h.Kafka, topic, 1))}
+		h.says(0, "mirror failback --wait "+topic)
+		for p, records := range want {
+			sameText(t, records, seen(visible(t, k.Bootstrap(), topic, int32(p))))
 		}
-		transact(t, app, new(kgo.TransactionEndTry(n%10 != 0)), records...)
 	}
-	want := seen(visible(t, near, topic, partitions-1))
-	line.Set(roundTrip, window)
-	began := time.Now()
-	h.says(0, "mirror failback --no-lock --prepare --wait "+topic)
-	took := time.Since(began)
-	t.Logf("%.0f commits per second", commits/took.Seconds())
-	if took > commits*roundTrip {
-		tier.TooSlow(t, "%d commits took %v", commits, took)
+	fatal(t, start("-admin").logs("add --allow-writes").end(syscall.SIGTERM, time.Minute))
+
+	lockedOut := start("-app", "--allow-writes")
+	h.awaitAgent()
+	failBack()
+	fatal(t, lockedOut.end(syscall.SIGTERM, time.Minute))
+
+	writer := start("-admin", "--allow-writes").logs(serving)
+	h.awaitAgent()
+	produced, fetches := proxy.Produces.Load(), proxy.Fetches.Load()
+	failBack()
+	if n := proxy.Produces.Load() - produced; n < commits/2 || proxy.Fetches.Load() > fetches {
+		t.Errorf("the agent has sent %d Produce requests, and %d Fetch requests", n, proxy.Fetches.Load()-fetches)
 	}
-	h.says(0, "mirror failback --no-lock --wait "+topic)
-	sameText(t, want, seen(visible(t, k.Bootstrap(), topic, partitions-1)))
+	out, _ := h.CLI("link", "check", "east")
+	wantText(t, out, "An agent is connected")
+
+	_ = writer.end(syscall.SIGKILL, time.Minute)
+	failBack()
+	sameText(t, "ACTIVE", fmt.Sprint(h.Must("GET", h.path("/links/east"), nil)["link_state"]))
 }

@@ -56,6 +56,7 @@ type kafkaNode struct {
 type KafkaOptions struct {
 	Brokers    int
 	Libs       string   // folder of jars; "" for the newest version's
+	ZooKeeper  bool     // Libs has a version that needs it
 	Java       []string // options of the brokers' JVMs
 	Properties []string // lines added to each broker's server.properties
 	// Guarded adds a listener for logins (PLAIN and SCRAM) to each broker, an authorizer to all of them, and lets who does
@@ -109,8 +110,8 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 	if err != nil {
 		return nil, err
 	}
-	if oldKafkaLibs() != "" {
-		if k.zooKeeper, err = startZooKeeper(dir, ports[0]); err != nil {
+	if oldKafkaLibs() != "" || options.ZooKeeper {
+		if k.zooKeeper, err = startZooKeeper(dir, cmp.Or(oldKafkaLibs(), k.libs), ports[0]); err != nil {
 			return nil, err
 		}
 	}

@@ -20,6 +20,7 @@ type Proxy struct {
 	Back     atomic.Int64 // bytes from the target
 	Dials    atomic.Int64 // connections that it was asked for
 	Fetches  atomic.Int64 // Fetch requests that went through, on connections without TLS
+	Produces atomic.Int64 // the same for Produce
 	delay    atomic.Int64 // nanoseconds each chunk from the target is held back
 	refuse   atomic.Bool
 	swallow  atomic.Bool // nothing goes through, either way, and nobody is told
@@ -84,7 +85,7 @@ func (p *Proxy) serve(near net.Conn) {
 	p.mu.Unlock()
 }
 
-// counter follows the frames of a connection and counts the Fetch requests among them.
+// counter follows the frames of a connection and counts the Fetch and Produce requests among them.
 type counter struct {
 	proxy *Proxy
 	head  []byte // of the frame that begins: 4 bytes of size, 2 of key
@@ -104,7 +105,10 @@ func (c *counter) Write(b []byte) (int, error) {
 		b = b[1:]
 		if len(c.head) == 6 {
 			c.left = (int(c.head[0])<<24 | int(c.head[1])<<16 | int(c.head[2])<<8 | int(c.head[3])) - 2
-			if c.head[4] == 0 && c.head[5] == 1 {
+			switch [2]byte(c.head[4:]) {
+			case [2]byte{0, 0}:
+				c.proxy.Produces.Add(1)
+			case [2]byte{0, 1}:
 				c.proxy.Fetches.Add(1)
 			}
 			c.head = c.head[:0]

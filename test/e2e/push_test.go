@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -85,7 +84,7 @@ func TestPush_ACompactedTopicWithAHighStart(t *testing.T) {
 	produce(t, target, &kgo.Record{Topic: topic, Key: []byte("later"), Value: []byte("v")})
 	h.says(0, "mirror verify --link to-new "+topic, "EQUIVALENT", "lacks the source's offsets")
 	h.says(0, "push list", "COMPLETE")
-	if names := topicNames(t, target); slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "hawser.probe.") }) {
+	if names := topicNames(t, target); slices.Contains(names, h.scratchTopic("to-new")) {
 		t.Errorf("the scratch topic is still there: %v", names)
 	}
 	h.says(0, "push delete --wait "+topic, "Deleted the push")

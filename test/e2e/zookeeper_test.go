@@ -23,13 +23,13 @@ type zooKeeper struct {
 }
 
 // startZooKeeper does not wait for the server, because the brokers do.
-func startZooKeeper(dir string, port int) (*zooKeeper, error) {
+func startZooKeeper(dir, libs string, port int) (*zooKeeper, error) {
 	config := filepath.Join(dir, "zookeeper.properties")
 	text := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\nadmin.enableServer=false\n", filepath.Join(dir, "zookeeper"), port)
 	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
 		return nil, err
 	}
-	p, err := startProcess(exec.Command("java", append(javaArgs("128m", oldKafkaLibs()),
+	p, err := startProcess(exec.Command("java", append(javaArgs("128m", libs),
 		"org.apache.zookeeper.server.ZooKeeperServerMain", config)...), filepath.Join(dir, "zookeeper.log"))
 	return &zooKeeper{port: port, process: p}, err
 }

@@ -240,3 +240,29 @@ func TestJoinCopiesBothWaysAndEndsWithEitherSide(t *testing.T) {
 		}
 	})
 }
+
+func TestAWritingAgentCountsAsConnectedBetweenItsOffers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAcceptor()
+		has := func(want bool, when string) {
+			t.Helper()
+			synctest.Wait()
+			if a.HasWritingAgent() != want {
+				t.Errorf("%s: an agent is connected: %v", when, !want)
+			}
+		}
+		reading := offeredBy(t, a, time.Second, &Agent{})
+		has(false, "with one that reads")
+		<-reading
+		writing := offeredBy(t, a, time.Minute, &Agent{Writes: true})
+		has(true, "during an offer")
+		<-writing
+		has(true, "after it")
+		time.Sleep(offerGap)
+		has(false, "without another")
+		gone, cancel := context.WithCancel(t.Context())
+		cancel()
+		_, _ = a.offer(gone, time.Minute, protocol.WritingAgent)
+		has(false, "after it has closed its connection")
+	})
+}
