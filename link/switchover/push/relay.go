@@ -82,8 +82,7 @@ func (r *round) relay(page compare.Page) error {
 	r.doubted = true
 	done, err := r.remote.Relay(s.appends, r.until.Sub(r.leader.Broker.Now()))
 	if err != nil {
-		r.noteAgentError(err)
-		return err
+		return r.agentFailed(err)
 	}
 	r.agent, r.AgentError = agentUse{done: done}, ""
 	now := s.after[done-1] // the agent has not sent the others
@@ -91,19 +90,19 @@ func (r *round) relay(page compare.Page) error {
 	return nil
 }
 
-func (r *round) noteAgentError(err error) {
-	if r.ctx.Err() != nil {
-		return
-	}
-	r.agent.failures++
-	if r.agent.failures == 1 { // a leader may have moved
-		return
-	}
-	r.agent.aloneUntil = r.leader.Broker.Now().Add(backoff.Doubled(aloneLeast, aloneMax, r.agent.failures-2))
-	r.AgentError = *kafka.MessageOf(err)
+// agentFailed notes an error, and adds its remedy.
+func (r *round) agentFailed(err error) error {
 	if code := kafka.CodeOf(err); code == kafka.TopicAuthorizationFailed || code == kafka.ClusterAuthorizationFailed {
-		r.AgentError += ". Give the agent the login that hawser writes with, because the lock keeps other users out"
+		err = kafka.Errorf(code, "%s. The agent needs the login that hawser writes with, because the lock keeps other users out", *kafka.MessageOf(err))
 	}
+	if r.ctx.Err() == nil {
+		r.agent.failures++
+	}
+	if r.agent.failures > 1 { // after one, a leader may just have moved
+		r.agent.aloneUntil = r.leader.Broker.Now().Add(backoff.Doubled(aloneLeast, aloneMax, r.agent.failures-2))
+		r.AgentError = *kafka.MessageOf(err)
+	}
+	return err
 }
 
 // agentRemedy says how to get an agent for a link.

@@ -104,8 +104,8 @@ func (s *scratch) planLock(ctx context.Context) ([]plan.ACL, error) {
 		return nil, err
 	}
 	lock, whyNot := plan.Lock(without(v.acls, s.left.ACLs), s.left.Topic, s.result.Principal)
-	if whyNot = cmp.Or(v.noACLs, whyNot); whyNot != "" {
-		s.note("There is no lock against other writers: %s.", whyNot)
+	if why := cmp.Or(v.noACLs, whyNot); why != "" {
+		s.note("There is no lock against other writers: %s.", why)
 		return nil, nil
 	}
 	return append(lock, plan.ACL{ResourceType: "TOPIC", Resource: s.left.Topic, PatternType: "LITERAL", Principal: "User:hawser.probe.none", Host: "*",
@@ -154,7 +154,7 @@ func (s *scratch) checkPermissions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, op := range []string{"DELETE", "WRITE", "ALTER_CONFIGS"} {
+	for _, op := range []string{"DELETE", "READ", "WRITE", "ALTER_CONFIGS"} {
 		if slices.Contains(slices.Concat(found[name].Denied, found[name].DeniedIfCreated), op) && len(s.left.ACLs) == 0 { // or an old lock denies it
 			return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal lacks %s", op)
 		}
@@ -168,8 +168,8 @@ func (s *scratch) explain(err error) error {
 	if kafka.CodeOf(err) != kafka.TopicAuthorizationFailed && !refusesConfig(err) {
 		return err
 	}
-	return Refusal(fmt.Sprintf("The trial has no result: %s. It needs CREATE, DELETE, WRITE and ALTER_CONFIGS on topic '%s'. Allow that, or use "+
-		"other credentials with --config. If the source does not know them as %s, name their principal with --principal.",
+	return Refusal(fmt.Sprintf("The trial has no result: %s. It needs CREATE, DELETE, READ, WRITE and ALTER_CONFIGS on topic '%s'. Allow that, "+
+		"or use other credentials with --config. If the source does not know them as %s, name their principal with --principal.",
 		strings.TrimSuffix(*kafka.MessageOf(err), "."), s.left.Topic, cmp.Or(s.result.Principal, "hawser expects")))
 }
 
