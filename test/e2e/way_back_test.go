@@ -138,9 +138,9 @@ func TestOtherKafkaVersionsTakeAPushAndAFailback(t *testing.T) {
 			CreateTopic(t, own, "pushed", 2, 1, map[string]string{"retention.ms": "-1", "message.timestamp.before.max.ms": "31536000000"})
 			startAt(t, own, "pushed", 100_000)
 			writeEveryKind(t, h.Kafka, "pushed", "new", 2)
-			changelog(t, h, "compacted", 100, 20)
+			changelog(t, h, "compacted", 700, 20)
 			h.says(0, "link create out --config promote.quiet.ms=0 --target-bootstrap-server "+k.Logins()+login)
-			h.says(0, "push create --link out --wait pushed compacted")
+			h.says(0, "push create --link out --wait pushed compacted", "without a key")
 			h.says(0, "push complete --wait pushed compacted")
 			for _, topic := range []string{"pushed", "compacted"} {
 				for p := range int32(2) {
