@@ -261,10 +261,33 @@ func (r *Runner) checkOnlyCopy(ctx context.Context, target source.Target, j *job
 		if err == nil {
 			found, err = remote.Producer(plan.PushProducer)
 		}
-		if err == nil && found.End != partOf(j.Push, int32(p)).Target && (!found.Known || found.Sequence != sequenceAt(found.End)) {
-			err = kafka.Errorf(kafka.InvalidRequest, "partition %d may have records of someone else. Save what you need, and delete the topic yourself", p)
+		if err == nil && (!found.Known || found.Sequence != sequenceAt(found.End)) { // otherwise, each offset has had a sequence number
+			err = checkPushed(remote, p, max(partOf(j.Push, int32(p)).Target, found.Start), found.End)
 		}
 		errs[p] = err
 	})
 	return cmp.Or(errs...)
+}
+
+// checkPushed returns an error unless a range that was not compared is short, and has only batches and markers of pushes.
+func checkPushed(remote source.Partition, partition int, from, to kafka.Offset) error {
+	const pagesMax = 64
+	errForeign := kafka.Errorf(kafka.InvalidRequest, "partition %d may have records of someone else. Save what you need, and delete the topic yourself",
+		partition)
+	for pages := 0; from < to; pages++ {
+		if pages == pagesMax {
+			return errForeign
+		}
+		read, err := fetchWhole(remote, from)
+		if err != nil {
+			return err
+		}
+		for b, err := range read.All() {
+			if err != nil || b.ProducerID() < plan.PushProducer {
+				return cmp.Or(err, errForeign)
+			}
+			from = b.NextOffset()
+		}
+	}
+	return nil
 }

@@ -99,7 +99,7 @@ func TestFillersAreNeverSeen(t *testing.T) {
 				w.faulty = step < faultySteps
 				w.step(func() {
 					switch rec := w.push(); {
-					case rec == nil:
+					case rec == nil, stored.StageOf(rec) == plan.Canceled:
 						w.order(w.command)
 					case stored.StageOf(rec) == plan.PushFailed:
 						w.fail("the push has failed: %s", rec.ErrorText)
