@@ -454,12 +454,13 @@ func (b *Broker) openLinks(context.Context) error {
 	})
 	b.onClose(noted.Close)
 	b.links = link.New(link.Env{
-		Metadata:    b.meta,
-		Partitions:  local.Owned{Owner: b.owner},
-		Groups:      b.groups,
-		OpenTopic:   b.topics.Open,
-		DeleteTopic: b.topics.Delete,
-		Require:     b.meta.Require,
+		Metadata:     b.meta,
+		Partitions:   local.Owned{Owner: b.owner},
+		Groups:       b.groups,
+		OpenTopic:    b.topics.Open,
+		DeleteTopic:  b.topics.Delete,
+		Require:      b.meta.Require,
+		TopicConfigs: b.topics.Values,
 		ConfigsChanged: func(id kafka.TopicID) {
 			if topic := b.topics.ByID(id); topic != nil {
 				b.topics.Configure(topic)

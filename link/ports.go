@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
@@ -35,6 +36,8 @@ type Env struct {
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.
 	ConfigsChanged func(id kafka.TopicID)
+	// TopicConfigs returns the values of a topic with these configs, with the defaults of this broker; nil if those are unknown.
+	TopicConfigs func(set map[string]string) config.Values
 	// ReplicationFactor is a new mirror topic's if the command names none. 0 means 1.
 	ReplicationFactor int16
 	// Broker is what a check of readiness knows of this broker.

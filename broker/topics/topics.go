@@ -164,10 +164,14 @@ func (t *Topics) openFrom(img *meta.Image, id kafka.TopicID) error {
 	return nil
 }
 
-// topicConfig returns the topic configs that partitions need. The value of the topic comes first, then the dynamic and static values
-// of the broker, and then the default.
+// Values returns the configs of a topic. What is set on it comes first, then the dynamic and static values of the broker, and then the default.
+func (t *Topics) Values(set map[string]string) config.Values {
+	return config.Topic.Values(set, config.TopicDefaults(t.env.Configs()))
+}
+
+// topicConfig returns the topic configs that partitions need.
 func (t *Topics) topicConfig(topic *meta.Topic) partition.TopicConfig {
-	v := config.Topic.Values(topic.Configs, config.TopicDefaults(t.env.Configs()))
+	v := t.Values(topic.Configs)
 	segment := v.Int("segment.bytes")
 	if v.Set("internal.segment.bytes") {
 		segment = v.Int("internal.segment.bytes")

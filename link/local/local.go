@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
@@ -34,10 +35,12 @@ type Broker struct {
 	CreatesAtOnce int
 	// ConfigsChanged applies a topic's stored configs to its open partitions; nil for none.
 	ConfigsChanged func(id kafka.TopicID)
-	Events         event.Sink
-	Logger         *slog.Logger
-	Now            func() time.Time
-	NewID          func() kafka.TopicID // for a topic that is made
+	// TopicConfigs returns the values of a topic with these configs, with the defaults of this broker; nil if those are unknown.
+	TopicConfigs func(set map[string]string) config.Values
+	Events       event.Sink
+	Logger       *slog.Logger
+	Now          func() time.Time
+	NewID        func() kafka.TopicID // for a topic that is made
 	// Audit gets what a link does without a command; nil for none.
 	Audit func(...event.AuditEntry)
 	// Cluster is the brokers that share the partitions. It is nil if this broker has all of them. Partitions, Groups and Transactions are

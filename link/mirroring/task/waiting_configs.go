@@ -23,13 +23,13 @@ type waitingConfigs struct {
 	byTopic map[kafka.TopicID][]WaitingConfig // guarded by mu
 }
 
-// delay removes the changes from set that must still wait.
-func (w *waitingConfigs) delay(m Mirror, set map[string]string, now time.Time, window time.Duration) {
+// delay removes the changes from set that must still wait. present returns the value that a config has now.
+func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[string]string, now time.Time, window time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var list []WaitingConfig
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if window == 0 || !plan.DeletesMore(name, m.Configs[name], set[name]) {
+		if window == 0 || !plan.DeletesMore(name, present(name), set[name]) {
 			continue
 		}
 		one := WaitingConfig{name, set[name], now}
@@ -61,7 +61,11 @@ func (t *Tasks) WaitingConfigs(topic kafka.TopicID) []WaitingConfig {
 }
 
 func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
+	present := func(name string) string { return m.Configs[name] }
+	if values := t.broker.TopicConfigs; values != nil { // a topic that was created here has only some set
+		present = values(m.Configs).Text
+	}
 	if link := t.broker.Metadata.Image().Links[t.id]; link != nil {
-		t.waiting.delay(m, set, t.broker.Now(), settings.Window(link))
+		t.waiting.delay(m, present, set, t.broker.Now(), settings.Window(link))
 	}
 }
