@@ -24,7 +24,7 @@ const module = "github.com/hawserio/hawser"
 var layers = [][]string{
 	{"kafka", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/descriptors", "internal/invariant", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
-	{"link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
+	{"link/schemas/merge", "link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/compare", "link/recovery/cut", "store/object/layout"},
 	{"link/state/standing", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
 	{"store"},
@@ -41,7 +41,7 @@ var layers = [][]string{
 	{"link/local/leaders"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
 	{"link/switchover/outage"},
-	{"link/recovery/rewind", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
+	{"link/schemas", "link/recovery/rewind", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
 	{"link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
 	{"link/switchover/protect"},
 	{"link"},
@@ -63,7 +63,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

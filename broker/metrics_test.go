@@ -29,6 +29,7 @@ import (
 	"github.com/hawserio/hawser/internal/ports"
 	"github.com/hawserio/hawser/rest/api"
 	restclient "github.com/hawserio/hawser/rest/client"
+	"github.com/hawserio/hawser/schema/schematest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/metrics.md again")
@@ -270,12 +271,17 @@ func metricsOfRecovery(t *testing.T) map[string]family {
 	if err := c.AlterLinkConfigs(t.Context(), "east", []api.AlterConfig{{Name: "failover.offset.gap", Value: new("10")},
 		{Name: "auto.create.mirror.topics.enable", Value: new("true")}, {Name: "auto.create.mirror.topics.filters", Value: new(`{"topicFilters":` + all)},
 		{Name: "consumer.offset.sync.enable", Value: new("true")}, {Name: "consumer.offset.group.filters", Value: new(`{"groupFilters":` + all)},
+		{Name: "schema.sync.enable", Value: new("true")},
+		{Name: "schema.sync.source.url", Value: &schematest.StartServer(t, schematest.Quirks{}).URL},
+		{Name: "schema.sync.target.url", Value: &schematest.StartServer(t, schematest.Quirks{}).URL},
+		{Name: "schema.sync.source.basic.auth.user.info", Value: new(schematest.UserInfo)},
+		{Name: "schema.sync.target.basic.auth.user.info", Value: new(schematest.UserInfo)},
 	}, restclient.Do); err != nil {
 		t.Fatal(err)
 	}
 	found := map[string]family{}
 	for _, name := range []string{"hawser_mirror_recovery_window_seconds", "hawser_mirror_recovery_window_bytes", "hawser_link_last_rehearsal_timestamp_seconds",
-		"hawser_link_protected"} {
+		"hawser_link_protected", "hawser_link_schemas_missing", "hawser_link_schema_sync_timestamp_seconds"} {
 		eventually.Within(t, time.Minute, name, func() (bool, any) {
 			found[name] = scrape(t, b)[name]
 			return len(found[name].samples) == 1, found[name]

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/forward"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -20,7 +21,7 @@ import (
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
 func (ls *Links) Calls() leaders.Table {
 	table := leaders.Table{}
-	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall)...)
+	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall, schemas.SampleQuery)...)
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)

@@ -64,7 +64,7 @@ func canMirror(link *meta.Link) bool {
 }
 
 func (r *runner) newChecker() *readiness.Checker {
-	return &readiness.Checker{Here: r.knownHere, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
+	return &readiness.Checker{Here: r.knownHere, Schemas: r.schemas.Check, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
 		Source: func() (readiness.Source, error) {
 			if problem, is := r.remote.Blocked(); is {
 				return nil, errors.New(problem.Text)
@@ -112,6 +112,8 @@ func (r *runner) knownHere() readiness.Here {
 	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
 	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
 	here.Failback = r.checkedFailback(link)
+	registries := settings.SchemasOf(link)
+	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != ""}
 	here.Clients = r.checkedClients(img, link)
 	here.Login.Listener = settings.Entrance(link).Link
 	if strings.HasPrefix(here.Login.Protocol, "SASL") {

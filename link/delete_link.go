@@ -60,6 +60,12 @@ func (ls *Links) Delete(ctx context.Context, name string, force, validateOnly bo
 			return err
 		}
 	}
+	if err := ls.awaitRegistries(ctx, rec, undoMax); err != nil {
+		if !force {
+			return err
+		}
+		ls.env.Logger.Warn("a link is deleted before it has set the modes of its schema registries", "link", name, "error", err)
+	}
 	for {
 		more, err := d.removeSome(ctx)
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
@@ -48,6 +49,7 @@ type runner struct {
 
 	// Once for the link, on the broker that coordinates it:
 	tasks      *task.Tasks
+	schemas    *schemas.Syncer
 	creation   *creation
 	roles      *rolechange.Runner // reversals and restores
 	pushes     *push.Runner       // pushes and failbacks
@@ -83,13 +85,15 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
 	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: func() (fetcher.Source, error) { return r.remote.Source() }}
 	r.creation = newCreation(r)
-	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, rec.ID, rec.Name)
+	r.schemas = r.newSchemas()
+	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, r.schemas, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
 	r.targets = &push.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
 	r.pusher = &push.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
+	r.pushes.Schemas = r.schemas
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
@@ -232,6 +236,7 @@ func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []sto
 
 // lookAfterMirrors starts the coordinator's other work on mirror topics.
 func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) {
+	r.schemas.Notice()
 	r.tasks.SyncFirst(ctx, mirrors)
 	if r.deletions.Watch(ctx, mirrors) {
 		wakeup.Send(r.copies)

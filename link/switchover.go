@@ -19,7 +19,7 @@ import (
 
 func (r *runner) newSwitchover() *protect.Runner {
 	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: wholeLink{r}, Pushes: r.pushes, Tasks: r.tasks,
-		Checker: r.checker, Rewinder: r.rewinder, Sign: r.ls.env.Sign}).Init()
+		Schemas: r.schemas, Checker: r.checker, Rewinder: r.rewinder, Sign: r.ls.env.Sign}).Init()
 }
 
 // whole returns the part of a link that treats it as a whole.

@@ -24,6 +24,10 @@ var (
 		"link", "severity")
 	metricRehearsed = desc("hawser_link_last_rehearsal_timestamp_seconds", "When the last successful rehearsal of a link ended. Absent before the first.",
 		"link")
+	metricSchemasMissing = desc("hawser_link_schemas_missing", "Versions of the source registry that the target registry lacked after the last "+
+		"comparison. Absent before the first.", "link")
+	metricSchemasSynced = desc("hawser_link_schema_sync_timestamp_seconds", "When the target registry last had all schemas of the source registry. "+
+		"Absent until this broker has seen that.", "link")
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed into live topics since its start.")
 	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for links with the configs of --protect, or in an outage.", "link", "state")
@@ -67,7 +71,7 @@ type linkCollector struct{ links *link.Links }
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
-		metricReplayed, metricProtected} {
+		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricProtected} {
 		out <- d
 	}
 }
@@ -78,6 +82,14 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	for name, report := range c.links.OwnReadiness() {
 		for _, severity := range []string{readiness.Error, readiness.Warning} {
 			gauge(metricFindings, float64(report.Open(severity)), name, severity)
+		}
+	}
+	for name, info := range c.links.OwnSchemaSyncs() {
+		if info.Missing != nil {
+			gauge(metricSchemasMissing, float64(*info.Missing), name)
+		}
+		if !info.SyncedAt.IsZero() {
+			gauge(metricSchemasSynced, float64(info.SyncedAt.UnixMilli())/1000, name)
 		}
 	}
 	emitter(out, prometheus.CounterValue)(metricReplayed, float64(c.links.Replayed()))

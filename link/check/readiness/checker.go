@@ -48,8 +48,10 @@ type Checker struct {
 	// Source returns an error at once if the link knows that the source cannot be read.
 	Source func() (Source, error)
 	Here   func() Here
-	Saved  Saved
-	Logger *slog.Logger
+	// Schemas samples the records of the mirror topics; nil for none.
+	Schemas func(context.Context) SchemaSample
+	Saved   Saved
+	Logger  *slog.Logger
 	// Settings returns check.interval.ms and check.acknowledged.
 	Settings func() (every time.Duration, acknowledged []string)
 
@@ -97,6 +99,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 	there, err := read(bounded, src, here)
 	if err != nil {
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
+	}
+	if c.Schemas != nil {
+		there.Schemas = c.Schemas(ctx)
 	}
 	there.Traffic = c.busiest.with(here)
 	c.mu.Lock()

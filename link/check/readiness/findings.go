@@ -100,6 +100,7 @@ type Here struct {
 	HasRoom     func(bytes int64) bool // on the disk
 	Clients     Clients
 	Recovery    Recovery
+	Registries  Registries
 }
 
 // There is what the source has.
@@ -117,6 +118,7 @@ type There struct {
 	Denied   []string         // the operations on the cluster that it may not perform
 	Writes   *source.Writes   // nil if unknown
 	Traffic  Traffic
+	Schemas  SchemaSample
 	Unread   map[string]string // why a part could not be read, by its name
 }
 
@@ -169,6 +171,7 @@ func find(here Here, there There) (f findings) {
 	f.listeners(here, there)
 	f.users(here, there)
 	f.quotas(here, there)
+	f.schemas(here, there)
 	f.cluster(here, there)
 	f.clients(here)
 	f.forwarding(here, there)
@@ -209,10 +212,13 @@ func (h Here) serves(name string) bool {
 
 func (f *findings) topics(here Here, there There) {
 	all := here.update("--auto-mirror", "*,"+config.SchemasTopic)
+	if here.Registries.Syncs {
+		all = here.update("--auto-mirror", "*")
+	}
 	for _, name := range there.Topics {
 		fix := shellword.Command("hawser mirror create", here.Prefix+name, "--link", here.Link)
 		switch _, stopped := here.Stopped[name]; {
-		case stopped, here.serves(name):
+		case stopped, here.serves(name), name == config.SchemasTopic && here.Registries.Syncs:
 		case name == config.SchemasTopic:
 			f.add(Error, "SCHEMAS_NOT_MIRRORED", name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
 		case here.Mirrors[name].OtherLink:

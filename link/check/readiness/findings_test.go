@@ -36,9 +36,16 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"":                              func(*Here, *There) {},
 		"TOPIC_NOT_MIRRORED:new":        func(_ *Here, s *There) { s.Topics = append(s.Topics, "new") },
 		"SCHEMAS_NOT_MIRRORED:_schemas": func(_ *Here, s *There) { s.Topics = append(s.Topics, "_schemas") },
-		"MIRROR_NOT_ACTIVE:o":           func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "PAUSED"} },
-		"MIRROR_BEHIND:o":               func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "ACTIVE", RPO: &late} },
-		"MIRROR_BEHIND:new":             func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "new", Status: "ACTIVE"} },
+		"SCHEMAS_UNRESOLVED:orders":     func(_ *Here, s *There) { s.Schemas.Unresolved = map[string][]string{"orders": {"7"}} },
+		"SCHEMAS_COPIED_TWICE:_schemas": func(h *Here, _ *There) {
+			h.Registries.Syncs, h.Mirrors["_schemas"] = true, Mirror{Topic: "_schemas", Status: "ACTIVE", RPO: new(time.Duration)}
+		},
+		"NOT_CHECKED:schemas": func(h *Here, s *There) {
+			h.Registries.Syncs, s.Topics, s.Schemas.Unread = true, append(s.Topics, "_schemas"), "The registry is down."
+		},
+		"MIRROR_NOT_ACTIVE:o": func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "PAUSED"} },
+		"MIRROR_BEHIND:o":     func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "ACTIVE", RPO: &late} },
+		"MIRROR_BEHIND:new":   func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "new", Status: "ACTIVE"} },
 		"ONE_DISK:": func(h *Here, _ *There) {
 			h.Mirrors["orders"] = Mirror{Status: "ACTIVE", RPO: new(time.Duration), Replicas: 3}
 		},

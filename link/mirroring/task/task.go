@@ -1,4 +1,4 @@
-// Package task implements and runs the tasks of a link: the sync of topic configs and partitions, of committed offsets, ACLs and quotas, and the
+// Package task implements and runs the tasks of a link: the sync of topic configs and partitions, of committed offsets, ACLs, quotas and schemas, and the
 // creation of mirror topics. It also syncs configs and offsets once more before a topic becomes writable. All this is done once for a link, so
 // in a cluster one broker does it.
 package task

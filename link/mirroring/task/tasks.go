@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -50,12 +51,13 @@ type Roles interface {
 
 // Tasks is the tasks of one link.
 type Tasks struct {
-	broker *local.Broker
-	link   Link
-	topics Topics
-	roles  func() Roles
-	id     kafka.TopicID // the link's
-	name   string        // the link's
+	broker  *local.Broker
+	link    Link
+	topics  Topics
+	roles   func() Roles
+	schemas *schemas.Syncer
+	id      kafka.TopicID // the link's
+	name    string        // the link's
 
 	configs *Configs
 	acls    *ACLs
@@ -74,15 +76,15 @@ type Tasks struct {
 }
 
 // runners has a runner for each task.
-type runners struct{ configs, offsets, autoCreate, acls, quotas *Runner }
+type runners struct{ configs, offsets, autoCreate, acls, quotas, schemas *Runner }
 
 func (r runners) all() []*Runner {
-	return []*Runner{r.configs, r.offsets, r.autoCreate, r.acls, r.quotas}
+	return []*Runner{r.configs, r.offsets, r.autoCreate, r.acls, r.quotas, r.schemas}
 }
 
 // New makes the tasks of a link. Run runs them.
-func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, id kafka.TopicID, name string) *Tasks {
-	t := &Tasks{broker: broker, link: link, topics: topics, roles: roles, id: id, name: name, last: newLastSyncs(),
+func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syncer *schemas.Syncer, id kafka.TopicID, name string) *Tasks {
+	t := &Tasks{broker: broker, link: link, topics: topics, roles: roles, schemas: syncer, id: id, name: name, last: newLastSyncs(),
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := func() (Source, error) { return link.KnownSource() }
@@ -120,6 +122,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, id 
 		autoCreate: t.runner(AutoCreateMirror, t.createConditions, create.Run),
 		acls:       t.runner(ACLSync, t.aclConditions, t.acls.Run),
 		quotas:     t.runner(QuotaSync, t.quotaConditions, t.syncQuotas),
+		schemas:    t.runner(SchemaSync, t.schemaConditions, t.syncSchemas),
 	}
 	return t
 }
@@ -166,8 +169,8 @@ func (t *Tasks) Infos() []Info {
 	var list []Info
 	for _, r := range t.runners.all() {
 		state, problems := r.Status()
-		if r == t.runners.quotas && state == StateNotConfigured {
-			continue // clients of the REST API that do not use it know only the other four
+		if (r == t.runners.quotas || r == t.runners.schemas) && state == StateNotConfigured {
+			continue // clients of the REST API that do not use them know only the other four
 		}
 		list = append(list, Info{r.Name(), state, problems})
 	}

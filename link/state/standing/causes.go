@@ -147,6 +147,20 @@ func (j *judging) undone() {
 	}
 }
 
+// registries names what is left to do there. While the source is live, the check reports the errors of schema sync.
+func (j *judging) registries() {
+	switch {
+	case j.has("SCHEMAS_PENDING"):
+	case j.Registries != "" && j.RegistryProblem != "":
+		j.fail("SCHEMAS_PENDING", "%s %s", j.Registries, j.RegistryProblem)
+		j.suggest(shellword.Command("hawser link task list", j.Link))
+	case j.Registries != "":
+		j.warn("SCHEMAS_PENDING", "%s", j.Registries)
+	case j.RegistryProblem != "" && j.TopicsHere > 0:
+		j.warn("TASK_IN_ERROR", "SchemaSync: %s", j.RegistryProblem)
+	}
+}
+
 func (j *judging) missing() {
 	if len(j.Missing) > 0 {
 		j.warn("TOPIC_NOT_MIRRORED", "Only the source has %s: %s.", Count(len(j.Missing), "topic"), List(j.Missing))

@@ -81,6 +81,8 @@ type Facts struct {
 	// HeldUntil is when the first compacted topic stops holding its compaction, or zero. HeldBytes is the limit for each partition.
 	HeldUntil time.Time
 	HeldBytes int64
+	// Registries says what a switch has not done yet to the schema registries. RegistryProblem is the error of schema sync.
+	Registries, RegistryProblem string
 
 	Protects, HasAdmin, HasReport bool
 }
@@ -113,6 +115,7 @@ func Judge(f Facts) api.LinkStatus {
 	default:
 		j.standingBy()
 	}
+	j.registries()
 	if j.Live != api.LiveSource {
 		j.LinkStatus.FailoverMs, j.FailoverMode = f.FailoverMs, f.Mode
 	}
@@ -177,6 +180,9 @@ func (j *judging) standingBy() {
 	j.connection()
 	j.mirrorTopics()
 	j.leftovers()
+	if j.RegistryProblem != "" {
+		j.registries()
+	}
 	j.findings(api.SeverityError)
 	if !j.Checked && len(j.Causes) == 0 {
 		j.fail(api.CheckRunning, "The link has not compared both clusters yet.")

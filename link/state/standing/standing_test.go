@@ -51,6 +51,8 @@ func TestJudge(t *testing.T) {
 			"hawser link check prod", false},
 		{"a plain link has no topics", []change{func(f *Facts) { f.Topics, f.Protects = nil, false }}, api.NotProtected, "hawser link update prod --protect", false},
 		{"a fence is left", []change{func(f *Facts) { f.Leftover = []string{"t0"} }}, api.NotProtected, "hawser link unfence prod", false},
+		{"the registry does not follow again", []change{func(f *Facts) { f.Registries, f.RegistryProblem = "Not yet.", "No answer." }}, api.NotProtected,
+			"hawser link task list prod", false},
 		{"the source is down", []change{down}, api.SourceDown, "hawser link failover prod", false},
 		{"a planned switch", []change{func(f *Facts) { f.Step = plan.StepFencing }}, api.FailingOver, "", true},
 		{"it has lost its source", []change{func(f *Facts) { f.Step = plan.StepFencing }, down}, api.FailingOver, "hawser link failover prod --accept-loss", false},

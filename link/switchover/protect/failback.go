@@ -212,6 +212,7 @@ func (f *failback) plan(ctx context.Context) error {
 	}
 	if err == nil {
 		f.planTopics()
+		f.planSchemas(ctx)
 		err = errors.Join(f.planDeletions(ctx, a), f.planAccess(ctx, a))
 	}
 	if err != nil && ctx.Err() == nil {

@@ -135,6 +135,7 @@ func (f *failover) planned(ctx context.Context, step plan.Step) error {
 	f.about("Mirror", "%s first: %s", coming)
 	f.planMissing(slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(coming, strings.TrimPrefix(name, prefix)) }))
 	f.planRestarts(ctx)
+	f.planRegistry()
 	f.planFindings()
 	if f.stops(f.cmd) {
 		return nil
@@ -231,6 +232,7 @@ func (f *failover) emergency(ctx context.Context, step plan.Step, down error) er
 		f.line("Restart", "all producers and consumers with the address of this cluster")
 	}
 	f.planMissing(f.lastMissing())
+	f.planRegistry()
 	f.planFindings()
 	if f.stops(f.cmd) {
 		return nil

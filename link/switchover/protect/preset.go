@@ -143,7 +143,8 @@ func describe(link *meta.Link, done *api.Protection) {
 	for _, one := range []struct {
 		on   bool
 		name string
-	}{{set.Offsets.Wanted(), "the offsets of " + which(set.Offsets.Filters) + " groups"}, {set.ACLs.Enabled, "ACLs"}, {set.Quotas.Enabled, "client quotas"}} {
+	}{{set.Offsets.Wanted(), "the offsets of " + which(set.Offsets.Filters) + " groups"}, {set.ACLs.Enabled, "ACLs"}, {set.Quotas.Enabled, "client quotas"},
+		{settings.SchemasOf(link).Enabled, "schemas"}} {
 		if one.on {
 			synced = append(synced, one.name)
 		}

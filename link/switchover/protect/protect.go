@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
@@ -74,6 +75,7 @@ type Runner struct {
 	Mirrors  Mirrors
 	Pushes   *push.Runner
 	Tasks    *task.Tasks
+	Schemas  *schemas.Syncer
 	Checker  *readiness.Checker
 	Rewinder *rewind.Rewinder
 	Sign     func(text []byte) (string, error) // nil: reports are not signed

@@ -88,6 +88,7 @@ func (r *Runner) Status(ctx context.Context, look Look) api.LinkStatus {
 	f.Missing = r.missed(f.Missing)
 	r.addFences(img, &f)
 	addHold(img, link, &f)
+	f.Registries, f.RegistryProblem = r.Schemas.Unfinished(), sentence(r.Schemas.Problem())
 	if f.Problem.Code != "" && look == Fresh { // it may be back, and the checks of a lost source are rare
 		r.Remote.Check()
 	}

@@ -128,6 +128,7 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 		return outcomes, nil
 	case cmd.Whole == nil && cmd.Verb == Failback:
 		e.decideTogether(img, begun, outcomes)
+		e.nameSchemas(ctx, outcomes)
 		e.nameLeftovers(ctx, img, outcomes)
 	}
 	if cmd.ValidateOnly {

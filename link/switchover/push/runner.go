@@ -50,6 +50,8 @@ type Link interface {
 // Runner carries out the pushes and failbacks of one link, on the broker that coordinates the link. It reads from their records what to do next,
 // so a restart continues where it was. All pushes in one stage share their requests.
 type Runner struct {
+	Schemas Schemas // nil for none
+
 	broker *local.Broker
 	leader *Leader
 	link   Link
@@ -187,7 +189,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		byLogin := map[string][]*job{}
 		for _, j := range r.jobs(s.stage) {
 			r.noteCommand(j)
-			if !r.postponed(j) {
+			if !r.postponed(j) && r.hasSchemas(ctx, j) {
 				byLogin[j.Login] = append(byLogin[j.Login], j)
 			}
 		}

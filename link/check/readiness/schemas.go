@@ -1,0 +1,41 @@
+package readiness
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
+)
+
+// Registries says which schema registries a link knows.
+type Registries struct{ Syncs, HasTarget bool }
+
+// SchemaSample is what some records of each mirror topic have shown.
+type SchemaSample struct {
+	Unresolved map[string][]string // sorted schema IDs, by mirror topic
+	Unread     string              // why that is incomplete
+}
+
+func (f *findings) schemas(here Here, there There) {
+	if m, is := here.Mirrors[config.SchemasTopic]; is && !m.OtherLink && here.Registries.Syncs {
+		f.add(Error, "SCHEMAS_COPIED_TWICE", m.Topic, "exclude it from --auto-mirror, and run "+shellword.Command("hawser topic delete", m.Topic),
+			"The link syncs schemas, and also mirrors their topic. A failback would lock it, so the source registry could not take new schemas.")
+	}
+	if there.Schemas.Unread != "" {
+		f.add(Warning, "NOT_CHECKED", "schemas", "start the target registry, or correct schema.sync.target.*", "%s", there.Schemas.Unread)
+	}
+	fix, why := "sync the schemas to a registry of this site: see docs/schemas.md",
+		"The link copies no schemas, so the records cannot be decoded if their registry fails with the source."
+	switch {
+	case here.Registries.Syncs:
+		fix, why = shellword.Command("hawser link task list", here.Link), "The target registry lacks them."
+	case here.Registries.HasTarget:
+		why = "The target registry lacks them."
+	case slices.Contains(there.Topics, config.SchemasTopic):
+		return // it is mirrored, or has a finding of its own
+	}
+	for topic, ids := range there.Schemas.Unresolved {
+		f.add(Error, "SCHEMAS_UNRESOLVED", topic, fix, "Records name schema IDs, such as %s. %s", brief.List(slices.Compact(slices.Clone(ids)), 5), why)
+	}
+}

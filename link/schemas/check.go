@@ -1,0 +1,128 @@
+package schemas
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/schemas/merge"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+const (
+	checkMax = 15 * time.Second
+	// syncWait is how long a check waits for the sync of a schema that is just being copied.
+	syncWait = 5 * time.Second
+	// lookupsMax is how many different schemas a check asks the target for.
+	lookupsMax = 2000
+)
+
+// Check samples the records of the mirror topics, and finds the schemas that the standby could not resolve. It only reads the registries.
+func (s *Syncer) Check(ctx context.Context) readiness.SchemaSample {
+	ctx, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	r := s.newRun()
+	defer r.close()
+	mirrors := slices.DeleteFunc(stored.Mirrors(s.Broker.Metadata.Image(), s.Link), func(m stored.Mirror) bool { return !m.State.Live() })
+	if r.target.URL == "" && slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return m.Rec.SourceTopic == config.SchemasTopic }) {
+		return readiness.SchemaSample{} // a registry will read them there
+	}
+	seen, err := s.sample(ctx, mirrors)
+	found := readiness.SchemaSample{Unresolved: map[string][]string{}}
+	if err != nil && r.target.URL != "" {
+		found.Unread = "Not all records were sampled: " + err.Error()
+	}
+	missing, err := r.unresolved(ctx, seen)
+	if err != nil {
+		return readiness.SchemaSample{Unread: "The schema IDs in the records cannot be looked up: " + err.Error()}
+	}
+	for topic, list := range seen {
+		for _, one := range list {
+			if missing[one] {
+				found.Unresolved[topic] = append(found.Unresolved[topic], one.Name())
+			}
+		}
+	}
+	return found
+}
+
+// unresolved returns the schemas that the target lacks. If the source registry lacks one too, a failover loses nothing.
+func (r *run) unresolved(ctx context.Context, seen map[string][]merge.Sighting) (map[merge.Sighting]bool, error) {
+	missing := map[merge.Sighting]bool{}
+	for _, topic := range slices.Sorted(maps.Keys(seen)) {
+		for _, one := range seen[topic] {
+			if len(missing) < lookupsMax && (one.Likely || r.source.URL != "") {
+				missing[one] = true
+			}
+		}
+	}
+	if r.target.URL != "" {
+		if err := r.target.drop(ctx, missing, true); err != nil {
+			return nil, err
+		}
+	}
+	if r.source.URL == "" || r.source.drop(ctx, missing, false) != nil {
+		maps.DeleteFunc(missing, func(one merge.Sighting, _ bool) bool { return !one.Likely })
+	}
+	if len(missing) > 0 && r.set.Enabled && !r.paused && r.awaitRun(ctx) {
+		return missing, r.target.drop(ctx, missing, true)
+	}
+	return missing, nil
+}
+
+// awaitRun reports whether a sync has run since the check began.
+func (r *run) awaitRun(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, syncWait)
+	defer cancel()
+	r.Poke()
+	for {
+		r.mu.Lock()
+		ran := r.ranAt.After(r.at)
+		r.mu.Unlock()
+		if ran {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+// drop removes the schemas that the registry has, or those that it lacks. A record does not say in which context its ID is.
+func (r *registry) drop(ctx context.Context, set map[merge.Sighting]bool, known bool) error {
+	if len(set) == 0 {
+		return nil
+	}
+	contexts, err := r.contexts(ctx)
+	if err != nil {
+		return err
+	}
+	list := slices.Collect(maps.Keys(set))
+	has := make([]bool, len(list))
+	err = each(ctx, list, func(ctx context.Context, i int, one merge.Sighting) (err error) {
+		if one.GUID != "" {
+			has[i], err = r.has(ctx, "/schemas/guids/"+one.GUID)
+			return err
+		}
+		for _, prefix := range contexts {
+			if has[i], err = r.has(ctx, fmt.Sprint("/schemas/ids/", one.ID), sr.Subject(prefix)); has[i] || err != nil {
+				break
+			}
+		}
+		return err
+	})
+	for i, one := range list {
+		if err == nil && has[i] == known {
+			delete(set, one)
+		}
+	}
+	return err
+}

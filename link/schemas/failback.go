@@ -1,0 +1,154 @@
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/schemas/merge"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/standing"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+const (
+	previewMax = time.Minute
+	// shownMax is how many versions a line of a plan names.
+	shownMax = 10
+)
+
+// NeedsSchemas reports whether a failback is running that keeps what was written here.
+func NeedsSchemas(p *meta.Push) bool {
+	return stored.Running(p) && p.Failback && plan.Method(p.Method) != plan.DiscardWrites
+}
+
+// Returned reports whether the source registry has all schemas that the target had at a time in Unix ms. If not, it starts a run, and
+// returns why the last one has failed, if it has.
+func (s *Syncer) Returned(sinceMs int64) (bool, error) {
+	if !enabled(s.Broker.Metadata.Image().Links[s.Link]) {
+		return true, nil
+	}
+	s.mu.Lock()
+	done, err := s.returnedMs > sinceMs, s.returnErr
+	s.mu.Unlock()
+	if done {
+		return true, nil
+	}
+	s.Poke()
+	if err != nil {
+		return false, fmt.Errorf("the schemas must return before the records: %w", err)
+	}
+	return false, nil
+}
+
+// planReturn returns the steps that give the source what was registered in the target.
+func (r *run) planReturn(ctx context.Context, here, there merge.Catalog) ([]merge.Step, error) {
+	found, err := r.conflicts(ctx, here, there, r.source)
+	if err != nil {
+		return nil, err
+	}
+	if len(found) > 0 {
+		return nil, conflictError(found, r.target, r.source)
+	}
+	steps := merge.Steps(here, there, merge.Return, nil)
+	if slices.ContainsFunc(steps, isCopy) {
+		err = r.source.checkImports(ctx)
+	}
+	return steps, err
+}
+
+// planLevels returns none while some topics have stayed on the source, whose levels may then be newer.
+func (r *run) planLevels(ctx context.Context, here merge.Catalog) ([]levelChange, error) {
+	if !r.state.Alone {
+		return nil, nil
+	}
+	return compareLevels(ctx, r.target, r.source, append(merge.Contexts(here.Highest()), here.Subjects()...), false)
+}
+
+// giveBack writes to the source registry, and reports whether that has outdated there.
+func (r *run) giveBack(ctx context.Context, here, there merge.Catalog) (wrote bool, _ error) {
+	steps, err := r.planReturn(ctx, here, there)
+	if err != nil {
+		return false, err
+	}
+	w := &writer{run: r, from: r.target, to: r.source, verb: "return"}
+	if err := w.write(ctx, steps); err != nil || w.missing > 0 {
+		return true, err
+	}
+	if !r.memory.levelsReturned {
+		changes, err := r.planLevels(ctx, here)
+		if err == nil {
+			err = r.setLevels(ctx, r.source, changes, "return")
+		}
+		if err != nil && (r.state.Phase == merge.Closing || ctx.Err() != nil) {
+			return true, err
+		}
+		if err != nil { // records do not need them, and the phase CLOSING tries again
+			r.failures = append(r.failures, err)
+		}
+		r.memory.levelsReturned = true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.returnedMs = r.at.UnixMilli()
+	return len(steps) > 0, nil
+}
+
+// Preview says what a failback would write to the source registry. It changes nothing. An error would keep the failback waiting.
+func (s *Syncer) Preview(ctx context.Context) ([]api.PlanLine, error) {
+	if !enabled(s.Broker.Metadata.Image().Links[s.Link]) {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, previewMax)
+	defer cancel()
+	r := s.newRun()
+	defer r.close()
+	there, err := r.source.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	here, err := r.target.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	steps, err := r.planReturn(ctx, here, there)
+	if err != nil {
+		return nil, err
+	}
+	levels, err := r.planLevels(ctx, here)
+	return describe(r.source.URL, steps, levels), err
+}
+
+func describe(url string, steps []merge.Step, levels []levelChange) (lines []api.PlanLine) {
+	var registered, reserved, deleted, set []string
+	for _, s := range steps {
+		switch {
+		case isCopy(s) && s.Was != s.Number:
+			registered = append(registered, fmt.Sprintf("%v instead of version %d", s.Version, s.Was))
+		case isCopy(s):
+			registered = append(registered, s.String())
+		case !s.Delete:
+			reserved = append(reserved, "'"+s.Subject+"'")
+		case !merge.IsReserved(s.Subject):
+			deleted = append(deleted, s.String())
+		}
+	}
+	for _, c := range levels {
+		set = append(set, fmt.Sprintf("%.20s for %.200s", c.level, cmp.Or(c.subject, "the registry")))
+	}
+	add := func(verb, format, noun string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, standing.Count(len(names), noun), brief.List(names, shownMax), url)})
+		}
+	}
+	add("Register", "%[1]s in %[3]s, before the records: %[2]s. Each subject has the mode IMPORT for a moment", "schema version", registered)
+	add("Reserve", "IDs in %[3]s, with %[1]s: %[2]s", "soft-deleted subject", reserved)
+	add("Delete", "%[1]s in %[3]s softly: %[2]s", "schema version", deleted)
+	add("Set", "%[1]s in %[3]s: %[2]s", "compatibility level", set)
+	return lines
+}

@@ -1,0 +1,182 @@
+package schemas
+
+import (
+	"context"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/link/schemas/merge"
+	"github.com/hawserio/hawser/link/state/mirror"
+)
+
+const (
+	pageSize    = 1000
+	contextsMax = 1000
+	versionsMax = 100_000
+	textsMax    = 256 << 20 // bytes of all schemas of a registry
+)
+
+// each calls do for all items, some at a time, until one fails.
+func each[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(parallel)
+	for i, item := range items {
+		if running.Err() != nil {
+			break
+		}
+		group.Go(func() error { return do(running, i, item) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// contexts returns the prefixes of its contexts.
+func (r *registry) contexts(ctx context.Context) ([]string, error) {
+	var names []string
+	if err := r.do(ctx, http.MethodGet, "/contexts", nil, &names); err != nil && !unsupported(err) {
+		return nil, err
+	}
+	if len(names) > contextsMax {
+		return nil, fail(mirror.RegistryUnsuitable, "the %s registry has %d contexts, but a link syncs at most %d", r.Side, len(names), contextsMax)
+	}
+	found := map[string]int{}
+	for _, name := range names {
+		found[merge.ContextOf(":."+strings.Trim(name, ":.")+":")] = 0
+	}
+	return merge.Contexts(found), nil
+}
+
+// listing collects the versions of a registry.
+type listing struct {
+	*registry
+	mu       sync.Mutex // guards the fields below
+	versions map[merge.Place]merge.Version
+	size     int
+}
+
+// list reads all versions, also the deleted ones.
+func (r *registry) list(ctx context.Context) (merge.Catalog, error) {
+	contexts, err := r.contexts(ctx)
+	if err != nil {
+		return merge.Catalog{}, err
+	}
+	l := &listing{registry: r, versions: map[merge.Place]merge.Version{}}
+	err = each(ctx, contexts, func(ctx context.Context, _ int, prefix string) error {
+		// Only newer registries say which versions are deleted. In this order, one that is registered in between does not look deleted.
+		err := l.pages(ctx, prefix, true)
+		if unsupported(err) {
+			return l.walk(ctx, prefix)
+		}
+		if err != nil {
+			return err
+		}
+		return l.pages(ctx, prefix, false)
+	})
+	if err != nil {
+		return merge.Catalog{}, err
+	}
+	return merge.NewCatalog(slices.Collect(maps.Values(l.versions))), nil
+}
+
+// pages reads until a page has nothing new, because a registry may shorten pages or ignore the offset.
+func (l *listing) pages(ctx context.Context, prefix string, deleted bool) error {
+	params, seen := []sr.Param{sr.SubjectPrefix(prefix), sr.Limit(pageSize)}, map[merge.Place]bool{}
+	if deleted {
+		params = append(params, sr.ShowDeleted)
+	}
+	for offset := 0; ; {
+		var page []merge.Version
+		if err := l.do(ctx, http.MethodGet, "/schemas", nil, &page, append(params, sr.Offset(offset))...); err != nil {
+			return err
+		}
+		before := len(seen)
+		for _, v := range page {
+			seen[v.Place()] = true
+			if err := l.add(prefix, v, deleted); err != nil {
+				return err
+			}
+		}
+		if len(seen) > versionsMax {
+			return l.tooLarge()
+		}
+		if len(seen) == before {
+			return nil
+		}
+		offset += len(page)
+	}
+}
+
+// walk reads a registry without the route /schemas. That costs a request for each version.
+func (l *listing) walk(ctx context.Context, prefix string) error {
+	var subjects []string
+	if err := l.do(ctx, http.MethodGet, "/subjects", nil, &subjects, sr.SubjectPrefix(prefix), sr.ShowDeleted); unsupported(err) {
+		return fail(mirror.Misconfiguration, "%s is not a schema registry: %v. Correct %s", l.URL, err, l.Key("url"))
+	} else if err != nil {
+		return err
+	}
+	if len(subjects) > versionsMax {
+		return l.tooLarge()
+	}
+	subjects = slices.DeleteFunc(subjects, func(name string) bool { return merge.ContextOf(name) != prefix })
+	return each(ctx, subjects, func(ctx context.Context, _ int, subject string) error {
+		var all, live []int
+		if err := ignoreNotFound(l.do(ctx, http.MethodGet, versionsPath(subject), nil, &all, sr.ShowDeleted)); err != nil {
+			return err
+		}
+		if err := ignoreNotFound(l.do(ctx, http.MethodGet, versionsPath(subject), nil, &live)); err != nil {
+			return err
+		}
+		for _, number := range all[:min(len(all), versionsMax)] {
+			var v merge.Version
+			err := l.do(ctx, http.MethodGet, versionPath(merge.Place{Subject: subject, Number: number}), nil, &v, sr.ShowDeleted)
+			if err == nil {
+				v.Subject, v.Number = subject, number
+				err = l.add(prefix, v, !slices.Contains(live, number))
+			}
+			if ignoreNotFound(err) != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (l *listing) add(prefix string, v merge.Version, deleted bool) error {
+	v.Subject, v.Deleted = strings.TrimPrefix(v.Subject, ":.:"), deleted
+	if merge.ContextOf(v.Subject) != prefix {
+		return nil
+	}
+	if v.Subject == prefix || v.ID < 0 || v.ID > math.MaxInt32 || v.Number <= 0 || v.Number > math.MaxInt32 || v.Text == "" {
+		return fail(mirror.RegistryUnsuitable, "the %s registry lists %v, which is not valid", l.Side, v)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.size += sizeOf(v) - sizeOf(l.versions[v.Place()])
+	l.versions[v.Place()] = v
+	if len(l.versions) > versionsMax || l.size > textsMax {
+		return l.tooLarge()
+	}
+	return nil
+}
+
+func sizeOf(v merge.Version) int {
+	size := len(v.Subject) + len(v.Type) + len(v.Text) + len(v.Metadata) + len(v.RuleSet)
+	for _, r := range v.References {
+		size += len(r.Name) + len(r.Subject) + 40
+	}
+	return size
+}
+
+func (l *listing) tooLarge() error {
+	return fail(mirror.RegistryUnsuitable, "the %s registry has more than %d versions or %d MiB, which is the most that a link syncs", l.Side,
+		versionsMax, textsMax>>20)
+}
