@@ -84,7 +84,7 @@ func (j *job) wait(ctx context.Context) error {
 	}
 }
 
-var errDropped = kafka.Errorf(kafka.NotLeaderForPartition, "The partition or the state of the share group has changed. The records are delivered again.")
+var errDropped = kafka.Errorf(kafka.NotLeaderForPartition, "The partition or the state of the share group has changed.")
 
 // prepare reports whether the lane can deliver to a session that has had the partition since this time. If not, it may return a job after which
 // it can. A reset of the state needs a group without members, so a new member must not get records from the memory before it.

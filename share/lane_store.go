@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/share/ranges"
 )
 
-// storeTime limits a call of the store. It is below the time that clients wait for a response.
+// storeTime limits a call of the store. It is longer than a takeover, and shorter than a Java client waits for a response.
 const storeTime = 15 * time.Second
 
 // ask returns the next job of a kind, which everybody shares who asks before it begins. It needs mu.

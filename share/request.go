@@ -96,7 +96,7 @@ func (l *Leader) Serve(ctx context.Context, rq *Request) (Response, error) {
 	begun := time.Now()
 	for _, part := range t.parts {
 		if err := part.write.wait(ctx); err != nil {
-			part.AckErr = retriable(err)
+			part.AckErr = unconfirmed(err)
 		}
 	}
 	for _, j := range released {
@@ -106,13 +106,10 @@ func (l *Leader) Serve(ctx context.Context, rq *Request) (Response, error) {
 	return Response{parts, t.settings.lock, t.waited + time.Since(begun)}, nil
 }
 
-// retriable returns the error for acknowledgements that could not be stored.
-func retriable(err error) error {
-	if err == errDropped { //nolint:errorlint // other errors with its code are about the partition of the store
-		return err
-	}
-	return kafka.Errorf(kafka.CoordinatorNotAvailable, "The acknowledgements are not stored yet, so the records may be delivered again: %s",
-		*kafka.MessageOf(err))
+// unconfirmed returns the error for acknowledgements that are not stored. After this code, clients continue without sending them again. With a
+// coordinator's code, they would: the window has them already, and FlushAcks of franz-go can then wait forever.
+func unconfirmed(err error) error {
+	return kafka.Errorf(kafka.NotLeaderForPartition, "The acknowledgements are not stored, so the records may be delivered again. %s", *kafka.MessageOf(err))
 }
 
 // resolve finds the lane of a part, and applies its acknowledgements.
@@ -134,7 +131,7 @@ func (t *turn) resolve(part *Part) {
 		part.AckErr = kafka.Errorf(kafka.InvalidRecordState, "Renewing acquisition locks is not enabled for the group (share.renew.acknowledge.enable).")
 	default:
 		if err := t.l.env.Refuse(p.Name()); err != nil {
-			part.AckErr = retriable(err)
+			part.AckErr = unconfirmed(err)
 			return
 		}
 		part.write, part.AckErr = part.lane.acknowledge(t.rq.Member, part.Acks, t.settings)

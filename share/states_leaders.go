@@ -3,8 +3,11 @@ package share
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/share/ranges"
 )
@@ -14,6 +17,8 @@ const (
 	savesAtOnce = 8
 	// rangesPerCall limits the size of such a call, unless its first snapshot is larger. A snapshot counts as 4 ranges more than it has.
 	rangesPerCall = 50_000
+	// savePause is the time between two attempts to reach the store.
+	savePause = 100 * time.Millisecond
 )
 
 // open returns a state to its leader. It creates the first state on a topic only for a group with members. Otherwise, the session of a
@@ -50,19 +55,30 @@ func (s *States) open(ctx context.Context, u update) (ranges.Record, error) {
 	return *found.Record, nil
 }
 
-// save returns when the snapshot of a leader is durable.
+// save returns when the snapshot of a leader is durable. If the broker with the store has failed, it waits for the next one until ctx ends.
 func (s *States) save(ctx context.Context, u update) error {
-	return s.env.Router.WhileMoving(ctx, func() error {
+	for {
 		node, err := s.env.Router.LeaderOf(s.Home(u.Key.Group))
-		if err != nil {
+		switch {
+		case err != nil:
+		case node == s.env.Self:
+			err = s.store.change(u.Key.Group, func(g *groupState) error { return s.store.saveOne(ctx, g, u) }).wait(ctx)
+		default:
+			err = s.saveOn(ctx, node, u)
+		}
+		if !slices.Contains(passing, kafka.CodeOf(err)) {
 			return err
 		}
-		if node == s.env.Self {
-			return s.store.change(u.Key.Group, func(g *groupState) error { return s.store.saveOne(ctx, g, u) }).wait(ctx)
+		backoff.Sleep(ctx, savePause)
+		if ctx.Err() != nil {
+			return err
 		}
-		return s.saveOn(ctx, node, u)
-	})
+	}
 }
+
+// passing are the errors that end when the store has its next broker.
+var passing = []kafka.ErrorCode{kafka.BrokerNotAvailable, kafka.LeaderNotAvailable, kafka.NotLeaderForPartition, kafka.NotCoordinator,
+	kafka.CoordinatorLoadInProgress}
 
 // queues has the snapshots that wait for a call, by broker. Each state has at most one.
 type queues struct {
