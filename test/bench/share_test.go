@@ -75,15 +75,15 @@ func TestShareGroups(t *testing.T) {
 				ratios[round] = rate / sides[0].rates[round]
 			}
 			fmt.Printf("%s | %s | %.0f records/s | %.2f of Kafka's, in the rounds %.2f | %.2f CPU s per million | load %.1f\n", shape.name, side.name,
-				middle(side.rates), middle(ratios), ratios, middle(side.cpu), load())
-			if shape.goal && middle(ratios) < side.goal {
-				tier.TooSlow(t, "%s reaches %.2f of Kafka's rate. The goal is %.1f", side.name, middle(ratios), side.goal)
+				centralValue(side.rates), centralValue(ratios), ratios, centralValue(side.cpu), load())
+			if shape.goal && centralValue(ratios) < side.goal {
+				tier.TooSlow(t, "%s reaches %.2f of Kafka's rate. The goal is %.1f", side.name, centralValue(ratios), side.goal)
 			}
 		}
 	}
 }
 
-func middle(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
+func centralValue(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
 
 func (s *shareSide) fill(t *testing.T, topic string, shape shareShape) {
 	t.Helper()
