@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -52,10 +53,11 @@ func TestFar_CopiesSurviveKills(t *testing.T) {
 	for left := tier.Size("HAWSER_FAR_FAULTS", faultsOfARound, 200); left > 0; left -= faultsOfARound {
 		w.round(returning, min(left, faultsOfARound))
 	}
-	t.Log("faults:", w.counts)
+	log, _ := os.ReadFile(w.h.logPath())
+	t.Log("faults:", w.counts, "Errors through an agent:", strings.Count(string(log), "through the agent"))
 }
 
-// round begins a push before each fifth fault. The application stops, and the failback may end, before the last three.
+// round begins a push before each third fault. The application stops, and the failback may end, before the last three.
 func (w *farFaults) round(returning string, faults int) {
 	t, want := w.t, map[string][]string{}
 	contents := func(topic string, partitions int32) {
@@ -71,11 +73,11 @@ func (w *farFaults) round(returning string, faults int) {
 	w.command("mirror failback --prepare " + returning)
 	w.h.waitPush(returning, "it copies", func(p api.Push) bool { return p.State == api.PushCopying })
 	for i := range faults {
-		if i%5 == 0 {
+		if i%3 == 0 {
 			topic := again("changelog")
 			changelog(t, w.h, topic, 1500, 2+w.rng.IntN(40))
 			contents(topic, 2)
-			w.command("push create --link out --replication-factor 3 " + topic)
+			wantText(t, w.command("push create --link out --replication-factor 3 "+topic), "without a key")
 			w.command("push complete " + topic)
 			w.h.waitPush(topic, "it copies", func(p api.Push) bool { return !slices.Contains([]string{"LOCKING", "CHECKING", "PREPARING"}, p.State) })
 			w.topics = append(w.topics, topic)
@@ -85,7 +87,9 @@ func (w *farFaults) round(returning string, faults int) {
 			contents(returning, returningPartitions)
 			w.command("mirror failback " + returning)
 		}
-		w.sleep(300 * time.Millisecond)
+		w.sleep(100 * time.Millisecond)
+		newest := w.h.waitPush(w.topics[len(w.topics)-1], "it is shown", func(api.Push) bool { return true })
+		w.counts["the newest push is "+newest.State]++
 		w.fault()
 		w.sleep(3 * time.Second)
 	}
@@ -110,12 +114,14 @@ func (w *farFaults) round(returning string, faults int) {
 }
 
 // command repeats a command until a Kafka that has just failed accepts it.
-func (w *farFaults) command(line string) {
+func (w *farFaults) command(line string) (out string) {
 	w.t.Helper()
 	eventually.Within(w.t, pushPatience, "hawser accepts "+line, func() (bool, string) {
-		out, code := w.h.CLI(strings.Fields(line)...)
+		var code int
+		out, code = w.h.CLI(strings.Fields(line)...)
 		return code == 0, out
 	})
+	return out
 }
 
 func (w *farFaults) sleep(most time.Duration) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -157,12 +158,13 @@ func changelog(t *testing.T, h *Hawser, topic string, keys, spacing int) {
 	client := producerFor(t, h.Kafka)
 	defer client.Close()
 	CreateTopic(t, client, topic, 2, 1, map[string]string{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
-	written := 0
+	written, first := 0, time.Now().Add(-time.Hour) // fillers need rising timestamps
 	write := func(n int, key func(int) int) {
 		var records []*kgo.Record
 		for range n {
 			for _, r := range toEach(topic, 2, fmt.Append(nil, "value-", written)) {
-				r.Key, records = fmt.Append(nil, "key-", key(written)), append(records, r)
+				r.Key, r.Timestamp = fmt.Append(nil, "key-", key(written)), first.Add(time.Duration(written)*time.Millisecond)
+				records = append(records, r)
 			}
 			written++
 		}
@@ -170,6 +172,7 @@ func changelog(t *testing.T, h *Hawser, topic string, keys, spacing int) {
 	}
 	write(keys*spacing, func(n int) int { return n / spacing })
 	eventually.Within(t, pushPatience, "the topic is compacted", func() (bool, int) {
+		first = first.Add(time.Second)
 		write(1, func(n int) int { return n }) // it ends the segment
 		n := len(visible(t, h.Kafka, topic, 0)) + len(visible(t, h.Kafka, topic, 1))
 		return n == 2*(keys+written-keys*spacing), n
@@ -207,6 +210,7 @@ func TestFailback_FinishesAlthoughConfigsAreRefused(t *testing.T) {
 		t.Errorf("the policy has refused only %q", refused)
 	}
 	sameText(t, "map[cleanup.policy:compact,delete retention.ms:-1]", fmt.Sprint(setConfigs(t, w.source, "orders")))
+	w.source = Client(t, w.k.Bootstrap()) // the topic has a new ID
 	produce(t, w.source, keyed("orders", "after", "c")...)
 	w.level("orders", 1)
 }
