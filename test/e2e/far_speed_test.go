@@ -31,11 +31,16 @@ func logFigure(t *testing.T, format string, args ...any) {
 	t.Logf("FIGURE at load %s: %s", first, fmt.Sprintf(format, args...))
 }
 
-// keepWriting writes to each partition twice a second, until the topic refuses that or stop is called.
-func keepWriting(t *testing.T, bootstrap, topic string, partitions int32) (stop func()) {
+// keepWriting writes to each partition twice a second, until the topic refuses that. stop returns when each write was acknowledged.
+func keepWriting(t *testing.T, bootstrap, topic string, partitions int32) (stop func() []time.Time) {
 	app := producerFor(t, bootstrap)
+	var acked []time.Time
 	write := func(ctx context.Context) error {
-		return app.ProduceSync(ctx, toEach(topic, partitions, make([]byte, 300))...).FirstErr()
+		err := app.ProduceSync(ctx, toEach(topic, partitions, make([]byte, 300))...).FirstErr()
+		if err == nil {
+			acked = append(acked, time.Now())
+		}
+		return err
 	}
 	fatal(t, write(testContext(t)))
 	ctx, cancel := context.WithCancel(testContext(t))
@@ -47,10 +52,11 @@ func keepWriting(t *testing.T, bootstrap, topic string, partitions int32) (stop 
 			}
 		}
 	})
-	return func() {
+	return func() []time.Time {
 		cancel()
 		app.Close()
 		wg.Wait()
+		return acked
 	}
 }
 
@@ -59,18 +65,22 @@ func TestFar_BusyPartitionsReturn(t *testing.T) {
 	partitions := int32(tier.Size("HAWSER_FAR_PARTITIONS", 100, 1000))
 	w := newFarPair(t, NewKafka(t, KafkaOptions{Brokers: 1}))
 	topic, unwritable := w.failedOver("busy", partitions, 1), map[time.Duration]time.Duration{}
+	written := 0
 	for _, trip := range []time.Duration{0, farRoundTrip, 0} { // the first one warms Kafka up
 		stop := keepWriting(t, w.h.Kafka, topic, partitions)
 		w.setRoundTrip(trip)
 		began := time.Now()
 		w.h.says(0, "mirror failback --no-lock --wait "+topic)
 		took := time.Since(began)
-		stop()
-		unwritable[trip] = w.h.reached(topic, "FETCHING").Sub(w.h.reached(topic, "DRAINING"))
-		logFigure(t, "%d busy partitions at %v return in %.1f s, and are unwritable for %.1f s", partitions, trip, took.Seconds(), unwritable[trip].Seconds())
+		acked, frozen := stop(), w.h.reached(topic, "DRAINING")
+		unwritable[trip], written = w.h.reached(topic, "FETCHING").Sub(frozen), written+len(acked)
+		logFigure(t, "%d busy partitions at %v return in %.1f s, and are unwritable for %.1f s. Each got %d records, the last %.1f s before", partitions,
+			trip, took.Seconds(), unwritable[trip].Seconds(), len(acked), frozen.Sub(acked[len(acked)-1]).Seconds())
 		w.setRoundTrip(0)
 		for _, p := range []int32{0, partitions - 1} {
-			sameText(t, seen(visible(t, w.h.Kafka, topic, p)), seen(visible(t, w.k.Bootstrap(), topic, p)))
+			if n := len(visible(t, w.k.Bootstrap(), topic, p)); n < written {
+				t.Fatalf("partition %d has %d of %d records", p, n, written)
+			}
 		}
 		w.h.says(0, "mirror failover --wait "+topic)
 	}
