@@ -457,6 +457,8 @@ func (b *Broker) openLinks(context.Context) error {
 		Metadata:     b.meta,
 		Partitions:   local.Owned{Owner: b.owner},
 		Groups:       b.groups,
+		Streams:      b.groups,
+		Shares:       local.StoredShares{Store: b.shares.Store, States: b.shares.States},
 		OpenTopic:    b.topics.Open,
 		DeleteTopic:  b.topics.Delete,
 		Require:      b.meta.Require,

@@ -18,8 +18,11 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
+	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -187,8 +190,10 @@ func (b *Broker) openClone(ctx context.Context) error {
 		err = b.owner.StopMirrors(ctx, slices.Collect(maps.Keys(c.topics)), "")
 	}
 	var positions []group.Position
+	shares := map[string][]plan.Share{}
 	for id, t := range c.topics {
 		positions = append(positions, rewind.Positions(t.Name, t.Groups)...)
+		window.AddShares(shares, t.Name, t.Shares)
 		if err == nil {
 			err = each(id, func(of kafka.PartitionID, part rehearsal.Part, p *partition.Partition) error {
 				p.Inherit(c.mirror.Inherited(c.running, of, part))
@@ -198,6 +203,11 @@ func (b *Broker) openClone(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	for name, list := range shares {
+		if _, err := b.shares.States.Replace(ctx, name, leaders.SharePositions(list)); err != nil {
+			return err
+		}
 	}
 	return b.groups.SetPositions(ctx, nil, positions)
 }

@@ -112,6 +112,9 @@ func (r *runner) knownHere() readiness.Here {
 	here.OffsetGap, here.Recovery = settings.OffsetGapMax(link), r.recoveryHere(img, link)
 	here.SizesGaps = here.OffsetGap > settings.OffsetGap(link)
 	here.Failback = r.checkedFailback(link)
+	here.GroupConfigs = func(group string, there map[string]string) plan.GroupConfigs {
+		return stored.GroupConfigs(img, link.RemoteClusterID, plan.GroupName(set.Offsets.GroupPrefix, group), there)
+	}
 	registries := settings.SchemasOf(link)
 	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != ""}
 	here.Clients = r.checkedClients(img, link)

@@ -24,6 +24,8 @@ type Env struct {
 	Metadata   Metadata
 	Partitions Partitions
 	Groups     Groups
+	Shares     local.Shares  // nil for none
+	Streams    local.Streams // the same
 	// Transactions is this cluster's own coordinator; nil for none, as where nothing is reversed or restored.
 	Transactions Transactions
 	// OpenTopic opens the partitions of a topic that was just stored or widened, and returns when they are open.

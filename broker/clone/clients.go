@@ -114,6 +114,13 @@ func (c *Clients) Observed(of rehearsal.Clone) api.RehearsalObserved {
 			}
 		}
 	}
+	for _, t := range of.Topics {
+		for _, s := range t.Shares {
+			if !c.seen[fact{"group", shorten(s.Group), ""}] {
+				groups = append(groups, shorten(s.Group))
+			}
+		}
+	}
 	for _, a := range of.ACLs {
 		if a.Permission == "ALLOW" && a.Principal != "User:*" && !c.seen[fact{"principal", shorten(a.Principal), ""}] {
 			principals = append(principals, shorten(a.Principal))

@@ -70,5 +70,6 @@ func Settings(b rehearsal.Broker, given map[string]string, address, advertise st
 	}
 	// Its data is thrown away, and fewer partitions start sooner.
 	set["hawser.sync.enable"], set["offsets.topic.num.partitions"], set["transaction.state.log.num.partitions"] = "false", "4", "4"
+	set["share.coordinator.state.topic.num.partitions"] = "4"
 	return set, config.Broker.Check(set)
 }

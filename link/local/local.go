@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/group"
@@ -17,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/txn"
 )
 
@@ -25,6 +28,8 @@ type Broker struct {
 	Metadata     Metadata
 	Partitions   Partitions
 	Groups       Groups
+	Shares       Shares       // nil for none
+	Streams      Streams      // the same
 	Transactions Transactions // this cluster's own; nil for none
 	OpenTopic    func(ctx context.Context, id kafka.TopicID) error
 	// DeleteTopic deletes a topic that a link has created for its own use.
@@ -123,6 +128,35 @@ type Groups interface {
 	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
 	Committed(topic string) map[string][]group.Synced
 	Undecided(topic string) (groups []string)
+}
+
+// Shares is what links use of share.Store, which has the states of this broker's share groups, and of share.States.
+type Shares interface {
+	OnTopics(topics []string) map[string][]share.Position
+	Put(ctx context.Context, group string, list []share.Position, live func(kafka.TopicPartition) bool) (written int, err error)
+	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
+	Claim(ctx context.Context, group string) error
+	Home(group string) kafka.TopicPartition
+}
+
+// StoredShares implements Shares.
+type StoredShares struct {
+	*share.Store
+	States *share.States
+}
+
+// Claim implements Shares.
+func (s StoredShares) Claim(ctx context.Context, group string) error {
+	return s.States.Claim(ctx, group)
+}
+
+// Home implements Shares.
+func (s StoredShares) Home(group string) kafka.TopicPartition { return s.States.Home(group) }
+
+// Streams is what links use of group.Coordinator for streams groups.
+type Streams interface {
+	Ensure(ctx context.Context, group string, kind group.Kind) error
+	Topology(group string) *kmsg.StreamsGroupHeartbeatRequestTopology
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

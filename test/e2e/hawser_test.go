@@ -53,7 +53,7 @@ func run(m *testing.M) int {
 	}
 	go watchHeap()
 	code := m.Run()
-	for _, k := range []*Kafka{shared.kafka, guarded.kafka} {
+	for _, k := range []*Kafka{shared.kafka, guarded.kafka, newest.kafka} {
 		if k != nil {
 			k.Close()
 			os.RemoveAll(k.dir)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/rest/api"
@@ -48,20 +47,11 @@ func limitReader(t *testing.T, client *kgo.Client) {
 }
 
 // shareMember joins a share group, or leaves it with the epoch -1.
-func shareMember(t *testing.T, client *kgo.Client, group string, epoch int32) {
-	t.Helper()
-	eventually.Within(t, pushPatience, "the share group answers", func() (bool, any) {
-		resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: "AAAAAAAAAAAAAAAAAAAAAQ", MemberEpoch: epoch,
-			SubscribedTopicNames: []string{"none"}}).RequestWith(testContext(t), client)
-		return err == nil && resp.ErrorCode == 0, []any{resp, err}
-	})
-}
-
 // A Kafka has 12 things that a link leaves behind. The check names them, also when Kafka is down and hawser has restarted, and nothing once they
 // are fixed.
 func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	t.Parallel()
-	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"link", "secret"}}, Properties: []string{"group.share.enable=true"}})
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"link", "secret"}}, Properties: []string{"delegation.token.secret.key=key"}})
 	args, _ := securedArgs(t)
 	if os.Getenv("HAWSER_E2E_STORE") != "cluster" {
 		args = append(args, "--node-id", "7")
@@ -74,7 +64,6 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	CreateTopic(t, source, "large", 64, 1, map[string]string{"retention.bytes": "10000000000000"})
 	produce(t, source, texts("orders", "v", 0, 3)...)
 	commit(t, source, "billing", "orders", 2)
-	shareMember(t, source, "queue", 0)
 	limitReader(t, source)
 	allowOn(t, source, kadm.NewACLs().Topics("orders"), "reader", kadm.OpRead)
 	allowOn(t, source, kadm.NewACLs().Topics("*"), "link", kadm.OpRead, kadm.OpDescribeConfigs)
@@ -87,7 +76,7 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	}
 	h.says(0, "mirror pause paused")
 	gaps := []string{"TOPIC_NOT_MIRRORED:users", "SCHEMAS_NOT_MIRRORED:_schemas", "MIRROR_NOT_ACTIVE:paused", "GROUP_NOT_SYNCED:billing",
-		"SHARE_GROUP:queue", "ACLS_NOT_SYNCED:User:reader", "ACLS_NOT_SYNCED:User:link", "NO_CREDENTIALS:User:reader", "NO_CREDENTIALS:User:link",
+		"DELEGATION_TOKENS", "ACLS_NOT_SYNCED:User:reader", "ACLS_NOT_SYNCED:User:link", "NO_CREDENTIALS:User:reader", "NO_CREDENTIALS:User:link",
 		"QUOTA_DIFFERS:user=reader", "NO_OFFSET_GAP", "NO_FAILBACK_PERMISSION"}
 	if os.Getenv("HAWSER_E2E_STORE") == "" {
 		gaps = append(gaps, "DISK_TOO_SMALL")
@@ -100,7 +89,7 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	h.Stop()
 	h.Start()
 	h.says(0, "mirror failover --dry-run orders", "hawser link check east")
-	h.says(1, "link check east", "SOURCE_NOT_READ", "The source was read at", "would cost", "GROUP_NOT_SYNCED", "SHARE_GROUP", "QUOTA_DIFFERS")
+	h.says(1, "link check east", "SOURCE_NOT_READ", "The source was read at", "would cost", "GROUP_NOT_SYNCED", "DELEGATION_TOKENS", "QUOTA_DIFFERS")
 	h.says(0, "link update east --remove bootstrap.address.map")
 
 	h.says(0, "link update east --sync-groups * --sync-acls --auto-mirror users,_schemas --config failover.offset.gap=1000")
@@ -117,12 +106,8 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 	allowOn(t, source, kadm.NewACLs().Clusters(), "link", kadm.OpAlter)
 	_, err := kadm.NewClient(source).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "retention.bytes", Value: new("1000")}}, "large")
 	fatal(t, err)
-	h.waitFindings("SHARE_GROUP:queue")
-	h.says(0, "link check east --acknowledge SHARE_GROUP:qu*", "is ready for a failover", "Acknowledged findings: 1")
-	h.says(0, "link update east --remove check.acknowledged")
-	shareMember(t, source, "queue", -1)
-	_, err = kadm.NewClient(source).DeleteGroups(testContext(t), "queue")
-	fatal(t, err)
+	h.waitFindings("DELEGATION_TOKENS")
+	h.says(0, "link check east --acknowledge DELEGATION_TOKENS", "is ready for a failover", "Acknowledged findings: 1")
 	if code := h.waitFindings(); code != 0 {
 		t.Errorf("the exit code is %d", code)
 	}

@@ -101,13 +101,15 @@ type Here struct {
 	Clients     Clients
 	Recovery    Recovery
 	Registries  Registries
+
+	GroupConfigs func(group string, there map[string]string) plan.GroupConfigs // for a name on the source
 }
 
 // There is what the source has.
 type There struct {
 	Topics   []string            // without internal ones
 	Groups   map[string][]string // the topics of each group's offsets
-	Types    map[string]string   // of groups, such as share
+	Shares   map[string]ShareGroup
 	ACLs     []plan.ACL
 	Open     bool                // it has no authorizer
 	Users    map[string][]string // the SCRAM mechanisms of each
@@ -120,6 +122,9 @@ type There struct {
 	Traffic  Traffic
 	Schemas  SchemaSample
 	Unread   map[string]string // why a part could not be read, by its name
+
+	GroupConfigs map[string]map[string]string // of the synced groups that have some
+	Unsupported  source.Unsupported
 }
 
 type findings []Finding
@@ -157,7 +162,7 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 	outdated := func(one Finding) bool {
 		_, stopped := here.Stopped[one.Subject]
-		return !one.OfSource || one.Code == codeNotMirrored && (stopped || here.serves(one.Subject)) ||
+		return !one.OfSource || slices.Contains(retired, one.Code) || one.Code == codeNotMirrored && (stopped || here.serves(one.Subject)) ||
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
 	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), outdated)...)
@@ -167,6 +172,9 @@ func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 func find(here Here, there There) (f findings) {
 	f.topics(here, there)
 	f.groups(here, there)
+	f.shareGroups(here, there)
+	f.groupConfigs(here, there)
+	f.unsupported(there)
 	f.acls(here, there)
 	f.listeners(here, there)
 	f.users(here, there)
@@ -270,22 +278,10 @@ func (f *findings) topics(here Here, there There) {
 
 func (f *findings) groups(here Here, there There) {
 	for group, topics := range there.Groups {
-		read := slices.IndexFunc(topics, func(topic string) bool {
-			m, is := here.Mirrors[topic]
-			return is && !m.OtherLink
-		})
+		read := slices.IndexFunc(topics, here.mirrorsOwn)
 		if read >= 0 && !here.SyncsGroup(group) {
 			f.add(Error, "GROUP_NOT_SYNCED", group, here.update("--sync-groups", "*"),
 				"The group reads topic '%s', but its offsets are not synced. It would start at auto.offset.reset.", topics[read])
-		}
-	}
-	for group, kind := range there.Types {
-		switch strings.ToLower(kind) {
-		case "share":
-			f.add(Error, "SHARE_GROUP", group, "use a consumer group", "Hawser has no share groups, so its consumers could not continue.")
-		case "streams":
-			f.add(Error, "STREAMS_GROUP", group, "set group.protocol=classic when the application moves",
-				"Hawser does not have the protocol of streams groups.")
 		}
 	}
 	for task, text := range here.TaskErrors {
@@ -323,7 +319,7 @@ func (f *findings) cluster(here Here, there There) {
 			severity = Error
 		}
 		f.add(severity, "NOT_CHECKED", part, "give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster, READ and DESCRIBE_CONFIGS on all "+
-			"topics, and DESCRIBE on all groups", "%s", why)
+			"topics, and DESCRIBE and DESCRIBE_CONFIGS on all groups", "%s", why)
 	}
 	if !here.Certificate.IsZero() && here.Certificate.Sub(here.Now) < certificateWarning {
 		f.add(Warning, "CERTIFICATE_ENDS", "", here.update("--config", "ssl.keystore.location=FILE"),

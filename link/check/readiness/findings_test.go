@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -23,11 +24,15 @@ func ready() (Here, There) {
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
 				"elsewhere": {Topic: "elsewhere", OtherLink: true, Status: "ACTIVE", RPO: new(time.Duration)}},
 			Link: "l", Listeners: []Listener{sasl}, Login: sasl, Stopped: map[string]Stopped{"moved": {Topic: "moved"}}, ACLs: map[plan.ACL]bool{acl: true}, Users: map[string][]string{"app": sasl.Mechanisms},
-			Quotas:     map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
+			Quotas: map[meta.QuotaEntity]*meta.Quota{{User: "app"}: {Values: quota}},
+			GroupConfigs: func(_ string, there map[string]string) plan.GroupConfigs {
+				return plan.GroupConfigs{Here: map[string]string{"share.isolation.level": "read_committed"}, There: there}
+			},
 			SyncsGroup: func(group string) bool { return group == "billing" }, SyncsACL: func(plan.ACL) bool { return false }},
 		There{Bytes: map[string]int64{"orders": 100, "elsewhere": 500}, Topics: []string{"orders", "elsewhere", "moved"}, ACLs: []plan.ACL{acl},
-			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Types: map[string]string{"billing": "classic"},
-			Users: map[string][]string{"app": sasl.Mechanisms}, Quotas: plan.Quotas{{User: "app"}: quota}}
+			Groups: map[string][]string{"billing": {"orders"}, "other": {"elsewhere"}}, Shares: map[string]ShareGroup{"billing": {}},
+			GroupConfigs: map[string]map[string]string{"billing": {"share.isolation.level": "read_committed", "share.auto.offset.reset": "earliest"}},
+			Users:        map[string][]string{"app": sasl.Mechanisms}, Quotas: plan.Quotas{{User: "app"}: quota}}
 }
 
 func TestEachGapIsFoundAlone(t *testing.T) {
@@ -49,16 +54,24 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"ONE_DISK:": func(h *Here, _ *There) {
 			h.Mirrors["orders"] = Mirror{Status: "ACTIVE", RPO: new(time.Duration), Replicas: 3}
 		},
-		"GROUP_NOT_SYNCED:audit":   func(_ *Here, s *There) { s.Groups["audit"] = []string{"moved", "orders"} },
-		"SHARE_GROUP:queue":        func(_ *Here, s *There) { s.Types["queue"] = "Share" },
-		"STREAMS_GROUP:app":        func(_ *Here, s *There) { s.Types["app"] = "streams" },
-		"TASK_IN_ERROR:AclSync":    func(h *Here, _ *There) { h.TaskErrors = map[string]string{"AclSync": "denied"} },
-		"NO_CREDENTIALS:User:idle": func(_ *Here, s *There) { s.Users["idle"] = s.Users["app"] },
-		"SCRAM_NOT_ENABLED:":       func(h *Here, _ *There) { h.Listeners[0].Mechanisms, h.Login.Mechanisms = []string{"PLAIN"}, nil },
-		"NO_LIKE_LISTENER:":        func(h *Here, _ *There) { h.Login.Protocol = "SASL_PLAINTEXT" },
-		"CERTIFICATE_EXPIRED:IN":   func(h *Here, _ *There) { h.Listeners[0].Expires = h.Now },
-		"CERTIFICATE_ENDS:IN":      func(h *Here, _ *There) { h.Listeners[0].Expires = h.Now.Add(time.Hour) },
-		"NO_ACLS:orders":           func(_ *Here, s *There) { s.Open, s.ACLs = true, nil },
+		"GROUP_NOT_SYNCED:audit": func(_ *Here, s *There) { s.Groups["audit"] = []string{"moved", "orders"} },
+		"SHARE_STATE_NOT_READ:":  func(_ *Here, s *There) { s.Shares["billing"] = ShareGroup{StartsOnly: true} },
+		"SHARE_GROUP_WITHOUT_POSITION:billing": func(_ *Here, s *There) {
+			s.Shares["billing"] = ShareGroup{Undecided: []kafka.TopicPartition{{Topic: "orders"}}}
+		},
+		"GROUP_CONFIG_DIFFERS:billing": func(_ *Here, s *There) { s.GroupConfigs["billing"]["share.isolation.level"] = "read_uncommitted" },
+		"GROUP_CONFIG_DIFFERS:new":     func(_ *Here, s *There) { s.GroupConfigs["new"] = map[string]string{"of.kafka.5": "1"} },
+		"DEAD_LETTER_TOPIC:billing":    func(_ *Here, s *There) { s.GroupConfigs["billing"][deadLetters] = "dlq.billing" },
+		"TWO_PHASE_COMMIT:":            func(_ *Here, s *There) { s.Unsupported.TwoPhaseCommit = true },
+		"DELEGATION_TOKENS:":           func(_ *Here, s *There) { s.Unsupported.DelegationTokens = true },
+		"CLIENT_TELEMETRY:all":         func(_ *Here, s *There) { s.Unsupported.Subscriptions = []string{"all"} },
+		"TASK_IN_ERROR:AclSync":        func(h *Here, _ *There) { h.TaskErrors = map[string]string{"AclSync": "denied"} },
+		"NO_CREDENTIALS:User:idle":     func(_ *Here, s *There) { s.Users["idle"] = s.Users["app"] },
+		"SCRAM_NOT_ENABLED:":           func(h *Here, _ *There) { h.Listeners[0].Mechanisms, h.Login.Mechanisms = []string{"PLAIN"}, nil },
+		"NO_LIKE_LISTENER:":            func(h *Here, _ *There) { h.Login.Protocol = "SASL_PLAINTEXT" },
+		"CERTIFICATE_EXPIRED:IN":       func(h *Here, _ *There) { h.Listeners[0].Expires = h.Now },
+		"CERTIFICATE_ENDS:IN":          func(h *Here, _ *There) { h.Listeners[0].Expires = h.Now.Add(time.Hour) },
+		"NO_ACLS:orders":               func(_ *Here, s *There) { s.Open, s.ACLs = true, nil },
 		"LOGIN_REQUIRED:": func(h *Here, s *There) {
 			s.Open, s.ACLs, s.Users, h.Authorizer, h.Login = true, nil, nil, false, Listener{Listener: plan.Listener{Protocol: "PLAINTEXT"}}
 		},

@@ -16,7 +16,10 @@ import (
 // Source is what a check reads of source.Cluster.
 type Source interface {
 	source.Client
-	GroupTypes(ctx context.Context) (map[string]string, error)
+	Listed(kinds ...string) []string
+	Shares(ctx context.Context, groups, topics []string) (map[string]source.Shares, error)
+	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]source.TopicConfigs, error)
+	Unsupported(ctx context.Context) (source.Unsupported, error)
 	Quotas(ctx context.Context) (plan.Quotas, error)
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 	TopicBytes(ctx context.Context) (map[string]int64, error)
@@ -57,6 +60,7 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 		}
 	}
 	note(partGroups, readGroups(ctx, src, &there))
+	note("group configs", readGroupConfigs(ctx, src, here, &there))
 	there.ACLs, err = src.ACLs(ctx)
 	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled
 	note(partACLs, err)
@@ -71,6 +75,10 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 	}
 	there.Quotas, err = src.Quotas(ctx)
 	note("quotas", err)
+	if err == nil { // the same permission
+		there.Unsupported, err = src.Unsupported(ctx)
+		note("broker configs", err)
+	}
 	if here.OneDisk {
 		there.Bytes, err = src.TopicBytes(ctx)
 		note("topic sizes", err)
@@ -144,23 +152,4 @@ func readPermissions(ctx context.Context, src Source, here Here, there *There) e
 		there.Denied, err = src.Denied(ctx)
 	}
 	return err
-}
-
-func readGroups(ctx context.Context, src Source, there *There) error {
-	names, listErr := src.Groups(ctx) // with an error, it has the groups of the other coordinators
-	offsets, err := src.GroupOffsets(ctx, names, nil)
-	for _, group := range names {
-		var topics []string
-		for _, c := range offsets[group].List {
-			topics = append(topics, c.TopicPartition.Topic)
-		}
-		slices.Sort(topics)
-		there.Groups[group] = slices.Compact(topics)
-		if err == nil {
-			err = offsets[group].Err
-		}
-	}
-	types, typeErr := src.GroupTypes(ctx)
-	there.Types = types
-	return errors.Join(listErr, err, typeErr)
 }

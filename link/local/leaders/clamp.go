@@ -23,20 +23,37 @@ func clampOf(m stored.Mirror, ends []kafka.Offset) clamp {
 	return clamp{m.Topic.Name, stages{m.Topic.ID: stageOf(m.Rec)}, ends}
 }
 
-func clampHere(ctx context.Context, b *local.Broker, in clamp) (lowered int, _ error) {
+func clampsOf(list []*Clamping) []clamp {
+	asked := make([]clamp, len(list))
+	for i, c := range list {
+		asked[i] = clampOf(c.Mirror, c.Ends)
+	}
+	return asked
+}
+
+// lowerer is the Clamp of consumer groups or share groups.
+type lowerer func(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
+
+func clampHere(ctx context.Context, b *local.Broker, in clamp, lower lowerer) (lowered int, _ error) {
 	leave, err := in.Stages.enter(b)
 	if err != nil {
 		return 0, err
 	}
 	defer leave()
-	return b.Groups.Clamp(partition.UseReserve(ctx), in.Topic, in.Ends)
+	return lower(partition.UseReserve(ctx), in.Topic, in.Ends)
 }
 
-var clampCall = onCoordinators("groups.clamp", kafka.ConsumerOffsetsTopic, clampHere)
+var clampCall = onCoordinators("groups.clamp", kafka.ConsumerOffsetsTopic, func(ctx context.Context, b *local.Broker, in clamp) (int, error) {
+	return clampHere(ctx, b, in, b.Groups.Clamp)
+})
 
-// Clamp lowers the committed offsets of all groups on a topic to these ends; see group.Coordinator.Clamp.
+// Clamp lowers the committed offsets of all groups on a topic to these ends, and cuts the states of share groups there; see
+// group.Coordinator.Clamp.
 func Clamp(ctx context.Context, b *local.Broker, m stored.Mirror, ends []kafka.Offset) (lowered int, err error) {
-	return sum(clampCall.ask(ctx, b, clampOf(m, ends)))
+	c := &Clamping{Mirror: m, Ends: ends}
+	c.Lowered, c.Err = sum(clampCall.ask(ctx, b, clampOf(m, ends)))
+	clampShares(ctx, b, []*Clamping{c})
+	return c.Lowered, c.Err
 }
 
 const (
@@ -48,17 +65,21 @@ const (
 
 var clampManyCall = onCoordinators("groups.clamp-many", kafka.ConsumerOffsetsTopic,
 	func(ctx context.Context, b *local.Broker, list []clamp) ([]int, error) {
-		lowered := make([]int, len(list))
-		var g errgroup.Group
-		g.SetLimit(clampsAtOnce)
-		for i, one := range list {
-			g.Go(func() (err error) {
-				lowered[i], err = clampHere(ctx, b, one)
-				return err
-			})
-		}
-		return lowered, g.Wait()
+		return clampEach(ctx, b, list, b.Groups.Clamp)
 	})
+
+func clampEach(ctx context.Context, b *local.Broker, list []clamp, lower lowerer) ([]int, error) {
+	lowered := make([]int, len(list))
+	var g errgroup.Group
+	g.SetLimit(clampsAtOnce)
+	for i, one := range list {
+		g.Go(func() (err error) {
+			lowered[i], err = clampHere(ctx, b, one, lower)
+			return err
+		})
+	}
+	return lowered, g.Wait()
+}
 
 // Clamping is a topic in ClampAll.
 type Clamping struct {
@@ -74,6 +95,7 @@ type Clamping struct {
 func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
 	for some := range slices.Chunk(list, clampsPerCall) {
 		if len(some) > 1 && b.Cluster != nil && clampTogether(ctx, b, some) {
+			clampShares(ctx, b, some)
 			continue
 		}
 		var g errgroup.Group
@@ -91,12 +113,13 @@ func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
 
 // clampTogether reports whether all coordinators have lowered the offsets of all topics.
 func clampTogether(ctx context.Context, b *local.Broker, list []*Clamping) bool {
-	asked := make([]clamp, len(list))
-	for i, c := range list {
-		asked[i] = clampOf(c.Mirror, c.Ends)
-	}
-	shares, err := clampManyCall.ask(ctx, b, asked)
-	for _, lowered := range shares {
+	shares, err := clampManyCall.ask(ctx, b, clampsOf(list))
+	return addLowered(list, shares) && err == nil
+}
+
+// addLowered adds the results of coordinators to the topics, and reports whether each has one for all of them.
+func addLowered(list []*Clamping, results [][]int) bool {
+	for _, lowered := range results {
 		if len(lowered) != len(list) {
 			return false
 		}
@@ -104,5 +127,5 @@ func clampTogether(ctx context.Context, b *local.Broker, list []*Clamping) bool 
 			list[i].Lowered += n
 		}
 	}
-	return err == nil
+	return true
 }

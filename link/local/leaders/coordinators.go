@@ -124,21 +124,32 @@ type Sync struct {
 	Copies []group.Synced // to be written
 	Bounds []plan.Bound   // of their partitions when the sync began
 	Kept   []group.Synced // equal on both clusters, so they must not expire
+	// Streams says that it is a streams group there. Shares replaces Copies for a share group.
+	Streams bool         `json:",omitempty"`
+	Shares  []plan.Share `json:",omitempty"`
 }
 
 var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
+	if in.Streams && b.Streams != nil {
+		// The offsets matter more, for example during an upgrade. The first member converts an empty classic group.
+		_ = b.Streams.Ensure(ctx, in.Group, group.KindStreams)
+	}
 	if len(in.Kept) > 0 {
 		b.Groups.Renew(in.Group, in.Kept)
 	}
 	if len(in.Copies) == 0 {
 		return 0, nil
 	}
-	planned := make(map[kafka.TopicPartition]plan.Bound, len(in.Bounds))
-	for _, bound := range in.Bounds {
+	return b.Groups.CommitSynced(ctx, in.Group, in.Copies, in.liveOn(b))
+}}
+
+func (s Sync) liveOn(b *local.Broker) func(kafka.TopicPartition) bool {
+	planned := make(map[kafka.TopicPartition]plan.Bound, len(s.Bounds))
+	for _, bound := range s.Bounds {
 		planned[bound.Mirror] = bound
 	}
-	return b.Groups.CommitSynced(ctx, in.Group, in.Copies, func(tp kafka.TopicPartition) bool { return in.live(b, planned[tp]) })
-}}
+	return func(tp kafka.TopicPartition) bool { return s.live(b, planned[tp]) }
+}
 
 // live is called under the group's lock (rule G1). It reports whether a partition has the role and the generation that the offset was planned
 // for. Stops and truncations are stored before they lower offsets, and the call that lowers them brings this broker's metadata up to date. So an

@@ -170,7 +170,11 @@ func (c *Cluster) FindGroups(ctx context.Context, topic string) ([]string, error
 		return nil, err
 	}
 	offsets, err := src.GroupOffsets(ctx, all, []string{topic})
-	return slices.DeleteFunc(all, func(group string) bool { return offsets[group].Err == nil && len(offsets[group].List) == 0 }), err
+	all = slices.DeleteFunc(all, func(group string) bool { return offsets[group].Err == nil && len(offsets[group].List) == 0 })
+	if cluster, is := src.(*source.Cluster); is { // their sync finds out which of them read the topic
+		all = append(all, cluster.Listed(source.ShareKind)...)
+	}
+	return all, err
 }
 
 // Start asks where a partition of the source begins.

@@ -61,6 +61,7 @@ func (t *Tasks) followCommits(ctx context.Context) {
 	found := &committed{groups: map[string]bool{}, more: make(chan struct{}, 1)}
 	var syncs sync.WaitGroup
 	syncs.Go(func() { t.syncCommitted(ctx, found) })
+	syncs.Go(func() { t.followShares(ctx, found) })
 	defer syncs.Wait()
 	told := ""
 	for wait := lookEvery; ctx.Err() == nil; {

@@ -33,6 +33,7 @@ type Offsets struct {
 	Count   func(OffsetCounts)
 	// Hurried reports whether producers may be waiting for a sync, as in a reversal. It then sends no request that it can do without. nil for never.
 	Hurried func() bool
+	Shares  sharesWriter // nil for a cluster without share groups
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -86,7 +87,7 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: errcode.Of(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
-	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), all)
+	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), append(all, listedShares(src)...))
 	return append(problems, found...), counts, err
 }
 
@@ -113,12 +114,18 @@ func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []str
 func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups []string) (problems []GroupProblem,
 	counts OffsetCounts, err error) {
 	matches := o.Matches()
-	groups = slices.DeleteFunc(slices.Clone(groups), func(g string) bool { return !matches(g) })
-	crosses := func(string) bool { return false }
-	if o.Crosses != nil {
-		crosses = o.Crosses()
+	crosses := o.crosses()
+	var committing, shares []string
+	for _, g := range groups {
+		switch {
+		case !matches(g):
+		case kindOf(src, g) == source.ShareKind:
+			shares = append(shares, g)
+		default:
+			committing = append(committing, g)
+		}
 	}
-	for chunk := range slices.Chunk(groups, groupsAtOnce) {
+	for chunk := range slices.Chunk(committing, groupsAtOnce) {
 		answers, err := src.GroupOffsets(ctx, chunk, round.sources)
 		if err != nil {
 			return problems, counts, fmt.Errorf("read the committed offsets of the source cluster: %w", err)
@@ -131,12 +138,12 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			switch {
 			case !matches(g):
 			case crosses(g):
-				problems = append(problems, o.crossing(round, g, answer))
+				problems = append(problems, crossing(g, topicsOf(o.copies(round, g, answer).Copies)))
 			case !is || errors.Is(answer.Err, kafka.GroupIDNotFound): // deleted meanwhile
 			case answer.Err != nil:
 				problems = append(problems, GroupProblem{Problem: problemOf(g, answer.Err)})
 			default:
-				writes = append(writes, write{group: g, plan: o.copies(round, g, answer)})
+				writes = append(writes, write{group: g, plan: o.copies(round, g, answer), streams: kindOf(src, g) == source.StreamsKind})
 			}
 		}
 		if err := o.dropRecreated(ctx, src, round, writes, answers); err != nil {
@@ -144,7 +151,18 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		}
 		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
 	}
+	if newer, is := src.(newGroups); is && o.Shares != nil {
+		found, err := o.syncShares(ctx, newer, round, shares, &counts)
+		return append(problems, found...), counts, cmp.Or(err, round.unknown)
+	}
 	return problems, counts, round.unknown
+}
+
+func (o *Offsets) crosses() func(group string) bool {
+	if o.Crosses == nil {
+		return func(string) bool { return false }
+	}
+	return o.Crosses()
 }
 
 // dropRecreated plans writes again without the source topics that were deleted and created again. Their offsets are positions in other records.
@@ -181,12 +199,12 @@ func (o *Offsets) dropRecreated(ctx context.Context, src Source, r *round, write
 
 // crossing rejects a group that the link on the other cluster syncs in the opposite direction, because each cluster would overwrite the offsets
 // of the other. Only topics with offsets of this group are affected. Others can be promoted without waiting for it.
-func (o *Offsets) crossing(r *round, group string, answer source.GroupOffsets) GroupProblem {
+func crossing(group string, topics []string) GroupProblem {
 	return GroupProblem{
 		Problem: plan.Problem{Code: string(mirror.Misconfiguration), Text: fmt.Sprintf(
 			"group %s matches the group filters of the link on both clusters, so its offsets are not synced. Exclude it on one cluster, or use "+
 				"LOCAL_MIRROR and REMOTE_MIRROR for different groups", group)},
-		Topics: append([]string{}, topicsOf(o.copies(r, group, answer).Copies)...),
+		Topics: append([]string{}, topics...),
 	}
 }
 
@@ -241,6 +259,7 @@ func (r *round) readHere(ctx context.Context, h Here, commits []plan.Commit) {
 type write struct {
 	group   string // its name on the source
 	plan    plan.OffsetPlan
+	streams bool
 	written int
 	err     error
 }
@@ -251,6 +270,7 @@ func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts
 	var all sync.WaitGroup
 	for i := range writes {
 		if w := &writes[i]; len(w.plan.Copies)+len(w.plan.Kept) > 0 {
+			w.plan.Streams = w.streams
 			all.Go(func() { w.written, w.err = o.Here.Commit(ctx, plan.GroupName(prefix, w.group), w.plan, r.bounds) })
 		}
 	}

@@ -67,6 +67,9 @@ func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
 	var err error
 	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
 		found, _, err = t.offsets.Sync(ctx, taskMirrors(ready))
+		if err == nil && !t.roles().Busy() { // in a reversal, producers wait
+			err = t.syncGroupConfigs(ctx)
+		}
 	})
 	if runErr != nil {
 		err = runErr

@@ -57,7 +57,7 @@ func (l thisCluster) Commit(ctx context.Context, name string, p plan.OffsetPlan,
 }
 
 func (l thisCluster) commit(ctx context.Context, name string, p plan.OffsetPlan, bounds Bounds, role meta.Role) (int, error) {
-	s := leaders.Sync{Link: l.id, Group: name, Role: role, Copies: synced(p.Copies), Kept: synced(p.Kept)}
+	s := leaders.Sync{Link: l.id, Group: name, Role: role, Copies: synced(p.Copies), Kept: synced(p.Kept), Streams: p.Streams}
 	for _, c := range p.Copies {
 		s.Bounds = append(s.Bounds, bounds[c.TopicPartition])
 	}

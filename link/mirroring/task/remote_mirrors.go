@@ -15,6 +15,11 @@ import (
 // offsets from the other cluster's mirror topics to the topics here that they mirror (REMOTE_MIRROR).
 func (t *Tasks) syncOffsets(ctx context.Context) Result {
 	res := t.offsets.Run(ctx)
+	if res.Err == nil && len(t.offsets.Here.Mirrors()) > 0 {
+		if err := t.syncGroupConfigs(ctx); err != nil {
+			res.Problems = append(res.Problems, plan.Problem{Code: errcode.Of(err), Text: err.Error()})
+		}
+	}
 	if !t.syncsRemote() || ctx.Err() != nil {
 		return res
 	}

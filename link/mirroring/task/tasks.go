@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Link is what tasks need of the link that they belong to.
@@ -103,6 +104,9 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Crosses: func() func(string) bool { return t.remoteFilters().MatchLocal },
 		Prefix:  func() string { return "" },
 		Count:   t.count,
+	}
+	if broker.Shares != nil {
+		t.offsets.Shares, t.remoteOffsets.Shares = t.sharesWriter(meta.RoleMirror), t.sharesWriter(meta.RoleOpen)
 	}
 	create := &AutoCreate{
 		Source: src, Here: here, AtOnce: broker.CreatesAtOnce,

@@ -62,6 +62,7 @@ type Topic struct {
 	Gap               int64
 	Parts             []Part
 	Groups            []window.Commit
+	Shares            []window.Share `json:",omitempty"`
 }
 
 // Part is a partition of a clone. The records from Start to Base stay in the mirror. Those from there to Fork belong to open transactions, so
@@ -103,7 +104,7 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, p *
 	for _, m := range mirrors {
 		planned := p.Topics[m.Topic.ID]
 		t := Topic{ID: m.Topic.ID, Shown: m.Topic.Shown(), Name: m.Topic.Name, ReplicationFactor: m.Topic.ReplicationFactor, Configs: m.Topic.Configs,
-			Gap: p.Gap, Groups: planned.Groups}
+			Gap: p.Gap, Groups: planned.Groups, Shares: planned.Shares}
 		for n, cut := range planned.Parts {
 			live, part := p.Now.Live[m.Topic.ID][int32(n)], epochs[m.Topic.ID][int32(n)]
 			part.Start, part.Base, part.Commits = live.LogStart, planned.Stable[n], cut.Commits

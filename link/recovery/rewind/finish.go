@@ -180,11 +180,16 @@ func (r *Rewinder) finish(ctx context.Context, mirrors []stored.Mirror) (done []
 	}
 	if p.setsGroups() && !plant.On("rewind-keeps-offsets") {
 		var positions []group.Position
+		shares := map[string][]plan.Share{}
 		for _, m := range mirrors {
+			window.AddShares(shares, m.Topic.Name, p.Topics[m.Topic.ID].Shares)
 			positions = append(positions, Positions(m.Topic.Name, p.Topics[m.Topic.ID].Groups)...)
 		}
 		if err := leaders.SetPositions(ctx, r.Broker, mirrors, positions); err != nil {
 			return nil, fmt.Errorf("set the offsets of groups: %w", err)
+		}
+		if err := leaders.SetShares(ctx, r.Broker, mirrors, shares); err != nil {
+			return nil, fmt.Errorf("set the state of share groups: %w", err)
 		}
 	}
 	return r.change(ctx, mirrors, func(_ *meta.Image, _ kafka.TopicID, w *meta.Rewind) { w.Done = true })

@@ -54,6 +54,7 @@ type Plan struct {
 type Topic struct {
 	Parts  []meta.RewindPart `json:"parts"`
 	Groups []window.Commit   `json:"groups,omitempty"` // all offsets on it afterwards
+	Shares []window.Share    `json:"shares,omitempty"` // the same for share groups
 	// Stable are the last stable offsets of what stays, by partition, before open transactions are ended.
 	Stable []kafka.Offset `json:"stable,omitempty"`
 }
@@ -175,7 +176,12 @@ func returnTo(img *meta.Image, m stored.Mirror, target window.Checkpoint, now wi
 	if !known {
 		return nil, refuse("Topic '%s' has no checkpoint at that time. Choose another time.", m.Topic.Name)
 	}
-	t := &Topic{Groups: slices.Clone(then.Groups)}
+	t := &Topic{Groups: slices.Clone(then.Groups), Shares: slices.Clone(then.Shares)}
+	for _, s := range now.Topics[m.Topic.ID].Shares { // without a position, a later group would skip the jobs before its first fetch
+		if _, had := slices.BinarySearchFunc(then.Shares, s, window.CompareShares); !had {
+			t.Shares = append(t.Shares, s)
+		}
+	}
 	for p := range m.Topic.Partitions {
 		live := now.Live[m.Topic.ID][p]
 		old := window.Part{Stable: live.LogStart, End: live.LogStart, Truncations: live.Truncations, Home: live.Home}
@@ -260,6 +266,10 @@ func (t *Topic) finish(topic *meta.Topic, now window.Now) error {
 	t.Groups = slices.DeleteFunc(t.Groups, func(c window.Commit) bool { return c.Partition < 0 || int(c.Partition) >= len(t.Parts) })
 	for i, c := range t.Groups {
 		t.Groups[i].Offset = min(c.Offset, t.Parts[c.Partition].To)
+	}
+	t.Shares = slices.DeleteFunc(t.Shares, func(s window.Share) bool { return s.Partition < 0 || int(s.Partition) >= len(t.Parts) })
+	for i, s := range t.Shares {
+		t.Shares[i].State = s.State.Cut(t.Parts[s.Partition].To)
 	}
 	return nil
 }

@@ -11,8 +11,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/share/ranges"
 )
 
 // Checkpoint is the state of mirror topics at one time. It has nothing that the source got later.
@@ -25,6 +27,7 @@ type Checkpoint struct {
 type Topic struct {
 	Parts  []Part   `json:"parts"`
 	Groups []Commit `json:"groups,omitempty"` // by group and partition
+	Shares []Share  `json:"shares,omitempty"` // the same
 	// CaughtUpMs is when the topic last had all records of its source, in Unix ms: Never if that is unknown, and 0 if it was within lately. So
 	// an idle topic does not change.
 	CaughtUpMs int64 `json:"caught_up_ms,omitempty"`
@@ -54,6 +57,25 @@ type Commit struct {
 	Metadata  string       `json:"m,omitempty"`
 }
 
+// Share is the state of a share group on a partition of a topic.
+type Share struct {
+	Group     string          `json:"g"`
+	Partition int32           `json:"p,omitempty"`
+	State     ranges.Snapshot `json:"s"`
+}
+
+// CompareShares orders by group and partition.
+func CompareShares(a, b Share) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
+}
+
+// AddShares adds the states on a topic to those of each group.
+func AddShares(byGroup map[string][]plan.Share, topic string, list []Share) {
+	for _, s := range list {
+		byGroup[s.Group] = append(byGroup[s.Group], plan.Share{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: s.Partition}, Snapshot: s.State})
+	}
+}
+
 // SortCommits sorts by group and partition.
 func SortCommits(list []Commit) {
 	slices.SortFunc(list, func(a, b Commit) int {
@@ -71,7 +93,8 @@ func (c Checkpoint) CaughtUpMs(topic kafka.TopicID) int64 {
 }
 
 func (t Topic) equal(other Topic) bool {
-	return t.CaughtUpMs == other.CaughtUpMs && slices.Equal(t.Parts, other.Parts) && slices.Equal(t.Groups, other.Groups)
+	return t.CaughtUpMs == other.CaughtUpMs && slices.Equal(t.Parts, other.Parts) && slices.Equal(t.Groups, other.Groups) &&
+		slices.EqualFunc(t.Shares, other.Shares, func(a, b Share) bool { return CompareShares(a, b) == 0 && a.State.Equal(b.State) })
 }
 
 // Live is what the leader of a mirror partition knows now.
@@ -123,6 +146,16 @@ func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error)
 	if err != nil {
 		return Now{}, fmt.Errorf("read the offsets of groups: %w", err)
 	}
+	states, err := leaders.SharesOn(ctx, k.Broker, mirrors)
+	if err != nil {
+		return Now{}, fmt.Errorf("read the state of share groups: %w", err)
+	}
+	shares := map[string][]Share{}
+	for name, list := range states {
+		for _, s := range list {
+			shares[s.Topic] = append(shares[s.Topic], Share{name, s.Partition, s.Snapshot})
+		}
+	}
 	var now Now
 	commits := map[string][]Commit{}
 	for _, p := range positions {
@@ -139,7 +172,8 @@ func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error)
 		if !now.Live.Every(m.Topic, func(l Live) bool { return l.Unusable == "" }) {
 			continue
 		}
-		t := Topic{Groups: commits[m.Topic.Name], CaughtUpMs: now.AtMs}
+		t := Topic{Groups: commits[m.Topic.Name], Shares: shares[m.Topic.Name], CaughtUpMs: now.AtMs}
+		slices.SortFunc(t.Shares, CompareShares)
 		SortCommits(t.Groups)
 		for p := range m.Topic.Partitions {
 			one := now.Live[m.Topic.ID][p]

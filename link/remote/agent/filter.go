@@ -22,12 +22,13 @@ var (
 	reads = []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata, kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch, kmsg.FindCoordinator,
 		kmsg.OffsetFetch, kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.DescribeConfigs, kmsg.DescribeACLs,
 		kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeLogDirs, kmsg.DescribeCluster, kmsg.DescribeProducers,
-		kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.StreamsGroupDescribe,
+		kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.StreamsGroupDescribe, kmsg.ListConfigResources,
 		kmsg.Key(protocol.Hello), kmsg.Key(protocol.DescribeMirrors), kmsg.Key(protocol.Chain), kmsg.Key(protocol.DescribeACLs),
 		kmsg.Key(protocol.DescribeAncestors)}
 	// writes are those of failbacks, fences and forwarding.
 	writes = []kmsg.Key{kmsg.Produce, kmsg.WriteTxnMarkers, kmsg.OffsetCommit, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions,
-		kmsg.DeleteRecords, kmsg.IncrementalAlterConfigs, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterShareGroupOffsets, kmsg.AlterClientQuotas}
+		kmsg.DeleteRecords, kmsg.IncrementalAlterConfigs, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterShareGroupOffsets, kmsg.AlterClientQuotas,
+		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat}
 )
 
 // inspectedMax is the largest request that is decoded, in bytes. A Fetch of 200,000 partitions fits.

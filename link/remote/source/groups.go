@@ -19,8 +19,14 @@ import (
 // groupsAsked is the maximum number of groups in one offset request.
 const groupsAsked = 500
 
+// The protocol types of the groups of Kafka 4.
+const (
+	ShareKind   = "share"
+	StreamsKind = "streams"
+)
+
 // offsetKinds are the protocol types of groups that commit offsets. A group without members has the type "".
-var offsetKinds = []string{"", "consumer", "streams"}
+var offsetKinds = []string{"", "consumer", StreamsKind}
 
 // GroupOffsets has the committed offsets of a group.
 type GroupOffsets struct {
@@ -70,6 +76,7 @@ func (c *Cluster) groupsByKind(ctx context.Context) (map[string][]string, error)
 			failures = append(failures, c.classify(shard.Err, address))
 		}
 	}
+	c.noteListed(ids, len(failures) == 0)
 	return ids, errors.Join(failures...)
 }
 

@@ -10,19 +10,6 @@ import (
 
 // This file reads what a link does not copy, so that a check can report it.
 
-// GroupTypes returns the type of each group, such as classic or share. It is empty before Kafka 3.8.
-func (c *Cluster) GroupTypes(ctx context.Context) (map[string]string, error) {
-	resp, err := change[*kmsg.ListGroupsResponse](ctx, c, kmsg.NewPtrListGroupsRequest())
-	if err != nil {
-		return nil, err
-	}
-	types := map[string]string{}
-	for _, g := range resp.Groups {
-		types[g.Group] = g.GroupType
-	}
-	return types, answered(resp.ErrorCode, "the list of groups")
-}
-
 // TopicBytes returns how many bytes one copy of each topic has on the disks of the brokers. It needs DESCRIBE on the cluster.
 func (c *Cluster) TopicBytes(ctx context.Context) (map[string]int64, error) {
 	largest := map[kafka.TopicPartition]int64{}

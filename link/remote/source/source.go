@@ -74,6 +74,7 @@ type Cluster struct {
 	greeted   atomic.Bool // a broker has responded with this Config
 	anonymous atomic.Bool // the last metadata had no cluster id
 	sizes     sizes       // of Fetch responses
+	shares    shareLog
 
 	mu      sync.Mutex             // guards the following fields
 	router  *router                // created when it is first needed
@@ -84,8 +85,9 @@ type Cluster struct {
 	last    string                 // address of the last response to a request for any broker
 	brokers map[int32]string       // advertised addresses in the last metadata
 	topics  map[string]cachedTopic
-	lookup  *lookup // metadata request that collects topics
-	denied  error   // last failed authentication, and the time of the next try
+	kinds   map[string]string // the protocol types of the listed groups
+	lookup  *lookup           // metadata request that collects topics
+	denied  error             // last failed authentication, and the time of the next try
 	until   time.Time
 	closed  bool
 }
@@ -113,6 +115,7 @@ func Dial(cfg Config) (*Cluster, error) {
 		pipes:   make(map[string][]*pipe),
 		brokers: make(map[int32]string),
 		topics:  make(map[string]cachedTopic),
+		shares:  shareLog{turn: make(chan struct{}, 1)},
 	}
 	var err error
 	if c.dialer, err = newDialer(cfg); err != nil {

@@ -54,9 +54,19 @@ type Target interface {
 	DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
 	// Commit commits offsets for a group without members. ids has the IDs of their topics.
 	Commit(ctx context.Context, group string, offsets []plan.Commit, ids map[string]kafka.TopicID) error
-	// OtherGroups describes all share groups and streams groups. SetStarts is Commit for a share group.
+	// OtherGroups describes all share groups and streams groups.
 	OtherGroups(ctx context.Context) (map[string]plan.TargetGroup, error)
-	SetStarts(ctx context.Context, group string, starts []plan.Commit) error
+	GroupSupport(ctx context.Context) (plan.GroupSupport, error)
+	// Shares is GroupOffsets for share groups.
+	Shares(ctx context.Context, groups, topics []string) (map[string]Shares, error)
+	// SetShares gives a share group without members these states on the topic with this ID, and creates it if it is missing. The states have
+	// only finished ranges. exact is that of plan.GroupSupport. It returns how many finished offsets the group may get again.
+	SetShares(ctx context.Context, group string, id kafka.TopicID, list []plan.Share, exact bool) (repeated int64, _ error)
+	// CreateStreamsGroup makes a missing or empty classic group a streams group. Kafka refuses later members with another topology.
+	CreateStreamsGroup(ctx context.Context, group string, topology *kmsg.StreamsGroupHeartbeatRequestTopology) error
+	// GroupConfigs and ConfigureGroups have an error for each group.
+	GroupConfigs(ctx context.Context, groups []string) (map[string]TopicConfigs, error)
+	ConfigureGroups(ctx context.Context, configs map[string]map[string]*string, validateOnly bool) (map[string]error, error)
 	Close()
 }
 
@@ -140,21 +150,28 @@ func (c *Cluster) Denied(ctx context.Context) ([]string, error) {
 // ProducerExpiration implements Target.
 func (c *Cluster) ProducerExpiration(ctx context.Context) time.Duration {
 	const name, kafkaDefault = "producer.id.expiration.ms", 24 * time.Hour
-	brokers := c.brokerIDs()
-	if len(brokers) == 0 {
-		return kafkaDefault
-	}
-	resp, err := c.askBroker(ctx, brokers[0], &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
-		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(brokers[0])), ConfigNames: []string{name}}}})
-	if err != nil {
-		return kafkaDefault
-	}
-	for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
-		if ms, err := strconv.ParseInt(readConfigs(r).Values[name], 10, 32); err == nil {
-			return time.Duration(ms) * time.Millisecond
-		}
+	r, _ := c.brokerConfigs(ctx, name) // with an error, it has no value
+	if ms, err := strconv.ParseInt(readConfigs(r).Values[name], 10, 32); err == nil {
+		return time.Duration(ms) * time.Millisecond
 	}
 	return kafkaDefault
+}
+
+// brokerConfigs describes some configs of one broker.
+func (c *Cluster) brokerConfigs(ctx context.Context, names ...string) (none kmsg.DescribeConfigsResponseResource, _ error) {
+	brokers := c.brokerIDs()
+	if len(brokers) == 0 {
+		return none, kafka.Errorf(kafka.BrokerNotAvailable, "no broker of the source is known yet")
+	}
+	resp, err := c.askBroker(ctx, brokers[0], &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(brokers[0])), ConfigNames: names}}})
+	if err != nil {
+		return none, err
+	}
+	for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
+		return r, answered(r.ErrorCode, "the configs of broker %d", brokers[0])
+	}
+	return none, nil
 }
 
 func (c *Cluster) brokerIDs() []int32 {
@@ -231,11 +248,16 @@ func (c *Cluster) Configure(ctx context.Context, configs map[string]map[string]*
 }
 
 func (c *Cluster) configure(ctx context.Context, configs map[string]map[string]*string, validateOnly bool) (map[string]error, error) {
+	return c.configureAll(ctx, kmsg.ConfigResourceTypeTopic, configs, validateOnly)
+}
+
+func (c *Cluster) configureAll(ctx context.Context, kind kmsg.ConfigResourceType, configs map[string]map[string]*string, validateOnly bool) (
+	map[string]error, error) {
 	failed := map[string]error{}
 	for some := range slices.Chunk(slices.Sorted(maps.Keys(configs)), configsAsked) {
 		rq := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: validateOnly}
 		for _, topic := range some {
-			resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
+			resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: topic}
 			for name, value := range configs[topic] {
 				op := kmsg.IncrementalAlterConfigOpSet
 				if value == nil {
@@ -250,7 +272,7 @@ func (c *Cluster) configure(ctx context.Context, configs map[string]map[string]*
 			return nil, err
 		}
 		for _, r := range resp.Resources {
-			if err := refusal(r.ErrorCode, r.ErrorMessage, "change the configs of topic '"+r.ResourceName+"'"); err != nil {
+			if err := refusal(r.ErrorCode, r.ErrorMessage, "change the configs of "+resourceNoun(kind)+" '"+r.ResourceName+"'"); err != nil {
 				failed[r.ResourceName] = err
 			}
 		}

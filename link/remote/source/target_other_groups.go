@@ -18,12 +18,12 @@ func (c *Cluster) OtherGroups(ctx context.Context) (map[string]plan.TargetGroup,
 		return nil, err
 	}
 	all := map[string]plan.TargetGroup{}
-	for kind, describe := range map[string]func(context.Context, string) (plan.TargetGroup, error){"share": c.shareGroup, "streams": c.streamsGroup} {
+	for kind, describe := range map[string]func(context.Context, string) (plan.TargetGroup, error){ShareKind: c.shareGroup, StreamsKind: c.streamsGroup} {
 		for _, name := range byKind[kind] {
 			all[name], err = describe(ctx, name)
 			switch code := cmp.Or(codeOf(err), kafka.CodeOf(err)); {
 			case code == kafka.GroupAuthorizationFailed:
-				all[name] = plan.TargetGroup{Share: kind == "share", Denied: true, Hidden: true}
+				all[name] = plan.TargetGroup{Share: kind == ShareKind, Streams: kind == StreamsKind, Denied: true, Hidden: true}
 			case code == kafka.GroupIDNotFound:
 				delete(all, name)
 			case err != nil:
@@ -49,46 +49,36 @@ func (c *Cluster) shareGroup(ctx context.Context, name string) (found plan.Targe
 			found.Topics = append(found.Topics, m.SubscribedTopicNames...)
 		}
 	}
-	offsets, err := change[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, &kmsg.DescribeShareGroupOffsetsRequest{
-		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}})
-	if err != nil {
-		return found, err
-	}
-	for _, g := range offsets.Groups {
-		err = cmp.Or(err, refusal(g.ErrorCode, g.ErrorMessage, what))
-		for _, t := range g.Topics {
-			for _, p := range t.Partitions {
-				err = cmp.Or(err, refusal(p.ErrorCode, p.ErrorMessage, what, kafka.UnknownTopicOrPartition, kafka.TopicAuthorizationFailed))
-				if p.ErrorCode == 0 && p.StartOffset >= 0 {
-					found.Starts = append(found.Starts, plan.Commit{TopicPartition: kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition},
-						Offset: kafka.Offset(p.StartOffset)})
-				}
-			}
-		}
-	}
-	return found, err
+	return found, nil
 }
 
-// streamsGroup finds the coordinator itself, because the client library does not know where this request belongs.
+// coordinatorOf is for the requests that the client library cannot route.
+func (c *Cluster) coordinatorOf(ctx context.Context, kind int8, key, what string) (broker int32, _ error) {
+	at, err := change[*kmsg.FindCoordinatorResponse](ctx, c, &kmsg.FindCoordinatorRequest{CoordinatorType: kind, CoordinatorKey: key})
+	if err != nil {
+		return -1, err
+	}
+	return at.NodeID, refusal(at.ErrorCode, at.ErrorMessage, what)
+}
+
 func (c *Cluster) streamsGroup(ctx context.Context, name string) (found plan.TargetGroup, _ error) {
 	what := "describe streams group '" + name + "'"
-	at, err := change[*kmsg.FindCoordinatorResponse](ctx, c, &kmsg.FindCoordinatorRequest{CoordinatorKey: name})
-	if err == nil {
-		err = refusal(at.ErrorCode, at.ErrorMessage, what)
-	}
+	broker, err := c.coordinatorOf(ctx, 0, name, what)
 	if err != nil {
 		return found, err
 	}
-	resp, err := c.askBroker(ctx, at.NodeID, &kmsg.StreamsGroupDescribeRequest{Groups: []string{name}, IncludeAuthorizedOperations: true})
+	resp, err := c.askBroker(ctx, broker, &kmsg.StreamsGroupDescribeRequest{Groups: []string{name}, IncludeAuthorizedOperations: true})
 	if err != nil {
 		return found, err
 	}
 	for _, g := range resp.(*kmsg.StreamsGroupDescribeResponse).Groups {
 		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed {
-			return plan.TargetGroup{Hidden: true}, nil
+			return plan.TargetGroup{Streams: true, Hidden: true}, nil
 		}
 		err = refusal(g.ErrorCode, g.ErrorMessage, what)
-		found = plan.TargetGroup{Active: len(g.Members) > 0, Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
+		members := slices.DeleteFunc(slices.Clone(g.Members), func(m kmsg.StreamsGroupDescribeResponseGroupMember) bool { return m.MemberID == creatorID })
+		found = plan.TargetGroup{Streams: len(members) == len(g.Members), Active: len(members) > 0,
+			Denied: slices.Contains(denied(g.AuthorizedOperations), string(Read))}
 		if !found.Active || g.Topology == nil {
 			continue
 		}
@@ -102,25 +92,31 @@ func (c *Cluster) streamsGroup(ctx context.Context, name string) (found plan.Tar
 	return found, err
 }
 
-// SetStarts implements Target. All offsets belong to one topic.
-func (c *Cluster) SetStarts(ctx context.Context, group string, starts []plan.Commit) error {
-	var topic kmsg.AlterShareGroupOffsetsRequestTopic
-	for _, s := range starts {
-		topic.Topic = s.TopicPartition.Topic
-		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: s.TopicPartition.Partition,
-			StartOffset: int64(s.Offset)})
-	}
-	resp, err := change[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, &kmsg.AlterShareGroupOffsetsRequest{GroupID: group,
-		Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}})
+// creatorID is the member that creates a streams group. It is always the same, so the next attempt removes the one that a crash has left.
+const creatorID = "hawser-creates-this-group"
+
+// CreateStreamsGroup implements Target. Kafka has no request for that, so it joins and leaves.
+func (c *Cluster) CreateStreamsGroup(ctx context.Context, group string, topology *kmsg.StreamsGroupHeartbeatRequestTopology) error {
+	const leaveEpoch, rebalanceMs = -1, 30_000
+	what := "create streams group '" + group + "'"
+	broker, err := c.coordinatorOf(ctx, 0, group, what)
 	if err != nil {
 		return err
 	}
-	what := "set the start offsets of share group '" + group + "'"
-	err = refusal(resp.ErrorCode, resp.ErrorMessage, what)
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			err = cmp.Or(err, refusal(p.ErrorCode, p.ErrorMessage, what))
+	join, leave := kmsg.NewPtrStreamsGroupHeartbeatRequest(), kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	join.Topology, join.RebalanceTimeoutMillis, join.ProcessID = topology, rebalanceMs, kmsg.StringPtr(creatorID)
+	join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+	leave.MemberEpoch = leaveEpoch
+	for _, rq := range []*kmsg.StreamsGroupHeartbeatRequest{join, leave} {
+		rq.Group, rq.MemberID = group, creatorID
+		resp, err := c.askBroker(ctx, broker, rq)
+		if err != nil {
+			return err
+		}
+		answer := resp.(*kmsg.StreamsGroupHeartbeatResponse)
+		if err := refusal(answer.ErrorCode, answer.ErrorMessage, what); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

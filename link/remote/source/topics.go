@@ -64,7 +64,7 @@ func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) (
 	return list, nil
 }
 
-// TopicConfigs has the effective configs of a topic, or the error.
+// TopicConfigs has the effective configs of a topic or group, or the error.
 type TopicConfigs struct {
 	Values map[string]string
 	Set    map[string]string // those that are set on the topic
@@ -92,10 +92,14 @@ func (c *Cluster) TopicConfigs(ctx context.Context, names []string) (map[string]
 }
 
 func describeTopicConfigs(topics []string) kmsg.Request {
+	return describeConfigs(kmsg.ConfigResourceTypeTopic, topics)
+}
+
+func describeConfigs(kind kmsg.ConfigResourceType, names []string) kmsg.Request {
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range topics {
+	for _, name := range names {
 		resource := kmsg.NewDescribeConfigsRequestResource()
-		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, name
+		resource.ResourceType, resource.ResourceName = kind, name
 		req.Resources = append(req.Resources, resource)
 	}
 	return req
@@ -107,7 +111,7 @@ func readConfigs(r kmsg.DescribeConfigsResponseResource) TopicConfigs {
 		if r.ErrorMessage != nil {
 			text = *r.ErrorMessage
 		}
-		return TopicConfigs{Err: answered(r.ErrorCode, "configs of topic '%s': %s", r.ResourceName, text)}
+		return TopicConfigs{Err: answered(r.ErrorCode, "configs of %s '%s': %s", resourceNoun(r.ResourceType), r.ResourceName, text)}
 	}
 	values, set := make(map[string]string, len(r.Configs)), map[string]string{}
 	for _, config := range r.Configs {
@@ -115,7 +119,7 @@ func readConfigs(r kmsg.DescribeConfigsResponseResource) TopicConfigs {
 			continue
 		}
 		values[config.Name] = *config.Value
-		if config.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		if config.Source == kmsg.ConfigSourceDynamicTopicConfig || config.Source == kmsg.ConfigSourceGroupConfig {
 			set[config.Name] = *config.Value
 		}
 	}

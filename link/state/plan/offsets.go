@@ -27,6 +27,7 @@ type OffsetPlan struct {
 	Equal   int      // the same as here already
 	Kept    []Commit // the equal ones: they exist on the source, so they must not expire here
 	Absent  int      // without a live mirror topic of this link, or without a commit
+	Streams bool     // it is a streams group
 }
 
 // CopyOffsets decides which committed offsets of a group are written on this cluster. Each is limited to the records of the mirror, so that the

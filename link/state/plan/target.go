@@ -179,6 +179,7 @@ type TargetGroup struct {
 	Denied bool     // the push may not commit its offsets
 	Hidden bool     // the push may not describe it, so its members are unknown
 	// Share is set for a share group. It has start offsets instead of committed ones.
-	Share  bool
-	Starts []Commit
+	Share bool
+	// Streams is set for a streams group, unless its creation was interrupted.
+	Streams bool
 }

@@ -82,6 +82,12 @@ func (k *Keeper) record(ctx context.Context, stopping []stored.Mirror) error {
 		return err
 	}
 	positions, _ := leaders.Positions(ctx, k.Broker, stopping) // a group that is missing counts as having moved here
+	shares, _ := leaders.SharesOn(ctx, k.Broker, stopping)
+	for name, list := range shares { // all kinds of groups have one namespace
+		for _, s := range list {
+			positions = append(positions, group.Position{Group: name, Synced: group.Synced{TopicPartition: s.TopicPartition, Offset: s.Start}})
+		}
+	}
 	groups, sizes := byTopic(positions)
 	var g errgroup.Group
 	g.SetLimit(storesAtOnce)

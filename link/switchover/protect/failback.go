@@ -316,7 +316,7 @@ func (f *failback) needMethod(why string) {
 func (f *failback) planTopics() {
 	byVerb := map[string][]string{}
 	var warnings, refused, passing standing.Same
-	var groups, missing []string
+	var groups, configured, missing []string
 	var total push.Found
 	var unused int64
 	var fill time.Duration
@@ -355,6 +355,7 @@ func (f *failback) planTopics() {
 		add("Clean", found.Fillers)
 		add("Change", found.Configs > 0 || found.Widens && out.Method != plan.Recreate)
 		total.Offsets, total.Keys, groups = total.Offsets+found.Offsets, total.Keys+found.Keys, append(groups, found.Groups...)
+		configured = union(configured, found.Configured)
 		unused, fill = unused+out.OffsetsToFill, fill+out.FillTime
 		if out.Method != plan.Recreate {
 			total.Unmirrored += found.Unmirrored
@@ -378,7 +379,7 @@ func (f *failback) planTopics() {
 	f.about("Recreate", "%s: %s. That saves the records that only the source has, and DELETES its topics", byVerb["Recreate"])
 	f.about("Append", "to %s, at other offsets: %s", byVerb["Append"])
 	f.about("Change", "the configs or partitions of %s: %s", byVerb["Change"])
-	f.about("Keep", "up to "+standing.Count(int(total.Unmirrored), "unmirrored record")+" in %s: %s. Groups that have gone on here skip them", byVerb["Keep"])
+	f.about("Keep", "up to "+standing.Count(int(total.Unmirrored), "unmirrored record")+" in %s: %s. Consumer groups that have gone on here skip them", byVerb["Keep"])
 	f.about("Repair", standing.Count(total.Keys, "key")+" of those in %s, to the values of this cluster: %s. That undoes what producers have written there since", byVerb["Repair"])
 	if fill >= time.Second {
 		f.line("Fill", "up to %s, such as those of the gap, with transaction markers. That takes about %s", standing.Count(int(unused), "unused offset"),
@@ -389,6 +390,9 @@ func (f *failback) planTopics() {
 	groups = union(groups, nil)
 	if len(groups) > 0 {
 		f.line("Commit", "the offsets of %s: %s", standing.Count(len(groups), "group"), standing.List(groups))
+	}
+	if len(configured) > 0 {
+		f.line("Change", "the configs of %s: %s", standing.Count(len(configured), "group"), standing.List(configured))
 	}
 	if !f.options.NoLock && len(f.outcomes) > len(byVerb["Continue"]) {
 		f.line("Lock", "the source's topics with ACLs, and turn off their retention and compaction, until the switch")

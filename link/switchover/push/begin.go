@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -300,6 +301,10 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 	for i, b := range found {
 		out := list[i].out
 		list[i].input = b.input
+		if err := e.configureGroups(ctx, target, b.groupPlan, true); err != nil {
+			return err
+		}
+		out.Missing = append(out.Missing, b.needed...)
 		out.Changes, out.Warnings = append(out.Changes, b.changes()...), append(out.Warnings, b.warnings()...)
 		for _, group := range b.denied {
 			out.Missing = append(out.Missing, Permission{"READ", "GROUP", group})
@@ -317,7 +322,8 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		for _, c := range b.carried {
 			out.Found.Groups = append(out.Found.Groups, c.Group)
 		}
-		out.Found.Groups = distinct(out.Found.Groups)
+		out.Found.Groups = append(out.Found.Groups, slices.Collect(maps.Keys(b.shares))...)
+		out.Found.Groups, out.Found.Configured = distinct(out.Found.Groups), slices.Collect(maps.Keys(b.configs))
 	}
 	return err
 }

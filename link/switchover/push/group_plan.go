@@ -28,14 +28,34 @@ type groupView struct {
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
 	droppedMs int64                        // see lastDrop
+
+	cluster     string                           // the ID of the target
+	listed      []string                         // its groups that commit offsets, if they were listed
+	ownShares   map[*job]map[string][]plan.Share // under their names here
+	theirShares map[string]source.Shares
+	topologies  map[string]*leaders.Topology // of the streams groups here
+	configured  map[*job][]string            // groups of this cluster whose configs are compared
+	configs     map[string]source.TopicConfigs
+	support     plan.GroupSupport // zero if no group needs it
 }
 
 // viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
 func (r *Runner) viewGroups(ctx context.Context, img *meta.Image, target source.Target, jobs []*job, members bool) (v groupView, err error) {
 	v = groupView{img: img, set: r.link.Settings(), own: map[*job][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
 	v.droppedMs = lastDrop(img, r.id)
+	if link := img.Links[r.id]; link != nil {
+		v.cluster = link.RemoteClusterID
+	}
+	if v.ownShares, err = r.readOwnShares(ctx, jobs); err != nil {
+		return v, err
+	}
+	// While a push copies, only positions are synced.
+	final := members || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != plan.Copying })
 	var names []string
 	for _, j := range jobs {
+		for name := range v.ownShares[j] {
+			names = append(names, v.nameThere(name))
+		}
 		if v.own[j], err = r.committed(ctx, j); err != nil {
 			return v, err
 		}
@@ -47,11 +67,10 @@ func (r *Runner) viewGroups(ctx context.Context, img *meta.Image, target source.
 		}
 	}
 	if members {
-		listed, err := target.Groups(ctx)
-		if err != nil {
+		if v.listed, err = target.Groups(ctx); err != nil {
 			return v, err
 		}
-		all := distinct(append(listed, names...))
+		all := distinct(slices.Concat(v.listed, names))
 		described, err := target.DescribeGroups(ctx, all)
 		if err != nil {
 			return v, err
@@ -60,7 +79,7 @@ func (r *Runner) viewGroups(ctx context.Context, img *meta.Image, target source.
 		if slices.ContainsFunc(jobs, (*job).willDelete) {
 			names = all
 		}
-	} else if len(names) == 0 {
+	} else if len(names) == 0 && !(final && slices.ContainsFunc(jobs, func(j *job) bool { return j.Failback && j.method().Writes() })) {
 		return v, nil
 	}
 	others, err := target.OtherGroups(ctx)
@@ -68,6 +87,12 @@ func (r *Runner) viewGroups(ctx context.Context, img *meta.Image, target source.
 		return v, err
 	}
 	maps.Copy(v.described, others)
+	if v.theirShares, err = readShares(ctx, target, others, jobs); err != nil {
+		return v, err
+	}
+	if err := r.viewKinds(ctx, target, jobs, &v, final); err != nil {
+		return v, err
+	}
 	names = slices.DeleteFunc(distinct(names), func(name string) bool { return others[name].Share })
 	v.present, err = target.GroupOffsets(ctx, names, targetNames(jobs))
 	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
@@ -86,8 +111,6 @@ func byTopic[G any](groups map[string]G, commits func(G) []plan.Commit) map[stri
 	}
 	return all
 }
-
-func startsOf(g plan.TargetGroup) []plan.Commit { return g.Starts }
 
 // willDelete reports whether the source still has the topic that a failback creates again.
 func (j *job) willDelete() bool { return j.method() == plan.Recreate && !j.Target.Deleted }
@@ -120,14 +143,23 @@ func (r *Runner) committed(ctx context.Context, j *job) (list []meta.PushCommit,
 // groupPlan is what a push does with the groups of its topic. They have the names of the target.
 type groupPlan struct {
 	carried []meta.PushCommit // offsets of this cluster
-	// kept and shares are offsets of the source that must be set again, because its topic is deleted or has lost records.
-	kept, shares []meta.PushCommit
+	// kept are offsets of the source that must be set again, because its topic is deleted or has lost records.
+	kept      []meta.PushCommit
+	ownShares []ownShare
+	shares    map[string][]plan.Share      // the states that the target gets
+	reopened  map[string][]plan.Share      // those that this cluster gets, under its names
+	streams   map[string]*leaders.Topology // groups that are created
+	configs   map[string]map[string]*string
+	needed    []Permission // for the configs
 	// translated and behind are those of meta.PushMerge, and input is that of plan.Returning.
 	translated, behind []meta.PushCommit
 	input              bool
 
 	moves                                          []string // one example for each group that moves
 	back, left, shareNames, passed, inUse, expired []string // groups for the warnings
+	noShares, otherKind, classic, repeating        []string // the same
+	repeated                                       int64    // finished records that the groups in repeating get again
+	notes                                          []string // more warnings
 }
 
 type groupPartition struct {
@@ -137,11 +169,8 @@ type groupPartition struct {
 
 func (v groupView) plan(j *job) *groupPlan {
 	p, theirs := &groupPlan{}, v.there[j.Target.Name]
-	switch {
-	case j.willDelete():
-		p.shares = byTopic(v.described, startsOf)[j.Target.Name]
-	case j.method() == plan.Recreate:
-		theirs, p.shares = j.Target.Groups, j.Merged().Shares
+	if j.method() == plan.Recreate && !j.willDelete() {
+		theirs = j.Target.Groups
 	}
 	there, own := map[groupPartition]kafka.Offset{}, map[string]bool{}
 	for _, c := range theirs {
@@ -150,8 +179,7 @@ func (v groupView) plan(j *job) *groupPlan {
 	for _, c := range v.own[j] {
 		own[c.Group] = true
 	}
-	m := v.img.Mirrors[j.Topic]
-	moved, stop, rereads := "", outage.AtStop(v.img, m), j.Merged().OwnOffsets || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+	moved, stop, rereads := "", outage.AtStop(v.img, v.img.Mirrors[j.Topic]), v.rereads(j)
 	for _, c := range v.own[j] {
 		key := groupPartition{v.nameThere(c.Group), c.Partition}
 		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(j, c.Group),
@@ -203,7 +231,15 @@ func (v groupView) plan(j *job) *groupPlan {
 			p.kept = append(p.kept, c)
 		}
 	}
+	v.chooseShares(j, p)
+	v.planKinds(j, p)
 	return p
+}
+
+// rereads reports whether the source loses what its groups have produced since the stop.
+func (v groupView) rereads(j *job) bool {
+	m := v.img.Mirrors[j.Topic]
+	return j.Merged().OwnOffsets || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
 }
 
 // startThere returns the log start of the source in a failback. Below it, auto.offset.reset would decide, and its default skips the pushed records.
@@ -246,12 +282,15 @@ func (p *groupPlan) changes() (list []string) {
 	if len(p.moves) > 0 {
 		list = append(list, "Move the groups "+brief.List(p.moves, movesShown)+".")
 	}
-	var shares []string
-	for _, c := range p.shares {
-		shares = append(shares, c.Group)
+	if len(p.shares) > 0 {
+		list = append(list, "Set the start offsets of the share groups "+brief.Quoted(slices.Collect(maps.Keys(p.shares)))+", and acknowledge the "+
+			"later records that they have finished. The attempts of unfinished records are counted again.")
 	}
-	if len(shares) > 0 {
-		list = append(list, "Set the start offsets of the share groups "+brief.Quoted(shares)+" again. They get each later record once more.")
+	if len(p.streams) > 0 {
+		list = append(list, "Create the streams groups "+brief.Quoted(slices.Collect(maps.Keys(p.streams)))+".")
+	}
+	for _, group := range slices.Sorted(maps.Keys(p.configs)) {
+		list = append(list, fmt.Sprintf("Give group '%s' %s.", group, configsText(p.configs[group])))
 	}
 	return list
 }
@@ -272,5 +311,12 @@ func (p *groupPlan) warnings() (list []string) {
 		"finishes, or use --recreate.")
 	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+
 		"commit them.")
-	return list
+	say(p.noShares, "The other cluster has no share groups, so the state of %s stays here. Enable them there (share.version=1).")
+	say(p.otherKind, "The state of the share groups %s stays here, because groups of another kind have these names on the other cluster. Delete "+
+		"those first.")
+	say(p.classic, "The streams groups %s get their offsets, but cannot be created as streams groups on the other cluster. Restart their "+
+		"applications there. If it has no streams groups, set group.protocol=classic.")
+	say(p.repeating, "The share groups %s may get up to "+fmt.Sprint(p.repeated)+" finished records again, because an unfinished record is far before those. "+
+		"On Apache Kafka, CLUSTER_ACTION on the cluster prevents that.")
+	return append(list, p.notes...)
 }

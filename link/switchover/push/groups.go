@@ -41,7 +41,11 @@ func readSourceGroups(ctx context.Context, target source.Target, jobs []*job) (s
 		return sourceGroups{}, err
 	}
 	others, err := target.OtherGroups(ctx)
-	return sourceGroups{byTopic(found, func(g source.GroupOffsets) []plan.Commit { return g.List }), byTopic(others, startsOf)}, err
+	if err != nil {
+		return sourceGroups{}, err
+	}
+	shares, err := readShares(ctx, target, others, jobs)
+	return sourceGroups{byTopic(found, func(g source.GroupOffsets) []plan.Commit { return g.List }), byTopic(shares, startsOf)}, err
 }
 
 // sharedOffsets returns the offsets on the source's topic. Those in its own records go back to the stop point.
@@ -109,7 +113,7 @@ func (j *job) commit(c meta.PushCommit) plan.Commit {
 	return plan.Commit{TopicPartition: kafka.TopicPartition{Topic: j.Target.Name, Partition: c.Partition}, Offset: c.Offset, Metadata: c.Metadata}
 }
 
-// commitGroups commits the offsets that differ on the target.
+// commitGroups gives the groups of the target what differs there.
 func (r *Runner) commitGroups(ctx context.Context, target source.Target, jobs []*job) (map[*job]*groupPlan, error) {
 	v, err := r.viewGroups(ctx, r.broker.Metadata.Image(), target, jobs, false)
 	if err != nil {
@@ -127,9 +131,14 @@ func (r *Runner) commitGroups(ctx context.Context, target source.Target, jobs []
 				return nil, err
 			}
 		}
-		if p.carried, err = r.onTarget(ctx, j, p.carried); err != nil {
+		edges := p.shareEdges()
+		moved, err := r.onTarget(ctx, j, slices.Concat(p.carried, edges)) // together, because a translation remembers only its last offsets
+		if err != nil {
 			return nil, err
 		}
+		p.carried = moved[:len(moved)-len(edges)]
+		p.moveEdges(moved[len(p.carried):])
+		v.mergeShares(j, p)
 		for _, c := range slices.Concat(p.carried, p.kept) {
 			c.Offset = max(c.Offset, j.startThere(c.Partition))
 			if !slices.Contains(v.present[c.Group].List, j.commit(c)) {
@@ -139,27 +148,18 @@ func (r *Runner) commitGroups(ctx context.Context, target source.Target, jobs []
 				p.passed = append(p.passed, c.Group)
 			}
 		}
-		if err := r.setStarts(ctx, target, j, p.shares); err != nil {
+		if err := r.carryGroupConfigs(ctx, target, v, j, p); err != nil {
+			return nil, err
+		}
+		if err := r.createStreamsGroups(ctx, target, p); err != nil {
 			return nil, err
 		}
 	}
 	if err := r.forgetStops(ctx, plans); err != nil {
 		return nil, err
 	}
-	return plans, r.commitAll(ctx, target, byGroup, v.present, plans)
-}
-
-func (r *Runner) setStarts(ctx context.Context, target source.Target, j *job, shares []meta.PushCommit) error {
-	byGroup := map[string][]plan.Commit{}
-	for _, c := range shares {
-		byGroup[c.Group] = append(byGroup[c.Group], j.commit(c))
-	}
-	for _, group := range slices.Sorted(maps.Keys(byGroup)) {
-		if err := r.change(ctx, func() error { return target.SetStarts(ctx, group, byGroup[group]) }); err != nil {
-			return err
-		}
-	}
-	return nil
+	// While a push copies, one group that fails must not keep the others from being synced.
+	return plans, cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, jobs, plans))
 }
 
 // commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.

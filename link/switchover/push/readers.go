@@ -3,6 +3,7 @@ package push
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,6 +42,9 @@ func (r *Runner) findBlockers(ctx context.Context, img *meta.Image, target sourc
 	for i, j := range jobs {
 		b := &found[i]
 		b.groupPlan = v.plan(j)
+		b.moveEdges(j.estimateEdges(b.shareEdges()))
+		v.mergeShares(j, b.groupPlan)
+		v.foreseeRepeats(b.groupPlan)
 		if !j.method().Writes() {
 			continue
 		}
@@ -52,12 +56,16 @@ func (r *Runner) findBlockers(ctx context.Context, img *meta.Image, target sourc
 				b.hidden = append(b.hidden, name)
 			}
 		}
-		for _, c := range slices.Concat(b.carried, b.kept, b.shares) {
-			if v.described[c.Group].Active {
-				b.active = append(b.active, c.Group)
+		changed := slices.Collect(maps.Keys(b.shares))
+		for _, c := range slices.Concat(b.carried, b.kept) {
+			changed = append(changed, c.Group)
+		}
+		for _, group := range distinct(changed) {
+			if v.described[group].Active {
+				b.active = append(b.active, group)
 			}
-			if v.described[c.Group].Denied && !slices.Contains(b.denied, c.Group) {
-				b.denied = append(b.denied, c.Group)
+			if v.described[group].Denied {
+				b.denied = append(b.denied, group)
 			}
 		}
 	}

@@ -147,7 +147,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 		offsets += max(s.End-max(a.plan.Parts[p].Local, s.Start, s.Own), 0)
 		if tail := a.plan.Parts[p].Tail; tail != kafka.NoOffset && a.rec.Whole == nil { // that plan has their sum
 			out.Warnings = append(out.Warnings, fmt.Sprintf("Partition %d has records of its own on the other cluster, from offset %d on. "+
-				"Groups that have read later records here do not read them.", p, tail))
+				"Consumer groups that have read later records here do not read them.", p, tail))
 		}
 	}
 	out.Changes = append(out.Changes, fmt.Sprintf("Append the records of about %d offsets, and commit the offsets of their groups.", offsets))

@@ -38,6 +38,7 @@ type Found struct {
 	Widens, Fillers     bool
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed
+	Configured          []string // groups whose configs change
 }
 
 // chooseLogin picks the credentials of a command: its own, else those that the link has stored for this, else the link's.
@@ -293,7 +294,7 @@ func (r *Runner) forgetStops(ctx context.Context, plans map[*job]*groupPlan) err
 			stop, changed := *h.Stop, false
 			stop.Groups = map[string]map[int32]kafka.Offset{}
 			for group, offsets := range h.Stop.Groups {
-				if slices.ContainsFunc(p.carried, func(c meta.PushCommit) bool { return r.link.Settings().Offsets.GroupPrefix+c.Group == group }) {
+				if name, is := strings.CutPrefix(group, r.link.Settings().Offsets.GroupPrefix); is && p.carries(name) {
 					changed = true
 				} else {
 					stop.Groups[group] = offsets

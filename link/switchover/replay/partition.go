@@ -271,6 +271,11 @@ func (r *run) readTwice(ctx context.Context, j *job) (warnings []string) {
 			}
 		}
 	}
+	shares, _ := leaders.Shares(ctx, r.Broker, j.Topic)
+	if len(shares) > 0 {
+		warnings = append(warnings, "A failback gives the share groups "+brief.Quoted(slices.Collect(maps.Keys(shares)))+" these records at their "+
+			"old offsets, so they get them twice.")
+	}
 	if len(behind) > 0 {
 		warnings = append(warnings, "The groups "+brief.Quoted(slices.Collect(maps.Keys(behind)))+" have not passed these records on the source, and "+
 			"read them twice.")

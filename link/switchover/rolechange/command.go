@@ -86,7 +86,8 @@ func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRest
 	states, noStates := leaders.AwaitStates(ctx, r.broker.Broker, leaders.Of(m))
 	open, noOpen := r.broker.open(ctx, m.Topic.Name)
 	committed, noCommitted := leaders.AwaitCommitted(ctx, r.broker.Broker, m.Topic.Name)
-	if err := cmp.Or(noStates, noOpen, noCommitted); err != nil {
+	shares, noShares := leaders.Shares(ctx, r.broker.Broker, m.Topic.Name)
+	if err := cmp.Or(noStates, noOpen, noCommitted, noShares); err != nil {
 		return nil, err
 	}
 	found := &PlannedRestore{Source: source, SourceID: held.Topic, Cuts: cuts, Open: open}
@@ -97,6 +98,13 @@ func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRest
 		for _, c := range list {
 			if p := c.TopicPartition.Partition; int(p) < len(cuts) && c.Offset > cuts[p].Groups {
 				found.Groups = append(found.Groups, GroupOffset{Group: name, Partition: p, From: c.Offset, To: cuts[p].Groups})
+			}
+		}
+	}
+	for name, list := range shares {
+		for _, s := range list {
+			if p := s.Partition; int(p) < len(cuts) && s.Start > cuts[p].Groups {
+				found.Groups = append(found.Groups, GroupOffset{Group: name, Partition: p, From: s.Start, To: cuts[p].Groups})
 			}
 		}
 	}

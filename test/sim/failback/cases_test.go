@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/share/ranges"
 )
 
 // play runs a scenario without faults. Kafka's topic has these configs and records, as KEY=VALUE, and hawser has failed over with a gap.
@@ -283,10 +284,11 @@ func TestShareGroupsKeepTheirPositionsAndNames(t *testing.T) {
 		w.kafka.others["app"] = plan.TargetGroup{Active: true, Topics: []string{w.name}}
 		w.says(recreated, "Code:400", "by the groups 'app'")
 		delete(w.kafka.commits, "g")
-		w.kafka.others = map[string]plan.TargetGroup{"g": {Share: true,
-			Starts: []plan.Commit{{TopicPartition: kafka.TopicPartition{Topic: w.name}, Offset: 1}}}}
+		tp := kafka.TopicPartition{Topic: w.name}
+		w.kafka.others = map[string]plan.TargetGroup{"g": {Share: true}}
+		w.kafka.shares = map[string]map[kafka.TopicPartition]ranges.Snapshot{"g": {tp: {Start: 1}}}
 		w.does(recreated, plan.Complete, "share groups have these names", "start offsets of the share groups 'g'")
-		w.same("[{t-0 1 }]", w.kafka.others["g"].Starts)
+		w.same("{1 []}", w.kafka.shares["g"][tp])
 	})
 }
 

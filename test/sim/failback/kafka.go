@@ -8,14 +8,16 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/share/ranges"
 )
 
 // stock is an unmodified Kafka. It applies Kafka's checks of sequence numbers, producer epochs and coordinator epochs, and cannot truncate.
 type stock struct {
 	topics  map[string]*stockTopic
 	acls    []plan.ACL
-	commits map[string]map[kafka.TopicPartition]plan.Commit // by group
-	others  map[string]plan.TargetGroup                     // share groups and streams groups
+	commits map[string]map[kafka.TopicPartition]plan.Commit     // by group
+	others  map[string]plan.TargetGroup                         // share groups and streams groups
+	shares  map[string]map[kafka.TopicPartition]ranges.Snapshot // of those share groups
 	// refused has configs as name=value that a policy refuses. With hidden, hawser may not describe any topic.
 	refused           []string
 	hidden, noMarkers bool
@@ -192,9 +194,8 @@ func (k *stock) denied(topic string) []string {
 // deleteTopic also deletes the topic's group offsets.
 func (k *stock) deleteTopic(name string) {
 	delete(k.topics, name)
-	for id, g := range k.others {
-		g.Starts = slices.DeleteFunc(slices.Clone(g.Starts), func(c plan.Commit) bool { return c.TopicPartition.Topic == name })
-		k.others[id] = g
+	for _, states := range k.shares {
+		maps.DeleteFunc(states, func(tp kafka.TopicPartition, _ ranges.Snapshot) bool { return tp.Topic == name })
 	}
 	for _, commits := range k.commits {
 		maps.DeleteFunc(commits, func(tp kafka.TopicPartition, _ plan.Commit) bool { return tp.Topic == name })

@@ -214,13 +214,6 @@ func (t target) OtherGroups(context.Context) (map[string]plan.TargetGroup, error
 	return maps.Clone(t.kafka.others), t.ask("describe other groups", func() error { return nil })
 }
 
-func (t target) SetStarts(_ context.Context, group string, starts []plan.Commit) error {
-	if t.kafka.others[group].Active {
-		return kafka.NonEmptyGroup
-	}
-	return t.change("set the start offsets of "+group, func() { t.kafka.others[group] = plan.TargetGroup{Share: true, Starts: starts} })
-}
-
 func (t target) TryTopics(_ context.Context, topics map[string]plan.NewTopic) (map[string]error, error) {
 	return tryEach(t, topics, t.kafka.checkTopic)
 }

@@ -1,0 +1,140 @@
+package readiness
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// ShareGroup is a share group of the source.
+type ShareGroup struct {
+	StartsOnly bool                   // the link's user may not read the state of each record
+	Undecided  []kafka.TopicPartition // it has acknowledged nothing there
+}
+
+// deadLetters is the group config that makes Kafka copy failed records to a topic.
+const deadLetters = "errors.deadletterqueue.topic.name"
+
+// retired are the codes of findings that an earlier version may have stored, and that no longer hold.
+var retired = []string{"SHARE_GROUP", "STREAMS_GROUP"}
+
+func readGroups(ctx context.Context, src Source, there *There) error {
+	names, listErr := src.Groups(ctx) // with an error, it has the groups of the other coordinators
+	offsets, err := src.GroupOffsets(ctx, names, nil)
+	for _, group := range names {
+		var topics []string
+		for _, c := range offsets[group].List {
+			topics = append(topics, c.TopicPartition.Topic)
+		}
+		there.Groups[group], err = slices.Compact(slices.Sorted(slices.Values(topics))), cmp.Or(err, offsets[group].Err)
+	}
+	shares, shareErr := src.Shares(ctx, src.Listed(source.ShareKind), nil)
+	there.Shares = map[string]ShareGroup{}
+	for group, g := range shares {
+		found := ShareGroup{StartsOnly: g.StartsOnly}
+		for _, s := range g.List {
+			there.Groups[group] = append(there.Groups[group], s.Topic)
+			if s.Start == kafka.NoOffset {
+				found.Undecided = append(found.Undecided, s.TopicPartition)
+			}
+		}
+		there.Shares[group], shareErr = found, cmp.Or(shareErr, g.Err)
+	}
+	return errors.Join(listErr, err, shareErr)
+}
+
+func readGroupConfigs(ctx context.Context, src Source, here Here, there *There) error {
+	found, err := src.AllGroupConfigs(ctx, nil, here.SyncsGroup)
+	there.GroupConfigs = map[string]map[string]string{}
+	var denied []string
+	for group, configs := range found {
+		switch {
+		case kafka.CodeOf(configs.Err) == kafka.GroupAuthorizationFailed:
+			denied = append(denied, group)
+		case configs.Err != nil:
+			err = cmp.Or(err, configs.Err)
+		case len(configs.Set) > 0:
+			there.GroupConfigs[group] = configs.Set
+		}
+	}
+	if len(denied) > 0 {
+		return fmt.Errorf("the link's user lacks DESCRIBE_CONFIGS on the groups %s, so their configs are not synced", brief.Quoted(denied))
+	}
+	return err
+}
+
+func (h Here) mirrorsOwn(topic string) bool {
+	m, is := h.Mirrors[topic]
+	return is && !m.OtherLink
+}
+
+func (f *findings) shareGroups(here Here, there There) {
+	var startsOnly []string
+	for group, g := range there.Shares {
+		if !here.SyncsGroup(group) || !slices.ContainsFunc(there.Groups[group], here.mirrorsOwn) {
+			continue
+		}
+		if g.StartsOnly {
+			startsOnly = append(startsOnly, group)
+		}
+		var idle []string
+		for _, tp := range g.Undecided {
+			if here.mirrorsOwn(tp.Topic) {
+				idle = append(idle, tp.String())
+			}
+		}
+		slices.Sort(idle)
+		if len(idle) > 0 {
+			f.add(Warning, "SHARE_GROUP_WITHOUT_POSITION", group, "stop its consumers, and set its offsets on the source with kafka-share-groups.sh "+
+				"--reset-offsets", "The source has stored no position for %s yet. So that no job is skipped, the group would get all records there, "+
+				"also old ones.", brief.List(idle, 5))
+		}
+	}
+	if len(startsOnly) > 0 {
+		f.add(Warning, "SHARE_STATE_NOT_READ", "", "give the link's user READ on the topic "+kafka.ShareStateTopic, "Only the start offsets of the "+
+			"share groups %s are synced. They would get finished records again that follow an unfinished one.", brief.Quoted(startsOnly))
+	}
+}
+
+func (f *findings) groupConfigs(here Here, there There) {
+	if here.GroupConfigs == nil { // the link was deleted
+		return
+	}
+	for group, configs := range there.GroupConfigs {
+		g := here.GroupConfigs(group, configs)
+		g.Here = plan.SyncGroupConfigs(g, false).Here // the next sync may be due
+		if names := g.Differing(); len(names) > 0 {
+			f.add(Warning, "GROUP_CONFIG_DIFFERS", group, "remove the values that were set on this cluster, so that the link can copy them",
+				"The group has another value here than on the source, or hawser does not accept that value: %s.", strings.Join(names, ", "))
+		}
+		if topic := g.There[deadLetters]; topic != "" {
+			f.add(Error, "DEAD_LETTER_TOPIC", group, "let the application write its failed records to that topic, or acknowledge this",
+				"Hawser would not copy the records that the group rejects or gives up to topic '%s'.", topic)
+		}
+	}
+}
+
+// unsupported names what the source has enabled. No request shows whether a client uses it.
+func (f *findings) unsupported(there There) {
+	u := there.Unsupported
+	if u.TwoPhaseCommit {
+		f.add(Warning, "TWO_PHASE_COMMIT", "", "acknowledge this if no producer sets transaction.two.phase.commit.enable",
+			"The source allows two-phase commit. Producers that use it could not start on hawser, and a failover aborts prepared transactions.")
+	}
+	if u.DelegationTokens {
+		f.add(Warning, "DELEGATION_TOKENS", "", "give those applications a password or a certificate, and acknowledge this",
+			"The source issues delegation tokens. Applications that log in with one, such as Spark, could not connect to hawser.")
+	}
+	for _, name := range u.Subscriptions {
+		f.add(Warning, "CLIENT_TELEMETRY", name, "collect the metrics from the applications themselves, or acknowledge this",
+			"The source requests metrics from clients. They would keep working on hawser, but send none.")
+	}
+}

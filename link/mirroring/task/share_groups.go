@@ -1,0 +1,158 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// newGroups is what the sync uses of source.Cluster for the groups of Kafka 4.
+type newGroups interface {
+	Listed(kinds ...string) []string
+	KindOf(group string) string
+	Shares(ctx context.Context, groups, topics []string) (map[string]source.Shares, error)
+	ChangedShares(ctx context.Context) ([]string, error)
+	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]source.TopicConfigs, error)
+}
+
+var _ newGroups = (*source.Cluster)(nil)
+
+// listedShares returns the share groups that the last listing of the source has found.
+func listedShares(src Source) []string {
+	if s, is := src.(newGroups); is {
+		return s.Listed(source.ShareKind)
+	}
+	return nil
+}
+
+func kindOf(src Source, group string) string {
+	if s, is := src.(newGroups); is {
+		return s.KindOf(group)
+	}
+	return ""
+}
+
+// sharesWriter writes the states of a share group on this cluster, as Here.Commit does with offsets.
+type sharesWriter func(ctx context.Context, group string, list []plan.Share, bounds Bounds) (written int, err error)
+
+func (t *Tasks) sharesWriter(role meta.Role) sharesWriter {
+	return func(ctx context.Context, group string, list []plan.Share, bounds Bounds) (int, error) {
+		s := leaders.Sync{Link: t.id, Group: group, Role: role, Shares: list}
+		for _, one := range list {
+			s.Bounds = append(s.Bounds, bounds[one.TopicPartition])
+		}
+		return leaders.SyncShares(ctx, t.broker, s)
+	}
+}
+
+// syncShares syncs share groups that match the filters.
+func (o *Offsets) syncShares(ctx context.Context, src newGroups, r *round, groups []string, counts *OffsetCounts) (problems []GroupProblem, _ error) {
+	for chunk := range slices.Chunk(groups, groupsAtOnce) {
+		answers, err := src.Shares(ctx, chunk, r.sources)
+		if err != nil {
+			return problems, fmt.Errorf("read the state of the source cluster's share groups: %w", err)
+		}
+		matches, crosses := o.Matches(), o.crosses()
+		written, failed := make([]int, len(chunk)), make([]*GroupProblem, len(chunk))
+		var all sync.WaitGroup
+		for i, g := range chunk {
+			answer := answers[g]
+			copies, ahead := plan.CopyShares(answer.List, func(topic string) []plan.Bound { return r.boundsOf(topic, answer.IDs[topic]) })
+			switch {
+			case !matches(g):
+			case answer.Err != nil:
+				problems = append(problems, GroupProblem{Problem: problemOf(g, answer.Err)})
+			case crosses(g):
+				problems = append(problems, crossing(g, topicsOfShares(copies)))
+			case len(copies) > 0:
+				name := plan.GroupName(o.Prefix(), g)
+				all.Go(func() {
+					n, err := o.Shares(ctx, name, copies, r.bounds)
+					written[i] = n
+					if err != nil {
+						failed[i] = &GroupProblem{shareProblem(name, err), topicsOfShares(copies)}
+					}
+				})
+			}
+			if ahead || r.unknown != nil {
+				r.behind = append(r.behind, g)
+			}
+		}
+		all.Wait()
+		for i := range chunk {
+			counts.Written += written[i]
+			if failed[i] != nil {
+				problems = append(problems, *failed[i])
+			}
+		}
+	}
+	return problems, nil
+}
+
+// boundsOf returns the partitions of the mirror of a source topic. One that was created again has other records, so it gets none.
+func (r *round) boundsOf(source string, id kafka.TopicID) (list []plan.Bound) {
+	m := r.topics[r.mirror[source]]
+	if !m.SourceID.IsZero() && m.SourceID != id {
+		return nil
+	}
+	for p := range m.Partitions {
+		if b, is := r.bounds[kafka.TopicPartition{Topic: m.Topic, Partition: p}]; is {
+			list = append(list, b)
+		}
+	}
+	return list
+}
+
+func topicsOfShares(list []plan.Share) (topics []string) {
+	for _, s := range list {
+		topics = append(topics, s.Topic)
+	}
+	return slices.Compact(topics)
+}
+
+func shareProblem(group string, err error) plan.Problem {
+	if errors.Is(err, kafka.GroupIDNotFound) {
+		return plan.Problem{Code: string(mirror.ConsumerGroupInUse), Text: fmt.Sprintf("group %s is a share group on the source, but of another "+
+			"kind on this cluster, so it is not synced. Delete it on this cluster", group)}
+	}
+	return problemOf(group, err)
+}
+
+// sharesEvery is how often the state topic of a source with share groups is read.
+const sharesEvery = 300 * time.Millisecond
+
+// followShares is followCommits for share groups. It sends no request until a periodic run has found one.
+func (t *Tasks) followShares(ctx context.Context, found *committed) {
+	told := false
+	for wait := lookEvery; ctx.Err() == nil; backoff.Sleep(ctx, wait) {
+		client, err := t.link.KnownSource()
+		src, is := client.(newGroups)
+		if err != nil || !is || !t.offsetConditions().Runs() || len(src.Listed(source.ShareKind)) == 0 {
+			wait = lookEvery
+			continue
+		}
+		groups, err := src.ChangedShares(ctx)
+		if len(groups) > 0 {
+			found.add(groups)
+		}
+		wait = min(2*wait, retryMax)
+		if err == nil {
+			wait = sharesEvery
+		} else if !told && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
+			told = true
+			t.broker.Logger.Info("cannot read the state topic of the source's share groups. Only their start offsets are synced, and periodically",
+				"link", t.name, "every", t.link.Settings().Offsets.Period, "hint", "grant READ on "+kafka.ShareStateTopic+" to the link's user")
+		}
+	}
+}
