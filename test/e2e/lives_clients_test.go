@@ -98,7 +98,7 @@ func (l *life) group(at *place, c *sessions) string { return at.groupPrefix + l.
 func (l *life) startGroups(topic string, p int32) {
 	var start kadm.Offsets
 	start.AddOffset(l.live.topicPrefix+topic, p, 0, -1)
-	for _, c := range l.consumers {
+	for _, c := range l.committing() {
 		if _, has := l.positions(l.live, l.group(l.live, c))[fmt.Sprint(topic, "-", p)]; has {
 			continue
 		}
@@ -114,6 +114,10 @@ func (l *life) read(most int) {
 	var running []*session
 	for _, c := range l.consumers {
 		running = append(running, c.start(l.live.address, l.group(l.live, c), l.live.names(l.topics()...), most))
+	}
+	if l.newGroups {
+		l.work(most)
+		l.stream(most)
 	}
 	for _, s := range running {
 		values, err := s.values()

@@ -205,7 +205,10 @@ func (l *life) readAll() {
 	l.ledger.each(func(e *entry) {
 		// An interrupted failback can bring unmirrored records to hawser.
 		warned := e.passed || l.live == l.away && e.unmirrored && l.trip.warnedOfPassing()
-		for _, c := range l.consumers {
+		if l.newGroups && !l.ledger.read[workers+" "+e.id] && !e.tombstone && !(warned && (e.gone || l.groupsLost)) && slices.Contains(due, e.id) {
+			faults = append(faults, fmt.Sprint("the share group has skipped ", e.id, " ", live[e.id]))
+		}
+		for _, c := range l.committing() {
 			if !l.ledger.read[c.name+" "+e.id] && !e.tombstone && !warned && slices.Contains(due, e.id) {
 				faults = append(faults, fmt.Sprint("group ", c.name, " has skipped ", e.id, " ", live[e.id]))
 			}
@@ -239,7 +242,8 @@ func (l *life) due() []string {
 func (l *life) lacking(due []string) (lacks []string) {
 	got := l.snapshot(l.away, l.topics()...).content(true)
 	lacks = slices.DeleteFunc(slices.Clone(due), func(record string) bool { return slices.Contains(got, record) })
-	for _, c := range l.consumers {
+	lacks = append(lacks, l.lackingShares()...)
+	for _, c := range l.committing() {
 		here := l.positions(l.away, l.group(l.away, c))
 		for partition, at := range l.positions(l.home, l.group(l.home, c)) {
 			if synced, has := here[partition]; !has || synced < at {

@@ -67,6 +67,7 @@ var lifeSteps = []struct {
 	{"fence", failedOver, 3, (*life).fence},
 	{"resume the sync", sourceBack, 1, (*life).resumeSync},
 	{"Kafka loses a topic", sourceDown, 1, (*life).loseTopic},
+	{"Kafka loses groups", sourceDown, 1, (*life).loseGroups},
 	{"link anew", sourceBack, 2, (*life).linkAnew},
 	{"prepare a failback", sourceBack, 5, (*life).prepareFailback},
 	{"lose connections", sourceBack, 2, (*life).loseConnections},

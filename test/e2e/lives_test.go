@@ -42,6 +42,7 @@ func TestLives(t *testing.T) {
 				}
 				l := newLife(t, shared, kafka, seed, seed%5 == 3)
 				l.repeat = fmt.Sprintf("HAWSER_SEED=%d HAWSER_LIVES=1 go test -tags e2e ./test/e2e -run 'TestLives$'", seed)
+				l.newGroups = !l.ownsKafka() // that one is an older version
 				l.begin()
 				for range 2 + seed%4/3 {
 					l.roundTrip()
@@ -80,7 +81,7 @@ type lifeServices struct {
 }
 
 func newLifeServices(t *testing.T) *lifeServices {
-	s := &lifeServices{kafka: GuardedKafka(t), s3: startS3(t),
+	s := &lifeServices{kafka: NewestKafka(t), s3: startS3(t),
 		consumers: []*sessions{startSessions(t, "java", javaProgram(t, "Sessions")), startSessions(t, "librdkafka", pythonProgram(t, "sessions.py"))}}
 	s.target = kafkaOnDemand(t, KafkaOptions{Brokers: 1})
 	s.spare = kafkaOnDemand(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"unused", "secret"}}})
@@ -161,6 +162,7 @@ type life struct {
 	configs                       map[string]map[string]string // that the operator has set on Kafka, by topic
 	acls                          map[string][]string          // likewise
 	pushed                        bool
+	newGroups, groupsLost         bool // it has a share group and a streams group; Kafka has lost them once
 	trip                          lifeTrip
 }
 
@@ -178,7 +180,8 @@ func newLife(t *testing.T, shared *lifeServices, kafka *Kafka, seed uint64, thre
 	}
 	args := []string{"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS",
 		"--set", "log.cleaner.backoff.ms=500", "--set", "log.retention.check.interval.ms=500", "--set", "log.cleaner.dedupe.buffer.size=1048576",
-		"--set", "offsets.topic.num.partitions=3", "--set", "transaction.state.log.num.partitions=3", "--set", "auto.create.topics.enable=false"}
+		"--set", "offsets.topic.num.partitions=3", "--set", "transaction.state.log.num.partitions=3", "--set", "auto.create.topics.enable=false",
+		"--set", "share.coordinator.state.topic.num.partitions=3"}
 	// Without a key, a backup has no passwords.
 	key := []string{"--set", "hawser.store.key.file=" + saved(t, t.TempDir(), "key", strings.Repeat("0123456789abcdef", 4))}
 	if threeBrokers {
@@ -236,6 +239,7 @@ func (l *life) begin() {
 		for _, c := range l.consumers {
 			_, _ = admin.DeleteGroups(context.Background(), l.name+c.name, l.residentGroup(c))
 		}
+		_, _ = admin.DeleteGroups(context.Background(), l.name+workers, l.name+streamers)
 		_, _ = admin.DeleteACLs(context.Background(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().
 			Allow("User:"+l.name+"link", "User:"+l.name+"admin").AllowHosts())
 		_, _ = admin.DeleteACLs(context.Background(), kadm.NewACLs().Topics(l.topics()...).ResourcePatternType(kadm.ACLPatternLiteral).Operations().
@@ -259,6 +263,7 @@ func (l *life) begin() {
 			l.startGroups(topic, p)
 		}
 	}
+	l.startWorkers()
 	l.write()
 	l.createLink()
 	l.createMirrors(l.topics()...)

@@ -17,6 +17,7 @@ import (
 type lifeTrip struct {
 	whole     bool // transactions were promised to stay whole
 	fenced    bool
+	streamed  bool              // the streams group has had a member on hawser
 	unlinked  bool              // the link is deleted
 	copied    bool              // an unfinished failback may have left records on Kafka
 	topicLost bool              // Kafka has lost the plain topic
@@ -304,6 +305,7 @@ func (l *life) arriveHome() {
 		l.startGroups(l.plain, p)
 	}
 	l.checkKafkaIsClean()
+	l.checkKinds()
 	l.catchUp()
 	l.checkHistory()
 }

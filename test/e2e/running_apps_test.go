@@ -26,6 +26,7 @@ const (
 	roleGroup        = "group"
 	roleAssigned     = "assigned"
 	roleStreams      = "streams"
+	roleShare        = "share"
 )
 
 var clientRoles = []string{roleProducer, roleTransactions, roleGroup, roleAssigned}
@@ -106,13 +107,38 @@ func quickApps(t *testing.T) []appKind {
 	}
 }
 
-func javaApps(t *testing.T) []appKind {
-	java := func(name, title, libs string, roles []string, configs ...string) appKind {
-		return appKind{name, title, "`" + configs[0] + "`", roles, func(t *testing.T, a *runningApp, bootstrap string) {
-			programApp(t, a, libs, bootstrap, append(configs, "state.dir="+t.TempDir())...)
-		}}
+func javaApp(name, title, libs string, roles []string, configs ...string) appKind {
+	return appKind{name, title, "`" + configs[0] + "`", roles, func(t *testing.T, a *runningApp, bootstrap string) {
+		programApp(t, a, libs, bootstrap, append(configs, "state.dir="+t.TempDir())...)
+	}}
+}
+
+// newestApps use the groups of Kafka 4, and so need the newest Kafka.
+func newestApps(t *testing.T) []appKind {
+	return []appKind{
+		javaApp("share", "Java "+newestVersion+", share consumer", "HAWSER_KAFKA44_LIBS", []string{roleShare}, rebootstrapSoon),
+		javaApp("streams1071", "Kafka Streams "+newestVersion+", exactly once, `group.protocol=streams`", "HAWSER_KAFKA44_LIBS", []string{roleStreams},
+			rebootstrapSoon, "group.protocol=streams"),
+		{"franzshare", "franz-go " + clientVersions(t)["github.com/twmb/franz-go"] + ", share consumer", "nothing", []string{roleShare}, franzShareApp},
 	}
-	version := kafkaVersion(t)
+}
+
+func franzShareApp(t *testing.T, a *runningApp, bootstrap string) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.WithContext(t.Context()), kgo.ShareGroup(a.name), kgo.ConsumeTopics("in"))
+	fatal(t, err)
+	t.Cleanup(c.Close)
+	a.run(t, roleShare, func(ctx context.Context, done func(string)) error {
+		for ctx.Err() == nil {
+			fetches := c.PollFetches(ctx)
+			fetches.EachError(func(_ string, _ int32, err error) { a.line(fmt.Sprint("polling: ", err)) })
+			fetches.EachRecord(func(r *kgo.Record) { done(string(r.Value)) })
+		}
+		return nil
+	})
+}
+
+func javaApps(t *testing.T) []appKind {
+	java, version := javaApp, kafkaVersion(t)
 	return []appKind{
 		java("java", "Java "+version, "HAWSER_KAFKA_LIBS", clientRoles, rebootstrapSoon),
 		java("java848", "Java "+version+", `group.protocol=consumer`", "HAWSER_KAFKA_LIBS", []string{roleGroup}, rebootstrapSoon, "group.protocol=consumer"),

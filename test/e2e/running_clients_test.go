@@ -52,6 +52,10 @@ func newFleet(t *testing.T, kinds []appKind, column int, bootstrap string) *flee
 	for _, kind := range kinds {
 		CreateTopic(t, admin, kind.name+"-out", 2, 1, nil)
 		CreateTopic(t, admin, kind.name+"-txn", 2, 1, nil)
+		if kind.shares() {
+			setShareStarts(t, admin, kind.name, "in", 0, 0)
+			continue
+		}
 		offsets := kadm.Offsets{}
 		offsets.AddOffset("in", 0, 0, -1)
 		offsets.AddOffset("in", 1, 0, -1)
@@ -68,6 +72,16 @@ func newFleet(t *testing.T, kinds []appKind, column int, bootstrap string) *flee
 		}
 	}
 	return f
+}
+
+func (k appKind) shares() bool { return slices.Contains(k.roles, roleShare) }
+
+// kafkaFor starts a Kafka that has the groups of these applications.
+func kafkaFor(t *testing.T, kinds []appKind) *Kafka {
+	if slices.ContainsFunc(kinds, appKind.shares) {
+		return NewKafka(t, newestOptions())
+	}
+	return NewKafka(t, KafkaOptions{Brokers: 1})
 }
 
 // mirror mirrors all topics that are not mirrored yet, and returns the names of all.
@@ -90,6 +104,9 @@ func (f *fleet) mirror(from string, h *Hawser) []string {
 	}
 	for _, kind := range f.kinds {
 		eventually.Within(f.t, time.Minute, "the offsets of "+kind.name+" are synced", func() (bool, any) {
+			if kind.shares() {
+				return len(shareStarts(f.t, mirror, kind.name, "in")) == 2, nil
+			}
 			return committed(f.t, mirror, kind.name, "in") >= 0, nil
 		})
 	}
@@ -209,6 +226,13 @@ func (f *fleet) check(bootstrap string, lost func(topic string) time.Time) {
 				f.checkWritten(bootstrap, a.name+"-out", done, lost, func(n, p int) bool { return n%2 == p })
 			case role == roleTransactions:
 				f.checkWritten(bootstrap, a.name+"-txn", done, lost, func(int, int) bool { return true })
+			case role == roleShare && len(f.stuck[a.name]) == 0: // it gets records in any order
+				eventually.Within(f.t, 2*time.Minute, a.name+" has got each record", func() (bool, any) {
+					a.mu.Lock()
+					defer a.mu.Unlock()
+					unread := slices.DeleteFunc(slices.Concat(in[:]...), func(n int) bool { return !a.done[role][n].IsZero() })
+					return len(unread) == 0, unread
+				})
 			case skips(in, done):
 				f.t.Logf("%s, %s: has skipped records", a.name, role)
 				f.stuck[a.name] = append(slices.DeleteFunc(f.stuck[a.name], func(one string) bool { return one == role }), role+" skips")
@@ -284,7 +308,7 @@ func (h *Hawser) sendsClients(link, side string) {
 
 // throughFailover loses a stock Kafka under running applications. Both clusters have a broker with the ID 1.
 func throughFailover(t *testing.T, kinds []appKind, column int, signal syscall.Signal, patience time.Duration) map[string][]string {
-	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
+	k, h, address := kafkaFor(t, kinds), StartHawser(t), freeAddress(t)
 	f := newFleet(t, kinds, column, k.Bootstrap())
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "failover.offset.gap", fmt.Sprint(fleetGap)))
 	h.sendsClients("dr", "SOURCE")
@@ -341,9 +365,13 @@ func throughReversals(t *testing.T, kinds []appKind, reversals int, patience tim
 
 // throughFailback returns topics to a stock Kafka under running applications.
 func throughFailback(t *testing.T, kinds []appKind, patience time.Duration) map[string][]string {
-	k, h, address := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), freeAddress(t)
+	k, h, address := kafkaFor(t, kinds), StartHawser(t), freeAddress(t)
 	f := newFleet(t, kinds, columnFailback, k.Bootstrap())
-	CreateTopic(t, Client(t, k.Bootstrap()), "streams-KSTREAM-REDUCE-STATE-STORE-0000000001-changelog", 2, 1, map[string]string{"cleanup.policy": "compact"})
+	for _, kind := range kinds {
+		if slices.Contains(kind.roles, roleStreams) {
+			CreateTopic(t, Client(t, k.Bootstrap()), kind.name+"-KSTREAM-REDUCE-STATE-STORE-0000000001-changelog", 2, 1, map[string]string{"cleanup.policy": "compact"})
+		}
+	}
 	h.CreateLink("dr", k.Bootstrap(), withConfigs(syncedGroups, "client.bootstrap.listener", address, "client.redirect.listeners", "PLAINTEXT"))
 	topics := f.mirror(k.Bootstrap(), h)
 	h.Command("dr", "failover", topics...)
@@ -413,9 +441,13 @@ func TestRunningClients_Reversal(t *testing.T) {
 
 // TestClients_KeepRunning measures the table in docs/switch-clients.md. HAWSER_UPDATE=1 writes the columns that have run.
 func TestClients_KeepRunning(t *testing.T) {
-	tier.Nightly(t, "it runs four JVMs through each event, and waits for those that hang")
+	tier.Nightly(t, "it runs six JVMs through each event, and waits for those that hang")
 	t.Parallel()
-	kinds := append(javaApps(t), quickApps(t)...)
+	t.Run("older", func(t *testing.T) { keepRunning(t, append(javaApps(t), quickApps(t)...)) })
+	t.Run("newest", func(t *testing.T) { keepRunning(t, newestApps(t)) })
+}
+
+func keepRunning(t *testing.T, kinds []appKind) {
 	for column, run := range []func(*testing.T) map[string][]string{
 		columnKilled: func(t *testing.T) map[string][]string {
 			return throughFailover(t, kinds, columnKilled, syscall.SIGKILL, appPatience)

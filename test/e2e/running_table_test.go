@@ -83,12 +83,14 @@ func writeColumn(t *testing.T, kinds []appKind, column int, stuck map[string][]s
 	t.Helper()
 	cells, before, after := readRunningTable(t)
 	table := runningHead
-	for _, kind := range kinds {
+	for _, kind := range slices.Concat(javaApps(t), quickApps(t), newestApps(t)) {
 		row := cells[kind.title]
 		if len(row) != runningColumns {
 			row = slices.Repeat([]string{"not measured"}, runningColumns)
 		}
-		row[column] = allContinue
+		if slices.ContainsFunc(kinds, func(ran appKind) bool { return ran.name == kind.name }) {
+			row[column] = allContinue
+		}
 		if len(stuck[kind.name]) > 0 {
 			row[column] = restartThese + strings.Join(stuck[kind.name], ", ")
 		}

@@ -2,6 +2,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
@@ -18,7 +19,7 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
  * "ROLE NUMBER" for a record that it has written or read, and "ROLE! ERROR" if it cannot continue.
  *
  * producer writes numbers to NAME-out. transactions writes each to both partitions of NAME-txn. group and assigned read the topic in, and
- * would jump to its end if they lost their position. streams copies it to NAME-out exactly once, through a state store.
+ * would jump to its end if they lost their position. streams copies it to NAME-out exactly once, through a state store. share reads it in a share group.
  */
 public class Keep {
     static Properties common = new Properties();
@@ -38,6 +39,7 @@ public class Keep {
                         case "producer" -> produce();
                         case "transactions" -> transact();
                         case "streams" -> stream();
+                        case "share" -> Share.consume();
                         default -> consume(role);
                     }
                 } catch (Exception e) {
@@ -105,6 +107,17 @@ public class Keep {
         }
         while (true) {
             consumer.poll(Duration.ofSeconds(1)).forEach(r -> System.out.println(role + " " + r.value()));
+        }
+    }
+
+    // A class of its own, because older clients have no share consumer.
+    static class Share {
+        static void consume() {
+            var consumer = new KafkaShareConsumer<>(with("group.id", name), new StringDeserializer(), new StringDeserializer());
+            consumer.subscribe(List.of("in"));
+            while (true) {
+                consumer.poll(Duration.ofSeconds(1)).forEach(r -> System.out.println("share " + r.value()));
+            }
         }
     }
 
