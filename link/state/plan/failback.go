@@ -88,8 +88,9 @@ func (p PushPlan) FillTime() time.Duration {
 func (p *PushPlan) UseFillers(parts []Survey) {
 	p.Trips = 0
 	for _, s := range parts {
-		if s.Fill.To == 0 {
-			p.Trips = max(p.Trips, 2*(s.Holes+s.EarlierHoles))
+		if s.End > s.Start { // the holes after the fillers get markers
+			share := float64(s.End-max(s.Fill.Rolled, s.Start)) / float64(s.End-s.Start)
+			p.Trips = max(p.Trips, 2*int64(share*float64(s.Holes+s.EarlierHoles)))
 		}
 	}
 }

@@ -110,6 +110,7 @@ func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []
 	if err != nil {
 		return nil, err
 	}
+	deletes, _ := deletesTopics(ctx, target) // it is true if that is unknown
 	reasons := map[*job]string{}
 	for _, j := range filling {
 		why := refusals[j.Target.Name]
@@ -121,6 +122,9 @@ func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []
 		}
 		if why != nil {
 			reasons[j] = why.Error()
+		}
+		if !deletes || slices.Contains(found[j.Target.Name].Denied, "DELETE") { // it would stay locked for good
+			reasons[j] = "hawser could not delete the topic there if the copy ended early"
 		}
 		reasons[j] = cmp.Or(plan.CannotClean(j.lastingConfigs(found[j.Target.Name])), reasons[j])
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -80,9 +81,15 @@ func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 		r.show(j, j.live.syncProblem)
 		return nil
 	}
+	end := "hawser push delete " + j.topic.Name
+	if j.Whole != nil {
+		end = "hawser link failback " + shellword.Quote(r.name) + " --cancel"
+	} else if j.Failback { // --cancel refuses once the source's topic is deleted
+		end = "hawser mirror failover " + j.topic.Name
+	}
 	return &notCaughtUp{fmt.Sprintf("the cleaner of broker %d on the other cluster has not removed the fillers of partition %d yet. A large partition "+
-		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, end this copy, and begin it again",
-		longest.on.brokers.List[longest.partition].Broker, longest.partition)}
+		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, run '%s', and begin the copy again",
+		longest.on.brokers.List[longest.partition].Broker, longest.partition, end)}
 }
 
 // withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.

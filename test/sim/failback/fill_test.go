@@ -25,6 +25,11 @@ var applicationReads = plan.ACL{ResourceType: "TOPIC", Resource: firstTopic, Pat
 // playSparse gives hawser a compacted mirror topic with many holes, and a link to push it. Each record has its own key.
 func playSparse(t *testing.T, seed int, scenario func(*world)) {
 	t.Helper()
+	playCompacted(t, seed, (*world).mirrorSparse, scenario)
+}
+
+func playCompacted(t *testing.T, seed int, mirror func(w *world, partition int), scenario func(*world)) {
+	t.Helper()
 	_, _ = batch.Filler(1, 0) // as in run
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(uint64(seed))
@@ -35,7 +40,7 @@ func playSparse(t *testing.T, seed int, scenario func(*world)) {
 		w.img.Topics[w.id].Configs = maps.Clone(compacted)
 		w.kafka.acls = append(w.kafka.acls, applicationReads)
 		for n := range w.partitions {
-			w.mirrorSparse(n)
+			mirror(w, n)
 		}
 		scenario(w)
 		if w.Failure != "" {
@@ -151,6 +156,7 @@ func TestMarkersReplaceFillersThatCouldBeSeenOrWouldStay(t *testing.T) {
 		"lets everybody read":   func(w *world) { w.kafka.acls[1].Principal = "User:*" },
 		"the topic has no lock": func(w *world) { w.kafka.acls[0].Principal = "User:*" },
 		"refuses segment.ms":    func(w *world) { w.kafka.refused = []string{"segment.ms=1"} },
+		"could not delete":      func(w *world) { w.beforeRequest = func() { w.kafka.noDeletions = w.kafka.topics[w.name] != nil } },
 		"min.compaction.lag":    func(w *world) { w.img.Topics[w.id].Configs["min.compaction.lag.ms"] = "1000" },
 		"":                      func(w *world) { w.addTopic(w.name, int32(w.partitions), compacted) }, // of the user
 	} {
@@ -164,6 +170,48 @@ func TestMarkersReplaceFillersThatCouldBeSeenOrWouldStay(t *testing.T) {
 				w.same("compact", w.kafka.topics[w.name].configs["cleanup.policy"])
 			}
 			w.checkPushed(0, plan.SameOffsets, w.readKafka(0))
+		})
+	}
+}
+
+// mirrorCommits gives a partition a transaction for each timestamp. Their markers have the present time.
+func (w *world) mirrorCommits(n int, stamps []int64) {
+	part, spec := w.part(w.id, n), batch.Spec{ProducerID: 7, Transactional: true}
+	var all batch.Batches
+	for i, ms := range stamps {
+		spec.BaseOffset, spec.BaseSequence = kafka.Offset(2*i), int32(i)
+		b, err := batch.Build(spec, []batch.Record{{Offset: spec.BaseOffset, Key: fmt.Append(nil, i), Value: []byte("v"), Timestamp: ms}})
+		w.must(err)
+		w.acked[n] = append(w.acked[n], record{spec.BaseOffset, "v"})
+		spec.BaseOffset++
+		all = append(append(all, b...), batch.BuildMarker(spec, batch.Commit, 0, time.Now().UnixMilli())...)
+	}
+	now := part.Offsets()
+	w.must(part.AppendMirrored(w.process.ctx, partition.Mirrored{Generation: now.Generation, FetchedAt: now.LogEnd, Batches: all}))
+	w.must(part.WaitSynced(w.process.ctx, spec.BaseOffset+1))
+}
+
+// Kafka Streams gives its records the time of their event. While segment.ms is 1, each commit would get a segment of its own.
+func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
+	const commits = 600
+	for want, stamp := range map[string]func(i int64) int64{
+		"1198 1199": func(i int64) int64 { return 10 * i },
+		"20 21":     func(i int64) int64 { return i + map[int64]int64{10: 2 * commits}[i] }, // one from the future
+		"none":      func(i int64) int64 { return map[int64]int64{10: 100, commits - 1: 101}[i] },
+	} {
+		playCompacted(t, 1, func(w *world, n int) {
+			var stamps []int64
+			for i := range int64(commits) {
+				stamps = append(stamps, time.Now().Add(-time.Hour).UnixMilli()+stamp(i))
+			}
+			w.mirrorCommits(n, stamps)
+		}, func(w *world) {
+			w.does(push.Command{Verb: push.Create}, plan.Copying)
+			got := "none"
+			if fill := w.push().Merged().Fill; fill != nil {
+				got = fmt.Sprint(fill.Parts[0].To, fill.Parts[0].Rolled)
+			}
+			w.same(want, got)
 		})
 	}
 }
