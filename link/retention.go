@@ -44,13 +44,26 @@ func CompactionHold(img *meta.Image, topic kafka.TopicID) retain.Hold {
 
 // CaughtUp returns when a mirror partition last held all records of its source. It returns the zero time if that is unknown.
 func (ls *Links) CaughtUp(id kafka.PartitionID) time.Time {
-	img := ls.env.Metadata.Image()
-	rec, topic := img.Mirrors[id.Topic], img.Topics[id.Topic]
-	if rec == nil || topic == nil {
-		return time.Time{}
-	}
-	if r := ls.runner(rec.Link); r != nil {
+	if r, topic := ls.mirroring(id.Topic); r != nil {
 		return r.partitions.CaughtUp(topic, id.Partition)
 	}
 	return time.Time{}
+}
+
+// SourceAt returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if it is unknown.
+func (ls *Links) SourceAt(id kafka.PartitionID) (end kafka.Offset, rate int64) {
+	if r, topic := ls.mirroring(id.Topic); r != nil {
+		return r.partitions.SourceAt(topic, id.Partition)
+	}
+	return 0, 0
+}
+
+// mirroring returns the runner of a mirror topic's link, or nil.
+func (ls *Links) mirroring(id kafka.TopicID) (*runner, *meta.Topic) {
+	img := ls.env.Metadata.Image()
+	rec, topic := img.Mirrors[id], img.Topics[id]
+	if rec == nil || topic == nil {
+		return nil, nil
+	}
+	return ls.runner(rec.Link), topic
 }

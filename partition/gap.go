@@ -28,13 +28,25 @@ func (p *Partition) gapLimits() (least, most int64) {
 	return least, max(least, most)
 }
 
-// gapSize returns how many offsets the partition leaves unused when it stops. away is its RPO, or 0 if that is unknown. The rate comes from the
-// timestamps in the log, so it is also known on a broker that has started during the outage.
+// gapSize returns how many offsets the partition leaves unused when it stops. away is its RPO, or 0 if that is unknown.
 func (p *Partition) gapSize(away time.Duration) int64 {
-	size, most := p.gapLimits()
-	if size == most {
-		return size
+	least, most := p.gapLimits()
+	if least == most {
+		return least
 	}
+	var sourceEnd kafka.Offset
+	var rate int64
+	if source := p.owner.cfg.Source; source != nil {
+		sourceEnd, rate = source(p.id)
+	}
+	// The offsets that the source is known to have used need no estimate. They include those that a consistent failover has just removed.
+	lag := min(int64(max(sourceEnd-p.log.EndOffset(), 0)), most)
+	return min(lag+p.gapByTime(max(least, gapFor(kafka.Offset(rate), time.Second, away, most)), most, away), most)
+}
+
+// gapByTime raises size to what the timestamps in the log need. They can be older than their records, but unlike the measured rate, they are also
+// known on a broker that has started during the outage.
+func (p *Partition) gapByTime(size, most int64, away time.Duration) int64 {
 	end := p.log.EndOffset()
 	last, err := p.LastBatch()
 	if err != nil {

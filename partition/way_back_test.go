@@ -16,6 +16,8 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 		perSecond, most int
 		quiet, away     time.Duration // before the source was lost, and since
 		unknown         bool          // the RPO
+		measured        int64
+		lag             kafka.Offset
 		want            kafka.Offset
 	}{
 		{name: "busy", perSecond: 20, most: 100_000, away: 50 * time.Second, want: 2 * 20 * 60},
@@ -24,6 +26,8 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 		{name: "limited", perSecond: 20, most: 1000, away: time.Hour, want: 1000},
 		{name: "not sized", perSecond: 20, away: time.Hour, want: 100},
 		{name: "quiet for long", perSecond: 20, most: 100_000, quiet: time.Hour, away: time.Hour, want: 100},
+		{name: "old timestamps", perSecond: 20, measured: 20, most: 100_000, quiet: time.Hour, away: 50 * time.Second, want: 2 * 20 * 60},
+		{name: "behind", lag: 5000, most: 100_000, away: time.Hour, want: 5100},
 		{name: "empty", most: 100_000, away: time.Hour, want: 100},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -31,6 +35,7 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 			var caughtUp time.Time
 			b.Gap, b.GapMax = func(kafka.TopicID) int64 { return 100 }, func(kafka.TopicID) int64 { return int64(c.most) }
 			b.CaughtUp = func(kafka.PartitionID) time.Time { return caughtUp }
+			b.Source = func(kafka.PartitionID) (kafka.Offset, int64) { return c.lag, c.measured }
 			b.reopen()
 			for range min(c.perSecond, 15) {
 				b.put(batch.Spec{}, make([]kv, c.perSecond)...)
@@ -54,6 +59,10 @@ func TestCompactionWaitsAfterAFailoverWithinItsBudget(t *testing.T) {
 	for name, end := range map[string]func(*bed, *retain.Hold){
 		"time":  func(b *bed, h *retain.Hold) { b.nowMs += h.Ms },
 		"bytes": func(_ *bed, h *retain.Hold) { h.Bytes = 100 },
+		"retention.bytes": func(b *bed, _ *retain.Hold) {
+			b.cfg.Retain.Delete, b.cfg.Retain.RetentionMs, b.cfg.Retain.RetentionBytes = true, -1, 600
+			b.Configure(b.topic.ID, b.cfg)
+		},
 		"max.compaction.lag.ms": func(b *bed, _ *retain.Hold) {
 			b.cfg.Retain.MaxLagMs, b.nowMs = 1000, b.nowMs+1000
 			b.Configure(b.topic.ID, b.cfg)

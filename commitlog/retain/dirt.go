@@ -65,14 +65,16 @@ func (p Policy) Holds(h Hold, segments []Segment, own, cleaned kafka.Offset, now
 	if h.Ms <= 0 || age >= h.Ms || p.MaxLagMs > 0 && age >= p.MaxLagMs || cleaned > own {
 		return false
 	}
-	var held int64
+	var held, size int64
 	for _, s := range segments {
+		size += s.Bytes
 		if s.Next > own { // the first one can have older records too
 			from := max(own, s.Base)
 			held += int64(float64(s.Bytes) * float64(s.Next-from) / float64(max(s.Next-s.Base, 1)))
 		}
 	}
-	return held <= h.Bytes
+	// Retention would delete the only values of old keys to make room for outdated ones. The other half leaves the cleaner time.
+	return held <= h.Bytes && (!p.Delete || p.RetentionBytes < 0 || size <= p.RetentionBytes/2)
 }
 
 // newest is the time of the newest record in the segment, if known, in Unix ms.

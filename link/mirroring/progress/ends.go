@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -36,6 +37,7 @@ type known struct {
 	end              kafka.Offset // the source's high watermark
 	heard            time.Time    // when the source said so. It is zero if that was before a restart.
 	acked            acknowledged
+	rate             int64 // offsets per second, as a fetcher has last measured them
 }
 
 // refine completes the times of a status. It can only move them to the past.
@@ -55,7 +57,7 @@ func (k known) refine(s *fetcher.Status, synced kafka.Offset) {
 // merge returns k, updated with the status of a fetcher.
 func (k known) merge(s fetcher.Status, synced kafka.Offset) known {
 	k.refine(&s, synced)
-	k.caughtUp, k.behind = s.CaughtUp, s.Behind
+	k.caughtUp, k.behind, k.rate = s.CaughtUp, s.Behind, cmp.Or(s.Traffic.OffsetsPerSecond, k.rate)
 	if !k.heard.After(s.LastContact) {
 		k.end, k.heard = s.SourceEnd, s.LastContact
 	}
@@ -182,6 +184,12 @@ func (f *Partitions) LastCaughtUp() time.Time {
 	f.ends.mu.Lock()
 	defer f.ends.mu.Unlock()
 	return f.ends.last
+}
+
+// SourceAt returns the end and the offsets per second of a source partition that is no longer fetched, or 0. A restart forgets the rate.
+func (f *Partitions) SourceAt(topic *meta.Topic, p int32) (end kafka.Offset, rate int64) {
+	k, _ := f.ends.of(topic.ID, kafka.TopicPartition{Topic: topic.Name, Partition: p})
+	return k.end, k.rate
 }
 
 // askLoop asks for the source's ends that the fetchers have not heard lately.
