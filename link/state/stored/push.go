@@ -114,22 +114,21 @@ func ReturnedEarly(img *meta.Image, topic kafka.TopicID) bool {
 	return false
 }
 
-// Locks returns the ACLs that the pushes of a link, and the fences of any link, have created on its other cluster, or are about to create.
+// Locks returns the ACLs that the pushes and fences of any link have created on the other cluster of a link, or are about to create.
 func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
 	locks := map[plan.ACL]bool{}
-	for _, p := range img.Pushes {
-		for _, a := range p.Target.Lock {
-			if p.Link == link {
+	add := func(of kafka.TopicID, list []meta.ACL) {
+		if own, other := img.Links[link], img.Links[of]; of == link || own != nil && other != nil && own.RemoteClusterID == other.RemoteClusterID {
+			for _, a := range list {
 				locks[PlanACL(&a)] = true
 			}
 		}
 	}
+	for _, p := range img.Pushes {
+		add(p.Link, p.Target.Lock)
+	}
 	for _, f := range img.Fences {
-		if own, other := img.Links[link], img.Links[f.Link]; own != nil && other != nil && own.RemoteClusterID == other.RemoteClusterID {
-			for _, a := range f.ACLs {
-				locks[PlanACL(&a)] = true
-			}
-		}
+		add(f.Link, f.ACLs)
 	}
 	return locks
 }
