@@ -115,7 +115,8 @@ func lastValues(records []*kgo.Record) map[string]string {
 // The link's user can only read. Kafka is fenced, becomes the standby, and gets back what has changed.
 func TestProtect_WithCredentialsForTheFence(t *testing.T) {
 	t.Parallel()
-	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"link", "link-secret"}, {"operator", "operator-secret"}, {"shop", "shop-secret"}}})
+	k := NewKafka(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"link", "link-secret"}, {"operator", "operator-secret"}, {"shop", "shop-secret"},
+		{"fencer", "fencer-secret"}}})
 	h, _ := startSecured(t)
 	there, here := producerFor(t, k.Bootstrap()), producerFor(t, h.Kafka)
 	admin := kadm.NewClient(there)
@@ -142,7 +143,9 @@ func TestProtect_WithCredentialsForTheFence(t *testing.T) {
 	create := "link create prod --protect --source-bootstrap-server " + k.Logins() + quickLink + " --config-file " + file("link", "link-secret")
 	h.says(1, create+" --admin-config "+file("operator", "wrong"), "do not work", "not created")
 	h.says(0, create+" --admin-config "+file("operator", "operator-secret"))
-	h.says(0, "link update prod --config consumer.offset.sync.ms=1000")
+	allowOn(t, there, kadm.NewACLs().Clusters(), "fencer", kadm.OpAlter)
+	h.waitSays("link update prod --admin-config "+file("fencer", "fencer-secret"), "lack DESCRIBE_CONFIGS on the cluster")
+	h.says(0, "link update prod --config consumer.offset.sync.ms=1000 --admin-config "+file("operator", "operator-secret"))
 	if out := h.says(0, "link describe prod -o json") + h.says(0, "export"); strings.Contains(out, "operator-secret") {
 		t.Fatal("the stored credentials are shown")
 	}

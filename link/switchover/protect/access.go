@@ -124,7 +124,8 @@ func listACLs(list []plan.ACL) string {
 func (f *failback) planAccess(ctx context.Context, a admin) error {
 	found, err := f.compareAccess(ctx, a, f.s.Rebuilt, f.cmd.Admin)
 	if kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed {
-		f.block(api.NeedsCredentials, nil, "The credentials may not read the ACLs and quotas of the source. Name others with --admin-config.")
+		f.block(api.NeedsCredentials, nil, "The credentials may not read the ACLs and quotas of the source. Allow DESCRIBE and DESCRIBE_CONFIGS on the "+
+			"cluster, or name others with --admin-config.")
 		return f.planUsers(ctx, nil)
 	}
 	if err != nil {

@@ -258,12 +258,15 @@ func (r *Runner) end(ctx context.Context, s meta.Switchover) error {
 // cancelReturn ends the failbacks of all topics, which undo their changes of the source.
 func (r *Runner) cancelReturn(ctx context.Context, cmd Command, p *planning, s meta.Switchover) error {
 	img := r.image()
-	var running, incomplete []string
+	var running, incomplete, filled []string
 	for _, m := range r.mirrors(img) {
 		if rec := img.FailbackOf(m.Topic.ID); stored.Running(rec) && rec.Whole != nil {
 			running = append(running, m.Topic.Name)
 			if rec.Target.Deleted {
 				incomplete = append(incomplete, m.Topic.Name)
+			}
+			if fill := rec.Merged().Fill; fill != nil && plan.FillStep(fill.Step).MayShow() {
+				filled = append(filled, m.Topic.Name)
 			}
 		}
 	}
@@ -273,6 +276,7 @@ func (r *Runner) cancelReturn(ctx context.Context, cmd Command, p *planning, s m
 	}
 	p.Summary = "The failback is canceled. This cluster stays live."
 	p.about("Restore", "the configs and ACLs of %s on the source: %s. The copied records stay there", running)
+	p.about("Delete", "the copies of %s instead, because consumers would get their fillers: %s", filled)
 	if len(incomplete) > 0 {
 		p.warn("The source has only an incomplete copy of %s. The next failback creates these topics again.", standing.List(incomplete))
 	}

@@ -176,6 +176,10 @@ func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *
 		if why != "" && why != noAuthorizer {
 			return errors.New("they need ALTER and DESCRIBE on the cluster")
 		}
+		if _, err := a.Quotas(ctx); kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed {
+			done.Warnings = append(done.Warnings, "The credentials of --admin-config lack DESCRIBE_CONFIGS on the cluster. The failback of a link "+
+				"that syncs client quotas needs it.")
+		}
 		src, err := r.Remote.Source()
 		if err != nil {
 			return err
