@@ -72,23 +72,30 @@ func (s summing) run(k *Kafka) (h *Hawser, app *watched, stopInput func()) {
 
 // finish writes the input that a cluster lacks, runs the application there without its local state, and expects each number to count once.
 func (s summing) finish(bootstrap string) {
-	t, has, want := s.t, map[string]bool{}, map[string]string{}
+	t, has := s.t, map[string]bool{}
 	for _, r := range readCommitted(t, bootstrap, s.name+"-numbers", 3) {
 		has[string(r.Value)] = true
 	}
 	var rest []*kgo.Record
-	sums := map[string]int{}
 	for n := range sumsInput {
-		r := s.number(n)
-		sums[string(r.Key)] += n
-		want["sum-"+string(r.Key)] = fmt.Sprint(sums[string(r.Key)])
-		if !has[string(r.Value)] {
+		if r := s.number(n); !has[string(r.Value)] {
 			rest = append(rest, r)
 		}
 	}
 	produce(t, Client(t, bootstrap), rest...)
 	app := s.start(bootstrap)
 	defer app.stop()
+	s.expect(bootstrap, app)
+}
+
+// expect waits for the sums of the whole input, in which each number counts once.
+func (s summing) expect(bootstrap string, app *watched) {
+	t, sums, want := s.t, map[string]int{}, map[string]string{}
+	for n := range sumsInput {
+		key := "sum-" + string(s.number(n).Key)
+		sums[key] += n
+		want[key] = fmt.Sprint(sums[key])
+	}
 	consumer := Client(t, bootstrap, kgo.ConsumeTopics(s.name+"-sums"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	got, updates := map[string]string{}, 0
 	ctx, cancel := context.WithTimeout(testContext(t), 4*time.Minute)

@@ -26,6 +26,9 @@ public class Sums {
         if (args.length > 5) {
             p.load(new java.io.FileReader(args[5]));
         }
+        if ("streams".equals(p.get("group.protocol"))) {
+            p.remove("consumer.session.timeout.ms"); // the group has it
+        }
         var builder = new StreamsBuilder();
         builder.stream(args[1], Consumed.with(Serdes.String(), Serdes.String()))
             .mapValues(v -> Long.parseLong(v))

@@ -22,6 +22,7 @@ import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.MetadataCache;
 import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.Feature;
+import org.apache.kafka.server.common.MetadataVersion;
 import org.apache.kafka.server.fault.FaultHandlerException;
 
 import org.mockito.Answers;
@@ -76,7 +77,8 @@ class OutsideCluster implements ClusterInstance {
     void check() {
         if (config.numBrokers() != 1) throw new TestAbortedException("wants " + config.numBrokers() + " brokers");
         String protocols = config.serverProperties().getOrDefault("group.coordinator.rebalance.protocols", "");
-        if (protocols.contains("streams") || protocols.contains("share")) throw new TestAbortedException("wants groups of " + protocols);
+        boolean previews = MetadataVersion.latestProduction().shortVersion().equals("4.1"); // its share groups and streams groups are not the released ones
+        if (previews && (protocols.contains("streams") || protocols.contains("share"))) throw new TestAbortedException("wants groups of " + protocols);
         if (config.brokerSecurityProtocol() != SecurityProtocol.PLAINTEXT)
             throw new TestAbortedException("wants a listener for " + config.brokerSecurityProtocol());
         for (Map.Entry<Feature, Short> f : config.features().entrySet())
@@ -174,7 +176,10 @@ class OutsideCluster implements ClusterInstance {
     }
 
     private MetadataCache metadata() {
-        return Mockito.mock(kafka.server.metadata.KRaftMetadataCache.class, i -> switch (i.getMethod().getName()) {
+        // Its class is in another package in each version.
+        Class<?> type = Stream.of(BrokerServer.class.getMethods()).filter(m -> m.getName().equals("metadataCache") && !m.isBridge())
+            .findFirst().orElseThrow().getReturnType();
+        return (MetadataCache) Mockito.mock(type, i -> switch (i.getMethod().getName()) {
             case "numPartitions" -> describe(i.getArgument(0)).map(d -> d.partitions().size());
             case "getLeaderAndIsr" -> describe(i.getArgument(0)).flatMap(d -> d.partitions().stream()
                 .filter(p -> p.partition() == (int) i.getArgument(1)).findFirst()).map(OutsideCluster::leader);
@@ -231,7 +236,14 @@ class OutsideCluster implements ClusterInstance {
         }
     }
 
-    @Override public void waitForTopic(String topic, int partitions) throws InterruptedException { waitFor(topic, partitions); }
+    // Only one of the versions has each of these.
+    public void waitForTopic(String topic, int partitions) throws InterruptedException { waitFor(topic, partitions); }
+    public Collection<SocketServer> controllerSocketServers() { throw new TestAbortedException("wants a controller's own listener"); }
+    public void waitTopicCreation(String topic, int partitions) throws InterruptedException { waitFor(topic, partitions); }
+    public Map<String, Object> setClientSslConfig(Map<String, Object> configs) { return configs; }
+    public void restartBroker(int broker, Map<String, Object> configs) { throw new TestAbortedException("stops one broker of several"); }
+    public void restartBrokersWithSwappedClientListenerPorts(int a, int b) { throw new TestAbortedException("stops one broker of several"); }
+
     @Override public void waitTopicDeletion(String topic) throws InterruptedException { waitFor(topic, 0); }
     @Override public Type type() { return combined ? Type.CO_KRAFT : Type.KRAFT; }
     @Override public Map<Integer, KafkaBroker> brokers() { return brokers; }
@@ -242,7 +254,6 @@ class OutsideCluster implements ClusterInstance {
     @Override public ListenerName controllerListenerName() { return ListenerName.normalised("CONTROLLER"); }
     @Override public String bootstrapServers() { return "127.0.0.1:" + port; }
     @Override public String bootstrapControllers() { throw new TestAbortedException("wants a controller's own listener"); }
-    @Override public Collection<SocketServer> controllerSocketServers() { throw new TestAbortedException("wants a controller's own listener"); }
     @Override public String clusterId() { return id; }
     @Override public Optional<FaultHandlerException> firstFatalException() { return Optional.empty(); }
     @Override public Optional<FaultHandlerException> firstNonFatalException() { return Optional.empty(); }
