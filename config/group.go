@@ -62,8 +62,8 @@ func shareGroupKeys() []Key {
 func streamsGroupKeys() []Key {
 	return []Key{
 		Key{Name: "streams.acceptable.recovery.lag", Type: Long, Default: "10000", Idle: true, Internal: true, Doc: noWarmUp}.with(atLeast(0)),
-		Key{Name: "streams.assignor.name", Type: String, Unset: true, Idle: true,
-			Doc: "No effect. Accepted for compatibility with Kafka. There is only one assignor."}.with(oneOf("sticky")),
+		Key{Name: "streams.assignor.name", Type: String, Default: "sticky", Idle: true,
+			Doc: "No effect. Accepted for compatibility with Kafka. There is only one assignor."}.with(stickyAssignor),
 		Key{Name: "streams.initial.rebalance.delay.ms", Type: Int, Default: "3000", BrokerKey: "group.streams.initial.rebalance.delay.ms",
 			Doc: "Time in ms that an empty streams group waits for more members before it assigns tasks."}.with(atLeast(0)),
 		Key{Name: "streams.num.standby.replicas", Type: Int, Default: "0", BrokerKey: "group.streams.num.standby.replicas",
@@ -97,6 +97,13 @@ func checkDeadLetterTopic(name string) error {
 	}
 	return nil
 }
+
+var stickyAssignor = allow{"sticky", func(name string) error {
+	if name != "sticky" {
+		return errorf("'%.200s' is not a registered task assignor. Registered assignors are: [sticky].", name)
+	}
+	return nil
+}}
 
 var distinctNames = allow{"a list of different names", func(text string) error {
 	items := splitList(text)
