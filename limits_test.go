@@ -28,6 +28,8 @@ var limitTests = map[string]string{
 	"Kafka API: connections":           "handler.TestTheIdlestConnectionMakesRoom",
 	"Groups: length":                   "broker.TestLimitsOfCoordinators",
 	"Groups: metadata":                 "broker.TestLimitsOfCoordinators",
+	"Groups: subtopologies":            "group/rebalance.TestInvalidTopologies",
+	"Groups: members":                  "group.TestShareGroupLives",
 	"Groups: regular":                  "broker.TestLimitsOfCoordinators",
 	"Transactions: timeout":            "broker.TestLimitsOfCoordinators",
 	"Authentication: failed":           "auth.TestFailedLoginsAreSlowedDown",

@@ -73,6 +73,10 @@ func TestShareGroupLives(t *testing.T) {
 		if after := b.ShareGroupDescribe(t.Context(), describe); !reflect.DeepEqual(before, after) || after.Groups[0].GroupState != "Stable" {
 			t.Fatalf("%+v became %+v", before, after)
 		}
+		b.Coordinator.cfg.ShareMaxSize = 2
+		if code := b.shareBeat(t, "g", "c", 0).ErrorCode; code != int16(kafka.GroupMaxSizeReached) {
+			t.Fatalf("a member too many: %v", kafka.ErrorCode(code))
+		}
 		for range 2 { // the first response is lost
 			if resp := b.shareBeat(t, "g", "a", a.MemberEpoch); resp.ErrorCode != 0 || resp.MemberEpoch != 3 {
 				t.Fatalf("%+v", resp)
@@ -121,6 +125,14 @@ func TestKindsShareOneNamespace(t *testing.T) {
 	consumer("offsets")
 	b.restart(t)
 	b.wantKind(t, "offsets", KindConsumer, "c")
+	b.wantOffset(t, "offsets", tp("in", 0), 5)
+	b.ConsumerGroupHeartbeat(t.Context(), someone, &kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: "offsets", MemberID: "c", MemberEpoch: -1})
+	if err := b.Ensure(t.Context(), "offsets", KindStreams); err != nil {
+		t.Fatal(err)
+	}
+	b.JoinGroup(t.Context(), someone, &kmsg.JoinGroupRequest{Version: 5, Group: "offsets", SessionTimeoutMillis: 10_000, ProtocolType: "consumer"})
+	b.restart(t)
+	b.wantKind(t, "offsets", KindClassic)
 	b.wantOffset(t, "offsets", tp("in", 0), 5)
 	if got := b.OfKind(KindShare); !slices.Equal(got, []string{"share"}) {
 		t.Errorf("share groups: %v", got)

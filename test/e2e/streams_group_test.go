@@ -19,6 +19,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/kafka"
 )
 
 const streamsGroupsTool = "org.apache.kafka.tools.streams.StreamsGroupCommand"
@@ -110,10 +111,31 @@ func countThroughFailures(t *testing.T, bootstrap string, restart func(node int3
 	return g, second
 }
 
+// checkRecords adds a share group, and lets Kafka's decoder read the records of both groups.
+func (g *streamsGroup) checkRecords() {
+	t, ctx := g.t, testContext(g.t)
+	_, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: "jobs", MemberID: "worker", SubscribedTopicNames: []string{"sums-sums"}}).RequestWith(ctx, g.client)
+	fatal(t, err)
+	ends, err := kadm.NewClient(g.client).ListEndOffsets(ctx, kafka.ConsumerOffsetsTopic)
+	fatal(t, err)
+	file := filepath.Join(t.TempDir(), "00000000000000000000.log")
+	fatal(t, os.WriteFile(file, Raw(t, g.client, kafka.ConsumerOffsetsTopic, 0, 0, ends[kafka.ConsumerOffsetsTopic][0].Offset), 0o600))
+	out, err := runJava(ctx, g.libs, nil, "org.apache.kafka.tools.DumpLogSegments", "--offsets-decoder", "--files", file)
+	fatal(t, err)
+	for _, want := range []string{`"type":"10".*"subscribedTopicNames":\["sums-sums"\]`, `"type":"11".*"epoch":2`, `"type":"12".*"assignmentEpoch":2`,
+		`"type":"13".*"partitions":\[0,1,2\]`, `"type":"14".*"memberEpoch":2.*"partitions":\[0,1,2\]`, `"type":"17".*"validatedTopologyEpoch":0`,
+		`"type":"19".*"host":"127.0.0.1","port":2`, `"type":"20".*"assignmentEpoch"`, `"type":"21".*"standbyTasks":\[\{"subtopologyId":"1"`,
+		`"type":"22".*"state":1.*"assignmentEpochs":\[\d`, `"type":"23".*"key":"cleanup.policy","value":"compact"`} {
+		if !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, "Error") {
+			t.Fatalf("want %s and no error: %.4000s", want, out)
+		}
+	}
+}
+
 func TestJava44_StreamsGroupCountsExactlyOnce(t *testing.T) {
 	tier.Nightly(t, "it needs another version of Kafka")
 	t.Parallel()
-	h := StartHawser(t, eagerStreamsGroups...)
+	h := StartHawser(t, append([]string{"--set", "offsets.topic.num.partitions=1"}, eagerStreamsGroups...)...)
 	g, app := countThroughFailures(t, h.Kafka, func(int32) { h.Kill(); h.Start() })
 	says := func(pattern, args string) {
 		t.Helper()
@@ -125,10 +147,11 @@ func TestJava44_StreamsGroupCountsExactlyOnce(t *testing.T) {
 	says(`sums\s+Stable`, "--list --state")
 	says(`ACTIVE: 0:\[`, "--describe --group sums --members --verbose")
 	says(`sums\s+sums-numbers\s+2\s+0`, "--describe --group sums")
+	g.checkRecords()
 	app.stop()
 	eventually.Within(t, time.Minute, "the group is empty", func() (bool, any) {
 		groups, err := kadm.NewClient(g.client).ListGroups(testContext(t), "Empty")
-		return len(groups) == 1, err
+		return groups["sums"].Group != "", err
 	})
 	says(`sums\s+sums-numbers\s+2\s+0`, "--reset-offsets --group sums --all-input-topics --to-earliest --execute")
 	says(`successful`, "--delete --group sums --delete-all-internal-topics")
