@@ -18,7 +18,7 @@ const (
 //
 //	It is the broker that leads a partition of the coordinator's topic, at the listener that the request came in on.
 //	v1 transactional ids. v3 flexible encoding. v4 several keys. v5 TRANSACTION_ABORTABLE (KIP-890).
-//	v6 share groups (KIP-932), not offered.
+//	v6 the share coordinator (KIP-932), which only the brokers of Apache Kafka call. It is not offered.
 func findCoordinator(ctx context.Context, c *call, rq *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	if c.version >= 4 {
@@ -95,7 +95,7 @@ func (c *call) coordinates(kind int8, key string) error {
 		if !c.clusterAllowed(kmsg.ACLOperationClusterAction) {
 			return errClusterDenied
 		}
-		return kafka.Errorf(kafka.InvalidRequest, "hawser does not support share groups.")
+		return kafka.Errorf(kafka.InvalidRequest, "hawser has no share coordinator that clients can call. Look for the coordinator of the group instead.")
 	default:
 		return kafka.Errorf(kafka.InvalidRequest, "Coordinator type %d is not known.", kind)
 	}

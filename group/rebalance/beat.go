@@ -356,7 +356,7 @@ func (d *draft) reconcile(id string, owned *Assignment) {
 
 // step is the difference between the assignment of a member and its target.
 type step struct {
-	kind Kind
+	kind                  Kind
 	kept, revoking, taken Assignment
 	unreleased            bool        // others still have a part of the target
 	owned                 *Assignment // as reported by the member; nil if unknown

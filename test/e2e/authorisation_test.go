@@ -466,7 +466,7 @@ auto.create.topics.enable=false
 	t.Logf("%d requests, %d of them answered otherwise than by Kafka", len(authorisationCases)*len(got["ApiVersions (18 v2)"]), wrong)
 }
 
-// knownDifference allows what differs on purpose. There are no share groups here. And a running consumer that comes from another cluster
+// knownDifference allows what differs on purpose. Clients cannot call the share coordinator here. And a running consumer that comes from another cluster
 // hears that it must join again, where Kafka's answer ends Java's consumer.
 func knownDifference(name, kafka, hawser string) bool {
 	return strings.HasPrefix(name, "FindCoordinator, of a share group") && strings.Contains(kafka, "COORDINATOR_NOT_AVAILABLE") && strings.Contains(hawser, "INVALID_REQUEST") ||
