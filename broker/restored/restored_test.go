@@ -65,6 +65,7 @@ func TestOnlyLinksThatActBeyondTheClusterWait(t *testing.T) {
 		{"link.mode", "BIDIRECTIONAL", mirror.Stopped, api.WaitsConnections, false},
 		{"produce.forward.enable", "true", mirror.Active, api.WaitsForwarding, true},
 		{"client.redirect.listeners", "A", mirror.Stopped, api.WaitsClients, true},
+		{"schema.sync.enable", "true", mirror.Stopped, api.WaitsSchemas, false},
 	} {
 		c := started(t, map[string]string{one.key: one.value}, one.state)
 		img := c.Metadata.Image()

@@ -109,6 +109,9 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 	} else if settings.ClientsOf(l.Configs).Moves() {
 		all.add(api.WaitsClients, "send clients to the source")
 	}
+	if settings.IsTrue(l.Configs[settings.KeySchemaSync]) || l.Schemas != nil && len(l.Schemas.Borrowed) > 0 {
+		all.add(api.WaitsSchemas, "sync schemas, and set the modes of the schema registries")
+	}
 	if settings.ConnectionOf(l.Configs) == protocol.Outbound && (settings.ModeOf(l.Configs) == protocol.Source || settings.Bidirectional(l)) {
 		all.add(api.WaitsConnections, "open connections for the other cluster, if its link is INBOUND")
 	}

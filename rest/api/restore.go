@@ -9,6 +9,7 @@ const (
 	WaitsForwarding  = "FORWARDING"
 	WaitsClients     = "CLIENTS"
 	WaitsConnections = "REVERSE_CONNECTIONS"
+	WaitsSchemas     = "SCHEMAS"
 	WaitsBackups     = "BACKUPS"
 )
 
