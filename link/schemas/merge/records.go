@@ -104,9 +104,12 @@ func isNumber(data []byte, timestampMs int64) bool {
 		return true
 	case data[1] != 0: // a short length, or UTF-16. A registry hardly has IDs above 16 million
 		return true
-	case len(data) > 8:
-		distance := int64(binary.BigEndian.Uint64(data)) - timestampMs
-		return max(distance, -distance) < monthMs
+	}
+	// A time can follow a version, as in the heartbeats of MirrorMaker, or a number, as in the windowed keys of Kafka Streams.
+	for at := 0; at <= 8 && at+8 <= len(data); at++ {
+		if ms := int64(binary.BigEndian.Uint64(data[at:])); ms > timestampMs-monthMs && ms < timestampMs+monthMs && timestampMs > 2*monthMs {
+			return true
+		}
 	}
 	return false
 }
