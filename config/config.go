@@ -154,7 +154,7 @@ func (t *Table) checkOne(name, value string) *Fault {
 		return nil
 	}
 	shown := fmt.Sprintf("%.200q", value)
-	if k.Sensitive {
+	if k.Sensitive || strings.HasSuffix(name, ".url") && strings.Contains(value, "@") { // the audit log would get the login
 		shown = "(hidden)"
 	}
 	return &Fault{Key: name, Text: fmt.Sprintf("Invalid value %s for configuration %s: %s", shown, name,

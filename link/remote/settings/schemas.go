@@ -3,7 +3,6 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
@@ -81,8 +80,8 @@ func checkSchemas(set map[string]string) error {
 }
 
 func (r Registry) check() error {
-	switch u, err := url.Parse(r.URL); {
-	case err != nil || u.User != nil || u.RawQuery != "" || u.Fragment != "": // whoever may describe the link sees the URL
+	switch {
+	case strings.ContainsAny(r.URL, "@?#"): // whoever may describe the link sees the URL. A login with a slash would pass as host and path
 		return fmt.Errorf("%s cannot have a user or a query. Put the login into %s", r.Key("url"), r.Key("basic.auth.user.info"))
 	case r.UserInfo != "" && r.Token != "":
 		return fmt.Errorf("set only one of %s and %s", r.Key("basic.auth.user.info"), r.Key("bearer.auth.token"))

@@ -19,6 +19,8 @@ func TestConfigsOfSchemaSync(t *testing.T) {
 		{"schema.sync.target.url", "https://a.example", "must be another registry"},
 		{"schema.sync.target.url", "https://b.example/apis/ccompat/v7", "Apicurio"},
 		{"schema.sync.source.url", "https://me:hidden@a.example", "cannot have a user"},
+		{"schema.sync.source.url", "https://me:1/hidden@a.example", "cannot have a user"},
+		{"schema.sync.source.url", "https://me:s/e+cret@a.example", "Invalid value ("},
 		{"schema.sync.source.bearer.auth.token", "hidden", "only one of"},
 		{"schema.sync.source.basic.auth.user.info", "hidden", "USER:PASSWORD"},
 		{"schema.sync.target.ssl.truststore.certificates", "hidden", "schema.sync.target.ssl.*"},
@@ -26,7 +28,8 @@ func TestConfigsOfSchemaSync(t *testing.T) {
 	} {
 		set := maps.Clone(good)
 		set[c.key] = c.value
-		if _, err := CheckNew("prod", set); !strings.Contains(fmt.Sprint(err), c.want) || strings.Contains(fmt.Sprint(err), "hidden") {
+		if _, err := CheckNew("prod", set); !strings.Contains(fmt.Sprint(err), c.want) ||
+			strings.Contains(strings.ReplaceAll(fmt.Sprint(err), "(hidden)", ""), "hidden") {
 			t.Errorf("%s=%s: %v, want %q", c.key, c.value, err, c.want)
 		}
 	}
