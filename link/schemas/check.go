@@ -19,7 +19,8 @@ const (
 	checkMax = 15 * time.Second
 	// syncWait is how long a check waits for the sync of a schema that is just being copied.
 	syncWait = 5 * time.Second
-	// lookupsMax is how many different schemas a check asks the target for.
+	// A check lists the schemas of a registry instead of sending more than lookupsFew requests. Without a list, it looks up lookupsMax schemas.
+	lookupsFew = 100
 	lookupsMax = 2000
 )
 
@@ -55,9 +56,9 @@ func (s *Syncer) Check(ctx context.Context) readiness.SchemaSample {
 // unresolved returns the schemas that the target lacks. If the source registry lacks one too, a failover loses nothing.
 func (r *run) unresolved(ctx context.Context, seen map[string][]merge.Sighting) (map[merge.Sighting]bool, error) {
 	missing := map[merge.Sighting]bool{}
-	for _, topic := range slices.Sorted(maps.Keys(seen)) {
-		for _, one := range seen[topic] {
-			if len(missing) < lookupsMax && (one.Likely || r.source.URL != "") {
+	for _, list := range seen {
+		for _, one := range list {
+			if one.Likely || r.source.URL != "" {
 				missing[one] = true
 			}
 		}
@@ -105,24 +106,52 @@ func (r *registry) drop(ctx context.Context, set map[merge.Sighting]bool, known 
 	if err != nil {
 		return err
 	}
-	list := slices.Collect(maps.Keys(set))
-	has := make([]bool, len(list))
-	err = each(ctx, list, func(ctx context.Context, i int, one merge.Sighting) (err error) {
-		if one.GUID != "" {
-			has[i], err = r.has(ctx, "/schemas/guids/"+one.GUID)
+	has := map[merge.Sighting]bool{}
+	if len(set)*len(contexts) > lookupsFew {
+		all, err := r.collect(ctx, contexts, (*listing).compareLists)
+		if err != nil && !unsupported(err) {
 			return err
 		}
-		for _, prefix := range contexts {
-			if has[i], err = r.has(ctx, fmt.Sprint("/schemas/ids/", one.ID), sr.Subject(prefix)); has[i] || err != nil {
-				break
+		for one := range set {
+			if err == nil && one.GUID == "" {
+				has[one] = slices.ContainsFunc(contexts, func(prefix string) bool { return all.Has(merge.ID{Context: prefix, Number: one.ID}) })
 			}
 		}
-		return err
-	})
-	for i, one := range list {
-		if err == nil && has[i] == known {
-			delete(set, one)
+	}
+	var list []merge.Sighting
+	for one := range set {
+		if _, listed := has[one]; !listed {
+			list = append(list, one)
 		}
 	}
-	return err
+	slices.SortFunc(list, compareSightings) // so that each check reports the same ones
+	list = list[:min(len(list), lookupsMax)]
+	found := make([]bool, len(list))
+	err = each(ctx, list, func(ctx context.Context, i int, one merge.Sighting) (err error) {
+		found[i], err = r.resolves(ctx, one, contexts)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, one := range list {
+		has[one] = found[i]
+	}
+	maps.DeleteFunc(set, func(one merge.Sighting, _ bool) bool {
+		is, asked := has[one]
+		return !asked || is == known
+	})
+	return nil
+}
+
+func (r *registry) resolves(ctx context.Context, one merge.Sighting, contexts []string) (bool, error) {
+	if one.GUID != "" {
+		return r.has(ctx, "/schemas/guids/"+one.GUID)
+	}
+	for _, prefix := range contexts {
+		if has, err := r.has(ctx, fmt.Sprint("/schemas/ids/", one.ID), sr.Subject(prefix)); has || err != nil {
+			return has, err
+		}
+	}
+	return false, nil
 }

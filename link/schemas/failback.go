@@ -121,7 +121,11 @@ func (s *Syncer) Preview(ctx context.Context) ([]api.PlanLine, error) {
 		return nil, err
 	}
 	levels, err := r.planLevels(ctx, here)
-	return describe(r.source.URL, steps, levels), err
+	lines := describe(r.source.URL, steps, levels)
+	if err != nil { // a failback does not wait for them
+		lines = append(lines, api.PlanLine{Verb: "Set", Text: fmt.Sprintf("the compatibility levels that differ in %s. They are unknown now: %v", r.source.URL, err)})
+	}
+	return lines, nil
 }
 
 func describe(url string, steps []merge.Step, levels []levelChange) (lines []api.PlanLine) {

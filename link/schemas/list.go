@@ -20,7 +20,10 @@ const (
 	pageSize    = 1000
 	contextsMax = 1000
 	versionsMax = 100_000
-	textsMax    = 256 << 20 // bytes of all schemas of a registry
+	// The link stores the names of contexts, and of the subjects whose mode it changes. These limits are in bytes.
+	contextMax = 255
+	subjectMax = 2000
+	textsMax   = 256 << 20 // bytes of all schemas of a registry
 )
 
 // each calls do for all items, some at a time, until one fails.
@@ -50,9 +53,16 @@ func (r *registry) contexts(ctx context.Context) ([]string, error) {
 	}
 	found := map[string]int{}
 	for _, name := range names {
+		if len(name) > contextMax {
+			return nil, r.longName(name, contextMax)
+		}
 		found[merge.ContextOf(":."+strings.Trim(name, ":.")+":")] = 0
 	}
 	return merge.Contexts(found), nil
+}
+
+func (r *registry) longName(name string, most int) error {
+	return fail(mirror.RegistryUnsuitable, "the name '%.100s' in the %s registry has more than %d bytes. Delete its schemas permanently", name, r.Side, most)
 }
 
 // listing collects the versions of a registry.
@@ -69,47 +79,79 @@ func (r *registry) list(ctx context.Context) (merge.Catalog, error) {
 	if err != nil {
 		return merge.Catalog{}, err
 	}
-	l := &listing{registry: r, versions: map[merge.Place]merge.Version{}}
-	err = each(ctx, contexts, func(ctx context.Context, _ int, prefix string) error {
-		// Only newer registries say which versions are deleted. In this order, one that is registered in between does not look deleted.
-		err := l.pages(ctx, prefix, true)
+	return r.collect(ctx, contexts, func(l *listing, ctx context.Context, prefix string) error {
+		err := l.compareLists(ctx, prefix)
 		if unsupported(err) {
 			return l.walk(ctx, prefix)
 		}
-		if err != nil {
-			return err
-		}
-		return l.pages(ctx, prefix, false)
+		return err
 	})
-	if err != nil {
+}
+
+func (r *registry) collect(ctx context.Context, contexts []string, read func(*listing, context.Context, string) error) (merge.Catalog, error) {
+	l := &listing{registry: r, versions: map[merge.Place]merge.Version{}}
+	if err := each(ctx, contexts, func(ctx context.Context, _ int, prefix string) error { return read(l, ctx, prefix) }); err != nil {
 		return merge.Catalog{}, err
 	}
 	return merge.NewCatalog(slices.Collect(maps.Values(l.versions))), nil
 }
 
-// pages reads until a page has nothing new, because a registry may shorten pages or ignore the offset.
-func (l *listing) pages(ctx context.Context, prefix string, deleted bool) error {
-	params, seen := []sr.Param{sr.SubjectPrefix(prefix), sr.Limit(pageSize)}, map[merge.Place]bool{}
+// compareLists reads /schemas with and without the deleted versions, because only newer registries say which those are.
+func (l *listing) compareLists(ctx context.Context, prefix string) error {
+	first, err := l.pages(ctx, prefix, true)
+	if err != nil {
+		return err
+	}
+	second, err := l.pages(ctx, prefix, false)
+	if err != nil {
+		return err
+	}
+	// Versions that only the second list has were registered in between. Or they are the deleted ones, because Karapace swaps the lists.
+	extra := slices.DeleteFunc(slices.Collect(maps.Keys(second)), func(p merge.Place) bool {
+		_, both := first[p]
+		return both || merge.ContextOf(p.Subject) != prefix
+	})
+	if len(extra) == 0 {
+		return nil
+	}
+	oldest := slices.MinFunc(extra, func(a, b merge.Place) int { return second[a] - second[b] })
+	if live, err := l.has(ctx, versionPath(oldest)); live || err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range extra {
+		v := l.versions[p]
+		v.Deleted = true
+		l.versions[p] = v
+	}
+	return nil
+}
+
+// pages returns the ID of each version. It reads until a page has nothing new, because a registry may shorten pages or ignore the offset.
+func (l *listing) pages(ctx context.Context, prefix string, deleted bool) (map[merge.Place]int, error) {
+	params, seen := []sr.Param{sr.SubjectPrefix(prefix), sr.Limit(pageSize)}, map[merge.Place]int{}
 	if deleted {
 		params = append(params, sr.ShowDeleted)
 	}
 	for offset := 0; ; {
 		var page []merge.Version
 		if err := l.do(ctx, http.MethodGet, "/schemas", nil, &page, append(params, sr.Offset(offset))...); err != nil {
-			return err
+			return nil, err
 		}
 		before := len(seen)
 		for _, v := range page {
-			seen[v.Place()] = true
+			v.Subject = strings.TrimPrefix(v.Subject, ":.:")
+			seen[v.Place()] = v.ID
 			if err := l.add(prefix, v, deleted); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if len(seen) > versionsMax {
-			return l.tooLarge()
+			return nil, l.tooLarge()
 		}
-		if len(seen) == before {
-			return nil
+		if len(seen) == before || len(page) > pageSize { // the registry has no pages
+			return seen, nil
 		}
 		offset += len(page)
 	}
@@ -122,9 +164,6 @@ func (l *listing) walk(ctx context.Context, prefix string) error {
 		return fail(mirror.Misconfiguration, "%s is not a schema registry: %v. Correct %s", l.URL, err, l.Key("url"))
 	} else if err != nil {
 		return err
-	}
-	if len(subjects) > versionsMax {
-		return l.tooLarge()
 	}
 	subjects = slices.DeleteFunc(subjects, func(name string) bool { return merge.ContextOf(name) != prefix })
 	return each(ctx, subjects, func(ctx context.Context, _ int, subject string) error {
@@ -152,6 +191,9 @@ func (l *listing) walk(ctx context.Context, prefix string) error {
 
 func (l *listing) add(prefix string, v merge.Version, deleted bool) error {
 	v.Subject, v.Deleted = strings.TrimPrefix(v.Subject, ":.:"), deleted
+	if len(v.Subject) > subjectMax {
+		return l.longName(v.Subject, subjectMax)
+	}
 	if merge.ContextOf(v.Subject) != prefix {
 		return nil
 	}

@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	requestMax  = 30 * time.Second
-	connectMax  = 5 * time.Second
-	responseMax = 128 << 20 // bytes
+	requestMax = 30 * time.Second
+	connectMax = 5 * time.Second
 	// parallel is how many requests that only read are sent at once. Hosted registries limit their rate.
 	parallel = 8
 
@@ -53,6 +52,12 @@ func failureOf(err error) failure {
 }
 
 func notFound(err error) bool { return failureOf(err).status == http.StatusNotFound }
+
+// isGone reports whether a registry is down. One that refuses the login is not.
+func isGone(err error) bool {
+	f := failureOf(err)
+	return f.reason == mirror.RegistryUnavailable && (f.status == 0 || f.status >= http.StatusInternalServerError)
+}
 
 // unsupported reports whether a registry lacks a route.
 func unsupported(err error) bool {
@@ -95,8 +100,8 @@ func (r *registry) configure() error {
 		return err
 	}
 	// A redirect would turn a POST into a GET, and could lead to a server that nobody has configured.
-	options := []sr.ClientOpt{sr.URLs(r.URL), sr.UserAgent("hawser"), sr.HTTPClient(&http.Client{Transport: limited{r.transport}, Timeout: requestMax,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }})}
+	options := []sr.ClientOpt{sr.URLs(r.URL), sr.UserAgent("hawser"), sr.HTTPClient(&http.Client{Transport: &limited{next: r.transport},
+		Timeout: requestMax, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }})}
 	if user, password, is := strings.Cut(r.UserInfo, ":"); is {
 		options = append(options, sr.BasicAuth(user, password))
 	}
@@ -109,24 +114,19 @@ func (r *registry) configure() error {
 
 func (r *registry) close() { r.transport.CloseIdleConnections() }
 
-// limited bounds the size of responses.
-type limited struct{ next http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (l limited) RoundTrip(rq *http.Request) (*http.Response, error) {
-	response, err := l.next.RoundTrip(rq)
-	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, responseMax)
-	}
-	return response, err
-}
-
 // do sends one request. The typed methods of sr fail for a whole list if one entry has a newer kind of rule or mode.
 func (r *registry) do(ctx context.Context, method, path string, body, into any, params ...sr.Param) error {
 	if r.unusable != nil {
 		return r.unusable
 	}
-	err := r.client.Do(sr.WithParams(ctx, params...), method, path, body, into)
+	var answer []byte
+	err := r.client.Do(sr.WithParams(ctx, params...), method, path, body, &answer)
+	if err == nil && into != nil {
+		if err := decode(answer, into); err != nil {
+			return fail(mirror.RegistryUnavailable, "the %s registry's answer to %s %.200s cannot be read: %.300s. Check %s", r.Side, method, path,
+				err.Error(), r.Key("url"))
+		}
+	}
 	if err == nil {
 		return nil
 	}
@@ -163,7 +163,7 @@ func pathOf(route, subject string) string {
 	case ".", "..":
 		return route + "/" + strings.ReplaceAll(subject, ".", "%2E")
 	}
-	return route + "/" + url.PathEscape(subject)
+	return route + "/" + strings.ReplaceAll(url.PathEscape(subject), "+", "%2B") // Karapace would read a space
 }
 
 func versionsPath(subject string) string { return pathOf("/subjects", subject) + "/versions" }
@@ -179,7 +179,7 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// mode returns the mode that a subject or a context has of its own, or "".
+// mode returns the mode that a subject or a context has of its own, or "". Karapace answers with the inherited one instead.
 func (r *registry) mode(ctx context.Context, subject string) (string, error) {
 	var answer struct{ Mode string }
 	err := r.do(ctx, http.MethodGet, pathOf("/mode", subject), nil, &answer)
@@ -191,7 +191,25 @@ func (r *registry) setMode(ctx context.Context, subject, mode string) error {
 	if mode == "" {
 		return ignoreNotFound(r.do(ctx, http.MethodDelete, pathOf("/mode", subject), nil, nil))
 	}
-	return r.do(ctx, http.MethodPut, pathOf("/mode", subject), map[string]string{"mode": mode}, nil, sr.Force)
+	err := r.do(ctx, http.MethodPut, pathOf("/mode", subject), map[string]string{"mode": mode}, nil, sr.Force)
+	if mode == modeImport && unsupported(err) {
+		return r.ignoresIDs("it cannot set the mode IMPORT")
+	}
+	return err
+}
+
+// restoreMode gives a subject the mode that it has shown before. READWRITE may have been inherited. As the subject's own mode, it would
+// override each later mode of the registry, and so refuse the imports into a standby.
+func (r *registry) restoreMode(ctx context.Context, subject, before string) error {
+	if before == modeReadWrite {
+		if err := r.setMode(ctx, subject, ""); err != nil {
+			return err
+		}
+		if now, err := r.mode(ctx, subject); err != nil || now == before {
+			return err
+		}
+	}
+	return r.setMode(ctx, subject, before)
 }
 
 // level returns the compatibility level that a subject or a context has of its own, or "".
@@ -243,8 +261,8 @@ func (r *registry) ignoresIDs(proof string) error {
 	if r.Side == "source" {
 		remedy = "Copy the new schemas with its own tools, and then set " + settings.KeySchemaSync + "=false"
 	}
-	return fail(mirror.RegistryUnsuitable, "the %s registry cannot import schemas with their IDs, as is the case with Apicurio: %s. %s", r.Side, proof,
-		remedy)
+	return fail(mirror.RegistryUnsuitable, "the %s registry cannot import schemas with their IDs, as is the case with older Karapace and with Apicurio: %s. %s",
+		r.Side, proof, remedy)
 }
 
 // checkImports finds most registries that ignore IDs, without a write.

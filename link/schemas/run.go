@@ -42,6 +42,9 @@ func (r *run) close() {
 func (r *run) stored() meta.SchemaSync { return stateOf(r.Broker.Metadata.Image().Links[r.Link]) }
 
 func (r *run) sync(ctx context.Context) error {
+	if r.restored { // the original may still use both registries, or its topics have moved since the backup
+		return fail(mirror.Misconfiguration, "the link changes no registry: %s", meta.RestoreWaits)
+	}
 	if !r.set.Enabled {
 		return errors.Join(r.restoreModes(ctx, r.target), r.restoreModes(ctx, r.source))
 	}
@@ -282,17 +285,26 @@ func (r *run) exchange(ctx context.Context) error {
 		r.memory.triedSource = true
 		return r.open(ctx)
 	}
+	if steps := merge.Reserve(here, r.stored().Highest); len(steps) > 0 && !here.HasReservation() { // it is new, or has lost its data
+		err := (&writer{run: r, to: r.target, verb: "sync"}).write(ctx, steps)
+		if err == nil {
+			here, err = r.read(ctx, r.target)
+		}
+		if err != nil {
+			return errors.Join(err, r.restoreModes(ctx, r.source))
+		}
+	}
 	if r.paused && !r.state.Returns {
 		return r.restoreModes(ctx, r.source)
 	}
 	there, err := r.readSource(ctx)
-	if r.left && !r.state.Returns && failureOf(err).reason == mirror.RegistryUnavailable && len(r.stored().Borrowed) == 0 {
+	if r.left && !r.state.Returns && isGone(err) && len(r.stored().Borrowed) == 0 {
 		return nil // it has failed together with its site
 	}
 	if err != nil {
 		return err
 	}
-	if r.state.Returns && !r.restored {
+	if r.state.Returns {
 		if wrote, err := r.giveBack(ctx, here, there); err != nil || wrote {
 			return err
 		}
@@ -303,9 +315,6 @@ func (r *run) exchange(ctx context.Context) error {
 
 // becomeStandby closes the target first, so that the source gets all that was ever registered there.
 func (r *run) becomeStandby(ctx context.Context) error {
-	if r.restored {
-		return fail(mirror.Misconfiguration, "the link changes no registry: %s", meta.RestoreWaits)
-	}
 	there, err := r.readSource(ctx)
 	if err != nil {
 		return err

@@ -85,6 +85,10 @@ func sampleAt(log reader, from kafka.Offset) []merge.Sighting {
 	return s.Sightings()
 }
 
+func compareSightings(a, b merge.Sighting) int {
+	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.GUID, b.GUID))
+}
+
 // sampled is the last sample of a topic.
 type sampled struct {
 	at   time.Time
@@ -112,7 +116,7 @@ func (s *Syncer) sample(ctx context.Context, mirrors []stored.Mirror) (_ map[str
 		err = cmp.Or(err, failed, ctx.Err())
 		for _, m := range some {
 			list := slices.Concat(slices.Collect(maps.Values(parts[m.Topic.ID]))...)
-			slices.SortFunc(list, func(a, b merge.Sighting) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.GUID, b.GUID)) })
+			slices.SortFunc(list, compareSightings)
 			if len(list) > 0 || parts.Complete(m.Topic) && ctx.Err() == nil {
 				last[m.Topic.ID] = sampled{s.Broker.Now(), list}
 			}

@@ -180,13 +180,13 @@ func (w *writer) delete(ctx context.Context, s merge.Step) (bool, error) {
 	return err == nil, ignoreNotFound(err)
 }
 
-// register imports a version. If its context is writable, only its subject refuses producers, and only for three requests.
+// register imports a version. If its context is writable, only its subject refuses producers, and only for a few requests.
 func (w *writer) register(ctx context.Context, s merge.Step, borrowed []meta.BorrowedSubject) (did bool, err error) {
 	if !w.borrows(s) {
 		return w.importVersion(ctx, s)
 	}
 	before := borrowed[slices.IndexFunc(borrowed, func(b meta.BorrowedSubject) bool { return b.Subject == s.Subject })].Mode
-	if err = w.to.setMode(ctx, s.Subject, modeImport); failureOf(err).reason == mirror.SchemaRefused {
+	if err = w.to.setMode(ctx, s.Subject, modeImport); err != nil && failureOf(err).reason != mirror.RegistryUnavailable {
 		return false, err
 	}
 	var taken bool
@@ -205,7 +205,7 @@ func (w *writer) register(ctx context.Context, s merge.Step, borrowed []meta.Bor
 		undoing, cancel = context.WithTimeout(context.WithoutCancel(ctx), undoMax)
 		defer cancel()
 	}
-	if failed := w.to.setMode(undoing, s.Subject, before); failed != nil {
+	if failed := w.to.restoreMode(undoing, s.Subject, before); failed != nil {
 		return did, unrestored{cmp.Or(err, failed)}
 	}
 	return did, err
@@ -249,8 +249,8 @@ func (r *run) restoreModes(ctx context.Context, in *registry) error {
 	}
 	err := each(ctx, borrowed, func(ctx context.Context, _ int, b meta.BorrowedSubject) error {
 		mode, err := in.mode(ctx, b.Subject)
-		if err == nil && mode == modeImport && b.Mode != modeImport {
-			err = in.setMode(ctx, b.Subject, b.Mode)
+		if err == nil && (mode == modeImport && b.Mode != modeImport || mode == "" && b.Mode == modeReadWrite) {
+			err = in.restoreMode(ctx, b.Subject, b.Mode)
 		}
 		return err
 	})

@@ -39,6 +39,10 @@ type Quirks struct {
 	IgnoresIDs bool // it accepts the mode IMPORT, and assigns its own IDs
 	NoModes    bool
 	NoListing  bool // it lacks /schemas and /contexts
+	FixedModes bool // it shows modes, but cannot change them, as Karapace before its mode IMPORT
+	// Karapace shows the registry's mode for a subject without one, has no READONLY, reads + in a path as a space, refuses a version that is
+	// taken, and has no pages. Its /schemas has the deleted versions only without deleted=true.
+	Karapace bool
 }
 
 // Server is a mock of a writable schema registry. It has the modes, contexts, references, deletions and pages of Confluent's documented API, and
@@ -89,7 +93,10 @@ func (s *Server) Handler() http.Handler {
 		"GET /subjects/{subject}/versions/{version}": s.version, "DELETE /subjects/{subject}/versions/{version}": s.delete,
 		"/config": s.config, "/config/{subject}": s.config,
 	}
-	if !s.quirks.NoModes {
+	switch {
+	case s.quirks.FixedModes:
+		routes["GET /mode"], routes["GET /mode/{subject}"] = s.mode, s.mode
+	case !s.quirks.NoModes:
 		routes["/mode"], routes["/mode/{subject}"] = s.mode, s.mode
 	}
 	if !s.quirks.NoListing {
@@ -99,6 +106,9 @@ func (s *Server) Handler() http.Handler {
 	for pattern, route := range routes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, rq *http.Request) {
 			w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+			if s.quirks.Karapace && strings.Contains(rq.URL.EscapedPath(), "+") {
+				rq.SetPathValue("subject", strings.ReplaceAll(rq.PathValue("subject"), "+", " "))
+			}
 			answer := s.answer(rq, route)
 			if r, is := answer.(refusal); is {
 				status, _ := strconv.Atoi(strconv.Itoa(r.Code)[:3])
@@ -224,6 +234,9 @@ func (s *Server) listed(rq *http.Request) []Entry {
 }
 
 func (s *Server) listSchemas(rq *http.Request) any {
+	if s.quirks.Karapace {
+		return s.entries(func(e *Entry) bool { return !e.Deleted || !flag(rq, "deleted") })
+	}
 	const pageMax = 1000
 	offset, _ := strconv.Atoi(rq.URL.Query().Get("offset"))
 	limit, _ := strconv.Atoi(rq.URL.Query().Get("limit"))
@@ -358,6 +371,9 @@ func (s *Server) register(rq *http.Request) any {
 	}
 	next := 1
 	for _, old := range s.subjects[e.Subject] {
+		if old.Version == e.Version && s.quirks.Karapace {
+			return refusal{40901, "The version is already registered."}
+		}
 		if old.Version == e.Version { // one registry answers like this, and stores nothing
 			return map[string]int{"id": old.ID}
 		}
@@ -389,7 +405,7 @@ func (s *Server) delete(rq *http.Request) any {
 		e.Deleted = true
 	}
 	s.subjects[subject] = slices.DeleteFunc(s.subjects[subject], func(e *Entry) bool { return permanent && slices.Contains(list, e) })
-	if !slices.ContainsFunc(s.subjects[subject], func(e *Entry) bool { return !e.Deleted }) {
+	if !s.quirks.Karapace && !slices.ContainsFunc(s.subjects[subject], func(e *Entry) bool { return !e.Deleted }) {
 		delete(s.modes, subject)
 		delete(s.levels, subject)
 	}
@@ -400,13 +416,17 @@ func (s *Server) mode(rq *http.Request) any {
 	var body struct{ Mode string }
 	subject := rq.PathValue("subject")
 	if rq.Method == http.MethodPut {
-		if json.NewDecoder(rq.Body).Decode(&body) != nil || !slices.Contains([]string{"IMPORT", "READONLY", "READWRITE"}, body.Mode) {
+		if json.NewDecoder(rq.Body).Decode(&body) != nil || !slices.Contains([]string{"IMPORT", "READONLY", "READWRITE"}, body.Mode) ||
+			s.quirks.Karapace && body.Mode == "READONLY" {
 			return refusal{42204, "Invalid mode."}
 		}
 		used := s.entries(func(e *Entry) bool { return !e.Deleted && (e.Subject == subject || contextOf(e.Subject) == subject) })
 		if body.Mode == "IMPORT" && len(used) > 0 && !flag(rq, "force") {
 			return refusal{42205, "Cannot import since found existing subjects."}
 		}
+	}
+	if s.quirks.Karapace && rq.Method != http.MethodPut && s.modes[subject] == "" && len(s.subjects[subject]) > 0 {
+		return map[string]string{"mode": s.modes[""]}
 	}
 	return setting(rq, s.modes, body.Mode, "mode", 40409)
 }

@@ -114,6 +114,22 @@ func (c Catalog) Uses(context string) bool {
 	return false
 }
 
+// HasReservation reports whether a link has ever reserved IDs in the registry.
+func (c Catalog) HasReservation() bool {
+	for name := range c.subjects {
+		if IsReserved(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// Has reports whether an ID has a schema.
+func (c Catalog) Has(id ID) bool {
+	_, is := c.ids[id]
+	return is
+}
+
 func (c Catalog) at(p Place) (Version, bool) { return numbered(c.subjects[p.Subject], p.Number) }
 
 func numbered(versions []Version, number int) (Version, bool) {
