@@ -1,6 +1,9 @@
 package config
 
-import "net"
+import (
+	"net"
+	"strings"
+)
 
 // The values of client.target.
 const (
@@ -62,6 +65,10 @@ func checkBindAddress(text string) error {
 
 // DeletionWarning returns what clients lose if a link with this config is deleted, or "".
 func DeletionWarning(name string, value *string) string {
+	if name == "schema.sync.enable" && value != nil && strings.EqualFold(strings.TrimSpace(*value), "true") {
+		return "Schema sync ends with the link. The target registry stays in the mode IMPORT, which refuses producers, if no topic has failed " +
+			"over or the registry is down. Check the modes of both registries: see docs/schemas.md."
+	}
 	if name != "client.bootstrap.listener" || value == nil || *value == "" {
 		return ""
 	}

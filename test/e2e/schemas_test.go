@@ -84,7 +84,7 @@ func registryIsDown(*http.Request) int { return http.StatusServiceUnavailable }
 func TestSchemas_RecordsDecodeThroughTwoOutages(t *testing.T) {
 	t.Parallel()
 	a, h, r := StartHawser(t), StartHawser(t), startRegistries(t)
-	for _, topic := range []string{"avro", "proto", "json"} {
+	for _, topic := range []string{"avro", "proto", "json", "_schemas"} {
 		CreateTopic(t, producerFor(t, a.Kafka), topic, 1, 1, nil)
 	}
 	r.python("write", a.Kafka, r.source, "1")
@@ -102,7 +102,9 @@ func TestSchemas_RecordsDecodeThroughTwoOutages(t *testing.T) {
 	r.source.Intercept(registryIsDown)
 	r.target.Intercept(registryIsDown)
 	h.Start()
-	h.says(0, "link failover prod --yes", "the schema registry "+r.target.URL, "FAILED OVER")
+	if strings.Contains(h.says(0, "link failover prod --yes", "the schema registry "+r.target.URL, "FAILED OVER"), "_schemas") {
+		t.Fatal("the topic of the source registry counts as missing")
+	}
 	h.says(1, "link status prod", "does not accept new schemas yet")
 	r.target.Intercept(nil)
 	r.waitModes(r.target, "map[:READWRITE]")
@@ -212,6 +214,9 @@ func TestSchemas_TheCheckARehearsalAndOneTopic(t *testing.T) {
 
 	h.says(0, "rehearse --link east --kafka 127.0.0.1:0 --duration 1ms", "The clone worked")
 	h.says(0, "link failover east --dry-run", r.target.URL)
+	h.says(0, "link update east --config schema.sync.enable=false")
+	h.says(0, "link failover east --dry-run", "may stay in the mode IMPORT")
+	h.says(0, "link update east --config schema.sync.enable=true")
 	r.untouched(r.target)
 	r.untouched(r.source)
 
@@ -233,6 +238,6 @@ func TestSchemas_TheCheckARehearsalAndOneTopic(t *testing.T) {
 	r.waitModes(r.target, "map[:IMPORT]")
 
 	// A forced deletion fails the topics over, so it also opens the registry.
-	h.says(0, "link delete east --with-live-mirrors --force")
+	h.says(0, "link delete east --with-live-mirrors --force", "Check the modes of both registries")
 	r.waitModes(r.target, "map[:READWRITE]")
 }

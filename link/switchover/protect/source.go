@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -153,10 +154,12 @@ func (r *Runner) lastMissing() (missing []string) {
 	return slices.Compact(missing)
 }
 
-// missed leaves out the topics that the operator has accepted as not mirrored.
+// missed leaves out the topics that the operator has accepted as not mirrored, and the one that schema sync replaces.
 func (r *Runner) missed(missing []string) []string {
-	set := r.Remote.Settings()
+	set, link := r.Remote.Settings(), r.image().Links[r.ID]
+	syncsSchemas := link != nil && settings.IsTrue(link.Configs[settings.KeySchemaSync])
 	return slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
-		return readiness.Finding{Code: "TOPIC_NOT_MIRRORED", Subject: strings.TrimPrefix(name, set.Prefix)}.AcknowledgedBy(set.Acknowledged)
+		return syncsSchemas && name == set.Prefix+config.SchemasTopic ||
+			readiness.Finding{Code: "TOPIC_NOT_MIRRORED", Subject: strings.TrimPrefix(name, set.Prefix)}.AcknowledgedBy(set.Acknowledged)
 	})
 }
