@@ -123,7 +123,7 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	faults = append(faults, checked, checkMode(set))
 	if checked == nil {
 		_, err := Read(rec.Name, set)
-		faults = append(faults, err, checkRecovery(set), checkSchemas(set))
+		faults = append(faults, err, checkRecovery(set), checkSchemas(set), checkNotSwapped(rec, set))
 	}
 	if err := errors.Join(faults...); err != nil {
 		return nil, err

@@ -79,6 +79,17 @@ func checkSchemas(set map[string]string) error {
 	return nil
 }
 
+// checkNotSwapped protects the source registry in an outage. At its end, the link gives the target the mode IMPORT, also if that is in use.
+func checkNotSwapped(link *meta.Link, set map[string]string) error {
+	before := SchemasOf(link)
+	source, target := before.Source, readSchemas(set).Target
+	if link.Schemas == nil || link.Schemas.Phase == "" || target.URL == "" || target.URL == before.Target.URL || !strings.EqualFold(source.URL, target.URL) {
+		return nil
+	}
+	return fmt.Errorf("%s cannot be the source registry. Keep both URLs after a failover: the failback copies the new schemas to %s", target.Key("url"),
+		source.Key("url"))
+}
+
 func (r Registry) check() error {
 	switch {
 	case strings.ContainsAny(r.URL, "@?#"): // whoever may describe the link sees the URL. A login with a slash would pass as host and path

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/meta"
 )
 
 func TestConfigsOfSchemaSync(t *testing.T) {
@@ -39,5 +40,21 @@ func TestConfigsOfSchemaSync(t *testing.T) {
 	limits := &source.Limits{Files: []string{"/etc/hawser/links"}}
 	if limits.CheckConfigs(map[string]string{"schema.sync.target.ssl.keystore.location": "/etc/hawser/broker.pem"}) == nil {
 		t.Error("a registry may use a file that is not listed")
+	}
+}
+
+func TestRegistriesCannotBeSwappedInAnOutage(t *testing.T) {
+	link := &meta.Link{Name: "prod", Configs: map[string]string{KeyBootstrap: "kafka:9092", KeySchemaSync: "true",
+		"schema.sync.source.url": "http://a.example", "schema.sync.target.url": "http://b.example"}}
+	swap := []Change{{"schema.sync.source.url", new("http://b.example")}, {"schema.sync.target.url", new("http://a.example/")}}
+	if _, err := Alter(link, swap); err != nil {
+		t.Errorf("a mistake cannot be corrected: %v", err)
+	}
+	link.Schemas = &meta.SchemaSync{Phase: "OPEN"}
+	if _, err := Alter(link, swap); !strings.Contains(fmt.Sprint(err), "Keep both URLs") {
+		t.Errorf("the swap gives %v", err)
+	}
+	if _, err := Alter(link, []Change{{"schema.sync.target.url", new("http://c.example")}}); err != nil {
+		t.Errorf("the target cannot be replaced: %v", err)
 	}
 }
