@@ -31,6 +31,9 @@ var shareShapes = []shareShape{
 	{"1 record in a fetch", 4, 16, 1, 40_000, 100, 512, false},
 }
 
+// shareWarmUp is the CPU time that Kafka gets for each shape before the first round, in seconds.
+const shareWarmUp = 40
+
 // shareSide is a cluster in TestShareGroups.
 type shareSide struct {
 	name, address string
@@ -55,18 +58,23 @@ func TestShareGroups(t *testing.T) {
 	for _, p := range slices.Concat(three.brokers, three.services) {
 		sides[3].pids = append(sides[3].pids, p.pid())
 	}
-	const warmUps = 3 // for the JVM's compiler
 	for i, shape := range shareShapes {
+		if !shape.goal && os.Getenv("HAWSER_BENCH_SHORT") != "" {
+			continue
+		}
 		topic := fmt.Sprint("jobs-", i)
 		for _, side := range sides {
 			side.fill(t, topic, shape)
 			side.rates, side.cpu = nil, nil
 		}
-		for round := range warmUps + envInt(t, "HAWSER_BENCH_RUNS", 5) {
+		// The JVM's compiler needs many requests, however long they take.
+		for round, begun := 0, cpuSeconds(t, kafka.pid()); cpuSeconds(t, kafka.pid())-begun < shareWarmUp; round++ {
+			sides[0].work(t, topic, fmt.Sprint(topic, "-warm-", round), shape, 20*time.Second)
+		}
+		sides[0].rates, sides[0].cpu = nil, nil
+		for round := range envInt(t, "HAWSER_BENCH_RUNS", 5) {
 			for _, side := range sides {
-				if round >= warmUps || round == 0 || side == sides[0] {
-					side.work(t, topic, fmt.Sprint(topic, "-", round), shape, round >= warmUps)
-				}
+				side.work(t, topic, fmt.Sprint(topic, "-", round), shape, 2*time.Second)
 			}
 		}
 		for _, side := range sides {
@@ -105,8 +113,8 @@ func (s *shareSide) fill(t *testing.T, topic string, shape shareShape) {
 	}
 }
 
-// work lets a new group read the topic. It measures from the time when every worker has had records, for 2 s or until 80 % are finished.
-func (s *shareSide) work(t *testing.T, topic, group string, shape shareShape, counts bool) {
+// work lets a new group read the topic. It measures from the time when every worker has had records, until most has passed or 80 % are finished.
+func (s *shareSide) work(t *testing.T, topic, group string, shape shareShape, most time.Duration) {
 	t.Helper()
 	s.configure(t, group)
 	ctx, cancel := context.WithTimeout(t.Context(), startWithin)
@@ -143,15 +151,13 @@ func (s *shareSide) work(t *testing.T, topic, group string, shape shareShape, co
 	from, since, cpu := finished.Load(), time.Now(), cpuSeconds(t, s.pids...)
 	select {
 	case <-enough:
-	case <-time.After(2 * time.Second):
+	case <-time.After(most):
 	}
 	n, took := float64(finished.Load()-from), time.Since(since)
 	if ctx.Err() != nil || n == 0 {
 		t.Fatalf("the workers of %s get no records", s.name)
 	}
-	if counts {
-		s.rates, s.cpu = append(s.rates, n/took.Seconds()), append(s.cpu, (cpuSeconds(t, s.pids...)-cpu)/n*1e6)
-	}
+	s.rates, s.cpu = append(s.rates, n/took.Seconds()), append(s.cpu, (cpuSeconds(t, s.pids...)-cpu)/n*1e6)
 }
 
 func (s *shareSide) configure(t *testing.T, group string) {
