@@ -26,6 +26,8 @@ var limitTests = map[string]string{
 	"Kafka API: request before":        "broker.TestLimitBeforeAuthentication",
 	"Kafka API: memory":                "handler.TestLargeRequestsTakeWhatIsReserved",
 	"Kafka API: connections":           "handler.TestTheIdlestConnectionMakesRoom",
+	"Share groups: sessions":           "broker.TestShareGroup_WrongRequests",
+	"Share groups: partitions":         "broker.TestShareGroup_WrongRequests",
 	"Groups: length":                   "broker.TestLimitsOfCoordinators",
 	"Groups: metadata":                 "broker.TestLimitsOfCoordinators",
 	"Groups: subtopologies":            "group/rebalance.TestInvalidTopologies",
