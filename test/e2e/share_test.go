@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -83,10 +82,10 @@ func (b *jobBook) note(client, what, job string) {
 	}
 }
 
-// java starts a share consumer with the jars of a directory.
-func (b *jobBook) java(libs, bootstrap string) {
+// java starts a share consumer of Kafka 4.4.
+func (b *jobBook) java(bootstrap string) {
 	b.t.Helper()
-	cmd := javaProgramWith(b.t, libs, "Workers", bootstrap, "workers", "jobs")
+	cmd := javaProgramWith(b.t, tool(b.t, "HAWSER_KAFKA44_LIBS"), "Workers", bootstrap, "workers", "jobs")
 	var said strings.Builder
 	cmd.Stderr = &said
 	in, err := cmd.StdinPipe()
@@ -183,20 +182,11 @@ func (b *jobBook) drained(h *Hawser) {
 	b.t.Logf("%d jobs, %d confirmed", b.written, len(b.done))
 }
 
-// shareClientLibs has the newest Java client that this run has installed.
-func shareClientLibs(t *testing.T) string {
-	t.Helper()
-	if libs := os.Getenv("HAWSER_KAFKA44_LIBS"); libs != "" {
-		return libs
-	}
-	return tool(t, "HAWSER_KAFKA_LIBS")
-}
-
 func TestShareGroup_WorkersSurviveKillsOfTheBroker(t *testing.T) {
 	t.Parallel()
 	h := StartHawser(t, fewShareStates...)
 	book := newJobBook(t, h, h.Kafka, 3)
-	book.java(shareClientLibs(t), h.Kafka)
+	book.java(h.Kafka)
 	book.franz(h.Kafka)
 	for range tier.Size("HAWSER_KILLS", 2, 20) {
 		book.kill(h)
@@ -211,7 +201,7 @@ func TestShareGroup_WorkersSurviveKillsInACluster(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, append([]string{"--set", "hawser.store.fast.acks.enable=true"}, fewShareStates...)...)
 	book := newJobBook(t, c.brokers[0], c.all.Kafka, 6)
-	book.java(shareClientLibs(t), c.all.Kafka)
+	book.java(c.all.Kafka)
 	book.franz(c.all.Kafka)
 	for _, h := range c.brokers {
 		book.kill(h)
@@ -252,7 +242,7 @@ func wantShareLag(t *testing.T, h *Hawser, start, lag int) {
 }
 
 func TestShareGroup_KafkasToolManagesIt(t *testing.T) {
-	tier.Nightly(t, "it needs another version of Kafka")
+	tier.Nightly(t, "it starts a JVM for each command")
 	t.Parallel()
 	h := StartHawser(t, fewShareStates...)
 	finishSome(t, h)
