@@ -96,7 +96,12 @@ func (n *lane) read(ctx context.Context) error {
 	}
 	n.mu.Unlock()
 	entry := n.p.Entry()
-	r, err := n.l.states.open(ctx, n.update(origin{}, ranges.Snapshot{}))
+	u := n.update(origin{}, ranges.Snapshot{})
+	if had == nil && entry.Role != meta.RoleMirror && entry.Replacing == nil { // otherwise, lost offsets get the same records again
+		end := kafka.EpochStart{Epoch: u.LeaderEpoch, Start: n.p.Offsets().LogEnd}
+		u.Epochs = append([]kafka.EpochStart{end}, n.p.Epochs()...)
+	}
+	r, err := n.l.states.open(ctx, u)
 	n.mu.Lock()
 	if err != nil || n.closed {
 		return err
@@ -127,7 +132,7 @@ func (n *lane) begin(ctx context.Context, r ranges.Record, entry *meta.Partition
 		first.Start, err = n.resetOffset(s)
 		first.Ranges = nil
 	case !r.Assigned && entry.Replacing == nil && first.End() > max(offsets.LogEnd, entry.GapEnd()):
-		first = first.Cut(offsets.LogEnd) // the log has lost records, for example in a restore from a backup
+		first = first.Cut(offsets.LogEnd) // the log has lost records without a new epoch
 	}
 	if err != nil || first.Equal(current(r, entry)) {
 		return first, err

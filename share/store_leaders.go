@@ -15,6 +15,8 @@ type update struct {
 	ranges.Record       // to open a state, only Key and LeaderEpoch
 	Sequence      int64 // rises with each call of a leader
 	Create        bool  `json:",omitempty"` // create the group's states on the topic, if it has none
+	// Epochs says where the leader epochs of the log begin, and where it ends in the present one. Only a leader that opens a state sets it.
+	Epochs []kafka.EpochStart `json:",omitempty"`
 }
 
 // result is the response to an update.
@@ -49,7 +51,7 @@ func (s *Store) open(ctx context.Context, u update) (found result, _ error) {
 			// The partition was added while the group read the topic. With the reset strategy "latest", its first records would be skipped.
 			err = g.fence(ctx, []ranges.Record{{Key: u.Key, LeaderEpoch: u.LeaderEpoch}})
 		} else if r.LeaderEpoch != u.LeaderEpoch {
-			r.LeaderEpoch = u.LeaderEpoch
+			r.Snapshot, r.LeaderEpoch = surviving(r, u.Epochs), u.LeaderEpoch
 			err = g.write(ctx, []ranges.Record{r})
 		}
 		r := g.records[id]
@@ -57,6 +59,17 @@ func (s *Store) open(ctx context.Context, u update) (found result, _ error) {
 		return err
 	}).wait(ctx)
 	return found, err
+}
+
+// surviving returns the snapshot of a leader without the offsets that got their records in a later epoch. The snapshot has such offsets only if
+// the log has lost its end, as in a recovery.
+func surviving(r ranges.Record, epochs []kafka.EpochStart) ranges.Snapshot {
+	for _, e := range epochs {
+		if e.Epoch > r.LeaderEpoch && !r.Assigned {
+			r.Snapshot = r.Snapshot.Cut(e.Start)
+		}
+	}
+	return r.Snapshot
 }
 
 var errNoPartition = kafka.Errorf(kafka.UnknownTopicOrPartition, "The broker with the state of the share group does not know the partition.")

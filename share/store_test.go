@@ -87,11 +87,11 @@ func (w *world) ok(err error) {
 func (w *world) entry() *meta.Partition { return &w.img.Partitions[jobsID].List[0] }
 
 // lead opens a partition as its leader.
-func (w *world) lead(partition int32) ranges.Record {
+func (w *world) lead(partition int32, epochs ...kafka.EpochStart) ranges.Record {
 	w.Helper()
 	w.sequence++
 	found, err := w.open(w.Context(), update{ranges.Record{Key: ranges.Key{Group: "g", Topic: jobsID, Partition: partition}, LeaderEpoch: w.entry().Epoch},
-		w.sequence, true})
+		w.sequence, true, epochs})
 	w.ok(err)
 	return *found.Record
 }
@@ -218,4 +218,22 @@ func TestStateOfADeletedTopicStaysWhileItCanBeUndeleted(t *testing.T) {
 	if left := w.table.All(); len(left) > 0 {
 		t.Errorf("%+v is left", left[0].records)
 	}
+}
+
+// After a recovery, producers can fill the lost offsets before a member fetches.
+func TestRecordsOfALaterEpochAreNotFinished(t *testing.T) {
+	w := newWorld(t)
+	w.saves(w.next(w.lead(0), done(5, 7, 99)), kafka.None)
+	w.entry().Epoch = 1
+	w.lead(0, kafka.EpochStart{Epoch: 0, Start: 0}, kafka.EpochStart{Epoch: 1, Start: 100})
+	w.has(done(5, 7, 99))
+	w.entry().Epoch = 9
+	w.lead(0, kafka.EpochStart{Epoch: 9, Start: 300}, kafka.EpochStart{Epoch: 0, Start: 0}, kafka.EpochStart{Epoch: 9, Start: 20})
+	w.has(done(5, 7, 19))
+
+	_, err := w.Put(t.Context(), "g", []Position{{kafka.TopicPartition{Topic: "jobs"}, done(400, 402, 403)}}, nil)
+	w.ok(err)
+	w.entry().Epoch = 10
+	w.lead(0, kafka.EpochStart{Epoch: 10, Start: 300})
+	w.has(done(400, 402, 403))
 }
