@@ -2,9 +2,12 @@ package handler
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -40,7 +43,10 @@ func (c *call) epochEnd(t *meta.Topic, in *kmsg.OffsetForLeaderEpochRequestTopic
 	out.Partition, out.LeaderEpoch, out.EndOffset = in.Partition, -1, -1
 	if err == nil {
 		p, openErr := c.open(t, in.Partition)
-		if err = openErr; err == nil {
+		if err = openErr; err == nil && c.mustJoinFirst(p, in) {
+			err = kafka.LeaderNotAvailable
+		}
+		if err == nil {
 			var epoch kafka.LeaderEpoch
 			var end kafka.Offset
 			ask := p.ConsumerEpochEnd
@@ -55,4 +61,18 @@ func (c *call) epochEnd(t *meta.Topic, in *kmsg.OffsetForLeaderEpochRequestTopic
 	}
 	out.ErrorCode = code(err)
 	return out
+}
+
+// joinWait is how long a member of the source may need to learn from a heartbeat that it must join here.
+const joinWait = 20 * time.Second
+
+// mustJoinFirst reports whether a Kafka Streams application has just come from the source with its old tasks. It would process records that it
+// cannot commit, and then process them again. It does not fetch until its position is validated, and drops that position when it joins.
+func (c *call) mustJoinFirst(p *partition.Partition, in *kmsg.OffsetForLeaderEpochRequestTopicPartition) bool {
+	if !c.isMovableStreams() || !strings.HasSuffix(c.from.ID, "-consumer") || strings.HasSuffix(c.from.ID, "-restore-consumer") ||
+		time.Since(c.conn.opened) > joinWait {
+		return false
+	}
+	entry := p.Entry()
+	return entry.Role == meta.RoleOpen && entry.Stop != nil && in.LeaderEpoch < in.CurrentLeaderEpoch && c.Clients.Arrived()
 }

@@ -50,6 +50,7 @@ type conn struct {
 	r        *bufio.Reader
 	host     string
 	login    *login
+	opened   time.Time
 	frames   wire.FrameReader
 	in       []byte        // the request, if nothing uses its memory after the response
 	begun    time.Time     // when the current request arrived
@@ -79,7 +80,7 @@ func newConn(s *Server, l *listener, nc net.Conn) *conn {
 	if err != nil {
 		host = nc.RemoteAddr().String()
 	}
-	c := &conn{server: s, listener: l, net: nc, host: "/" + host, login: newLogin(l)}
+	c := &conn{server: s, listener: l, net: nc, host: "/" + host, login: newLogin(l), opened: time.Now()}
 	c.held = &requestShare{lost: make(chan struct{}), drop: c.dropped}
 	c.r = bufio.NewReaderSize(&arriving{Reader: nc, held: c.held}, readBuffer)
 	c.frames = wire.FrameReader{R: c.r, Limit: c.limit, Progress: c.progress, Buffer: c.buffer, Larger: c.larger, Reserve: c.reserve}

@@ -265,3 +265,26 @@ func TestShareGroups_RepeatJobsThatAreOutOfReach(t *testing.T) {
 		t.Errorf("the group gets %v", got)
 	}
 }
+
+// A member of the source must not get records before it has joined again. Other clients are not delayed.
+func TestStreamsGroups_ARunningMemberJoinsBeforeItReads(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, "rejoin", StartHawser(t).Kafka)
+	q.add(q.from, 1)
+	q.link("")
+	q.failOver("")
+	_, _, epoch, err := leader(t.Context(), Client(t, q.h.Kafka), q.name, 0)
+	fatal(t, err)
+	for id, want := range map[string]error{"app-StreamThread-1-consumer": kerr.LeaderNotAvailable, "app-StreamThread-1-restore-consumer": nil, "app": nil} {
+		client := Client(t, q.h.Kafka, kgo.ClientID(id))
+		node, _, _, err := leader(t.Context(), client, q.name, 0)
+		fatal(t, err)
+		rq := kmsg.NewPtrOffsetForLeaderEpochRequest()
+		rq.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: q.name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: epoch}}}}
+		rs, err := rq.RequestWith(t.Context(), client.Broker(int(node)))
+		fatal(t, err)
+		if got := kerr.ErrorForCode(rs.Topics[0].Partitions[0].ErrorCode); !errors.Is(got, want) {
+			t.Errorf("%s gets %v, want %v", id, got, want)
+		}
+	}
+}
