@@ -129,7 +129,6 @@ func (l *life) lackingShares() (lacks []string) {
 func (l *life) loseGroups() {
 	if l.newGroups {
 		l.reviveKafka()
-		l.groupsLost = true
 		l.until("Kafka deletes the groups", func() bool {
 			_, _ = kadm.NewClient(l.home.client).DeleteGroups(l.t.Context(), l.name+workers, l.name+streamers)
 			return groupKind(l.t, l.home.client, l.name+workers)+groupKind(l.t, l.home.client, l.name+streamers) == ""

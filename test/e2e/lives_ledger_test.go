@@ -205,7 +205,7 @@ func (l *life) readAll() {
 	l.ledger.each(func(e *entry) {
 		// An interrupted failback can bring unmirrored records to hawser.
 		warned := e.passed || l.live == l.away && e.unmirrored && l.trip.warnedOfPassing()
-		if l.newGroups && !l.ledger.read[workers+" "+e.id] && !e.tombstone && !(warned && (e.gone || l.groupsLost)) && slices.Contains(due, e.id) {
+		if l.newGroups && !l.ledger.read[workers+" "+e.id] && !e.tombstone && !(warned && e.gone) && slices.Contains(due, e.id) {
 			faults = append(faults, fmt.Sprint("the share group has skipped ", e.id, " ", live[e.id]))
 		}
 		for _, c := range l.committing() {

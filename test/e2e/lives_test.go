@@ -162,7 +162,7 @@ type life struct {
 	configs                       map[string]map[string]string // that the operator has set on Kafka, by topic
 	acls                          map[string][]string          // likewise
 	pushed                        bool
-	newGroups, groupsLost         bool // it has a share group and a streams group; Kafka has lost them once
+	newGroups                     bool // it has a share group and a streams group
 	trip                          lifeTrip
 }
 

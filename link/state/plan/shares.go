@@ -54,6 +54,8 @@ type ShareReturn struct {
 	Base kafka.Offset
 	// The target has records from Tail to TailEnd (exclusive) that this cluster has never had.
 	Tail, TailEnd kafka.Offset
+	// Below Unseen, only the target counts. The group has begun there on this cluster, because the mirror topic lacked earlier records.
+	Unseen kafka.Offset
 }
 
 // ReturnShare returns the state that the target gets. It has only finished ranges, because a consumer cannot restore the counts of deliveries.
@@ -69,11 +71,8 @@ func ReturnShare(r ShareReturn) ranges.Snapshot {
 	}
 	if r.Tail < r.TailEnd && !plant.On("unmirrored-jobs-skipped") {
 		all = all.within(0, r.Tail).plus(all.within(r.TailEnd, math.MaxInt64)).plus(there.within(r.Tail, r.TailEnd))
-		if r.There.Start == kafka.NoOffset && r.Here.Start >= r.TailEnd { // the group has begun here, after those records
-			all = all.plus(finished{{r.Tail, r.TailEnd}})
-		}
 	}
-	return all.snapshot()
+	return there.within(0, r.Unseen).plus(all.within(r.Unseen, math.MaxInt64)).snapshot()
 }
 
 // Settled returns a state without the counts of deliveries, as ReturnShare does.

@@ -57,16 +57,15 @@ func TestReturnShare(t *testing.T) {
 		tail        kafka.Offset // up to the base, which is 6
 		want        string
 	}{
-		"both have worked":               {"xx.x..xx", "x.x", Carry, 6, "xxxx..xx"},
-		"set back here":                  {"x", "xxxx", CarryBack, 6, "x"},
-		"set back there":                 {"xxx...x", "x", Keep, 6, "x.....x"},
-		"the source has lost records":    {"xx", "xxxxxxxx", Keep, 6, "xxxxxx"},
-		"unmirrored jobs wait":           {"xxxxxxxx.x", "xxxx.x", Carry, 3, "xxxx.xxx.x"},
-		"unmirrored jobs are done":       {"xxxxxxxx", "xxxxxx", Carry, 3, "xxxxxxxx"},
-		"the group began here":           {"xxxxxxxx", "none", Carry, 3, "xxxxxxxx"},
-		"it began here, and has waiting": {"x.xxxxxx", "none", Carry, 3, "x.x...xx"},
+		"both have worked":            {"xx.x..xx", "x.x", Carry, 6, "xxxx..xx"},
+		"set back here":               {"x", "xxxx", CarryBack, 6, "x"},
+		"set back there":              {"xxx...x", "x", Keep, 6, "x.....x"},
+		"the source has lost records": {"xx", "xxxxxxxx", Keep, 6, "xxxxxx"},
+		"unmirrored jobs wait":        {"xxxxxxxx.x", "xxxx.x", Carry, 3, "xxxx.xxx.x"},
+		"unmirrored jobs are done":    {"xxxxxxxx", "xxxxxx", Carry, 3, "xxxxxxxx"},
+		"no position there":           {"xxxxxxxx", "none", Carry, 3, "xxx...xx"},
 	} {
-		got := ReturnShare(ShareReturn{stateOf(c.here), stateOf(c.there), c.verdict, 6, c.tail, 6})
+		got := ReturnShare(ShareReturn{stateOf(c.here), stateOf(c.there), c.verdict, 6, c.tail, 6, 0})
 		if !got.Equal(stateOf(c.want)) {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)
 		}
@@ -84,12 +83,13 @@ func TestReturnShareSkipsNothing(t *testing.T) {
 		return stateOf(text)
 	}
 	for range 5000 {
-		r := ShareReturn{Here: some(), There: some(), Verdict: OffsetVerdict(random.IntN(3)), Base: 10, Tail: kafka.Offset(5 + random.IntN(6)), TailEnd: 10}
+		r := ShareReturn{Here: some(), There: some(), Verdict: OffsetVerdict(random.IntN(3)), Base: 10, Tail: kafka.Offset(5 + random.IntN(6)), TailEnd: 10,
+			Unseen: kafka.Offset(random.IntN(4))}
 		first, again, interrupted := ReturnShare(r), r, r
 		again.There, interrupted.There = first, ranges.Snapshot{Start: first.Start}
 		for _, got := range []ranges.Snapshot{first, ReturnShare(again), ReturnShare(interrupted)} {
 			for o := range kafka.Offset(25) {
-				here, there := isFinished(r.Here, o) && (o < r.Tail || o >= r.TailEnd), isFinished(r.There, o) && o < r.Base
+				here, there := isFinished(r.Here, o) && o >= r.Unseen && (o < r.Tail || o >= r.TailEnd), isFinished(r.There, o) && o < r.Base
 				if isFinished(got, o) && !here && !there || !isFinished(got, o) && here && r.Verdict != Keep {
 					t.Fatalf("offset %d is wrong in %v, for %+v", o, got, r)
 				}

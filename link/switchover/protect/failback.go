@@ -316,7 +316,7 @@ func (f *failback) needMethod(why string) {
 func (f *failback) planTopics() {
 	byVerb := map[string][]string{}
 	var warnings, refused, passing standing.Same
-	var groups, configured, missing []string
+	var groups, configured, streams, missing []string
 	var total push.Found
 	var unused int64
 	var fill time.Duration
@@ -355,7 +355,7 @@ func (f *failback) planTopics() {
 		add("Clean", found.Fillers)
 		add("Change", found.Configs > 0 || found.Widens && out.Method != plan.Recreate)
 		total.Offsets, total.Keys, groups = total.Offsets+found.Offsets, total.Keys+found.Keys, append(groups, found.Groups...)
-		configured = union(configured, found.Configured)
+		configured, streams = union(configured, found.Configured), union(streams, found.Streams)
 		unused, fill = unused+out.OffsetsToFill, fill+out.FillTime
 		if out.Method != plan.Recreate {
 			total.Unmirrored += found.Unmirrored
@@ -390,6 +390,9 @@ func (f *failback) planTopics() {
 	groups = union(groups, nil)
 	if len(groups) > 0 {
 		f.line("Commit", "the offsets of %s: %s", standing.Count(len(groups), "group"), standing.List(groups))
+	}
+	if len(streams) > 0 {
+		f.line("Create", "%s that the source lacks: %s", standing.Count(len(streams), "streams group"), standing.List(streams))
 	}
 	if len(configured) > 0 {
 		f.line("Change", "the configs of %s: %s", standing.Count(len(configured), "group"), standing.List(configured))

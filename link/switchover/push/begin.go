@@ -324,6 +324,7 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		}
 		out.Found.Groups = append(out.Found.Groups, slices.Collect(maps.Keys(b.shares))...)
 		out.Found.Groups, out.Found.Configured = distinct(out.Found.Groups), slices.Collect(maps.Keys(b.configs))
+		out.Found.Streams = slices.Collect(maps.Keys(b.streams))
 	}
 	return err
 }

@@ -155,11 +155,11 @@ type groupPlan struct {
 	translated, behind []meta.PushCommit
 	input              bool
 
-	moves                                          []string // one example for each group that moves
-	back, left, shareNames, passed, inUse, expired []string // groups for the warnings
-	noShares, otherKind, classic, repeating        []string // the same
-	repeated                                       int64    // finished records that the groups in repeating get again
-	notes                                          []string // more warnings
+	moves                                             []string // one example for each group that moves
+	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
+	noShares, otherKind, classic, repeating, unplaced []string // the same
+	repeated                                          int64    // finished records that the groups in repeating get again
+	notes                                             []string // more warnings
 }
 
 type groupPartition struct {
@@ -311,6 +311,8 @@ func (p *groupPlan) warnings() (list []string) {
 		"finishes, or use --recreate.")
 	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+
 		"commit them.")
+	say(p.unplaced, "The share groups %s have no position on some partitions, and get all records there, also old ones. To avoid that, set their "+
+		"offsets on the source first.")
 	say(p.noShares, "The other cluster has no share groups, so the state of %s stays here. Enable them there (share.version=1).")
 	say(p.otherKind, "The state of the share groups %s stays here, because groups of another kind have these names on the other cluster. Delete "+
 		"those first.")

@@ -26,6 +26,7 @@ type ownShare struct {
 	name           string // here
 	state          ranges.Snapshot
 	verdict        plan.OffsetVerdict
+	unseen         kafka.Offset // as in plan.ShareReturn
 }
 
 // readOwnShares returns the states on this cluster that pushes may carry, by topic and group.
@@ -128,7 +129,7 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 			continue
 		}
 		for _, s := range v.ownShares[j][name] {
-			own := ownShare{groupPartition{group, s.Partition}, name, s.Snapshot, plan.CarryBack} // the target of a push has no say
+			own := ownShare{groupPartition{group, s.Partition}, name, s.Snapshot, plan.CarryBack, 0} // the target of a push has no say
 			if j.method() == plan.MirrorAgain && partOf(j.Push, s.Partition).Kept == kafka.NoOffset ||
 				int(s.Partition) >= len(j.Parts) && j.stage() != plan.Copying {
 				continue
@@ -140,6 +141,9 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 					states.Then = offsetIn(stop.Groups[name], s.Partition)
 				}
 				own.verdict = plan.MergeOffset(states)
+				if states.There != kafka.NoOffset && states.There < states.Then { // the sync has raised it to the log start, or it was set back there
+					own.unseen = states.Then
+				}
 				if own.verdict == plan.CarryBack {
 					p.back = append(p.back, group)
 				}
@@ -155,6 +159,11 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 			p.ownShares = append(p.ownShares, own)
 		}
 	}
+}
+
+// needsStop reports whether the next round must still know where a share group was at the stop.
+func (p *groupPlan) needsStop(group string) bool {
+	return slices.ContainsFunc(p.ownShares, func(s ownShare) bool { return s.group == group && s.unseen > 0 })
 }
 
 // shareEdges returns the offsets of the chosen states that onTarget must map.
@@ -191,11 +200,10 @@ func (j *job) estimateEdges(list []meta.PushCommit) []meta.PushCommit {
 	return list
 }
 
-// shareReturn returns where the records of both clusters are in a partition of the target. stop is the first one that a group of the source
-// cannot have passed before the failover.
-func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn, stop kafka.Offset) {
+// shareReturn returns where the records of both clusters are in a partition of the target.
+func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn) {
 	part := partOf(j.Push, partition)
-	var gapEnd kafka.Offset
+	var stop, gapEnd kafka.Offset
 	if entries := v.img.Partitions[j.Topic]; entries != nil && int(partition) < len(entries.List) && entries.List[partition].Stop != nil {
 		stop, gapEnd = entries.List[partition].Stop.Offset, entries.List[partition].GapEnd()
 	}
@@ -212,7 +220,7 @@ func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn, sto
 			r.Tail, r.TailEnd = part.Tail, min(part.Base, cmp.Or(gapEnd, part.Base)) // an earlier run has pushed those after the gap
 		}
 	}
-	return r, min(stop, r.Base)
+	return r
 }
 
 // mergeShares finds the states that the target must get, once those of this cluster have its offsets.
@@ -230,9 +238,9 @@ func (v groupView) mergeShares(j *job, p *groupPlan) {
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		for n := range j.topic.Partitions {
 			key := groupPartition{group, n}
-			r, stop := v.shareReturn(j, n)
+			r := v.shareReturn(j, n)
 			s, is := own[key]
-			r.Here, r.Verdict, r.There = s.state, s.verdict, there.of(key)
+			r.Here, r.Verdict, r.Unseen, r.There = s.state, s.verdict, s.unseen, there.of(key)
 			want := plan.Settled(r.There.Cut(r.Base))
 			switch {
 			case is:
@@ -243,8 +251,8 @@ func (v groupView) mergeShares(j *job, p *groupPlan) {
 				}
 			case !j.method().Writes():
 				continue
-			case r.There.Start == kafka.NoOffset: // it would start at the end
-				want = ranges.Snapshot{Start: stop}
+			case r.There.Start == kafka.NoOffset: // it would start at the end (rule G3)
+				want, p.unplaced = ranges.Snapshot{}, append(p.unplaced, group)
 			}
 			want = want.From(j.startThere(n))
 			if !want.Equal(plan.Settled(present.of(key))) || j.willDelete() {

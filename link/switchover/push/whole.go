@@ -39,6 +39,7 @@ type Found struct {
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed
 	Configured          []string // groups whose configs change
+	Streams             []string // streams groups that are created
 }
 
 // chooseLogin picks the credentials of a command: its own, else those that the link has stored for this, else the link's.
@@ -294,7 +295,7 @@ func (r *Runner) forgetStops(ctx context.Context, plans map[*job]*groupPlan) err
 			stop, changed := *h.Stop, false
 			stop.Groups = map[string]map[int32]kafka.Offset{}
 			for group, offsets := range h.Stop.Groups {
-				if name, is := strings.CutPrefix(group, r.link.Settings().Offsets.GroupPrefix); is && p.carries(name) {
+				if name, is := strings.CutPrefix(group, r.link.Settings().Offsets.GroupPrefix); is && p.carries(name) && !p.needsStop(name) {
 					changed = true
 				} else {
 					stop.Groups[group] = offsets
