@@ -98,10 +98,10 @@ func (n *lane) available(most int, s settings) int {
 		return 0
 	}
 	answer, err := n.readLog(from, most, s)
-	defer answer.Slice.Close()
 	if err != nil {
 		return most // so that the fetch reports it now
 	}
+	defer answer.Slice.Close()
 	return int(answer.Slice.Length)
 }
 

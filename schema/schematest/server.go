@@ -114,7 +114,7 @@ func (s *Server) Handler() http.Handler {
 				status, _ := strconv.Atoi(strconv.Itoa(r.Code)[:3])
 				w.WriteHeader(status)
 			}
-			_ = json.NewEncoder(w).Encode(answer) //nolint:errchkjson // the client reports a short response
+			_ = json.NewEncoder(w).Encode(answer) // the client reports a short response
 		})
 	}
 	return mux

@@ -220,7 +220,7 @@ func (m *model) compare() {
 }
 
 func TestWindowAgreesWithAModelOfEachRecord(t *testing.T) {
-	r := rand.New(rand.NewPCG(uint64(tier.Seed(t)), 0))
+	r := rand.New(rand.NewPCG(tier.Seed(t), 0))
 	for range tier.Size("HAWSER_WINDOWS", 200, 20_000) {
 		m := newModel(t, r)
 		for range 200 {
@@ -282,7 +282,7 @@ func TestGapDoesNotFillTheWindow(t *testing.T) {
 }
 
 func TestMergeKeepsTheHigherCountThenTheHigherState(t *testing.T) {
-	r := rand.New(rand.NewPCG(uint64(tier.Seed(t)), 0))
+	r := rand.New(rand.NewPCG(tier.Seed(t), 0))
 	for range 2000 {
 		replay, each, start := Replay{}, map[kafka.Offset]Range{}, kafka.NoOffset
 		replay.Apply(Record{Snapshot: Snapshot{Start: start}})

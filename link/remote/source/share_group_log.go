@@ -76,7 +76,7 @@ func (c *Cluster) readShareLog(ctx context.Context) (failure error) {
 		byBroker[leader.Broker] = append(byBroker[leader.Broker], int32(p))
 	}
 	for broker, partitions := range byBroker {
-		err := error(kafka.Errorf(kafka.LeaderNotAvailable, "partition %d of %s has no leader", partitions[0], kafka.ShareStateTopic))
+		err := kafka.Errorf(kafka.LeaderNotAvailable, "partition %d of %s has no leader", partitions[0], kafka.ShareStateTopic)
 		if broker >= 0 {
 			err = c.readShareParts(ctx, broker, partitions)
 		}
