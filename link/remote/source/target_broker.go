@@ -263,15 +263,27 @@ func (l *leader) produceOne(calls []*Call, n int) {
 	})
 }
 
+// markersOf lists the first marker of each partition, then the second, and so on. Partitions with the same marker share an entry, because Kafka
+// appends and replicates each entry by itself. The transactions of an application usually leave the same holes in many of them.
+func markersOf(calls []*Call) (list []kmsg.WriteTxnMarkersRequestMarker) {
+	for n := 0; len(calls) > 0; n++ {
+		calls = slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return len(c.Markers) <= n })
+		for _, same := range grouped(calls, func(c *Call) plan.Marker { return c.Markers[n] }) {
+			m := same[0].Markers[n]
+			list = append(list, kmsg.WriteTxnMarkersRequestMarker{ProducerID: int64(m.Producer), ProducerEpoch: m.Epoch, Committed: true,
+				CoordinatorEpoch: m.CoordinatorEpoch, Topics: byTopic(same, func(c *Call) int32 { return c.Partition.Partition },
+					func(name string, partitions []int32) kmsg.WriteTxnMarkersRequestMarkerTopic {
+						return kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: name, Partitions: partitions}
+					})})
+		}
+	}
+	return list
+}
+
 func (l *leader) mark(calls []*Call) {
-	rq, asked := &kmsg.WriteTxnMarkersRequest{}, answers{}
+	rq, asked := &kmsg.WriteTxnMarkersRequest{Markers: markersOf(calls)}, answers{}
 	for _, c := range calls {
 		asked[c.Partition] = c
-		topics := []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: c.Partition.Topic, Partitions: []int32{c.Partition.Partition}}}
-		for _, m := range c.Markers {
-			rq.Markers = append(rq.Markers, kmsg.WriteTxnMarkersRequestMarker{ProducerID: int64(m.Producer), ProducerEpoch: m.Epoch,
-				Committed: true, Topics: topics, CoordinatorEpoch: m.CoordinatorEpoch})
-		}
 	}
 	add(l, rq, calls, (*Call).fail, func(resp *kmsg.WriteTxnMarkersResponse, open answers) {
 		clear(open) // only the end offset says what has landed

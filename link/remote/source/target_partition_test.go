@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // tiered is a broker that drops reads of more than some bytes, and those without time for its remote storage.
@@ -55,5 +57,20 @@ func TestAFetchAsksTieredStorageForLess(t *testing.T) {
 				t.Errorf("%+v: %d bytes after %d fetches, %v", c, len(read), b.fetches, err)
 			}
 		})
+	}
+}
+
+func TestPartitionsShareMarkersInTheirOwnOrder(t *testing.T) {
+	a, b, c := plan.Marker{Epoch: 1}, plan.Marker{Epoch: 2}, plan.Marker{Epoch: 3}
+	var calls []*Call
+	for p, markers := range [][]plan.Marker{{b, c}, {a, b, c}, {a, b}} {
+		calls = append(calls, &Call{Partition: kafka.TopicPartition{Topic: "t", Partition: int32(p)}, Markers: markers})
+	}
+	got := ""
+	for _, m := range markersOf(calls) {
+		got += fmt.Sprint(m.ProducerEpoch, m.Topics[0].Partitions, " ")
+	}
+	if want := "2 [0] 1 [1 2] 3 [0] 2 [1 2] 3 [1] "; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
