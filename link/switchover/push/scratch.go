@@ -195,7 +195,23 @@ func (s *scratch) work(ctx context.Context, lock []plan.ACL) error {
 	if accepted, err := s.tryConfigs(ctx, t); !accepted {
 		return err
 	}
+	if err := s.tryCleaning(ctx); err != nil {
+		return err
+	}
 	return s.tryWrites(ctx, t)
+}
+
+// tryCleaning only validates the configs, as a push does before it chooses fillers.
+func (s *scratch) tryCleaning(ctx context.Context) error {
+	name, changes := s.left.Topic, map[string]map[string]*string{}
+	for key, value := range plan.FillConfigs(plan.Cleaning, nil) {
+		changes[name] = with(changes[name], key, &value)
+	}
+	failed, err := s.target.TryConfigs(ctx, changes)
+	if refusesConfig(failed[name]) {
+		s.note("Compacted topics get no fillers with --recreate, which makes their copy slower: %s.", *kafka.MessageOf(failed[name]))
+	}
+	return err
 }
 
 func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
