@@ -57,9 +57,11 @@ func TestLayout(t *testing.T) {
 		"bad changelog":  {counting, partitionCounts{"in": 3, "log": 1}, "2 Existing topic log has different number of partitions: expected 3, found 1", ""},
 		"copartitioned":  {join(0), partitionCounts{"a": 2, "b": 5, "c": 4}, "3 Internal topics are missing: log, re", "re=4 log=4"},
 		"fixed, unequal": {join(7), partitionCounts{"a": 2, "b": 5, "c": 4}, "2 Following topics do not have the same number of partitions: [{c=4, re=7}]", ""},
-		"first writer":   {merge, partitionCounts{"a": 2, "b": 5, "re": 2}, "", ""},
-		"second writer":  {merge, partitionCounts{"a": 2, "b": 5, "re": 5}, "", ""},
-		"chain":          {backward, partitionCounts{"a": 6}, "3 Internal topics are missing: r1, r2", "r2=6 r1=6"},
+		"too many tasks": {counting, partitionCounts{"in": 50_001},
+			"2 The topology has 100002 tasks, and the limit is 100000. Divide it into several applications.", ""},
+		"first writer":  {merge, partitionCounts{"a": 2, "b": 5, "re": 2}, "", ""},
+		"second writer": {merge, partitionCounts{"a": 2, "b": 5, "re": 5}, "", ""},
+		"chain":         {backward, partitionCounts{"a": 6}, "3 Internal topics are missing: r1, r2", "r2=6 r1=6"},
 	} {
 		if err := c.topology.Check(); err != nil {
 			t.Fatal(name, err)
@@ -93,6 +95,7 @@ func TestInvalidTopologies(t *testing.T) {
 		"negative":        {{ID: "0", Repartitions: []InternalTopic{{Name: "re", Partitions: -1}}}},
 		"index":           {{ID: "0", Sources: in, Copartitions: []Copartition{{Sources: []int16{1}}}}},
 		"too many":        many,
+		"too many topics": {{ID: "0", Sources: in, Sinks: make([]string, topicsMax)}},
 	} {
 		if err := (&Topology{Subtopologies: subs}).Check(); kafka.CodeOf(err) != kafka.StreamsInvalidTopology {
 			t.Errorf("%s: %v", name, err)

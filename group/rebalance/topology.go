@@ -51,21 +51,30 @@ func (s *Subtopology) Inputs() []string {
 	return names
 }
 
-// subtopologiesMax bounds the time to derive partition counts, which is quadratic at worst.
-const subtopologiesMax = 5000
+const (
+	// Deriving the partition counts can take one pass over all topics for each subtopology.
+	subtopologiesMax = 5000
+	topicsMax        = 20_000
+	// tasksMax bounds the memory of the assignor. Many subtopologies can name the same large topic.
+	tasksMax = 100_000
+)
 
 // Check returns an error if no cluster could run the topology.
 func (t *Topology) Check() error {
 	if len(t.Subtopologies) > subtopologiesMax {
 		return invalidTopology("The topology has more than %d subtopologies. Divide it into several applications.", subtopologiesMax)
 	}
-	ids, sources := map[string]bool{}, map[string]int32{}
+	ids, sources, topics := map[string]bool{}, map[string]int32{}, 0
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		if ids[s.ID] {
 			return invalidTopology("Subtopology %s is in the topology twice.", s.ID)
 		}
 		ids[s.ID] = true
+		topics += len(s.Sources) + len(s.Sinks) + len(s.Repartitions) + len(s.Changelogs)
+		if topics > topicsMax {
+			return invalidTopology("The topology names more than %d topics. Divide it into several applications.", topicsMax)
+		}
 		if err := s.check(); err != nil {
 			return err
 		}
@@ -225,10 +234,16 @@ func (l *Layout) derive() (problem string) {
 			}
 		}
 	}
+	var total int64
 	for i := range subs {
+		tasks := l.tasks(&subs[i])
+		total += int64(tasks)
 		for _, topic := range subs[i].Changelogs {
-			l.Internal[topic.Name] = max(l.Internal[topic.Name], l.tasks(&subs[i]))
+			l.Internal[topic.Name] = max(l.Internal[topic.Name], tasks)
 		}
+	}
+	if total > tasksMax {
+		return fmt.Sprintf("The topology has %d tasks, and the limit is %d. Divide it into several applications.", total, tasksMax)
 	}
 	seen := map[string]bool{}
 	for _, s := range subs {
