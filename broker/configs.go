@@ -102,8 +102,12 @@ func (c *configs) UpdateResource(ctx context.Context, kind kmsg.ConfigResourceTy
 
 // groupConfigs returns the configs that apply to a group.
 func (b *Broker) groupConfigs(group string) config.Values {
+	return b.groupValues((&configs{b}).Resource(kmsg.ConfigResourceTypeGroupConfig, group))
+}
+
+func (b *Broker) groupValues(set map[string]string) config.Values {
 	node, cluster, static := (&configs{b}).Broker()
-	return config.GroupValues((&configs{b}).Resource(kmsg.ConfigResourceTypeGroupConfig, group), node, cluster, static)
+	return config.GroupValues(set, node, cluster, static)
 }
 
 // UpdateTopic implements handler.Configs.

@@ -56,6 +56,8 @@ type Broker struct {
 	SlowAcks                         bool              // producers wait for the bucket
 	FlushInterval                    time.Duration
 	FastAcksMax                      func() int64 // the bytes per second of the cluster
+	// GroupValues returns what applies to a group with these configs, by the defaults and limits of the broker. nil if those are unknown.
+	GroupValues func(set map[string]string) config.Values
 }
 
 // Mirror is a topic that follows its source, over this link or another one to the same cluster.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
@@ -18,7 +19,8 @@ func ready() (Here, There) {
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
 	sasl := Listener{Listener: plan.Listener{Name: "IN", Protocol: "SASL_SSL"}, Mechanisms: []string{"SCRAM-SHA-512"}}
-	return Here{Broker: Broker{Authorizer: true, OneDisk: true}, Now: now, OffsetGap: 1, Failback: Failback{Planned: true},
+	values := func(set map[string]string) config.Values { return config.GroupValues(set) }
+	return Here{Broker: Broker{Authorizer: true, OneDisk: true, GroupValues: values}, Now: now, OffsetGap: 1, Failback: Failback{Planned: true},
 			Recovery: Recovery{Window: time.Hour, LastRehearsalMs: now.UnixMilli()},
 			HasRoom:  func(bytes int64) bool { return bytes <= 100 }, Certificate: now.AddDate(1, 0, 0),
 			Mirrors: map[string]Mirror{"orders": {Topic: "orders", Status: "ACTIVE", RPO: new(time.Duration), Replicas: 1},
@@ -113,6 +115,34 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAShareGroupMustGetAsMuchTimeAsOnTheSource(t *testing.T) {
+	const lock, tries = "share.record.lock.duration.ms", "share.delivery.count.limit"
+	for _, c := range []struct {
+		key, value string
+		own        bool // otherwise, it is the default of the source's brokers
+		fix        string
+	}{
+		{lock, "30000", false, ""},
+		{lock, "60000", true, ""},
+		{lock, "600000", true, "on this cluster, set group.share.max.record.lock.duration.ms=600000 for the brokers"},
+		{tries, "9", false, "on this cluster, set share.delivery.count.limit=9 for the group"},
+		{tries, "20", false, "on this cluster, set group.share.max.delivery.count.limit=20 for the brokers and share.delivery.count.limit=20 for the group"},
+	} {
+		here, there := ready()
+		there.Shares["billing"] = ShareGroup{Values: map[string]string{c.key: c.value}}
+		if c.own {
+			there.GroupConfigs["billing"][c.key] = c.value
+		}
+		got := ""
+		for _, f := range Evaluate(here, there, nil) {
+			got += f.Fix
+		}
+		if got != c.fix {
+			t.Errorf("%s=%s: %q", c.key, c.value, got)
 		}
 	}
 }

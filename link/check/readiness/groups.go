@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/brief"
@@ -18,6 +19,7 @@ import (
 type ShareGroup struct {
 	StartsOnly bool                   // the link's user may not read the state of each record
 	Undecided  []kafka.TopicPartition // it has acknowledged nothing there
+	Values     map[string]string      // the configs that apply to it, with the defaults of the broker
 }
 
 // deadLetters is the group config that makes Kafka copy failed records to a topic.
@@ -52,10 +54,14 @@ func readGroups(ctx context.Context, src Source, there *There) error {
 }
 
 func readGroupConfigs(ctx context.Context, src Source, here Here, there *There) error {
-	found, err := src.AllGroupConfigs(ctx, nil, here.SyncsGroup)
+	found, err := src.AllGroupConfigs(ctx, src.Listed(source.ShareKind), here.SyncsGroup)
 	there.GroupConfigs = map[string]map[string]string{}
 	var denied []string
 	for group, configs := range found {
+		if g, is := there.Shares[group]; is {
+			g.Values = configs.Values
+			there.Shares[group] = g
+		}
 		switch {
 		case kafka.CodeOf(configs.Err) == kafka.GroupAuthorizationFailed:
 			denied = append(denied, group)
@@ -82,6 +88,7 @@ func (f *findings) shareGroups(here Here, there There) {
 		if !here.SyncsGroup(group) || !slices.ContainsFunc(there.Groups[group], here.mirrorsOwn) {
 			continue
 		}
+		f.shareLimits(here, group, g, there.GroupConfigs[group])
 		if g.StartsOnly {
 			startsOnly = append(startsOnly, group)
 		}
@@ -101,6 +108,36 @@ func (f *findings) shareGroups(here Here, there There) {
 	if len(startsOnly) > 0 {
 		f.add(Warning, "SHARE_STATE_NOT_READ", "", "give the link's user READ on the topic "+kafka.ShareStateTopic, "Only the start offsets of the "+
 			"share groups %s are synced. They would get finished records again that follow an unfinished one.", brief.Quoted(startsOnly))
+	}
+}
+
+// shareLimits finds a group that would give up on records here which it finishes on the source. Equal group configs do not rule that out, because
+// each broker has its own defaults, and limits the values of a group.
+func (f *findings) shareLimits(here Here, group string, g ShareGroup, set map[string]string) {
+	if here.GroupValues == nil || here.GroupConfigs == nil {
+		return
+	}
+	synced := plan.SyncGroupConfigs(here.GroupConfigs(group, set), false).Here
+	values := here.GroupValues(synced)
+	var lower, fixes []string
+	for _, name := range []string{"record.lock.duration.ms", "delivery.count.limit"} {
+		key := "share." + name
+		want, err := strconv.ParseInt(g.Values[key], 10, 64)
+		if err != nil || values.Int(key) >= want {
+			continue
+		}
+		lower = append(lower, fmt.Sprintf("%s is %d here, and %d on the source", key, values.Int(key), want))
+		wanted := map[string]string{key: g.Values[key]}
+		if here.GroupValues(wanted).Int(key) < want {
+			fixes = append(fixes, fmt.Sprintf("group.share.max.%s=%d for the brokers", name, want))
+		}
+		if synced[key] != wanted[key] {
+			fixes = append(fixes, fmt.Sprintf("%s=%d for the group", key, want))
+		}
+	}
+	if len(lower) > 0 {
+		f.add(Error, "SHARE_LIMIT_LOWER", group, "on this cluster, set "+strings.Join(fixes, " and "),
+			"The group would give up on slow or failing records earlier: %s.", strings.Join(lower, "; "))
 	}
 }
 
