@@ -41,6 +41,9 @@ func (c *Cluster) shareGroup(ctx context.Context, name string) (found plan.Targe
 	}
 	what := "describe share group '" + name + "'"
 	for _, g := range resp.Groups {
+		if kafka.ErrorCode(g.ErrorCode) == kafka.TopicAuthorizationFailed { // its members have such topics
+			return plan.TargetGroup{Share: true, Active: true, Hidden: true}, nil
+		}
 		if g.ErrorCode != 0 {
 			return found, refusal(g.ErrorCode, g.ErrorMessage, what)
 		}

@@ -309,7 +309,7 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		for _, group := range b.denied {
 			out.Missing = append(out.Missing, Permission{"READ", "GROUP", group})
 		}
-		if len(b.hidden) > 0 && jobs[i].method() == plan.Recreate && list[i].facts.Known { // their offsets would be deleted with the topic
+		if b.unreadable && jobs[i].method() == plan.Recreate && list[i].facts.Known { // their offsets would be deleted with the topic
 			out.Missing = append(out.Missing, Permission{"DESCRIBE", "GROUP", "*"})
 		} else if len(b.hidden) > 0 {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("The principal may not describe the groups %s on the source. Make sure that they do "+

@@ -54,7 +54,7 @@ func (r *Runner) readOwnShares(ctx context.Context, jobs []*job) (map[*job]map[s
 
 // sharesIn lists the share groups that may be described.
 func sharesIn(groups map[string]plan.TargetGroup) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share || groups[name].Hidden })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share || groups[name].Hidden && groups[name].Denied })
 }
 
 func readShares(ctx context.Context, target source.Target, groups map[string]plan.TargetGroup, jobs []*job) (map[string]source.Shares, error) {

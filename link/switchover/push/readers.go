@@ -19,6 +19,7 @@ import (
 type blockers struct {
 	*groupPlan
 	reading, active, denied, hidden []string
+	unreadable                      bool // the offsets of some hidden groups are hidden too. Of the others, only some topics are
 }
 
 func (b blockers) problem(topic string) string {
@@ -53,7 +54,7 @@ func (r *Runner) findBlockers(ctx context.Context, img *meta.Image, target sourc
 				b.reading = append(b.reading, name)
 			}
 			if g.Hidden {
-				b.hidden = append(b.hidden, name)
+				b.hidden, b.unreadable = append(b.hidden, name), b.unreadable || g.Denied
 			}
 		}
 		changed := slices.Collect(maps.Keys(b.shares))
