@@ -288,3 +288,19 @@ func TestStreamsGroups_ARunningMemberJoinsBeforeItReads(t *testing.T) {
 		}
 	}
 }
+
+// Kafka gets a finished range that is longer than its window. One session must get the jobs on both sides of it.
+func TestShareGroups_ContinueBehindTheGapOnKafka(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, "behind", NewestKafka(t).Bootstrap())
+	q.link("")
+	q.work(q.from)
+	q.synced(q.source, q.here)
+	q.pause()
+	q.add(q.from, 1)
+	q.failOver("--offset-gap 3000")
+	q.gets(q.h.Kafka, nil)
+	q.add(q.h.Kafka, 2)
+	q.h.says(0, "mirror failback --no-lock --force --wait "+q.name)
+	q.gets(q.from, []int{1, 3, 4})
+}

@@ -296,7 +296,10 @@ func (c *Cluster) writeShareState(ctx context.Context, group string, id kafka.To
 	}
 	part := kmsg.WriteShareGroupStateRequestTopicPartition{Partition: s.Partition, StateEpoch: now.StateEpoch,
 		LeaderEpoch: int32(leaders.List[s.Partition].Epoch), StartOffset: int64(s.Start), DeliveryCompleteCount: int32(min(s.Finished(), 1<<31-1))}
-	for _, r := range s.Ranges {
+	// Kafka moves its start over stored ranges only up to the last offset that it has delivered since, and delivers no new offsets while its
+	// window is full. So without an available offset behind them, the partition would stall until all members have left.
+	next := ranges.Range{First: s.End(), Last: s.End(), State: ranges.Available}
+	for _, r := range append(slices.Clone(s.Ranges), next) {
 		part.StateBatches = append(part.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{FirstOffset: int64(r.First),
 			LastOffset: int64(r.Last), DeliveryState: int8(r.State), DeliveryCount: r.Deliveries})
 	}
