@@ -95,7 +95,7 @@ func TestPush(t *testing.T) {
 	records, runs := int64(envInt(t, "HAWSER_BENCH_MB", 1024))<<20/recordBytes, envInt(t, "HAWSER_BENCH_RUNS", 3)
 	source, target := startKafka(t, "source"), startKafka(t, "target")
 	plain, zstd := pushed{"plain", kgo.NoCompression(), records, 0}, pushed{"zstd", kgo.ZstdCompression(), records, 0}
-	transactions := pushed{"transactions", kgo.NoCompression(), records / 4, 400}
+	transactions := pushed{"transactions", kgo.NoCompression(), records / 1600 * 400, 400}
 	h := startPusher(t, "", target)
 	for _, p := range []pushed{plain, transactions} {
 		createTopic(t, h.client, p.topic, bulkPartitions, nil)
