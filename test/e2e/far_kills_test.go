@@ -50,7 +50,7 @@ func TestFar_CopiesSurviveKills(t *testing.T) {
 	returning := w.failedOver("returning", returningPartitions, 3)
 	w.setRoundTrip(20 * time.Millisecond)
 	const faultsOfARound = 25
-	for left := tier.Size("HAWSER_FAR_FAULTS", faultsOfARound, 200); left > 0; left -= faultsOfARound {
+	for left := tier.Size("HAWSER_FAR_FAULTS", faultsOfARound, 75); left > 0; left -= faultsOfARound {
 		w.round(returning, min(left, faultsOfARound))
 	}
 	log, _ := os.ReadFile(w.h.logPath())

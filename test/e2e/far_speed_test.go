@@ -21,7 +21,13 @@ import (
 
 // The goals for failbacks between regions. docs/benchmarks.md has their results. None of the tests is parallel, because each compares times.
 
-const measures = "it measures a failback at a distance. The simulator counts the same round trips"
+// measures skips a test except in the nightly suites and in make bench. A missed goal fails only the latter.
+func measures(t *testing.T) {
+	t.Helper()
+	if !tier.IsBench() {
+		tier.Nightly(t, "it measures a failback at a distance. The simulator counts the same round trips")
+	}
+}
 
 // logFigure logs a result with the load of the machine.
 func logFigure(t *testing.T, format string, args ...any) {
@@ -61,7 +67,7 @@ func keepWriting(t *testing.T, bootstrap, topic string, partitions int32) (stop 
 }
 
 func TestFar_BusyPartitionsReturn(t *testing.T) {
-	tier.Nightly(t, measures)
+	measures(t)
 	partitions := int32(tier.Size("HAWSER_FAR_PARTITIONS", 100, 1000))
 	w := newFarPair(t, NewKafka(t, KafkaOptions{Brokers: 1}))
 	topic, unwritable := w.failedOver("busy", partitions, 1), map[time.Duration]time.Duration{}
@@ -90,7 +96,7 @@ func TestFar_BusyPartitionsReturn(t *testing.T) {
 }
 
 func TestFar_TenTimesThePartitions(t *testing.T) {
-	tier.Nightly(t, measures)
+	measures(t)
 	const linkMemory = 256 << 20 // the default of hawser.link.memory.bytes
 	many := int32(tier.Size("HAWSER_FAR_PARTITIONS", 100, 1000))
 	k, trips := NewKafka(t, KafkaOptions{Brokers: 1}), map[int32]int{}
@@ -130,7 +136,7 @@ func TestFar_TenTimesThePartitions(t *testing.T) {
 
 // The application has committed to each partition every 100 ms.
 func TestFar_AnAgentCopiesTransactions(t *testing.T) {
-	tier.Nightly(t, measures)
+	measures(t)
 	const partitions, written = 32, 10 // per second
 	commits := tier.Size("HAWSER_FAR_COMMITS", 200, 1000)
 	for _, replicas := range []int16{1, 3} {
@@ -163,7 +169,7 @@ func TestFar_AnAgentCopiesTransactions(t *testing.T) {
 }
 
 func TestFar_ASlowTopicBesideASmallOne(t *testing.T) {
-	tier.Nightly(t, measures)
+	measures(t)
 	w := newFarPair(t, SharedKafka(t))
 	small, slow := w.failedOver("small", 1, 1), w.failedOver("slow", 1, 1)
 	commitMany(t, w.h.Kafka, slow, 1, 1000)
