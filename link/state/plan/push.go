@@ -5,6 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 )
 
 // Stage is the stored state of a push or failback. Its name is stored and shown, so it never changes.
@@ -125,6 +126,13 @@ const (
 	// MarkerRanges is how many ranges of producer IDs there are for markers.
 	MarkerRanges = 8
 )
+
+// Pushed reports whether a push has written a batch: records, a filler or a marker. The IDs around those of a push are not reserved, because
+// another hawser assigns random ones to its producers.
+func Pushed(b batch.Batch) bool {
+	id := b.ProducerID()
+	return id == PushProducer || b.IsControl() && id > PushProducer && id <= PushProducer+MarkerRanges<<40
+}
 
 // Marker is a transaction marker that uses up one offset of the target.
 type Marker struct {

@@ -287,7 +287,7 @@ func checkPushed(remote source.Partition, partition int, from, to kafka.Offset) 
 			return err
 		}
 		for b, err := range read.All() {
-			if err != nil || b.ProducerID() < plan.PushProducer {
+			if err != nil || !plan.Pushed(b) {
 				return cmp.Or(err, errForeign)
 			}
 			from = b.NextOffset()

@@ -143,7 +143,7 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 	if p.untilPush {
 		pushed := false
 		end, err := o.scan(p.from, p.to, func(b batch.Batch) bool {
-			pushed = isPushed(b)
+			pushed = plan.Pushed(b)
 			return !pushed
 		})
 		if err != nil || p.needsPush && !pushed {
@@ -170,13 +170,9 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 	return first, err
 }
 
-func isPushed(b batch.Batch) bool {
-	return b.ProducerID() >= plan.PushProducer && b.ProducerID() < firstProducer
-}
-
 // takeBatch takes those records of a batch that the live topic lacks.
 func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
-	if isPushed(b) {
+	if plan.Pushed(b) {
 		return nil
 	}
 	records, err := recordsOf(b)

@@ -136,7 +136,7 @@ func TestAReplayIsOnceWhereverItIsInterrupted(t *testing.T) {
 			w := &world{Meta: m, crashAt: crashAt, after: way%2 == 1, forgets: way >= 2}
 			w.add(1, "mirrored")
 			w.add(1, "a", "b", "c")
-			w.add(2, "d", "e")
+			w.add(plan.PushProducer+1<<50, "d", "e") // a quarter of all hawser clusters assign IDs between those of pushes and replays
 			w.add(plan.PushProducer, "pushed")
 			topic := &meta.Topic{ID: kafka.NewTopicID(), Configs: map[string]string{"max.message.bytes": "200"}} // two records
 			r := &Replayer{Broker: &local.Broker{Metadata: w, Now: time.Now},
