@@ -160,24 +160,28 @@ func (p lifeProducers) close() {
 
 // round writes to each topic. Most rounds leave some partitions quiet.
 func (p lifeProducers) round(ctx context.Context, n int) error {
-	home := p.live == p.home
 	entries := []*entry{{topic: p.plain, partition: int32(n) % p.partitions}, {topic: p.plain}, {topic: p.keyed, key: fmt.Sprint("rare-", n%97)},
 		{topic: p.keyed, key: fmt.Sprint("hot-", n%3), tombstone: n%5 == 0}}
-	if err := p.idempotent.ProduceSync(ctx, p.ledger.add(p.live.topicPrefix, home, entries...)...).FirstErr(); err != nil {
+	if err := p.idempotent.ProduceSync(ctx, p.ledger.add(p.live.topicPrefix, p.live == p.home, entries...)...).FirstErr(); err != nil {
 		return err
 	}
 	for _, e := range entries {
 		e.acknowledged = true
 	}
-	commits := n%4 != 0
+	return p.transfer(ctx, n%4 != 0, func() {})
+}
+
+// transfer is one transaction. It calls open before its end.
+func (p lifeProducers) transfer(ctx context.Context, commits bool, open func()) error {
 	credit := &entry{topic: p.credits, aborted: !commits}
 	debit := &entry{topic: p.debits, aborted: !commits, partner: credit}
 	if err := p.transactional.BeginTransaction(); err != nil {
 		return err
 	}
-	if err := p.transactional.ProduceSync(ctx, p.ledger.add(p.live.topicPrefix, home, debit, credit)...).FirstErr(); err != nil {
+	if err := p.transactional.ProduceSync(ctx, p.ledger.add(p.live.topicPrefix, p.live == p.home, debit, credit)...).FirstErr(); err != nil {
 		return err
 	}
+	open()
 	if err := p.transactional.EndTransaction(ctx, kgo.TransactionEndTry(commits)); err != nil {
 		return err
 	}
@@ -196,6 +200,17 @@ func (l *life) write() {
 		}
 	}
 	l.note("%s gets r%d to r%d", l.live.name, from, len(l.ledger.entries)-1)
+}
+
+// inTransaction does something while a transaction is open, which then commits.
+func (l *life) inTransaction(do func()) {
+	p := l.producers()
+	defer p.close()
+	fatal(l.t, p.transfer(l.t.Context(), true, func() {
+		l.moment()
+		do()
+	}))
+	l.note("%s commits up to r%d", l.live.name, len(l.ledger.entries)-1)
 }
 
 // maybeBusy does something, in every second case while the producers run. They have the ledger to themselves, and crash in the end.

@@ -134,7 +134,7 @@ func (l *life) loseSource() {
 	if l.chance(3) {
 		l.insist("mirror pause %s", l.here(pick(l, l.topics()...)))
 	}
-	l.maybeBusy(func() {
+	pick(l, l.maybeBusy, l.maybeBusy, l.inTransaction)(func() {
 		l.note("Kafka is unreachable")
 		l.proxy.Refuse()
 	})
