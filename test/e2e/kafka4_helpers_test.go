@@ -53,12 +53,14 @@ func NewestKafka(t *testing.T) *Kafka {
 	return newest.kafka
 }
 
-// setShareStarts sets the start offsets of a share group, from partition 0 on.
+// setShareStarts sets the start offsets of a share group, from partition 0 on. It leaves out negative ones.
 func setShareStarts(t *testing.T, client *kgo.Client, group, topic string, starts ...int64) {
 	t.Helper()
 	one := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic}
 	for p, start := range starts {
-		one.Partitions = append(one.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: int32(p), StartOffset: start})
+		if start >= 0 {
+			one.Partitions = append(one.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: int32(p), StartOffset: start})
+		}
 	}
 	eventually.Within(t, pushPatience, "the share group has start offsets", func() (bool, any) {
 		rq := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{one}}

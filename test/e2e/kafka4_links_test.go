@@ -30,11 +30,13 @@ type queue struct {
 	next         int
 }
 
-func newQueue(t *testing.T, name, from string) *queue {
+func newQueue(t *testing.T, name, from string) *queue { return newQueueAt(t, name, from, 0) }
+
+func newQueueAt(t *testing.T, name, from string, starts ...int64) *queue {
 	q := &queue{t: t, name: again(name), from: from, h: StartHawser(t, "--set", "share.coordinator.state.topic.num.partitions=3"), source: Client(t, from)}
 	q.here = Client(t, q.h.Kafka)
 	CreateTopic(t, q.source, q.name, 2, 1, nil)
-	setShareStarts(t, q.source, q.name, q.name, 0)
+	setShareStarts(t, q.source, q.name, q.name, starts...)
 	return q
 }
 
@@ -303,4 +305,67 @@ func TestShareGroups_ContinueBehindTheGapOnKafka(t *testing.T) {
 	q.add(q.h.Kafka, 2)
 	q.h.says(0, "mirror failback --no-lock --force --wait "+q.name)
 	q.gets(q.from, []int{1, 3, 4})
+}
+
+// The failover aborts an open transaction, so the group passes its job on hawser. Kafka then commits it. The group must get the job on whichever
+// cluster it works next, also without offset sync.
+func TestShareGroups_GetAJobThatOnlyTheSourceHasCommitted(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"--translate-offsets", "--discard-writes"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			q := newQueue(t, "committed"+method[1:], NewestKafka(t).Bootstrap())
+			configureGroup(t, q.source, q.name, "share.isolation.level", "read_committed")
+			q.work(q.from)
+			open := producerFor(t, q.from, kgo.TransactionalID(q.name), kgo.TransactionTimeout(2*pushPatience))
+			transact(t, open, nil, &kgo.Record{Topic: q.name, Value: []byte("1")})
+			q.next++
+			q.link("")
+			waitEnd(t, q.here, q.name, 2)
+			eventually.Within(t, pushPatience, "the group is synced", func() (bool, any) {
+				at := shareStarts(t, q.here, q.name, q.name)
+				return len(at) == 2 && len(groupConfigsOf(t, q.here, q.name)) == 1, at
+			})
+			q.h.says(0, "link update east --config consumer.offset.sync.enable=false")
+			q.h.says(0, "mirror failover --wait "+q.name)
+			if got := q.work(q.h.Kafka); slices.Contains(got, 1) {
+				t.Fatalf("the group gets the aborted job: %v", got)
+			}
+			fatal(t, open.EndTransaction(testContext(t), kgo.TryCommit))
+			waitStable(t, q.source, q.name)
+			q.h.says(0, "mirror failback --no-lock --force --wait "+q.name+" "+method)
+			if got := q.work(q.from); !slices.Contains(got, 1) {
+				t.Errorf("on Kafka, the group gets %v", got)
+			}
+			_, end := Ends(t, q.source, q.name, 0)
+			waitEnd(t, q.here, q.name, end)
+			q.h.says(0, "mirror failover --wait "+q.name)
+			if got := q.work(q.h.Kafka); !slices.Contains(got, 1) {
+				t.Errorf("after another failover, the group gets %v", got)
+			}
+		})
+	}
+}
+
+// Kafka has no position for the first jobs, and the mirror topic begins after them. So the group has never had them on either cluster.
+func TestShareGroups_GetJobsFromBeforeTheMirrorTopic(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"", "--translate-offsets"} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			q := newQueueAt(t, "late"+strings.TrimPrefix(method, "-"), NewestKafka(t).Bootstrap(), -1, 0)
+			q.add(q.from, 3)
+			q.link("--config mirror.start.offset.spec=latest")
+			q.add(q.from, 1)
+			waitEnd(t, q.here, q.name, 4)
+			eventually.Within(t, pushPatience, "the group begins with the mirror topic", func() (bool, any) {
+				at := shareStarts(t, q.here, q.name, q.name)
+				return at[0].start == 3, at
+			})
+			q.failOver("")
+			q.gets(q.h.Kafka, []int{3})
+			q.h.says(0, "mirror failback --no-lock --force --wait "+q.name+" "+method, "have no position on some partitions")
+			q.gets(q.from, []int{0, 1, 2})
+		})
+	}
 }

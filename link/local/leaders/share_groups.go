@@ -108,6 +108,13 @@ func clampShares(ctx context.Context, b *local.Broker, list []*Clamping) {
 	}
 }
 
+// ClampShares is Clamp for share groups alone.
+func ClampShares(ctx context.Context, b *local.Broker, m stored.Mirror, ends []kafka.Offset) error {
+	c := &Clamping{Mirror: m, Ends: ends}
+	clampShares(ctx, b, []*Clamping{c})
+	return c.Err
+}
+
 type newShares struct {
 	Stages   stages
 	Group    string

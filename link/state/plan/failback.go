@@ -216,6 +216,9 @@ func (f PushFacts) part(method Method, n int, s Survey) PushPart {
 		if !shared {
 			return PushPart{Kept: kafka.NoOffset, Cut: cut}
 		}
+		if s.Committed != kafka.NoOffset {
+			return PushPart{Kept: s.Stop, Floor: s.Committed, Cut: cut}
+		}
 		return PushPart{Kept: s.Stop, Floor: s.Stop, Cut: cut}
 	case SameOffsets:
 		return PushPart{From: s.Local, Base: s.Same, Cut: cut, Local: s.Local, Target: s.Same}

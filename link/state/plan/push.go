@@ -88,7 +88,8 @@ func CannotCancel(stage Stage, method Method) string {
 type PushPart struct {
 	// Up to Kept, a group's offset means the same on both clusters. NoOffset: none does.
 	Kept kafka.Offset
-	// Floor is the target's offset for a group above Kept that has read none of the records that this push writes.
+	// Floor is the target's offset for a group above Kept that has read none of the records that this push writes. With DiscardWrites, it is
+	// below Kept if the target has committed a transaction that this cluster has aborted.
 	Floor kafka.Offset
 	// From is the first offset that the push writes, and Base is where it lands.
 	From, Base kafka.Offset
@@ -101,6 +102,20 @@ type PushPart struct {
 	Local, Target kafka.Offset
 	// Truncations is how often the partition had been truncated then.
 	Truncations int64
+}
+
+// GroupEnds returns where the consumer groups and the share groups of this cluster go back to, in a failback that does not keep the offsets. Both
+// can have passed a transaction that the failover aborted, and that the source has committed (rule G4). Translate places the consumer groups
+// of a failback that writes.
+func (p PushPart) GroupEnds(method Method) (commits, shares kafka.Offset) {
+	commits = max(p.Kept, 0)
+	switch {
+	case method == DiscardWrites:
+		commits = min(commits, p.Floor)
+	case method == TranslateOffsets && p.Tail != kafka.NoOffset:
+		return commits, min(commits, p.Tail)
+	}
+	return commits, commits
 }
 
 // Translate returns the target's offset for a group at an offset of this cluster. pushed is the offset that the group's next record has on the

@@ -32,6 +32,7 @@ type groupView struct {
 	cluster     string                           // the ID of the target
 	listed      []string                         // its groups that commit offsets, if they were listed
 	ownShares   map[*job]map[string][]plan.Share // under their names here
+	logs        leaders.Parts[leaders.State]     // of their topics, in failbacks
 	theirShares map[string]source.Shares
 	topologies  map[string]*leaders.Topology // of the streams groups here
 	configured  map[*job][]string            // groups of this cluster whose configs are compared
@@ -47,6 +48,9 @@ func (r *Runner) viewGroups(ctx context.Context, img *meta.Image, target source.
 		v.cluster = link.RemoteClusterID
 	}
 	if v.ownShares, err = r.readOwnShares(ctx, jobs); err != nil {
+		return v, err
+	}
+	if v.logs, err = r.readLogs(ctx, v.ownShares); err != nil {
 		return v, err
 	}
 	// While a push copies, only positions are synced.

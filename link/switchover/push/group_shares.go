@@ -52,6 +52,20 @@ func (r *Runner) readOwnShares(ctx context.Context, jobs []*job) (map[*job]map[s
 	return all, err
 }
 
+// readLogs returns the partitions of the failbacks that have share groups.
+func (r *Runner) readLogs(ctx context.Context, shares map[*job]map[string][]plan.Share) (leaders.Parts[leaders.State], error) {
+	var asked []leaders.Range
+	for j := range shares {
+		if j.Failback {
+			asked = append(asked, leaders.Whole(j.topic)...)
+		}
+	}
+	if len(asked) == 0 {
+		return nil, nil
+	}
+	return leaders.AwaitStates(ctx, r.broker, asked)
+}
+
 // sharesIn lists the share groups that may be described.
 func sharesIn(groups map[string]plan.TargetGroup) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !groups[name].Share || groups[name].Hidden && groups[name].Denied })
@@ -141,7 +155,7 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 					states.Then = offsetIn(stop.Groups[name], s.Partition)
 				}
 				own.verdict = plan.MergeOffset(states)
-				if states.There != kafka.NoOffset && states.There < states.Then { // the sync has raised it to the log start, or it was set back there
+				if v.startedLate(j, s.Partition, states) {
 					own.unseen = states.Then
 				}
 				if own.verdict == plan.CarryBack {
@@ -159,6 +173,19 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 			p.ownShares = append(p.ownShares, own)
 		}
 	}
+}
+
+// startedLate reports whether the position at the stop may be above jobs that the group has never had. The sync raises it to the log start, also
+// if the source has no position (rule G3). Or the group was set back there since.
+func (v groupView) startedLate(j *job, partition int32, s plan.OffsetStates) bool {
+	if s.There != kafka.NoOffset {
+		return s.There < s.Then
+	}
+	if j.method() == plan.Recreate || partOf(j.Push, partition).Kept == kafka.NoOffset { // the source keeps no earlier job
+		return false
+	}
+	log, known := v.logs[j.Topic][partition]
+	return s.Then > j.startThere(partition) && (!known || log.Offline != "" || s.Then <= log.Start)
 }
 
 // needsStop reports whether the next round must still know where a share group was at the stop.
@@ -215,6 +242,9 @@ func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn) {
 		r.Base = stop
 	case plan.TranslateOffsets:
 		r.Tail, r.TailEnd = part.Floor, part.Base
+		if part.Tail != kafka.NoOffset { // it is below Floor in a transaction that only the source has committed
+			r.Tail = min(r.Tail, part.Tail)
+		}
 	case plan.SameOffsets:
 		if part.Tail != kafka.NoOffset {
 			r.Tail, r.TailEnd = part.Tail, min(part.Base, cmp.Or(gapEnd, part.Base)) // an earlier run has pushed those after the gap
@@ -245,6 +275,9 @@ func (v groupView) mergeShares(j *job, p *groupPlan) {
 			switch {
 			case is:
 				want = plan.ReturnShare(r)
+				if r.Unseen > 0 && r.There.Start == kafka.NoOffset {
+					p.unplaced = append(p.unplaced, group)
+				}
 				if j.Failback && j.method() == plan.SameOffsets && j.stage() == plan.HandingOver && r.Tail < r.TailEnd && !want.Equal(s.state) {
 					here := kafka.TopicPartition{Topic: j.topic.Name, Partition: n}
 					p.reopened[s.name] = append(p.reopened[s.name], plan.Share{TopicPartition: here, Snapshot: want})

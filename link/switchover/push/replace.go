@@ -29,16 +29,7 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 		asked.Source = link.RemoteClusterID
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
-		floors := make([]kafka.Offset, len(j.Parts))
-		for p, part := range j.Parts {
-			floors[p] = max(part.Kept, 0)
-		}
-		if j.method().KeepsOffsets() {
-			return true, nil
-		}
-		// Higher offsets are about to name other records (rule T8).
-		_, err := leaders.Clamp(ctx, r.broker, stored.NewMirror(img.Mirrors[j.Topic], j.topic), floors)
-		return true, err
+		return true, r.clampGroups(ctx, j, stored.NewMirror(img.Mirrors[j.Topic], j.topic))
 	})
 	jobs = r.filter(ctx, r.changeRoles(ctx, jobs, asked), func(j *job) (bool, error) {
 		if staging := img.TopicByName(j.Staging); staging != nil {
@@ -53,6 +44,21 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 		}
 		r.failed(ctx, j, err)
 	}
+}
+
+// clampGroups takes the groups of this cluster back from offsets that are about to name other records (rule T8).
+func (r *Runner) clampGroups(ctx context.Context, j *job, m stored.Mirror) error {
+	if j.method().KeepsOffsets() {
+		return nil
+	}
+	commits, shares := make([]kafka.Offset, len(j.Parts)), make([]kafka.Offset, len(j.Parts))
+	for p, part := range j.Parts {
+		commits[p], shares[p] = plan.PushPart(part).GroupEnds(j.method())
+	}
+	if _, err := leaders.Clamp(ctx, r.broker, m, commits); err != nil || slices.Equal(commits, shares) {
+		return err
+	}
+	return leaders.ClampShares(ctx, r.broker, m, shares)
 }
 
 // saveUnstaged copies records to a quarantine topic that the source had deleted when feature level 2 staged its bytes. That level would drop
