@@ -371,7 +371,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
 		Kept:           b.kept,
 		Commits:        func(id kafka.PartitionID) []kafka.ProducerID { return stored.Commits(b.meta.Image(), id) },
-		Source:         func(id kafka.PartitionID) (kafka.Offset, int64) { return b.links.SourceAt(id) },
+		Source:         func(id kafka.PartitionID) (kafka.Offset, float32) { return b.links.SourceAt(id) },
 		CaughtUp:       func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },
 		Life:           b.life(),
 		Logger:         b.log,

@@ -51,7 +51,7 @@ func (ls *Links) CaughtUp(id kafka.PartitionID) time.Time {
 }
 
 // SourceAt returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if it is unknown.
-func (ls *Links) SourceAt(id kafka.PartitionID) (end kafka.Offset, rate int64) {
+func (ls *Links) SourceAt(id kafka.PartitionID) (end kafka.Offset, rate float32) {
 	if r, topic := ls.mirroring(id.Topic); r != nil {
 		return r.partitions.SourceAt(topic, id.Partition)
 	}

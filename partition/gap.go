@@ -35,31 +35,39 @@ func (p *Partition) gapSize(away time.Duration) int64 {
 		return least
 	}
 	var sourceEnd kafka.Offset
-	var rate int64
+	var rate float32
 	if source := p.owner.cfg.Source; source != nil {
 		sourceEnd, rate = source(p.id)
 	}
 	// The offsets that the source is known to have used need no estimate. They include those that a consistent failover has just removed.
 	lag := min(int64(max(sourceEnd-p.log.EndOffset(), 0)), most)
-	return min(lag+p.gapByTime(max(least, gapFor(kafka.Offset(rate), time.Second, away, most)), most, away), most)
+	return min(lag+max(least, p.gapByRate(float64(rate), most, away)), most)
 }
 
-// gapByTime raises size to what the timestamps in the log need. They can be older than their records, but unlike the measured rate, they are also
-// known on a broker that has started during the outage.
-func (p *Partition) gapByTime(size, most int64, away time.Duration) int64 {
+// gapByRate returns the gap for the measured rate, or for that of the timestamps in the log if it is higher. If neither tells the rate or the RPO,
+// it returns most. measured is 0 if it is unknown.
+func (p *Partition) gapByRate(measured float64, most int64, away time.Duration) int64 {
 	end := p.log.EndOffset()
 	last, err := p.LastBatch()
-	if err != nil {
+	switch {
+	case err != nil:
 		return most
-	}
-	if last == nil || last.MaxTimestamp() < 0 {
-		return size
+	case last == nil:
+		return gapFor(measured, away, most)
+	case last.MaxTimestamp() < 0 && (measured == 0 || away == 0):
+		return most
+	case last.MaxTimestamp() < 0:
+		return gapFor(measured, away, most)
 	}
 	newest := time.UnixMilli(last.MaxTimestamp())
 	if away == 0 {
 		away = max(p.now().Sub(newest), 0)
 	}
+	size := gapFor(measured, away, most)
 	caughtUp := p.now().Add(-away)
+	if measured == 0 && newest.Before(caughtUp) {
+		caughtUp = newest // old timestamps do not show that the partition was quiet: they can be those of events
+	}
 	behind := min(max(newest.Sub(caughtUp), 0), away) // a mirror that lags has got records since
 	for _, window := range rateWindows {
 		first, err := p.log.OffsetForTime(caughtUp.Add(-window).UnixMilli(), end)
@@ -69,17 +77,18 @@ func (p *Partition) gapByTime(size, most int64, away time.Duration) int64 {
 		if first.Offset == kafka.NoOffset {
 			break
 		}
-		size = max(size, gapFor(end-first.Offset, window+behind, away, most))
-		if gapFor(end-first.Offset, rateWindows[len(rateWindows)-1]+behind, away, most) <= size {
+		used := float64(end - first.Offset)
+		size = max(size, gapFor(used/(window+behind).Seconds(), away, most))
+		if gapFor(used/(rateWindows[len(rateWindows)-1]+behind).Seconds(), away, most) <= size {
 			break // no shorter window can give more, and each search may read from a bucket
 		}
 	}
 	return size
 }
 
-// gapFor returns the gap for a partition that has used some offsets in a time.
-func gapFor(used kafka.Offset, in, away time.Duration, most int64) int64 {
-	return int64(min(gapMargin*float64(used)/in.Seconds()*(away+gapLead).Seconds(), float64(most)))
+// gapFor returns the gap for a partition that uses some offsets per second.
+func gapFor(rate float64, away time.Duration, most int64) int64 {
+	return int64(min(gapMargin*rate*(away+gapLead).Seconds(), float64(most)))
 }
 
 // nextOffset returns the offset for the batch of a producer. A push has counted on the log end. It needs mu.

@@ -50,7 +50,7 @@ type Config struct {
 	// GapMax returns up to which size that gap grows with the rate and the RPO of a partition. nil: it does not.
 	GapMax func(topic kafka.TopicID) int64
 	// Source returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if unknown. nil: both are.
-	Source func(id kafka.PartitionID) (end kafka.Offset, rate int64)
+	Source func(id kafka.PartitionID) (end kafka.Offset, rate float32)
 	// Hold returns for how long a former mirror topic does not compact its own records. nil: none waits.
 	Hold func(topic kafka.TopicID) retain.Hold
 	// Unpushed returns the first offset that a push still needs unchanged, so compaction must stay below it (rule F3). nil, or NoOffset: none.

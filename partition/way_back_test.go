@@ -16,7 +16,7 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 		perSecond, most int
 		quiet, away     time.Duration // before the source was lost, and since
 		unknown         bool          // the RPO
-		measured        int64
+		measured        float32
 		lag             kafka.Offset
 		want            kafka.Offset
 	}{
@@ -25,7 +25,10 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 		{name: "after a restart", perSecond: 20, most: 100_000, away: 50 * time.Second, unknown: true, want: 2 * 20 * 60},
 		{name: "limited", perSecond: 20, most: 1000, away: time.Hour, want: 1000},
 		{name: "not sized", perSecond: 20, away: time.Hour, want: 100},
-		{name: "quiet for long", perSecond: 20, most: 100_000, quiet: time.Hour, away: time.Hour, want: 100},
+		{name: "old timestamps, and no measured rate", perSecond: 20, most: 100_000, quiet: time.Hour, away: 50 * time.Second, want: 2 * 20 * 60},
+		{name: "a measured rate, and no RPO", perSecond: 1, measured: 20, most: 100_000, away: 50 * time.Second, unknown: true, want: 2 * 20 * 60},
+		{name: "slow", perSecond: 1, measured: 0.5, most: 100_000, quiet: time.Hour, away: 3590 * time.Second, want: 3600},
+		{name: "quiet for long", perSecond: 20, measured: 1e-9, most: 100_000, quiet: time.Hour, away: time.Hour, want: 100},
 		{name: "old timestamps", perSecond: 20, measured: 20, most: 100_000, quiet: time.Hour, away: 50 * time.Second, want: 2 * 20 * 60},
 		{name: "behind", lag: 5000, most: 100_000, away: time.Hour, want: 5100},
 		{name: "empty", most: 100_000, away: time.Hour, want: 100},
@@ -35,7 +38,7 @@ func TestAGapIsSizedFromRateAndRPO(t *testing.T) {
 			var caughtUp time.Time
 			b.Gap, b.GapMax = func(kafka.TopicID) int64 { return 100 }, func(kafka.TopicID) int64 { return int64(c.most) }
 			b.CaughtUp = func(kafka.PartitionID) time.Time { return caughtUp }
-			b.Source = func(kafka.PartitionID) (kafka.Offset, int64) { return c.lag, c.measured }
+			b.Source = func(kafka.PartitionID) (kafka.Offset, float32) { return c.lag, c.measured }
 			b.reopen()
 			for range min(c.perSecond, 15) {
 				b.put(batch.Spec{}, make([]kv, c.perSecond)...)

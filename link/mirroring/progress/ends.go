@@ -37,7 +37,7 @@ type known struct {
 	end              kafka.Offset // the source's high watermark
 	heard            time.Time    // when the source said so. It is zero if that was before a restart.
 	acked            acknowledged
-	rate             int64 // offsets per second, as a fetcher has last measured them
+	rate             float32 // as in fetcher.Status
 }
 
 // refine completes the times of a status. It can only move them to the past.
@@ -57,7 +57,7 @@ func (k known) refine(s *fetcher.Status, synced kafka.Offset) {
 // merge returns k, updated with the status of a fetcher.
 func (k known) merge(s fetcher.Status, synced kafka.Offset) known {
 	k.refine(&s, synced)
-	k.caughtUp, k.behind, k.rate = s.CaughtUp, s.Behind, cmp.Or(s.Traffic.OffsetsPerSecond, k.rate)
+	k.caughtUp, k.behind, k.rate = s.CaughtUp, s.Behind, cmp.Or(s.OffsetRate, k.rate)
 	if !k.heard.After(s.LastContact) {
 		k.end, k.heard = s.SourceEnd, s.LastContact
 	}
@@ -186,10 +186,10 @@ func (f *Partitions) LastCaughtUp() time.Time {
 	return f.ends.last
 }
 
-// SourceAt returns the end and the offsets per second of a source partition that is no longer fetched, or 0. A restart forgets the rate.
-func (f *Partitions) SourceAt(topic *meta.Topic, p int32) (end kafka.Offset, rate int64) {
+// SourceAt returns the end and the offsets per second of a source partition that is no longer fetched, or 0 for unknown.
+func (f *Partitions) SourceAt(topic *meta.Topic, p int32) (end kafka.Offset, rate float32) {
 	k, _ := f.ends.of(topic.ID, kafka.TopicPartition{Topic: topic.Name, Partition: p})
-	return k.end, k.rate
+	return k.end, f.lastRate(kafka.PartitionID{Topic: topic.ID, Partition: p}, k.rate)
 }
 
 // askLoop asks for the source's ends that the fetchers have not heard lately.

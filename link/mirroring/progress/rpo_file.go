@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -86,7 +87,8 @@ func (f *Partitions) changed(written map[kafka.PartitionID]rpo.Entry, idle time.
 	seen := make(map[kafka.PartitionID]bool, len(fetched))
 	add := func(e rpo.Entry) {
 		old, is := written[e.Partition]
-		same := is && old.Applied == e.Applied && old.Epoch == e.Epoch && old.SourceEnd == e.SourceEnd && old.Behind == e.Behind
+		same := is && old.Applied == e.Applied && old.Epoch == e.Epoch && old.SourceEnd == e.SourceEnd && old.Behind == e.Behind &&
+			(old.Rate == 0) == (e.Rate == 0)
 		if !same || old.CaughtUp != e.CaughtUp && e.CaughtUp-old.CaughtUp >= idle.Milliseconds() {
 			list = append(list, e)
 		}
@@ -116,11 +118,25 @@ func (f *Partitions) entryOf(pool Pool, id kafka.PartitionID, tp kafka.TopicPart
 	if k, is := f.ends.of(id.Topic, tp); is {
 		k.refine(&s, synced)
 		s.SourceEnd = k.acked.sourceEnd(s.SourceEnd, s.CaughtUp)
+		s.OffsetRate = cmp.Or(s.OffsetRate, k.rate)
 	}
 	return rpo.Entry{
 		Partition: id, Epoch: epochBelow(a.target.Epochs(), synced), SourceEnd: s.SourceEnd, Applied: synced,
-		At: f.broker.Now().UnixMilli(), CaughtUp: millis(s.CaughtUp), Behind: millis(s.Behind),
+		At: f.broker.Now().UnixMilli(), CaughtUp: millis(s.CaughtUp), Behind: millis(s.Behind), Rate: f.lastRate(id, s.OffsetRate),
 	}, true
+}
+
+// lastRate returns measured, or else the rate from before a restart or a move. That describes the source, so it also counts after a truncation.
+func (f *Partitions) lastRate(id kafka.PartitionID, measured float32) float32 {
+	if measured > 0 || f.rpoFile == nil {
+		return measured
+	}
+	for _, e := range f.rpoFile.Last(id) {
+		if e.Rate > 0 {
+			return e.Rate
+		}
+	}
+	return 0
 }
 
 // notFetched lists what is known of partitions that are not fetched now, such as those of paused mirror topics.
@@ -139,7 +155,7 @@ func (f *Partitions) notFetched(img *meta.Image, fetched map[kafka.TopicPartitio
 		synced := part.Offsets().HighWatermark
 		list = append(list, rpo.Entry{
 			Partition: id, Epoch: epochBelow(part.Epochs(), synced), SourceEnd: k.acked.sourceEnd(k.end, k.caughtUp), Applied: synced,
-			At: f.broker.Now().UnixMilli(), CaughtUp: millis(k.caughtUp), Behind: millis(k.behind),
+			At: f.broker.Now().UnixMilli(), CaughtUp: millis(k.caughtUp), Behind: millis(k.behind), Rate: f.lastRate(id, k.rate),
 		})
 	}
 	return list

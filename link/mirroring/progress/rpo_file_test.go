@@ -1,12 +1,17 @@
 package progress
 
 import (
+	"errors"
+	"log/slog"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/rpo"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Rule X3: an entry of the RPO file counts only for the log that it was written for.
@@ -57,6 +62,26 @@ func TestKnowledgeFromBeforeOnlyMakesAMirrorOlder(t *testing.T) {
 		before.refine(&row.status, row.synced)
 		if !row.status.CaughtUp.Equal(row.caught) || !row.status.Behind.Equal(row.behind) {
 			t.Errorf("%s: caught up %v, behind %v", row.name, row.status.CaughtUp, row.status.Behind)
+		}
+	}
+}
+
+func (onePart) Epochs() []kafka.EpochStart { return nil }
+
+// The gap of a failover is sized from the rate, also if the broker has started during the outage, and has heard the source only for a moment.
+func TestTheRateOutlivesRestarts(t *testing.T) {
+	topic, tp := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 1}, kafka.TopicPartition{Topic: "t"}
+	cfg := rpo.Config{Path: filepath.Join(t.TempDir(), "rpo"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)}
+	for life, c := range []struct{ recalled, measured float32 }{{0, 200}, {200, 0}, {200, 0.5}, {0.5, 0}} {
+		file := rpo.Open(cfg)
+		f := New(&local.Broker{Now: time.Now}, fetches{}, kafka.TopicID{}, "l", nil, file)
+		if _, rate := f.SourceAt(topic, 0); rate != c.recalled {
+			t.Errorf("life %d begins with the rate %v, want %v", life, rate, c.recalled)
+		}
+		pool := onePool{status: fetcher.Status{SourceEnd: 12, OffsetRate: c.measured}}
+		e, _ := f.entryOf(pool, kafka.PartitionID{Topic: topic.ID}, tp, assignment{target: onePart{}})
+		if err := errors.Join(file.Append([]rpo.Entry{e}), file.Close()); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

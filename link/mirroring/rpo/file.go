@@ -22,6 +22,7 @@ type Entry struct {
 	At        int64             // when it was noted
 	CaughtUp  int64             // the last moment at which all that the source had then was applied; 0 for unknown
 	Behind    int64             // when the oldest record that was not applied was first seen at the source; 0 for none
+	Rate      float32           `json:",omitempty"` // the source's offsets per second, as last measured; 0 for unknown
 }
 
 const (

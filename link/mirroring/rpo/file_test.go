@@ -34,7 +34,7 @@ func put(t *testing.T, j *File, list ...Entry) {
 }
 
 func entry(topic kafka.TopicID, p int32, applied kafka.Offset, at int64) Entry {
-	return Entry{Partition: kafka.PartitionID{Topic: topic, Partition: p}, Epoch: 3, SourceEnd: applied + 5, Applied: applied, At: at, CaughtUp: at - 1, Behind: at - 2}
+	return Entry{Partition: kafka.PartitionID{Topic: topic, Partition: p}, Epoch: 3, SourceEnd: applied + 5, Applied: applied, At: at, CaughtUp: at - 1, Behind: at - 2, Rate: 0.5}
 }
 
 // TestTheFileOutlivesACrash checks rule X3.

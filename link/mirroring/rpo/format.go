@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -49,7 +50,7 @@ func (e Entry) append(b []byte) []byte {
 	for _, n := range [...]int64{int64(e.SourceEnd), int64(e.Applied), e.At, e.CaughtUp, e.Behind} {
 		b = binary.BigEndian.AppendUint64(b, uint64(n))
 	}
-	b = append(b, 0, 0, 0, 0) // spare
+	b = binary.BigEndian.AppendUint32(b, math.Float32bits(e.Rate))
 	return seal(b, at)
 }
 
@@ -60,8 +61,9 @@ func parse(slot []byte) (e Entry, ok bool) {
 	e.Epoch = kafka.LeaderEpoch(binary.BigEndian.Uint32(slot[20:]))
 	number := func(at int) int64 { return int64(binary.BigEndian.Uint64(slot[at:])) }
 	e.SourceEnd, e.Applied, e.At, e.CaughtUp, e.Behind = kafka.Offset(number(24)), kafka.Offset(number(32)), number(40), number(48), number(56)
+	e.Rate = math.Float32frombits(binary.BigEndian.Uint32(slot[64:]))
 	ok = sound(slot) && e.Partition.Partition >= 0 && e.Epoch >= kafka.NoEpoch && e.SourceEnd >= 0 && e.Applied >= 0 && e.At > 0 &&
-		e.CaughtUp >= 0 && e.Behind >= 0
+		e.CaughtUp >= 0 && e.Behind >= 0 && e.Rate >= 0 && e.Rate <= math.MaxFloat32
 	return e, ok
 }
 

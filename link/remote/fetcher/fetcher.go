@@ -151,6 +151,8 @@ type Status struct {
 	LostRecords  int64
 	FetchedBytes int64
 	Traffic      Traffic `json:",omitzero"`
+	// OffsetRate is the growth of the source's end per second, rather too high than too low. It is 0 only if it is unknown.
+	OffsetRate float32 `json:",omitempty"`
 	// CaughtUp is the last time at which the mirror had all records of the source, synced; zero for unknown (rule X3). Behind is when the oldest
 	// missing record was first seen on the source; zero for none.
 	CaughtUp, Behind time.Time

@@ -44,7 +44,7 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 	r.mu.Lock()
 	s := r.status
 	s.LastContact = r.lastHeard()
-	s.Traffic = r.meter.until(s.LastContact)
+	s.Traffic, s.OffsetRate = r.meter.until(s.LastContact), r.meter.offsetRate(s.LastContact)
 	r.mu.Unlock()
 	heard := s.LastContact
 	if heard.IsZero() {

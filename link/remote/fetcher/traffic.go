@@ -11,6 +11,9 @@ const (
 	// Traffic is an average over one to two trafficSpan. It is unknown for the first trafficLeast.
 	trafficSpan  = time.Minute
 	trafficLeast = 5 * time.Second
+	// quietRate is the offset rate of a partition that was watched and did not grow, because 0 means unknown. rateMost limits rates, because
+	// the end comes from outside.
+	quietRate, rateMost = 1e-9, 1 << 40
 )
 
 // Traffic is what producers write to a source partition. It is zero if nothing was measured.
@@ -65,9 +68,20 @@ func (m *trafficMeter) until(heard time.Time) Traffic {
 	if span < trafficLeast || to.end <= from.end || to.batches == from.batches || to.offsets <= from.offsets {
 		return Traffic{}
 	}
-	const most = 1 << 40 // the end comes from outside
 	rate := float64(to.end-from.end) * float64(bytes) / float64(to.offsets-from.offsets) / span.Seconds()
 	offsets := float64(to.end-from.end) / span.Seconds()
-	return Traffic{BytesPerSecond: int64(min(rate, most)), BatchBytes: bytes / (to.batches - from.batches), OffsetsPerSecond: int64(min(offsets, most)),
-		CommitsPerSecond: min(offsets, most) * float64(to.commits-from.commits) / float64(to.offsets-from.offsets)}
+	return Traffic{BytesPerSecond: int64(min(rate, rateMost)), BatchBytes: bytes / (to.batches - from.batches), OffsetsPerSecond: int64(min(offsets, rateMost)),
+		CommitsPerSecond: min(offsets, rateMost) * float64(to.commits-from.commits) / float64(to.offsets-from.offsets)}
+}
+
+// offsetRate is Status.OffsetRate at such a time.
+func (m *trafficMeter) offsetRate(heard time.Time) float32 {
+	if m.oldest.at.IsZero() || heard.Sub(m.oldest.at) < trafficLeast {
+		return 0
+	}
+	since := func(from trafficMark, least time.Duration) float64 {
+		return float64(m.latest.end-from.end) / max(heard.Sub(from.at), least).Seconds()
+	}
+	// Responses omit a quiet partition, so the oldest mark of one that has just become busy can be days old.
+	return float32(min(max(since(m.oldest, 0), since(m.middle, 2*trafficLeast), quietRate), rateMost))
 }

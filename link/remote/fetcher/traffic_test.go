@@ -28,3 +28,29 @@ func TestTrafficIsThatOfProducersAndNotOfTheCopy(t *testing.T) {
 	after(120, 50_000, Traffic{5e6, 1000, 50_000, 500})
 	after(120, 0, Traffic{})
 }
+
+func TestAnOffsetRateIsZeroOnlyIfItIsUnknown(t *testing.T) {
+	var m trafficMeter
+	now := time.Unix(1e9, 0)
+	for _, c := range []struct {
+		name  string
+		after time.Duration
+		end   kafka.Offset // -1: the response omits the partition
+		want  float32
+	}{
+		{"not heard", time.Hour, -1, 0},
+		{"just heard", 0, 100, 0},
+		{"quiet", 10 * time.Second, -1, quietRate},
+		{"slow", 10 * time.Second, 110, 0.5},
+		{"quiet for days", 100*time.Hour - 20*time.Second, 136, 0.0001},
+		{"busy since", 20 * time.Second, 2136, 100},
+	} {
+		now = now.Add(c.after)
+		if c.end >= 0 {
+			m.sawEnd(c.end, now)
+		}
+		if got := m.offsetRate(now); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+}
