@@ -17,7 +17,7 @@ const (
 	FillPlanned FillStep = "PLANNED"
 	Filling     FillStep = "FILLING"   // copies and compares up to FillPart.To
 	Sealing     FillStep = "SEALING"   // sets segment.ms, because the cleaner leaves the newest segment alone
-	Rolling     FillStep = "ROLLING"   // copies and compares up to FillPart.Rolled, which begins a new segment
+	Rolling     FillStep = "ROLLING"   // copies and compares up to FillPart.Rolled, which begins a new segment. Sealing follows again if it may not have
 	Cleaning    FillStep = "CLEANING"  // turns compaction on, until no replica has a filler
 	Resetting   FillStep = "RESETTING" // turns it off again
 	Cleaned     FillStep = "CLEANED"
@@ -51,6 +51,10 @@ type FillPart struct {
 
 // RollAge is how much newer than the first batch of a segment another must be to begin the next one, in ms, if segment.ms is 1.
 const RollAge = 2
+
+// RollTries is how many batches that can begin a segment follow the fillers, if the partition allows it. A try fails if a tool resets segment.ms
+// just before it, and no other append is possible until the topic gets new records.
+const RollTries = 3
 
 // Limit returns the offset at which the writer waits for the next step.
 func (p FillPart) Limit(s FillStep) kafka.Offset {
@@ -86,7 +90,7 @@ const (
 // FillConfigs returns what a step needs instead of CopyConfigs. lasting has the values of the topic without the push.
 func FillConfigs(s FillStep, lasting map[string]string) map[string]string {
 	switch s {
-	case Sealing, Rolling:
+	case Sealing: // Rolling leaves it alone, so that a reset is still visible at its end
 		return map[string]string{segmentMs: "1"}
 	case Cleaning: // a follower that was away must still begin the new segment
 		return map[string]string{segmentMs: "1", cleanupPolicy: "compact", dirtyRatio: "0.0"}

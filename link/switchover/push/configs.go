@@ -133,12 +133,7 @@ func (r *Runner) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 		if !slices.Contains(j.Merged().Temporary[name], needed[name]) {
 			continue
 		}
-		text := fmt.Sprintf("Someone has changed %s on the other cluster, and hawser sets it again for the copy. If a tool such as Strimzi or "+
-			"Terraform manages the topic, pause that tool.", name)
-		if name == plan.TimestampType {
-			text += " Records that were copied in between have the time of the copy as their timestamp."
-		}
-		if !slices.Contains(j.Warnings, text) {
+		if text := resetWarning(name); !slices.Contains(j.Warnings, text) {
 			texts = append(texts, text)
 		}
 	}
@@ -146,6 +141,15 @@ func (r *Runner) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 		return nil
 	}
 	return r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) { rec.Warnings = withNew(rec.Warnings, texts) })
+}
+
+func resetWarning(name string) string {
+	text := fmt.Sprintf("Someone has changed %s on the other cluster, and hawser sets it again for the copy. If a tool such as Strimzi or "+
+		"Terraform manages the topic, pause that tool.", name)
+	if name == plan.TimestampType {
+		text += " Records that were copied in between have the time of the copy as their timestamp."
+	}
+	return text
 }
 
 // carriedConfigs returns the configs of this cluster that the target gets at the end, and says which others differ.

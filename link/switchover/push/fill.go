@@ -162,6 +162,10 @@ func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) er
 			done = append(done, j)
 		}
 	}
+	done, err := r.checkRolls(ctx, target, done)
+	if err != nil {
+		return err
+	}
 	configured, err := r.configureStep(ctx, target, waiting)
 	if err != nil {
 		return err

@@ -17,9 +17,6 @@ const (
 	keptBytes = 16 << 10
 	// ownBatchHoles is the number of holes from which they get a batch of their own, which compresses better.
 	ownBatchHoles = 1 << 14
-	// Between FillPart.To and FillPart.Rolled, each batch can begin a segment, and so can each markersInSegment markers. segmentsMax limits that for
-	// a partition, because a Kafka with too many segments runs out of files and memory maps.
-	segmentsMax, markersInSegment = 256, 128
 )
 
 func fillStep(rec *meta.Push) plan.FillStep {
@@ -184,47 +181,4 @@ func (r *round) fillTo(j *joined, end kafka.Offset) (done bool, _ error) {
 		}
 	}
 	return r.Pushed.Local >= end, nil
-}
-
-// planFill chooses up to where a partition gets fillers. A record after them must begin a new segment, and only a newer timestamp does that. So
-// they end where the timestamp of the last record is first reached.
-func (s *surveyor) planFill() (part plan.FillPart, _ error) {
-	at, found := s.log.Offsets(), false
-	for back := kafka.Offset(2); !found; back *= 16 {
-		from := max(at.LastStable-back, at.LogStart)
-		err := ours(s.ctx, s.log, from, at.LastStable).Batches(func(b batch.Batch) (bool, error) {
-			part.Ms, found = b.MaxTimestamp(), true
-			return true, nil
-		})
-		if err != nil || !found && (from == at.LogStart || back > 1<<20) {
-			return plan.FillPart{}, err
-		}
-	}
-	// The search also finds markers and aborted records. Theirs can be much newer than the timestamps of the records after them.
-	first, err := s.log.SearchBelow(part.Ms-plan.RollAge+1, at.LastStable)
-	if err != nil || part.Ms < plan.RollAge || first.Offset == kafka.NoOffset {
-		return plan.FillPart{}, err
-	}
-	part.To = kafka.NoOffset
-	rest, next, segments, rolls := ours(s.ctx, s.log, first.Offset, at.LastStable), kafka.NoOffset, 0, false
-	err = rest.Batches(func(b batch.Batch) (bool, error) {
-		if part.To == kafka.NoOffset && b.MaxTimestamp() <= part.Ms-plan.RollAge {
-			return true, nil
-		}
-		segments++
-		err := rest.Records(b, func(record batch.Record) {
-			if part.To == kafka.NoOffset && record.Timestamp > part.Ms-plan.RollAge {
-				part.To = record.Offset
-			} else if part.To != kafka.NoOffset {
-				segments += int((record.Offset - next + markersInSegment - 1) / markersInSegment)
-			}
-			next, rolls = record.Offset+1, rolls || record.Timestamp >= part.Ms
-		})
-		part.Rolled = b.NextOffset()
-		return !rolls && segments <= segmentsMax, err
-	})
-	if err != nil || !rolls || segments > segmentsMax || part.To <= at.LogStart {
-		return plan.FillPart{}, err
-	}
-	return part, nil
 }

@@ -104,6 +104,7 @@ type live struct {
 	lockedFor string    // the principal then
 	measured  map[int32]measured
 	unclean   int32    // a partition that was last seen with fillers
+	rolls     int      // how often segment.ms was lost while the fillers needed it
 	notes     []string // about configs, for the warnings at the end
 }
 

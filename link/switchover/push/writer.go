@@ -29,6 +29,7 @@ type Progress struct {
 	CleanedTo        kafka.Offset
 	Truncations      int64
 	Filled           kafka.Offset `json:",omitempty"` // as in plan.FillPart
+	Spare            kafka.Offset `json:",omitempty"` // the next value for its Rolled; 0 for none
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
 	Sealed  bool
 	Problem plan.Problem
@@ -119,6 +120,9 @@ func (r *round) run() error {
 		return err
 	}
 	r.Compared = r.Pushed
+	if err := r.findSpare(); err != nil {
+		return err
+	}
 	if stored.StageOf(r.rec) != plan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
 		return nil
 	}

@@ -195,7 +195,7 @@ func (w *world) mirrorCommits(n int, stamps []int64) {
 func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
 	const commits = 600
 	for want, stamp := range map[string]func(i int64) int64{
-		"1198 1199": func(i int64) int64 { return 10 * i },
+		"1194 1195": func(i int64) int64 { return 10 * i },
 		"20 21":     func(i int64) int64 { return i + map[int64]int64{10: 2 * commits}[i] }, // one from the future
 		"none":      func(i int64) int64 { return map[int64]int64{10: 100, commits - 1: 101}[i] },
 	} {
@@ -213,5 +213,42 @@ func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
 			}
 			w.same(want, got)
 		})
+	}
+}
+
+// A tool such as Strimzi removes the configs that it does not know. Without segment.ms, the last fillers stay in the newest segment.
+func TestFillersAreCleanedAfterAToolHasResetSegmentMs(t *testing.T) {
+	for resets := 1; resets <= 2; resets++ {
+		for _, restarts := range []bool{false, true} {
+			playSparse(t, resets, func(w *world) {
+				left, armed := resets, true
+				w.beforeRequest = func() {
+					w.watchFillers()
+					if w.fillStep() != plan.Rolling {
+						armed = true
+					} else if armed && left > 0 {
+						delete(w.kafka.topics[w.name].configs, "segment.ms")
+						left, armed = left-1, false
+					}
+				}
+				w.says(push.Command{Verb: push.Create}, "Code:0")
+				for last, steps := w.fillStep(), 0; steps < 400 && w.fillStep() != plan.Cleaned; steps++ {
+					w.process.runner.Step(w.process.ctx)
+					time.Sleep(250 * time.Millisecond)
+					if restarts && w.fillStep() != last {
+						w.process.stop()
+						w.start()
+					}
+					last = w.fillStep()
+				}
+				w.same("CLEANED 0", w.fillStep(), left)
+				w.warns(w.push().Warnings, "changed segment.ms", "Strimzi")
+				w.idle()
+				for n := range w.partitions {
+					w.checkPushed(n, plan.SameOffsets, w.readKafka(n))
+				}
+				w.watchFillers()
+			})
+		}
 	}
 }

@@ -166,9 +166,21 @@ func (t target) DeleteACLs(_ context.Context, list []plan.ACL) error {
 	})
 }
 
-func (t target) Settled(context.Context, map[string]map[string]*string, map[plan.ACL]bool) (bool, error) {
-	err := t.ask("ask each broker", func() error { return nil })
-	return err == nil && !t.fault(5), err
+func (t target) Settled(_ context.Context, configs map[string]map[string]*string, _ map[plan.ACL]bool) (bool, error) {
+	same := true
+	err := t.ask("ask each broker", func() error {
+		for topic, wanted := range configs {
+			if t.kafka.topics[topic] == nil {
+				return kafka.UnknownTopicOrPartition
+			}
+			for name, want := range wanted {
+				value, set := t.kafka.topics[topic].configs[name]
+				same = same && set == (want != nil) && (!set || value == *want)
+			}
+		}
+		return nil
+	})
+	return err == nil && same && !t.fault(5), err
 }
 
 func (t target) Groups(context.Context) ([]string, error) {
