@@ -38,6 +38,16 @@ type Source interface {
 type Search struct {
 	Next  kafka.Offset // there is none below
 	Found bool         // there is one at Next
+	// Pushed is how many offsets after it a canceled failback has used, at least.
+	Pushed kafka.Offset
+}
+
+// Count returns how many records are stranded at most, if the source has this end.
+func (s *Search) Count(end kafka.Offset) int64 {
+	if !s.Found {
+		return 0
+	}
+	return int64(max(end-s.Next-s.Pushed, 0))
 }
 
 // NewSearch begins where mirroring stopped. ok is false if the partition still follows its source.
@@ -93,7 +103,45 @@ func (s *Search) Continue(ctx context.Context, src Source, rec *meta.Mirror, par
 		}
 		s.take(page)
 	}
+	if !s.Found {
+		return nil
+	}
+	from, err := PushedFrom(remote, s.Next, bounds.Stable)
+	if err != nil {
+		s.Found = false // so that the next call tries again
+		return err
+	}
+	s.Pushed = bounds.Stable - from
 	return nil
+}
+
+// PushedFrom returns where the markers and records of a push begin with which a range of a partition ends, or to. They can be too many to read.
+func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, error) {
+	for at := to - 1; from < to; at = from + (to-from)/2 {
+		read, _, err := remote.Fetch(at, kafka.ReadUncommitted)
+		if err != nil {
+			return 0, err
+		}
+		next := at
+		for b, err := range read.All() {
+			if err != nil || next >= to {
+				break // a response can end within a batch
+			}
+			next = max(next, b.NextOffset())
+			if id := b.ProducerID(); id != plan.PushProducer && (id < plan.PushProducer || !b.IsControl()) {
+				from = max(from, min(next, to))
+			}
+		}
+		switch {
+		case next == at:
+			return 0, kafka.Errorf(kafka.OffsetNotAvailable, "the other cluster has sent no records for offset %d", at)
+		case from <= at:
+			to = at
+		case next >= to:
+			return from, nil
+		}
+	}
+	return to, nil
 }
 
 func (s *Search) take(page compare.Page) {
@@ -120,7 +168,7 @@ type Watcher struct {
 	// Source returns nil while the source cannot be asked.
 	Source func() Source
 
-	searches map[stop][]Search // used by Run alone
+	searches map[searched][]Search // used by Run alone
 
 	mu     sync.Mutex // guards counts
 	counts map[stop]int64
@@ -132,9 +180,24 @@ type stop struct {
 	atMs  int64
 }
 
+// searched is a stop with its last failback. A short one can begin and end between two looks.
+type searched struct {
+	stop
+	failback kafka.TopicID
+}
+
+func searchedOf(img *meta.Image, rec *meta.Mirror) searched {
+	key := searched{stop: stopOf(rec)}
+	if p := img.FailbackOf(rec.Topic); p != nil {
+		key.failback = p.Run
+	}
+	return key
+}
+
 func stopOf(rec *meta.Mirror) stop { return stop{rec.Topic, rec.StateMs} }
 
-// Count returns the number of offsets from the first stranded record of each partition to the source's end. It stays while the source is down.
+// Count returns the number of offsets from the first stranded record of each partition to the source's end, without those of a canceled
+// failback. It stays while the source is down.
 func (w *Watcher) Count(rec *meta.Mirror) (n int64, known bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -164,12 +227,12 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	img := w.Broker.Metadata.Image()
 	var stopped []stored.Mirror
 	var asked []kafka.TopicPartition
-	searches, counts := map[stop][]Search{}, map[stop]int64{}
+	searches, counts := map[searched][]Search{}, map[stop]int64{}
 	for _, m := range stored.Mirrors(img, w.Link) {
 		if m.State.Live() || stored.Running(img.FailbackOf(m.Topic.ID)) { // a failback makes its own comparison
 			continue
 		}
-		list := w.searches[stopOf(m.Rec)]
+		list := w.searches[searchedOf(img, m.Rec)]
 		for p := int32(len(list)); p < m.Topic.Partitions; p++ {
 			s, ok := NewSearch(img, kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
 			if !ok {
@@ -181,11 +244,11 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 			list[p].skipReplayed(img, m.Rec, int32(p))
 			asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(p)})
 		}
-		stopped, searches[stopOf(m.Rec)] = append(stopped, m), list
+		stopped, searches[searchedOf(img, m.Rec)] = append(stopped, m), list
 	}
 	ends := src.Ends(ctx, asked)
 	for _, m := range stopped {
-		list := searches[stopOf(m.Rec)]
+		list := searches[searchedOf(img, m.Rec)]
 		before, known := w.Count(m.Rec)
 		n, err := count(ctx, src, m.Rec, list, ends[:len(list)])
 		ends = ends[len(list):]
@@ -219,9 +282,7 @@ func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search,
 				return 0, err
 			}
 		}
-		if s.Found {
-			n += int64(max(end.Offset-s.Next, 0))
-		}
+		n += s.Count(end.Offset)
 	}
 	if n == 0 {
 		return 0, nil

@@ -89,7 +89,7 @@ func (j *verifying) checkStranded(ctx context.Context) error {
 		return search.Continue(ctx, readable, j.m.Rec, j.partition)
 	})
 	if err == nil && search.Found {
-		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored", j.sourceEnd-search.Next, search.Next)
+		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored", search.Count(j.sourceEnd), search.Next)
 	}
 	return err
 }

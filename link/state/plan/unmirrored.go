@@ -12,6 +12,7 @@ import (
 
 // Unmirrored describes the committed records of a partition that only the source has.
 type Unmirrored struct {
+	Records   int64              `json:",omitempty"` // at most
 	Producers []kafka.ProducerID `json:",omitempty"` // of transactions
 	Keys      int                `json:",omitempty"` // different ones, in a compacted topic
 	SomeKeys  []string           `json:",omitempty"` // quoted
@@ -37,6 +38,7 @@ func (f PushFacts) Unmirrored() (all Unmirrored) {
 	for _, s := range f.Parts {
 		u := s.Unmirrored
 		all.Producers, all.SomeKeys = append(all.Producers, u.Producers...), append(all.SomeKeys, u.SomeKeys...)
+		all.Records += u.Records
 		all.Schemas, all.Keys = append(all.Schemas, u.Schemas...), all.Keys+u.Keys
 		all.Partial, all.Appended = all.Partial || u.Partial, all.Appended || u.Appended
 	}

@@ -7,8 +7,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // A source that fails has records that were not mirrored. If it keeps them, its topic joins two histories.
@@ -30,6 +32,8 @@ type unmirrored struct {
 	keys  map[string]bool
 	first kafka.Offset
 	bytes int
+	// unread has the ranges that were too long.
+	unread []meta.OffsetRange
 }
 
 func newUnmirrored(keyed bool) *unmirrored {
@@ -43,12 +47,15 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 			return pushed(b.BaseOffset()), nil
 		}
 		u.Partial = u.bytes > keyedBytes || !u.keyed && u.bytes > sampleBytes || len(u.keys) > keysMax
+		from := max(b.BaseOffset(), r.From)
 		if u.Partial {
+			u.unread = append(u.unread, meta.OffsetRange{From: from, To: r.To})
 			return false, nil
 		}
 		u.bytes += len(b)
+		u.Records += min(int64(b.Count()), int64(min(b.NextOffset(), r.To)-from))
 		if u.first == kafka.NoOffset {
-			u.first = max(b.BaseOffset(), r.From)
+			u.first = from
 		}
 		if b.IsTransactional() && len(u.Producers) < producersMax && !slices.Contains(u.Producers, b.ProducerID()) {
 			u.Producers = append(u.Producers, b.ProducerID())
@@ -103,6 +110,14 @@ func (s *surveyor) readUnmirrored() error {
 	})
 	if err == nil {
 		err = u.read(theirs(s.remote, f.Target.Start, rest, f.Target.Stable), func(kafka.Offset) bool { return s.Translate })
+	}
+	for i := 0; i < len(u.unread) && err == nil; i++ {
+		var to kafka.Offset
+		to, err = stranded.PushedFrom(s.remote, u.unread[i].From, u.unread[i].To)
+		u.Records += int64(to - u.unread[i].From)
+	}
+	if f.Target.Stable < f.Target.High { // an open transaction may still commit
+		u.Records += int64(f.Target.End - f.Target.Stable)
 	}
 	f.Unmirrored = u.Unmirrored
 	if u.first != kafka.NoOffset {

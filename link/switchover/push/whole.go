@@ -144,21 +144,15 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 
 func (a *assessment) summarize(f *Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
-	f.Fillers = fillStep(a.rec).Open()
+	f.Fillers, f.Unmirrored = fillStep(a.rec).Open(), a.facts.Unmirrored().Records
 	if plan.PlanPush(a.facts).Refusal != "" {
 		f.Passing = slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Stable < s.Target.High })
 		f.NeedsMethod = !f.Passing
 	}
 	for p, s := range a.facts.Parts {
 		f.Written = f.Written || s.Written
-		from, to := s.Tail, s.Target.End
 		if !a.facts.Known {
-			from = s.Target.Start
-		} else if s.Matched { // an earlier failback has written the others
-			to = min(to, s.Own)
-		}
-		if from != kafka.NoOffset {
-			f.Unmirrored += int64(max(to-from, 0))
+			f.Unmirrored += int64(max(s.Target.End-s.Target.Start, 0))
 		}
 		if p < len(a.plan.Parts) {
 			gap := max(min(s.Own, s.End)-max(s.Stop, a.plan.Parts[p].Local, s.Start), 0)

@@ -1,0 +1,49 @@
+package stranded
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// letters is a partition with a letter for each offset: r and c are a record and a marker of the source, p and m those of a push.
+type letters struct {
+	source.Partition
+	log     string
+	fetches int
+}
+
+func (l *letters) Fetch(from kafka.Offset, _ kafka.Isolation) (read batch.Batches, _ []kafka.Aborted, _ error) {
+	l.fetches++
+	for at := from; at < min(from+3, kafka.Offset(len(l.log))); at++ {
+		spec := batch.Spec{BaseOffset: at, ProducerID: map[byte]kafka.ProducerID{'p': plan.PushProducer, 'm': plan.PushProducer + 1}[l.log[at]]}
+		b, err := batch.Build(spec, []batch.Record{{Offset: at}})
+		if err != nil {
+			return nil, nil, err
+		}
+		if l.log[at] == 'c' || l.log[at] == 'm' {
+			b = batch.BuildMarker(spec, batch.Commit, 0, 0)
+		}
+		read = append(read, b...)
+	}
+	return read, nil, nil
+}
+
+func TestTheOffsetsOfAPushAreFoundWithFewReads(t *testing.T) {
+	for _, own := range []int{0, 1, 2, 7, 1000} {
+		for _, pushed := range []string{"", "m", "p", "mmmmppmp", strings.Repeat("m", 1_000_000) + "p"} {
+			remote := &letters{log: strings.Repeat("rc", own)[:own] + pushed}
+			got, err := PushedFrom(remote, 0, kafka.Offset(len(remote.log)))
+			if err != nil || got != kafka.Offset(own) || remote.fetches > 21 || pushed == "" && remote.fetches > 1 {
+				t.Errorf("%d offsets before %.10q: %d after %d fetches, %v", own, pushed, got, remote.fetches, err)
+			}
+		}
+	}
+	if _, err := PushedFrom(&letters{log: "r"}, 0, 5); err == nil {
+		t.Error("an empty response is accepted")
+	}
+}
