@@ -151,15 +151,55 @@ func (p *pipe) write(requests []kmsg.Request, correlation int32) {
 }
 
 func (p *pipe) send(rq kmsg.Request, correlation int32) error {
-	p.out = p.format.AppendRequest(p.out[:0], rq, correlation)
+	pieces := p.encode(rq, correlation)
 	err := p.conn.SetWriteDeadline(time.Now().Add(p.patience))
 	if err == nil {
-		_, err = p.conn.Write(p.out)
+		_, err = pieces.WriteTo(p.conn)
 	}
 	if err != nil {
 		return p.broken(fmt.Errorf("send %s: %w", kmsg.NameForKey(rq.Key()), err))
 	}
 	return nil
+}
+
+// uncopiedBytes is the size from which a batch is written from where it is. With TLS, each piece costs a system call.
+const uncopiedBytes = 32 << 10
+
+// encode returns a request in pieces, which are valid until the next call.
+func (p *pipe) encode(rq kmsg.Request, correlation int32) (pieces net.Buffers) {
+	produce, is := rq.(*kmsg.ProduceRequest)
+	if !is || rq.IsFlexible() {
+		p.out = p.format.AppendRequest(p.out[:0], rq, correlation)
+		return net.Buffers{p.out}
+	}
+	head := *produce
+	head.Topics = nil
+	out := p.format.AppendRequest(p.out[:0], &head, correlation)
+	out = kbin.AppendArrayLen(out[:len(out)-4], len(produce.Topics)) // it ends with their number
+	var large [][]byte
+	var cuts []int // where they belong in out
+	size := 0
+	for _, t := range produce.Topics {
+		out = kbin.AppendArrayLen(kbin.AppendString(out, t.Topic), len(t.Partitions))
+		for _, part := range t.Partitions {
+			out = kbin.AppendInt32(kbin.AppendInt32(out, part.Partition), int32(len(part.Records)))
+			if len(part.Records) < uncopiedBytes {
+				out = append(out, part.Records...)
+			} else {
+				large, cuts, size = append(large, part.Records), append(cuts, len(out)), size+len(part.Records)
+			}
+		}
+	}
+	binary.BigEndian.PutUint32(out, uint32(len(out)+size-4))
+	p.out = out
+	from := 0
+	for i, to := range cuts {
+		pieces, from = append(pieces, out[from:to], large[i]), to
+	}
+	if from < len(out) {
+		pieces = append(pieces, out[from:])
+	}
+	return pieces
 }
 
 func (p *pipe) broken(err error) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -18,10 +17,12 @@ type Partition interface {
 	Bounds() (plan.Bounds, error)
 	// Producer returns the state of a producer together with the bounds.
 	Producer(id kafka.ProducerID) (Producing, error)
-	// Send queues a batch, and is done with its bytes. Landed returns the offset of the oldest batch that it has not returned yet, once all
-	// replicas have it. The other methods must not be called in between.
+	// Send queues a batch without copying it. Landed returns the offset of the oldest batch that it has not returned yet, once all replicas have
+	// it. Until then, its bytes must not change, and the other requests must not be made.
 	Send(b batch.Batch)
 	Landed() (kafka.Offset, error)
+	// Swap takes a buffer that may have queued batches. It returns one that may be overwritten, or nil.
+	Swap(used []byte) []byte
 	// Mark writes COMMIT markers, and returns the high watermark after that. The response has no offset, and one error code for all of them.
 	// MarkersMax is how many of them keep a wave short.
 	Mark(markers []plan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error)
@@ -125,6 +126,8 @@ type seat struct {
 	most    int  // the bytes to ask for after a dropped read; 0 for no limit
 	// In bytes: the batches of call, and the records of the caller.
 	queued, held int
+	// The buffers from Swap: those that wait for the next wave, and those that it has passed.
+	spent, free [][]byte
 }
 
 func (s *seat) Close() {
@@ -153,11 +156,29 @@ func (s *seat) Producer(id kafka.ProducerID) (Producing, error) {
 }
 
 func (s *seat) Send(b batch.Batch) {
-	s.call.Batches = append(s.call.Batches, slices.Clone(b))
+	s.call.Batches = append(s.call.Batches, b)
 	s.resize(&s.queued, s.queued+len(b))
 	if s.queued >= s.lane.share() {
 		s.ask(Call{})
 	}
+}
+
+func (s *seat) Swap(used []byte) (next []byte) {
+	pinned := cap(used)
+	for _, buffer := range s.spent {
+		pinned += cap(buffer)
+	}
+	if len(s.call.Batches) > 0 && pinned-s.queued > s.lane.share() { // a few small batches must not hold many buffers
+		s.ask(Call{})
+	}
+	if len(s.call.Batches) == 0 {
+		return used
+	}
+	s.spent = append(s.spent, used)
+	if n := len(s.free) - 1; n >= 0 {
+		next, s.free[n], s.free = s.free[n], nil, s.free[:n]
+	}
+	return next
 }
 
 func (s *seat) Landed() (kafka.Offset, error) {
@@ -188,6 +209,7 @@ func (s *seat) DeleteBefore(offset kafka.Offset) error {
 }
 
 func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
+	s.free = nil // the writing is over, and these do not count as used
 	for crowded := 0; ; {
 		share, err := s.Share()
 		if crowded > 1 && s.givesUp() {
@@ -242,6 +264,7 @@ func (s *seat) resize(size *int, to int) {
 func (s *seat) take() {
 	s.landed = append(s.landed, s.call.Landings...)
 	s.resize(&s.queued, 0)
+	s.free, s.spent = append(s.free, s.spent...), nil
 	if s.call.Step == FetchRecords && !s.call.Crowded {
 		before := cap(s.fetched)
 		s.fetched = append(s.fetched[:0], s.call.Read...)
@@ -253,5 +276,5 @@ func (s *seat) take() {
 // leave gives the memory of a partition back.
 func (s *seat) leave() {
 	s.lane.used.Add(-int64(s.held + s.queued + cap(s.fetched)))
-	s.call, s.fetched = Call{}, nil
+	s.call, s.fetched, s.spent, s.free = Call{}, nil, nil, nil
 }

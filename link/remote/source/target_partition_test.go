@@ -1,6 +1,7 @@
 package source
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"testing"
@@ -72,5 +73,68 @@ func TestPartitionsShareMarkersInTheirOwnOrder(t *testing.T) {
 	}
 	if want := "2 [0] 1 [1 2] 3 [0] 2 [1 2] 3 [1] "; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestARequestInPiecesHasTheBytesOfTheLibrary(t *testing.T) {
+	p := &pipe{format: kmsg.NewRequestFormatter(kmsg.FormatterClientID("hawser"))}
+	for version := spoken[kmsg.Produce].lowest; version <= spoken[kmsg.Produce].highest+1; version++ {
+		for _, topics := range [][][]int{{{70}}, {{uncopiedBytes}}, {{70, uncopiedBytes, 1 << 20}, {uncopiedBytes - 1}, {uncopiedBytes, 70}}} {
+			rq := &kmsg.ProduceRequest{Version: version, Acks: -1, TimeoutMillis: 30_000}
+			for n, sizes := range topics {
+				topic := kmsg.ProduceRequestTopic{Topic: fmt.Sprint("t", n)}
+				for i, size := range sizes {
+					topic.Partitions = append(topic.Partitions,
+						kmsg.ProduceRequestTopicPartition{Partition: int32(i), Records: bytes.Repeat([]byte{byte(10*n + i + 1)}, size)})
+				}
+				rq.Topics = append(rq.Topics, topic)
+			}
+			if !bytes.Equal(bytes.Join(p.encode(rq, 7), nil), p.format.AppendRequest(nil, rq, 7)) {
+				t.Errorf("version %d with the sizes %v differs", version, topics)
+			}
+		}
+	}
+}
+
+// recording is a broker that notes the first byte of each batch.
+type recording struct {
+	tiered
+	got   []byte
+	waves int
+}
+
+func (b *recording) Broker(context.Context, int32) (Exchanger, error) { return b, nil }
+
+func (b *recording) Exchange(calls []*Call) {
+	b.waves++
+	for _, one := range calls[0].Batches {
+		b.got = append(b.got, one[0])
+	}
+}
+
+func TestBuffersReturnOnlyAfterTheirBatchesWereSent(t *testing.T) {
+	const pages, pageBytes = 40, 1 << 20
+	for _, batchBytes := range []int{100, pageBytes} {
+		b := &recording{}
+		remote, err := Alone(t.Context(), b, kafka.TopicPartition{Topic: "t"}, kafka.TopicID{}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var room, want []byte
+		made := 0
+		for n := range byte(pages) {
+			room = remote.Swap(room)
+			if room == nil {
+				room, made = make([]byte, pageBytes), made+1
+			}
+			room[0], want = n, append(want, n)
+			remote.Send(room[:batchBytes])
+		}
+		for range pages {
+			remote.Landed()
+		}
+		if most := fetchBytes/pageBytes + 1; !bytes.Equal(b.got, want) || made > most || b.waves > pages/(most-1) {
+			t.Errorf("batches of %d bytes need %d buffers and %d waves, and arrive as %v", batchBytes, made, b.waves, b.got)
+		}
 	}
 }

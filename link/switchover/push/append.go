@@ -2,6 +2,7 @@ package push
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -29,7 +30,7 @@ type appender struct {
 	filler        batch.Batch
 }
 
-// append sends a batch for the offset Pushed.Local.
+// append sends a batch for the offset Pushed.Local. Its bytes must be in room, or never be used again.
 func (r *round) append(b batch.Batch) error {
 	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 		}
 		r.remote.Hold(cap(r.filler))
 	}
-	return r.append(r.filler)
+	return r.append(slices.Clone(r.filler))
 }
 
 // fillerTime returns the timestamp of the first batch. Kafka searches by time only in the first segment that has a high enough timestamp, also if

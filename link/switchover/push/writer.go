@@ -283,6 +283,7 @@ func (r *round) writePage() error {
 		}
 		return r.skipTo(start)
 	}
+	r.room = r.remote.Swap(r.room)
 	page, err := readPage(r.log, r.Pushed.Local, &r.room)
 	if err != nil {
 		return err
