@@ -3,86 +3,46 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/cause"
 )
 
-// causes collects lines about topics, and prints each cause once. Lines have the same cause if they differ only in the name of their topic
-// and in numbers. Its zero value is ready.
-type causes struct {
-	list   []*cause
-	places map[string]*cause
-}
+// causes collects lines about topics, and prints each cause once. Its zero value is ready.
+type causes struct{ groups cause.Groups[topicLine] }
 
-type cause struct {
-	label  string // before the topics, such as "Warning: "
-	topics []string
-	lines  []string // each as it is printed alone
-	texts  map[string]bool
-	text   string // the first, with TOPIC for the name of its topic
+type topicLine struct {
+	label   string // before the topics, such as "Warning: "
+	general string // what it says, with TOPIC for the name of its topic
+	alone   string // as it is printed alone
 }
 
 // linesMost is how many topics get their own lines for one cause.
 const linesMost = 3
-
-var numbers = regexp.MustCompile(`\d+(\.\d+)?`)
 
 // add notes the line "LABEL TOPIC: TEXT".
 func (c *causes) add(label, topic, text string) { c.addLine(label, topic, text, label+topic+": "+text) }
 
 // addLine notes a line that names its topic in another way. text is what it says about the topic.
 func (c *causes) addLine(label, topic, text, line string) {
-	general := withoutName(text, topic)
-	key := label + numbers.ReplaceAllString(general, "N")
-	if c.places[key] == nil {
-		if c.places == nil {
-			c.places = map[string]*cause{}
-		}
-		c.places[key] = &cause{label: label, text: general, texts: map[string]bool{}}
-		c.list = append(c.list, c.places[key])
-	}
-	one := c.places[key]
-	if !slices.Contains(one.topics[max(len(one.topics)-1, 0):], topic) {
-		one.topics = append(one.topics, topic)
-	}
-	one.lines, one.texts[general] = append(one.lines, line), true
-}
-
-// withoutName replaces the name of a topic, where it is not a part of another name.
-func withoutName(text, topic string) string {
-	inName := func(c byte) bool {
-		return c == '_' || c == '-' || unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c))
-	}
-	var out strings.Builder
-	for topic != "" {
-		before, after, found := strings.Cut(text, topic)
-		if !found {
-			break
-		}
-		word := "TOPIC"
-		if before != "" && inName(before[len(before)-1]) || after != "" && inName(after[0]) {
-			word = topic
-		}
-		out.WriteString(before + word)
-		text = after
-	}
-	return out.String() + text
+	c.groups.Add(label+cause.Key(text, topic), topic, topicLine{label, cause.WithoutName(text, topic), line})
 }
 
 func (c *causes) lines() (lines []string) {
-	for _, one := range c.list {
-		topics := fmt.Sprintf("%s%d topics (%s)", one.label, len(one.topics), brief.List(one.topics, linesMost))
+	for _, g := range c.groups.List {
+		first := g.Messages[0]
+		topics := fmt.Sprintf("%s%d topics (%s)", first.label, len(g.Topics), brief.List(g.Topics, linesMost))
 		switch {
-		case len(one.topics) <= linesMost:
-			lines = append(lines, one.lines...)
-		case len(one.texts) == 1:
-			lines = append(lines, topics+": "+one.text)
+		case len(g.Topics) <= linesMost:
+			for _, line := range g.Messages {
+				lines = append(lines, line.alone)
+			}
+		case slices.ContainsFunc(g.Messages, func(line topicLine) bool { return line.general != first.general }):
+			lines = append(lines, topics+", such as "+strings.TrimPrefix(first.alone, first.label))
 		default:
-			lines = append(lines, topics+", such as "+strings.TrimPrefix(one.lines[0], one.label))
+			lines = append(lines, topics+": "+first.general)
 		}
 	}
 	return lines

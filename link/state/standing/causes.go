@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -202,10 +203,7 @@ func (j *judging) stranded() {
 }
 
 // Same groups the texts of topics that differ only in the topic's name and in numbers.
-type Same struct {
-	order  []string
-	groups map[string]*Group
-}
+type Same struct{ groups cause.Groups[string] }
 
 // Group is the topics that share a text. Text is that of the first.
 type Group struct {
@@ -214,29 +212,13 @@ type Group struct {
 }
 
 // Add adds the text of a topic.
-func (s *Same) Add(topic, text string) {
-	key := strings.Map(func(r rune) rune {
-		if r >= '0' && r <= '9' {
-			return -1
-		}
-		return r
-	}, strings.ReplaceAll(text, "'"+topic+"'", ""))
-	if s.groups[key] == nil {
-		if s.groups == nil {
-			s.groups = map[string]*Group{}
-		}
-		s.groups[key], s.order = &Group{Text: text}, append(s.order, key)
-	}
-	if g := s.groups[key]; len(g.Topics) == 0 || g.Topics[len(g.Topics)-1] != topic {
-		g.Topics = append(g.Topics, topic)
-	}
-}
+func (s *Same) Add(topic, text string) { s.groups.Add(cause.QuotedKey(text, topic), topic, text) }
 
 // Groups returns the groups, the largest first.
 func (s *Same) Groups() []Group {
-	list := make([]Group, len(s.order))
-	for i, key := range s.order {
-		list[i] = *s.groups[key]
+	list := make([]Group, len(s.groups.List))
+	for i, g := range s.groups.List {
+		list[i] = Group{Text: g.Messages[0], Topics: g.Topics}
 	}
 	slices.SortStableFunc(list, func(a, b Group) int { return cmp.Compare(len(b.Topics), len(a.Topics)) })
 	return list
