@@ -82,6 +82,10 @@ func (r *Runner) assess(ctx context.Context, target source.Target, login Login, 
 func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
 	t, rec := a.target, a.rec
 	known := t.Exists && t.ID == rec.Target.ID && (rec.Failback || !t.ID.IsZero())
+	// The first check stores the ID of the topic that it has found. That does not give another topic the bytes that were mirrored.
+	if m := img.Mirrors[a.topic.ID]; a.asked == plan.DiscardWrites && m != nil && m.SourceTopicID != t.ID {
+		known = false
+	}
 	compacted := plan.Compacts(a.topic.Configs["cleanup.policy"])
 	a.facts = plan.PushFacts{Topic: rec.Target.Name, Failback: rec.Failback, Asked: a.asked, Prepare: a.prepare, Exists: t.Exists, Known: known}
 	compactedThere := plan.Compacts(t.Configs["cleanup.policy"])

@@ -278,6 +278,17 @@ func TestNothingIsDeletedThatCannotBeWrittenAgain(t *testing.T) {
 	})
 }
 
+// Another topic has other bytes and leader epochs, also if a failback has given it the same records. A restored backup meets that.
+func TestDiscardingCopiesAnotherTopicWithTheSameRecordsAgain(t *testing.T) {
+	play(t, nil, "a=1 a=2", func(w *world) {
+		w.here("a=3")
+		w.kafka.topics[w.name].id = kafka.NewTopicID()
+		w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
+		part := w.img.FailbackOf(w.id).Parts[0]
+		w.same("-1 0", part.Kept, part.Cut)
+	})
+}
+
 func TestShareGroupsKeepTheirPositionsAndNames(t *testing.T) {
 	play(t, nil, "a=1 a=2", func(w *world) {
 		w.here("a=3")
