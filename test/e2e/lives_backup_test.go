@@ -48,6 +48,11 @@ func (l *life) restore(folder, name string) {
 
 // restoreBackup loses hawser after a backup. Only Kafka gets records in between, so none may be missing.
 func (l *life) restoreBackup() {
+	// A restored hawser takes the ACLs that it has added since the backup for those of the operator, and says so.
+	l.until("the fences are settled", func() bool {
+		fences, err := l.rest.Fences(l.t.Context(), "dr")
+		return l.trip.cut || err == nil && !slices.ContainsFunc(fences, func(f api.Fence) bool { return f.State != api.Fenced })
+	})
 	name := l.backUp("new")
 	if l.live == l.home {
 		l.write()

@@ -17,6 +17,7 @@ import (
 type lifeTrip struct {
 	whole     bool // transactions were promised to stay whole
 	fenced    bool
+	cut       bool              // the link cannot reach Kafka
 	streamed  bool              // the streams group has had a member on hawser
 	unlinked  bool              // the link is deleted
 	copied    bool              // an unfinished failback may have left records on Kafka
@@ -138,6 +139,7 @@ func (l *life) loseSource() {
 		l.note("Kafka is unreachable")
 		l.proxy.Refuse()
 	})
+	l.trip.cut = true
 	if l.chance(3) {
 		l.write()
 	}
@@ -150,6 +152,7 @@ func (l *life) regainSource() {
 	l.reviveKafka()
 	l.note("Kafka is reachable")
 	l.proxy.Allow()
+	l.trip.cut = false
 	if l.trip.unlinked {
 		l.createLink()
 		l.trip.unlinked = false
