@@ -1,12 +1,16 @@
 package failback
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/meta"
 )
 
 func (w *world) warns(warnings []string, words ...string) {
@@ -95,4 +99,27 @@ func TestFillersAreNoLaterThanTheRecords(t *testing.T) {
 		fillers, records := w.first().batches[0], w.first().batches[1]
 		w.same("2 0", fillers.Count(), fillers.MaxTimestamp()-records.MaxTimestamp())
 	})
+}
+
+// unstored drops changes, because the simulated metadata has no place for the result of a trial.
+type unstored struct{ *process }
+
+func (unstored) Update(context.Context, func(*meta.Image) ([]meta.Change, error)) error { return nil }
+
+func TestATrialAsksForTheConfigsOfFillers(t *testing.T) {
+	for _, refused := range []string{"", "segment.ms=1", "min.cleanable.dirty.ratio=0.0", "cleanup.policy=compact"} {
+		play(t, nil, "a=1", func(w *world) {
+			w.kafka.refused = []string{refused}
+			leader := &push.Leader{Broker: &local.Broker{Metadata: unstored{w.process}, Now: time.Now, InOrder: true}, Link: linkID,
+				Connect: func(push.Login) (source.Target, error) { return target{w, w.process}, nil }}
+			out, err := push.NewRunner(leader, w.process, "link").Trial(w.process.ctx, push.TrialCommand{Principal: w.command.Principal})
+			if err != nil {
+				w.fail("the trial fails: %v", err)
+				return
+			}
+			name, _, _ := strings.Cut(refused, "=")
+			w.warns(out.Result.Problems, name)
+			w.same("SAME_OFFSETS true", out.Result.Method, strings.Contains(strings.Join(out.Result.Problems, " "), "no fillers") == (refused != ""))
+		})
+	}
 }
