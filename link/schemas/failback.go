@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
@@ -35,10 +36,13 @@ func (s *Syncer) Returned(sinceMs int64) (bool, error) {
 	}
 	s.mu.Lock()
 	done, err := s.returnedMs > sinceMs, s.returnErr
+	s.askedMs = max(s.askedMs, sinceMs)
+	asked := s.asked
 	s.mu.Unlock()
 	if done {
 		return true, nil
 	}
+	wakeup.Send(asked)
 	s.Poke()
 	if err != nil {
 		return false, fmt.Errorf("the schemas must return before the records: %w", err)
@@ -93,9 +97,7 @@ func (r *run) giveBack(ctx context.Context, here, there merge.Catalog) (wrote bo
 		}
 		r.memory.levelsReturned = true
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.returnedMs = r.at.UnixMilli()
+	r.noteReturned(here, there)
 	return len(steps) > 0, nil
 }
 

@@ -6,8 +6,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -183,4 +186,59 @@ func TestACheckNeedsNoRequestForEachTopic(t *testing.T) {
 	w.equal(fmt.Sprint(r.unresolved(t.Context(), seen)), "map[{10001  true}:true] <nil>")
 	requests, _ := w.target.Requests()
 	w.equal(requests, 24)
+}
+
+func TestAFailbackWaitsForTheSourceOnlyWithNewSchemas(t *testing.T) {
+	w := plainWorld(t)
+	w.register(w.source, "orders", "one")
+	w.sync()
+	w.failOver()
+	w.register(w.target, "orders", "two")
+	w.step(plan.StepCopying)
+	w.sync()
+	waiting, slow, ended := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
+	answer := sync.OnceFunc(func() { close(slow) })
+	w.source.Intercept(func(*http.Request) int {
+		wakeup.Send(waiting)
+		<-slow
+		return 0
+	})
+	go func() {
+		defer close(ended)
+		w.Run(t.Context())
+	}()
+	defer func() { answer(); <-ended }()
+	<-waiting
+	returned := func(since int64) bool {
+		done, err := w.Returned(since)
+		w.equal(err, nil)
+		return done
+	}
+	since := w.clock.Load()
+	eventually.True(t, "the failback continues without the source", func() bool { return returned(since) })
+
+	w.register(w.target, "orders", "three")
+	since = w.clock.Load()
+	eventually.True(t, "the target was listed again", func() bool {
+		w.equal(returned(since), false)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.comparedMs > since
+	})
+	w.equal(returned(since), false)
+	answer()
+	<-ended
+	w.sync()
+	w.equal(returned(since), true)
+	w.equal(content(w.source), content(w.target))
+
+	// A source that has failed may come back without them.
+	w.source.Intercept(down)
+	w.sync("503")
+	since = w.clock.Load()
+	for range 2 {
+		done, err := w.Returned(since)
+		w.equal(fmt.Sprint(done, " ", failureOf(err).reason), "false "+mirror.RegistryUnavailable)
+		w.sync("503")
+	}
 }

@@ -54,10 +54,14 @@ type Syncer struct {
 	listing   time.Duration
 	info      Info
 	ranAt     time.Time // when the last finished run began
-	// returnedMs is when the last run began that left no schema to return. returnErr is why the last one did not.
+	// returnedMs is the last time for which the source has all schemas of the target. returnErr is why the last run did not get there.
 	returnedMs int64
 	returnErr  error
-	verdicts   map[[32]byte]bool // whether two texts are one schema, by their hash
+	// askedMs is the latest time that Returned was asked about, and comparedMs when the target was last compared with atSource.
+	askedMs, comparedMs int64
+	asked               chan struct{}     // of the present run
+	atSource            fingerprints      // nil unless a run of this failback has returned all schemas, and none has failed since
+	verdicts            map[[32]byte]bool // whether two texts are one schema, by their hash
 }
 
 // memory is what runs pass on, while the configs stay the same.
@@ -177,7 +181,7 @@ func (s *Syncer) Run(ctx context.Context) []plan.Problem {
 	s.began = r.situation
 	s.mu.Unlock()
 	s.forget(r.situation)
-	err := r.sync(ctx)
+	err := r.syncAndAnswer(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.interrupt = nil
@@ -185,7 +189,7 @@ func (s *Syncer) Run(ctx context.Context) []plan.Problem {
 		return s.problems
 	}
 	if err != nil {
-		r.failures = slices.Insert(r.failures, 0, err)
+		r.failures, s.atSource = slices.Insert(r.failures, 0, err), nil
 	}
 	s.problems, s.returnErr, s.ranAt, s.listing = nil, nil, r.at, r.listed
 	for _, one := range r.failures {
@@ -200,6 +204,11 @@ func (s *Syncer) Run(ctx context.Context) []plan.Problem {
 // forget drops what the last runs have learned, as far as it is outdated.
 func (s *Syncer) forget(now situation) {
 	m := &s.memory
+	if m.set != now.set || m.state != now.state {
+		s.mu.Lock()
+		s.atSource = nil
+		s.mu.Unlock()
+	}
 	if m.set != now.set || m.refused == nil {
 		*m = memory{set: now.set, refused: map[refusalKey]refusal{}, unsuitable: map[string]refusal{}}
 	}

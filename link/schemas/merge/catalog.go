@@ -93,6 +93,11 @@ func NewCatalog(versions []Version) Catalog {
 	return c
 }
 
+// Versions returns all versions, in no order.
+func (c Catalog) Versions() []Version {
+	return slices.Concat(slices.Collect(maps.Values(c.subjects))...)
+}
+
 // Highest returns the highest ID of each context. It always has the default context. Do not change it.
 func (c Catalog) Highest() map[string]int { return c.highest }
 
