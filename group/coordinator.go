@@ -55,6 +55,9 @@ type group struct {
 
 	// freshMs is a time, in Unix ms, after which all members have fetched their offsets. It is 0 for a group that was loaded with members.
 	freshMs int64
+	// dismissed is the last time that a link wanted the threads of this streams group to leave.
+	dismissed     time.Time
+	transactional bool // offsets were committed in a transaction
 
 	timer *time.Timer
 	armed time.Time // when the timer fires; zero if it does not
@@ -320,7 +323,7 @@ func (g *group) putPending(by coordinator.Producer, tp kafka.TopicPartition, to 
 	if g.pending[by.ID] == nil {
 		g.pending[by.ID] = map[kafka.TopicPartition]commit{}
 	}
-	g.pending[by.ID][tp], g.epochs[by.ID] = to, by.Epoch
+	g.pending[by.ID][tp], g.epochs[by.ID], g.transactional = to, by.Epoch, true
 }
 
 // committed returns the committed offset on a partition of the current topic with this name. Commits on a deleted topic with the

@@ -2,8 +2,8 @@ package handler
 
 import (
 	"context"
-	"strings"
 
+	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -80,7 +80,7 @@ func (c *call) abortableFrom(first int16, err error) error {
 // isMovableStreams reports whether the client is Kafka Streams on a cluster with links. An abortable error stops Streams. If it is fenced, it
 // replaces its producer, restores its state, and continues.
 func (c *call) isMovableStreams() bool {
-	return strings.Contains(c.from.ID, "-StreamThread-") && c.Clients != nil && c.Clients.Linked()
+	return group.IsStreamsThread(c.from.ID) && c.Clients != nil && c.Clients.Linked()
 }
 
 func (c *call) txnAllowed(op kmsg.ACLOperation, id string) bool {

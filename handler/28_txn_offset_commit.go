@@ -55,18 +55,23 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 			}
 		}
 	}
+	return txnCommitAnswer(rq, func(i int, p int32) int16 { return codes[kafka.TopicPartition{Topic: names[i], Partition: p}] }), nil
+}
+
+// txnCommitAnswer returns the response with all partitions. codeOf gets the index of a topic in the request.
+func txnCommitAnswer(rq *kmsg.TxnOffsetCommitRequest, codeOf func(topic int, partition int32) int16) kmsg.Response {
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	for i, in := range rq.Topics {
 		out := kmsg.NewTxnOffsetCommitResponseTopic()
 		out.Topic, out.TopicID = in.Topic, in.TopicID
 		for _, p := range in.Partitions {
 			part := kmsg.NewTxnOffsetCommitResponseTopicPartition()
-			part.Partition, part.ErrorCode = p.Partition, codes[kafka.TopicPartition{Topic: names[i], Partition: p.Partition}]
+			part.Partition, part.ErrorCode = p.Partition, codeOf(i, p.Partition)
 			out.Partitions = append(out.Partitions, part)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	return resp, nil
+	return resp
 }
 
 // abortableOffsets returns an error after which the client can abort, if the offsets are not part of a transaction or the producer comes from

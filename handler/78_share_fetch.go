@@ -25,9 +25,6 @@ func shareFetch(ctx context.Context, c *call, rq *kmsg.ShareFetchRequest) (kmsg.
 		c.conn.shares = true
 		result, err = c.serveShare(ctx, r)
 	}
-	if kafka.CodeOf(err) == kafka.ShareSessionLimitReached { // clients try again at once
-		c.pause(ctx, time.Duration(rq.MaxWaitMillis)*time.Millisecond)
-	}
 	resp.ErrorCode, resp.ErrorMessage, resp.AcquisitionLockTimeoutMillis = code(err), kafka.MessageOf(err), millis(result.Lock)
 	var leaders []node
 	bytes := 0
@@ -94,12 +91,4 @@ func shareFetchPartition(part *share.Part) kmsg.ShareFetchResponseTopicPartition
 			LastOffset: int64(r.Last), DeliveryCount: r.Deliveries})
 	}
 	return out
-}
-
-// pause waits, unless the client or the server goes away.
-func (c *call) pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	defer c.shareWaiting(cancel)()
-	<-ctx.Done()
 }

@@ -17,11 +17,15 @@ import (
 //	Missing internal topics are created as if the client had sent CreateTopics. v1 the status MISSING_CLIENT_TAGS.
 func streamsGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.StreamsGroupHeartbeatRequest) (kmsg.Response, error) {
 	if err := c.mayRun(rq.Group, rq.Topology); err != nil {
-		resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
-		resp.ErrorCode, resp.ErrorMessage = code(err), kafka.MessageOf(err)
-		return resp, nil
+		return streamsRefusal(err), nil
+	}
+	if c.isMovableStreams() && c.Groups.DepartureOf(rq.Group).Dismissed {
+		return c.dismiss(ctx, rq), nil
 	}
 	resp, missing := c.Groups.StreamsGroupHeartbeat(ctx, c.from, rq)
+	if kafka.ErrorCode(resp.ErrorCode) == kafka.UnknownMemberID && c.hasOldTasks(rq) && c.Clients.Arrived() {
+		return releaseTasks(rq), nil
+	}
 	if len(missing) == 0 {
 		return resp, nil
 	}

@@ -79,6 +79,14 @@ func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 		return row.handle(ctx, c, rq)
 	case *kmsg.MetadataRequest:
 		return c.remoteMetadata(ctx, rq)
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		if c.mustRelease(rq) {
+			return releaseTasks(rq), nil
+		}
+	case *kmsg.TxnOffsetCommitRequest:
+		if c.isMovableStreams() { // Kafka's error for an unknown producer is fatal in this response
+			return txnCommitAnswer(rq, func(int, int32) int16 { return int16(kafka.ProducerFenced) }), nil
+		}
 	}
 	if since := time.Since(c.conn.refused); since > leaveWithin && !c.conn.refused.IsZero() {
 		return nil, errMoved

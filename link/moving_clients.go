@@ -50,7 +50,7 @@ func (r *runner) newMoving() moving {
 	b := r.ls.broker
 	return moving{
 		bootstrap:      &clients.Bootstrap{Broker: b, Link: r.id, Listeners: r.ls.env.Listeners, Serve: r.ls.env.Serve},
-		decider:        &clients.Decider{Broker: b, Link: r.id, Call: r.remote.Call, Require: r.ls.requireMoving},
+		decider:        &clients.Decider{Broker: b, Link: r.id, Call: r.remote.Call, Require: r.ls.requireMoving, FindTransaction: r.findTransaction},
 		ids:            &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source, Require: r.ls.requireMoving},
 		bootstrapWakes: make(chan struct{}, 1), deciderWakes: make(chan struct{}, 1),
 	}
@@ -171,6 +171,20 @@ func (ls *Links) Delays(listener string, topic kafka.TopicID) bool {
 type redirectSource interface {
 	ClientMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error)
 	Coordinator(ctx context.Context, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+}
+
+// findTransaction implements clients.Decider.FindTransaction.
+func (r *runner) findTransaction(ctx context.Context, id string) error {
+	src, err := r.remote.KnownSource()
+	asked, is := src.(redirectSource)
+	if !is {
+		return err
+	}
+	const transaction = 1
+	if _, err = asked.Coordinator(ctx, transaction, id); kafka.CodeOf(err) == kafka.CoordinatorNotAvailable {
+		return nil
+	}
+	return err
 }
 
 // redirectedTo returns the cluster that the clients of a listener are sent to, and a function that gives a broker its address for clients.
@@ -325,12 +339,15 @@ func (r *runner) checkedClients(img *meta.Image, link *meta.Link) readiness.Clie
 	return c
 }
 
-// warnOfRedirection says which running clients cannot follow a failback.
-func warnOfRedirection(link *meta.Link, cmd push.Command, outcomes []push.Outcome) {
+// warnOfRedirection says what a failback does for running clients, and which of them cannot follow it.
+func warnOfRedirection(img *meta.Image, link *meta.Link, cmd push.Command, outcomes []push.Outcome) {
 	if cmd.Verb != push.Failback || len(outcomes) == 0 || len(settings.ClientsOf(link.Configs).Redirected()) == 0 {
 		return
 	}
+	if first := slices.IndexFunc(outcomes, func(out push.Outcome) bool { return out.Code == 0 }); first >= 0 && clients.NeedsTransactionLog(img, link) {
+		outcomes[first].Changes = append(outcomes[first].Changes, "Create "+clients.TransactionLogText+".")
+	}
 	outcomes[0].Warnings = append(outcomes[0].Warnings, "Running clients are sent to the source when all topics of the link have returned. Stop "+
-		"consumers without a group first: they can lose their position, and skip records. Restart transactional producers and Kafka Streams "+
-		"afterwards. See docs/switch-clients.md for each client.")
+		"consumers without a group first: they can lose their position, and skip records. Stop Kafka Streams too, unless it has "+
+		"exactly_once_v2 or group.protocol=streams. Restart transactional producers afterwards. See docs/switch-clients.md for each client.")
 }

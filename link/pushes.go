@@ -62,7 +62,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	case err != nil:
 		return nil, unreachable("use the other cluster", err)
 	}
-	warnOfRedirection(rec, cmd, outcomes)
+	warnOfRedirection(ls.env.Metadata.Image(), rec, cmd, outcomes)
 	return outcomes, nil
 }
 

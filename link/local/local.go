@@ -157,6 +157,7 @@ func (s StoredShares) Home(group string) kafka.TopicPartition { return s.States.
 type Streams interface {
 	Ensure(ctx context.Context, group string, kind group.Kind) error
 	Topology(group string) *kmsg.StreamsGroupHeartbeatRequestTopology
+	Dismiss(link kafka.TopicID) (threads int)
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

@@ -367,9 +367,6 @@ func throughReversals(t *testing.T, kinds []appKind, reversals int, patience tim
 func throughFailback(t *testing.T, kinds []appKind, patience time.Duration) map[string][]string {
 	k, h, address := kafkaFor(t, kinds), StartHawser(t), freeAddress(t)
 	f := newFleet(t, kinds, columnFailback, k.Bootstrap())
-	// A source has had transactions before its outage. Otherwise it lacks their topic, which a producer with an open one never asks for.
-	_, _, err := Client(t, k.Bootstrap(), kgo.TransactionalID("before")).ProducerID(testContext(t))
-	fatal(t, err)
 	for _, kind := range kinds {
 		if slices.Contains(kind.roles, roleStreams) {
 			CreateTopic(t, Client(t, k.Bootstrap()), kind.name+"-KSTREAM-REDUCE-STATE-STORE-0000000001-changelog", 2, 1, map[string]string{"cleanup.policy": "compact"})

@@ -150,7 +150,8 @@ func Serve[S Site](t Table, find func(link kafka.TopicID) (S, error), methods ..
 func Methods() []Method[*local.Broker] {
 	return []Method[*local.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, undecidedCall, commitCall, transactionsCall, abortCall,
-		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall}
+		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall,
+		dismissCall}
 }
 
 const (

@@ -218,3 +218,15 @@ var abortCall = onCoordinators("transactions.abort", kafka.TransactionStateTopic
 func Abort(ctx context.Context, b *local.Broker, m stored.Mirror) (aborted int, err error) {
 	return sum(abortCall.await(ctx, b, abort{m.Topic.Name, stages{m.Topic.ID: stageOf(m.Rec)}}))
 }
+
+var dismissCall = onCoordinators("groups.dismiss", kafka.ConsumerOffsetsTopic, func(_ context.Context, b *local.Broker, link kafka.TopicID) (int, error) {
+	return b.Streams.Dismiss(link), nil
+})
+
+// DismissThreads asks the threads of the streams groups that read mirror topics of a link to leave. It returns how many have not left yet.
+func DismissThreads(ctx context.Context, b *local.Broker, link kafka.TopicID) (int, error) {
+	if b.Streams == nil {
+		return 0, nil
+	}
+	return sum(dismissCall.ask(ctx, b, link))
+}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/ports"
@@ -36,7 +37,7 @@ var sourceID = kafka.TopicID{9}
 func newBed(t *testing.T, configs map[string]string) *bed {
 	metadata, err := meta.NewMemory()
 	logger := slog.New(slog.DiscardHandler)
-	b := &bed{t, &local.Broker{Metadata: metadata, Logger: logger, Events: event.Log(logger)}, kafka.NewTopicID(), kafka.NewTopicID()}
+	b := &bed{t, &local.Broker{Metadata: metadata, Logger: logger, Events: event.Log(logger), Now: time.Now}, kafka.NewTopicID(), kafka.NewTopicID()}
 	b.must(err)
 	b.store(meta.PutLink(&meta.Link{ID: b.link, Name: "l", Configs: configs}), meta.PutTopic(&meta.Topic{ID: b.topic, Name: "t", Partitions: 1}))
 	b.enter(mirror.Active)

@@ -59,6 +59,10 @@ type Decider struct {
 	// Call sends a private request to the other cluster. Require succeeds if all brokers can read the side.
 	Call    func(context.Context, protocol.Ask) ([]byte, error)
 	Require func(context.Context) error
+	// FindTransaction asks the other cluster for the coordinator of a transactional ID. It succeeds also if that is not ready yet.
+	FindTransaction func(ctx context.Context, id string) error
+
+	departing time.Time // since when the clients are being prepared for the source
 }
 
 // Run decides after each value of wake, until ctx ends.
@@ -107,6 +111,10 @@ func (d *Decider) decide(ctx context.Context) (pause time.Duration, _ error) {
 		}
 	}
 	side := sideFor(set, facts.Side(mirrored))
+	if facts.Before == plan.SideHere && side == plan.SideSource && set.Target() == config.TargetAuto && !d.mayDepart(ctx, img, link) {
+		return dismissEvery, nil
+	}
+	d.departing = time.Time{}
 	if side == facts.Before {
 		return pause, nil
 	}

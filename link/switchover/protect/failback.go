@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -393,6 +394,9 @@ func (f *failback) planTopics() {
 	}
 	if len(streams) > 0 {
 		f.line("Create", "%s that the source lacks: %s", standing.Count(len(streams), "streams group"), standing.List(streams))
+	}
+	if clients.NeedsTransactionLog(img, f.link) {
+		f.line("Create", "%s", clients.TransactionLogText)
 	}
 	if len(configured) > 0 {
 		f.line("Change", "the configs of %s: %s", standing.Count(len(configured), "group"), standing.List(configured))

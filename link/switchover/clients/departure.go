@@ -1,0 +1,56 @@
+package clients
+
+import (
+	"context"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/meta"
+)
+
+// What running clients need just before a link redirects them to its source.
+
+const (
+	// dismissMax limits the wait for the threads of streams groups. By default, they send a heartbeat every 5 s.
+	dismissMax   = 10 * time.Second
+	dismissEvery = 100 * time.Millisecond
+	// probeID is the transactional ID whose coordinator the link asks for.
+	probeID = "hawser-failback"
+)
+
+// NeedsTransactionLog reports whether a failback lets the source create its transaction log. Kafka does that when a producer asks for a
+// coordinator. One that is running only writes, and gets NOT_ENOUGH_REPLICAS forever.
+func NeedsTransactionLog(img *meta.Image, link *meta.Link) bool {
+	return len(settings.ClientsOf(link.Configs).Redirected()) > 0 && !settings.Bidirectional(link) && img.TopicByName(kafka.TransactionStateTopic) != nil
+}
+
+// TransactionLogText follows the verb "Create" in the plan of a failback.
+const TransactionLogText = "the topic " + kafka.TransactionStateTopic + " if the source lacks it, for running transactional producers"
+
+// mayDepart reports whether the clients are ready to be redirected. Nothing that fails here keeps them on a cluster where they cannot write.
+func (d *Decider) mayDepart(ctx context.Context, img *meta.Image, link *meta.Link) bool {
+	if len(settings.ClientsOf(link.Configs).Redirected()) == 0 {
+		return true
+	}
+	if d.departing.IsZero() {
+		d.departing = d.Broker.Now()
+		if NeedsTransactionLog(img, link) {
+			d.askForTransactionLog(ctx, link)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	threads, _ := leaders.DismissThreads(ctx, d.Broker, d.Link)
+	return threads == 0 || d.Broker.Now().Sub(d.departing) > dismissMax
+}
+
+func (d *Decider) askForTransactionLog(ctx context.Context, link *meta.Link) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	if err := d.FindTransaction(ctx, probeID); err != nil {
+		d.Broker.Logger.Warn("cannot ask the source for a transaction coordinator. If it has never had one, restart the transactional producers",
+			"link", link.Name, "transactional_id", probeID, "error", err)
+	}
+}
