@@ -44,6 +44,7 @@ type Leader struct {
 
 	mu       sync.Mutex // guards the following fields, and those of the sessions. It is taken before the lock of a lane.
 	sessions map[member]*session
+	closed   chan struct{}                          // is closed and replaced when a session ends
 	lanes    map[string]map[kafka.PartitionID]*lane // by group
 
 	counting sync.Mutex
@@ -52,7 +53,8 @@ type Leader struct {
 
 // NewLeader returns a leader without sessions.
 func NewLeader(states *States, env LeaderEnv) *Leader {
-	l := &Leader{env: env, states: states, sessions: map[member]*session{}, lanes: map[string]map[kafka.PartitionID]*lane{}}
+	l := &Leader{env: env, states: states, sessions: map[member]*session{}, closed: make(chan struct{}),
+		lanes: map[string]map[kafka.PartitionID]*lane{}}
 	l.life, l.end = context.WithCancel(context.Background())
 	l.sequence.Store(time.Now().UnixNano()) // above those of an earlier run
 	l.work.Go(l.tidyRegularly)

@@ -81,6 +81,9 @@ type turn struct {
 // Serve applies the acknowledgements of a request, and then fetches. It returns when the acknowledgements are durable. An error is about the session.
 func (l *Leader) Serve(ctx context.Context, rq *Request) (Response, error) {
 	t, err := l.begin(rq)
+	if kafka.CodeOf(err) == kafka.ShareSessionLimitReached {
+		t, err = l.awaitRoom(ctx, rq)
+	}
 	if err != nil {
 		return Response{}, err
 	}

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"context"
 	"maps"
 	"math"
 	"slices"
@@ -66,6 +67,30 @@ func (l *Leader) begin(rq *Request) (*turn, error) {
 	}
 	s.epoch = s.epoch%math.MaxInt32 + 1
 	return t, nil
+}
+
+// awaitRoom is begin for a fetch that has met the limit of sessions. Clients repeat that at once, so it waits as a fetch without records does.
+// It takes the first room that becomes free: a client that connects again can be faster than the end of its old connection.
+func (l *Leader) awaitRoom(ctx context.Context, rq *Request) (*turn, error) {
+	ctx, cancel := context.WithTimeout(ctx, rq.Fetch.MaxWait)
+	defer cancel()
+	defer rq.Fetch.Waiting(cancel)()
+	end := time.Now().Add(rq.Fetch.MaxWait)
+	for {
+		l.mu.Lock()
+		closed := l.closed
+		l.mu.Unlock()
+		t, err := l.begin(rq)
+		if kafka.CodeOf(err) != kafka.ShareSessionLimitReached {
+			rq.Fetch.MaxWait = time.Until(end)
+			return t, err
+		}
+		select {
+		case <-closed:
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
 }
 
 // sessionOf finds or opens the session of a request. It needs mu.
@@ -164,6 +189,8 @@ func (l *Leader) closeSession(s *session) (writes []*job) {
 	}
 	close(s.ended)
 	delete(l.sessions, s.member)
+	close(l.closed)
+	l.closed = make(chan struct{})
 	for _, n := range l.lanes[s.group] {
 		writes = append(writes, n.leave(s.id))
 	}
