@@ -84,6 +84,7 @@ func newLifeServices(t *testing.T) *lifeServices {
 	s := &lifeServices{kafka: NewestKafka(t), s3: startS3(t),
 		consumers: []*sessions{startSessions(t, "java", javaProgram(t, "Sessions")), startSessions(t, "librdkafka", pythonProgram(t, "sessions.py"))}}
 	s.target = kafkaOnDemand(t, KafkaOptions{Brokers: 1})
+	// A single broker of Kafka 4.4.0 that is killed right after a commit can complete it without a marker, and the transaction then hangs.
 	s.spare = kafkaOnDemand(t, KafkaOptions{Brokers: 1, Guarded: []plainUser{{"unused", "secret"}}})
 	return s
 }

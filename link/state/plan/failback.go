@@ -167,7 +167,7 @@ func (f PushFacts) refusal(method Method) string {
 	for n, s := range f.Parts {
 		if s.Target.Stable < s.Target.High && (method.Writes() || s.Target.Stable < s.Stop) {
 			return fmt.Sprintf("Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. Stop its producer, "+
-				"and try again when the transaction has ended.", n, f.Topic, s.Target.Stable)
+				"and try again when the transaction has ended. If it outlasts its timeout, see 'kafka-transactions.sh find-hanging'.", n, f.Topic, s.Target.Stable)
 		}
 		switch why := f.difference(method, s); {
 		case why == "" || method == TranslateOffsets:
