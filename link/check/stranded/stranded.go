@@ -128,7 +128,7 @@ func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, e
 				break // a response can end within a batch
 			}
 			next = max(next, b.NextOffset())
-			if id := b.ProducerID(); id != plan.PushProducer && (id < plan.PushProducer || !b.IsControl()) {
+			if !plan.Pushed(b) {
 				from = max(from, min(next, to))
 			}
 		}

@@ -17,10 +17,13 @@ type letters struct {
 	fetches int
 }
 
+// Half of all hawser clusters assign IDs above those of a push.
+var producers = map[byte]kafka.ProducerID{'c': plan.PushProducer + 1<<50, 'p': plan.PushProducer, 'm': plan.PushProducer + 1}
+
 func (l *letters) Fetch(from kafka.Offset, _ kafka.Isolation) (read batch.Batches, _ []kafka.Aborted, _ error) {
 	l.fetches++
 	for at := from; at < min(from+3, kafka.Offset(len(l.log))); at++ {
-		spec := batch.Spec{BaseOffset: at, ProducerID: map[byte]kafka.ProducerID{'p': plan.PushProducer, 'm': plan.PushProducer + 1}[l.log[at]]}
+		spec := batch.Spec{BaseOffset: at, ProducerID: producers[l.log[at]]}
 		b, err := batch.Build(spec, []batch.Record{{Offset: at}})
 		if err != nil {
 			return nil, nil, err
