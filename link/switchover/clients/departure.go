@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -13,7 +14,7 @@ import (
 // What running clients need just before a link redirects them to its source.
 
 const (
-	// dismissMax limits the wait for the threads of streams groups. By default, they send a heartbeat every 5 s.
+	// dismissMax limits the wait for the transaction log and the threads of streams groups. By default, those send a heartbeat every 5 s.
 	dismissMax   = 10 * time.Second
 	dismissEvery = 100 * time.Millisecond
 	// probeID is the transactional ID whose coordinator the link asks for.
@@ -35,22 +36,25 @@ func (d *Decider) mayDepart(ctx context.Context, img *meta.Image, link *meta.Lin
 		return true
 	}
 	if d.departing.IsZero() {
-		d.departing = d.Broker.Now()
-		if NeedsTransactionLog(img, link) {
-			d.askForTransactionLog(ctx, link)
-		}
+		d.departing, d.mustAsk = d.Broker.Now(), NeedsTransactionLog(img, link)
+	}
+	if d.mustAsk {
+		d.mustAsk = !d.askForTransactionLog(ctx, link)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	threads, _ := leaders.DismissThreads(ctx, d.Broker, d.Link)
-	return threads == 0 || d.Broker.Now().Sub(d.departing) > dismissMax
+	return threads == 0 && !d.mustAsk || d.Broker.Now().Sub(d.departing) > dismissMax
 }
 
-func (d *Decider) askForTransactionLog(ctx context.Context, link *meta.Link) {
+// askForTransactionLog returns false after a timeout, because the request may not have been sent.
+func (d *Decider) askForTransactionLog(ctx context.Context, link *meta.Link) (answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	if err := d.FindTransaction(ctx, probeID); err != nil {
+	err := d.FindTransaction(ctx, probeID)
+	if err != nil {
 		d.Broker.Logger.Warn("cannot ask the source for a transaction coordinator. If it has never had one, restart the transactional producers",
 			"link", link.Name, "transactional_id", probeID, "error", err)
 	}
+	return err == nil || ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded)
 }

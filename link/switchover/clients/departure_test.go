@@ -23,11 +23,11 @@ func (s *threads) Dismiss(kafka.TopicID) int { return s.left }
 
 func TestClientsAreReadyBeforeTheyAreRedirected(t *testing.T) {
 	b, members, asked := newBed(t, map[string]string{settings.KeyRedirect: "clients"}), &threads{left: 1}, 0
-	now := time.Now()
+	now, answer := time.Now(), errors.New("denied")
 	b.broker.Streams, b.broker.Now = members, func() time.Time { return now }
 	d := Decider{Broker: b.broker, Link: b.link, Require: supported, FindTransaction: func(context.Context, string) error {
 		asked++
-		return errors.New("denied")
+		return answer
 	}}
 	step := func(state mirror.State, want plan.Side, wantAsked int) {
 		t.Helper()
@@ -50,4 +50,10 @@ func TestClientsAreReadyBeforeTheyAreRedirected(t *testing.T) {
 	step(mirror.Active, plan.SideHere, 1)
 	now = now.Add(dismissMax + time.Second) // the thread is dead
 	step(mirror.Active, plan.SideSource, 1)
+
+	members.left, answer = 0, context.DeadlineExceeded
+	step(mirror.Stopped, plan.SideHere, 1)
+	step(mirror.Active, plan.SideHere, 2)
+	answer = nil
+	step(mirror.Active, plan.SideSource, 3)
 }

@@ -63,6 +63,7 @@ type Decider struct {
 	FindTransaction func(ctx context.Context, id string) error
 
 	departing time.Time // since when the clients are being prepared for the source
+	mustAsk   bool      // the source for its transaction log
 }
 
 // Run decides after each value of wake, until ctx ends.
