@@ -14,20 +14,17 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/rpo"
 )
 
-// awaitRPOEntry returns when the RPO file has an entry for partition 0 that was written after a time.
-func (h *Hawser) awaitRPOEntry(topic string, after time.Time) {
+// awaitStoredRate returns when the RPO file has at least this rate for partition 0.
+func (h *Hawser) awaitStoredRate(topic string, rate float32) {
 	id := kafka.PartitionID{Topic: h.storedID(topic)}
 	cfg := rpo.Config{Path: filepath.Join(h.t.TempDir(), "copy"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)}
-	eventually.Within(h.t, pushPatience, "the RPO file has a new entry", func() (bool, []rpo.Entry) {
-		if time.Now().Before(after) {
-			return false, nil
-		}
+	eventually.Within(h.t, pushPatience, "the RPO file has the rate", func() (bool, []rpo.Entry) {
 		content, _ := os.ReadFile(filepath.Join(h.data(), "mirrors.journal"))
 		fatal(h.t, os.WriteFile(cfg.Path, content, 0o600))
 		file := rpo.Open(cfg)
 		defer file.Close()
 		last := file.Last(id)
-		return len(last) > 0 && last[0].At > after.UnixMilli(), last
+		return len(last) > 0 && last[0].Rate >= rate, last
 	})
 }
 
@@ -45,10 +42,9 @@ func TestFailover_SizesItsGapAfterARestart(t *testing.T) {
 	produce(t, w.source, records[0])
 	w.h.CreateMirror("east", topic)
 	w.level(topic, 1)
-	measured := time.Now().Add(8 * time.Second) // a rate is unknown for 5 s
 	produce(t, w.source, records[1:]...)
 	w.level(topic, 1)
-	w.h.awaitRPOEntry(topic, measured)
+	w.h.awaitStoredRate(topic, 10)
 	w.refuse()
 	w.h.Kill()
 	produce(t, w.source, texts(topic, "unmirrored", 0, 2)...)
