@@ -21,11 +21,13 @@ type Proxy struct {
 	Dials    atomic.Int64 // connections that it was asked for
 	Fetches  atomic.Int64 // Fetch requests that went through, on connections without TLS
 	Produces atomic.Int64 // the same for Produce
-	delay    atomic.Int64 // nanoseconds each chunk from the target is held back
-	refuse   atomic.Bool
-	swallow  atomic.Bool // nothing goes through, either way, and nobody is told
-	mu       sync.Mutex  // guards conns
-	conns    map[net.Conn]struct{}
+	// BeforeProduce is called while a Produce request waits.
+	BeforeProduce atomic.Pointer[func()]
+	delay         atomic.Int64 // nanoseconds each chunk from the target is held back
+	refuse        atomic.Bool
+	swallow       atomic.Bool // nothing goes through, either way, and nobody is told
+	mu            sync.Mutex  // guards conns
+	conns         map[net.Conn]struct{}
 }
 
 // NewProxy listens on loopback before a target.
@@ -108,6 +110,9 @@ func (c *counter) Write(b []byte) (int, error) {
 			switch [2]byte(c.head[4:]) {
 			case [2]byte{0, 0}:
 				c.proxy.Produces.Add(1)
+				if call := c.proxy.BeforeProduce.Load(); call != nil {
+					(*call)()
+				}
 			case [2]byte{0, 1}:
 				c.proxy.Fetches.Add(1)
 			}

@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
@@ -136,4 +138,44 @@ func TestPush_FillersIntoAHawser(t *testing.T) {
 	h.says(0, "link create to-new --target-bootstrap-server "+to.Kafka)
 	h.says(0, "push create --link to-new --no-lock --wait sparse", "without a key", "has caught up")
 	sameText(t, seen(visible(t, h.Kafka, "sparse", 0)), seen(visible(t, to.Kafka, "sparse", 0)))
+}
+
+// A tool removes segment.ms while the batch that should begin a segment is on its way to Kafka.
+func TestPush_FillersAreGoneAfterAResetOfSegmentMs(t *testing.T) {
+	t.Parallel()
+	tier.Nightly(t, "the simulator has the same case")
+	k, h, topic := SharedKafka(t), StartHawser(t, "--set", "log.cleaner.backoff.ms=100"), again("sparse-reset")
+	target := Client(t, k.Bootstrap())
+	CreateTopic(t, Client(t, h.Kafka), topic, 1, 1, cleanedAtOnce)
+	writeSparse(t, h.Kafka, topic, 700, 20)
+	for range 3 {
+		produce(t, Client(t, h.Kafka), &kgo.Record{Topic: topic, Key: fmt.Append(nil, time.Now().UnixNano()), Value: []byte("last")})
+	}
+	mapping, bootstrap, proxies := ProxyAll(t, k)
+	var resets atomic.Int64
+	admin := kadm.NewClient(target)
+	reset := func() {
+		described, _ := admin.DescribeTopicConfigs(t.Context(), topic)
+		sealed := len(described) > 0 && slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == "segment.ms" && c.MaybeValue() == "1" })
+		if sealed && resets.Add(1) <= 2 {
+			_, _ = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "segment.ms"}}, topic) // the warning shows it
+			time.Sleep(2 * time.Second)                                                                                         // for the other brokers
+		}
+	}
+	for _, proxy := range proxies {
+		proxy.BeforeProduce.Store(&reset)
+	}
+	h.CreateLink("to-new", bootstrap, map[string]string{"link.mode": "PUSH", "bootstrap.address.map": mapping})
+	h.says(0, "push create --link to-new --no-lock --replication-factor 3 --wait "+topic, "has caught up")
+	for broker := 1; broker <= 3; broker++ {
+		if n := keylessOn(t, target, broker, topic); n > 0 {
+			t.Errorf("broker %d has %d fillers", broker, n)
+		}
+	}
+	h.says(0, "push complete --wait "+topic, "changed segment.ms", "is complete")
+	sameText(t, seen(visible(t, h.Kafka, topic, 0)), seen(visible(t, k.Bootstrap(), topic, 0)))
+	sameText(t, "map[cleanup.policy:compact min.cleanable.dirty.ratio:0.01]", fmt.Sprint(setConfigs(t, target, topic))) // the tool's change lasts
+	if n := resets.Load(); n < 3 {
+		t.Errorf("only %d batches were sent with segment.ms=1", n)
+	}
 }
