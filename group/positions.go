@@ -31,6 +31,19 @@ func (c *Coordinator) Positions(topics []string) (list []Position) {
 	return list
 }
 
+// InUse returns those of some groups that have members on this broker.
+func (c *Coordinator) InUse(names []string) (used []string) {
+	wanted := setOf(names)
+	for _, g := range c.table.All() {
+		g.Lock()
+		if wanted[g.ID] && !g.Gone && !g.idle() {
+			used = append(used, g.ID)
+		}
+		g.Unlock()
+	}
+	return used
+}
+
 func setOf(names []string) map[string]bool {
 	set := make(map[string]bool, len(names))
 	for _, name := range names {

@@ -153,11 +153,12 @@ func (s StoredShares) Claim(ctx context.Context, group string) error {
 // Home implements Shares.
 func (s StoredShares) Home(group string) kafka.TopicPartition { return s.States.Home(group) }
 
-// Streams is what links use of group.Coordinator for streams groups.
+// Streams is what links use of group.Coordinator for streams groups, and for the members of share groups.
 type Streams interface {
 	Ensure(ctx context.Context, group string, kind group.Kind) error
 	Topology(group string) *kmsg.StreamsGroupHeartbeatRequestTopology
 	Dismiss(link kafka.TopicID) (threads int)
+	InUse(names []string) []string
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

@@ -50,6 +50,19 @@ func SharesOn(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (ma
 	return Shares(ctx, b, namesOf(mirrors)...)
 }
 
+var inUseCall = onCoordinators("groups.in-use", kafka.ConsumerOffsetsTopic, func(_ context.Context, b *local.Broker, names []string) ([]string, error) {
+	return b.Streams.InUse(names), nil
+})
+
+// InUse returns those of some share groups that have members.
+func InUse(ctx context.Context, b *local.Broker, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	found, err := inUseCall.await(ctx, b, names)
+	return slices.Concat(found...), err
+}
+
 // SharePositions returns states as the store takes them.
 func SharePositions(list []plan.Share) []shares.Position {
 	positions := make([]shares.Position, len(list))

@@ -45,6 +45,34 @@ const ShareWindow = 2000
 // OutOfReach counts the finished offsets of a state that no consumer can acknowledge while its first record is unfinished.
 func OutOfReach(s ranges.Snapshot) int64 { return s.From(s.Start + ShareWindow).Finished() }
 
+// ShareOrigin is what a failback knows about where a share group has begun on a partition of this cluster.
+type ShareOrigin struct {
+	Then, There kafka.Offset // as in OffsetStates
+	// Placed says that the group had a position here at the stop. Subscribed says that it reads the topic on the source.
+	Placed, Subscribed bool
+	Start, StartThere  kafka.Offset // of the logs
+	// Below Shared, the source keeps the records that were mirrored or left out.
+	Shared kafka.Offset
+}
+
+// Unseen returns the offset below which the group may have passed jobs here without getting them, or 0 if the source has none of those waiting.
+func (o ShareOrigin) Unseen() kafka.Offset {
+	if o.There == kafka.NoOffset && !o.Subscribed {
+		return 0
+	}
+	unseen := min(o.Start, o.Shared) // the sync and retention raise a position to the log start
+	if !o.Placed {
+		unseen = o.Shared // share.auto.offset.reset has decided
+	}
+	if o.There != kafka.NoOffset && o.There < o.Then { // it was set back there, or the sync has not placed it
+		unseen = max(unseen, o.Then)
+	}
+	if unseen <= max(o.There, o.StartThere) {
+		return 0
+	}
+	return unseen
+}
+
 // ShareReturn has the states of a share group on one partition, with the offsets of the target. There can be NoShare.
 type ShareReturn struct {
 	Here, There ranges.Snapshot
@@ -54,8 +82,10 @@ type ShareReturn struct {
 	Base kafka.Offset
 	// The target has records from Tail to TailEnd (exclusive) that this cluster has never had.
 	Tail, TailEnd kafka.Offset
-	// Below Unseen, only the target counts. The group has begun there on this cluster, because the mirror topic lacked earlier records.
+	// Below Unseen, only the target counts. See ShareOrigin.
 	Unseen kafka.Offset
+	// From Same to SameEnd (exclusive), a canceled failback has put records of this cluster among those of the tail.
+	Same, SameEnd kafka.Offset
 }
 
 // ReturnShare returns the state that the target gets. It has only finished ranges, because a consumer cannot restore the counts of deliveries.
@@ -70,7 +100,7 @@ func ReturnShare(r ShareReturn) ranges.Snapshot {
 		all = here.plus(there)
 	}
 	if r.Tail < r.TailEnd && !plant.On("unmirrored-jobs-skipped") {
-		all = all.within(0, r.Tail).plus(all.within(r.TailEnd, math.MaxInt64)).plus(there.within(r.Tail, r.TailEnd))
+		all = all.within(0, r.Tail).plus(all.within(r.TailEnd, math.MaxInt64)).plus(there.within(r.Tail, r.TailEnd)).plus(all.within(r.Same, r.SameEnd))
 	}
 	return there.within(0, r.Unseen).plus(all.within(r.Unseen, math.MaxInt64)).snapshot()
 }

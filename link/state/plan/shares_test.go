@@ -65,9 +65,32 @@ func TestReturnShare(t *testing.T) {
 		"unmirrored jobs are done":    {"xxxxxxxx", "xxxxxx", Carry, 3, "xxxxxxxx"},
 		"no position there":           {"xxxxxxxx", "none", Carry, 3, "xxx...xx"},
 	} {
-		got := ReturnShare(ShareReturn{stateOf(c.here), stateOf(c.there), c.verdict, 6, c.tail, 6, 0})
+		got := ReturnShare(ShareReturn{Here: stateOf(c.here), There: stateOf(c.there), Verdict: c.verdict, Base: 6, Tail: c.tail, TailEnd: 6})
 		if !got.Equal(stateOf(c.want)) {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestJobsThatAGroupMayNotHaveHad(t *testing.T) {
+	const none = kafka.NoOffset
+	for name, c := range map[string]struct {
+		ShareOrigin
+		want kafka.Offset
+	}{
+		"synced":                      {ShareOrigin{Then: 5, There: 7, Placed: true, Start: 2, Shared: 9}, 0},
+		"its workers came first":      {ShareOrigin{Then: none, There: 3, Placed: true, Start: 2, Shared: 9}, 0},
+		"set back there":              {ShareOrigin{Then: 5, There: 3, Placed: true, Shared: 9}, 5},
+		"not synced":                  {ShareOrigin{Then: none, There: 3, Shared: 9}, 9},
+		"not synced, and no backlog":  {ShareOrigin{Then: none, There: 9, Shared: 9}, 0},
+		"not synced, and recreated":   {ShareOrigin{Then: none, There: 3}, 0},
+		"retention has passed it":     {ShareOrigin{Then: 3, There: 3, Placed: true, Start: 12, Shared: 9}, 9},
+		"on both clusters":            {ShareOrigin{Then: 3, There: 3, Placed: true, Start: 6, StartThere: 6, Shared: 9}, 0},
+		"a late mirror, and it works": {ShareOrigin{Then: 7, There: none, Placed: true, Subscribed: true, Start: 4, Shared: 9}, 4},
+		"it exists only here":         {ShareOrigin{Then: 4, There: none, Placed: true, Start: 4, Shared: 9}, 0},
+	} {
+		if got := c.Unseen(); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
 	}
 }

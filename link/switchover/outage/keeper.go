@@ -3,6 +3,7 @@ package outage
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -39,6 +40,8 @@ type Keeper struct {
 	Require func(context.Context) error
 	// Answers asks the source whether it is there now. The state of the link would say so only after several failed checks.
 	Answers func(context.Context) bool
+	// Syncs reports whether the link syncs a share group of this cluster.
+	Syncs func(group string) bool
 	// Resumed is called when the tasks may follow the source again.
 	Resumed func()
 	Wakes   chan struct{} // room for one
@@ -81,14 +84,8 @@ func (k *Keeper) record(ctx context.Context, stopping []stored.Mirror) error {
 	if err != nil {
 		return err
 	}
-	positions, _ := leaders.Positions(ctx, k.Broker, stopping) // a group that is missing counts as having moved here
-	shares, _ := leaders.SharesOn(ctx, k.Broker, stopping)
-	for name, list := range shares { // all kinds of groups have one namespace
-		for _, s := range list {
-			positions = append(positions, group.Position{Group: name, Synced: group.Synced{TopicPartition: s.TopicPartition, Offset: s.Start}})
-		}
-	}
-	groups, sizes := byTopic(positions)
+	positions, _ := leaders.Positions(ctx, k.Broker, stopping)                      // a group that is missing counts as having moved here
+	groups, sizes := byTopic(append(positions, k.sharePositions(ctx, stopping)...)) // all kinds of groups have one namespace
 	var g errgroup.Group
 	g.SetLimit(storesAtOnce)
 	for len(stopping) > 0 {
@@ -107,6 +104,23 @@ func (k *Keeper) record(ctx context.Context, stopping []stored.Mirror) error {
 		stopping = stopping[n:]
 	}
 	return g.Wait()
+}
+
+// sharePositions returns the start offsets of share groups. A synced group with members has NoOffset: its workers have come here before the
+// failover, so a lower start offset on the source does not mean that it has missed jobs, or was set back there.
+func (k *Keeper) sharePositions(ctx context.Context, stopping []stored.Mirror) (positions []group.Position) {
+	shares, _ := leaders.SharesOn(ctx, k.Broker, stopping) // after an error, a failback only repeats more jobs
+	used, _ := leaders.InUse(ctx, k.Broker, slices.Sorted(maps.Keys(shares)))
+	for name, list := range shares {
+		came := slices.Contains(used, name) && k.Syncs(name)
+		for _, s := range list {
+			if came {
+				s.Start = kafka.NoOffset
+			}
+			positions = append(positions, group.Position{Group: name, Synced: group.Synced{TopicPartition: s.TopicPartition, Offset: s.Start}})
+		}
+	}
+	return positions
 }
 
 // joined returns the outage of a link after more of its topics have stopped.

@@ -162,6 +162,7 @@ type groupPlan struct {
 	moves                                             []string // one example for each group that moves
 	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
 	noShares, otherKind, classic, repeating, unplaced []string // the same
+	unseen                                            []string // the same
 	repeated                                          int64    // finished records that the groups in repeating get again
 	notes                                             []string // more warnings
 }
@@ -317,6 +318,8 @@ func (p *groupPlan) warnings() (list []string) {
 		"commit them.")
 	say(p.unplaced, "The share groups %s have no position on some partitions, and get all records there, also old ones. To avoid that, set their "+
 		"offsets on the source first.")
+	say(p.unseen, "The share groups %s may have passed jobs here that still wait for them on the source. They get those there, also if they have "+
+		"finished them here.")
 	say(p.noShares, "The other cluster has no share groups, so the state of %s stays here. Enable them there (share.version=1).")
 	say(p.otherKind, "The state of the share groups %s stays here, because groups of another kind have these names on the other cluster. Delete "+
 		"those first.")

@@ -151,13 +151,12 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 			if j.Failback {
 				states := plan.OffsetStates{Then: kafka.NoOffset, Here: s.Start, There: there.of(own.groupPartition).Start,
 					Separate: v.separate(j, name), Live: j.method().Writes(), Own: v.rereads(j)}
+				placed := false
 				if stop != nil {
+					_, placed = stop.Groups[name][s.Partition]
 					states.Then = offsetIn(stop.Groups[name], s.Partition)
 				}
-				own.verdict = plan.MergeOffset(states)
-				if v.startedLate(j, s.Partition, states) {
-					own.unseen = states.Then
-				}
+				own.verdict, own.unseen = plan.MergeOffset(states), v.originOf(j, own.groupPartition, states, placed).Unseen()
 				if own.verdict == plan.CarryBack {
 					p.back = append(p.back, group)
 				}
@@ -175,17 +174,27 @@ func (v groupView) chooseShares(j *job, p *groupPlan) {
 	}
 }
 
-// startedLate reports whether the position at the stop may be above jobs that the group has never had. The sync raises it to the log start, also
-// if the source has no position (rule G3). Or the group was set back there since.
-func (v groupView) startedLate(j *job, partition int32, s plan.OffsetStates) bool {
-	if s.There != kafka.NoOffset {
-		return s.There < s.Then
+func (v groupView) originOf(j *job, key groupPartition, s plan.OffsetStates, placed bool) plan.ShareOrigin {
+	o := plan.ShareOrigin{Then: s.Then, There: s.There, Placed: placed, Start: s.Then, StartThere: j.startThere(key.partition),
+		Subscribed: slices.ContainsFunc(v.theirShares[key.group].List, func(s plan.Share) bool { return s.Topic == j.Target.Name })}
+	if log, known := v.logs[j.Topic][key.partition]; known && log.Offline == "" {
+		o.Start = log.Start
 	}
-	if j.method() == plan.Recreate || partOf(j.Push, partition).Kept == kafka.NoOffset { // the source keeps no earlier job
-		return false
+	switch stop, _ := v.stopOf(j, key.partition); j.method() {
+	case plan.SameOffsets:
+		o.Shared = stop
+	case plan.MirrorAgain, plan.TranslateOffsets:
+		o.Shared = min(stop, partOf(j.Push, key.partition).Kept)
 	}
-	log, known := v.logs[j.Topic][partition]
-	return s.Then > j.startThere(partition) && (!known || log.Offline != "" || s.Then <= log.Start)
+	return o
+}
+
+// stopOf returns where mirroring stopped in a partition, and where its last gap ends. Both can be 0.
+func (v groupView) stopOf(j *job, partition int32) (stop, gapEnd kafka.Offset) {
+	if entries := v.img.Partitions[j.Topic]; entries != nil && int(partition) < len(entries.List) && entries.List[partition].Stop != nil {
+		return entries.List[partition].Stop.Offset, entries.List[partition].GapEnd()
+	}
+	return 0, 0
 }
 
 // needsStop reports whether the next round must still know where a share group was at the stop.
@@ -230,10 +239,7 @@ func (j *job) estimateEdges(list []meta.PushCommit) []meta.PushCommit {
 // shareReturn returns where the records of both clusters are in a partition of the target.
 func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn) {
 	part := partOf(j.Push, partition)
-	var stop, gapEnd kafka.Offset
-	if entries := v.img.Partitions[j.Topic]; entries != nil && int(partition) < len(entries.List) && entries.List[partition].Stop != nil {
-		stop, gapEnd = entries.List[partition].Stop.Offset, entries.List[partition].GapEnd()
-	}
+	stop, gapEnd := v.stopOf(j, partition)
 	r.Base = part.Base
 	switch j.method() {
 	case plan.MirrorAgain, plan.DiscardWrites:
@@ -244,6 +250,9 @@ func (v groupView) shareReturn(j *job, partition int32) (r plan.ShareReturn) {
 		r.Tail, r.TailEnd = part.Floor, part.Base
 		if part.Tail != kafka.NoOffset { // it is below Floor in a transaction that only the source has committed
 			r.Tail = min(r.Tail, part.Tail)
+		}
+		if gapEnd > 0 {
+			r.Same, r.SameEnd = gapEnd, part.Kept
 		}
 	case plan.SameOffsets:
 		if part.Tail != kafka.NoOffset {
@@ -277,6 +286,8 @@ func (v groupView) mergeShares(j *job, p *groupPlan) {
 				want = plan.ReturnShare(r)
 				if r.Unseen > 0 && r.There.Start == kafka.NoOffset {
 					p.unplaced = append(p.unplaced, group)
+				} else if r.Unseen > 0 {
+					p.unseen = append(p.unseen, group)
 				}
 				if j.Failback && j.method() == plan.SameOffsets && j.stage() == plan.HandingOver && r.Tail < r.TailEnd && !want.Equal(s.state) {
 					here := kafka.TopicPartition{Topic: j.topic.Name, Partition: n}

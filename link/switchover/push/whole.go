@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -286,19 +287,12 @@ func (r *Runner) forgetStops(ctx context.Context, plans map[*job]*groupPlan) err
 			if h.Stop == nil {
 				return nil
 			}
-			stop, changed := *h.Stop, false
-			stop.Groups = map[string]map[int32]kafka.Offset{}
-			for group, offsets := range h.Stop.Groups {
-				if name, is := strings.CutPrefix(group, r.link.Settings().Offsets.GroupPrefix); is && p.carries(name) && !p.needsStop(name) {
-					changed = true
-				} else {
-					stop.Groups[group] = offsets
-				}
-			}
-			h.Stop = &stop
-			if !changed {
+			stop := *h.Stop
+			stop.Groups = p.forgotten(h.Stop.Groups, r.link.Settings().Offsets.GroupPrefix)
+			if maps.EqualFunc(stop.Groups, h.Stop.Groups, maps.Equal) {
 				return nil
 			}
+			h.Stop = &stop
 			return []meta.Change{meta.PutHistory(h)}
 		}
 		if without(r.broker.Metadata.Image()) == nil {
@@ -309,4 +303,24 @@ func (r *Runner) forgetStops(ctx context.Context, plans map[*job]*groupPlan) err
 		}
 	}
 	return nil
+}
+
+// forgotten returns the offsets of a stop without those of the groups that are carried. Share groups keep their partitions, with NoOffset: they
+// get a position on the source now, and must not be taken for groups that had one there which was not synced.
+func (p *groupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix string) map[string]map[int32]kafka.Offset {
+	kept := map[string]map[int32]kafka.Offset{}
+	for group, offsets := range atStop {
+		if name, is := strings.CutPrefix(group, prefix); !is || !p.carries(name) || p.needsStop(name) {
+			kept[group] = maps.Clone(offsets)
+		}
+	}
+	for _, s := range p.ownShares {
+		if s.unseen == 0 {
+			if kept[s.name] == nil {
+				kept[s.name] = map[int32]kafka.Offset{}
+			}
+			kept[s.name][s.partition] = kafka.NoOffset
+		}
+	}
+	return kept
 }
