@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -16,13 +15,7 @@ import (
 
 func (r *runner) newOutages() *outage.Keeper {
 	return &outage.Keeper{Broker: r.ls.broker, Link: r.id, Require: r.ls.requireOutages, Answers: r.sourceAnswers, Resumed: r.tasks.Poke,
-		Syncs: r.syncsGroup, Wakes: make(chan struct{}, 1)}
-}
-
-func (r *runner) syncsGroup(name string) bool {
-	set := r.remote.Settings().Offsets
-	there, prefixed := strings.CutPrefix(name, set.GroupPrefix)
-	return prefixed && set.Wanted() && set.Filters.Match(there)
+		Placed: r.tasks.HasPlaced, Wakes: make(chan struct{}, 1)}
 }
 
 // requireOutages returns an error while the cluster has brokers that would not understand the records of an outage.

@@ -62,6 +62,26 @@ func TestShareGroups_WhoseWorkersMovedFirstRepeatNothing(t *testing.T) {
 	q.gets(q.from, nil)
 }
 
+// The workers are on hawser before the first sync, and start at the end. The earlier jobs still wait on the source.
+func TestShareGroups_WhoseWorkersCameBeforeTheSyncKeepTheirWaitingJobs(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, "before", NewestKafka(t).Bootstrap())
+	q.work(q.from)
+	q.add(q.from, 3)
+	leave := q.join()
+	q.link("")
+	waitEnd(t, q.here, q.name, 4)
+	eventually.Within(t, pushPatience, "the workers start at the end", func() (bool, any) {
+		_, err := takeJobs(testContext(t), q.h.Kafka, q.name, q.name, 0, func(*kgo.Record) bool { return true }, func([]*kgo.Record) bool { return true })
+		return shareStarts(t, q.here, q.name, q.name)[0].start == 4, err
+	})
+	q.h.says(0, "mirror failover --wait "+q.name)
+	leave()
+	q.gets(q.h.Kafka, nil)
+	q.h.says(0, "mirror failback --no-lock --force --wait "+q.name)
+	q.gets(q.from, []int{1, 2, 3})
+}
+
 // Without offset sync, the group starts at the end on hawser. Its waiting jobs are still on the source.
 func TestShareGroups_ThatWereNotSyncedKeepTheirWaitingJobs(t *testing.T) {
 	t.Parallel()

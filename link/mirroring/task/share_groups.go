@@ -52,8 +52,42 @@ func (t *Tasks) sharesWriter(role meta.Role) sharesWriter {
 		for _, one := range list {
 			s.Bounds = append(s.Bounds, bounds[one.TopicPartition])
 		}
-		return leaders.SyncShares(ctx, t.broker, s)
+		written, err := leaders.SyncShares(ctx, t.broker, s)
+		if err == nil {
+			t.notePlaced(group, topicsOfShares(list))
+		}
+		return written, err
 	}
+}
+
+// placement is a share group that the sync has given a state on a topic.
+type placement struct {
+	group string
+	topic kafka.TopicID
+}
+
+// placementsMax bounds them. One that is forgotten only makes a failback repeat jobs.
+const placementsMax = 100_000
+
+func (t *Tasks) notePlaced(group string, topics []string) {
+	ids := t.broker.Metadata.Image().TopicIDs
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.placed == nil || len(t.placed) >= placementsMax {
+		t.placed = map[placement]bool{}
+	}
+	for _, name := range topics {
+		t.placed[placement{group, ids[name]}] = true
+	}
+}
+
+// HasPlaced reports whether the sync has given a share group a state on a topic, since this broker runs the link. Workers that were here before
+// that have begun at share.auto.offset.reset, and may have passed jobs that wait on the source (rule G4).
+func (t *Tasks) HasPlaced(group, topic string) bool {
+	id := t.broker.Metadata.Image().TopicIDs[topic]
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.placed[placement{group, id}]
 }
 
 // syncShares syncs share groups that match the filters.

@@ -74,6 +74,7 @@ type Tasks struct {
 	mu     sync.Mutex // guards the fields below
 	counts OffsetCounts
 	told   map[string]time.Time // when ReplacedOffsets last told of a group and topic
+	placed map[placement]bool
 }
 
 // runners has a runner for each task.

@@ -40,8 +40,8 @@ type Keeper struct {
 	Require func(context.Context) error
 	// Answers asks the source whether it is there now. The state of the link would say so only after several failed checks.
 	Answers func(context.Context) bool
-	// Syncs reports whether the link syncs a share group of this cluster.
-	Syncs func(group string) bool
+	// Placed reports whether a share group of this cluster is known to have begun on a topic with its state of the source.
+	Placed func(group, topic string) bool
 	// Resumed is called when the tasks may follow the source again.
 	Resumed func()
 	Wakes   chan struct{} // room for one
@@ -106,15 +106,15 @@ func (k *Keeper) record(ctx context.Context, stopping []stored.Mirror) error {
 	return g.Wait()
 }
 
-// sharePositions returns the start offsets of share groups. A synced group with members has NoOffset: its workers have come here before the
+// sharePositions returns the start offsets of share groups. A placed group with members has NoOffset: its workers have come here before the
 // failover, so a lower start offset on the source does not mean that it has missed jobs, or was set back there.
 func (k *Keeper) sharePositions(ctx context.Context, stopping []stored.Mirror) (positions []group.Position) {
 	shares, _ := leaders.SharesOn(ctx, k.Broker, stopping) // after an error, a failback only repeats more jobs
 	used, _ := leaders.InUse(ctx, k.Broker, slices.Sorted(maps.Keys(shares)))
 	for name, list := range shares {
-		came := slices.Contains(used, name) && k.Syncs(name)
+		came := slices.Contains(used, name)
 		for _, s := range list {
-			if came {
+			if came && k.Placed(name, s.Topic) {
 				s.Start = kafka.NoOffset
 			}
 			positions = append(positions, group.Position{Group: name, Synced: group.Synced{TopicPartition: s.TopicPartition, Offset: s.Start}})
