@@ -113,6 +113,9 @@ func TestOldWritesDoNotStayInMemory(t *testing.T) {
 		if _, err := m.client.Put(ctx, "/test", value); err != nil {
 			t.Fatal(err)
 		}
+		if n < writes { // the buffer of a batch keeps its values until later ones replace them
+			m.embedded.server.Server.Backend().ForceCommit()
+		}
 	}
 	m.embedded.server.Server.Backend().ForceCommit()
 	if grown := heap() - before; grown > writes*size*3/4 {
