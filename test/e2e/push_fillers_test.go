@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -154,12 +155,22 @@ func TestPush_FillersAreGoneAfterAResetOfSegmentMs(t *testing.T) {
 	mapping, bootstrap, proxies := ProxyAll(t, k)
 	var resets atomic.Int64
 	admin := kadm.NewClient(target)
+	sealedOn := func(broker int) bool {
+		rq := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+			{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{"segment.ms"}}}}
+		rs, err := rq.RequestWith(t.Context(), target.Broker(broker))
+		return err == nil && len(rs.Resources) > 0 && slices.ContainsFunc(rs.Resources[0].Configs,
+			func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Value != nil && *c.Value == "1" })
+	}
+	sealed := func() bool { return slices.ContainsFunc([]int{1, 2, 3}, sealedOn) }
 	reset := func() {
-		described, _ := admin.DescribeTopicConfigs(t.Context(), topic)
-		sealed := len(described) > 0 && slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == "segment.ms" && c.MaybeValue() == "1" })
-		if sealed && resets.Add(1) <= 2 {
-			_, _ = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "segment.ms"}}, topic) // the warning shows it
-			time.Sleep(2 * time.Second)                                                                                         // for the other brokers
+		if !sealed() || resets.Add(1) > 2 {
+			return
+		}
+		_, _ = admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "segment.ms"}}, topic) // the warning shows it
+		// This runs in the proxy, which must not end the test.
+		for tries := 0; tries < 200 && sealed(); tries++ {
+			backoff.Sleep(t.Context(), 50*time.Millisecond)
 		}
 	}
 	for _, proxy := range proxies {
