@@ -22,7 +22,7 @@ const module = "github.com/hawserio/hawser"
 // layers is the import direction: a package may import packages of rows above
 // its own only. THINK before adding a row: a cycle of meaning shows here first.
 var layers = [][]string{
-	{"kafka", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
+	{"kafka", "link/state/obstacle", "auth/awskeys", "internal/backoff", "internal/brief", "internal/browser", "internal/cause", "internal/descriptors", "internal/invariant", "internal/plant", "internal/shellword", "internal/textfile", "internal/wakeup"},
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/schemas/merge", "link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/compare", "link/recovery/cut", "store/object/layout"},
@@ -63,7 +63,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 
