@@ -93,24 +93,15 @@ func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, vali
 			return badRequest("The bootstrap address could not lead to this cluster: %v.", err)
 		}
 	}
-	if !validateOnly && settings.ForwardsStrictly(next) && ls.env.Require != nil {
-		if err := ls.env.Require(ctx, meta.StrictForwarding); err != nil { // an older broker would ignore the config
-			return refused(err)
-		}
-	}
-	if !validateOnly && next.Configs[settings.KeyLiveApplied] != "" && ls.env.Require != nil {
-		if err := ls.env.Require(ctx, meta.Switchovers); err != nil { // an older broker does not know the config
-			return refused(err)
-		}
-	}
-	if !validateOnly && settings.NamesRegistries(next) && ls.env.Require != nil {
-		if err := ls.env.Require(ctx, meta.SyncedSchemas); err != nil { // an older broker does not know the configs
-			return refused(err)
-		}
-	}
 	if settings.Forwards(next) && (changed(settings.KeyForward) || changed(settings.KeyForwardOpen)) {
 		if err := ls.checkForwarding(img, before, next); err != nil {
 			return err
+		}
+	}
+	// The update would refuse too, but as an internal error.
+	if needed := meta.ConfigsFeature(img, meta.PutLink(next)); !validateOnly && needed.Level > 0 && ls.env.Require != nil {
+		if err := ls.env.Require(ctx, needed); err != nil {
+			return refused(err)
 		}
 	}
 	if !validateOnly && (set.Moves() || settings.Forwards(next) || set.SourceIDs() == config.SourceIDsAll) {

@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
 )
@@ -53,5 +55,47 @@ func TestAFeatureNeedsAllBrokersAndKeepsOlderOnesOut(t *testing.T) {
 		if m, err = meta.Open(t.Context(), cfg); !errors.Is(err, c.want) {
 			t.Fatalf("a start after level %d was used: %v, want %v", c.used.Level, err, c.want)
 		}
+	}
+}
+
+func TestAConfigNeedsItsFeatureLevel(t *testing.T) {
+	t.Parallel()
+	if config.NewestLevel() != meta.Level {
+		t.Errorf("config/levels.txt lacks the configs of level %d", meta.Level-1)
+	}
+	cfg, do := sharedEtcd(t)
+	m := metatest.Open(t, cfg)
+	store := func(c meta.Change) error {
+		return m.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{c}, nil })
+	}
+	link := func(set map[string]string) meta.Change {
+		return meta.PutLink(&meta.Link{ID: kafka.TopicID{1}, Name: "prod", Configs: set})
+	}
+	oldBroker := clientv3.OpPut("/hawser/reg/2", `{"node_id":2,"store":"s3://records/","version":"old","level":2}`)
+	do(oldBroker)
+	if err := store(link(map[string]string{"failover.offset.gap": "1"})); err != nil {
+		t.Errorf("a config that the old broker knows: %v", err)
+	}
+	for name, put := range map[string]func(map[string]string) meta.Change{
+		"failover.offset.gap.max": link,
+		"remote.copy.lag.ms": func(set map[string]string) meta.Change {
+			return meta.PutTopic(&meta.Topic{ID: kafka.TopicID{2}, Name: "orders", Partitions: 1, Configs: set})
+		},
+		"share.delivery.count.limit":       func(set map[string]string) meta.Change { return meta.PutConfigs("group:g", set) },
+		"group.share.delivery.count.limit": func(set map[string]string) meta.Change { return meta.PutConfigs("", set) },
+		"group.share.session.timeout.ms":   func(set map[string]string) meta.Change { return meta.PutConfigs("1", set) },
+	} {
+		if err := store(put(map[string]string{name: "5"})); err == nil || !strings.Contains(err.Error(), "config "+name) {
+			t.Errorf("%s beside an old broker: %v", name, err)
+		}
+	}
+
+	// Earlier versions stored such configs without the level. They must not block other changes, such as a failover.
+	do(clientv3.OpDelete("/hawser/reg/2"))
+	for _, value := range []string{"5", "6"} {
+		if err := store(link(map[string]string{"failover.offset.gap.max": value})); err != nil {
+			t.Error(err)
+		}
+		do(oldBroker)
 	}
 }

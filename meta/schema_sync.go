@@ -1,8 +1,5 @@
 package meta
 
-// SyncedSchemas is needed for the configs of schema sync, and for its state.
-var SyncedSchemas = Feature{3, "schema sync"}
-
 // SchemaSync is what a link has decided about its schema registries.
 type SchemaSync struct {
 	Phase string `json:"phase,omitempty"` // a link/schemas/merge.Phase

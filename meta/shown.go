@@ -9,9 +9,6 @@ import (
 // MovingClients is needed for mirror topics that show the ID of their source, for links that move clients, and for forwarding.
 var MovingClients = Feature{2, "moving clients between clusters"}
 
-// StrictForwarding is needed for links that acknowledge only the forwarded writes that are mirrored.
-var StrictForwarding = Feature{3, "strict forwarding"}
-
 // Shown returns the ID of a topic as clients see it.
 func (t *Topic) Shown() kafka.TopicID {
 	if t.ShownID.IsZero() {

@@ -36,16 +36,6 @@ func (r Registry) Key(name string) string { return config.SchemaSyncPrefix + r.S
 // SchemasOf returns a link's configs of schema sync. It opens no file, so a missing one cannot stop the mirroring of records.
 func SchemasOf(link *meta.Link) Schemas { return readSchemas(All(link)) }
 
-// NamesRegistries reports whether a link has any config of schema sync.
-func NamesRegistries(link *meta.Link) bool {
-	for name := range All(link) {
-		if strings.HasPrefix(name, config.SchemaSyncPrefix) {
-			return true
-		}
-	}
-	return false
-}
-
 func readSchemas(set map[string]string) Schemas {
 	r := reader{v: config.Link.Values(set)}
 	return Schemas{Enabled: r.on(KeySchemaSync), Period: r.millis("schema.sync.ms", 5*time.Second),

@@ -49,7 +49,6 @@ const (
 	KeyAvailabilityMax  = "availability.check.consecutive.failure.threshold"
 	KeyRetryTimeout     = "cluster.link.retry.timeout.ms"
 	KeyOffsetGap        = "failover.offset.gap"
-	KeyLiveApplied      = "live.applied.ms"
 	KeyPromoteQuiet     = "promote.quiet.ms"
 	KeyTransactionGrace = "reverse.transaction.grace.ms"
 )
