@@ -2,13 +2,14 @@ package link
 
 import (
 	"context"
-	"errors"
 
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
@@ -37,8 +38,8 @@ func (ls *Links) TryFailback(ctx context.Context, link string, cmd push.TrialCom
 	switch {
 	case err == nil:
 		return out, nil
-	case errors.As(err, new(push.Refusal)):
-		return out, badRequest("%v", err)
+	case obstacle.Of(err).Blocks():
+		return out, badRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
 	case errcode.Of(err) == string(mirror.BrokerUnavailable):
 		return out, internal("try the failback", err)
 	}

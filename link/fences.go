@@ -2,10 +2,11 @@ package link
 
 import (
 	"context"
-	"errors"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,8 +36,8 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd push.FenceCommand) 
 	switch {
 	case err == nil:
 		return list, nil
-	case errors.As(err, new(push.Refusal)):
-		return nil, badRequest("%v", err)
+	case obstacle.Of(err).Blocks():
+		return nil, badRequest("%s", explain.ForTopic(link, obstacle.Of(err)))
 	case errcode.Of(err) == string(mirror.BrokerUnavailable):
 		return nil, internal("carry out the command", err)
 	}

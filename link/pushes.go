@@ -14,8 +14,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -61,6 +63,9 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 		return nil, internal("carry out the command", err)
 	case err != nil:
 		return nil, unreachable("use the other cluster", err)
+	}
+	for i, out := range outcomes {
+		outcomes[i] = out.Worded(func(o obstacle.Obstacle) string { return explain.ForTopic(link, o) })
 	}
 	warnOfRedirection(ls.env.Metadata.Image(), rec, cmd, outcomes)
 	return outcomes, nil
@@ -172,6 +177,9 @@ func (ls *Links) PushesOf(links []string) []push.Info {
 		} else {
 			list = append(list, push.Stored(img, rec)...)
 		}
+	}
+	for i, info := range list {
+		list[i].Problem.Text = explain.ForTopic(info.Link, obstacle.Obstacle{Reason: info.Problem.Text, Remedies: info.Remedies})
 	}
 	return list
 }

@@ -9,10 +9,10 @@ import (
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/protect"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -95,7 +95,7 @@ func switchError(err error) error {
 	switch {
 	case err == nil, errors.As(err, &given):
 		return err
-	case errors.As(err, new(protect.Refusal)), errors.As(err, new(push.Refusal)):
+	case errors.As(err, new(protect.Refusal)), obstacle.Of(err).Blocks():
 		return badRequest("%v", err)
 	}
 	return internal("carry out the command", err)

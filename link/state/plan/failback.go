@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // Survey is what the leader of a partition has found on both clusters, before anything is written. Ends are exclusive.
@@ -70,9 +71,9 @@ type PushFacts struct {
 
 // PushPlan is how a topic gets to the target.
 type PushPlan struct {
-	Method  Method
-	Parts   []PushPart
-	Refusal string // why it cannot, and what to do
+	Method   Method
+	Parts    []PushPart
+	Obstacle obstacle.Obstacle // why it cannot
 	// Markers and Fillers are how many offsets must be used up before the first record. Later gaps are not counted.
 	Markers, Fillers int64
 	// Trips estimates the round trips that markers cost the slowest partition. Partitions share them.
@@ -95,9 +96,6 @@ func (p *PushPlan) UseFillers(parts []Survey) {
 	}
 }
 
-const failbackChoices = "To append this cluster's records after those of the source, use --translate-offsets. To keep the offsets, use " +
-	"--recreate: it saves the source's own records in a quarantine topic, and creates its topic again."
-
 // PlanPush decides how a topic gets to the target, and where each partition begins.
 func PlanPush(f PushFacts) PushPlan {
 	p := PushPlan{Method: cmp.Or(f.Asked, SameOffsets)}
@@ -105,8 +103,9 @@ func PlanPush(f PushFacts) PushPlan {
 	if f.Failback && f.Asked == "" && !f.Prepare && !repairs && !slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Written }) {
 		p.Method = MirrorAgain
 	}
-	p.Refusal = f.refusal(p.Method)
-	if p.Refusal != "" {
+	p.Obstacle = f.refusal(p.Method)
+	if p.Obstacle.Blocks() {
+		p.Obstacle.Remedies = slices.DeleteFunc(p.Obstacle.Remedies, func(r obstacle.Remedy) bool { return !f.helps(r) })
 		return p
 	}
 	for n, s := range f.Parts {
@@ -142,44 +141,57 @@ func (f PushFacts) MayLackTombstones() bool {
 	return f.TombstonesExpired && slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.CleanedTo > s.Own })
 }
 
-func (f PushFacts) refusal(method Method) string {
+// helps reports whether the method of a remedy would be accepted, at least after a wait. It is true for other remedies.
+func (f PushFacts) helps(r obstacle.Remedy) bool {
+	method, is := map[obstacle.Remedy]Method{obstacle.TranslateOffsets: TranslateOffsets, obstacle.DiscardWrites: DiscardWrites}[r]
+	if !is {
+		return true
+	}
+	left := f.refusal(method)
+	return !left.Blocks() || left.Offers(obstacle.Wait)
+}
+
+// refusal returns the obstacle of a method, with the remedies that may help.
+func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 	switch {
 	case method == Recreate:
-		return ""
+		return obstacle.Obstacle{}
 	case !f.Exists && method == DiscardWrites:
-		return fmt.Sprintf("Topic '%s' does not exist on the source, so there is nothing to mirror. To create it from this cluster's records, "+
-			"use --recreate.", f.Topic)
-	case f.undoesRecovery() != "":
+		return obstacle.New(obstacle.TopicReplaced, "Topic '%s' does not exist on the source, so there is nothing to mirror.", f.Topic).With(obstacle.Recreate)
+	case f.undoesRecovery().Blocks():
 		return f.undoesRecovery()
 	case method == DiscardWrites && f.Widens && !f.AcceptDifference:
-		return fmt.Sprintf("Topic '%s' has more partitions here than on the source. Adding them there would change the partition of each key. To leave "+
-			"the source as it is, delete the topic here, and mirror it again. To add them, use --accept-difference.", f.Topic)
+		return obstacle.New(obstacle.MorePartitions, "Topic '%s' has more partitions here than on the source. To leave the source as it is, delete the "+
+			"topic here, and mirror it again. Adding them there would change the partition of each key.", f.Topic).With(obstacle.AcceptDifference)
 	case method == DiscardWrites:
-		return ""
-	case f.twoHistories(method) != "":
+		return obstacle.Obstacle{}
+	case f.twoHistories(method).Blocks():
 		return f.twoHistories(method)
 	case f.Failback && !f.Known && method != TranslateOffsets:
-		return fmt.Sprintf("Topic '%s' was deleted on the source since it was mirrored. %s", f.Topic, failbackChoices)
+		return obstacle.New(obstacle.TopicReplaced, "Topic '%s' was deleted on the source since it was mirrored.", f.Topic).
+			With(obstacle.TranslateOffsets, obstacle.Recreate)
 	case method == SameOffsets && f.MayLackTombstones():
-		return fmt.Sprintf("Topic '%s' is compacted, and was failed over longer ago than delete.retention.ms. Tombstones that were written here "+
-			"may be gone, so their keys would stay on the source. Use --recreate, or accept that with --translate-offsets.", f.Topic)
+		return obstacle.New(obstacle.TombstonesExpired, "Topic '%s' is compacted, and was failed over longer ago than delete.retention.ms. Tombstones "+
+			"that were written here may be gone. Their keys stay on the source, unless its topic is created again.", f.Topic).
+			With(obstacle.TranslateOffsets, obstacle.Recreate)
 	}
 	for n, s := range f.Parts {
 		if s.Target.Stable < s.Target.High && (method.Writes() || s.Target.Stable < s.Stop) {
-			return fmt.Sprintf("Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. Stop its producer, "+
-				"and try again when the transaction has ended. If it outlasts its timeout, see 'kafka-transactions.sh find-hanging'.", n, f.Topic, s.Target.Stable)
+			return obstacle.New(obstacle.OpenTransaction, "Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. "+
+				"If it outlasts its timeout, see 'kafka-transactions.sh find-hanging'. Stop its producer, and wait until it has ended.", n, f.Topic,
+				s.Target.Stable).With(obstacle.Wait)
 		}
 		switch why := f.difference(method, s); {
 		case why == "" || method == TranslateOffsets:
 		case f.Failback:
-			return fmt.Sprintf("Topic '%s' cannot return at the same offsets. In partition %d, %s. %s To give up this cluster's records "+
-				"instead, use --discard-writes.", f.Topic, n, why, failbackChoices)
+			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot return at the same offsets. In partition %d, %s.", f.Topic, n, why).
+				With(obstacle.TranslateOffsets, obstacle.Recreate, obstacle.DiscardWrites)
 		default:
-			return fmt.Sprintf("Topic '%s' cannot be pushed at the same offsets. In partition %d, %s. Delete the topic on the target, or "+
-				"append to it with --translate-offsets.", f.Topic, n, why)
+			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot be pushed at the same offsets. In partition %d, %s. Delete the topic on "+
+				"the target to keep them.", f.Topic, n, why).With(obstacle.TranslateOffsets)
 		}
 	}
-	return ""
+	return obstacle.Obstacle{}
 }
 
 // difference says why an offset of the partition would have two meanings. It is empty if none would.

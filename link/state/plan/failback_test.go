@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // Kafka accepts a marker unless one of its two epochs is below that of the producer's last marker (rule F2).
@@ -37,6 +38,7 @@ func TestPlanPushRefusesWhatWouldGiveAnOffsetTwoMeanings(t *testing.T) {
 		"committed a":       func(_ *PushFacts, s *Survey) { s.Committed = 98 },
 		"open transaction":  func(_ *PushFacts, s *Survey) { s.Target.Stable = 98 },
 		"was deleted":       func(f *PushFacts, _ *Survey) { f.Known = false },
+		"since it was":      func(f *PushFacts, s *Survey) { f.Known, s.Copy = false, true },
 		"Tombstones":        func(f *PushFacts, s *Survey) { f.TombstonesExpired, s.CleanedTo = true, 150 },
 		"nothing to mirror": func(f *PushFacts, _ *Survey) { f.Asked, f.Exists = DiscardWrites, false },
 		"below 100 already": func(f *PushFacts, _ *Survey) { f.Failback, f.Known = false, false },
@@ -45,8 +47,14 @@ func TestPlanPushRefusesWhatWouldGiveAnOffsetTwoMeanings(t *testing.T) {
 			Parts: []Survey{{End: 200, Stop: 100, Own: 100, Written: true, Committed: kafka.NoOffset, Local: 100, Same: 100}}}
 		ends(&f.Parts[0], 100)
 		change(&f, &f.Parts[0])
-		if p := PlanPush(f); p.Refusal == "" && string(p.Method) != want || p.Refusal != "" && !strings.Contains(p.Refusal, want) {
+		if p := PlanPush(f); p.Obstacle.Reason == "" && string(p.Method) != want || p.Obstacle.Reason != "" && !strings.Contains(p.Obstacle.Reason, want) {
 			t.Errorf("want %q: %+v", want, p)
+		}
+		for _, remedy := range PlanPush(f).Obstacle.Remedies {
+			f.Asked = Method(remedy)
+			if left := PlanPush(f).Obstacle; remedy != obstacle.Wait && left.Blocks() {
+				t.Errorf("%s does not help against %q: %s", remedy, want, left.Reason)
+			}
 		}
 	}
 }

@@ -77,8 +77,8 @@ func TestTopicsThatShareTransactionsGetOneDecision(t *testing.T) {
 	}
 	dropping := Returning{Topic: "d", Producers: []kafka.ProducerID{1}, Drops: true}
 	list[2].Refused = false
-	if dropping.Tears(list, nil) == "" || dropping.Tears(list[:1], list[3:]) != "" || dropping.Tears(list[:1], list[1:]) == "" ||
-		list[1].Tears(list, nil) != "" || list[1].Tears([]Returning{dropping}, nil) == "" {
+	if dropping.Tears(list, nil).Reason == "" || dropping.Tears(list[:1], list[3:]).Reason != "" || dropping.Tears(list[:1], list[1:]).Reason == "" ||
+		list[1].Tears(list, nil).Reason != "" || list[1].Tears([]Returning{dropping}, nil).Reason == "" {
 		t.Error("only a topic with a common producer and another method tears transactions")
 	}
 }

@@ -148,7 +148,7 @@ func Lock(existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
 
 func lockFor(operation string, existing []ACL, topic, principal string) (lock []ACL, whyNot string) {
 	if principal == "" {
-		return nil, "hawser cannot tell the principal of its credentials. Name it with --principal"
+		return nil, "hawser cannot tell the principal of its credentials"
 	}
 	entry := ACL{ResourceType: aclTopic, Resource: topic, PatternType: aclLiteral, Principal: principal, Host: aclEvery,
 		Operation: aclAll, Permission: aclAllow}

@@ -3,11 +3,11 @@ package plan
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // Unmirrored describes the committed records of a partition that only the source has.
@@ -61,31 +61,32 @@ func (f PushFacts) Appended() bool {
 	return false
 }
 
-// twoHistories says why the records of this cluster must not join those that the target has. It is empty if they may.
-func (f PushFacts) twoHistories(method Method) string {
+// twoHistories says why the records of this cluster must not join those that the target has.
+func (f PushFacts) twoHistories(method Method) (o obstacle.Obstacle) {
 	u := f.Unmirrored()
+	appended := f.Appended() && !plant.On("appended-records-forgotten")
 	switch {
-	case method.Writes() && len(f.Earlier) == 0 && f.Appended() && !plant.On("appended-records-forgotten"):
-		return fmt.Sprintf("An earlier failback has appended records to topic '%s' on the source, and it is no longer known which. To have each "+
-			"record once, use --recreate.", f.Topic)
-	case method == SameOffsets && f.Failback && f.Appended() && !plant.On("appended-records-forgotten"):
-		return fmt.Sprintf("An earlier failback has appended records to topic '%s' on the source, so this one would write them twice. Continue "+
-			"with --translate-offsets, or use --recreate.", f.Topic)
-	case slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Copy }):
-		next := "Delete the topic there first."
-		if f.Failback {
-			next = "Use --recreate."
-		}
-		return fmt.Sprintf("Topic '%s' on the other cluster has records of this topic already, so they would be there twice. %s", f.Topic, next)
+	case appended && method.Writes() && len(f.Earlier) == 0:
+		o = obstacle.New(obstacle.WouldDuplicate, "An earlier failback has appended records to topic '%s' on the source, and it is no longer known which.", f.Topic)
+	case appended && method == SameOffsets && f.Failback:
+		o = obstacle.New(obstacle.WouldDuplicate, "An earlier failback has appended records to topic '%s' on the source, so this one would write "+
+			"them twice.", f.Topic).With(obstacle.TranslateOffsets)
+	case method == TranslateOffsets && slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Copy }):
+		o = obstacle.New(obstacle.WouldDuplicate, "Topic '%s' on the other cluster has records of this topic already, so they would be there twice.", f.Topic)
 	case method.Writes() && len(u.Schemas) > 0:
-		return fmt.Sprintf("The schema registry of the source has assigned IDs that were not mirrored, such as %d in topic '%s'. A registry here "+
-			"gives the same IDs to other schemas. To keep the schemas of this cluster, use --recreate. If none was registered here, use "+
-			"--discard-writes. Both save the other side's records in a quarantine topic.", slices.Min(u.Schemas), f.Topic)
+		return obstacle.New(obstacle.SchemaIDsDiffer, "The schema registry of the source has assigned IDs that were not mirrored, such as %d in topic "+
+			"'%s'. A registry here gives the same IDs to other schemas, so only those of one cluster can stay.", slices.Min(u.Schemas), f.Topic).
+			With(obstacle.Recreate, obstacle.DiscardWrites)
 	case f.LiveWins && u.Keys > 0 && u.Partial:
-		return fmt.Sprintf("Topic '%s' has too many unmirrored records on the source for --live-wins. Use --recreate, which has the same result.",
-			f.Topic)
+		o = obstacle.New(obstacle.TooManyKeys, "Topic '%s' has too many unmirrored records on the source to give their keys the values of this cluster.", f.Topic)
+	default:
+		return o
 	}
-	return ""
+	if f.Failback {
+		return o.With(obstacle.Recreate)
+	}
+	o.Reason += " Delete the topic there first."
+	return o
 }
 
 // Returning is a topic of a failback, now or earlier in the same outage.
@@ -113,11 +114,11 @@ func (r Returning) MayTear(earlier []Returning) bool {
 	return len(r.Producers) > 0 && slices.ContainsFunc(earlier, func(e Returning) bool { return e.Drops != r.Drops })
 }
 
-// Tears says why a topic would tear transactions that it shares with one that has begun to return. It is empty if it would not. A topic that
+// Tears says why a topic would tear transactions that it shares with one that has begun to return. A topic that
 // returns later can connect both, and would then have no method left.
-func (r Returning) Tears(earlier, later []Returning) string {
+func (r Returning) Tears(earlier, later []Returning) (none obstacle.Obstacle) {
 	if !r.MayTear(earlier) {
-		return ""
+		return none
 	}
 	r.Refused = true
 	connected := RefuseTogether(slices.Concat([]Returning{r}, earlier, later), false)
@@ -125,14 +126,16 @@ func (r Returning) Tears(earlier, later []Returning) string {
 		if e.Drops == r.Drops || e.Topic == r.Topic || connected[e.Topic] == "" {
 			continue
 		}
-		next := "That topic keeps its part. To keep both, fail back without --recreate"
+		o := obstacle.New(obstacle.TearsTransactions, "Topic '%s' shares unmirrored transactions with topic '%s' on the source, directly or "+
+			"through others.", r.Topic, e.Topic)
 		if e.Drops {
-			next = "That topic loses its part. To move both to quarantine topics, use --recreate"
+			o.Reason += " That topic loses its part, and this one would keep its own."
+			return o.With(obstacle.AcceptDifference, obstacle.Recreate)
 		}
-		return fmt.Sprintf("Topic '%s' shares unmirrored transactions with topic '%s' on the source, directly or through others. %s.",
-			r.Topic, e.Topic, next)
+		o.Reason += " That topic keeps its part. This one loses its own if it is created again."
+		return o.With(obstacle.AcceptDifference)
 	}
-	return ""
+	return none
 }
 
 // RefuseTogether returns the topics of a command that must wait for a refused one, with its name. With all, every topic does. Otherwise, those

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. Such a change waits for
@@ -23,13 +24,13 @@ func DeletesMore(name, before, after string) bool {
 	return false
 }
 
-// undoesRecovery says how a failback would undo what the failover has recovered or removed (rule K5). It is empty if it would not.
-func (f PushFacts) undoesRecovery() string {
+// undoesRecovery says how a failback would undo what the failover has recovered or removed (rule K5).
+func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 	if plant.On("failback-undoes-recovery") {
-		return ""
+		return none
 	}
 	if f.AcceptDifference || f.Follows || !f.Known {
-		return ""
+		return none
 	}
 	for n, s := range f.Parts {
 		var why string
@@ -42,8 +43,8 @@ func (f PushFacts) undoesRecovery() string {
 		default:
 			continue
 		}
-		return fmt.Sprintf("A failback of topic '%s' would undo its recovery. In partition %d, %s. To give the source this cluster's records, "+
-			"use --recreate. To return to what the source has, add --accept-difference.", f.Topic, n, why)
+		return obstacle.New(obstacle.UndoesRecovery, "A failback of topic '%s' would undo its recovery. In partition %d, %s. The topic would "+
+			"return to what the source has.", f.Topic, n, why).With(obstacle.AcceptDifference, obstacle.Recreate)
 	}
-	return ""
+	return none
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 func TestDeletesMore(t *testing.T) {
@@ -33,14 +34,14 @@ func TestAFailbackNeverUndoesARecovery(t *testing.T) {
 	} {
 		f.Failback, f.Exists, f.Known = true, true, true
 		for _, f.Asked = range []Method{"", TranslateOffsets, DiscardWrites} {
-			if why := PlanPush(f).Refusal; !strings.Contains(why, "undo its recovery") || !strings.Contains(why, "--recreate") {
+			if why := PlanPush(f).Obstacle; !strings.Contains(why.Reason, "undo its recovery") || !why.Offers(obstacle.Recreate) {
 				t.Errorf("%s, %q: the refusal is %q", name, f.Asked, why)
 			}
 		}
 		recreated, accepted, plain := f, f, f
 		recreated.Asked, accepted.AcceptDifference, plain.Removed, plain.Windowed = Recreate, true, nil, false
 		for _, allowed := range []PushFacts{recreated, accepted, plain} {
-			if why := PlanPush(allowed).Refusal; why != "" {
+			if why := PlanPush(allowed).Obstacle.Reason; why != "" {
 				t.Errorf("%+v is refused: %s", allowed, why)
 			}
 		}

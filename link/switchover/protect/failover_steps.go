@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -95,7 +96,7 @@ func (r *Runner) storeFences(ctx context.Context) (refusal string, _ error) {
 		return "", nil
 	}
 	_, err := r.Pushes.Fence(ctx, push.FenceCommand{Topics: unfenced})
-	if errors.As(err, new(push.Refusal)) {
+	if obstacle.Of(err).Blocks() {
 		return err.Error(), nil
 	}
 	return "", err

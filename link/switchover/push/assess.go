@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -50,7 +51,7 @@ func (r *Runner) assess(ctx context.Context, target source.Target, login Login, 
 		a.target, a.carried = found[a.rec.Target.Name], plan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
 		if denied := a.denied(string(source.Read), string(source.DescribeConfigs)); len(denied) > 0 {
 			a.err = &spoiled{mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
-				"cluster. If it may write there, the lock has shut it out: name it with --principal.", a.rec.Target.Name)}
+				"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name)}
 			continue
 		}
 		a.createsLost()
@@ -72,7 +73,9 @@ func (r *Runner) assess(ctx context.Context, target source.Target, login Login, 
 		}
 		if a.err == nil {
 			a.plan = plan.PlanPush(a.facts)
-			a.plan.Refusal = cmp.Or(r.refuseMirror(ctx, a), a.refuseFound(), a.plan.Refusal)
+			if why := cmp.Or(r.refuseMirror(ctx, a), a.refuseFound()); why != "" {
+				a.plan.Obstacle = obstacle.New(obstacle.TopicRefused, "%s", why)
+			}
 		}
 	}
 	return nil

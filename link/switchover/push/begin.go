@@ -10,8 +10,11 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -83,13 +86,13 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 				return err
 			}
 		}
-		tears := cmp.Or(returning(a.topic, a.rec).Tears(earlier, later), e.skippedInputs(a))
-		if why := refusalOf(a, tears); why != "" {
+		tears := obstacle.First(returning(a.topic, a.rec).Tears(earlier, later), e.skippedInputs(a))
+		if why := refusalOf(a, tears); why.Blocks() {
 			outcomes[i].refuse(why)
 			continue
 		}
-		if tears != "" { // the operator may have meant another difference
-			outcomes[i].Warnings = append(outcomes[i].Warnings, "This failback tears transactions. "+tears)
+		if tears.Blocks() { // the operator may have meant another difference
+			outcomes[i].Warnings = append(outcomes[i].Warnings, "This failback tears transactions. "+tears.Reason)
 		}
 		planned = append(planned, candidate{a, outcomes[i]})
 	}
@@ -107,7 +110,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	}
 	for _, c := range planned {
 		if len(c.out.Missing) > 0 {
-			c.out.refuse(missingText(c.rec.Principal, c.out.Missing))
+			c.out.refuse(lacking(c.rec.Principal, c.out.Missing))
 		}
 	}
 	if err := e.tryAll(ctx, target, accepted(planned)); err != nil {
@@ -158,17 +161,21 @@ func (e *execution) assessNew(ctx context.Context, target source.Target, list []
 	return e.assess(ctx, reader, Login{}, closed)
 }
 
-func refusalOf(a *assessment, tears string) string {
+func refusalOf(a *assessment, tears obstacle.Obstacle) obstacle.Obstacle {
 	switch {
+	case a.err != nil && errcode.Of(a.err) == string(mirror.Authorization):
+		return obstacle.New(obstacle.LacksPermissions, "Cannot compare topic '%s' with the other cluster: %v", a.topic.Name, a.err).With(obstacle.AdminLogin)
+	case a.err != nil && a.rec.Failback && errcode.Of(a.err) == string(mirror.TargetDiffers):
+		return obstacle.New(obstacle.WouldDuplicate, "Cannot compare topic '%s' with the other cluster: %v", a.topic.Name, a.err).With(obstacle.Recreate)
 	case a.err != nil:
-		return fmt.Sprintf("Cannot compare topic '%s' with the other cluster: %v", a.topic.Name, a.err)
+		return obstacle.New(obstacle.NotCompared, "Cannot compare topic '%s' with the other cluster: %v", a.topic.Name, a.err)
 	case !a.rec.Failback && slices.ContainsFunc(stored.Ancestors(a.img, a.topic), func(one meta.Ancestor) bool { return one.Topic == a.target.ID }):
-		return fmt.Sprintf("Topic '%s' was mirrored from this target, so a push would write its records there again. Use 'hawser mirror failback' "+
+		return obstacle.New(obstacle.TopicRefused, "Topic '%s' was mirrored from this target, so a push would write its records there again. Use 'hawser mirror failback' "+
 			"with a link that has this cluster as its source. That can be a new link.", a.topic.Name)
-	case tears != "" && !a.rec.AcceptDifference:
-		return tears + " To accept torn transactions, add --accept-difference."
+	case tears.Blocks() && !a.rec.AcceptDifference:
+		return tears
 	}
-	return a.plan.Refusal
+	return a.plan.Obstacle
 }
 
 func returning(topic *meta.Topic, rec *meta.Push) plan.Returning {
@@ -231,14 +238,14 @@ func (e *execution) decideTogether(img *meta.Image, begun []*assessment, outcome
 	for i := range outcomes {
 		switch out := &outcomes[i]; {
 		case tied[out.Topic] != "" && len(producers[out.Topic]) == 0:
-			out.refuse(fmt.Sprintf("Topic '%s' waits for topic '%s', which was refused. Groups have read further on the source, and must go back if "+
+			out.refuse(obstacle.New(obstacle.AwaitsTopic, "Topic '%s' waits for topic '%s', which was refused. Groups have read further on the source, and must go back if "+
 				"'%[2]s' loses their transactions. Fail that topic back first, with the option that it needs.", out.Topic, tied[out.Topic]))
 		case tied[out.Topic] != "":
-			out.refuse(fmt.Sprintf("Topic '%s' shares unmirrored transactions with topic '%s', which was refused. Fail both back with the option "+
+			out.refuse(obstacle.New(obstacle.AwaitsTopic, "Topic '%s' shares unmirrored transactions with topic '%s', which was refused. Fail both back with the option "+
 				"that '%[2]s' needs.", out.Topic, tied[out.Topic]))
 		case all[out.Topic] != "":
-			out.refuse(fmt.Sprintf("Topic '%s' waits for topic '%s', which was refused. Clients move only when all topics have returned, so they "+
-				"could not write to it. Prepare '%[2]s' with --prepare and the option that it needs, then repeat this command.", out.Topic, all[out.Topic]))
+			out.refuse(obstacle.New(obstacle.AwaitsTopic, "Topic '%s' waits for topic '%s', which was refused. Clients move only when all topics have returned, so they "+
+				"could not write to it. Prepare the failback of '%[2]s' with the option that it needs, then repeat this command.", out.Topic, all[out.Topic]))
 		default:
 			continue
 		}
@@ -278,13 +285,13 @@ func (e *execution) sourceACLs(ctx context.Context, img *meta.Image) map[plan.AC
 	return setOf(list, true)
 }
 
-func missingText(principal string, missing []Permission) string {
+func lacking(principal string, missing []Permission) obstacle.Obstacle {
 	var list []string
 	for _, p := range missing {
 		list = append(list, fmt.Sprintf("%s on %s '%s'", p.Operation, strings.ToLower(p.ResourceType), p.Resource))
 	}
-	return fmt.Sprintf("The principal %s lacks permissions on the other cluster: %s. Grant them, or use other credentials with --config.",
-		cmp.Or(principal, "of the link"), strings.Join(list, ", "))
+	return obstacle.New(obstacle.LacksPermissions, "The principal %s lacks permissions on the other cluster: %s.",
+		cmp.Or(principal, "of the link"), strings.Join(list, ", ")).With(obstacle.AdminLogin)
 }
 
 // checkGroups says which offsets failbacks change. It refuses those that would write while groups read the topic on the source, or whose offsets
@@ -312,11 +319,11 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 		if b.unreadable && jobs[i].method() == plan.Recreate && list[i].facts.Known { // their offsets would be deleted with the topic
 			out.Missing = append(out.Missing, Permission{"DESCRIBE", "GROUP", "*"})
 		} else if len(b.hidden) > 0 {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("The principal may not describe the groups %s on the source. Make sure that they do "+
+			out.warn(fmt.Sprintf("The principal may not describe the groups %s on the source. Make sure that they do "+
 				"not read the topic there.", brief.Quoted(b.hidden)))
 		}
 		if why := b.problem(jobs[i].Target.Name); why != "" {
-			out.refuse(why)
+			out.refuse(obstacle.New(obstacle.GroupsInUse, "%s", why).With(obstacle.Wait))
 			out.Found.Passing = true
 		}
 		for _, c := range b.carried {

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -60,17 +61,20 @@ type Permission struct{ Operation, ResourceType, Resource string }
 
 // Outcome is what a command did, or would do, to one topic.
 type Outcome struct {
-	Topic   string
-	Code    int32 // 0 for success, otherwise an HTTP status
-	Text    string
-	Method  plan.Method
-	Changes []string // of the other cluster
-	Missing []Permission
+	Topic    string
+	Code     int32             // 0 for success, otherwise an HTTP status
+	Text     string            // the reason of Obstacle. Worded adds its remedies
+	Obstacle obstacle.Obstacle `json:"-"`
+	Method   plan.Method
+	Changes  []string // of the other cluster
+	Missing  []Permission
 	// OffsetsToFill is how many offsets must be used up before the first record, and FillTime estimates the time for that.
 	OffsetsToFill int64
 	FillTime      time.Duration
 	Warnings      []string
-	Found         Found `json:"-"`
+	// Advice has the remedies of some warnings, by their text.
+	Advice map[string][]obstacle.Remedy `json:"-"`
+	Found  Found                        `json:"-"`
 }
 
 // JSON returns the outcome as REST shows it.
@@ -84,10 +88,35 @@ func (o Outcome) JSON() api.PushOutcome {
 	return out
 }
 
-func (o *Outcome) refuse(text string) {
-	if o.Code == 0 {
-		o.Code, o.Text = 400, text
+// Worded returns the outcome with the remedies of its obstacle and warnings in their texts.
+func (o Outcome) Worded(word func(obstacle.Obstacle) string) Outcome {
+	o.Text = word(o.Obstacle)
+	o.Warnings = slices.Clone(o.Warnings)
+	for i, text := range o.Warnings {
+		o.Warnings[i] = word(obstacle.Obstacle{Reason: text, Remedies: o.Advice[text]})
 	}
+	return o
+}
+
+// refuse keeps the first obstacle of a topic.
+func (o *Outcome) refuse(why obstacle.Obstacle) {
+	if o.Code == 0 {
+		why.Topics = []string{o.Topic}
+		o.Code = 400
+		o.Text = why.Reason
+		o.Obstacle = why
+	}
+}
+
+func (o *Outcome) warn(text string, remedies ...obstacle.Remedy) {
+	o.Warnings = append(o.Warnings, text)
+	if len(remedies) > 0 {
+		o.Advice = with(o.Advice, text, remedies)
+	}
+}
+
+func obstacleOf(err error) obstacle.Obstacle {
+	return obstacle.First(obstacle.Of(err), obstacle.New(obstacle.TopicRefused, "%s", *kafka.MessageOf(err)))
 }
 
 // execution is a command that is being carried out.
@@ -148,24 +177,26 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 	topic := img.TopicByName(out.Topic)
 	if topic == nil {
-		out.Code, out.Text = 404, fmt.Sprintf("Topic '%s' does not exist.", out.Topic)
+		out.refuse(obstacle.New(obstacle.TopicRefused, "Topic '%s' does not exist.", out.Topic))
+		out.Code = 404
 		return nil
 	}
 	old := img.Pushes[meta.PushID(e.id, topic.ID)]
 	if (e.cmd.Verb == Failback || e.cmd.Verb == Create) && (old == nil || stored.StageOf(old).Ended()) {
 		a, err := e.draft(img, topic, old)
 		if err != nil {
-			out.refuse(*kafka.MessageOf(err))
+			out.refuse(obstacleOf(err))
 		}
 		return a
 	}
 	if old == nil {
-		out.Code, out.Text = 404, fmt.Sprintf("Topic '%s' has no %s over cluster link '%s'.", out.Topic, kindOf(e.cmd.Verb.OfFailbacks()), e.name)
+		out.refuse(obstacle.New(obstacle.TopicRefused, "Topic '%s' has no %s over cluster link '%s'.", out.Topic, kindOf(e.cmd.Verb.OfFailbacks()), e.name))
+		out.Code = 404
 		return nil
 	}
 	change := func(img *meta.Image) (*meta.Push, error) { return e.apply(img.Pushes[old.ID()], out.Topic) }
 	if _, err := change(img); err != nil {
-		out.refuse(err.Error())
+		out.refuse(obstacleOf(err))
 		return nil
 	}
 	out.Method, e.changes[out] = methodOf(old), change
@@ -220,7 +251,8 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 	case e.methodFor(topic, old) != "" && e.methodFor(topic, old) != methodOf(old):
 		return nil, fmt.Errorf("The %s of topic '%s' is running with the method %s. Cancel it first.", kind, topic, old.Method)
 	case e.cmd.LiveWins && leavesKeys(old) && !stage.HoldsCommits():
-		return nil, fmt.Errorf("The failback of topic '%s' is running without --live-wins. Cancel it first. What it has copied is kept.", topic)
+		return nil, fmt.Errorf("The failback of topic '%s' leaves unmirrored keys as they are on the source. Cancel it first. What it has copied "+
+			"is kept.", topic)
 	default:
 		rec.Finish = rec.Finish || verb == Complete || verb == Failback && !e.cmd.Prepare
 		if e.cmd.Whole != nil && !stage.ReadOnly() && methodOf(old).Writes() {
@@ -264,11 +296,11 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 		return a, nil
 	}
 	if old.Staging != "" {
-		return nil, fmt.Errorf("The last failback of topic '%s' is still cleaning up. Try again in a moment.", topic.Name)
+		return nil, obstacle.New(obstacle.TopicRefused, "The last failback of topic '%s' is still cleaning up. Wait a moment.", topic.Name).With(obstacle.Wait).Err()
 	}
 	if old.Target.Deleted && a.asked != plan.Recreate {
-		return nil, fmt.Errorf("An earlier failback has deleted topic '%s' on the source, and has not copied it completely. Use --recreate again.",
-			rec.Target.Name)
+		return nil, obstacle.New(obstacle.IncompleteCopy, "An earlier failback has deleted topic '%s' on the source, and has not copied it completely.",
+			rec.Target.Name).With(obstacle.Recreate).Err()
 	}
 	rec.Attempt, rec.Target.Created, rec.Target.Deleted = old.Attempt, old.Target.Created, old.Target.Deleted
 	if !rec.Failback {
@@ -352,7 +384,7 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 			for _, out := range some {
 				rec, err := e.changes[out](img)
 				if err != nil {
-					out.refuse(*kafka.MessageOf(err))
+					out.refuse(obstacleOf(err))
 				} else if rec != nil {
 					before, after, changes = append(before, img.Pushes[rec.ID()]), append(after, rec), append(changes, meta.PutPush(rec))
 					if rec.Failback && img.Mirrors[rec.Topic] != nil {

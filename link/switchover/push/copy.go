@@ -119,11 +119,7 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 func spoiledText(j *job, partition int32, problem plan.Problem) string {
 	next := "Delete the topic on the target, and create the push again."
 	if j.Failback {
-		options := "--translate-offsets or --recreate."
-		if j.Target.Deleted {
-			options = "--recreate."
-		}
-		next = "This cluster's topic is unchanged and writable. Stop the writers on the source. Then run the failback again with " + options
+		next = "This cluster's topic is unchanged and writable. Stop the writers on the source. Then run the failback again, which names its options."
 	}
 	return fmt.Sprintf("In partition %d, %s. %s", partition, problem.Text, next)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -41,12 +42,9 @@ type FenceInfo struct {
 	Warnings           []string
 }
 
-// Refusal says why a command about fences was not carried out.
-type Refusal string
-
-func (r Refusal) Error() string { return string(r) }
-
-func refusef(format string, args ...any) error { return Refusal(fmt.Sprintf(format, args...)) }
+func refusef(format string, args ...any) error {
+	return obstacle.New(obstacle.TopicRefused, format, args...).Err()
+}
 
 // Fences lists the fences of the link.
 func (r *Runner) Fences() []FenceInfo {
@@ -119,8 +117,8 @@ func (r *Runner) Fence(ctx context.Context, cmd FenceCommand) ([]FenceInfo, erro
 			}
 			return e.withLink(img, changes)
 		})
-		if refusal := Refusal(""); errors.As(err, &refusal) {
-			return nil, refusal
+		if refusal := obstacle.Of(err); refusal.Blocks() {
+			return nil, refusal.Err()
 		}
 		if err != nil {
 			return nil, &localError{fmt.Errorf("store the command: %w", err)}
@@ -229,9 +227,9 @@ func (r *Runner) preview(ctx context.Context, cmd FenceCommand, fences []*meta.F
 	}
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
-		return Refusal("Nobody can be fenced, because the source has no authorizer. Stop its producers, or block them in the network.")
+		return obstacle.New(obstacle.CannotFence, "Nobody can be fenced, because the source has no authorizer. Stop its producers, or block them in the network.").Err()
 	case code == kafka.ClusterAuthorizationFailed:
-		return Refusal("A fence needs ALTER and DESCRIBE on the source cluster. Grant them, or use other credentials with --config.")
+		return obstacle.New(obstacle.LacksPermissions, "A fence needs ALTER and DESCRIBE on the source cluster.").With(obstacle.AdminLogin).Err()
 	case errors.Is(err, context.Canceled):
 		return err
 	}
@@ -245,7 +243,7 @@ func (r *Runner) preview(ctx context.Context, cmd FenceCommand, fences []*meta.F
 		}
 		more, whyNot := plan.Fence(existing, f.Name, f.Reader)
 		if whyNot != "" {
-			return refusef("Topic '%s' cannot be fenced: %s.", info.Topic, whyNot)
+			return obstacle.New(obstacle.CannotFence, "Topic '%s' cannot be fenced: %s.", info.Topic, whyNot).With(obstacle.NamePrincipal).Err()
 		}
 		info.ACLs = append(slices.DeleteFunc(info.ACLs, func(a plan.ACL) bool { return slices.Contains(more, a) }), more...)
 		if plan.Unlisted(existing, f.Name) {

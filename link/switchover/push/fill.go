@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -31,14 +32,17 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 		whyNot = "the topic has no lock"
 	}
 	if whyNot != "" {
-		whyNot = "consumers cannot be kept from reading them, because " + whyNot + ". If no client uses the topic there, add --no-lock"
+		whyNot = "consumers cannot be kept from reading them, because " + whyNot
 	}
 	if v.noClients {
 		lock, whyNot = nil, ""
 	}
-	whyNot = cmp.Or(plan.CannotClean(a.topic.Configs), whyNot)
+	if why := plan.CannotClean(a.topic.Configs); why != "" {
+		out.warn(withoutFillers(why))
+		return
+	}
 	if whyNot != "" {
-		out.Warnings = append(out.Warnings, withoutFillers(whyNot))
+		out.warn(withoutFillers(whyNot), obstacle.NoClients)
 		return
 	}
 	a.rec.Merge.Fill = &meta.PushFill{Step: string(plan.FillPlanned)}
@@ -49,7 +53,7 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 		out.Changes = append(out.Changes, "Until those records are removed, add the ACL "+entry.String()+".")
 	}
 	if v.noClients {
-		out.Warnings = append(out.Warnings, fillersShow)
+		out.warn(fillersShow)
 	}
 }
 

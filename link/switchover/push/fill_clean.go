@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -81,14 +80,14 @@ func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 		r.show(j, j.live.syncProblem)
 		return nil
 	}
-	end := "hawser push delete " + j.topic.Name
+	end := "run 'hawser push delete " + j.topic.Name + "'"
 	if j.Whole != nil {
-		end = "hawser link failback " + shellword.Quote(r.name) + " --cancel"
-	} else if j.Failback { // --cancel refuses once the source's topic is deleted
-		end = "hawser mirror failover " + j.topic.Name
+		end = "cancel its failback"
+	} else if j.Failback { // it cannot be canceled once the source's topic is deleted
+		end = "run 'hawser mirror failover " + j.topic.Name + "'"
 	}
 	return &notCaughtUp{fmt.Sprintf("the cleaner of broker %d on the other cluster has not removed the fillers of partition %d yet. A large partition "+
-		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, run '%s', and begin the copy again",
+		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, %s, and begin the copy again",
 		longest.on.brokers.List[longest.partition].Broker, longest.partition, end)}
 }
 

@@ -313,7 +313,7 @@ func (p *groupPlan) warnings() (list []string) {
 		"where they stopped there.")
 	say(p.passed, "The groups %s continue after the records that only the other cluster has, so they do not read those.")
 	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up here before the failback "+
-		"finishes, or use --recreate.")
+		"finishes, or have it create the source's topic again.")
 	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+
 		"commit them.")
 	say(p.unplaced, "The share groups %s have no position on some partitions, and get all records there, also old ones. To avoid that, set their "+

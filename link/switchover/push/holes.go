@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
 // At the same offsets, the time of a copy depends on the holes between its records, and on the distance.
@@ -63,8 +64,8 @@ func (v review) describeMarkers(a *assessment, out *Outcome) {
 	out.Changes = append(out.Changes, "Write a transaction marker for each offset without a record. Markers have the present time, so a search by "+
 		"time can return an earlier offset there.")
 	if wait := time.Duration(a.plan.Trips) * v.roundTrip; wait >= longCopy && !v.hasAgent {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("Offsets without a record cost the slowest partition about %d round trips of %v. So the "+
-			"copy takes at least %v, and catches up only with fewer than %.0f transactions per second in a partition. %s, or use --translate-offsets.",
-			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), 0.5/v.roundTrip.Seconds(), agentRemedy(v.link)))
+		out.warn(fmt.Sprintf("Offsets without a record cost the slowest partition about %d round trips of %v. So the "+
+			"copy takes at least %v, and catches up only with fewer than %.0f transactions per second in a partition.",
+			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), 0.5/v.roundTrip.Seconds()), obstacle.RunAgent, obstacle.TranslateOffsets)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -31,6 +33,7 @@ type Info struct {
 	Partitions  []PartInfo
 	// Problem is why it waits. Error is why it has failed, or why it could not finish.
 	Problem, Error plan.Problem
+	Remedies       []obstacle.Remedy `json:"-"` // of Problem
 	Quarantine     string
 	Warnings       []string
 }
@@ -62,6 +65,7 @@ func Stored(img *meta.Image, link *meta.Link) []Info {
 
 // Infos describes the pushes of the link, by topic.
 func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
+	hasAgent := r.link.HasAgent()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return infos(img, link, func(rec *meta.Push, info *Info) {
@@ -74,6 +78,9 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 			info.TimeLeft = f.Drain
 		} else if info.Stage == plan.Copying && !fillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
 			info.TimeLeft, info.LosesGround = f.CatchUp, f.LosesGround
+		}
+		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
+			info.Remedies = []obstacle.Remedy{obstacle.RunAgent}
 		}
 		for p := range info.Partitions {
 			if now, part := l.parts[int32(p)], &info.Partitions[p]; now.Known && info.Stage.Writes() {

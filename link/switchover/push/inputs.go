@@ -6,11 +6,12 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
-// A transaction can commit the offsets of its input. If --recreate removes its records, those offsets must not stay, or the application never
+// A transaction can commit the offsets of its input. If a failback removes its records, those offsets must not stay, or the application never
 // writes the records again. The source's log does not say which groups belong to a transaction, so all of them go back (rule F7).
 
 // dropsTransactions reports whether a failback removes committed transactions from the source.
@@ -54,9 +55,9 @@ func (p *groupPlan) noteInput(here meta.PushCommit, s plan.OffsetStates) {
 }
 
 // skippedInputs names the groups that are past their input on topics which have returned, if a failback removes transactions.
-func (e *execution) skippedInputs(a *assessment) string {
+func (e *execution) skippedInputs(a *assessment) (none obstacle.Obstacle) {
 	if !dropsTransactions(a.rec) || a.rec.Target.Deleted {
-		return ""
+		return none
 	}
 	var list []string
 	for _, rec := range e.records(a.img) {
@@ -68,9 +69,9 @@ func (e *execution) skippedInputs(a *assessment) string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return none
 	}
-	return fmt.Sprintf("Topic '%s' has unmirrored transactions, and other topics have returned with the group offsets of the source. An "+
-		"exactly-once application would not write the removed records again. Fail back without --recreate, or first set its group back on the "+
-		"source: %s.", a.topic.Name, brief.List(list, behindMax))
+	return obstacle.New(obstacle.TearsTransactions, "Topic '%s' has unmirrored transactions, and other topics have returned with the group offsets of the source. An "+
+		"exactly-once application would not write the removed records again. Fail back with another method, or first set its group back on the "+
+		"source: %s.", a.topic.Name, brief.List(list, behindMax)).With(obstacle.AcceptDifference)
 }

@@ -97,7 +97,7 @@ func (r *Runner) storeLocks(ctx context.Context, jobs []*job, existing []plan.AC
 		own := lockOf(j.Push)
 		lock, whyNot := plan.Lock(without(existing, own), j.Target.Name, j.Principal)
 		if whyNot != "" && j.stage() == plan.Locking {
-			return false, refused(errNoLock(j.Target.Name, whyNot))
+			return false, blocked(cannotLock(j.Target.Name, whyNot))
 		}
 		if hidesFillers(j.Push) {
 			readers, whyNot := plan.ReadLock(without(existing, own), j.Target.Name, j.Principal)

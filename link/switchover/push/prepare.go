@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -43,6 +44,14 @@ func (r *Runner) settled(j *job) bool {
 
 // refused is the error of a push that finds what its command would have refused.
 func refused(text string) error { return &spoiled{mirror.InvalidRequest, text} }
+
+// blocked is refused for an obstacle. Its remedies are not stored, because they depend on what the next command finds.
+func blocked(o obstacle.Obstacle) error {
+	if len(o.Remedies) == 0 {
+		return refused(o.Reason)
+	}
+	return refused(o.Reason + " Run the command again, which names its options.")
+}
 
 // check compares both logs again. The command has done so, but the target could still change then.
 func (r *Runner) check(ctx context.Context, target source.Target, jobs []*job) error {
@@ -89,8 +98,8 @@ func (r *Runner) reassess(ctx context.Context, target source.Target, jobs []*job
 		switch a := list[i]; {
 		case a.err != nil:
 			r.failed(ctx, j, a.err)
-		case a.plan.Refusal != "":
-			r.failed(ctx, j, refused(a.plan.Refusal))
+		case a.plan.Obstacle.Blocks():
+			r.failed(ctx, j, blocked(a.plan.Obstacle))
 		case a.plan.Method != j.method():
 			r.failed(ctx, j, refused("Records were written to the topic while the failback began. Run the command again."))
 		default:
@@ -180,7 +189,7 @@ func (r *Runner) deleteTargets(ctx context.Context, target source.Target, jobs [
 		}
 		err := r.change(ctx, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
 		if kafka.CodeOf(err) == kafka.TopicDeletionDisabled { // no request can try a deletion, and this stage cannot be canceled
-			err = refused(errTried(j.Push, "the source deletes no topics (delete.topic.enable=false)"))
+			err = blocked(changeRefused(j.Push, "the source deletes no topics (delete.topic.enable=false)"))
 		}
 		return false, err
 	})

@@ -85,7 +85,7 @@ func (r *Runner) tryTwice(remote source.Partition, markers bool) error {
 	after, err := remote.Bounds()
 	if err == nil && after.End != want {
 		return refused(fmt.Sprintf("The other cluster cannot be written to at the same offsets. Three markers and two batches for two offsets "+
-			"have used %d offsets of a scratch topic. Use --translate-offsets.", after.End-before.End))
+			"have used %d offsets of a scratch topic. Only a copy with translated offsets is possible.", after.End-before.End))
 	}
 	return err
 }

@@ -1,11 +1,9 @@
 package push
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -105,16 +103,11 @@ func (r *round) agentFailed(err error) error {
 	return err
 }
 
-// agentRemedy says how to get an agent for a link.
-func agentRemedy(link string) string {
-	return fmt.Sprintf("To remove that limit, run 'hawser agent --link %s --allow-writes' beside the other cluster", shellword.Quote(link))
-}
-
 // markerRemedy says what helps a copy at the same offsets that is too slow.
 func (r *Runner) markerRemedy(j *job) string {
 	const limit = "At the same offsets, each transaction costs two round trips"
 	if !r.link.HasAgent() {
-		return limit + ", so it also helps to commit less often. " + agentRemedy(r.name)
+		return limit + ", so it also helps to commit less often"
 	}
 	for p := range j.topic.Partitions {
 		if why := j.live.parts[p].AgentError; why != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -25,13 +26,12 @@ type review struct {
 	roundTrip time.Duration
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
-	link      string
 	hasAgent  bool
 }
 
 func (r *Runner) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
-	v.link, v.hasAgent = r.name, r.link.HasAgent()
+	v.hasAgent = r.link.HasAgent()
 	if !writes {
 		return v, nil
 	}
@@ -49,16 +49,29 @@ func (r *Runner) newReview(ctx context.Context, target source.Target, writes boo
 	case code == kafka.SecurityDisabled:
 		v.noACLs = "the cluster has no authorizer"
 	case code == kafka.ClusterAuthorizationFailed, err == nil && slices.Contains(v.denied, "ALTER"):
-		v.noACLs = "the principal needs ALTER and DESCRIBE on the cluster to create ACLs. Grant them, or use other credentials with --config"
+		v.noACLs = mayNotLock
 	case err != nil:
 		return v, err
 	}
 	return v, nil
 }
 
-func errNoLock(topic, why string) string {
-	return fmt.Sprintf("Topic '%s' cannot be locked against other writers on the other cluster: %s. To continue without a lock, stop its "+
-		"producers there, and use --no-lock.", topic, why)
+const mayNotLock = "the principal needs ALTER and DESCRIBE on the cluster to create ACLs"
+
+func cannotLock(topic, why string, remedies ...obstacle.Remedy) obstacle.Obstacle {
+	return obstacle.New(obstacle.CannotLock, "Topic '%s' cannot be locked against other writers on the other cluster: %s.", topic, why).
+		With(remedies...).With(obstacle.NoLock)
+}
+
+// lockRemedies says what would make a lock possible.
+func (v review) lockRemedies(principal string) []obstacle.Remedy {
+	switch {
+	case v.noACLs == mayNotLock:
+		return []obstacle.Remedy{obstacle.AdminLogin}
+	case v.noACLs == "" && principal == "":
+		return []obstacle.Remedy{obstacle.NamePrincipal}
+	}
+	return nil
 }
 
 // describe fills the outcome of a push that has a plan. It sets NoLock for a push, but not for a failback, that cannot have a lock.
@@ -95,7 +108,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 		need("ALTER")
 	}
 	if a.plan.Method == plan.Recreate && len(a.facts.Unmirrored().Producers) > 0 {
-		out.Warnings = append(out.Warnings, "The source loses records of committed transactions. So groups go back to their offsets of this "+
+		out.warn("The source loses records of committed transactions. So groups go back to their offsets of this " +
 			"cluster, also on the other topics that have not returned yet.")
 	}
 	describeKeys(a, out)
@@ -117,17 +130,18 @@ func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 	if differing := plan.CarriedConfigs(a.target.Configs, a.topic.Configs, v.include); len(differing) > 0 {
 		text := "The source's configs replace those that differ here" + listed(": ", differing) + "."
 		if changed && a.plan.Method == plan.MirrorAgain {
-			text += " To carry the changes of this cluster, begin with --prepare."
+			out.warn(text, obstacle.Prepare)
+		} else {
+			out.warn(text)
 		}
-		out.Warnings = append(out.Warnings, text)
 	}
 	pastGap := func(s plan.Survey) bool { return s.Own > s.Stop && s.End >= s.Own && s.End > s.Target.End }
 	if a.plan.Method == plan.MirrorAgain && slices.ContainsFunc(a.facts.Parts, pastGap) { // feature level 2 did not only reserve a gap
-		out.Warnings = append(out.Warnings, "The end offsets go back, because the failover has moved them past its gap. If an application such as "+
-			"Spark has stored them, begin with --prepare, which fills the gap on the source.")
+		out.warn("The end offsets go back, because the failover has moved them past its gap. An application such as Spark may have stored them.",
+			obstacle.Prepare)
 	}
 	if a.facts.Appended() || slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Matched && s.Written }) {
-		out.Warnings = append(out.Warnings, "The records that an earlier failback has copied stay on the source, and are mirrored again.")
+		out.warn("The records that an earlier failback has copied stay on the source, and are mirrored again.")
 	}
 }
 
@@ -146,7 +160,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 	for p, s := range a.facts.Parts {
 		offsets += max(s.End-max(a.plan.Parts[p].Local, s.Start, s.Own), 0)
 		if tail := a.plan.Parts[p].Tail; tail != kafka.NoOffset && a.rec.Whole == nil { // that plan has their sum
-			out.Warnings = append(out.Warnings, fmt.Sprintf("Partition %d has records of its own on the other cluster, from offset %d on. "+
+			out.warn(fmt.Sprintf("Partition %d has records of its own on the other cluster, from offset %d on. "+
 				"Consumer groups that have read later records here do not read them.", p, tail))
 		}
 	}
@@ -156,7 +170,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 		out.Missing = append(out.Missing, Permission{"ALTER", "CLUSTER", "kafka-cluster"})
 	}
 	if a.plan.Method == plan.TranslateOffsets && a.facts.MayLackTombstones() {
-		out.Warnings = append(out.Warnings, "Compaction may have removed tombstones that were written here. Their keys then stay on the source.")
+		out.warn("Compaction may have removed tombstones that were written here. Their keys then stay on the source.")
 	}
 }
 
@@ -173,14 +187,14 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 			return entry.LetsWrite(a.rec.Target.Name) && entry.Principal != a.rec.Principal
 		}) &&
 			a.target.Exists {
-			out.Warnings = append(out.Warnings, "No ACL lets another principal write to the topic. If its producers are super users, or have roles "+
+			out.warn("No ACL lets another principal write to the topic. If its producers are super users, or have roles " +
 				"or IAM identities, the lock does not stop them. Stop them yourself.")
 		}
 	case a.rec.Failback:
-		out.refuse(errNoLock(a.rec.Target.Name, whyNot))
+		out.refuse(cannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
 	default:
 		a.rec.NoLock = true
-		out.Warnings = append(out.Warnings, "The topic is not locked against other writers: "+whyNot+". One foreign record ends the push.")
+		out.warn("The topic is not locked against other writers: "+whyNot+". One foreign record ends the push.", v.lockRemedies(a.rec.Principal)...)
 	}
 }
 

@@ -2,9 +2,9 @@ package push
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
@@ -41,7 +41,7 @@ func (e *execution) nameSchemas(ctx context.Context, outcomes []Outcome) {
 	}
 	for i := range outcomes {
 		if out := &outcomes[i]; err != nil && needs(*out) {
-			out.refuse(fmt.Sprintf("The schemas must return before the records, but %v. To fail back without them, set schema.sync.enable=false.", err))
+			out.refuse(obstacle.New(obstacle.TopicRefused, "The schemas must return before the records, but %v. To fail back without them, set schema.sync.enable=false.", err))
 			delete(e.changes, out)
 		}
 	}

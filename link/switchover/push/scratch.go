@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -51,7 +52,7 @@ type scratch struct {
 // Trial tries a failback, and stores the result. An error means that the trial says nothing about a failback.
 func (r *Runner) Trial(ctx context.Context, cmd TrialCommand) (out TrialOutcome, _ error) {
 	if !r.trying.TryLock() {
-		return out, Refusal("Another trial of this link is running. Try again in a minute.")
+		return out, obstacle.New(obstacle.TrialRunning, "Another trial of this link is running. Wait a minute.").With(obstacle.Wait).Err()
 	}
 	defer r.trying.Unlock()
 	link := r.broker.Metadata.Image().Links[r.id]
@@ -168,9 +169,9 @@ func (s *scratch) explain(err error) error {
 	if kafka.CodeOf(err) != kafka.TopicAuthorizationFailed && !refusesConfig(err) {
 		return err
 	}
-	return Refusal(fmt.Sprintf("The trial has no result: %s. It needs CREATE, DELETE, READ, WRITE and ALTER_CONFIGS on topic '%s'. Allow that, "+
-		"or use other credentials with --config. If the source does not know them as %s, name their principal with --principal.",
-		strings.TrimSuffix(*kafka.MessageOf(err), "."), s.left.Topic, cmp.Or(s.result.Principal, "hawser expects")))
+	return obstacle.New(obstacle.LacksPermissions, "The trial has no result: %s. It needs CREATE, DELETE, READ, WRITE and ALTER_CONFIGS on topic "+
+		"'%s'. The source must know the credentials as %s.", strings.TrimSuffix(*kafka.MessageOf(err), "."), s.left.Topic,
+		cmp.Or(s.result.Principal, "hawser expects")).With(obstacle.NamePrincipal, obstacle.AdminLogin).Err()
 }
 
 func (s *scratch) work(ctx context.Context, lock []plan.ACL) error {
@@ -209,7 +210,7 @@ func (s *scratch) tryCleaning(ctx context.Context) error {
 	}
 	failed, err := s.target.TryConfigs(ctx, changes)
 	if refusesConfig(failed[name]) {
-		s.note("Compacted topics get no fillers with --recreate, which makes their copy slower: %s.", *kafka.MessageOf(failed[name]))
+		s.note("Compacted topics get no fillers when they are created again, which makes their copy slower: %s.", *kafka.MessageOf(failed[name]))
 	}
 	return err
 }

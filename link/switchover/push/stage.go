@@ -144,7 +144,7 @@ func (r *Runner) warnOfPushes(j *job, rec *meta.Push) {
 	for _, name := range slices.Sorted(maps.Keys(img.LinkIDs)) {
 		if id := img.LinkIDs[name]; id != r.id && stored.Running(img.Pushes[meta.PushID(id, j.Topic)]) {
 			rec.Warnings = append(slices.Clip(rec.Warnings), fmt.Sprintf("If the push over link '%s' has passed the gap, its target does not "+
-				"get the records that only the source had. Check it with 'hawser mirror verify %s --link %s'.", name, j.topic.Name, name))
+				"get the records that only the source had. Check it with 'hawser mirror verify' over that link.", name))
 		}
 	}
 }

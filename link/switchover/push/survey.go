@@ -141,9 +141,6 @@ func (s *surveyor) compare() error {
 // checkCopy looks whether a topic that no record knows begins with this cluster's records, at the same offsets or at others.
 func (s *surveyor) checkCopy() error {
 	f := &s.found
-	if !s.Translate {
-		return nil // any record refuses the same offsets
-	}
 	first, err := theirs(s.remote, f.Target.Start, f.Target.Start, f.Target.Stable).First()
 	if err != nil || first == kafka.NoOffset {
 		return err
@@ -305,8 +302,8 @@ func (s *surveyor) continueTranslated(e meta.PushPart) error {
 		return err
 	}
 	if lost && (e.From < f.Start || e.From < f.CleanedTo || e.Base < f.Target.Start) {
-		return differs("the target has lost pushed records below offset %d, and the others can no longer be counted. Fail back with --recreate. "+
-			"For a push, delete the topic on the target", e.Target)
+		return differs("the target has lost pushed records below offset %d, and the others can no longer be counted. Its topic must be "+
+			"deleted and created again", e.Target)
 	}
 	if lost {
 		e.Local, e.Target = e.From, e.Base

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -86,7 +87,7 @@ func (c candidate) design(original plan.Target, safe int16) (t plan.NewTopic) {
 		return t
 	}
 	warn := func(format string, args ...any) {
-		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf(format, args...))
+		c.out.warn(fmt.Sprintf(format, args...))
 	}
 	configs, left := plan.CopyOf(original.Set, c.topic.Configs)
 	replicas := cmp.Or(original.Replicas, c.topic.ReplicationFactor)
@@ -125,16 +126,16 @@ func (c candidate) fit(want plan.NewTopic, askedReplicas bool, try func(plan.New
 	case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
 		c.out.Missing = append(c.out.Missing, Permission{"CREATE", "TOPIC", c.rec.Target.Name})
 	case err != nil:
-		c.out.refuse(errTried(c.rec, *kafka.MessageOf(err)))
+		c.out.refuse(changeRefused(c.rec, *kafka.MessageOf(err)))
 	case len(left) > 0:
-		c.out.Warnings = append(c.out.Warnings, "The other cluster cannot give the topic these settings, so it gets the defaults: "+
-			strings.Join(left, ", ")+".")
+		c.out.warn("The other cluster cannot give the topic these settings, so it gets the defaults: " +
+			strings.Join(left, ", ") + ".")
 	}
 	return got
 }
 
-func errTried(rec *meta.Push, why string) string {
-	return fmt.Sprintf("Topic '%s' cannot be copied, and keeps its records on both clusters: %s. Allow that on the other cluster, and run the "+
+func changeRefused(rec *meta.Push, why string) obstacle.Obstacle {
+	return obstacle.New(obstacle.ChangeRefused, "Topic '%s' cannot be copied, and keeps its records on both clusters: %s. Allow that on the other cluster, and run the "+
 		"command again.", rec.Target.Name, strings.TrimSuffix(why, "."))
 }
 
@@ -172,7 +173,7 @@ func (e *execution) tryAll(ctx context.Context, target source.Target, list []can
 	refusals, err := e.try(ctx, list[0].img, target, trials)
 	for i, why := range refusals {
 		if why != "" {
-			list[i].out.refuse(errTried(list[i].rec, why))
+			list[i].out.refuse(changeRefused(list[i].rec, why))
 		}
 	}
 	return err
@@ -251,7 +252,7 @@ func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*jo
 	}
 	return r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if why := refusals[slices.Index(jobs, j)]; why != "" {
-			return false, refused(errTried(j.Push, why))
+			return false, blocked(changeRefused(j.Push, why))
 		}
 		return true, nil
 	}), nil

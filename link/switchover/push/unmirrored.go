@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -143,6 +144,6 @@ func describeKeys(a *assessment, out *Outcome) {
 		out.Changes = append(out.Changes, "At the end, write this cluster's value, or a tombstone, for "+keys+".")
 		return
 	}
-	out.Warnings = append(out.Warnings, "Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
-		"the key was written here since. To keep the values of this cluster, add --live-wins.")
+	out.warn("Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
+		"the key was written here since.", obstacle.LiveWins)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -135,7 +136,8 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 	for i, a := range begun {
 		if other := tied[a.topic.Name]; other != "" && !e.cmd.AcceptDifference {
 			theirs[i].Found.NeedsMethod = true
-			theirs[i].refuse(fmt.Sprintf("Topic '%s' shares unmirrored transactions with topic '%s'.", a.topic.Name, other))
+			theirs[i].refuse(obstacle.New(obstacle.TearsTransactions, "Topic '%s' shares unmirrored transactions with topic '%s'.", a.topic.Name, other).
+				With(obstacle.AcceptDifference, obstacle.Recreate))
 		}
 		// Otherwise, a group would continue behind transactions that the source has lost.
 		a.rec.Merge.OwnOffsets = a.rec.Merge.OwnOffsets || drops
@@ -146,7 +148,7 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 func (a *assessment) summarize(f *Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
 	f.Fillers, f.Unmirrored = fillStep(a.rec).Open(), a.facts.Unmirrored().Records
-	if plan.PlanPush(a.facts).Refusal != "" {
+	if plan.PlanPush(a.facts).Obstacle.Blocks() {
 		f.Passing = slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Stable < s.Target.High })
 		f.NeedsMethod = !f.Passing
 	}

@@ -12,8 +12,10 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
@@ -83,8 +85,12 @@ func (w *world) says(cmd push.Command, words ...string) {
 	cmd.Verb, cmd.Topics, cmd.Principal = cmp.Or(cmd.Verb, push.Failback), []string{w.name}, cmp.Or(cmd.Principal, w.command.Principal)
 	outcomes, err := w.process.runner.Command(w.process.ctx, cmd)
 	w.must(err)
+	if plain := fmt.Sprint(outcomes[0]); strings.Contains(plain, " --") {
+		w.fail("only package explain may name a flag: %s", plain)
+	}
+	said := fmt.Sprintf("%+v", outcomes[0].Worded(func(o obstacle.Obstacle) string { return explain.ForTopic("link", o) }))
 	for _, word := range words {
-		if said := fmt.Sprintf("%+v", outcomes[0]); !strings.Contains(said, word) {
+		if !strings.Contains(said, word) {
 			w.fail("%q is not in %s", word, said)
 		}
 	}

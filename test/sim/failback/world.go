@@ -7,11 +7,11 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -215,7 +215,7 @@ func (w *world) begin() {
 		w.checkRestored()
 	}
 	cmd := w.command
-	if refusal := w.order(cmd); cmd.Verb == push.Failback && cmd.Method == "" && strings.Contains(refusal, "--recreate") {
+	if refusal := w.order(cmd); cmd.Verb == push.Failback && cmd.Method == "" && refusal.Offers(obstacle.Recreate) {
 		w.command.Method = []plan.Method{plan.TranslateOffsets, plan.Recreate, plan.DiscardWrites}[w.random.IntN(3)]
 		w.command.Prepare = w.command.Prepare && w.command.Method.Writes()
 	}
@@ -232,10 +232,10 @@ func (w *world) finish() {
 }
 
 // order gives a command, and returns why it was refused.
-func (w *world) order(cmd push.Command) string {
+func (w *world) order(cmd push.Command) obstacle.Obstacle {
 	outcomes, err := w.process.runner.Command(w.process.ctx, cmd)
 	w.log("command %s %s: %s %s, error %v", cmd.Verb, cmd.Method, outcomes[0].Method, outcomes[0].Text, err)
-	return outcomes[0].Text
+	return outcomes[0].Obstacle
 }
 
 func (w *world) chance(oneIn int) bool { return w.random.IntN(oneIn) == 0 }

@@ -1,0 +1,2 @@
+// Package explain turns obstacles and their remedies into sentences and flags.
+package explain
