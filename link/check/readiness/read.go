@@ -50,7 +50,7 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 		return there, err
 	}
 	for _, t := range topics {
-		if !t.Internal && !kafka.IsInternal(t.Name) {
+		if !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) {
 			there.Topics = append(there.Topics, t.Name)
 		}
 	}
@@ -110,6 +110,7 @@ func seesAllTopics(ctx context.Context, src Source, there There) error {
 	for _, a := range there.ACLs {
 		switch {
 		case a.ResourceType != "TOPIC" || kafka.CheckTopicName(a.Resource) != nil || kafka.IsInternal(a.Resource) || len(asked) > probesMax:
+		case plan.ServiceTopic(a.Resource):
 		case a.PatternType != "PREFIXED":
 			asked[a.Resource] = a.Resource
 		case kafka.CheckTopicName(a.Resource+probeName) == nil:

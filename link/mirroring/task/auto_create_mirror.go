@@ -40,7 +40,7 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	if a.Listed != nil {
 		var listed []string
 		for _, t := range topics {
-			if !t.Internal && !kafka.IsInternal(t.Name) {
+			if !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) {
 				listed = append(listed, t.Name)
 			}
 		}

@@ -215,6 +215,9 @@ func (c *Cluster) createTopics(ctx context.Context, topics map[string]plan.NewTo
 
 // DeleteTopic implements Target. It names the topic by its ID, so a late request cannot delete its successor.
 func (c *Cluster) DeleteTopic(ctx context.Context, name string, id kafka.TopicID) error {
+	if err := plan.MayChange(name); err != nil {
+		return err
+	}
 	if id.IsZero() {
 		return kafka.Errorf(kafka.UnsupportedVersion, "topic '%s' has no ID, so it cannot be deleted safely. That needs Kafka 2.8 or later", name)
 	}
@@ -231,6 +234,9 @@ func (c *Cluster) DeleteTopic(ctx context.Context, name string, id kafka.TopicID
 
 // Widen implements Target.
 func (c *Cluster) Widen(ctx context.Context, name string, partitions int32) error {
+	if err := plan.MayChange(name); err != nil {
+		return err
+	}
 	resp, err := change[*kmsg.CreatePartitionsResponse](ctx, c, &kmsg.CreatePartitionsRequest{TimeoutMillis: c.timeoutMillis(),
 		Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: partitions}}})
 	if err != nil {

@@ -66,6 +66,18 @@ type Call struct {
 	Dropped bool
 }
 
+// refuse gives a call its errors if it would change a topic of the cluster itself.
+func (c *Call) refuse() (refused bool) {
+	changes := len(c.Batches) > 0 || c.Step == WriteMarkers || c.Step == DeleteRecords || c.Step == RelayAppends
+	err := plan.MayChange(c.Partition.Topic)
+	if !changes || err == nil {
+		return false
+	}
+	c.Err = err
+	c.Landings = slices.Repeat([]Landing{{Base: kafka.NoOffset, Err: err}}, len(c.Batches))
+	return true
+}
+
 // Landing is the result of a batch.
 type Landing struct {
 	Base kafka.Offset
@@ -139,6 +151,7 @@ const (
 )
 
 func (l *leader) Exchange(calls []*Call) {
+	calls = slices.DeleteFunc(slices.Clone(calls), (*Call).refuse)
 	with := func(steps ...Step) []*Call {
 		return slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return !slices.Contains(steps, c.Step) })
 	}

@@ -18,20 +18,17 @@ type SourceTopic struct {
 	Denied   bool // the link has no permission to read it
 }
 
-// neverCreated are topics that no filter can match.
-var neverCreated = []string{
-	kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic, "__cluster_metadata", "__share_group_state", "confluent-audit-log-events",
-}
-
 // schemasTopic is matched only by a LITERAL INCLUDE filter.
 const schemasTopic = config.SchemasTopic
 
 // ScratchPrefix begins the names of the topics that hawser creates for a moment to try another cluster.
 const ScratchPrefix = "hawser.probe."
 
+// internalName reports whether no filter can match a topic.
 func internalName(name string) bool {
-	return slices.Contains(neverCreated, name) || strings.HasPrefix(name, "_confluent") || strings.HasPrefix(name, "__confluent") ||
-		strings.HasPrefix(name, "hawser.cut.") || strings.HasPrefix(name, ScratchPrefix) || kafka.IsInternal(name)
+	ofConfluent := ServiceTopic(name) && strings.HasPrefix(strings.TrimLeft(name, "_"), "confluent")
+	ofHawser := strings.HasPrefix(name, "hawser.cut.") || strings.HasPrefix(name, ScratchPrefix)
+	return ofConfluent || ofHawser || kafka.IsInternal(name) || name == "__cluster_metadata"
 }
 
 // AutoCreateFacts has the facts for AutoCreate.
@@ -63,7 +60,7 @@ func AutoCreate(f AutoCreateFacts) (create []string, problems []Problem) {
 		switch {
 		case internalName(t.Name) || t.Denied || t.FromHere || !f.Filters.Match(t.Name):
 			continue
-		case t.Name == schemasTopic && !f.Filters.NamesLiterally(t.Name):
+		case (t.Name == schemasTopic || ServiceTopic(t.Name)) && !f.Filters.NamesLiterally(t.Name):
 			continue
 		case f.Prefix != "" && t.IsMirror:
 			continue
