@@ -59,6 +59,8 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	if validateOnly || len(changes) == 0 {
 		return nil
 	}
+	forgetsPreset := settings.HasPreset(rec) && !settings.HasPreset(next)
+	remember := forgetsPreset && (ls.env.Require == nil || ls.env.Require(ctx, meta.LastCopies) == nil) // during an upgrade, configs must still change
 	var warnings []string
 	err = ls.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		now := img.Links[rec.ID]
@@ -75,6 +77,7 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		case !settings.IsTrue(now.Configs[settings.KeyPaused]):
 			next.PausedMs = ls.env.Now().UnixMilli()
 		}
+		next.Protected = next.Protected || remember
 		warnings = config.LinkWarnings(settings.All(next))
 		return []meta.Change{meta.PutLink(next)}, nil
 	})

@@ -29,6 +29,7 @@ type Image struct {
 	Replays    map[kafka.TopicID]*Replay // by Replay.ID
 
 	Switchovers map[kafka.TopicID]*Switchover // by link
+	RemovedACLs map[kafka.TopicID]*RemovedACL // by ACL.Key
 	// Configs has the dynamic configs of brokers, with a node id as the key, or "" for the cluster-wide default. It also has those
 	// of groups (group:NAME) and client metrics subscriptions (client-metrics:NAME), with names in the form of a URL path,
 	// and the last report of each link's check (link-check:ID).
@@ -89,6 +90,7 @@ func emptyImage() *Image {
 		Replays:     map[kafka.TopicID]*Replay{},
 		Configs:     map[string]map[string]string{},
 		ACLs:        map[kafka.TopicID]*ACL{},
+		RemovedACLs: map[kafka.TopicID]*RemovedACL{},
 		Scrams:      map[ScramKey]*Scram{},
 		Quotas:      map[QuotaEntity]*Quota{},
 		shown:       map[kafka.TopicID]kafka.TopicID{},

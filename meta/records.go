@@ -245,6 +245,8 @@ type Link struct {
 	// Rehearsals are the clones that read its mirror topics. RehearsedMs is when the last one ended with a report, in Unix ms, or 0.
 	Rehearsals  []Rehearsal `json:"rehearsals,omitempty"`
 	RehearsedMs int64       `json:"rehearsed_ms,omitempty"`
+	// Protected remembers --protect once the configs no longer show it.
+	Protected bool `json:"protected,omitempty"`
 	// Schemas is nil until schema sync has run.
 	Schemas *SchemaSync `json:"schemas,omitempty"`
 }
@@ -291,6 +293,12 @@ type Mirror struct {
 	// Window is set while the topic has checkpoints. Rewind is what its last failover removes, or has removed.
 	Window *Window `json:"window,omitempty"`
 	Rewind *Rewind `json:"rewind,omitempty"`
+	// Rescues has the records that the source has lost, oldest first. Halted has the partitions that keep theirs in place, and mirror nothing.
+	Rescues []Rescue `json:"rescues,omitempty"`
+	Halted  []Tail   `json:"halted,omitempty"`
+	// Spared is set while a deletion of the source waits. Released has the offsets below which deletions wait no longer, by partition.
+	Spared   *Spared `json:"spared,omitempty"`
+	Released []Mark  `json:"released,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.

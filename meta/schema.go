@@ -35,6 +35,7 @@ const (
 	kindReplay     = "replay"
 	kindConfigs    = "configs"
 	kindACL        = "acl"
+	kindRemovedACL = "removed-acl"
 	kindScram      = "scram"
 	kindQuota      = "quota"
 )
@@ -158,6 +159,7 @@ func newSchema(s *sealer) schema {
 		kindHistory:    mapped(func(i *Image) *map[kafka.TopicID]*History { return &i.Histories }, kafka.ParseTopicID, decode[History]),
 		kindSwitchover: mapped(func(i *Image) *map[kafka.TopicID]*Switchover { return &i.Switchovers }, kafka.ParseTopicID, decode[Switchover]),
 		kindDeletion:   mapped(func(i *Image) *map[kafka.TopicID]*Deletion { return &i.Deletions }, kafka.ParseTopicID, decode[Deletion]),
+		kindRemovedACL: mapped(func(i *Image) *map[kafka.TopicID]*RemovedACL { return &i.RemovedACLs }, kafka.ParseTopicID, decode[RemovedACL]),
 		kindReplay:     mapped(func(i *Image) *map[kafka.TopicID]*Replay { return &i.Replays }, kafka.ParseTopicID, decode[Replay]),
 		kindConfigs:    mapped(func(i *Image) *map[string]map[string]string { return &i.Configs }, entityOfID, decodeValue[map[string]string]),
 		kindACL:        mapped(func(i *Image) *map[kafka.TopicID]*ACL { return &i.ACLs }, kafka.ParseTopicID, decode[ACL]),

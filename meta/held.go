@@ -1,0 +1,72 @@
+package meta
+
+import "github.com/hawserio/hawser/kafka"
+
+// LastCopies is needed for what a protecting link keeps although its source has lost or removed it.
+var LastCopies = Feature{4, "keeping what a source has lost"}
+
+// Rescue is a quarantine topic with records that the source of a mirror topic has lost.
+type Rescue struct {
+	Quarantine string `json:"quarantine"`
+	AtMs       int64  `json:"at_ms"` // Unix ms
+	Tails      []Tail `json:"tails"` // at most one for each partition
+}
+
+// Tail is the newest records of a mirror partition, which its source has lost.
+type Tail struct {
+	Partition  int32 `json:"partition"`
+	Generation int64 `json:"generation"` // of the partition while it had them
+	AtMs       int64 `json:"at_ms"`      // Unix ms at which the loss was found
+	// The source has lost the offsets from Cut to End, exclusive. A copy begins at From, so that it has whole transactions.
+	From    kafka.Offset `json:"from"`
+	Cut     kafka.Offset `json:"cut"`
+	End     kafka.Offset `json:"end"`
+	Records int64        `json:"records"`
+	Saved   bool         `json:"saved,omitempty"`    // the quarantine topic has them, durably
+	GivenUp bool         `json:"given_up,omitempty"` // the operator lets a halted partition drop them
+}
+
+// Spared says that a mirror topic keeps records which its source has deleted before their time, or is about to.
+type Spared struct {
+	SinceMs int64 `json:"since_ms"` // Unix ms, as is UntilMs
+	UntilMs int64 `json:"until_ms"`
+	// Starts has the log starts of the source, by partition. Records and Bytes are estimates of what the topic keeps below them.
+	Starts  []Mark `json:"starts"`
+	Records int64  `json:"records"`
+	Bytes   int64  `json:"bytes"`
+	// Configs has the values of the source that the topic does not get meanwhile.
+	Configs map[string]string `json:"configs,omitempty"`
+	// Groups has some of the groups that had not read the records.
+	Groups []string `json:"groups,omitempty"`
+	// Severe says that the deletion looks like an accident. Crowded says that UntilMs is early for lack of space.
+	Severe  bool `json:"severe,omitempty"`
+	Crowded bool `json:"crowded,omitempty"`
+}
+
+// Mark is an offset of a partition. It means nothing once the partition has another count of truncations.
+type Mark struct {
+	Offset      kafka.Offset `json:"o,omitempty"`
+	Truncations int64        `json:"t,omitempty"`
+}
+
+// MarkedOffset returns the offset of a partition's mark, or 0 if it has no valid one.
+func MarkedOffset(marks []Mark, partition int32, truncations int64) kafka.Offset {
+	if int(partition) >= len(marks) || marks[partition].Truncations != truncations {
+		return 0
+	}
+	return marks[partition].Offset
+}
+
+// RemovedACL is an ACL that a link had copied until its source removed it. It has no effect.
+type RemovedACL struct {
+	ACL  ACL   `json:"acl"`
+	AtMs int64 `json:"at_ms"` // Unix ms
+}
+
+// PutRemovedACL writes a removed ACL.
+func PutRemovedACL(r RemovedACL) Change {
+	return Change{key: idKey(kindRemovedACL, r.ACL.Key()), value: &r}
+}
+
+// DeleteRemovedACL forgets the removed ACL with the same content.
+func DeleteRemovedACL(a *ACL) Change { return Change{key: idKey(kindRemovedACL, a.Key())} }
