@@ -14,8 +14,8 @@ import (
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/forward"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/replay"
+	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
@@ -25,7 +25,7 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)
-	leaders.Serve(table, partOf(ls, func(r *runner) *push.Leader { return r.pusher }), push.Methods()...)
+	leaders.Serve(table, partOf(ls, func(r *runner) *writer.Leader { return r.pusher }), writer.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *clients.Bootstrap { return r.moving.bootstrap }), clients.StatusCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)

@@ -7,12 +7,12 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Fence denies writes on the source of topics that have left it, or allows them again. It returns once the command is stored.
-func (ls *Links) Fence(ctx context.Context, link string, cmd push.FenceCommand) ([]push.FenceInfo, error) {
+func (ls *Links) Fence(ctx context.Context, link string, cmd fence.Command) ([]fence.Info, error) {
 	_, rec, err := ls.named(link)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func (ls *Links) Fence(ctx context.Context, link string, cmd push.FenceCommand) 
 }
 
 // Fences lists the fences of a link. Only its coordinator knows why one waits.
-func (ls *Links) Fences(link string) ([]push.FenceInfo, error) {
+func (ls *Links) Fences(link string) ([]fence.Info, error) {
 	_, rec, err := ls.named(link)
 	if err != nil {
 		return nil, err

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/stranded"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
 )
@@ -61,5 +61,5 @@ func (ls *Links) replayTarget(link kafka.TopicID, credentials map[string]string)
 	if len(credentials) == 0 {
 		credentials = settings.Admin(rec)
 	}
-	return r.targets.Connect(push.Login{Configs: credentials})
+	return r.targets.Connect(logins.Login{Configs: credentials})
 }

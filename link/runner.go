@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -28,6 +29,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -42,8 +44,8 @@ type runner struct {
 	remote     *connection.Cluster  // the connection to the other cluster
 	partitions *progress.Partitions // fetches mirror partitions, and knows how far they are
 	verifier   *verify.Leader
-	pusher     *push.Leader
-	targets    *push.Connections
+	pusher     *writer.Leader
+	targets    *logins.Connections
 	forwarder  *forward.Forwarder
 	moving     moving
 
@@ -89,8 +91,8 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, r.schemas, rec.ID, rec.Name)
 	procedures := r.procedures()
 	r.roles = rolechange.NewRunner(ls.roles, procedures, rec.ID, rec.Name)
-	r.targets = &push.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
-	r.pusher = &push.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
+	r.targets = &logins.Connections{Broker: ls.broker, Link: rec.ID, Dial: r.remote.DialTarget}
+	r.pusher = &writer.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
 	r.pushes.Schemas = r.schemas

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // Fences is the fences of all links.
 type Fences interface {
-	Fence(ctx context.Context, link string, cmd push.FenceCommand) ([]push.FenceInfo, error)
-	Fences(link string) ([]push.FenceInfo, error)
+	Fence(ctx context.Context, link string, cmd fence.Command) ([]fence.Info, error)
+	Fences(link string) ([]fence.Info, error)
 }
 
 func fenceCommand(lift bool) func(*call) error {
@@ -21,7 +21,7 @@ func fenceCommand(lift bool) func(*call) error {
 		if err := c.body(&rq, bodyRequired); err != nil {
 			return err
 		}
-		cmd := push.FenceCommand{Lift: lift, Topics: rq.TopicNames, Principal: rq.Principal}
+		cmd := fence.Command{Lift: lift, Topics: rq.TopicNames, Principal: rq.Principal}
 		c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
 		if err := checkPrincipal(rq.Principal); err != nil {
 			return err
@@ -60,7 +60,7 @@ func listFences(c *call) error {
 	return c.fenceList(infos)
 }
 
-func (c *call) fenceList(infos []push.FenceInfo) error {
+func (c *call) fenceList(infos []fence.Info) error {
 	out := make([]api.Fence, len(infos))
 	for i, info := range infos {
 		out[i] = api.Fence{TopicName: info.Topic, SourceTopicName: info.SourceTopic, State: string(info.State), LockedOut: []string{}, ACLs: []string{},

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/link/switchover/push"
 )
@@ -32,7 +33,7 @@ type linkAsked struct {
 	Spec         *link.MirrorSpec   `json:",omitempty"`
 	Command      *link.Command      `json:",omitempty"`
 	Push         *push.Command      `json:",omitempty"`
-	Fence        *push.FenceCommand `json:",omitempty"`
+	Fence        *fence.Command     `json:",omitempty"`
 	Trial        *push.TrialCommand `json:",omitempty"`
 	Protect      *protect.Request   `json:",omitempty"`
 	Switch       *protect.Command   `json:",omitempty"`

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
@@ -37,7 +38,7 @@ type Links struct {
 	answerCluster                       linkCall[[]byte]
 	readiness                           linkCall[readiness.Report]
 	push                                linkCall[[]push.Outcome]
-	fence, fences                       linkCall[[]push.FenceInfo]
+	fence, fences                       linkCall[[]fence.Info]
 	pushes                              linkCall[[]push.Info]
 }
 

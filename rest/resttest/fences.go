@@ -6,12 +6,13 @@ import (
 
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // Fence implements rest.Fences. A fence is in effect at once, and locks out User:app.
-func (ls *Links) Fence(_ context.Context, name string, cmd push.FenceCommand) (list []push.FenceInfo, _ error) {
+func (ls *Links) Fence(_ context.Context, name string, cmd fence.Command) (list []fence.Info, _ error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if _, err := ls.find(name); err != nil {
@@ -19,7 +20,7 @@ func (ls *Links) Fence(_ context.Context, name string, cmd push.FenceCommand) (l
 	}
 	for topic, m := range ls.mirrors {
 		if m.Link == name && m.Status == "STOPPED" && (len(cmd.Topics) == 0 || slices.Contains(cmd.Topics, topic)) {
-			list = append(list, push.FenceInfo{Topic: topic, SourceTopic: m.SourceTopic, State: plan.Fenced,
+			list = append(list, fence.Info{Topic: topic, SourceTopic: m.SourceTopic, State: plan.Fenced,
 				ACLs: []plan.ACL{{Principal: "User:app", Permission: "DENY"}}})
 		}
 	}
@@ -36,7 +37,7 @@ func (ls *Links) Fence(_ context.Context, name string, cmd push.FenceCommand) (l
 }
 
 // Fences implements rest.Fences.
-func (ls *Links) Fences(name string) ([]push.FenceInfo, error) {
+func (ls *Links) Fences(name string) ([]fence.Info, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	_, err := ls.find(name)

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/check/verify"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -21,7 +22,7 @@ import (
 // Links has links and mirror topics in memory, with enough of their rules to test a server or client.
 type Links struct {
 	pushes   []push.Info
-	fences   []push.FenceInfo
+	fences   []fence.Info
 	mu       sync.Mutex
 	links    map[string]*link.Info          // guarded by mu
 	configs  map[string]map[string]string   // by link; guarded by mu

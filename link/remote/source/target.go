@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -294,14 +295,16 @@ func (c *Cluster) Settled(ctx context.Context, configs map[string]map[string]*st
 	if _, err := c.metadata(ctx, []string{}); err != nil {
 		return false, err
 	}
-	for _, broker := range c.brokerIDs() {
-		hasConfigs, configErr := c.hasConfigs(ctx, broker, configs)
-		hasACLs, aclErr := c.hasACLs(ctx, broker, acls)
+	var differs atomic.Bool
+	err := inParts(c.brokerIDs(), 1, func(broker []int32) error {
+		hasConfigs, configErr := c.hasConfigs(ctx, broker[0], configs)
+		hasACLs, aclErr := c.hasACLs(ctx, broker[0], acls)
 		if !hasConfigs || !hasACLs {
-			return false, errors.Join(configErr, aclErr)
+			differs.Store(true)
 		}
-	}
-	return true, nil
+		return errors.Join(configErr, aclErr)
+	})
+	return !differs.Load(), err
 }
 
 func (c *Cluster) hasConfigs(ctx context.Context, broker int32, configs map[string]map[string]*string) (bool, error) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -30,7 +31,7 @@ func creation(a plan.ACL) (c kmsg.CreateACLsRequestCreation, _ error) {
 
 // CreateACLs implements Target.
 func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
-	for some := range slices.Chunk(list, aclsAsked) {
+	return inParts(list, aclsAsked, func(some []plan.ACL) error {
 		rq := kmsg.NewPtrCreateACLsRequest()
 		for _, a := range some {
 			one, err := creation(a)
@@ -46,16 +47,13 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 		for _, r := range resp.Results {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "create ACLs"))
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 // DeleteACLs implements Target. Each filter matches exactly one ACL.
 func (c *Cluster) DeleteACLs(ctx context.Context, list []plan.ACL) error {
-	for some := range slices.Chunk(list, aclsAsked) {
+	return inParts(list, aclsAsked, func(some []plan.ACL) error {
 		rq := kmsg.NewPtrDeleteACLsRequest()
 		for _, a := range some {
 			one, err := creation(a)
@@ -73,11 +71,8 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []plan.ACL) error {
 		for _, r := range resp.Results {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "delete ACLs"))
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]bool) (bool, error) {
@@ -98,4 +93,15 @@ func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]b
 		}
 	}
 	return true, nil
+}
+
+// inParts sends the requests for the parts of a list together, so that they share a round trip.
+func inParts[T any](list []T, size int, send func([]T) error) error {
+	const atOnce = 32
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for some := range slices.Chunk(list, size) {
+		g.Go(func() error { return send(some) })
+	}
+	return g.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -139,7 +140,7 @@ func (r *Runner) switchBack(ctx context.Context, s meta.Switchover) (wait, error
 	}
 	settled := false
 	err := r.withAdmin(ctx, nil, func(ctx context.Context, a admin) (err error) {
-		_, settled, err = r.carryAccess(ctx, a, s.Rebuilt)
+		_, settled, err = r.access().Carry(ctx, a, s.Rebuilt)
 		return err
 	})
 	switch {
@@ -176,7 +177,7 @@ func (r *Runner) open(ctx context.Context, s meta.Switchover) (wait, error) {
 		}
 	}
 	if len(deleted) > 0 {
-		_, err := r.Pushes.Fence(ctx, push.FenceCommand{Lift: true, Topics: deleted})
+		_, err := r.Pushes.Fence(ctx, fence.Command{Lift: true, Topics: deleted})
 		return wait{}, err
 	}
 	topics := r.returningTopics(s)
@@ -195,14 +196,14 @@ func (r *Runner) open(ctx context.Context, s meta.Switchover) (wait, error) {
 	var notes []string
 	err := r.withAdmin(ctx, nil, func(ctx context.Context, a admin) error {
 		// Once more, because removing a lock also removes an equal ACL of the user.
-		found, _, err := r.carryAccess(ctx, a, s.Rebuilt)
+		found, _, err := r.access().Carry(ctx, a, s.Rebuilt)
 		if err == nil {
 			notes, err = deleteTopics(ctx, a, s.Return.Delete)
 		}
 		if err != nil {
 			return err
 		}
-		return r.follow(ctx, found)
+		return r.access().Follow(ctx, found)
 	})
 	if err == nil && s.Rebuilt {
 		err = r.dropHidden(ctx)

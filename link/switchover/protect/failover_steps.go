@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -95,7 +95,7 @@ func (r *Runner) storeFences(ctx context.Context) (refusal string, _ error) {
 	if len(unfenced) == 0 {
 		return "", nil
 	}
-	_, err := r.Pushes.Fence(ctx, push.FenceCommand{Topics: unfenced})
+	_, err := r.Pushes.Fence(ctx, fence.Command{Topics: unfenced})
 	if obstacle.Of(err).Blocks() {
 		return err.Error(), nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -72,7 +72,7 @@ func (r *Runner) unfenceFollowers(ctx context.Context) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	_, err := r.Pushes.Fence(ctx, push.FenceCommand{Lift: true, Topics: topics})
+	_, err := r.Pushes.Fence(ctx, fence.Command{Lift: true, Topics: topics})
 	return err
 }
 

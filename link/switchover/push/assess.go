@@ -11,11 +11,14 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -36,7 +39,7 @@ type assessment struct {
 	input   bool              // as in plan.Returning
 }
 
-func (r *Runner) assess(ctx context.Context, target source.Target, login Login, list []*assessment) error {
+func (r *Runner) assess(ctx context.Context, target source.Target, login logins.Login, list []*assessment) error {
 	names := make([]string, len(list))
 	for i, a := range list {
 		names[i] = a.rec.Target.Name
@@ -45,28 +48,28 @@ func (r *Runner) assess(ctx context.Context, target source.Target, login Login, 
 	if err != nil {
 		return err
 	}
-	asked := surveyAsked{Login: login, Topics: map[kafka.TopicID]surveyed{}}
+	asked := writer.SurveyAsked{Login: login, Topics: map[kafka.TopicID]writer.Surveyed{}}
 	var ranges []leaders.Range
 	for _, a := range list {
 		a.target, a.carried = found[a.rec.Target.Name], plan.CarriedConfigs(nil, a.topic.Configs, r.link.Settings().Configs.Include)
 		if denied := a.denied(string(source.Read), string(source.DescribeConfigs)); len(denied) > 0 {
-			a.err = &spoiled{mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
-				"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name)}
+			a.err = errcode.Final(mirror.Authorization, fmt.Sprintf("The principal needs READ and DESCRIBE_CONFIGS on topic '%s' of the other "+
+				"cluster. If it may write there, the lock has shut it out, because hawser has the wrong name for it.", a.rec.Target.Name))
 			continue
 		}
 		a.createsLost()
 		asked.Topics[a.topic.ID], ranges = a.question(a.img, r.broker.Now().UnixMilli()), append(ranges, leaders.Whole(a.topic)...)
 	}
-	surveys, missing := surveyQuery.Await(ctx, r.leader, ranges, asked)
+	surveys, missing := writer.SurveyQuery.Await(ctx, r.leader, ranges, asked)
 	for _, a := range list {
 		for p := int32(0); p < a.topic.Partitions && a.err == nil; p++ {
 			switch one, known := surveys[a.topic.ID][p]; {
 			case !known:
 				a.err = missing
 			case one.Spoiled:
-				a.err = &spoiled{mirror.Reason(one.Problem.Code), fmt.Sprintf("In partition %d, %s.", p, one.Problem.Text)}
+				a.err = errcode.Final(mirror.Reason(one.Problem.Code), fmt.Sprintf("In partition %d, %s.", p, one.Problem.Text))
 			case one.Problem.Code != "":
-				a.err = &partitionError{p, one.Problem}
+				a.err = partitionError(p, one.Problem)
 			default:
 				a.facts.Parts = append(a.facts.Parts, one.Survey)
 			}
@@ -82,7 +85,7 @@ func (r *Runner) assess(ctx context.Context, target source.Target, login Login, 
 }
 
 // question sets the facts that do not depend on the logs, and returns what the leaders need to find the others.
-func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
+func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	t, rec := a.target, a.rec
 	known := t.Exists && t.ID == rec.Target.ID && (rec.Failback || !t.ID.IsZero())
 	// The first check stores the ID of the topic that it has found. That does not give another topic the bytes that were mirrored.
@@ -124,7 +127,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) surveyed {
 	for _, part := range translated {
 		a.facts.Earlier = append(a.facts.Earlier, plan.PushPart(part))
 	}
-	return surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
+	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier,
 		Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
 }
@@ -187,4 +190,37 @@ func (a *assessment) applyTo(rec *meta.Push) {
 	case t.Configs == nil:
 		t.Replicas, t.Configs = cmp.Or(t.Replicas, -1), a.carried
 	}
+}
+
+// createsLost lets the failback of a whole link create a topic that the source lacks. That deletes nothing, so it needs no option.
+func (a *assessment) createsLost() {
+	if a.rec.Whole != nil && a.rec.Stage == "" && a.asked != plan.Recreate && !a.target.Exists {
+		a.asked, a.rec.Whole = plan.Recreate, &meta.PushWhole{Creates: true}
+	}
+}
+
+// refuseFound refuses to delete a topic that has appeared on the source since the command.
+func (a *assessment) refuseFound() string {
+	if a.rec.Whole == nil || !a.rec.Whole.Creates || !a.target.Exists {
+		return ""
+	}
+	return fmt.Sprintf("Someone has created topic '%s' on the source meanwhile. Repeat the command.", a.rec.Target.Name)
+}
+
+// keepsSourceState reports whether the failback of a whole link may return to what the source has without a question. Its failover has only
+// removed parts of transactions, and its window only delays deletions. A state that the operator has chosen is different (rule K5).
+func keepsSourceState(rec *meta.Push, m *meta.Mirror) bool {
+	return rec.Whole != nil && (m.Rewind == nil || m.Rewind.Consistent && m.Rewind.AsOfMs == 0)
+}
+
+// refuseMirror says why a topic cannot go to one that is a mirror topic itself, or is failing back to it (rule T6). It is empty if it can.
+func (r *Runner) refuseMirror(ctx context.Context, a *assessment) string {
+	if a.target.Configs[plan.ConfigMirrorLink] == "" {
+		return ""
+	}
+	if plan.IsMirror(a.target.Configs) && a.plan.Method.Writes() {
+		return fmt.Sprintf("Topic '%s' is a mirror topic on the other cluster, so it accepts no records. If it mirrors this topic, run 'hawser "+
+			"mirror reverse-and-start' there. Otherwise, promote it or fail it over first.", a.rec.Target.Name)
+	}
+	return r.link.Loop(ctx, a.topic.Name, a.rec.Target.Name, a.target.Configs)
 }

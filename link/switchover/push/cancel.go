@@ -6,10 +6,12 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -17,12 +19,12 @@ import (
 func (r *Runner) thaw(ctx context.Context) {
 	img := r.broker.Metadata.Image()
 	var jobs []*job
-	for _, rec := range r.records(img) {
+	for _, rec := range stored.PushesOver(img, r.id) {
 		if rec.Failback && !stored.StageOf(rec).ReadOnly() && img.Topics[rec.Topic] != nil && stored.FrozenFor(img, rec) {
 			jobs = append(jobs, r.jobOf(img, rec))
 		}
 	}
-	r.changeRoles(ctx, jobs, roleAsked{})
+	r.changeRoles(ctx, jobs, writer.RoleAsked{})
 }
 
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
@@ -52,20 +54,20 @@ func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) er
 // tidy removes what pushes have left when they ended. It reports whether the link has pushes.
 func (r *Runner) tidy(ctx context.Context) bool {
 	img := r.broker.Metadata.Image()
-	records, runs := r.records(img), map[kafka.TopicID]bool{}
+	records, runs := stored.PushesOver(img, r.id), map[kafka.TopicID]bool{}
 	for _, rec := range records {
 		runs[rec.Run] = true
 		if stored.Running(rec) {
 			continue
 		}
 		if err := r.tidyAfter(ctx, img, rec); err != nil && ctx.Err() == nil {
-			r.show(r.jobOf(img, rec), problemOf(err))
+			r.show(r.jobOf(img, rec), errcode.Problem(err))
 		}
 	}
 	r.mu.Lock()
 	maps.DeleteFunc(r.lives, func(run kafka.TopicID, _ *live) bool { return !runs[run] })
 	r.mu.Unlock()
-	r.forgetLogins(ctx)
+	logins.Forget(ctx, r.broker, r.id, r.name)
 	return len(records) > 0
 }
 
@@ -93,37 +95,4 @@ func (r *Runner) tidyAfter(ctx context.Context, img *meta.Image, rec *meta.Push)
 		}
 		return changes, nil
 	})
-}
-
-// forgetLogins removes the credentials of commands whose pushes have all ended, and whose fences are lifted.
-func (r *Runner) forgetLogins(ctx context.Context) {
-	without := func(img *meta.Image) *meta.Link {
-		link := img.Links[r.id]
-		if link == nil {
-			return nil
-		}
-		next := *link
-		next.Secrets = maps.Clone(link.Secrets)
-		maps.DeleteFunc(next.Secrets, func(name string, _ meta.Secret) bool {
-			s := img.Switchovers[r.id]
-			kept := name == settings.AdminLogin && (s == nil || !s.ForgetAdmin || plan.Step(s.Step).Open())
-			return settings.IsLogin(name) && !kept && !stored.UsesLogin(img, r.id, name)
-		})
-		if len(next.Secrets) == len(link.Secrets) {
-			return nil
-		}
-		return &next
-	}
-	if without(r.broker.Metadata.Image()) == nil {
-		return
-	}
-	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-		if next := without(img); next != nil {
-			return []meta.Change{meta.PutLink(next)}, nil
-		}
-		return nil, nil
-	})
-	if err != nil && ctx.Err() == nil {
-		r.broker.Logger.Warn("cannot remove the credentials of a failback yet", "link", r.name, "error", err)
-	}
 }

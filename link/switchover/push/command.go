@@ -3,19 +3,17 @@ package push
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // Verb is what a command does.
@@ -56,74 +54,20 @@ type Command struct {
 	Whole        *Whole `json:"-"`
 }
 
-// Permission is an operation on a resource of the other cluster, with Kafka's names.
-type Permission struct{ Operation, ResourceType, Resource string }
-
-// Outcome is what a command did, or would do, to one topic.
-type Outcome struct {
-	Topic    string
-	Code     int32             // 0 for success, otherwise an HTTP status
-	Text     string            // the reason of Obstacle. Worded adds its remedies
-	Obstacle obstacle.Obstacle `json:"-"`
-	Method   plan.Method
-	Changes  []string // of the other cluster
-	Missing  []Permission
-	// OffsetsToFill is how many offsets must be used up before the first record, and FillTime estimates the time for that.
-	OffsetsToFill int64
-	FillTime      time.Duration
-	Warnings      []string
-	// Advice has the remedies of some warnings, by their text.
-	Advice map[string][]obstacle.Remedy `json:"-"`
-	Found  Found                        `json:"-"`
-}
-
-// JSON returns the outcome as REST shows it.
-func (o Outcome) JSON() api.PushOutcome {
-	out := api.PushOutcome{TopicName: o.Topic, ErrorCode: o.Code, ErrorMessage: o.Text, Method: string(o.Method), Changes: o.Changes,
-		OffsetsToFill: o.OffsetsToFill, FillMs: o.FillTime.Milliseconds(), Warnings: o.Warnings}
-	for _, p := range o.Missing {
-		out.MissingPermissions = append(out.MissingPermissions, api.MissingPermission{Operation: p.Operation, ResourceType: p.ResourceType,
-			ResourceName: p.Resource})
-	}
-	return out
-}
-
-// Worded returns the outcome with the remedies of its obstacle and warnings in their texts.
-func (o Outcome) Worded(word func(obstacle.Obstacle) string) Outcome {
-	o.Text = word(o.Obstacle)
-	o.Warnings = slices.Clone(o.Warnings)
-	for i, text := range o.Warnings {
-		o.Warnings[i] = word(obstacle.Obstacle{Reason: text, Remedies: o.Advice[text]})
-	}
-	return o
-}
-
-// refuse keeps the first obstacle of a topic.
-func (o *Outcome) refuse(why obstacle.Obstacle) {
-	if o.Code == 0 {
-		why.Topics = []string{o.Topic}
-		o.Code = 400
-		o.Text = why.Reason
-		o.Obstacle = why
-	}
-}
-
-func (o *Outcome) warn(text string, remedies ...obstacle.Remedy) {
-	o.Warnings = append(o.Warnings, text)
-	if len(remedies) > 0 {
-		o.Advice = with(o.Advice, text, remedies)
-	}
-}
-
-func obstacleOf(err error) obstacle.Obstacle {
-	return obstacle.First(obstacle.Of(err), obstacle.New(obstacle.TopicRefused, "%s", *kafka.MessageOf(err)))
+// Whole makes a command a part of the failback of a whole link. It changes all of its topics or none.
+type Whole struct {
+	Methods map[string]plan.Method // by topic. The others keep their offsets
+	// New has topics that were created on this cluster. They get a mirror record, and so become mirror topics in place.
+	New []string
+	// NoClients says that the operator has asked for Command.NoLock. It is also set without that, for a source that has no authorizer.
+	NoClients bool
 }
 
 // execution is a command that is being carried out.
 type execution struct {
 	*Runner
 	cmd   Command
-	login string // the name under which its credentials are stored
+	login logins.Login
 	// changes decides about the record of each topic that accepts the command, once more when it is stored.
 	changes map[*Outcome]func(*meta.Image) (*meta.Push, error)
 }
@@ -131,7 +75,7 @@ type execution struct {
 // Command carries out a command. It returns once that is stored: Run does the work. An error means that the other cluster cannot be used.
 func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	e := &execution{Runner: r, cmd: cmd, changes: map[*Outcome]func(*meta.Image) (*meta.Push, error){}}
-	e.chooseLogin()
+	e.login = logins.Choose(r.broker, r.id, cmd.Configs)
 	outcomes := make([]Outcome, len(cmd.Topics))
 	img, err := e.adopt(ctx)
 	if added := e.newMirrors(img); err == nil && len(added) > 0 {
@@ -199,8 +143,8 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		out.refuse(obstacleOf(err))
 		return nil
 	}
-	out.Method, e.changes[out] = methodOf(old), change
-	if verb := e.cmd.Verb; stored.Running(old) && fillStep(old).MayShow() && (verb == Delete || verb == Abandon) {
+	out.Method, e.changes[out] = stored.MethodOf(old), change
+	if verb := e.cmd.Verb; stored.Running(old) && stored.FillStep(old).MayShow() && (verb == Delete || verb == Abandon) {
 		out.Changes = append(out.Changes, "Delete the incomplete copy, because it still has fillers.")
 	}
 	return nil
@@ -219,8 +163,9 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 		return nil, fmt.Errorf("The push of topic '%s' was deleted meanwhile.", topic)
 	}
 	rec, stage, kind := *old, stored.StageOf(old), kindOf(old.Failback)
-	if e.replaces(old.Login) && !stage.Ended() { // a password can change in any stage
-		rec.Login, rec.Principal = e.login, cmp.Or(e.principal(), rec.Principal)
+	replaces := e.login.Replaces(old.Login) || e.login.Name != "" && e.cmd.Whole != nil
+	if replaces && !stage.Ended() { // a password can change in any stage
+		rec.Login, rec.Principal = e.login.Name, cmp.Or(e.principal(), rec.Principal)
 	}
 	rec.Principal = cmp.Or(e.cmd.Principal, rec.Principal)
 	if e.cmd.Verb == Abandon && slices.Contains([]plan.Stage{plan.Opening, plan.Fetching, plan.Replacing}, stage) {
@@ -242,20 +187,20 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 	case stage.Ended():
 		return nil, fmt.Errorf("The %s of topic '%s' has ended: it is %s. %s", kind, topic, stage, old.ErrorText)
 	case verb == Abandon, verb == Delete, verb == CancelFailback:
-		if why := plan.CannotCancel(stage, methodOf(old)); why != "" && verb != Abandon {
+		if why := plan.CannotCancel(stage, stored.MethodOf(old)); why != "" && verb != Abandon {
 			return nil, fmt.Errorf("The %s of topic '%s' can no longer be canceled, because %s. If that cluster has failed again, fail the "+
 				"topic over.", kind, topic, why)
 		}
 		rec.Stage, rec.StageMs, rec.Forget = string(plan.Canceling), e.broker.Now().UnixMilli(), verb == Delete
 		rec.Error, rec.ErrorText = "", ""
-	case e.methodFor(topic, old) != "" && e.methodFor(topic, old) != methodOf(old):
+	case e.methodFor(topic, old) != "" && e.methodFor(topic, old) != stored.MethodOf(old):
 		return nil, fmt.Errorf("The %s of topic '%s' is running with the method %s. Cancel it first.", kind, topic, old.Method)
 	case e.cmd.LiveWins && leavesKeys(old) && !stage.HoldsCommits():
 		return nil, fmt.Errorf("The failback of topic '%s' leaves unmirrored keys as they are on the source. Cancel it first. What it has copied "+
 			"is kept.", topic)
 	default:
 		rec.Finish = rec.Finish || verb == Complete || verb == Failback && !e.cmd.Prepare
-		if e.cmd.Whole != nil && !stage.ReadOnly() && methodOf(old).Writes() {
+		if e.cmd.Whole != nil && !stage.ReadOnly() && stored.MethodOf(old).Writes() {
 			rec.Whole, rec.NoLock = cmp.Or(rec.Whole, &meta.PushWhole{}), rec.NoLock || e.cmd.NoLock
 		} else if verb == Failback && !e.cmd.Prepare { // the operator lets this topic return by itself
 			rec.Whole = nil
@@ -277,7 +222,7 @@ func leavesKeys(rec *meta.Push) bool {
 func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*assessment, error) {
 	now := e.broker.Now().UnixMilli()
 	rec := &meta.Push{Link: e.id, Topic: topic.ID, Run: e.broker.NewID(), Failback: e.cmd.Verb == Failback, StageMs: now, SinceMs: now,
-		Login: e.login, NoLock: e.cmd.NoLock, AcceptDifference: e.cmd.AcceptDifference, Target: meta.PushTarget{Name: topic.Name, Replicas: e.cmd.Replicas}}
+		Login: e.login.Name, NoLock: e.cmd.NoLock, AcceptDifference: e.cmd.AcceptDifference, Target: meta.PushTarget{Name: topic.Name, Replicas: e.cmd.Replicas}}
 	rec.Merge = &meta.PushMerge{LiveWins: e.cmd.LiveWins}
 	if err := e.checkTopic(img, topic); err != nil {
 		return nil, err
@@ -292,6 +237,9 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 		rec.Whole = &meta.PushWhole{}
 	}
 	a := &assessment{rec: rec, topic: topic, asked: e.methodFor(topic.Name, old), prepare: e.cmd.Prepare, img: img}
+	if err := plan.MayChange(rec.Target.Name); err != nil && a.asked != plan.DiscardWrites {
+		return nil, err
+	}
 	if old == nil {
 		return a, nil
 	}
@@ -316,13 +264,13 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}
-	switch method := methodOf(old); {
+	switch method := stored.MethodOf(old); {
 	case method == plan.TranslateOffsets:
 		rec.Merge.Appended = parts
 	case method != plan.SameOffsets || len(old.Parts) == 0: // otherwise, its check has found that nothing was appended
 		rec.Merge.Appended = old.Merged().Appended
 	}
-	switch method := methodOf(old); {
+	switch method := stored.MethodOf(old); {
 	case a.asked == plan.TranslateOffsets:
 		a.earlier, rec.Merge.Appended = rec.Merge.Appended, nil
 		if method == plan.TranslateOffsets || a.earlier != nil {
@@ -392,10 +340,10 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 					}
 				}
 			}
-			return e.withLink(img, changes)
+			return e.login.Store(img.Links[e.id], changes)
 		})
 		if err != nil {
-			return &localError{fmt.Errorf("store the command: %w", err)}
+			return errcode.Local(fmt.Errorf("store the command: %w", err))
 		}
 		for i, rec := range after {
 			if old := before[i]; old == nil || old.Run != rec.Run {
@@ -408,19 +356,14 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 	return nil
 }
 
-// withLink adds the command's credentials to the link, in the transaction of the pushes that use them.
-func (e *execution) withLink(img *meta.Image, changes []meta.Change) ([]meta.Change, error) {
-	switch link := img.Links[e.id]; {
-	case link == nil:
-		return nil, errors.New("the link was deleted")
-	case len(changes) == 0:
-		return nil, nil
-	case e.login != "":
-		next, err := settings.WithLogin(link, e.login, e.cmd.Configs)
-		if err != nil {
-			return nil, err
-		}
-		return append(changes, meta.PutLink(next)), nil
+// methodFor returns the method that the command asks for. old is the last push of the topic, or nil.
+func (e *execution) methodFor(topic string, old *meta.Push) plan.Method {
+	switch w := e.cmd.Whole; {
+	case w == nil:
+		return e.cmd.Method
+	case old != nil && old.Target.Deleted && stored.StageOf(old) != plan.Complete: // the source has only an incomplete copy
+		return plan.Recreate
+	default:
+		return w.Methods[topic]
 	}
-	return append(changes, meta.KeepLink(e.id)), nil
 }

@@ -11,9 +11,10 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -152,20 +153,8 @@ func resetWarning(name string) string {
 	return text
 }
 
-// carriedConfigs returns the configs of this cluster that the target gets at the end, and says which others differ.
-func carriedConfigs(img *meta.Image, j *job, there map[string]string, include []string) (carried map[string]string, notes []string) {
-	if !j.Failback || there == nil {
-		return plan.CarriedConfigs(there, j.topic.Configs, include), nil
-	}
-	states := plan.ConfigStates{Here: j.topic.Configs, There: there, Include: include, Own: j.Merged().OwnConfigs}
-	if stop := outage.AtStop(img, img.Mirrors[j.Topic]); stop != nil {
-		states.Then = stop.Configs
-	}
-	return plan.MergeConfigs(states)
-}
-
 // finalConfigs returns the changes that give the target's topic the configs that it has after a push.
-func (r *Runner) finalConfigs(j *job, t plan.Target, carry bool) map[string]*string {
+func (r *Runner) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
 	final, before := map[string]*string{}, maps.Clone(t.Configs)
 	for name := range j.Target.Changed {
 		was := j.lasting(t, name)
@@ -174,8 +163,8 @@ func (r *Runner) finalConfigs(j *job, t plan.Target, carry bool) map[string]*str
 			final[name] = &was.Value
 		}
 	}
-	if carry {
-		carried, notes := carriedConfigs(r.broker.Metadata.Image(), j, before, r.link.Settings().Configs.Include)
+	if carries {
+		carried, notes := carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, before, r.link.Settings().Configs.Include)
 		j.live.notes = withNew(j.live.notes, notes)
 		for name, value := range carried {
 			final[name] = &value
@@ -210,7 +199,7 @@ func with[V any](m map[string]V, name string, value V) map[string]V {
 // configure changes topic configs, and returns the jobs whose configs all brokers of the target have.
 func (r *Runner) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
 	var failed map[string]error
-	err := r.change(ctx, func() (err error) {
+	err := leaders.Change(ctx, r.broker, func() (err error) {
 		failed, err = target.Configure(ctx, changes)
 		return err
 	})
@@ -270,7 +259,7 @@ func (r *Runner) setSingly(ctx context.Context, target source.Target, j *job, wa
 		if lost != nil {
 			return lost
 		}
-		err := r.change(ctx, func() error {
+		err := leaders.Change(ctx, r.broker, func() error {
 			failed, err := target.Configure(ctx, map[string]map[string]*string{j.Target.Name: some})
 			return cmp.Or(err, failed[j.Target.Name])
 		})

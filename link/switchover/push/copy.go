@@ -11,10 +11,12 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -36,7 +38,7 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	writing := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.method().Writes() })
 	r.syncShape(ctx, target, writing)
 	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
-	caughtUp, err := r.round(ctx, target, inRound, func(p Progress, before Progress) bool {
+	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
 		return p.Known && (p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
@@ -64,7 +66,7 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 }
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
-func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before Progress) bool) ([]*job, error) {
+func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.restamps })
 	if len(jobs) == 0 {
 		return nil, nil
@@ -75,11 +77,11 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 		r.oldAfter, r.expiresAt = target.ProducerExpiration(ctx)/2, now.Add(time.Minute)
 	}
 	byTopic, ranges := steps(jobs)
-	asked := roundAsked{byTopic, r.oldAfter, roundTime}
+	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime}
 	if jobs[0].stage() == plan.Copying {
 		asked.Time = r.copyTime(r.movedAt)
 	}
-	found, missing := roundQuery.Ask(ctx, r.leader, ranges, asked)
+	found, missing := writer.RoundQuery.Ask(ctx, r.leader, ranges, asked)
 	var due []*job
 	passed := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		before, parts := j.live.parts, found[j.Topic]
@@ -91,11 +93,11 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 			one, known := parts[p]
 			switch {
 			case one.Spoiled:
-				return false, &spoiled{mirror.Reason(one.Problem.Code), spoiledText(j, p, one.Problem)}
+				return false, errcode.Final(mirror.Reason(one.Problem.Code), spoiledText(j, p, one.Problem))
 			case !known:
 				err = cmp.Or(err, missing)
 			case one.Problem.Code != "":
-				err = cmp.Or(err, error(&partitionError{p, one.Problem}))
+				err = cmp.Or(err, partitionError(p, one.Problem))
 				j.live.syncedAt = time.Time{} // someone may have changed a config
 			case one.Pushed.Local < one.Stable || one.Compared != one.Pushed || !one.Known:
 				r.busy = r.busy || one != before[p]
@@ -128,7 +130,7 @@ func spoiledText(j *job, partition int32, problem plan.Problem) string {
 func progressOf(j *job) []meta.PushPart {
 	parts := make([]meta.PushPart, j.topic.Partitions)
 	for p := range j.topic.Partitions {
-		part := partOf(j.Push, p)
+		part := stored.PartOf(j.Push, p)
 		if now := j.live.parts[p]; now.Known && now.Compared.Local >= part.Local {
 			part.Local, part.Target, part.Truncations = now.Compared.Local, now.Compared.Target, now.Truncations
 			if now.CleanedTo > part.Cut { // rule T2
@@ -144,7 +146,7 @@ func storeProgress(j *job, rec *meta.Push) {
 	if j.method().Writes() {
 		rec.Parts = progressOf(j)
 	}
-	if fillStep(rec).Open() {
+	if stored.FillStep(rec).Open() {
 		changeFill(rec, func(fill *meta.PushFill) {
 			for p := range fill.Parts {
 				fill.Parts[p].Filled = max(fill.Parts[p].Filled, j.live.parts[int32(p)].Filled)
@@ -171,7 +173,7 @@ func (r *Runner) syncShape(ctx context.Context, target source.Target, jobs []*jo
 			}
 		}
 		if failure != nil {
-			j.live.syncProblem = problemOf(failure)
+			j.live.syncProblem = errcode.Problem(failure)
 		}
 		if t := found[j.Target.Name]; err == nil {
 			j.live.restamps = nil
@@ -202,7 +204,7 @@ func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, 
 			}
 		}
 	}
-	return r.change(ctx, func() error {
+	return leaders.Change(ctx, r.broker, func() error {
 		failed, err := target.Configure(ctx, changes)
 		return cmp.Or(err, failed[j.Target.Name])
 	})
@@ -223,17 +225,17 @@ func (r *Runner) drain(ctx context.Context, target source.Target, jobs []*job) e
 	}
 	r.syncShape(ctx, target, writing)
 	now := r.broker.Now()
-	sealed, err := r.round(ctx, target, writing, func(p, _ Progress) bool { return p.Sealed || plant.On("drained-unsealed") })
+	sealed, err := r.round(ctx, target, writing, func(p, _ writer.Progress) bool { return p.Sealed || plant.On("drained-unsealed") })
 	if err != nil {
 		return err
 	}
 	sealed = r.filter(ctx, sealed, func(j *job) (bool, error) {
 		if j.live.lacks != "" {
-			return false, &notCaughtUp{"the topic is a mirror topic that has not caught up: " + j.live.lacks}
+			return false, errcode.New(mirror.LagNotZero, "the topic is a mirror topic that has not caught up: "+j.live.lacks)
 		}
 		// A push does not make its topic read-only, so a record that came later would never arrive.
 		if quiet := r.link.Settings().PromoteQuiet; !j.Failback && quiet > 0 && now.Sub(j.live.writtenAt) < quiet {
-			return false, &notCaughtUp{fmt.Sprintf("the topic has had new records in the last %v (promote.quiet.ms). Stop its producers", quiet)}
+			return false, errcode.New(mirror.LagNotZero, fmt.Sprintf("the topic has had new records in the last %v (promote.quiet.ms). Stop its producers", quiet))
 		}
 		return true, nil
 	})
@@ -248,14 +250,6 @@ func (r *Runner) drain(ctx context.Context, target source.Target, jobs []*job) e
 		func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) })
 }
 
-// notCaughtUp means that a push cannot know yet that it has all records.
-type notCaughtUp struct{ text string }
-
-func (e *notCaughtUp) Error() string { return e.text }
-
-// ReasonCode implements errcode.Reasoned.
-func (*notCaughtUp) ReasonCode() string { return string(mirror.LagNotZero) }
-
 // freeze ends the open transactions of failbacks, and has their partitions store their ends. It returns the jobs that need no more of that.
 func (r *Runner) freeze(ctx context.Context, jobs []*job) []*job {
 	frozen := func(j *job) (bool, error) {
@@ -267,7 +261,7 @@ func (r *Runner) freeze(ctx context.Context, jobs []*job) []*job {
 			return false, nil
 		}
 		return r.endTransactions(ctx, j)
-	}), roleAsked{})
+	}), writer.RoleAsked{})
 	return r.filter(ctx, jobs, frozen)
 }
 
@@ -282,7 +276,7 @@ func (r *Runner) endTransactions(ctx context.Context, j *job) (done bool, _ erro
 	}
 	aborted, err := leaders.Abort(ctx, r.broker, stored.NewMirror(r.broker.Metadata.Image().Mirrors[j.Topic], j.topic))
 	if err != nil {
-		return false, &localError{fmt.Errorf("abort open transactions: %w", err)}
+		return false, errcode.Local(fmt.Errorf("abort open transactions: %w", err))
 	}
 	r.broker.Logger.Warn("open transactions were aborted for a failback", "link", r.name, "topic", j.topic.Name, "transactions", aborted)
 	return true, nil
@@ -292,17 +286,17 @@ func (r *Runner) endTransactions(ctx context.Context, j *job) (done bool, _ erro
 const transactionGrace = time.Second
 
 // changeRoles has the leaders change the roles of partitions, and returns the jobs for which all have done so.
-func (r *Runner) changeRoles(ctx context.Context, jobs []*job, asked roleAsked) []*job {
+func (r *Runner) changeRoles(ctx context.Context, jobs []*job, asked writer.RoleAsked) []*job {
 	if len(jobs) == 0 {
 		return nil
 	}
 	var ranges []leaders.Range
 	asked.Steps, ranges = steps(jobs)
-	failed, missing := roleQuery.Ask(ctx, r.leader, ranges, asked)
+	failed, missing := writer.RoleQuery.Ask(ctx, r.leader, ranges, asked)
 	return r.filter(ctx, jobs, func(j *job) (bool, error) {
 		for p := range j.topic.Partitions {
 			if why, known := failed[j.Topic][p]; !known || why != "" {
-				return false, cmp.Or(missing, error(&localError{errors.New(why)}))
+				return false, cmp.Or(missing, errcode.Local(errors.New(why)))
 			}
 		}
 		return true, nil

@@ -9,16 +9,17 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
-	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // The steps of a push with fillers. No consumer may get one, so they are gone before the topic can be read, or the topic is (rule F12).
 
-func (j *job) fillStep() plan.FillStep { return fillStep(j.Push) }
+func (j *job) fillStep() plan.FillStep { return stored.FillStep(j.Push) }
 
 // chooseFillers decides whether a push gets fillers.
 func (v review) chooseFillers(a *assessment, out *Outcome) {
@@ -26,7 +27,7 @@ func (v review) chooseFillers(a *assessment, out *Outcome) {
 		!plan.WorthFilling(a.facts.Parts) {
 		return
 	}
-	lock, whyNot := plan.ReadLock(v.acls, a.rec.Target.Name, a.rec.Principal)
+	lock, whyNot := plan.ReadLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal)
 	whyNot = cmp.Or(v.noACLs, whyNot)
 	if whyNot == "" && a.rec.NoLock {
 		whyNot = "the topic has no lock"
@@ -122,7 +123,7 @@ func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []
 			return nil, why
 		}
 		if !j.NoLock {
-			_, reasons[j] = plan.ReadLock(without(existing, lockOf(j.Push)), j.Target.Name, j.Principal)
+			_, reasons[j] = plan.ReadLock(plan.WithoutACLs(existing, stored.PlanACLs(j.Target.Lock)), j.Target.Name, j.Principal)
 		}
 		if why != nil {
 			reasons[j] = why.Error()
@@ -144,14 +145,6 @@ func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []
 		return slices.DeleteFunc(jobs, func(j *job) bool { return slices.Contains(filling, j) }), err
 	}
 	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != plan.Preparing }), nil
-}
-
-// hidesFillers reports whether the lock of a push keeps out consumers too.
-func hidesFillers(rec *meta.Push) bool {
-	if step := fillStep(rec); step != plan.FillPlanned {
-		return step.Open()
-	}
-	return plan.Stage(rec.Stage) == plan.Preparing && !plant.On("fillers-not-hidden")
 }
 
 // fill takes the pushes with fillers to their next step, if they are ready for it. Those that write have just had their round.
@@ -189,11 +182,11 @@ func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) er
 		r.mu.Unlock()
 	}
 	return r.advance(ctx, done, "", func(j *job, rec *meta.Push) {
-		if fillStep(rec) == from[j] {
+		if stored.FillStep(rec) == from[j] {
 			storeProgress(j, rec)
 			changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(from[j].Next()) })
 		}
-		if !fillStep(rec).Open() {
+		if !stored.FillStep(rec).Open() {
 			rec.Warnings = slices.DeleteFunc(slices.Clone(rec.Warnings), func(text string) bool { return text == fillersShow })
 		}
 	})
@@ -202,7 +195,7 @@ func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) er
 // atLimit reports whether all partitions were compared up to where the step ends.
 func (j *job) atLimit() bool {
 	for p, part := range progressOf(j) {
-		if part.Local < fillPart(j.Push, int32(p)).Limit(j.fillStep()) {
+		if part.Local < stored.FillPart(j.Push, int32(p)).Limit(j.fillStep()) {
 			return false
 		}
 	}
@@ -252,9 +245,9 @@ func (r *Runner) dropFilled(ctx context.Context, target source.Target, jobs []*j
 		if !slices.Contains(filled, j) || !t.Exists || t.ID != j.Target.ID {
 			return true, checkVisible(j, t)
 		}
-		err := r.checkOnlyCopy(ctx, target, j, t)
+		err := r.leader.CheckOnlyCopy(ctx, target, j.Push, t)
 		if err == nil {
-			err = r.change(ctx, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
+			err = leaders.Change(ctx, r.broker, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
 		}
 		if err != nil {
 			return false, fmt.Errorf("topic '%s' has fillers on the other cluster, so it must be deleted there before it can be unlocked: %w", j.Target.Name, err)
@@ -262,44 +255,4 @@ func (r *Runner) dropFilled(ctx context.Context, target source.Target, jobs []*j
 		r.busy = true
 		return false, nil
 	}), nil
-}
-
-// checkOnlyCopy returns an error unless the push has written all that the target's topic has.
-func (r *Runner) checkOnlyCopy(ctx context.Context, target source.Target, j *job, t plan.Target) error {
-	errs := make([]error, t.Partitions)
-	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(errs), func(p int, open source.Open) {
-		var found source.Producing
-		remote, err := open(target, kafka.TopicPartition{Topic: j.Target.Name, Partition: int32(p)}, t.ID, true)
-		if err == nil {
-			found, err = remote.Producer(plan.PushProducer)
-		}
-		if err == nil && (!found.Known || found.Sequence != sequenceAt(found.End)) { // otherwise, each offset has had a sequence number
-			err = checkPushed(remote, p, max(partOf(j.Push, int32(p)).Target, found.Start), found.End)
-		}
-		errs[p] = err
-	})
-	return cmp.Or(errs...)
-}
-
-// checkPushed returns an error unless a range that was not compared is short, and has only batches and markers of pushes.
-func checkPushed(remote source.Partition, partition int, from, to kafka.Offset) error {
-	const pagesMax = 64
-	errForeign := kafka.Errorf(kafka.InvalidRequest, "partition %d may have records of someone else. Save what you need, and delete the topic yourself",
-		partition)
-	for pages := 0; from < to; pages++ {
-		if pages == pagesMax {
-			return errForeign
-		}
-		read, err := fetchWhole(remote, from)
-		if err != nil {
-			return err
-		}
-		for b, err := range read.All() {
-			if err != nil || !plan.Pushed(b) {
-				return cmp.Or(err, errForeign)
-			}
-			from = b.NextOffset()
-		}
-	}
-	return nil
 }

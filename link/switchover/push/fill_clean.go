@@ -9,8 +9,12 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
 // Each replica has its own cleaner, and can become the leader. A cleaner works from the log start on, so the last filler is the last to go.
@@ -54,7 +58,7 @@ func (r *Runner) isClean(ctx context.Context, target source.Target, j *job) (boo
 	for _, brokers := range copies {
 		on := &replicas{target, brokers}
 		for p, b := range bounds {
-			if fillPart(j.Push, int32(p)).Filled > b.Start {
+			if stored.FillPart(j.Push, int32(p)).Filled > b.Start {
 				all = append(all, replica{on, int32(p)})
 			}
 		}
@@ -73,7 +77,7 @@ func (r *Runner) isClean(ctx context.Context, target source.Target, j *job) (boo
 
 func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 	longest := slices.MaxFunc(dirty, func(a, b replica) int {
-		return cmp.Compare(fillPart(j.Push, a.partition).Filled, fillPart(j.Push, b.partition).Filled)
+		return cmp.Compare(stored.FillPart(j.Push, a.partition).Filled, stored.FillPart(j.Push, b.partition).Filled)
 	})
 	j.live.unclean, j.live.notBefore = longest.partition, r.broker.Now().Add(cleanPoll)
 	if r.broker.Now().Sub(j.live.settledAt) < cleanPatience {
@@ -86,9 +90,9 @@ func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 	} else if j.Failback { // it cannot be canceled once the source's topic is deleted
 		end = "run 'hawser mirror failover " + j.topic.Name + "'"
 	}
-	return &notCaughtUp{fmt.Sprintf("the cleaner of broker %d on the other cluster has not removed the fillers of partition %d yet. A large partition "+
+	return errcode.New(mirror.LagNotZero, fmt.Sprintf("the cleaner of broker %d on the other cluster has not removed the fillers of partition %d yet. A large partition "+
 		"takes time. If that cleaner does not run, set push.fillers.enable=false on the link, %s, and begin the copy again",
-		longest.on.brokers.List[longest.partition].Broker, longest.partition, end)}
+		longest.on.brokers.List[longest.partition].Broker, longest.partition, end))
 }
 
 // withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.
@@ -97,7 +101,7 @@ func (r *Runner) withFillers(ctx context.Context, j *job, list []replica) (dirty
 	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(list), func(i int, open source.Open) {
 		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)
 		if err == nil {
-			clean[i], err = lacksRecord(remote, fillPart(j.Push, list[i].partition).Filled-1)
+			clean[i], err = writer.LacksRecord(remote, stored.FillPart(j.Push, list[i].partition).Filled-1)
 		}
 		errs[i] = err
 	})
@@ -107,30 +111,4 @@ func (r *Runner) withFillers(ctx context.Context, j *job, list []replica) (dirty
 		}
 	}
 	return dirty, cmp.Or(errs...)
-}
-
-// lacksRecord reports whether a log has passed an offset, and has no record there.
-func lacksRecord(remote source.Partition, at kafka.Offset) (bool, error) {
-	read, _, err := remote.Fetch(at, kafka.ReadUncommitted)
-	if err != nil {
-		return false, err
-	}
-	for b, err := range wholeBatches(read).All() {
-		if err == nil {
-			err = b.CheckCRC()
-		}
-		if err != nil {
-			return false, err
-		}
-		if b.NextOffset() <= at {
-			continue
-		}
-		for record, err := range b.Records(plainMax) {
-			if err != nil || record.Offset >= at {
-				return err == nil && record.Offset > at, err
-			}
-		}
-		return true, nil
-	}
-	return false, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -50,13 +51,13 @@ func (r *Runner) handOver(ctx context.Context, target source.Target, jobs []*job
 		}
 		return true, leaders.CopyTails(ctx, r.broker, j.topic, into.ID, tails(j.Ranges))
 	})
-	handed, err := r.commitGroups(ctx, target, jobs)
+	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
 		return err
 	}
 	note := func(j *job, rec *meta.Push) {
-		rec.Ranges, rec.Warnings = nil, withNew(rec.Warnings, handed[j].warnings())
-		rec.ChangeMerge(func(m *meta.PushMerge) { m.Translated, m.Behind = handed[j].translated, handed[j].behind })
+		rec.Ranges, rec.Warnings = nil, withNew(rec.Warnings, handed[j.Topic].Warnings())
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.Translated, m.Behind = handed[j.Topic].Translated, handed[j.Topic].Behind })
 	}
 	if jobs, err = r.awaitOthers(ctx, jobs, note); err != nil {
 		return err
@@ -79,7 +80,7 @@ func (r *Runner) open(ctx context.Context, target source.Target, jobs []*job) er
 	if err != nil {
 		return err
 	}
-	if lifted, err := r.liftFences(ctx, target, jobs); !lifted {
+	if lifted, err := r.fences.Lift(ctx, target, recordsOf(jobs)); !lifted {
 		return err
 	}
 	var pushes, failbacks []*job
@@ -93,10 +94,10 @@ func (r *Runner) open(ctx context.Context, target source.Target, jobs []*job) er
 	if err := r.advance(ctx, failbacks, plan.Fetching, restored); err != nil || len(pushes) == 0 {
 		return err
 	}
-	if err := r.syncACLs(ctx, target); err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
+	if err := r.access.SyncACLs(ctx, target); err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
 		return err
 	}
-	if err := r.releaseACLs(ctx, pushes); err != nil {
+	if err := r.access.ReleaseACLs(ctx, targetNames(pushes)); err != nil {
 		return err
 	}
 	return r.advance(ctx, pushes, plan.Complete, restored)
@@ -126,22 +127,39 @@ func (r *Runner) restore(ctx context.Context, target source.Target, jobs []*job,
 	if jobs, err = r.configure(ctx, target, jobs, changes); err != nil {
 		return nil, err
 	}
-	if !carry { // without the lock, the principal may no longer see the topic
+	if !carry { // plan.WithoutACLs the lock, the principal may no longer see the topic
 		reset := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 })
 		if err := r.advance(ctx, reset, "", func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
 			return nil, err
 		}
 	}
-	var locks []plan.ACL
-	for _, j := range jobs {
-		lock := lockOf(j.Push)
-		if f := r.fenceOf(j.Push); f != nil {
-			lock = without(lock, aclsOf(f))
-		}
-		locks = append(locks, lock...)
-	}
-	if gone, err := r.removeACLs(ctx, target, locks); !gone {
+	if gone, err := r.fences.Unlock(ctx, target, recordsOf(jobs)); !gone {
 		return nil, err
 	}
 	return jobs, nil
+}
+
+// letLiveWin gives the keys of the source's own records the values of this cluster. It runs in the stage OPENING: the values are final, the
+// source is still locked, and no record of this cluster can need the offsets any more.
+func (r *Runner) letLiveWin(ctx context.Context, j *job) (done bool, _ error) {
+	if !j.Merged().LiveWins {
+		return true, nil
+	}
+	byTopic, ranges := steps([]*job{j})
+	found, err := writer.LiveWinsQuery.Ask(ctx, r.leader, ranges, byTopic)
+	if err != nil {
+		return false, err
+	}
+	for p := range j.topic.Partitions {
+		if problem := found[j.Topic][p].Problem; problem.Code != "" {
+			return false, partitionError(p, problem)
+		}
+	}
+	if !found.Every(j.topic, func(f writer.Fetched) bool { return f.Done }) {
+		r.busy = true
+		return false, nil
+	}
+	return true, r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) {
+		rec.ChangeMerge(func(m *meta.PushMerge) { m.LiveWins = false })
+	})
 }

@@ -76,7 +76,7 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		info.Problem, info.KeepsUp = cmp.Or(l.problem, r.aclsError), l.keepsUp && info.Stage == plan.Copying
 		if f := l.pace.Forecast(); info.Stage == plan.Draining && info.Problem.Code == "" {
 			info.TimeLeft = f.Drain
-		} else if info.Stage == plan.Copying && !fillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
+		} else if info.Stage == plan.Copying && !stored.FillStep(rec).Open() && (info.Problem.Code == "" || f.LosesGround) {
 			info.TimeLeft, info.LosesGround = f.CatchUp, f.LosesGround
 		}
 		if info.LosesGround && info.Problem.Code == string(mirror.LagNotZero) && info.Method.KeepsOffsets() && !hasAgent {
@@ -108,14 +108,14 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 			continue
 		}
 		stage := stored.StageOf(rec)
-		info := Info{Link: link.Name, Topic: topic.Name, TargetTopic: rec.Target.Name, Failback: rec.Failback, Stage: stage, Method: methodOf(rec),
+		info := Info{Link: link.Name, Topic: topic.Name, TargetTopic: rec.Target.Name, Failback: rec.Failback, Stage: stage, Method: stored.MethodOf(rec),
 			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0, Quarantine: rec.Quarantine,
 			Error: plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
 		if !stage.HoldsCommits() && stage != plan.Complete {
 			info.TimeLeft = plan.TimeUnknown
 		}
 		for p := range topic.Partitions {
-			part := partOf(rec, p)
+			part := stored.PartOf(rec, p)
 			one := PartInfo{Partition: p, Lag: LagUnknown, Unchecked: LagUnknown, Compared: part.Local, TargetCompared: part.Target}
 			if stage.HoldsCommits() || stage == plan.Complete {
 				one.Lag, one.Unchecked = 0, 0

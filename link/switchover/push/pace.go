@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -13,6 +14,9 @@ import (
 
 // precedence is how long a push that has just moved comes before others. It ends, because such a push may wait for long.
 const precedence = 2 * time.Second
+
+// shortRound is the time for a round of a long copy meanwhile.
+const shortRound = 150 * time.Millisecond
 
 func (r *Runner) noteMove(rec *meta.Push) {
 	r.movedAt = r.broker.Now()
@@ -34,7 +38,7 @@ func (r *Runner) copyTime(moved time.Time) time.Duration {
 	if r.broker.Now().Sub(moved) < precedence {
 		return shortRound
 	}
-	return roundTime
+	return writer.RoundTime
 }
 
 // postponed reports whether a push must wait for read-only topics, because its stage does not work in short rounds.
@@ -69,4 +73,18 @@ func (r *Runner) measurePace(j *job, began time.Time, current bool) plan.Problem
 	}
 	return plan.Problem{Code: string(mirror.LagNotZero), Text: fmt.Sprintf("the copy loses ground. The topic gets %.0f offsets per second, and "+
 		"%.0f are copied. It stays writable. %s", f.Written, f.Copied, remedy)}
+}
+
+// markerRemedy says what helps a copy at the same offsets that is too slow.
+func (r *Runner) markerRemedy(j *job) string {
+	const limit = "At the same offsets, each transaction costs two round trips"
+	if !r.link.HasAgent() {
+		return limit + ", so it also helps to commit less often"
+	}
+	for p := range j.topic.Partitions {
+		if why := j.live.parts[p].AgentError; why != "" {
+			return limit + ", because the agent of the link fails: " + why
+		}
+	}
+	return "The agent of the link writes its transactions. It also helps to commit less often"
 }

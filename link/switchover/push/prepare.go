@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,10 +10,12 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -20,19 +23,6 @@ import (
 
 // settleTime is the wait after all brokers of the target show a change. They apply it to their logs, and finish running requests, after that.
 const settleTime = 200 * time.Millisecond
-
-// change changes the target, unless this broker has been replaced.
-func (r *Runner) change(ctx context.Context, do func() error) error {
-	if r.broker.Cluster != nil {
-		if err := leaders.CheckAlive(r.broker.Cluster); err != nil {
-			return err
-		}
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return do()
-}
 
 // settled reports whether settleTime has passed since it was first called in this stage.
 func (r *Runner) settled(j *job) bool {
@@ -42,15 +32,12 @@ func (r *Runner) settled(j *job) bool {
 	return r.broker.Now().Sub(j.live.settledAt) >= settleTime
 }
 
-// refused is the error of a push that finds what its command would have refused.
-func refused(text string) error { return &spoiled{mirror.InvalidRequest, text} }
-
-// blocked is refused for an obstacle. Its remedies are not stored, because they depend on what the next command finds.
+// blocked ends a push at an obstacle. Its remedies are not stored, because they depend on what the next command finds.
 func blocked(o obstacle.Obstacle) error {
 	if len(o.Remedies) == 0 {
-		return refused(o.Reason)
+		return errcode.Invalid(o.Reason)
 	}
-	return refused(o.Reason + " Run the command again, which names its options.")
+	return errcode.Invalid(o.Reason + " Run the command again, which names its options.")
 }
 
 // check compares both logs again. The command has done so, but the target could still change then.
@@ -70,7 +57,7 @@ func (r *Runner) check(ctx context.Context, target source.Target, jobs []*job) e
 		}
 	}
 	// The groups of an unknown topic are not kept.
-	groups, err := readSourceGroups(ctx, target, slices.DeleteFunc(slices.Clone(recreating), func(j *job) bool { return !found[j].facts.Known }))
+	groups, err := carry.ReadSourceGroups(ctx, target, targetNames(where(recreating, func(j *job) bool { return found[j].facts.Known })))
 	for _, j := range recreating {
 		failure := err
 		if failure == nil {
@@ -90,7 +77,7 @@ func (r *Runner) reassess(ctx context.Context, target source.Target, jobs []*job
 			list[i].asked = ""
 		}
 	}
-	if err := r.assess(ctx, target, Login{Name: jobs[0].Login}, list); err != nil {
+	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
 		return nil, err
 	}
 	found := map[*job]*assessment{}
@@ -101,7 +88,7 @@ func (r *Runner) reassess(ctx context.Context, target source.Target, jobs []*job
 		case a.plan.Obstacle.Blocks():
 			r.failed(ctx, j, blocked(a.plan.Obstacle))
 		case a.plan.Method != j.method():
-			r.failed(ctx, j, refused("Records were written to the topic while the failback began. Run the command again."))
+			r.failed(ctx, j, errcode.Invalid("Records were written to the topic while the failback began. Run the command again."))
 		default:
 			found[j] = a
 		}
@@ -110,8 +97,8 @@ func (r *Runner) reassess(ctx context.Context, target source.Target, jobs []*job
 }
 
 // planRecreate stores what must be saved of the source's topic before it is deleted.
-func (r *Runner) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there sourceGroups) error {
-	groups, shares := a.sharedOffsets(there.commits), a.sharedOffsets(there.shares)
+func (r *Runner) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there carry.SourceGroups) error {
+	groups, shares := a.sharedOffsets(there.Commits), a.sharedOffsets(there.Shares)
 	ranges, some := make([]meta.OffsetRange, a.target.Partitions), false
 	extra, err := r.allBounds(ctx, target, j.Target.Name, a.target.ID, len(a.facts.Parts), len(ranges))
 	if err != nil {
@@ -168,7 +155,7 @@ func (r *Runner) checkSaved(ctx context.Context, target source.Target, j *job) e
 	}
 	for p, saved := range j.Ranges {
 		if now[p].End != saved.To {
-			return differs("partition %d of the source has got more records while its own were saved, so its topic was not deleted. "+
+			return errcode.Differs("partition %d of the source has got more records while its own were saved, so its topic was not deleted. "+
 				"Stop its producers", p)
 		}
 	}
@@ -187,7 +174,7 @@ func (r *Runner) deleteTargets(ctx context.Context, target source.Target, jobs [
 		if err := r.checkSaved(ctx, target, j); err != nil { // once more, because much time can pass between two stages
 			return false, err
 		}
-		err := r.change(ctx, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
+		err := leaders.Change(ctx, r.broker, func() error { return target.DeleteTopic(ctx, j.Target.Name, j.Target.ID) })
 		if kafka.CodeOf(err) == kafka.TopicDeletionDisabled { // no request can try a deletion, and this stage cannot be canceled
 			err = blocked(changeRefused(j.Push, "the source deletes no topics (delete.topic.enable=false)"))
 		}
@@ -235,20 +222,20 @@ func (r *Runner) shape(ctx context.Context, target source.Target, j *job, t plan
 	case checkVisible(j, t) != nil:
 		return false, checkVisible(j, t)
 	case !t.Exists && j.Target.Created && j.Target.ID.IsZero():
-		return false, r.change(ctx, func() error {
+		return false, leaders.Change(ctx, r.broker, func() error {
 			return target.CreateTopic(ctx, j.Target.Name, partitions, j.Target.Replicas, j.Target.Configs)
 		})
 	case !t.Exists:
 		return false, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic '%s' does not exist on the other cluster", j.Target.Name)
 	case !j.Target.ID.IsZero() && t.ID != j.Target.ID:
-		return false, differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
+		return false, errcode.Differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
 	case j.Target.ID.IsZero() && j.Target.Created:
 		if err := r.checkNew(ctx, target, j, t); err != nil {
 			return false, err
 		}
 	}
 	if t.Partitions < partitions {
-		return false, r.change(ctx, func() error { return target.Widen(ctx, j.Target.Name, partitions) })
+		return false, leaders.Change(ctx, r.broker, func() error { return target.Widen(ctx, j.Target.Name, partitions) })
 	}
 	return true, nil
 }
@@ -276,8 +263,22 @@ func (r *Runner) checkNew(ctx context.Context, target source.Target, j *job, t p
 		foreign = slices.ContainsFunc(now, func(b plan.Bounds) bool { return b.End > 0 })
 	}
 	if foreign {
-		return differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+
+		return errcode.Differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+
 			"auto.create.topics.enable there", j.Target.Name)
 	}
 	return nil
+}
+
+// allBounds returns the bounds of the partitions of a topic of the target, from first on and below end.
+func (r *Runner) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]plan.Bounds, error) {
+	n := max(end-first, 0)
+	list, errs := make([]plan.Bounds, n), make([]error, n)
+	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, n, func(i int, open source.Open) {
+		remote, err := open(target, kafka.TopicPartition{Topic: topic, Partition: int32(first + i)}, id, true)
+		if err == nil {
+			list[i], err = remote.Bounds()
+		}
+		errs[i] = err
+	})
+	return list, cmp.Or(errs...)
 }

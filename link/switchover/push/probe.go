@@ -7,6 +7,8 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -25,7 +27,7 @@ func (r *Runner) probe(ctx context.Context, target source.Target) error {
 		return err
 	}
 	if !found[name].Exists {
-		return r.change(ctx, func() error {
+		return leaders.Change(ctx, r.broker, func() error {
 			return target.CreateTopic(ctx, name, 1, -1, scratchConfigs)
 		})
 	}
@@ -35,7 +37,7 @@ func (r *Runner) probe(ctx context.Context, target source.Target) error {
 	}
 	verdict := r.tryTwice(remote, true)
 	remote.Close()
-	if verdict != nil && !isSpoiled(verdict) {
+	if verdict != nil && !errcode.IsFinal(verdict) {
 		return fmt.Errorf("probe the other cluster with topic '%s': %w", name, verdict)
 	}
 	if err := target.DeleteTopic(ctx, name, found[name].ID); err != nil {
@@ -84,7 +86,7 @@ func (r *Runner) tryTwice(remote source.Partition, markers bool) error {
 	}
 	after, err := remote.Bounds()
 	if err == nil && after.End != want {
-		return refused(fmt.Sprintf("The other cluster cannot be written to at the same offsets. Three markers and two batches for two offsets "+
+		return errcode.Invalid(fmt.Sprintf("The other cluster cannot be written to at the same offsets. Three markers and two batches for two offsets "+
 			"have used %d offsets of a scratch topic. Only a copy with translated offsets is possible.", after.End-before.End))
 	}
 	return err

@@ -8,11 +8,12 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/partition"
 )
 
 // replace gives the topics the staged bytes, and makes them mirror topics.
@@ -24,7 +25,7 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 	jobs = r.filter(ctx, jobs, func(*job) (bool, error) { return true, tooOld })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.saveUnstaged(ctx, j) })
 	img := r.broker.Metadata.Image()
-	var asked roleAsked
+	var asked writer.RoleAsked
 	if link := img.Links[r.id]; link != nil {
 		asked.Source = link.RemoteClusterID
 	}
@@ -37,7 +38,7 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 		}
 		return true, nil
 	})
-	for _, j := range r.changeRoles(ctx, jobs, roleAsked{Replaced: true}) {
+	for _, j := range r.changeRoles(ctx, jobs, writer.RoleAsked{Replaced: true}) {
 		err := r.translateHere(ctx, j)
 		if err == nil {
 			err = r.mirrorAgain(ctx, j)
@@ -75,7 +76,7 @@ func (r *Runner) saveUnstaged(ctx context.Context, j *job) error {
 	for p, part := range j.Parts {
 		s, to := states[j.Topic][int32(p)], j.Ranges[p].From
 		if s.Offline != "" {
-			return &localError{kafka.Errorf(kafka.KafkaStorageError, "partition %d is offline: %s", p, s.Offline)}
+			return errcode.Local(kafka.Errorf(kafka.KafkaStorageError, "partition %d is offline: %s", p, s.Offline))
 		}
 		if j.method() == plan.TranslateOffsets && to > part.Floor { // it is unknown which of the pushed records the source has deleted
 			to = s.Synced
@@ -107,18 +108,6 @@ func stagedFromCuts(rec *meta.Push) bool {
 	return slices.EqualFunc(rec.Ranges, rec.Parts, func(one meta.OffsetRange, part meta.PushPart) bool { return one.From == part.Cut })
 }
 
-// replacements returns what a failback in the stage REPLACING does to each partition.
-func replacements(rec *meta.Push) []partition.Replacement {
-	list := make([]partition.Replacement, len(rec.Parts))
-	for p, part := range rec.Parts {
-		list[p] = partition.Replacement{From: max(part.Cut, 0), Same: plan.PushPart(part).Same(methodOf(rec))}
-		if p < len(rec.Ranges) {
-			list[p].To = rec.Ranges[p].To
-		}
-	}
-	return list
-}
-
 func (r *Runner) unstage(ctx context.Context, j *job, staging *meta.Topic) error {
 	states, err := leaders.AwaitStates(ctx, r.broker, leaders.Whole(staging))
 	if err != nil {
@@ -128,7 +117,7 @@ func (r *Runner) unstage(ctx context.Context, j *job, staging *meta.Topic) error
 	for p := range ranges {
 		s := states[staging.ID][int32(p)]
 		if s.Offline != "" {
-			return &localError{kafka.Errorf(kafka.KafkaStorageError, "partition %d of topic '%s' is offline: %s", p, staging.Name, s.Offline)}
+			return errcode.Local(kafka.Errorf(kafka.KafkaStorageError, "partition %d of topic '%s' is offline: %s", p, staging.Name, s.Offline))
 		}
 		ranges[p] = meta.OffsetRange{From: s.Start, To: s.Synced}
 	}

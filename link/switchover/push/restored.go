@@ -18,16 +18,13 @@ var restoreProblem = plan.Problem{Code: string(mirror.InvalidRequest), Text: met
 func (r *Runner) awaitRestore(ctx context.Context) (rest time.Duration) {
 	r.thaw(ctx)
 	r.replace(ctx, r.jobs(plan.Replacing))
-	img, problems := r.broker.Metadata.Image(), map[string]plan.Problem{}
-	for _, rec := range r.records(img) {
+	img := r.broker.Metadata.Image()
+	for _, rec := range stored.PushesOver(img, r.id) {
 		if !stored.StageOf(rec).Ended() {
 			r.show(r.jobOf(img, rec), restoreProblem)
 		}
 	}
-	for _, f := range r.fences(img) {
-		problems[f.Name] = restoreProblem
-	}
-	r.showFences(problems)
+	r.fences.Await(restoreProblem)
 	return retryAfter
 }
 
@@ -38,11 +35,12 @@ func (r *Runner) warnOfLeftovers(ctx context.Context, target source.Target, v re
 		return
 	}
 	if v.acls == nil {
-		v.acls, _ = target.ACLs(ctx) // a failback that writes nothing needs no permission for this
+		list, _ := target.ACLs(ctx) // a failback that writes nothing needs no permission for this
+		v.acls = new(plan.IndexACLs(list))
 	}
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {
-		for _, entry := range plan.LikeLock(v.acls, a.rec.Target.Name, a.rec.Principal) {
+		for _, entry := range plan.LikeLock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal) {
 			if !own[entry] {
 				a.out.Warnings = append(a.out.Warnings, "The source keeps the ACL "+entry.String()+", which can keep producers out. If an "+
 					"earlier failback or fence has left it, delete it afterwards, and check the topic's retention, compaction and timestamp configs.")

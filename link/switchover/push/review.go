@@ -14,15 +14,18 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
 // review says what a new push would change on the other cluster, and whether it may.
 type review struct {
-	include   []string // topic.config.sync.include
-	denied    []string // operations on the cluster
-	acls      []plan.ACL
-	noACLs    string // why they cannot be read or changed
-	probe     string // the scratch topic
+	include   []string       // topic.config.sync.include
+	denied    []string       // operations on the cluster
+	acls      *plan.ACLIndex // nil if no push writes
+	noACLs    string         // why they cannot be read or changed
+	probe     string         // the scratch topic
 	roundTrip time.Duration
 	fills     bool // push.fillers.enable
 	noClients bool // the operator keeps them away from the other cluster
@@ -43,8 +46,9 @@ func (r *Runner) newReview(ctx context.Context, target source.Target, writes boo
 		return v, fmt.Errorf("read the permissions, which needs Kafka 2.8 or later: %w", err)
 	}
 	between := r.broker.Now()
-	v.acls, err = target.ACLs(ctx)
+	acls, err := target.ACLs(ctx)
 	v.roundTrip = min(between.Sub(began), r.broker.Now().Sub(between)) // one of them may have opened a connection
+	v.acls = new(plan.IndexACLs(acls))
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
 		v.noACLs = "the cluster has no authorizer"
@@ -57,11 +61,6 @@ func (r *Runner) newReview(ctx context.Context, target source.Target, writes boo
 }
 
 const mayNotLock = "the principal needs ALTER and DESCRIBE on the cluster to create ACLs"
-
-func cannotLock(topic, why string, remedies ...obstacle.Remedy) obstacle.Obstacle {
-	return obstacle.New(obstacle.CannotLock, "Topic '%s' cannot be locked against other writers on the other cluster: %s.", topic, why).
-		With(remedies...).With(obstacle.NoLock)
-}
 
 // lockRemedies says what would make a lock possible.
 func (v review) lockRemedies(principal string) []obstacle.Remedy {
@@ -80,7 +79,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 	change := func(format string, args ...any) { out.Changes = append(out.Changes, fmt.Sprintf(format, args...)) }
 	need := func(operations ...string) {
 		for _, op := range a.denied(operations...) {
-			out.Missing = append(out.Missing, Permission{op, "TOPIC", a.rec.Target.Name})
+			out.lacks(op, "TOPIC", a.rec.Target.Name)
 		}
 	}
 	if a.plan.Method.Writes() {
@@ -112,7 +111,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 			"cluster, also on the other topics that have not returned yet.")
 	}
 	describeKeys(a, out)
-	carried, notes := carriedConfigs(a.img, &job{Push: a.rec, topic: a.topic}, a.target.Configs, v.include)
+	carried, notes := carry.Configs(a.img, a.rec, a.topic, a.target.Configs, v.include)
 	if !a.plan.Method.Writes() {
 		v.describeUndo(a, out, len(carried) > 0)
 		return
@@ -167,7 +166,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 	out.Changes = append(out.Changes, fmt.Sprintf("Append the records of about %d offsets, and commit the offsets of their groups.", offsets))
 	v.describeMarkers(a, out)
 	if a.plan.Method != plan.TranslateOffsets && slices.Contains(v.denied, "ALTER") && slices.Contains(v.denied, "CLUSTER_ACTION") {
-		out.Missing = append(out.Missing, Permission{"ALTER", "CLUSTER", "kafka-cluster"})
+		out.lacks("ALTER", "CLUSTER", "kafka-cluster")
 	}
 	if a.plan.Method == plan.TranslateOffsets && a.facts.MayLackTombstones() {
 		out.warn("Compaction may have removed tombstones that were written here. Their keys then stay on the source.")
@@ -175,7 +174,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 }
 
 func (v review) describeLock(a *assessment, out *Outcome) {
-	lock, whyNot := plan.Lock(v.acls, a.rec.Target.Name, a.rec.Principal)
+	lock, whyNot := plan.Lock(v.acls.Of(a.rec.Target.Name), a.rec.Target.Name, a.rec.Principal)
 	whyNot = cmp.Or(v.noACLs, whyNot)
 	switch {
 	case a.rec.NoLock:
@@ -183,7 +182,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 		for _, entry := range lock {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
 		}
-		if !slices.ContainsFunc(v.acls, func(entry plan.ACL) bool {
+		if !slices.ContainsFunc(v.acls.Of(a.rec.Target.Name), func(entry plan.ACL) bool {
 			return entry.LetsWrite(a.rec.Target.Name) && entry.Principal != a.rec.Principal
 		}) &&
 			a.target.Exists {
@@ -191,7 +190,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 				"or IAM identities, the lock does not stop them. Stop them yourself.")
 		}
 	case a.rec.Failback:
-		out.refuse(cannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
+		out.refuse(fence.CannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
 	default:
 		a.rec.NoLock = true
 		out.warn("The topic is not locked against other writers: "+whyNot+". One foreign record ends the push.", v.lockRemedies(a.rec.Principal)...)
@@ -208,4 +207,41 @@ func listed(lead string, configs map[string]string) string {
 		list = append(list, name+"="+configs[name])
 	}
 	return lead + strings.Join(list, ", ")
+}
+
+// longCopy is the time from which a command warns of the round trips of its markers.
+const longCopy = 10 * time.Second
+
+func (v review) describeMarkers(a *assessment, out *Outcome) {
+	if a.plan.Trips == 0 {
+		return
+	}
+	out.Changes = append(out.Changes, "Write a transaction marker for each offset without a record. Markers have the present time, so a search by "+
+		"time can return an earlier offset there.")
+	if wait := time.Duration(a.plan.Trips) * v.roundTrip; wait >= longCopy && !v.hasAgent {
+		out.warn(fmt.Sprintf("Offsets without a record cost the slowest partition about %d round trips of %v. So the "+
+			"copy takes at least %v, and catches up only with fewer than %.0f transactions per second in a partition.",
+			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), 0.5/v.roundTrip.Seconds()), obstacle.RunAgent, obstacle.TranslateOffsets)
+	}
+}
+
+// describeKeys names the keys that have two histories.
+func describeKeys(a *assessment, out *Outcome) {
+	u := a.facts.Unmirrored()
+	if u.Keys == 0 || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
+		return
+	}
+	keys := fmt.Sprintf("%d keys (%s)", u.Keys, strings.Join(u.SomeKeys[:min(len(u.SomeKeys), writer.KeysShown)], ", "))
+	if u.Keys == 1 {
+		keys = "1 key (" + u.SomeKeys[0] + ")"
+	}
+	if u.Partial {
+		keys = "more than " + keys
+	}
+	if a.facts.LiveWins {
+		out.Changes = append(out.Changes, "At the end, write this cluster's value, or a tombstone, for "+keys+".")
+		return
+	}
+	out.warn("Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
+		"the key was written here since.", obstacle.LiveWins)
 }

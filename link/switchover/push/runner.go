@@ -1,7 +1,6 @@
 package push
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -14,18 +13,23 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
 const (
-	// restIdle is the time between steps while pushes only wait for new records, and restNone while there are none.
+	// restIdle is the time between steps while pushes only wait for new records.
 	restIdle = 100 * time.Millisecond
-	restNone = 10 * time.Second
 	// retryAfter is how long a push waits after an error.
 	retryAfter = 500 * time.Millisecond
 	// stepMax limits the time for one stage of all pushes.
@@ -53,7 +57,10 @@ type Runner struct {
 	Schemas Schemas // nil for none
 
 	broker *local.Broker
-	leader *Leader
+	leader *writer.Leader
+	fences *fence.Keeper
+	groups carry.Groups
+	access carry.Access
 	link   Link
 	id     kafka.TopicID // the link's
 	name   string        // the link's
@@ -61,27 +68,24 @@ type Runner struct {
 	trying sync.Mutex    // held during a trial
 
 	// Used by Step alone:
-	busy                       bool // there is more to do at once
-	probed                     bool // the target has passed the probe
-	probesFailed               int
-	aclsAt                     time.Time
-	fencesTried, fencesChecked time.Time // any of them, and all
-	expiresAt                  time.Time // when oldAfter is read again
-	oldAfter                   time.Duration
-	movedAt, frozenAt          time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
+	busy              bool // there is more to do at once
+	probed            bool // the target has passed the probe
+	probesFailed      int
+	aclsAt            time.Time
+	expiresAt         time.Time // when oldAfter is read again
+	oldAfter          time.Duration
+	movedAt, frozenAt time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
 
-	mu            sync.Mutex              // guards the fields below, and those of live that Infos reads
-	lives         map[kafka.TopicID]*live // by run
-	interrupt     context.CancelFunc      // ends the current step
-	aclsError     plan.Problem
-	fenceProblems map[string]plan.Problem // by source topic
-	fenceNotes    map[string]fenceNotes   // the same
+	mu        sync.Mutex              // guards the fields below, and those of live that Infos reads
+	lives     map[kafka.TopicID]*live // by run
+	interrupt context.CancelFunc      // ends the current step
+	aclsError plan.Problem
 }
 
 // live is what the runner knows of a push beside its record.
 type live struct {
 	problem plan.Problem
-	parts   map[int32]Progress
+	parts   map[int32]writer.Progress
 	keepsUp bool // the last round has pushed and compared all that was there one round before, and little has come since
 	pace    plan.Pace
 
@@ -94,15 +98,15 @@ type live struct {
 	syncedAt     time.Time // of configs and partitions
 	committedAt  time.Time // of group offsets
 	syncProblem  plan.Problem
-	restamps     error                                   // why no record may be written: the target would replace its timestamp
-	lacks        string                                  // what a pushed mirror topic lacks of its own source
-	awaited      map[string]*string                      // configs that were set, but not seen on all brokers yet
-	translated   map[int32]map[kafka.Offset]kafka.Offset // the last group offsets, by partition
+	restamps     error              // why no record may be written: the target would replace its timestamp
+	lacks        string             // what a pushed mirror topic lacks of its own source
+	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
+	translated   writer.Translated
 
 	writtenAt time.Time // when the topic was last seen to grow
 	lockedAt  time.Time // when the lock was last checked
 	lockedFor string    // the principal then
-	measured  map[int32]measured
+	measured  map[int32]writer.Measured
 	unclean   int32    // a partition that was last seen with fillers
 	rolls     int      // how often segment.ms was lost while the fillers needed it
 	notes     []string // about configs, for the warnings at the end
@@ -116,12 +120,14 @@ type job struct {
 }
 
 func (j *job) stage() plan.Stage   { return stored.StageOf(j.Push) }
-func (j *job) method() plan.Method { return methodOf(j.Push) }
+func (j *job) method() plan.Method { return stored.MethodOf(j.Push) }
 
 // NewRunner makes the runner of a link. Run runs it.
-func NewRunner(leader *Leader, link Link, name string) *Runner {
+func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
+	of := carry.Link{Broker: leader.Broker, ID: leader.Link, Name: name, Settings: link.Settings}
 	return &Runner{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name, wakes: make(chan struct{}, 1),
-		lives: map[kafka.TopicID]*live{}}
+		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect},
+		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
 }
 
 // Wake makes Run look at what is stored.
@@ -182,7 +188,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		return r.awaitRestore(ctx)
 	}
 	if !r.tidy(ctx) {
-		return r.keepFences(ctx)
+		return r.fences.Step(ctx)
 	}
 	r.thaw(ctx)
 	r.replace(ctx, r.jobs(plan.Replacing))
@@ -190,13 +196,15 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		byLogin := map[string][]*job{}
 		for _, j := range r.jobs(s.stage) {
 			r.noteCommand(j)
-			if !r.postponed(j) && r.hasSchemas(ctx, j) {
+			if err := plan.MayChange(j.Target.Name); err != nil && j.method().Writes() && stored.Running(j.Push) && !s.stage.HoldsCommits() {
+				r.fail(ctx, j, errcode.Problem(err)) // an earlier version has begun it
+			} else if !r.postponed(j) && r.hasSchemas(ctx, j) {
 				byLogin[j.Login] = append(byLogin[j.Login], j)
 			}
 		}
 		for _, login := range slices.Sorted(maps.Keys(byLogin)) {
 			bounded, cancel := context.WithTimeout(ctx, stepMax)
-			target, err := r.leader.Connect(Login{Name: login})
+			target, err := r.leader.Connect(logins.Login{Name: login})
 			if err == nil {
 				r.keepLocks(bounded, target, byLogin[login])
 				err = s.do(r, bounded, target, byLogin[login])
@@ -213,22 +221,11 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.syncACLsInTime(ctx)
-	r.keepFences(ctx)
+	r.fences.Step(ctx)
 	if r.busy {
 		return 0
 	}
 	return restIdle
-}
-
-// records lists the pushes of the link in a fixed order.
-func (r *Runner) records(img *meta.Image) (list []*meta.Push) {
-	for _, rec := range img.Pushes {
-		if rec.Link == r.id {
-			list = append(list, rec)
-		}
-	}
-	slices.SortFunc(list, func(a, b *meta.Push) int { return bytes.Compare(a.Topic[:], b.Topic[:]) })
-	return list
 }
 
 func (r *Runner) jobOf(img *meta.Image, rec *meta.Push) *job {
@@ -243,7 +240,7 @@ func (r *Runner) jobOf(img *meta.Image, rec *meta.Push) *job {
 // jobs lists the pushes in a stage that need not wait.
 func (r *Runner) jobs(stage plan.Stage) (list []*job) {
 	img, now := r.broker.Metadata.Image(), r.broker.Now()
-	for _, rec := range r.records(img) {
+	for _, rec := range stored.PushesOver(img, r.id) {
 		if stored.StageOf(rec) != stage {
 			continue
 		}
@@ -254,36 +251,28 @@ func (r *Runner) jobs(stage plan.Stage) (list []*job) {
 	return list
 }
 
-func steps(jobs []*job) (map[kafka.TopicID]step, []leaders.Range) {
-	byTopic, ranges := map[kafka.TopicID]step{}, []leaders.Range{}
+func steps(jobs []*job) (map[kafka.TopicID]writer.Step, []leaders.Range) {
+	byTopic, ranges := map[kafka.TopicID]writer.Step{}, []leaders.Range{}
 	for _, j := range jobs {
-		byTopic[j.Topic], ranges = step{j.Run, j.stage()}, append(ranges, leaders.Whole(j.topic)...)
+		byTopic[j.Topic], ranges = writer.StepOf(j.Push), append(ranges, leaders.Whole(j.topic)...)
 	}
 	return byTopic, ranges
 }
 
 // partitionError is the problem of one partition, as its leader has told it.
-type partitionError struct {
-	partition int32
-	problem   plan.Problem
+func partitionError(partition int32, problem plan.Problem) error {
+	return errcode.New(mirror.Reason(problem.Code), fmt.Sprintf("partition %d: %s", partition, problem.Text))
 }
-
-func (e *partitionError) Error() string {
-	return fmt.Sprintf("partition %d: %s", e.partition, e.problem.Text)
-}
-
-// ReasonCode implements errcode.Reasoned.
-func (e *partitionError) ReasonCode() string { return e.problem.Code }
 
 // failed shows why a push cannot go on, and makes it wait. It does nothing for nil. A push that is spoiled ends.
 func (r *Runner) failed(ctx context.Context, j *job, err error) {
 	switch {
 	case err == nil || ctx.Err() != nil:
-	case isSpoiled(err) && stored.Running(j.Push):
-		r.fail(ctx, j, problemOf(err))
+	case errcode.IsFinal(err) && stored.Running(j.Push):
+		r.fail(ctx, j, errcode.Problem(err))
 	default:
 		j.live.notBefore = r.broker.Now().Add(retryAfter)
-		r.show(j, problemOf(err))
+		r.show(j, errcode.Problem(err))
 		r.limitReadOnly(ctx, j)
 	}
 }
@@ -352,7 +341,7 @@ func (r *Runner) store(ctx context.Context, jobs []*job, to plan.Stage, more fun
 		return changes, nil
 	})
 	if err != nil {
-		return &localError{fmt.Errorf("store the push: %w", err)}
+		return errcode.Local(fmt.Errorf("store the push: %w", err))
 	}
 	for _, j := range jobs {
 		rec := written[j]
@@ -398,4 +387,17 @@ func targetNames(jobs []*job) []string {
 		names[i] = j.Target.Name
 	}
 	return names
+}
+
+// where returns a new list with the jobs that pass a test.
+func where(jobs []*job, test func(*job) bool) []*job {
+	return slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !test(j) })
+}
+
+func recordsOf(jobs []*job) []*meta.Push {
+	list := make([]*meta.Push, len(jobs))
+	for i, j := range jobs {
+		list[i] = j.Push
+	}
+	return list
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -59,7 +62,7 @@ func (r *Runner) Trial(ctx context.Context, cmd TrialCommand) (out TrialOutcome,
 	if len(cmd.Configs) == 0 {
 		cmd.Configs = settings.Admin(link)
 	}
-	target, err := r.leader.Connect(Login{Configs: cmd.Configs})
+	target, err := r.leader.Connect(logins.Login{Configs: cmd.Configs})
 	if err != nil {
 		return out, err
 	}
@@ -93,7 +96,7 @@ func (s *scratch) note(format string, args ...any) {
 
 func (s *scratch) keep(ctx context.Context, change func(*readiness.Trials)) error {
 	if err := s.saved.ChangeTrials(ctx, change); err != nil {
-		return &localError{fmt.Errorf("store the trial: %w", err)}
+		return errcode.Local(fmt.Errorf("store the trial: %w", err))
 	}
 	return nil
 }
@@ -104,7 +107,7 @@ func (s *scratch) planLock(ctx context.Context) ([]plan.ACL, error) {
 	if err != nil {
 		return nil, err
 	}
-	lock, whyNot := plan.Lock(without(v.acls, s.left.ACLs), s.left.Topic, s.result.Principal)
+	lock, whyNot := plan.Lock(plan.WithoutACLs(v.acls.Of(s.left.Topic), s.left.ACLs), s.left.Topic, s.result.Principal)
 	if why := cmp.Or(v.noACLs, whyNot); why != "" {
 		s.note("There is no lock against other writers: %s.", why)
 		return nil, nil
@@ -177,7 +180,7 @@ func (s *scratch) explain(err error) error {
 func (s *scratch) work(ctx context.Context, lock []plan.ACL) error {
 	name := s.left.Topic
 	var t plan.Target
-	err := s.change(ctx, func() error {
+	err := leaders.Change(ctx, s.broker, func() error {
 		return s.target.CreateTopic(ctx, name, 1, -1, scratchConfigs)
 	})
 	if err == nil {
@@ -223,13 +226,13 @@ func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
 	if err := s.keep(ctx, func(t *readiness.Trials) { t.Unfinished = new(s.left) }); err != nil {
 		return err
 	}
-	err := s.change(ctx, func() error { return s.target.CreateACLs(ctx, lock) })
+	err := leaders.Change(ctx, s.broker, func() error { return s.target.CreateACLs(ctx, lock) })
 	if refusesConfig(err) {
 		s.note("There is no lock against other writers: %s.", *kafka.MessageOf(err))
 		return nil
 	}
 	if err == nil {
-		err = patiently(ctx, func() (bool, error) { return s.target.Settled(ctx, nil, setOf(lock, true)) })
+		err = patiently(ctx, func() (bool, error) { return s.target.Settled(ctx, nil, plan.ACLSet(lock, true)) })
 	}
 	s.result.Lock = err == nil
 	return err
@@ -272,13 +275,13 @@ func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
 	}
 	if noMarkers != "" {
 		s.note("The source cannot keep the offsets, because %s.", noMarkers)
-	} else if err := try(true); isSpoiled(err) {
+	} else if err := try(true); errcode.IsFinal(err) {
 		s.note("%v", err)
 	} else {
 		s.result.Method = string(plan.SameOffsets)
 		return err
 	}
-	if err = try(false); isSpoiled(err) {
+	if err = try(false); errcode.IsFinal(err) {
 		s.note("The source writes a batch again that it already has, so a failback could duplicate records.")
 		return nil
 	}
@@ -288,7 +291,7 @@ func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
 
 // clear removes the ACLs first, because the lock may keep out a principal whose name hawser has got wrong.
 func (s *scratch) clear(ctx context.Context) error {
-	if err := patiently(ctx, func() (bool, error) { return s.removeACLs(ctx, s.target, s.left.ACLs) }); err != nil {
+	if err := patiently(ctx, func() (bool, error) { return s.fences.RemoveACLs(ctx, s.target, s.left.ACLs) }); err != nil {
 		return err
 	}
 	err := patiently(ctx, func() (bool, error) {

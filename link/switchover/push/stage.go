@@ -10,10 +10,12 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -43,7 +45,7 @@ func (r *Runner) requireReplacing(ctx context.Context) error {
 		return nil
 	}
 	if err := r.broker.Require(ctx, meta.Replacements); err != nil {
-		return &localError{err}
+		return errcode.Local(err)
 	}
 	return nil
 }
@@ -88,7 +90,7 @@ func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
 	for _, j := range r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) }) {
 		r.failed(ctx, j, r.store(ctx, []*job{j}, plan.Replacing, r.warnOfPushes, func(img *meta.Image, _ *meta.Push) []meta.Change {
 			m := img.Mirrors[j.Topic]
-			if m == nil || m.CaughtUpMs == 0 || !found.Every(j.topic, func(f returned) bool { return f.AllDeletions }) {
+			if m == nil || m.CaughtUpMs == 0 || !found.Every(j.topic, func(f writer.Returned) bool { return f.AllDeletions }) {
 				return nil
 			}
 			next := *m
@@ -106,7 +108,7 @@ func (r *Runner) savesExpired(j *job) bool {
 }
 
 // saveExpired copies the pushed records of those partitions to a quarantine topic in which the source has deleted some already (rule F6).
-func (r *Runner) saveExpired(ctx context.Context, j *job, found map[int32]returned) error {
+func (r *Runner) saveExpired(ctx context.Context, j *job, found map[int32]writer.Returned) error {
 	ranges, starts, some := make([]meta.OffsetRange, len(j.Parts)), make([]kafka.Offset, len(j.Parts)), false
 	for p, part := range j.Parts {
 		f := found[int32(p)]
@@ -147,4 +149,24 @@ func (r *Runner) warnOfPushes(j *job, rec *meta.Push) {
 				"get the records that only the source had. Check it with 'hawser mirror verify' over that link.", name))
 		}
 	}
+}
+
+// askReturned returns the jobs for which all leaders have responded, and what they have found.
+func (r *Runner) askReturned(ctx context.Context, jobs []*job) ([]*job, leaders.Parts[writer.Returned]) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	byTopic, ranges := steps(jobs)
+	found, missing := writer.ReturnedQuery.Ask(ctx, r.leader, ranges, writer.ReturnedAsked{Steps: byTopic, FollowsStart: !r.link.Settings().Fetch.KeepHoles})
+	return r.filter(ctx, jobs, func(j *job) (bool, error) {
+		for p := range j.topic.Partitions {
+			switch one, known := found[j.Topic][p]; {
+			case !known:
+				return false, missing
+			case one.Problem.Code != "":
+				return false, partitionError(p, one.Problem)
+			}
+		}
+		return true, nil
+	}), found
 }

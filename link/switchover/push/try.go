@@ -9,12 +9,14 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -124,7 +126,7 @@ func (c candidate) fit(want plan.NewTopic, askedReplicas bool, try func(plan.New
 	got, left, err := plan.Fit(want, askedReplicas, try)
 	switch {
 	case kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
-		c.out.Missing = append(c.out.Missing, Permission{"CREATE", "TOPIC", c.rec.Target.Name})
+		c.out.lacks("CREATE", "TOPIC", c.rec.Target.Name)
 	case err != nil:
 		c.out.refuse(changeRefused(c.rec, *kafka.MessageOf(err)))
 	case len(left) > 0:
@@ -160,7 +162,7 @@ func deletesTopics(ctx context.Context, target source.Target) (bool, error) {
 
 func (e *execution) tryAll(ctx context.Context, target source.Target, list []candidate) error {
 	list = slices.DeleteFunc(list, func(c candidate) bool {
-		_, closed := passFor(e.fenceOf(c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
+		closed := fence.Closes(fence.Of(e.broker.Metadata.Image(), c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
 		return !c.plan.Method.Writes() || closed
 	})
 	if len(list) == 0 {
@@ -205,7 +207,7 @@ func (r *Runner) try(ctx context.Context, img *meta.Image, target source.Target,
 		for name, value := range t.copyConfigs(t.there) {
 			during[t.Target.Name] = with(during[t.Target.Name], name, &value)
 		}
-		carried, _ := carriedConfigs(img, t.job, t.there.Configs, r.link.Settings().Configs.Include)
+		carried, _ := carry.Configs(img, t.Push, t.topic, t.there.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
 			after[t.Target.Name] = with(after[t.Target.Name], name, &value)
 		}
@@ -232,7 +234,7 @@ func (r *Runner) try(ctx context.Context, img *meta.Image, target source.Target,
 }
 
 // mayDelete returns the failbacks for which the source would accept everything after the deletion of its topic. The command has asked too, but
-// without the sizes of the records, and saving can take long.
+// plan.WithoutACLs the sizes of the records, and saving can take long.
 func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	jobs, err := r.withoutReaders(ctx, target, r.filter(ctx, jobs, func(j *job) (bool, error) { return r.measure(ctx, j) }))
 	if err != nil || len(jobs) == 0 {
@@ -258,55 +260,12 @@ func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*jo
 	}), nil
 }
 
-// measured is how far a partition was searched for large records.
-type measured struct {
-	Next    kafka.Offset
-	Largest int // in bytes, of the batches above the limit that cannot be split
-	Done    bool
-}
-
-type largestAsked struct {
-	Limit  int
-	Before map[int32]measured
-}
-
-var largestQuery = leaders.Query[*Leader, largestAsked, measured]{Name: "push.largest",
-	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in largestAsked) ([]measured, error) {
-		until, list := l.Broker.Now().Add(roundTime), make([]measured, len(led))
-		for i, part := range led {
-			m := &list[i]
-			*m = in.Before[part.ID.Partition]
-			if m.Done || l.Broker.Now().After(until) {
-				continue
-			}
-			log, err := logOf(part.MirrorPartition)
-			if err != nil {
-				return nil, &localError{err}
-			}
-			m.Done = true
-			err = ours(ctx, log, m.Next, log.Offsets().LastStable).Batches(func(b batch.Batch) (bool, error) {
-				runs, err := b.Runs(0, in.Limit, plainMax)
-				for _, run := range runs {
-					if len(run) > in.Limit {
-						m.Largest = max(m.Largest, len(run))
-					}
-				}
-				m.Next, m.Done = b.NextOffset(), !l.Broker.Now().After(until)
-				return m.Done, err
-			})
-			if err != nil {
-				return nil, err
-			}
-		}
-		return list, nil
-	}}
-
 // measure stores the size of the largest record, if max.message.bytes was lowered after that was written. It works for a round.
 func (r *Runner) measure(ctx context.Context, j *job) (done bool, _ error) {
 	if j.Merge == nil {
 		return true, nil
 	}
-	found, err := largestQuery.Ask(ctx, r.leader, leaders.Whole(j.topic), largestAsked{plan.BatchMax(j.topic.Configs), j.live.measured})
+	found, err := writer.LargestQuery.Ask(ctx, r.leader, leaders.Whole(j.topic), writer.LargestAsked{Limit: plan.BatchMax(j.topic.Configs), Before: j.live.measured})
 	if err != nil {
 		return false, err
 	}

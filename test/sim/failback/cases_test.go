@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/share/ranges"
@@ -331,7 +332,7 @@ func TestTheLockFollowsTheACLsAndThePrincipal(t *testing.T) {
 }
 
 func (w *world) fence() {
-	_, err := w.process.runner.Fence(w.process.ctx, push.FenceCommand{Principal: "User:link"})
+	_, err := w.process.runner.Fence(w.process.ctx, fence.Command{Principal: "User:link"})
 	w.must(err)
 	w.idle()
 }

@@ -15,12 +15,14 @@ import (
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/store/storetest"
@@ -61,8 +63,8 @@ func (w *world) start() {
 	}, w.store, p)
 	broker := &local.Broker{Metadata: p, Partitions: local.Owned{Owner: p.owner}, Groups: p, Transactions: p, OpenTopic: p.open,
 		DeleteTopic: p.delete, Events: event.Discard, Logger: slog.New(slog.DiscardHandler), Now: time.Now, NewID: w.newID, InOrder: true}
-	p.runner = push.NewRunner(&push.Leader{Broker: broker, Link: linkID,
-		Connect: func(push.Login) (source.Target, error) { return target{w, p}, nil }}, p, "link")
+	p.runner = push.NewRunner(&writer.Leader{Broker: broker, Link: linkID,
+		Connect: func(logins.Login) (source.Target, error) { return target{w, p}, nil }}, p, "link")
 	p.outages = &outage.Keeper{Broker: broker, Link: linkID, Require: func(context.Context) error { return nil },
 		Answers: func(context.Context) bool { return false }, Resumed: func() {}}
 	w.process = p

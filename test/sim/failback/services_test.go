@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -110,8 +112,8 @@ func TestATrialAsksForTheConfigsOfFillers(t *testing.T) {
 	for _, refused := range []string{"", "segment.ms=1", "min.cleanable.dirty.ratio=0.0", "cleanup.policy=compact"} {
 		play(t, nil, "a=1", func(w *world) {
 			w.kafka.refused = []string{refused}
-			leader := &push.Leader{Broker: &local.Broker{Metadata: unstored{w.process}, Now: time.Now, InOrder: true}, Link: linkID,
-				Connect: func(push.Login) (source.Target, error) { return target{w, w.process}, nil }}
+			leader := &writer.Leader{Broker: &local.Broker{Metadata: unstored{w.process}, Now: time.Now, InOrder: true}, Link: linkID,
+				Connect: func(logins.Login) (source.Target, error) { return target{w, w.process}, nil }}
 			out, err := push.NewRunner(leader, w.process, "link").Trial(w.process.ctx, push.TrialCommand{Principal: w.command.Principal})
 			if err != nil {
 				w.fail("the trial fails: %v", err)

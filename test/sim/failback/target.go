@@ -148,7 +148,8 @@ func (t target) CreateACLs(_ context.Context, list []plan.ACL) error {
 		return nil
 	}
 	return t.change("create ACLs", func() {
-		t.kafka.acls = append(slices.DeleteFunc(t.kafka.acls, func(a plan.ACL) bool { return slices.Contains(list, a) }), list...)
+		named := plan.ACLSet(list, true)
+		t.kafka.acls = append(slices.DeleteFunc(t.kafka.acls, func(a plan.ACL) bool { return named[a] }), list...)
 	})
 }
 
@@ -157,7 +158,8 @@ func (t target) DeleteACLs(_ context.Context, list []plan.ACL) error {
 		return nil
 	}
 	return t.change("delete ACLs", func() {
-		t.kafka.acls = slices.DeleteFunc(t.kafka.acls, func(a plan.ACL) bool { return slices.Contains(list, a) })
+		named := plan.ACLSet(list, true)
+		t.kafka.acls = slices.DeleteFunc(t.kafka.acls, func(a plan.ACL) bool { return named[a] })
 		for range t.eachTopic {
 			if t.kafka.lets(application, t.name) && slices.ContainsFunc(list, func(a plan.ACL) bool { return a.Resource == t.name }) {
 				t.checkOneWritable()

@@ -1,0 +1,39 @@
+package leaders
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/link/local"
+)
+
+// Change calls do, which changes the other cluster, unless this broker has been replaced.
+func Change(ctx context.Context, b *local.Broker, do func() error) error {
+	if b.Cluster != nil {
+		if err := CheckAlive(b.Cluster); err != nil {
+			return err
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return do()
+}
+
+// AtOnce calls do with each number below n, for at most limit of them at a time.
+func AtOnce(b *local.Broker, n, limit int, do func(int)) {
+	var g errgroup.Group
+	g.SetLimit(limit)
+	for i := range n {
+		if b.InOrder {
+			do(i)
+			continue
+		}
+		g.Go(func() error {
+			do(i)
+			return nil
+		})
+	}
+	_ = g.Wait() // do keeps its errors
+}

@@ -1,0 +1,56 @@
+package errcode
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+type coded struct {
+	reason mirror.Reason
+	text   string
+	final  bool
+}
+
+func (e *coded) Error() string      { return e.text }
+func (e *coded) ReasonCode() string { return string(e.reason) }
+
+// New returns an error with a code.
+func New(reason mirror.Reason, text string) error { return &coded{reason, text, false} }
+
+// Final returns an error that ends a push. No later attempt can repair it, because Kafka cannot truncate.
+func Final(reason mirror.Reason, text string) error { return &coded{reason, text, true} }
+
+// Differs is Final for a target that has other records than the push expects.
+func Differs(format string, args ...any) error {
+	return Final(mirror.TargetDiffers, fmt.Sprintf(format, args...))
+}
+
+// Invalid is Final for a push that finds what its command would have refused.
+func Invalid(text string) error { return Final(mirror.InvalidRequest, text) }
+
+// IsFinal reports whether an error comes from Final.
+func IsFinal(err error) bool {
+	e, is := errors.AsType[*coded](err)
+	return is && e.final
+}
+
+// Problem returns an error as a status shows it.
+func Problem(err error) plan.Problem { return plan.Problem{Code: Of(err), Text: err.Error()} }
+
+// Local marks an error of this cluster. The other cluster has the same Kafka error codes, and must not get the blame.
+func Local(err error) error { return &localError{err} }
+
+type localError struct{ error }
+
+func (e *localError) Unwrap() error { return e.error }
+
+func (e *localError) ReasonCode() string {
+	if errors.Is(e.error, kafka.KafkaStorageError) {
+		return string(mirror.StorageError)
+	}
+	return string(mirror.BrokerUnavailable)
+}

@@ -1,0 +1,94 @@
+package logins
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+)
+
+// unusedMax is how long a connection stays open after it was last asked for. It is longer than any step of a push.
+const unusedMax = 11 * time.Minute
+
+// Connections has a link's connections for pushes, one for each set of credentials. They are not those that fetch, so a change of credentials or
+// a slow target does not disturb mirroring.
+type Connections struct {
+	Broker *local.Broker
+	Link   kafka.TopicID
+	Dial   func(settings.Settings) (source.Target, error)
+
+	mu   sync.Mutex // guards the fields below
+	list []*connection
+	done bool
+}
+
+type connection struct {
+	source.Target
+	configs map[string]string
+	cluster string
+	used    time.Time
+}
+
+// Connect implements Connect.
+func (c *Connections) Connect(login Login) (source.Target, error) {
+	link := c.Broker.Metadata.Image().Links[c.Link]
+	if link == nil || link.RemoteClusterID == "" {
+		return nil, kafka.Errorf(kafka.NetworkException, "the link has not reached its other cluster yet")
+	}
+	configs, err := settings.ForLogin(link, login.Name, login.Configs)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, one := range c.list {
+		if one.cluster == link.RemoteClusterID && maps.Equal(one.configs, configs) {
+			one.used = c.Broker.Now()
+			return one, nil
+		}
+	}
+	if c.done {
+		return nil, kafka.Errorf(kafka.NetworkException, "the link is closing")
+	}
+	set, err := settings.Read(link.Name, configs)
+	if err != nil {
+		return nil, fmt.Errorf("use the credentials: %w", err)
+	}
+	set.Source.Logger, set.Source.ClusterID = c.Broker.Logger, link.RemoteClusterID
+	cluster, err := c.Dial(set)
+	if err != nil {
+		return nil, err
+	}
+	made := &connection{Target: cluster, configs: configs, cluster: link.RemoteClusterID, used: c.Broker.Now()}
+	c.list = append(c.list, made)
+	return made, nil
+}
+
+// CloseUnused closes the connections that nobody has asked for in a long time.
+func (c *Connections) CloseUnused() { c.close(false) }
+
+// Close closes all connections for good.
+func (c *Connections) Close() { c.close(true) }
+
+func (c *Connections) close(all bool) {
+	var closing []*connection
+	c.mu.Lock()
+	c.done = c.done || all
+	c.list = slices.DeleteFunc(c.list, func(one *connection) bool {
+		unused := all || c.Broker.Now().Sub(one.used) > unusedMax
+		if unused {
+			closing = append(closing, one)
+		}
+		return unused
+	})
+	c.mu.Unlock()
+	for _, one := range closing {
+		one.Close()
+	}
+}

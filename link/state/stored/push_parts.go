@@ -1,0 +1,66 @@
+package stored
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// PushesOver lists the pushes of a link in a fixed order.
+func PushesOver(img *meta.Image, link kafka.TopicID) (list []*meta.Push) {
+	for _, rec := range img.Pushes {
+		if rec.Link == link {
+			list = append(list, rec)
+		}
+	}
+	slices.SortFunc(list, func(a, b *meta.Push) int { return bytes.Compare(a.Topic[:], b.Topic[:]) })
+	return list
+}
+
+// MethodOf returns the method of a push.
+func MethodOf(rec *meta.Push) plan.Method { return plan.Method(rec.Method) }
+
+// PlanACLs converts the ACLs of a lock or fence.
+func PlanACLs(acls []meta.ACL) (list []plan.ACL) {
+	for _, a := range acls {
+		list = append(list, PlanACL(&a))
+	}
+	return list
+}
+
+// PartOf returns a partition of a push. One that was added since begins at 0.
+func PartOf(rec *meta.Push, partition int32) plan.PushPart {
+	if int(partition) < len(rec.Parts) {
+		return plan.PushPart(rec.Parts[partition])
+	}
+	return plan.PushPart{Tail: kafka.NoOffset}
+}
+
+// FillStep returns how far the fillers of a push are, or "" if it has none.
+func FillStep(rec *meta.Push) plan.FillStep {
+	if fill := rec.Merged().Fill; fill != nil {
+		return plan.FillStep(fill.Step)
+	}
+	return ""
+}
+
+// FillPart returns the fillers of a partition.
+func FillPart(rec *meta.Push, partition int32) plan.FillPart {
+	if fill := rec.Merged().Fill; fill != nil && int(partition) < len(fill.Parts) {
+		return plan.FillPart(fill.Parts[partition])
+	}
+	return plan.FillPart{}
+}
+
+// Decided reports whether a failback has decided about the unmirrored records of its topic.
+func Decided(rec *meta.Push) bool {
+	return Running(rec) || StageOf(rec) == plan.Complete || rec.Target.Deleted
+}
+
+// DropsTransactions reports whether a failback removes committed transactions from the source.
+func DropsTransactions(rec *meta.Push) bool {
+	return MethodOf(rec) == plan.Recreate && len(rec.Merged().Producers) > 0
+}

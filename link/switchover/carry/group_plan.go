@@ -1,0 +1,342 @@
+package carry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/meta"
+)
+
+// groupView has the groups of both clusters for some pushes.
+type groupView struct {
+	img       *meta.Image
+	set       settings.Settings
+	own       map[*Topic][]meta.PushCommit // under their names here
+	described map[string]plan.TargetGroup
+	present   map[string]source.GroupOffsets
+	there     map[string][]meta.PushCommit // present, by topic
+	droppedMs int64                        // see lastDrop
+
+	cluster     string                             // the ID of the target
+	listed      []string                           // its groups that commit offsets, if they were listed
+	ownShares   map[*Topic]map[string][]plan.Share // under their names here
+	logs        leaders.Parts[leaders.State]       // of their topics, in failbacks
+	theirShares map[string]source.Shares
+	topologies  map[string]*leaders.Topology // of the streams groups here
+	configured  map[*Topic][]string          // groups of this cluster whose configs are compared
+	configs     map[string]source.TopicConfigs
+	support     plan.GroupSupport // zero if no group needs it
+}
+
+// viewGroups reads the groups. With members, it describes all groups of the target. Otherwise, only share groups and streams groups.
+func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
+	v = groupView{img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
+	v.droppedMs = lastDrop(img, r.ID)
+	if link := img.Links[r.ID]; link != nil {
+		v.cluster = link.RemoteClusterID
+	}
+	if v.ownShares, err = r.readOwnShares(ctx, topics); err != nil {
+		return v, err
+	}
+	if v.logs, err = r.readLogs(ctx, v.ownShares); err != nil {
+		return v, err
+	}
+	// While a push copies, only positions are synced.
+	final := members || slices.ContainsFunc(topics, func(t *Topic) bool { return t.stage() != plan.Copying })
+	var names []string
+	for _, t := range topics {
+		for name := range v.ownShares[t] {
+			names = append(names, v.nameThere(name))
+		}
+		if v.own[t], err = r.committed(ctx, t); err != nil {
+			return v, err
+		}
+		for _, c := range v.own[t] {
+			names = append(names, v.nameThere(c.Group))
+		}
+		for _, c := range t.Target.Groups {
+			names = append(names, c.Group)
+		}
+	}
+	if members {
+		if v.listed, err = target.Groups(ctx); err != nil {
+			return v, err
+		}
+		all := slices.DeleteFunc(distinct(slices.Concat(v.listed, names)), plan.ServiceGroup)
+		described, err := target.DescribeGroups(ctx, all)
+		if err != nil {
+			return v, err
+		}
+		maps.Copy(v.described, described)
+		if slices.ContainsFunc(topics, (*Topic).willDelete) {
+			names = all
+		}
+	} else if len(names) == 0 && !(final && slices.ContainsFunc(topics, func(t *Topic) bool { return t.Failback && t.method().Writes() })) {
+		return v, nil
+	}
+	others, err := target.OtherGroups(ctx)
+	if err != nil {
+		return v, err
+	}
+	maps.Copy(v.described, others)
+	if v.theirShares, err = readShares(ctx, target, others, targetNames(topics)); err != nil {
+		return v, err
+	}
+	if err := r.viewKinds(ctx, target, topics, &v, final); err != nil {
+		return v, err
+	}
+	names = slices.DeleteFunc(distinct(names), func(name string) bool { return others[name].Share })
+	v.present, err = target.GroupOffsets(ctx, names, targetNames(topics))
+	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
+	return v, err
+}
+
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+func byTopic[G any](groups map[string]G, commits func(G) []plan.Commit) map[string][]meta.PushCommit {
+	all := map[string][]meta.PushCommit{}
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		for _, c := range commits(groups[name]) {
+			tp := c.TopicPartition
+			all[tp.Topic] = append(all[tp.Topic], meta.PushCommit{Group: name, Partition: tp.Partition, Offset: c.Offset, Metadata: c.Metadata})
+		}
+	}
+	return all
+}
+
+// willDelete reports whether the source still has the topic that a failback creates again.
+func (t *Topic) willDelete() bool { return t.method() == plan.Recreate && !t.Target.Deleted }
+
+func (v groupView) nameThere(group string) string {
+	return strings.TrimPrefix(group, v.set.Offsets.GroupPrefix)
+}
+
+// committed returns the offsets on this cluster that a push may carry to the target.
+func (r Groups) committed(ctx context.Context, t *Topic) (list []meta.PushCommit, _ error) {
+	set := r.Settings().Push.Offsets
+	if t.method() == plan.DiscardWrites || !t.Failback && !set.Wanted() {
+		return nil, nil
+	}
+	all, err := leaders.AwaitCommitted(ctx, r.Broker, t.Local.Name)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if !t.Failback && !set.Filters.Match(name) || plan.ServiceGroup(name) {
+			continue
+		}
+		slices.SortFunc(all[name], func(a, b group.Synced) int {
+			return cmp.Compare(a.TopicPartition.Partition, b.TopicPartition.Partition)
+		})
+		for _, o := range all[name] {
+			list = append(list, meta.PushCommit{Group: name, Partition: o.TopicPartition.Partition, Offset: o.Offset, Metadata: o.Metadata})
+		}
+	}
+	return list, err
+}
+
+// GroupPlan is what a push does with the groups of its topic. They have the names of the target.
+type GroupPlan struct {
+	carried []meta.PushCommit // offsets of this cluster
+	// kept are offsets of the source that must be set again, because its topic is deleted or has lost records.
+	kept      []meta.PushCommit
+	ownShares []ownShare
+	shares    map[string][]plan.Share      // the states that the target gets
+	reopened  map[string][]plan.Share      // those that this cluster gets, under its names
+	streams   map[string]*leaders.Topology // groups that are created
+	configs   map[string]map[string]*string
+	Needed    []Permission // that the principal lacks
+	// Translated and Behind are those of meta.PushMerge, and Input is that of plan.Returning.
+	Translated, Behind []meta.PushCommit
+	Input              bool
+
+	moves                                             []string // one example for each group that moves
+	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
+	noShares, otherKind, classic, repeating, unplaced []string // the same
+	unseen                                            []string // the same
+	repeated                                          int64    // finished records that the groups in repeating get again
+	notes                                             []string // more warnings
+}
+
+type groupPartition struct {
+	group     string
+	partition int32
+}
+
+func (v groupView) plan(t *Topic) *GroupPlan {
+	p, theirs := &GroupPlan{}, v.there[t.Target.Name]
+	if t.method() == plan.Recreate && !t.willDelete() {
+		theirs = t.Target.Groups
+	}
+	there, own := map[groupPartition]kafka.Offset{}, map[string]bool{}
+	for _, c := range theirs {
+		there[groupPartition{c.Group, c.Partition}] = c.Offset
+	}
+	for _, c := range v.own[t] {
+		own[c.Group] = true
+	}
+	moved, stop, rereads := "", outage.AtStop(v.img, v.img.Mirrors[t.Topic]), v.rereads(t)
+	for _, c := range v.own[t] {
+		key := groupPartition{v.nameThere(c.Group), c.Partition}
+		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),
+			Live: t.method().Writes(), Own: rereads}
+		if stop != nil {
+			s.Then = offsetIn(stop.Groups[c.Group], c.Partition)
+		}
+		if t.method() == plan.MirrorAgain && int(c.Partition) < len(t.Parts) {
+			s.Here = min(s.Here, t.Parts[c.Partition].Kept) // it may be in the gap, where the source has other records
+		}
+		verdict := plan.Carry
+		if t.Failback {
+			verdict = plan.MergeOffset(s)
+			p.noteInput(meta.PushCommit{Group: key.group, Partition: c.Partition, Offset: s.Here}, s)
+		}
+		if !s.Separate && max(s.Here, s.There) < t.startThere(c.Partition) {
+			p.expired = append(p.expired, key.group)
+		}
+		switch prefixed := v.set.Offsets.GroupPrefix + key.group; {
+		case v.described[key.group].Share:
+			p.shareNames = append(p.shareNames, c.Group)
+		case verdict == plan.Leave, c.Group != prefixed && own[prefixed]:
+			p.left = append(p.left, c.Group)
+		case verdict != plan.Keep:
+			c.Group = key.group
+			p.carried = append(p.carried, c)
+			delete(there, key)
+			if verdict == plan.CarryBack {
+				p.back = append(p.back, c.Group)
+			}
+			if s.Here != s.There && moved != c.Group {
+				moved, p.moves = c.Group, append(p.moves, moveText(c, s.There, t.method()))
+			}
+		}
+	}
+	for _, c := range theirs {
+		_, stays := there[groupPartition{c.Group, c.Partition}]
+		// Above Base, the group would skip appended records. It can be there if the source has lost its last records.
+		beyond := t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(c.Partition) < len(t.Parts) &&
+			c.Offset > t.Parts[c.Partition].Base
+		if beyond {
+			c.Offset = t.Parts[c.Partition].Base
+		}
+		expired := t.method().Writes() && c.Offset < t.startThere(c.Partition)
+		if expired {
+			c.Offset = t.startThere(c.Partition)
+		}
+		if stays && (beyond || expired || t.method() == plan.Recreate) {
+			p.kept = append(p.kept, c)
+		}
+	}
+	v.chooseShares(t, p)
+	v.planKinds(t, p)
+	return p
+}
+
+// rereads reports whether the source loses what its groups have produced since the stop.
+func (v groupView) rereads(t *Topic) bool {
+	m := v.img.Mirrors[t.Topic]
+	return t.Merged().OwnOffsets || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+}
+
+// startThere returns the log start of the source in a failback. Below it, auto.offset.reset would decide, and its default skips the pushed records.
+func (t *Topic) startThere(partition int32) kafka.Offset {
+	if starts := t.Merged().Starts; int(partition) < len(starts) {
+		return starts[partition]
+	}
+	return 0
+}
+
+func offsetIn[K comparable](offsets map[K]kafka.Offset, key K) kafka.Offset {
+	if offset, is := offsets[key]; is {
+		return offset
+	}
+	return kafka.NoOffset
+}
+
+// separate reports whether a group of this cluster may be another application than its namesake on the source. A topic with a prefix that
+// nobody has written to has been a drill.
+func (v groupView) separate(t *Topic, group string) bool {
+	sync := v.set.Offsets
+	return !strings.HasPrefix(group, sync.GroupPrefix) || sync.Wanted() && !sync.Filters.Match(v.nameThere(group)) ||
+		v.set.Prefix != "" && !t.method().Writes()
+}
+
+func moveText(c meta.PushCommit, there kafka.Offset, method plan.Method) string {
+	switch {
+	case there == kafka.NoOffset:
+		return fmt.Sprintf("'%s' (new)", c.Group)
+	case method == plan.TranslateOffsets:
+		return "'" + c.Group + "'"
+	}
+	return fmt.Sprintf("'%s' (partition %d from %d to %d)", c.Group, c.Partition, there, c.Offset)
+}
+
+// movesShown is how many moved groups a command names for one topic.
+const movesShown = 20
+
+// Names lists the groups that get positions, those that get configs, and the streams groups that are created.
+func (p *GroupPlan) Names() (placed, configured, streams []string) {
+	placed = slices.Collect(maps.Keys(p.shares))
+	for _, c := range p.carried {
+		placed = append(placed, c.Group)
+	}
+	return distinct(placed), slices.Sorted(maps.Keys(p.configs)), slices.Sorted(maps.Keys(p.streams))
+}
+
+// Changes says what the plan does to the target.
+func (p *GroupPlan) Changes() (list []string) {
+	if len(p.moves) > 0 {
+		list = append(list, "Move the groups "+brief.List(p.moves, movesShown)+".")
+	}
+	if len(p.shares) > 0 {
+		list = append(list, "Set the start offsets of the share groups "+brief.Quoted(slices.Collect(maps.Keys(p.shares)))+", and acknowledge the "+
+			"later records that they have finished. The attempts of unfinished records are counted again.")
+	}
+	if len(p.streams) > 0 {
+		list = append(list, "Create the streams groups "+brief.Quoted(slices.Collect(maps.Keys(p.streams)))+".")
+	}
+	for _, group := range slices.Sorted(maps.Keys(p.configs)) {
+		list = append(list, fmt.Sprintf("Give group '%s' %s.", group, configsText(p.configs[group])))
+	}
+	return list
+}
+
+// Warnings says which groups repeat or skip records, or stay behind.
+func (p *GroupPlan) Warnings() (list []string) {
+	say := func(groups []string, format string) {
+		if len(groups) > 0 {
+			list = append(list, fmt.Sprintf(format, brief.Quoted(groups)))
+		}
+	}
+	say(p.back, "The groups %s have read further on the source. They go back to their offsets of this cluster, and read those records again.")
+	say(p.left, "The offsets of the groups %s do not return. The link has not synced them, or this was a drill, so their names on the source may "+
+		"belong to other applications. If they do not, reset their offsets there.")
+	say(p.shareNames, "The offsets of the groups %s are not committed, because share groups have these names on the other cluster. Those continue "+
+		"where they stopped there.")
+	say(p.passed, "The groups %s continue after the records that only the other cluster has, so they do not read those.")
+	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up here before the failback "+
+		"finishes, or have it create the source's topic again.")
+	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+
+		"commit them.")
+	say(p.unplaced, "The share groups %s have no position on some partitions, and get all records there, also old ones. To avoid that, set their "+
+		"offsets on the source first.")
+	say(p.unseen, "The share groups %s may have passed jobs here that still wait for them on the source. They get those there, also if they have "+
+		"finished them here.")
+	say(p.noShares, "The other cluster has no share groups, so the state of %s stays here. Enable them there (share.version=1).")
+	say(p.otherKind, "The state of the share groups %s stays here, because groups of another kind have these names on the other cluster. Delete "+
+		"those first.")
+	say(p.classic, "The streams groups %s get their offsets, but cannot be created as streams groups on the other cluster. Restart their "+
+		"applications there. If it has no streams groups, set group.protocol=classic.")
+	say(p.repeating, "The share groups %s may get up to "+fmt.Sprint(p.repeated)+" finished records again, because an unfinished record is far before those. "+
+		"On Apache Kafka, CLUSTER_ACTION on the cluster prevents that.")
+	return append(list, p.notes...)
+}

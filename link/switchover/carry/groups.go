@@ -1,0 +1,155 @@
+package carry
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// commitsAtOnce is how many groups are committed at the same time.
+const commitsAtOnce = 64
+
+// SourceGroups has the offsets of consumer groups and share groups that the source would lose with its topics, by topic.
+type SourceGroups struct{ Commits, Shares map[string][]meta.PushCommit }
+
+// ReadSourceGroups reads the groups of some topics.
+func ReadSourceGroups(ctx context.Context, target source.Target, topics []string) (SourceGroups, error) {
+	if len(topics) == 0 {
+		return SourceGroups{}, nil
+	}
+	groups, err := target.Groups(ctx)
+	if err != nil {
+		return SourceGroups{}, err
+	}
+	groups = slices.DeleteFunc(groups, plan.ServiceGroup)
+	found, err := target.GroupOffsets(ctx, groups, topics)
+	for _, group := range groups {
+		err = cmp.Or(err, found[group].Err)
+	}
+	if err != nil {
+		return SourceGroups{}, err
+	}
+	others, err := target.OtherGroups(ctx)
+	if err != nil {
+		return SourceGroups{}, err
+	}
+	shares, err := readShares(ctx, target, others, topics)
+	return SourceGroups{byTopic(found, func(g source.GroupOffsets) []plan.Commit { return g.List }), byTopic(shares, startsOf)}, err
+}
+
+// onTarget returns offsets of this cluster as those of the target. None is above the compared records.
+func (t *Topic) onTarget(ctx context.Context, list []meta.PushCommit) ([]meta.PushCommit, error) {
+	parts := t.Compared
+	list = slices.DeleteFunc(slices.Clone(list), func(c meta.PushCommit) bool { return int(c.Partition) >= len(parts) })
+	for i, c := range list {
+		list[i].Offset = min(c.Offset, parts[c.Partition].Local)
+		if t.method() == plan.MirrorAgain {
+			list[i].Offset = min(c.Offset, parts[c.Partition].Kept)
+		}
+	}
+	if t.method() == plan.TranslateOffsets && !plant.On("offsets-not-translated") {
+		return list, t.Translate(ctx, list)
+	}
+	return list, nil
+}
+
+func (t *Topic) commit(c meta.PushCommit) plan.Commit {
+	return plan.Commit{TopicPartition: kafka.TopicPartition{Topic: t.Target.Name, Partition: c.Partition}, Offset: c.Offset, Metadata: c.Metadata}
+}
+
+// Commit gives the groups of the target what differs there.
+func (r Groups) Commit(ctx context.Context, target source.Target, topics []*Topic) (map[kafka.TopicID]*GroupPlan, error) {
+	v, err := r.viewGroups(ctx, r.Broker.Metadata.Image(), target, topics, false)
+	if err != nil {
+		return nil, err
+	}
+	byID := map[kafka.TopicID]*GroupPlan{}
+	byGroup, plans := map[string][]plan.Commit{}, map[*Topic]*GroupPlan{}
+	for _, t := range topics {
+		p := v.plan(t)
+		plans[t] = p
+		byID[t.Topic] = p
+		if t.Failback && t.stage() == plan.Copying { // only the hand-over decides about groups that may be two applications
+			p.carried = slices.DeleteFunc(p.carried, func(c meta.PushCommit) bool { return v.separate(t, v.set.Offsets.GroupPrefix+c.Group) })
+		}
+		if t.Failback && t.method() == plan.TranslateOffsets {
+			if p.Translated, err = t.onTarget(ctx, v.own[t]); err != nil {
+				return nil, err
+			}
+		}
+		edges := p.shareEdges()
+		moved, err := t.onTarget(ctx, slices.Concat(p.carried, edges)) // together, because a translation remembers only its last offsets
+		if err != nil {
+			return nil, err
+		}
+		p.carried = moved[:len(moved)-len(edges)]
+		p.moveEdges(moved[len(p.carried):])
+		v.mergeShares(t, p)
+		for _, c := range slices.Concat(p.carried, p.kept) {
+			c.Offset = max(c.Offset, t.startThere(c.Partition))
+			if !slices.Contains(v.present[c.Group].List, t.commit(c)) {
+				byGroup[c.Group] = append(byGroup[c.Group], t.commit(c))
+			}
+			if tail := stored.PartOf(t.Push, c.Partition).Tail; tail != kafka.NoOffset && c.Offset > tail {
+				p.passed = append(p.passed, c.Group)
+			}
+		}
+		if err := r.carryGroupConfigs(ctx, target, v, t, p); err != nil {
+			return nil, err
+		}
+		if err := r.createStreamsGroups(ctx, target, p); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.forgetStops(ctx, plans); err != nil {
+		return nil, err
+	}
+	// While a push copies, one group that fails must not keep the others from being synced.
+	return byID, cmp.Or(r.commitAll(ctx, target, byGroup, v.present, plans), r.setShares(ctx, target, v, topics, plans))
+}
+
+// commitAll adds the groups that were left out to the plans. Only a failback that has written records insists on all of them.
+func (r Groups) commitAll(ctx context.Context, target source.Target, byGroup map[string][]plan.Commit, present map[string]source.GroupOffsets,
+	plans map[*Topic]*GroupPlan) error {
+	ids, byName := map[string]kafka.TopicID{}, map[string]*Topic{}
+	for t := range plans {
+		ids[t.Target.Name], byName[t.Target.Name] = t.Target.ID, t
+	}
+	groups := slices.Sorted(maps.Keys(byGroup))
+	errs := make([]error, len(groups))
+	leaders.AtOnce(r.Broker, len(groups), commitsAtOnce, func(i int) {
+		group := groups[i]
+		errs[i] = present[group].Err // without the present offsets, it is unknown which ones to carry
+		if errs[i] == nil {
+			errs[i] = leaders.Change(ctx, r.Broker, func() error { return target.Commit(ctx, group, byGroup[group], ids) })
+		}
+	})
+	for i, group := range groups {
+		code := kafka.CodeOf(errs[i])
+		inUse := code == kafka.UnknownMemberID || code == kafka.RebalanceInProgress || code == kafka.IllegalGeneration
+		for _, c := range byGroup[group] {
+			switch t := byName[c.TopicPartition.Topic]; {
+			case errs[i] == nil:
+			case inUse && (!t.Failback || !t.method().Writes()), code == kafka.GroupAuthorizationFailed && !t.method().Writes():
+				plans[t].inUse = append(plans[t].inUse, group)
+			case inUse:
+				return errcode.New(mirror.ConsumerGroupInUse, Blockers{active: []string{group}}.Problem(t.Target.Name))
+			default:
+				return fmt.Errorf("commit the offsets of group '%s': %w", group, errs[i])
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package carry
+
+import (
+	"context"
+	"maps"
+	"strings"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// forgetStops makes groups count as moved on this cluster, before their offsets are committed ahead of the switch. A group that returned to its
+// offset of the failover would otherwise keep the higher one that the source has got.
+func (r Groups) forgetStops(ctx context.Context, plans map[*Topic]*GroupPlan) error {
+	for t, p := range plans {
+		without := func(img *meta.Image) []meta.Change {
+			link := img.Links[r.ID]
+			if link == nil || !t.Failback || t.stage() != plan.Copying {
+				return nil
+			}
+			h := img.HistoryOf(t.Local, link.RemoteClusterID)
+			if h.Stop == nil {
+				return nil
+			}
+			stop := *h.Stop
+			stop.Groups = p.forgotten(h.Stop.Groups, r.Settings().Offsets.GroupPrefix)
+			if maps.EqualFunc(stop.Groups, h.Stop.Groups, maps.Equal) {
+				return nil
+			}
+			h.Stop = &stop
+			return []meta.Change{meta.PutHistory(h)}
+		}
+		if without(r.Broker.Metadata.Image()) == nil {
+			continue
+		}
+		if err := r.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return without(img), nil }); err != nil {
+			return errcode.Local(err)
+		}
+	}
+	return nil
+}
+
+// forgotten returns the offsets of a stop without those of the groups that are carried. Share groups keep their partitions, with NoOffset: they
+// get a position on the source now, and must not be taken for groups that had one there which was not synced.
+func (p *GroupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix string) map[string]map[int32]kafka.Offset {
+	kept := map[string]map[int32]kafka.Offset{}
+	for group, offsets := range atStop {
+		if name, is := strings.CutPrefix(group, prefix); !is || !p.carries(name) || p.needsStop(name) {
+			kept[group] = maps.Clone(offsets)
+		}
+	}
+	for _, s := range p.ownShares {
+		if s.unseen == 0 {
+			if kept[s.name] == nil {
+				kept[s.name] = map[int32]kafka.Offset{}
+			}
+			kept[s.name][s.partition] = kafka.NoOffset
+		}
+	}
+	return kept
+}
+
+// lastDrop returns when the last such failback of a link began, in Unix ms, or 0.
+func lastDrop(img *meta.Image, link kafka.TopicID) (atMs int64) {
+	for _, rec := range img.Pushes {
+		if rec.Link == link && stored.DropsTransactions(rec) && stored.Decided(rec) {
+			atMs = max(atMs, rec.SinceMs)
+		}
+	}
+	return atMs
+}
+
+// BehindMax is how many offsets a failback stores for the message about skipped inputs.
+const BehindMax = 20
+
+// noteInput notes an offset of this cluster if the group has read further on the source, and nothing else takes it back.
+func (p *GroupPlan) noteInput(here meta.PushCommit, s plan.OffsetStates) {
+	rereads := s.Own
+	s.Own = false
+	if s.Separate || s.There <= s.Here || plan.MergeOffset(s) != plan.Keep {
+		return
+	}
+	p.Input = true
+	if !rereads && len(p.Behind) < BehindMax {
+		p.Behind = append(p.Behind, here)
+	}
+}

@@ -1,0 +1,185 @@
+package writer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// A client cannot choose an offset, so it must use up each one: with a record, a marker or a filler. This file makes sure that each is used once.
+
+const (
+	// flightMax is how many batches may wait for their response. Kafka takes the requests of a connection in order, and after one that it refuses,
+	// the sequence numbers make it refuse the others.
+	flightMax = 64
+	// fillerSize is the number of records in a full batch of fillers.
+	fillerSize = 1 << 16
+)
+
+// appender is the state of the appends of one round.
+type appender struct {
+	sequence int32 // of the next batch
+	// knownProducer is false while the target may accept any sequence number. Then only one batch is in flight.
+	knownProducer bool
+	flight        []kafka.Offset // where the batches without a response must land
+	filler        batch.Batch
+}
+
+// append sends a batch for the offset Pushed.Local. Its bytes must be in room, or never be used again.
+func (r *round) append(b batch.Batch) error {
+	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
+		return err
+	}
+	old := r.isOld(b)
+	n := b.Count()
+	b.Stamp(plan.PushProducer, r.sequence)
+	if plant.On("sequence-unchecked") {
+		b.Stamp(kafka.NoProducerID, -1)
+	}
+	r.remote.Send(b)
+	r.flight = append(r.flight, r.Pushed.Target)
+	r.Pushed = Position{r.Pushed.Local + kafka.Offset(n), r.Pushed.Target + kafka.Offset(n)}
+	r.sequence = batch.AddSequence(r.sequence, n)
+	alone := !r.knownProducer || old
+	r.knownProducer = !old
+	if alone {
+		return r.drain(0)
+	}
+	return r.drain(flightMax - 1)
+}
+
+// isOld reports whether Kafka may forget the producer after a batch. It goes by the timestamp, and not by the time of the append.
+func (r *round) isOld(b batch.Batch) bool {
+	return r.leader.Broker.Now().Sub(time.UnixMilli(b.MaxTimestamp())) > r.oldAfter
+}
+
+// drain waits until at most keep batches have no response.
+func (r *round) drain(keep int) error {
+	for ; len(r.flight) > keep; r.flight = r.flight[1:] {
+		base, err := r.remote.Landed()
+		if err != nil {
+			return err
+		}
+		if base != r.flight[0] {
+			return errcode.Differs("the batch for offset %d has landed at offset %d, so someone else has written to the topic", r.flight[0], base)
+		}
+	}
+	return nil
+}
+
+// fill sends one batch of records that only use up offsets below end. They are removed before anybody reads them.
+func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
+	share, err := r.remote.Share() // a filler has little more than a byte
+	if err != nil {
+		return err
+	}
+	n := min(end-r.Pushed.Local, fillerSize, kafka.Offset(min(share, max(r.rec.Target.BatchMax/batch.FillerBytes/2, 1))))
+	if r.filler == nil || kafka.Offset(r.filler.Count()) != n {
+		ms, err := timestamp()
+		if err != nil {
+			return err
+		}
+		if r.filler, err = batch.Filler(int(n), ms); err != nil {
+			return err
+		}
+		r.remote.Hold(cap(r.filler))
+	}
+	return r.append(slices.Clone(r.filler))
+}
+
+// fillerTime returns the timestamp of the first batch. Kafka searches by time only in the first segment that has a high enough timestamp, also if
+// that is below its log start. After later fillers, it would find nothing. After earlier ones, it would forget the producer sooner.
+func (r *round) fillerTime(start kafka.Offset) (ms int64, _ error) {
+	ms = r.leader.Broker.Now().UnixMilli()
+	if start < r.filled.To {
+		ms = min(ms, r.filled.Ms-plan.RollAge)
+	}
+	rest := ours(r.ctx, r.log, start, r.log.Offsets().LastStable)
+	err := rest.Batches(func(b batch.Batch) (bool, error) {
+		if b.MaxTimestamp() >= 0 {
+			ms = min(ms, b.MaxTimestamp())
+		}
+		return false, nil
+	})
+	return ms, err
+}
+
+// skipTo passes the offsets below end, which have no visible record. It can stop early, when the round's time is over.
+func (r *round) skipTo(end kafka.Offset) error {
+	if r.Pushed.Local >= end {
+		return nil
+	}
+	if r.dense() {
+		if r.Pushed == r.Compared {
+			r.Compared.Local = end
+		}
+		r.Pushed.Local = end
+		return nil
+	}
+	// Sequence numbers do not order markers, so nothing else may be in flight.
+	if !plant.On("markers-pipelined") {
+		if err := r.drain(0); err != nil {
+			return err
+		}
+	}
+	for more := true; more && r.Pushed.Local < end; more = !r.enough() {
+		if err := r.mark(min(int64(end-r.Pushed.Local), r.remote.MarkersMax()), 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// chooseAttempt comes before markers. It changes their number if earlier ones may still arrive.
+func (r *round) chooseAttempt() (err error) {
+	if r.doubted && (r.attempt == 0 || !plant.On("attempt-repeated")) {
+		r.attempt, err = r.leader.attemptAfter(r.ctx, r.rec, r.attempt)
+	}
+	return err
+}
+
+// mark uses up at most n offsets with markers.
+func (r *round) mark(n int64, idRange int) error {
+	if err := r.chooseAttempt(); err != nil {
+		return err
+	}
+	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
+		return err
+	}
+	at := r.Pushed.Target
+	markers := plan.Markers(at, r.sequence, n, r.attempt, idRange)
+	want := at + kafka.Offset(len(markers))
+	r.doubted = true
+	high, refusal, err := r.remote.Mark(markers)
+	if err != nil {
+		return err
+	}
+	// One error code stands for all markers, and a later success hides an earlier error. Only the end offset counts.
+	fenced := refusal == kafka.InvalidProducerEpoch || refusal == kafka.TransactionCoordinatorFenced
+	r.doubted = !fenced && (refusal != kafka.None || high < want)
+	switch {
+	case !fenced && refusal != kafka.None:
+		return kafka.Errorf(refusal, "the other cluster refuses the transaction markers that use up offset %d", at)
+	case fenced && high == at && idRange+1 < plan.MarkerRanges:
+		// If nothing is in flight, an earlier request has lost a marker, and the one for this offset has taken its place.
+		if now, err := r.remote.Bounds(); err != nil || now.End != at {
+			return errMoving
+		}
+		return r.mark(1, idRange+1)
+	case refusal == kafka.None && high == at:
+		if now, err := r.remote.Bounds(); err != nil || now.End != at {
+			return errMoving
+		}
+		return errcode.Invalid(fmt.Sprintf("the other cluster accepts transaction markers without writing them, so offset %d cannot be used up", at))
+	case high != want:
+		return errMoving
+	}
+	r.Pushed = Position{want, want}
+	return nil
+}

@@ -1,0 +1,171 @@
+package writer
+
+import (
+	"math"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// The part of the writer that uses up holes with fillers. Each offset has a sequence number then, so batches need not wait for each other.
+
+const (
+	// keptBytes is the size from which a batch without holes keeps its bytes. Smaller ones are joined.
+	keptBytes = 16 << 10
+	// ownBatchHoles is the number of holes from which they get a batch of their own, which compresses better.
+	ownBatchHoles = 1 << 14
+)
+
+// goal returns the offset up to which the round writes.
+func (r *round) goal() kafka.Offset {
+	stable := r.log.Offsets().LastStable
+	if step := stored.FillStep(r.rec); step.Open() {
+		return min(stable, r.filled.Limit(step))
+	}
+	return stable
+}
+
+// fills reports whether the next hole gets a filler.
+func (r *round) fills() bool { return stored.FillStep(r.rec).Open() && r.Pushed.Local < r.filled.To }
+
+// sequenceAt returns the sequence number of an offset below FillPart.To, where all earlier ones have had one.
+func sequenceAt(offset kafka.Offset) int32 { return int32(offset & math.MaxInt32) }
+
+// passFillers makes a comparison pass over records without a key below an offset. The cleaner also removes those that applications have written.
+// found gets the offsets of those on the target.
+func passFillers(v *compare.Visible, below kafka.Offset, found func(kafka.Offset)) {
+	v.Ours.Filler = func(_ batch.Batch, record batch.Record) bool { return record.Key == nil && record.Offset < below }
+	v.Theirs.Filler = func(b batch.Batch, record batch.Record) bool {
+		is := record.Key == nil && record.Offset < below && b.ProducerID() == plan.PushProducer
+		if is {
+			found(record.Offset)
+		}
+		return is
+	}
+}
+
+// joined has the records for the next batch.
+type joined struct {
+	records []batch.Record
+	codec   batch.Codec // of the first one. Consumers may not be able to read another
+	bytes   int         // decompressed, with the fillers
+	limit   int
+}
+
+// writeFilled appends the records of a page below FillPart.To. It can stop early, when the round's time is over.
+func (r *round) writeFilled(page compare.Page) error {
+	share, err := r.remote.Share()
+	if err != nil {
+		return err
+	}
+	from, to := r.Pushed.Local, min(page.Next, r.filled.To)
+	j := &joined{limit: min(r.rec.Target.BatchMax/4*3, max(share, keptBytes), 1<<20)} // snappy can add a sixth
+	for _, b := range page.Batches {
+		if b.BaseOffset() >= to {
+			break
+		}
+		if r.Pushed.Local > from && r.enough() {
+			return r.flush(j)
+		}
+		add := r.join
+		if b.IsPlain() && len(b) >= keptBytes && len(b) <= r.rec.Target.BatchMax && b.BaseOffset() >= r.Pushed.Local && b.NextOffset() <= to {
+			add = r.keep
+		}
+		if done, err := add(j, b, to); !done {
+			return err
+		}
+	}
+	_, err = r.fillTo(j, to)
+	return err
+}
+
+// keep sends a batch as it is.
+func (r *round) keep(j *joined, b batch.Batch, _ kafka.Offset) (done bool, _ error) {
+	if done, err := r.fillTo(j, b.BaseOffset()); !done {
+		return false, err
+	}
+	r.lastMs = new(b.MaxTimestamp())
+	err := r.append(b)
+	return err == nil, err
+}
+
+// join adds the records of a batch below an offset, and sends what does not fit.
+func (r *round) join(j *joined, b batch.Batch, below kafka.Offset) (done bool, _ error) {
+	for record, err := range b.Records(plainMax) {
+		if err != nil {
+			return false, errcode.Local(err)
+		}
+		next := r.Pushed.Local
+		if n := len(j.records); n > 0 {
+			next = j.records[n-1].Offset + 1
+		}
+		if record.Offset < next || record.Offset >= below {
+			continue
+		}
+		holes, size := int(min(record.Offset-next, ownBatchHoles)), sizeOf(record)
+		if holes == ownBatchHoles || size+holes*batch.FillerBytes > j.limit {
+			if done, err := r.fillTo(j, record.Offset); !done {
+				return false, err
+			}
+			holes = 0
+		}
+		size += holes * batch.FillerBytes
+		if j.bytes+size > j.limit {
+			if err := r.flush(j); err != nil {
+				return false, err
+			}
+		}
+		if len(j.records) == 0 {
+			j.codec = b.Codec()
+		}
+		j.records, j.bytes = append(j.records, record), j.bytes+size
+	}
+	return true, nil
+}
+
+// sizeOf returns at least the encoded size of a record.
+func sizeOf(record batch.Record) int {
+	const fields, headerFields = 32, 10
+	size := fields + len(record.Key) + len(record.Value)
+	for _, h := range record.Headers {
+		size += headerFields + len(h.Key) + len(h.Value)
+	}
+	return size
+}
+
+func (r *round) flush(j *joined) error {
+	if len(j.records) == 0 {
+		return nil
+	}
+	b, err := batch.Filled(r.Pushed.Local, j.records, j.codec)
+	if err != nil {
+		return errcode.Local(err)
+	}
+	r.lastMs, j.records, j.bytes = new(j.records[len(j.records)-1].Timestamp), j.records[:0], 0
+	return r.append(b)
+}
+
+// fillTo sends the joined records, and uses up the offsets after them. These fillers get the timestamp of an earlier record: the cleaner can keep
+// their empty batch, and a search by time must not choose its segment for a later one.
+func (r *round) fillTo(j *joined, end kafka.Offset) (done bool, _ error) {
+	if err := r.flush(j); err != nil {
+		return false, err
+	}
+	for more := true; more && r.Pushed.Local < end; more = !r.enough() {
+		if r.lastMs == nil {
+			ms, err := r.fillerTime(r.log.Offsets().LogStart)
+			if err != nil {
+				return false, err
+			}
+			r.lastMs = &ms
+		}
+		if err := r.fill(end, func() (int64, error) { return *r.lastMs, nil }); err != nil {
+			return false, err
+		}
+	}
+	return r.Pushed.Local >= end, nil
+}

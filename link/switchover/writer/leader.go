@@ -1,0 +1,246 @@
+// Package writer surveys, writes and compares the partitions of pushes and failbacks, on the brokers that lead them. Package push calls it through
+// the queries of Methods, for one round at a time. ../push/DESIGN.md explains the method.
+package writer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+const (
+	// partitionsAtOnce is how many partitions of a link a broker works on at the same time, outside of waves.
+	partitionsAtOnce = 16
+	// RoundTime is how long a broker works before it tells the coordinator of the link how far it is.
+	RoundTime = time.Second
+)
+
+// Leader does the work of a link's pushes for the partitions that this broker leads, when the link's push.Runner asks for it.
+type Leader struct {
+	Broker  *local.Broker
+	Link    kafka.TopicID
+	Connect logins.Connect
+
+	mu   sync.Mutex // guards runs
+	runs map[kafka.TopicID]*run
+}
+
+// run is what a broker remembers of a push.
+type run struct {
+	topic   kafka.TopicID
+	writers map[int32]*writer // guarded by Leader.mu
+	values  sync.Map          // of *liveValues, by partition
+
+	mu      sync.Mutex // guards attempt
+	attempt int64
+}
+
+// Site implements leaders.Site.
+func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link }
+
+// Methods lists the calls of this package.
+func Methods() []leaders.Method[*Leader] {
+	return []leaders.Method[*Leader]{LiveWinsQuery, LargestQuery,
+		RoundQuery, SurveyQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery}
+}
+
+// Step names the stored state of a push that a call was made for.
+type Step struct {
+	Run   kafka.TopicID
+	Stage plan.Stage
+}
+
+// StepOf returns the state of a push now.
+func StepOf(rec *meta.Push) Step { return Step{rec.Run, stored.StageOf(rec)} }
+
+// current returns the record of a topic's push, or an error if the call arrives after the push has moved on.
+func (l *Leader) current(topic kafka.TopicID, want Step) (*meta.Push, error) {
+	rec := l.Broker.Metadata.Image().Pushes[meta.PushID(l.Link, topic)]
+	if rec == nil || rec.Run != want.Run || stored.StageOf(rec) != want.Stage {
+		return nil, kafka.Errorf(kafka.FencedStateEpoch, "The push has changed its stage meanwhile.")
+	}
+	return rec, nil
+}
+
+// mayWrite is called before each request that changes the target. A broker that was paused stops here, unless the pause came just after.
+func (l *Leader) mayWrite(ctx context.Context, rec *meta.Push) error {
+	return leaders.Change(ctx, l.Broker, func() error {
+		_, err := l.current(rec.Topic, StepOf(rec))
+		return err
+	})
+}
+
+func (l *Leader) runOf(rec *meta.Push) *run {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.runs[rec.Run] == nil {
+		if l.runs == nil {
+			l.runs = map[kafka.TopicID]*run{}
+		}
+		l.runs[rec.Run] = &run{topic: rec.Topic, writers: map[int32]*writer{}}
+	}
+	return l.runs[rec.Run]
+}
+
+func (l *Leader) writerOf(rec *meta.Push, partition int32) *writer {
+	of := l.runOf(rec)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if of.writers[partition] == nil {
+		of.writers[partition] = newWriter(stored.PartOf(rec, partition))
+	}
+	return of.writers[partition]
+}
+
+// Forget drops what this broker remembers of pushes that have ended.
+func (l *Leader) Forget(img *meta.Image) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, of := range l.runs {
+		if rec := img.Pushes[meta.PushID(l.Link, of.topic)]; !stored.Running(rec) || rec.Run != id {
+			delete(l.runs, id)
+		}
+	}
+}
+
+// attemptAfter returns a number for markers that is above spent, and that no other broker has. The partitions of a topic share it.
+func (l *Leader) attemptAfter(ctx context.Context, rec *meta.Push, spent int64) (int64, error) {
+	of := l.runOf(rec)
+	of.mu.Lock()
+	defer of.mu.Unlock()
+	if of.attempt > spent {
+		return of.attempt, nil
+	}
+	var next meta.Push
+	err := l.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		now := img.Pushes[rec.ID()]
+		if now == nil || now.Run != rec.Run {
+			return nil, kafka.Errorf(kafka.FencedStateEpoch, "The push has ended.")
+		}
+		next = *now
+		next.Attempt++
+		changed := next
+		return []meta.Change{meta.PutPush(&changed)}, nil
+	})
+	if err != nil {
+		return spent, errcode.Local(fmt.Errorf("store the number of the attempt: %w", err))
+	}
+	of.attempt = next.Attempt
+	return of.attempt, nil
+}
+
+// each calls do for some partitions at a time, and returns its results.
+func each[V any](l *Leader, led []leaders.Led, do func(leaders.Led) V) []V {
+	values := make([]V, len(led))
+	leaders.AtOnce(l.Broker, len(led), partitionsAtOnce, func(i int) { values[i] = do(led[i]) })
+	return values
+}
+
+// remote gives a partition of the target a connection of its own.
+func (l *Leader) remote(ctx context.Context, login logins.Login, target meta.PushTarget, partition int32, refresh bool) (source.Partition, error) {
+	cluster, err := l.Connect(login)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Partition(ctx, kafka.TopicPartition{Topic: target.Name, Partition: partition}, target.ID, refresh)
+}
+
+type RoundAsked struct {
+	Steps    map[kafka.TopicID]Step // by topic
+	OldAfter time.Duration
+	Time     time.Duration `json:",omitempty"` // 0: roundTime
+}
+
+// RoundQuery pushes and compares for one round.
+var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round",
+	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
+		until, values := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime)), make([]Progress, len(led))
+		order := l.longestWaiting(led, in)
+		for i, p := range inWaves(ctx, l, order, until, func(i int, open dial) Progress { return l.round(ctx, led[i], open, in, until) }) {
+			values[order[i]] = p
+		}
+		return values, nil
+	}}
+
+// longestWaiting orders partitions by their last round, so that each gets its turn.
+func (l *Leader) longestWaiting(led []leaders.Led, in RoundAsked) []int {
+	order, last := make([]int, len(led)), make([]time.Time, len(led))
+	for i, part := range led {
+		order[i] = i
+		if rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic]); err == nil {
+			if w := l.writerOf(rec, part.ID.Partition); w.mu.TryLock() {
+				last[i] = w.served
+				w.mu.Unlock()
+			}
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return last[a].Compare(last[b]) })
+	return order
+}
+
+func (l *Leader) round(ctx context.Context, part leaders.Led, open dial, in RoundAsked, until time.Time) Progress {
+	rec, err := l.current(part.ID.Topic, in.Steps[part.ID.Topic])
+	if err != nil {
+		return Progress{}
+	}
+	log, err := logOf(part.MirrorPartition)
+	if err != nil {
+		return Progress{Problem: errcode.Problem(errcode.Local(err))}
+	}
+	w := l.writerOf(rec, part.ID.Partition)
+	if !w.mu.TryLock() {
+		return Progress{} // a round for an earlier coordinator is still waiting for the target
+	}
+	defer w.mu.Unlock()
+	w.catchUp(stored.PartOf(rec, part.ID.Partition))
+	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, log: log, until: until, oldAfter: in.OldAfter,
+		filled: stored.FillPart(rec, part.ID.Partition)}
+	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
+	if !w.Spoiled && !r.idle() {
+		if r.remote, err = open(logins.Login{Name: rec.Login}, rec.Target, part.ID.Partition, w.Problem.Code != ""); err == nil {
+			r.log = rationed{log, r.remote}
+			err = r.run()
+		}
+		if errors.Is(err, source.ErrNoTurn) {
+			err = nil
+		} else if !r.waited {
+			w.served = l.Broker.Now()
+		}
+		w.note(err)
+	}
+	at := log.Offsets()
+	w.Stable, w.End, w.CleanedTo = at.LastStable, at.LogEnd, log.CleanedTo()
+	w.Sealed = w.Sealed && w.Pushed.Local >= w.End
+	return w.Progress
+}
+
+// catchUp adopts what another broker has compared while it led the partition. Compaction may have changed those records since.
+func (w *writer) catchUp(part plan.PushPart) {
+	if part.Target > w.Compared.Target {
+		w.Known, w.Compared, w.Truncations = false, Position{part.Local, part.Target}, part.Truncations
+	}
+}
+
+func (w *writer) note(err error) {
+	if kafka.CodeOf(err) == kafka.InconsistentTopicID {
+		err = errcode.Differs("the topic was deleted and created again on the target")
+	}
+	w.Problem, w.Spoiled = (plan.Problem{}), errcode.IsFinal(err)
+	if err != nil {
+		w.Problem = errcode.Problem(err)
+	}
+}

@@ -1,0 +1,193 @@
+package writer
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// LiveWinsQuery gives the keys of the source's own records the values of this cluster.
+var LiveWinsQuery = leaders.Query[*Leader, map[kafka.TopicID]Step, Fetched]{Name: "push.live-wins",
+	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in map[kafka.TopicID]Step) ([]Fetched, error) {
+		until := l.Broker.Now().Add(RoundTime)
+		return each(l, led, func(part leaders.Led) Fetched {
+			done, err := l.writeLiveValues(ctx, part, in[part.ID.Topic], until)
+			if err != nil {
+				return Fetched{Problem: errcode.Problem(err)}
+			}
+			return Fetched{Done: done}
+		}), nil
+	}}
+
+// liveValues is how far a partition has got. It is read twice: for the last offset of each key, and for the records there. So few values are in
+// memory. Another leader begins again, but writes no key twice.
+type liveValues struct {
+	mu   sync.Mutex              // held during a round
+	last map[string]kafka.Offset // of the keys that are not written yet; NoOffset for a key without a record here
+	// searched and written are the next offsets of the two readings. seen is that of the source's records after the pushed ones.
+	searched, written, seen kafka.Offset
+	done                    bool
+}
+
+// writeLiveValues works for a round.
+func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step, until time.Time) (done bool, _ error) {
+	rec, err := l.current(led.ID.Topic, want)
+	if err != nil {
+		return false, err
+	}
+	part := stored.PartOf(rec, led.ID.Partition)
+	if part.Tail == kafka.NoOffset {
+		return true, nil
+	}
+	kept, _ := l.runOf(rec).values.LoadOrStore(led.ID.Partition, &liveValues{seen: part.Target})
+	v := kept.(*liveValues)
+	if !v.mu.TryLock() {
+		return false, nil // a round for an earlier coordinator is still waiting for the source
+	}
+	defer v.mu.Unlock()
+	r := &round{writer: newWriter(part), ctx: ctx, leader: l, rec: rec, until: until, oldAfter: time.Minute}
+	if v.done || r.enough() {
+		return v.done, nil
+	}
+	if r.log, err = logOf(led.MirrorPartition); err != nil {
+		return false, errcode.Local(err)
+	}
+	if r.remote, err = l.remote(ctx, logins.Login{Name: rec.Login}, rec.Target, led.ID.Partition, true); err != nil {
+		return false, err
+	}
+	defer r.remote.Close()
+	if err := r.resume(); err != nil {
+		return false, err
+	}
+	r.Pushed.Target = r.bounds.End
+	if err := r.findContested(v, part); err != nil {
+		return false, err
+	}
+	if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
+		return false, err
+	}
+	if err := r.writeValues(v, part); err != nil || len(v.last) > 0 && v.written < part.From {
+		return false, err
+	}
+	v.last, v.done = nil, true
+	return true, nil
+}
+
+// findContested notes the keys of the source's own records, without those that an earlier round has written.
+func (r *round) findContested(v *liveValues, part plan.PushPart) error {
+	if v.last == nil {
+		u, stop := newUnmirrored(true), r.log.Entry().Stop
+		mixed := r.dense() || stop != nil && stop.Returned > stop.Offset // the source has accepted writes between pushed records
+		if err := u.read(theirs(r.remote, r.bounds.Start, part.Tail, part.Base), func(kafka.Offset) bool { return mixed }); err != nil {
+			return err
+		}
+		v.last = make(map[string]kafka.Offset, len(u.keys))
+		for key := range u.keys {
+			v.last[key] = kafka.NoOffset
+		}
+	}
+	later := theirs(r.remote, r.bounds.Start, v.seen, r.bounds.End)
+	err := later.Batches(func(b batch.Batch) (bool, error) {
+		return true, later.Records(b, func(record batch.Record) { delete(v.last, string(record.Key)) })
+	})
+	if err == nil {
+		v.seen = max(v.seen, later.To)
+	}
+	return err
+}
+
+// findValues searches for the last offset of each key.
+func (r *round) findValues(v *liveValues, part plan.PushPart) (err error) {
+	if len(v.last) == 0 {
+		return nil
+	}
+	rest := ours(r.ctx, r.log, v.searched, part.Local)
+	v.searched, err = r.readOn(rest, func(b batch.Batch) error {
+		return rest.Records(b, func(record batch.Record) {
+			if _, is := v.last[string(record.Key)]; is && record.Key != nil {
+				v.last[string(record.Key)] = record.Offset
+			}
+		})
+	})
+	return err
+}
+
+// readOn passes batches to do until the round is over, but at least one. It returns where the next round continues.
+func (r *round) readOn(rest compare.Range, do func(batch.Batch) error) (next kafka.Offset, _ error) {
+	next = max(rest.From, rest.To)
+	err := rest.Batches(func(b batch.Batch) (bool, error) {
+		if err := do(b); err != nil || !r.enough() {
+			return true, err
+		}
+		next = b.NextOffset()
+		return false, nil
+	})
+	if err != nil {
+		return rest.From, err
+	}
+	return next, nil
+}
+
+// writeValues appends the tombstones, and then the records that findValues has found.
+func (r *round) writeValues(v *liveValues, part plan.PushPart) error {
+	if len(v.last) == 0 {
+		return nil
+	}
+	var records []batch.Record
+	for _, key := range slices.Sorted(maps.Keys(v.last)) {
+		if v.last[key] == kafka.NoOffset {
+			records = append(records, batch.Record{Key: []byte(key)})
+		}
+	}
+	if err := r.appendRecords(records, batch.CodecNone); err != nil {
+		return err
+	}
+	rest := ours(r.ctx, r.log, v.written, part.From) // later records have followed those of the source
+	next, err := r.readOn(rest, func(b batch.Batch) error {
+		records = records[:0]
+		err := rest.Records(b, func(record batch.Record) {
+			if at, is := v.last[string(record.Key)]; is && at == record.Offset {
+				records = append(records, record)
+			}
+		})
+		return cmp.Or(err, r.appendRecords(records, b.Codec()))
+	})
+	if err == nil {
+		err = r.drain(0)
+	}
+	if err == nil {
+		v.written = next
+	}
+	return err
+}
+
+// appendRecords appends records with the present time.
+func (r *round) appendRecords(records []batch.Record, codec batch.Codec) error {
+	if len(records) == 0 {
+		return nil
+	}
+	for i := range records {
+		records[i].Offset, records[i].Timestamp = kafka.Offset(i), r.leader.Broker.Now().UnixMilli()
+	}
+	b, err := batch.Build(batch.Spec{Codec: codec, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}, records)
+	if err != nil {
+		return err
+	}
+	runs, err := b.Runs(0, r.rec.Target.BatchMax, plainMax)
+	for i := 0; i < len(runs) && err == nil; i++ {
+		err = r.append(runs[i])
+	}
+	return err
+}

@@ -1,0 +1,370 @@
+package writer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// checkedBelow is how many offsets below the stop point are compared, to see that the source still has the history that was mirrored.
+const checkedBelow = 64
+
+// Surveyed is a topic whose partitions are compared with the target's, before anything is written.
+type Surveyed struct {
+	Target    meta.PushTarget // with the ID and the number of partitions that it has now
+	Failback  bool
+	Known     bool // as in plan.PushFacts
+	Translate bool
+	Compacted bool
+	Keyed     bool  // the keys of unmirrored records matter
+	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
+	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
+	Earlier []meta.PushPart
+}
+
+type SurveyAsked struct {
+	Login  logins.Login
+	Topics map[kafka.TopicID]Surveyed
+}
+
+type SurveyResult struct {
+	Survey  plan.Survey
+	Problem plan.Problem
+	Spoiled bool
+}
+
+// SurveyQuery compares both logs before anything is written.
+var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.survey",
+	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in SurveyAsked) ([]SurveyResult, error) {
+		survey := func(part leaders.Led, open dial) SurveyResult {
+			s := &surveyor{ctx: ctx, Surveyed: in.Topics[part.ID.Topic], partition: part.ID.Partition}
+			err := s.run(part, open, in.Login)
+			if err == nil && !s.Translate {
+				err = s.countHoles()
+			}
+			if err != nil {
+				return SurveyResult{Problem: errcode.Problem(err), Spoiled: errcode.IsFinal(err)}
+			}
+			return SurveyResult{Survey: s.found}
+		}
+		results := inWaves(ctx, l, led, time.Time{}, survey)
+		var failed []int // a leader may have moved, and a command has no later round
+		for i, one := range results {
+			if one.Problem.Code != "" && !one.Spoiled {
+				failed = append(failed, i)
+			}
+		}
+		for i, one := range inWaves(ctx, l, failed, time.Time{}, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
+			results[failed[i]] = one
+		}
+		return results, nil
+	}}
+
+type surveyor struct {
+	Surveyed
+	ctx       context.Context
+	partition int32
+	log       log
+	remote    source.Partition
+	found     plan.Survey
+	gap       kafka.Offset // where the last gap begins
+}
+
+func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err error) {
+	if s.log, err = logOf(part.MirrorPartition); err != nil {
+		return errcode.Local(err)
+	}
+	if err := s.readOurs(); err != nil || s.partition >= s.Target.Partitions {
+		return err
+	}
+	if s.remote, err = open(login, s.Target, s.partition, true); err != nil {
+		return err
+	}
+	s.log = rationed{s.log, s.remote}
+	if s.found.Target, err = s.remote.Bounds(); err != nil {
+		return err
+	}
+	if !s.Known {
+		return s.checkCopy()
+	}
+	if deleted := min(s.found.Target.Start, s.found.Stop); deleted > s.found.Start {
+		last, err := s.log.HeaderAt(deleted - 1)
+		if err != nil {
+			return errcode.Local(err)
+		}
+		s.found.Recovered = last != nil && last.MaxTimestamp() > s.ExpiredMs
+	}
+	if err := s.compare(); err != nil || !s.Failback {
+		return err
+	}
+	if s.Keyed {
+		s.remote = &keeping{Partition: s.remote}
+	}
+	return s.readUnmirrored()
+}
+
+// keeping counts all fetched bytes as memory in use, because their keys are kept.
+type keeping struct {
+	source.Partition
+	bytes int
+}
+
+func (k *keeping) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
+	read, aborted, err := k.Partition.Fetch(from, isolation)
+	k.bytes += len(read)
+	k.Hold(k.bytes)
+	return read, aborted, err
+}
+
+func (s *surveyor) compare() error {
+	if s.Translate && int(s.partition) < len(s.Earlier) {
+		s.found.Restarted = s.found.Target.End < s.Earlier[s.partition].Base
+		if !s.found.Restarted {
+			return cmp.Or(s.continueTranslated(s.Earlier[s.partition]), s.passShifted())
+		}
+	}
+	if err := s.checkBelow(); err != nil || s.found.Diverged != "" || s.found.Target.End < s.found.Stop {
+		return err
+	}
+	return cmp.Or(s.checkAbove(), s.passShifted())
+}
+
+// checkCopy looks whether a topic that no record knows begins with this cluster's records, at the same offsets or at others.
+func (s *surveyor) checkCopy() error {
+	f := &s.found
+	first, err := theirs(s.remote, f.Target.Start, f.Target.Start, f.Target.Stable).First()
+	if err != nil || first == kafka.NoOffset {
+		return err
+	}
+	shared := min(max(first, f.Start), f.Target.Stable)
+	for _, v := range []compare.Visible{s.both(shared, min(shared+checkedBelow, f.Target.Stable)),
+		{Dense: true, Ours: ours(s.ctx, s.log, f.Start, f.End), Theirs: theirs(s.remote, f.Target.Start, first, first+1)}} {
+		found, err := v.Run()
+		if err != nil {
+			return err
+		}
+		f.Copy = f.Copy || found.Records > 0
+	}
+	return nil
+}
+
+func (s *surveyor) readOurs() error {
+	at, entry := s.log.Offsets(), s.log.Entry()
+	s.found = plan.Survey{Start: at.LogStart, End: at.HighWatermark, CleanedTo: s.log.CleanedTo(), Truncations: entry.Truncations,
+		Committed: kafka.NoOffset, Tail: kafka.NoOffset}
+	if !s.Failback {
+		return nil
+	}
+	if entry.Stop != nil {
+		s.found.Stop, s.found.Own = entry.Stop.Offset, max(entry.Stop.Offset, entry.Stop.GapEnd)
+		s.gap = max(entry.Stop.Offset, entry.Stop.Returned)
+	}
+	// A push into this cluster ignores the gap, and a failback that changes offsets leaves records before a second one.
+	inGap, err := ours(s.ctx, s.log, s.gap, s.found.Own).First()
+	if err != nil {
+		return err
+	}
+	if inGap != kafka.NoOffset {
+		s.found.Own = inGap
+	}
+	first, err := ours(s.ctx, s.log, s.found.Stop, at.LastStable).First()
+	// Retention and compaction can have removed all of them, and a transaction may still commit.
+	s.found.Written = first != kafka.NoOffset || at.LastStable < at.LogEnd || max(at.LogStart, s.found.CleanedTo) > s.found.Own
+	return err
+}
+
+func (s *surveyor) both(from, to kafka.Offset) compare.Visible {
+	return compare.Visible{Ours: ours(s.ctx, s.log, from, to), Theirs: theirs(s.remote, s.found.Target.Start, from, to)}
+}
+
+// firstAborted returns the first offset of the transactions that the failover has aborted, or the stop point.
+func (s *surveyor) firstAborted() (kafka.Offset, error) {
+	first := s.found.Stop
+	if first < s.found.Start || first >= s.log.Offsets().LastStable {
+		return first, nil
+	}
+	_, aborted, err := s.log.Committed(first, pageBytes, nil) // their markers are there
+	for _, a := range aborted {
+		first = min(first, a.FirstOffset)
+	}
+	return first, err
+}
+
+// checkBelow compares the last mirrored records. A transaction that the failover aborted can have committed on the source: both logs then have a
+// marker at the same offset, but not the same visible records.
+func (s *surveyor) checkBelow() error {
+	f := &s.found
+	aborted, err := s.firstAborted()
+	if err != nil {
+		return errcode.Local(err)
+	}
+	shared, to := max(f.Start, f.Target.Start), min(f.Stop, f.Target.Stable)
+	f.Checked = max(min(aborted-1, f.Stop-checkedBelow), shared)
+	below := func(from kafka.Offset) (compare.Agreement, error) {
+		v := s.both(min(from, to), to)
+		v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
+			switch {
+			case kind == compare.OnlyOurs:
+				return s.Compacted
+			case at >= aborted && f.Committed == kafka.NoOffset && at >= f.CleanedTo:
+				f.Committed = at
+			}
+			return at >= aborted || at < f.CleanedTo
+		}
+		return v.Run()
+	}
+	found, err := below(f.Checked)
+	if err == nil && s.Translate && (found.Mismatch != 0 || f.Target.End < f.Stop) {
+		found, err = below(shared) // all records from the first difference on must be pushed
+	}
+	if d := found.Difference("source"); found.Mismatch != 0 {
+		f.Diverged = fmt.Sprintf("%s at offset %d, which was mirrored", d.Why, d.Offset)
+	}
+	f.Local, f.Same = found.Ours, found.Theirs
+	return err
+}
+
+// checkAbove finds out how much of the target's log after the gap is a copy of this cluster's.
+func (s *surveyor) checkAbove() (err error) {
+	f := &s.found
+	from := min(f.Target.End, f.Own)
+	if !s.Failback {
+		from = min(f.Target.End, f.Start) // an earlier push has left fillers below
+	}
+	if from, err = s.checkReturned(from); err != nil {
+		return err
+	}
+	if f.Tail, err = theirs(s.remote, f.Target.Start, s.gap, min(f.Own, f.Target.Stable)).First(); err != nil {
+		return err
+	}
+	if int(s.partition) < len(s.Earlier) {
+		e := s.Earlier[s.partition]
+		if to, is := s.log.Entry().TruncatedTo(e.Truncations); (!is || to >= e.Local) && e.Local > max(from, s.gap) && e.Local <= f.Target.End {
+			from, f.Matched = e.Local, true
+		}
+	}
+	found, err := s.both(from, max(from, f.Target.Stable)).Run()
+	if err != nil {
+		return err
+	}
+	stable := max(s.log.Offsets().LastStable, f.Own) // a partition without new records ends before its gap
+	f.Matched = f.Matched || found.Records > 0
+	f.Local, f.Same = min(found.Ours, stable), min(found.Theirs, stable)
+	switch d := found.Difference("other cluster"); {
+	case found.Mismatch != 0:
+		f.Conflict = fmt.Sprintf("%s at offset %d", d.Why, d.Offset)
+		if f.Tail == kafka.NoOffset && found.Mismatch != compare.OnlyOurs {
+			f.Tail = d.Offset
+		}
+	case f.Target.End > stable:
+		f.Conflict = fmt.Sprintf("the other cluster has used the offsets up to %d, but this cluster only those up to %d", f.Target.End, stable)
+	}
+	return nil
+}
+
+// checkReturned lowers from to the first record before the last gap that an interrupted failback has pushed, but the source has lost since.
+func (s *surveyor) checkReturned(from kafka.Offset) (kafka.Offset, error) {
+	f := &s.found
+	to := min(s.gap, f.Target.Stable)
+	var found compare.Agreement
+	for _, first := range []kafka.Offset{to - checkedBelow, f.Stop} {
+		v := s.both(min(max(first, f.Stop, f.Start, f.Target.Start), to), to)
+		v.Accept = func(kind compare.Mismatch, _ kafka.Offset) bool { return kind == compare.OnlyTheirs || s.Compacted }
+		var err error
+		if found, err = v.Run(); err != nil || found.Mismatch == 0 && found.Records > 0 {
+			return from, err
+		}
+	}
+	if found.Mismatch == 0 {
+		return from, nil
+	}
+	f.Matched = true
+	return found.Ours, nil
+}
+
+// continueTranslated finds the last record that an earlier push with translated offsets has written.
+func (s *surveyor) continueTranslated(e meta.PushPart) error {
+	f := &s.found
+	if to, is := s.log.Entry().TruncatedTo(e.Truncations); is && to < e.Local {
+		return errTruncated(to, e.Local)
+	}
+	lost, err := s.hasLost(e)
+	if err != nil {
+		return err
+	}
+	if lost && (e.From < f.Start || e.From < f.CleanedTo || e.Base < f.Target.Start) {
+		return errcode.Differs("the target has lost pushed records below offset %d, and the others can no longer be counted. Its topic must be "+
+			"deleted and created again", e.Target)
+	}
+	if lost {
+		e.Local, e.Target = e.From, e.Base
+	}
+	found, err := compare.Visible{Dense: true, Ours: ours(s.ctx, s.log, e.Local, s.log.Offsets().LastStable),
+		Theirs: theirs(s.remote, f.Target.Start, e.Target, f.Target.Stable)}.Run()
+	f.Local, f.Same, f.Tail = found.Ours, found.Theirs, e.Tail
+	return err
+}
+
+// hasLost reports whether the last record that an earlier push has compared is gone, as after a crash of an unreplicated Kafka. Others may have
+// used its offset since.
+func (s *surveyor) hasLost(e meta.PushPart) (lost bool, _ error) {
+	t := s.found.Target
+	if t.End < e.Target || e.Target <= e.Base {
+		return t.End < e.Target, nil
+	}
+	err := theirs(s.remote, t.Start, e.Target-1, min(e.Target, t.Stable)).Batches(func(b batch.Batch) (bool, error) {
+		lost = b.ProducerID() != plan.PushProducer
+		return false, nil
+	})
+	return lost, err
+}
+
+// shiftedPages is how far after a foreign record the batches of an earlier push are looked for. Its writer has stopped at the first of them.
+const shiftedPages = 32
+
+// passShifted passes the records that an earlier push had in flight when someone else wrote. With translated offsets, they would be duplicates.
+func (s *surveyor) passShifted() error {
+	f := &s.found
+	if !s.Translate || f.Same >= f.Target.Stable {
+		return nil
+	}
+	if pushed, err := s.remote.Producer(plan.PushProducer); !pushed.Known || err != nil {
+		return err
+	}
+	rest := theirs(s.remote, f.Target.Start, f.Same, f.Target.Stable)
+	for at, pages := rest.From, 0; at < rest.To && pages < shiftedPages; pages++ {
+		page, err := rest.Read(at)
+		if err != nil {
+			return err
+		}
+		for _, b := range page.Batches {
+			// A page can have batches that arrived after the target was asked for its end. The writer will find them there.
+			if b.ProducerID() != plan.PushProducer || b.BaseOffset() >= rest.To && !plant.On("late-batch-passed-twice") {
+				continue
+			}
+			one := compare.Range{From: max(b.BaseOffset(), at), To: b.NextOffset(), Restamped: restamped,
+				Read: func(kafka.Offset) (compare.Page, error) {
+					return compare.Page{Batches: []batch.Batch{b}, Next: b.NextOffset()}, nil
+				}}
+			found, err := compare.Visible{Dense: true, Ours: ours(s.ctx, s.log, f.Local, s.log.Offsets().LastStable), Theirs: one}.Run()
+			if err != nil || !found.Done {
+				return err
+			}
+			f.Local = found.Ours
+		}
+		at = page.Next
+	}
+	return nil
+}

@@ -1,0 +1,327 @@
+package writer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// recheckEvery is how often a partition without new records is checked for foreign writes.
+const recheckEvery = 30 * time.Second
+
+// Progress is how far one partition of a push is.
+type Progress struct {
+	Known            bool // the target was asked, so Pushed is valid
+	Pushed, Compared Position
+	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
+	CleanedTo        kafka.Offset
+	Truncations      int64
+	Filled           kafka.Offset `json:",omitempty"` // as in plan.FillPart
+	Spare            kafka.Offset `json:",omitempty"` // the next value for its Rolled; 0 for none
+	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
+	Sealed  bool
+	Problem plan.Problem
+	Spoiled bool // the problem is final
+	// AgentError is why the agent has failed, until it succeeds again.
+	AgentError string `json:",omitempty"`
+}
+
+// writer pushes one partition. It works in rounds, and each begins by asking the target where it stands. What it remembers only saves work.
+type writer struct {
+	mu sync.Mutex // held during a round
+	Progress
+	start             kafka.Offset // the log start that the target was last given
+	served, contacted time.Time    // when it last had its turn, and when the target last responded
+	// attempt numbers its markers. If doubted is set, some of them may still arrive, so the next ones need another number.
+	attempt int64
+	doubted bool
+	agent   agentUse
+	deleted deletedKeys
+	first   Position // of the push
+	lastMs  *int64   // the timestamp for fillers: that of a record before them
+}
+
+func newWriter(part plan.PushPart) *writer {
+	at := Position{part.Local, part.Target}
+	return &writer{Progress: Progress{Pushed: at, Compared: at, Truncations: part.Truncations}, doubted: true, first: Position{part.From, part.Base}}
+}
+
+// round is a writer at work, with a connection to the leader of the target's partition.
+type round struct {
+	*writer
+	ctx    context.Context
+	leader *Leader
+	rec    *meta.Push
+	log    log
+	until  time.Time
+	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
+	oldAfter time.Duration
+	filled   plan.FillPart
+
+	remote source.Partition
+	bounds plan.Bounds
+	room   []byte // for the page that is being written
+	waited bool   // for memory, until the time was over
+	appender
+}
+
+func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOffsets }
+
+// movesStart reports whether the target's log start follows that of this cluster.
+func (r *round) movesStart() bool { return r.rec.Target.Created && !r.dense() }
+
+func (r *round) enough() bool { return r.leader.Broker.Now().After(r.until) }
+
+// idle reports whether the round has nothing to do.
+func (r *round) idle() bool {
+	at := r.log.Offsets()
+	if !r.Known || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
+		return false
+	}
+	if stored.StageOf(r.rec) == plan.Draining {
+		return r.Sealed && r.Pushed.Local >= at.LogEnd
+	}
+	return r.leader.Broker.Now().Sub(r.contacted) < recheckEvery
+}
+
+// run pushes and compares until it has caught up, or its time is over.
+func (r *round) run() error {
+	r.Sealed = false
+	if err := r.resume(); err != nil {
+		return err
+	}
+	if !r.Known { // the target has records that this writer has not seen land
+		if err := r.compareTo(r.bounds.End); err != nil || r.Compared.Target < r.bounds.End {
+			return err
+		}
+		r.Known, r.Pushed = true, r.Compared
+	}
+	// Records that arrive meanwhile wait for the next round. Otherwise, a steady producer would leave no time to compare.
+	before, goal := r.Pushed, r.goal()
+	if err := r.write(goal); err != nil {
+		return err
+	}
+	if r.Pushed.Local < goal {
+		return nil // writing comes first
+	}
+	if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
+		return err
+	}
+	r.Compared = r.Pushed
+	if err := r.findSpare(); err != nil {
+		return err
+	}
+	if stored.StageOf(r.rec) != plan.Draining || r.Pushed.Local < r.log.Offsets().LogEnd {
+		return nil
+	}
+	if done, err := r.checkDeletedKeys(); !done {
+		return err
+	}
+	if r.Pushed != before { // a foreign record can have come after the last one
+		if err := r.resume(); err != nil {
+			return err
+		}
+	}
+	r.Sealed = r.Known
+	return nil
+}
+
+// resume reads the target's end and the next sequence number as one consistent pair.
+func (r *round) resume() error {
+	found, err := r.remote.Producer(plan.PushProducer)
+	if err != nil {
+		return err
+	}
+	r.bounds, r.sequence, r.knownProducer = found.Bounds, found.Sequence, found.Known
+	if !found.Known && found.End <= r.filled.To {
+		r.sequence = sequenceAt(found.End) // so that a cancellation can tell that nobody else has written
+	}
+	switch {
+	case r.bounds.Stable < r.bounds.High:
+		return kafka.Errorf(kafka.ConcurrentTransactions, "the target has an open transaction from offset %d on", r.bounds.Stable)
+	case !r.bounds.AtRest() || found.HighBefore != r.bounds.End:
+		return errMoving
+	case r.bounds.End < r.Compared.Target:
+		return errcode.Differs("the target ends at offset %d, but had records up to offset %d. It has lost them", r.bounds.End, r.Compared.Target)
+	}
+	r.contacted = r.leader.Broker.Now()
+	r.Known = r.Known && r.bounds.End == r.Pushed.Target
+	return r.checkTruncations()
+}
+
+// errMoving means that the end of the target's log is not where the writer expects it. The next round finds out why.
+var errMoving = kafka.Errorf(kafka.OffsetNotAvailable, "the target's log is still changing")
+
+func (r *round) checkTruncations() error {
+	entry := r.log.Entry()
+	if entry.Replacing != nil {
+		return errMoving
+	}
+	pushed := r.bounds.End
+	if r.dense() {
+		pushed = max(r.Pushed.Local, r.Compared.Local)
+	}
+	if stored.FillStep(r.rec).Open() {
+		pushed = max(pushed, r.filled.Rolled) // the plan counts on these records
+	}
+	if to, is := entry.TruncatedTo(r.Truncations); is && to < pushed {
+		return errTruncated(to, pushed)
+	}
+	r.Truncations = entry.Truncations
+	return nil
+}
+
+// compareTo compares the target's records from the last compared one up to end.
+func (r *round) compareTo(end kafka.Offset) error {
+	if plant.On("push-not-compared") && !r.dense() {
+		r.Compared = Position{end, end}
+	}
+	if r.Compared.Target >= end {
+		return nil
+	}
+	at := r.log.Offsets()
+	v := compare.Visible{Dense: r.dense(), Enough: r.enough}
+	switch {
+	case !r.dense():
+		// What retention has removed here cannot be compared. In a topic that the push has created, the target has fillers there.
+		from := min(max(r.Compared.Target, at.LogStart), end)
+		v.Ours, v.Theirs = ours(r.ctx, r.log, from, end), theirs(r.remote, r.bounds.Start, from, end)
+		if r.Compared.Target < r.filled.To {
+			passFillers(&v, r.filled.To, func(at kafka.Offset) { r.Filled = max(r.Filled, at+1) })
+			if err := r.deleteBefore(min(at.LogStart, end)); err != nil { // fillers there would not be counted
+				return err
+			}
+		}
+	case r.Compared.Local < at.LogStart:
+		return errcode.Differs("retention has removed the records from offset %d on before they were compared with the target's", r.Compared.Local)
+	default:
+		v.Ours, v.Theirs = ours(r.ctx, r.log, r.Compared.Local, at.LastStable), theirs(r.remote, r.bounds.Start, r.Compared.Target, end)
+	}
+	found, err := v.Run()
+	if err != nil {
+		return fmt.Errorf("compare the pushed records: %w", err)
+	}
+	after, entry := r.log.Offsets(), r.log.Entry()
+	switch {
+	case after.Generation != at.Generation || after.LogStart != at.LogStart || entry.Truncations != r.Truncations || r.log.Err() != nil:
+		return nil // the log has changed meanwhile, so the result does not count
+	case found.Mismatch != 0:
+		d := found.Difference("target")
+		return errcode.Differs("at offset %d, %s", d.Offset, d.Why)
+	case found.Ours > max(after.LastStable, entry.GapEnd()):
+		return errcode.Differs("the target has used the offsets up to %d, but this cluster only those up to %d", end, after.LastStable)
+	}
+	r.Compared = Position{found.Ours, found.Theirs}
+	return nil
+}
+
+// write appends what the target lacks below goal. After an error, nothing is sent again: the next round asks the target.
+func (r *round) write(goal kafka.Offset) error {
+	r.Known = false
+	err := r.followStart()
+	for more := true; err == nil && more && r.Pushed.Local < goal; more = !r.enough() {
+		err = r.writePage()
+	}
+	r.waited = errors.Is(err, source.ErrNoTurn)
+	if err != nil && !r.waited {
+		return err
+	}
+	r.room = nil
+	if err := r.drain(0); err != nil {
+		return err
+	}
+	r.Known = true
+	return nil
+}
+
+// followStart passes the offsets below the log start, and has the target delete them if the push has created its topic.
+func (r *round) followStart() error {
+	start := r.log.Offsets().LogStart
+	if !r.movesStart() {
+		return nil
+	}
+	for r.Pushed.Local < start {
+		if err := r.fill(start, func() (int64, error) { return r.fillerTime(start) }); err != nil {
+			return err
+		}
+		if r.enough() {
+			break
+		}
+	}
+	if err := r.drain(0); err != nil {
+		return err
+	}
+	return r.deleteBefore(min(start, r.Pushed.Target))
+}
+
+func (r *round) deleteBefore(to kafka.Offset) error {
+	if to > max(r.bounds.Start, r.start) {
+		if err := r.remote.DeleteBefore(to); err != nil {
+			return err
+		}
+		r.start = to
+	}
+	return nil
+}
+
+func (r *round) writePage() error {
+	if start := r.log.Offsets().LogStart; r.Pushed.Local < start {
+		if r.movesStart() {
+			return r.followStart()
+		}
+		return r.skipTo(start)
+	}
+	r.room = r.remote.Swap(r.room)
+	page, err := readPage(r.log, r.Pushed.Local, &r.room)
+	if err != nil {
+		return err
+	}
+	if page.Next == r.Pushed.Local || r.log.Entry().Truncations != r.Truncations {
+		return errMoving
+	}
+	if r.fills() {
+		return r.writeFilled(page)
+	}
+	if stored.FillStep(r.rec).Open() { // each batch can begin a segment now
+		page.Next = min(page.Next, r.filled.Rolled)
+		page.Batches = slices.DeleteFunc(page.Batches, func(b batch.Batch) bool { return b.BaseOffset() >= page.Next })
+	}
+	if r.relays(page) {
+		return r.relay(page)
+	}
+	from := r.Pushed.Local
+	for _, b := range page.Batches {
+		runs, err := b.Runs(r.Pushed.Local, r.rec.Target.BatchMax, plainMax)
+		if err != nil {
+			return errcode.Local(err)
+		}
+		for _, run := range runs {
+			if r.Pushed.Local > from && r.enough() {
+				return nil // each hole, and each old batch, costs a round trip
+			}
+			if err := r.skipTo(run.BaseOffset()); err != nil || r.Pushed.Local < run.BaseOffset() {
+				return err
+			}
+			if err := r.append(run); err != nil {
+				return err
+			}
+		}
+	}
+	return r.skipTo(page.Next)
+}
+
+// plainMax limits the decompressed records of a batch that must be encoded again, in bytes.
+const plainMax = 256 << 20
