@@ -4,6 +4,7 @@ package cut
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -17,7 +18,8 @@ type Run struct {
 	// First and Next limit its records; Next is exclusive. Both are the marker's offset if it has none.
 	First    kafka.Offset `json:"f"`
 	Next     kafka.Offset `json:"n"`
-	Marker   kafka.Offset `json:"m"` // NoOffset while it is open
+	Records  int64        `json:"r,omitempty"` // how many of those offsets are its own; 0 if unknown
+	Marker   kafka.Offset `json:"m"`           // NoOffset while it is open
 	MarkerMs int64        `json:"t,omitempty"`
 	Commit   bool         `json:"c,omitempty"`
 	Consumed []Consumed   `json:"o,omitempty"` // in a partition of the offsets topic
@@ -35,6 +37,8 @@ type Log struct {
 	Runs []Run        // those of each producer are in order
 	// Whole says that the runs are all that the partition ever had. Lost says that the source has deleted some before they were mirrored.
 	Whole, Lost bool
+	// AheadMs is the time up to which the partition was mirrored, if that went on for more than HealthyMs after the slowest one. Otherwise it is 0.
+	AheadMs int64 `json:"-"`
 }
 
 // State is a record of the source's transaction log.
@@ -57,6 +61,8 @@ type Facts struct {
 	// SettledMs is a time up to which all logs and states are complete. They begin well before it.
 	SettledMs int64
 	SkewMs    int64 // between two brokers of the source, at most
+	// SpareHealthy leaves transactions torn if their removal would take many later records from partitions that are ahead.
+	SpareHealthy bool
 }
 
 // Part is the cut of one partition.
@@ -65,6 +71,8 @@ type Part struct {
 	// Open is the first record of the runs that have no marker below To, or To. Commits are the producers whose such run must be committed.
 	Open    kafka.Offset
 	Commits []kafka.ProducerID
+	// Torn has the first offsets of the runs that stay, although their transactions are not whole.
+	Torn map[kafka.Offset]bool
 }
 
 // Cut is a decision.
@@ -74,6 +82,9 @@ type Cut struct {
 	Dropped int
 	// Unproven has the transactional IDs whose transactions may still be torn, sorted.
 	Unproven []string
+	// Torn has the transactions that stay for SpareHealthy, by ID. Spared counts the offsets that their removal would have taken.
+	Torn   []Torn
+	Spared int64
 }
 
 // Committed reports whether the records of a run are visible after the cut.
@@ -94,6 +105,8 @@ type transaction struct {
 	runs       map[kafka.TopicPartition]*Run
 	settled    bool // the logs have all its markers, but some may be before their runs
 	dropped    bool
+	torn       bool // it cannot be whole, whatever is removed for others
+	excused    bool // it stays although it is torn
 }
 
 // deciding is a decision that is being made.
@@ -104,15 +117,16 @@ type deciding struct {
 	unproven  map[string]bool
 	// to is the cut so far. undone is the first record of a dropped transaction, and open that of one without a marker.
 	to, undone, open map[kafka.TopicPartition]kafka.Offset
+	undoneMs         map[kafka.TopicPartition]int64 // when the first dropped transaction was prepared
 }
 
-// Decide returns the highest cut that tears no transaction.
+// Decide returns the highest cut that tears no transaction, except for those in Cut.Torn.
 func Decide(f Facts) Cut {
 	d := &deciding{Facts: f, producers: map[kafka.ProducerID]*producer{}, byID: map[string][]*transaction{}, unproven: map[string]bool{},
 		to: map[kafka.TopicPartition]kafka.Offset{}, undone: map[kafka.TopicPartition]kafka.Offset{}, open: map[kafka.TopicPartition]kafka.Offset{}}
 	d.readStates()
 	for tp, log := range f.Logs {
-		d.to[tp], d.undone[tp], d.open[tp] = log.End, log.End, log.End
+		d.open[tp] = log.End
 		for _, r := range log.Runs {
 			if r.Marker == kafka.NoOffset {
 				d.open[tp] = min(d.open[tp], r.First)
@@ -122,17 +136,58 @@ func Decide(f Facts) Cut {
 	}
 	d.order()
 	c := Cut{Parts: make(map[kafka.TopicPartition]Part, len(f.Logs))}
-	for n := d.dropSome(); n > 0; n = d.dropSome() {
-		c.Dropped += n
-		if plant.On("cut-in-one-round") {
-			break
-		}
+	unproven := maps.Clone(d.unproven)
+	d.reset()
+	for t := range d.transactions {
+		t.torn = !d.canStay(t)
+	}
+	c.Dropped = d.dropAll()
+	if f.SpareHealthy && d.excuse() {
+		removed := d.removed()
+		d.unproven = unproven
+		d.reset()
+		c.Dropped = d.dropAll()
+		c.Spared = removed - d.removed()
+		c.Torn = d.keptTorn()
 	}
 	for tp, log := range f.Logs {
 		c.Parts[tp] = d.part(tp, log)
 	}
 	c.Unproven = slices.Sorted(maps.Keys(d.unproven))
 	return c
+}
+
+func (d *deciding) transactions(yield func(*transaction) bool) {
+	for _, list := range d.byID {
+		for _, t := range list {
+			if !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+// reset begins with a cut that removes nothing.
+func (d *deciding) reset() {
+	d.undoneMs = make(map[kafka.TopicPartition]int64, len(d.Logs))
+	for tp, log := range d.Logs {
+		d.to[tp] = log.End
+		d.undone[tp] = log.End
+		d.undoneMs[tp] = math.MaxInt64
+	}
+	for t := range d.transactions {
+		t.dropped = false
+	}
+}
+
+func (d *deciding) dropAll() (dropped int) {
+	for n := d.dropSome(); n > 0; n = d.dropSome() {
+		dropped += n
+		if plant.On("cut-in-one-round") {
+			break
+		}
+	}
+	return dropped
 }
 
 // dropSome drops the transactions that cannot stay with the cut so far, and lowers it to their markers.
@@ -161,7 +216,7 @@ func (d *deciding) canStay(t *transaction) bool {
 	if plant.On("cut-ignores-missing-marker") {
 		lacksMarker = false
 	}
-	if !t.settled && (unknown || lacksMarker) {
+	if !t.settled && !t.excused && (unknown || lacksMarker) {
 		return false
 	}
 	for tp, r := range t.runs {
@@ -175,18 +230,26 @@ func (d *deciding) canStay(t *transaction) bool {
 		if plant.On("cut-ignores-input") {
 			continue
 		}
-		for _, c := range r.Consumed {
-			to, has := d.to[c.Partition]
-			to = min(to, d.undone[c.Partition])
-			if !t.settled {
-				to = min(to, d.open[c.Partition])
-			}
-			if has && c.Offset > to {
-				return false
-			}
+		if !t.excused && slices.ContainsFunc(r.Consumed, func(c Consumed) bool { return d.lacksInput(t, c) }) {
+			return false
 		}
 	}
 	return true
+}
+
+// lacksInput reports whether a transaction has read records that the cut so far does not keep.
+func (d *deciding) lacksInput(t *transaction, c Consumed) bool {
+	to, has := d.to[c.Partition]
+	if !has {
+		return false
+	}
+	to = min(to, d.undone[c.Partition])
+	if !t.settled {
+		return c.Offset > min(to, d.open[c.Partition])
+	}
+	// The logs have all that a settled transaction has read. An offset in records that came later is one of a deleted topic with the same name.
+	cameLater := c.Offset > d.Logs[c.Partition].End || d.undoneMs[c.Partition] > max(t.preparedMs, t.closedMs)+d.SkewMs
+	return c.Offset > to && !cameLater
 }
 
 func (d *deciding) drop(t *transaction) {
@@ -197,6 +260,7 @@ func (d *deciding) drop(t *transaction) {
 	for tp, r := range t.runs {
 		if r.First < r.Next {
 			d.to[tp], d.undone[tp] = min(d.to[tp], r.Marker), min(d.undone[tp], r.First)
+			d.undoneMs[tp] = min(d.undoneMs[tp], t.preparedMs)
 		}
 	}
 }
@@ -205,6 +269,12 @@ func (d *deciding) part(tp kafka.TopicPartition, log Log) Part {
 	p := Part{To: d.to[tp], Open: d.to[tp]}
 	for i := range log.Runs {
 		r := &log.Runs[i]
+		if who := d.producers[r.Producer]; who != nil && who.of[r] != nil && who.of[r].excused {
+			if p.Torn == nil {
+				p.Torn = map[kafka.Offset]bool{}
+			}
+			p.Torn[r.First] = true
+		}
 		if r.First >= p.To || r.Marker != kafka.NoOffset && r.Marker < p.To {
 			continue
 		}

@@ -41,10 +41,10 @@ type consistent struct {
 	uncaught      []string             // topics that were never caught up
 }
 
-func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored.Mirror, target window.Checkpoint, allowUnproven bool) error {
+func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored.Mirror, target window.Checkpoint, rq Request) error {
 	img := r.Broker.Metadata.Image()
 	c := &consistent{Rewinder: r, plan: p, mirrors: mirrors, hidden: map[string]stored.Mirror{},
-		facts: cut.Facts{Logs: map[kafka.TopicPartition]cut.Log{}}}
+		facts: cut.Facts{Logs: map[kafka.TopicPartition]cut.Log{}, SpareHealthy: rq.SpareHealthy}}
 	if link := img.Links[r.Link]; link != nil {
 		c.facts.SkewMs = settings.RecoveryOf(link).ClockSkew.Milliseconds()
 	}
@@ -61,9 +61,14 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	}
 	decided := cut.Decide(c.facts)
 	p.Dropped, p.Unproven = decided.Dropped, c.doubts(decided)
-	if len(p.Unproven) > 0 && !allowUnproven {
+	if len(p.Unproven) > 0 && !rq.AllowUnproven {
 		return refuse("Hawser cannot prove that every transaction stays whole. %s Nothing was changed. To fail over with the best cut that "+
 			"is known, add --allow-unproven.", strings.Join(p.Unproven, " "))
+	}
+	p.Torn = decided.Torn
+	p.Spared = decided.Spared
+	if len(p.Torn) > 0 {
+		p.Unproven = append(p.Unproven, tornText(decided))
 	}
 	for _, m := range mirrors {
 		t := p.Topics[m.Topic.ID]
@@ -77,6 +82,27 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
 	})
 	return nil
+}
+
+func tornText(decided cut.Cut) string {
+	var names []string
+	for _, t := range decided.Torn {
+		names = append(names, fmt.Sprintf("%s (%d in %s)", t.ID, t.Transactions, some(t.Topics)))
+	}
+	return fmt.Sprintf("The last transactions of these IDs stay as they were mirrored, and can be incomplete: %s. Removing them would take %d "+
+		"offsets from partitions that have kept working.", some(names), decided.Spared)
+}
+
+// aheadMs returns cut.Log.AheadMs. It compares two times of this cluster, so the clocks of the source cannot make a partition look healthy.
+func (c *consistent) aheadMs(topic kafka.TopicID, p int32) int64 {
+	at := c.plan.Now.Live[topic][p].CaughtUpMs
+	if c.plan.AsOfMs != 0 {
+		at = min(at, c.plan.AsOfMs)
+	}
+	if slowest := c.facts.SettledMs + clocksApart.Milliseconds(); at <= slowest+cut.HealthyMs {
+		return 0
+	}
+	return at
 }
 
 func (c *consistent) all() []stored.Mirror {
@@ -141,6 +167,7 @@ func (c *consistent) read(ctx context.Context) error {
 		for _, m := range rest[:n] {
 			sources[m.Rec.SourceTopic] = true
 			for p, log := range logs[m.Topic.ID] {
+				log.AheadMs = c.aheadMs(m.Topic.ID, p)
 				c.facts.Logs[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}] = log
 			}
 		}
@@ -161,6 +188,7 @@ func (c *consistent) read(ctx context.Context) error {
 	}
 	in := c.ask(m)
 	in.Topics = sources
+	in.Fold = true
 	commits, err := commitsQuery.Await(ctx, c.Broker, leaders.Of(m), in)
 	c.commits = commits[m.Topic.ID]
 	for p, one := range c.commits {
@@ -235,9 +263,9 @@ func (c *consistent) setGroups(decided cut.Cut) {
 	}
 	for p, one := range c.commits {
 		part := decided.Parts[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}]
-		for _, l := range one.Commits {
+		for _, l := range one.staying(part) {
 			l.Group = plan.GroupName(set.GroupPrefix, l.Group)
-			if syncs(l.Commit) && l.At < part.To && (l.Run < 0 || part.Committed(one.Log.Runs[l.Run])) {
+			if syncs(l.Commit) {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit
 			}
 		}
@@ -247,4 +275,24 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		t.Groups = slices.DeleteFunc(slices.Collect(maps.Values(bySource[m.Rec.SourceTopic])), func(commit window.Commit) bool { return commit.Offset < 0 })
 		window.SortCommits(t.Groups)
 	}
+}
+
+// staying returns the commits that count after a cut. The input of a transaction that is dropped or torn must be read again, so a plain commit
+// cannot pass it. The plain commits of other groups only share the partition of the offsets topic, and stay.
+func (c commitsLog) staying(part cut.Part) (list []logged) {
+	undone := map[commitKey]bool{}
+	for _, l := range c.Commits {
+		stays := !undone[l.key()]
+		if l.Run >= 0 {
+			run := c.Log.Runs[l.Run]
+			stays = part.Committed(run) && !part.Torn[run.First]
+			if run.Commit {
+				undone[l.key()] = !stays
+			}
+		}
+		if stays {
+			list = append(list, l)
+		}
+	}
+	return list
 }

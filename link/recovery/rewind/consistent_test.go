@@ -1,6 +1,7 @@
 package rewind
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -130,5 +132,75 @@ func TestACutAtAMarkerSavesItsTransaction(t *testing.T) {
 	w.finish()
 	if got := w.values(w.mirrors()[0].Rec.Rewind.Quarantine); len(got) != 2 || got[0] != "aborted" {
 		t.Errorf("the quarantine topic has %q, want the record and its marker", got)
+	}
+}
+
+func TestPlainCommitsAreFolded(t *testing.T) {
+	t.Parallel()
+	f, counted := folding{last: map[commitKey]int{}}, 0
+	for n := range 2 * entriesMax {
+		c := logged{Topic: "t", Run: -1}
+		c.Partition, c.Offset = int32(n%2), kafka.Offset(n)
+		if n == 100 {
+			c.Run = 0
+		}
+		_ = f.add(c, true, func() error { counted++; return nil })
+	}
+	var got []kafka.Offset
+	for _, c := range f.list {
+		got = append(got, c.Offset)
+	}
+	if !slices.Equal(got, []kafka.Offset{98, 2*entriesMax - 1, 100, 2*entriesMax - 2}) || counted != 1 {
+		t.Errorf("the offsets %v are kept, and %d count for the limit", got, counted)
+	}
+}
+
+func TestAScanHasALimit(t *testing.T) {
+	t.Parallel()
+	w := transactional(t)
+	for entries, want := range map[int]error{entriesMax: nil, entriesMax + 1: errTooMany} {
+		query := scanQuery("test", func(_ context.Context, _ *partition.Partition, _ span, _ scanAsked, count func() error) (_ int, err error) {
+			for range entries {
+				err = count()
+			}
+			return 0, err
+		})
+		m := w.mirrors()[0]
+		if _, err := query.Ask(t.Context(), w.rewinder.Broker, leaders.Of(m), scanAsked{Spans: map[kafka.TopicID][]span{m.Topic.ID: {{}}}}); err != want {
+			t.Errorf("%d entries give %v", entries, err)
+		}
+	}
+}
+
+// The broker of t01 dies, and t00 gets records for five more minutes.
+func TestAHealthyTopicKeepsItsRecordsAndItsGroups(t *testing.T) {
+	t.Parallel()
+	for spare, end := range map[bool]kafka.Offset{true: 24, false: 3} {
+		w := transactional(t, stored.Transactions, stored.Offsets)
+		w.transfer(1, "first", "t00", "t01")
+		died := w.now()
+		w.rewinder.CaughtUp = func(topic *meta.Topic, _ int32) time.Time {
+			if topic.Name == "t01" {
+				return died
+			}
+			return w.now()
+		}
+		w.transfer(2, "torn", "t00")
+		w.nowMs.Add(300_000)
+		w.mirror("t00", slices.Repeat([]string{"plain"}, 20)...)
+		for offset := range int64(4) {
+			w.write(stored.OwnTopic(stored.Offsets, w.link), 0, (&kmsg.OffsetCommitKey{Version: 1, Group: "other", Topic: "t02"}).AppendTo(nil),
+				(&kmsg.OffsetCommitValue{Version: 3, Offset: offset}).AppendTo(nil))
+		}
+		p, err := w.rewinder.Plan(t.Context(), w.mirrors(), Request{Consistent: true, SpareHealthy: spare})
+		must(t, err)
+		named := strings.Contains(strings.Join(p.Unproven, " "), "bank (1 in t00, t01")
+		if got := p.Topics[w.mirrors()[0].Topic.ID].Parts[0].To; got != end || named != spare {
+			t.Errorf("spare=%v: the topic ends at %d, and the plan says %q", spare, got, p.Unproven)
+		}
+		want := append(committed("bank", "t02", 1), committed("other", "t02", 3)...)
+		if got := Positions("t02", p.Topics[w.mirrors()[2].Topic.ID].Groups); !slices.Equal(got, want) {
+			t.Errorf("spare=%v: the groups have %v", spare, got)
+		}
 	}
 }

@@ -27,8 +27,8 @@ import (
 // Check says why a plan cannot be carried out now. A rehearsal does not need that.
 func (r *Rewinder) Check(ctx context.Context, p *Plan) error {
 	if groups := p.Now.Members; len(groups) > 0 {
-		return refuse("These groups have members on this cluster, which would overwrite the offsets that the failover sets: %s. Stop their "+
-			"consumers, and repeat the command.", some(groups))
+		return advise(refuse("These groups have members on this cluster, which would overwrite the offsets that the failover sets: %s.",
+			some(groups)), "Stop their consumers, and repeat the command.")
 	}
 	var bytes int64
 	for id, t := range p.Topics {
@@ -42,7 +42,7 @@ func (r *Rewinder) Check(ctx context.Context, p *Plan) error {
 	}
 	if bytes > 0 {
 		if err := r.Broker.Partitions.Room(bytes); err != nil {
-			return refuse("The removed records cannot be saved: %s. Free some space, or use --discard-tail.", *kafka.MessageOf(err))
+			return advise(refuse("The removed records cannot be saved: %s.", *kafka.MessageOf(err)), "Free some space, or use --discard-tail.")
 		}
 	}
 	return nil
@@ -90,7 +90,7 @@ func (r *Rewinder) Store(ctx context.Context, p *Plan) (err error) {
 	img := r.Broker.Metadata.Image()
 	for id := range p.Topics {
 		if rec := img.Mirrors[id]; rec == nil || !p.awaits(rec) {
-			return refuse("A topic has changed its state while the failover was planned. Nothing was changed. Repeat the command.")
+			return advise(refuse("A topic has changed its state while the failover was planned."), "Nothing was changed. Repeat the command.")
 		}
 	}
 	return r.stop(ctx, p, at)

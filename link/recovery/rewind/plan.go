@@ -4,6 +4,7 @@ package rewind
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -26,7 +28,12 @@ type Request struct {
 	Consistent    bool                   `json:",omitempty"`
 	AllowUnproven bool                   `json:",omitempty"`
 	DiscardTail   bool                   `json:",omitempty"` // the removed records are not saved
+	// SpareHealthy lets Consistent leave transactions torn if their removal would take many later records from healthy partitions.
+	SpareHealthy bool `json:",omitempty"`
 }
+
+// PlanMax is how long the failover of a link waits for a plan that keeps transactions whole.
+const PlanMax = time.Minute
 
 // Refusal says why a failover cannot have the requested state, and what to do.
 type Refusal string
@@ -35,6 +42,22 @@ type Refusal string
 func (r Refusal) Error() string { return string(r) }
 
 func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(format, args...)) }
+
+// advised is a Refusal whose advice fits only the command for single topics.
+type advised struct{ reason, advice string }
+
+func (a advised) Error() string { return a.reason + " " + a.advice }
+func (a advised) Unwrap() error { return Refusal(a.Error()) }
+
+func advise(reason error, advice string) error { return advised{reason.Error(), advice} }
+
+// Reason returns an error of a consistent failover without the options that it suggests.
+func Reason(err error) string {
+	if a, is := errors.AsType[advised](err); is {
+		return a.reason
+	}
+	return err.Error()
+}
 
 // Plan is what one command does to its topics. It is stored as JSON.
 type Plan struct {
@@ -48,6 +71,9 @@ type Plan struct {
 	Dropped  int        `json:"-"` // transactions that the source has committed
 	Unproven []string   `json:"-"` // why transactions may still be torn
 	Now      window.Now `json:"-"` // what it was made of
+	// Torn has the transactions that stay for SpareHealthy, and Spared the offsets that this keeps. Unproven has a sentence about them.
+	Torn   []cut.Torn `json:"-"`
+	Spared int64      `json:"-"`
 }
 
 // Topic is the part of a plan for one topic.
@@ -113,7 +139,7 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 	}
 	switch {
 	case rq.Consistent:
-		err = r.makeConsistent(ctx, p, mirrors, target, rq.AllowUnproven)
+		err = r.makeConsistent(ctx, p, mirrors, target, rq)
 	case len(rq.Offsets) > 0:
 		err = r.cutAt(ctx, p.Topics[mirrors[0].Topic.ID], mirrors[0], rq.Offsets)
 	}
@@ -135,8 +161,8 @@ func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time)
 	case rq.AllowUnproven && !rq.Consistent:
 		return refuse("--allow-unproven needs --consistent.")
 	case rq.Consistent && !set.Transactions:
-		return refuse("Cluster link '%s' does not have %s=true, so it does not know the transactions of its source. Fail over without "+
-			"--consistent.", link.Name, settings.KeyTransactionSync)
+		return advise(refuse("Cluster link '%s' does not have %s=true, so it does not know the transactions of its source.", link.Name,
+			settings.KeyTransactionSync), "Fail over without --consistent.")
 	case rq.AsOfMs != 0 && set.Window == 0:
 		return refuse("Cluster link '%s' has no %s, so it does not know earlier states. Use --at-offset instead.", link.Name, settings.KeyWindow)
 	case rq.AsOfMs > now.UnixMilli():
@@ -145,7 +171,7 @@ func (rq Request) check(link *meta.Link, mirrors []stored.Mirror, now time.Time)
 	for _, m := range mirrors {
 		switch w := m.Rec.Window; {
 		case !m.State.Steady():
-			return refuse("Topic '%s' is being stopped, reversed or restored. Leave it out, or wait until that has ended.", m.Topic.Name)
+			return advise(refuse("Topic '%s' is being stopped, reversed or restored.", m.Topic.Name), "Leave it out, or wait until that has ended.")
 		case rq.AsOfMs == 0:
 		case w == nil:
 			return refuse("Topic '%s' has no checkpoint yet. Fail it over without --as-of, and then repeat this command for the others.", m.Topic.Name)
@@ -164,7 +190,8 @@ func checkUsable(m stored.Mirror, now window.Now) error {
 			live.Unusable = "has no leader"
 		}
 		if live.Unusable != "" {
-			return refuse("Partition %d of topic '%s' %s. Nothing was changed. Try again, or use a plain failover.", p, m.Topic.Name, live.Unusable)
+			return advise(refuse("Partition %d of topic '%s' %s.", p, m.Topic.Name, live.Unusable),
+				"Nothing was changed. Try again, or use a plain failover.")
 		}
 	}
 	return nil
@@ -258,8 +285,8 @@ func (t *Topic) finish(topic *meta.Topic, now window.Now) error {
 	for p, part := range t.Parts {
 		live := now.Live[topic.ID][int32(p)]
 		if least := max(live.LogStart, live.CleanedTo); part.To < least {
-			return refuse("Partition %d of topic '%s' cannot return to offset %d, because it has deleted or compacted records up to offset %d. "+
-				"Choose a later state.", p, topic.Name, part.To, least)
+			return advise(refuse("Partition %d of topic '%s' cannot return to offset %d, because it has deleted or compacted records up to offset %d.",
+				p, topic.Name, part.To, least), "Choose a later state.")
 		}
 		t.Stable[p] = max(min(t.Stable[p], part.To), live.LogStart)
 	}

@@ -22,13 +22,13 @@ import (
 
 // What the leaders read of their logs for a consistent cut.
 
-// entriesMax limits the runs, states or commits that a broker returns for one request.
+// entriesMax limits the runs, states or commits in transactions that a broker returns for one request.
 const entriesMax = 500_000
 
 // plainMax limits a decompressed batch of an internal topic, in bytes.
 const plainMax = 64 << 20
 
-var errTooMany = fmt.Errorf("one broker has more than %d recent transactions or commits", entriesMax)
+var errTooMany = fmt.Errorf("one broker has more than %d recent records of transactions", entriesMax)
 
 // span is a range of offsets. To is exclusive.
 type span struct{ From, To kafka.Offset }
@@ -36,10 +36,13 @@ type span struct{ From, To kafka.Offset }
 type scanAsked struct {
 	Spans  map[kafka.TopicID][]span // by partition
 	Topics map[string]bool          `json:",omitempty"` // of the source: only their partitions and commits are returned
+	// Fold asks for only the last of the plain commits that follow each other. Callers before feature level 4 need all of them.
+	Fold bool `json:",omitempty"`
 }
 
 // scanQuery makes a query that reads a span of each partition. count adds to the entries, and fails if they are too many.
-func scanQuery[V any](name string, read func(p *partition.Partition, s span, in scanAsked, count func() error) (V, error),
+func scanQuery[V any](name string, read func(ctx context.Context, p *partition.Partition, s span, in scanAsked,
+	count func() error) (V, error),
 ) leaders.Query[*local.Broker, scanAsked, V] {
 	return leaders.Query[*local.Broker, scanAsked, V]{Name: name,
 		Here: func(ctx context.Context, _ *local.Broker, led []leaders.Led, in scanAsked) ([]V, error) {
@@ -49,7 +52,7 @@ func scanQuery[V any](name string, read func(p *partition.Partition, s span, in 
 				if entries.Add(1) > entriesMax {
 					return errTooMany
 				}
-				return ctx.Err()
+				return nil
 			}
 			var g errgroup.Group
 			g.SetLimit(scansAtOnce)
@@ -58,7 +61,7 @@ func scanQuery[V any](name string, read func(p *partition.Partition, s span, in 
 					p, err := l.Log()
 					if spans := in.Spans[l.ID.Topic]; err == nil && int(l.ID.Partition) < len(spans) {
 						s := spans[l.ID.Partition]
-						values[i], err = read(p, span{max(s.From, p.Offsets().LogStart), s.To}, in, count)
+						values[i], err = read(ctx, p, span{max(s.From, p.Offsets().LogStart), s.To}, in, count)
 					}
 					return err
 				})
@@ -98,6 +101,7 @@ func (r *runs) add(b batch.Batch, count func() error) (int, error) {
 	run := &r.Runs[i]
 	if !ends {
 		run.Next = b.NextOffset()
+		run.Records += int64(b.NextOffset() - b.BaseOffset())
 		return i, nil
 	}
 	run.Marker, run.MarkerMs, run.Epoch, run.Commit = b.BaseOffset(), b.MaxTimestamp(), b.ProducerEpoch(), marker == batch.Commit
@@ -105,21 +109,25 @@ func (r *runs) add(b batch.Batch, count func() error) (int, error) {
 	return i, nil
 }
 
-var runsQuery = scanQuery("rewind.runs", func(p *partition.Partition, s span, _ scanAsked, count func() error) (cut.Log, error) {
+var runsQuery = scanQuery("rewind.runs", func(ctx context.Context, p *partition.Partition, s span, _ scanAsked,
+	count func() error) (cut.Log, error) {
 	found := newRuns(p, s)
 	if !slices.ContainsFunc(p.Producers(), partition.Producer.Transactional) {
 		return found.Log, nil
 	}
 	err := p.ScanHeaders(s.From, s.To, func(b batch.Batch) error {
 		_, err := found.add(b, count)
-		return err
+		return cmp.Or(err, ctx.Err())
 	})
 	return found.Log, err
 })
 
 // eachBatch passes the complete batches of a span to yield.
-func eachBatch(p *partition.Partition, s span, yield func(batch.Batch) error) error {
+func eachBatch(ctx context.Context, p *partition.Partition, s span, yield func(batch.Batch) error) error {
 	for at := s.From; at < s.To; {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		batches, err := p.Batches(at)
 		if err != nil || len(batches) == 0 {
 			return err
@@ -140,9 +148,10 @@ func eachBatch(p *partition.Partition, s span, yield func(batch.Batch) error) er
 	return nil
 }
 
-var statesQuery = scanQuery("rewind.states", func(p *partition.Partition, s span, in scanAsked, count func() error) (list []cut.State, _ error) {
+var statesQuery = scanQuery("rewind.states", func(ctx context.Context, p *partition.Partition, s span, in scanAsked,
+	count func() error) (list []cut.State, _ error) {
 	next := s.From
-	err := eachBatch(p, s, func(b batch.Batch) error {
+	err := eachBatch(ctx, p, s, func(b batch.Batch) error {
 		for r, err := range b.Records(plainMax) {
 			if err != nil {
 				return err
@@ -202,11 +211,39 @@ type commitsLog struct {
 	Commits []logged
 }
 
-var commitsQuery = scanQuery("rewind.commits", func(p *partition.Partition, s span, in scanAsked, count func() error) (commitsLog, error) {
+type commitKey struct {
+	group, topic string
+	partition    int32
+}
+
+func (l logged) key() commitKey { return commitKey{l.Group, l.Topic, l.Partition} }
+
+// folding collects commits. A plain one replaces the plain one before it, so memory grows with the groups and not with time.
+type folding struct {
+	list []logged          // those of each key are in order
+	last map[commitKey]int // index in list
+}
+
+func (f *folding) add(c logged, fold bool, count func() error) error {
+	folds := fold && c.Run < 0
+	if i, has := f.last[c.key()]; folds && has && f.list[i].Run < 0 {
+		f.list[i] = c
+		return nil
+	}
+	f.last[c.key()] = len(f.list)
+	f.list = append(f.list, c)
+	if folds {
+		return nil
+	}
+	return count()
+}
+
+var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *partition.Partition, s span, in scanAsked,
+	count func() error) (commitsLog, error) {
 	found := newRuns(p, s)
-	var commits []logged
+	commits := folding{last: map[commitKey]int{}}
 	next := s.From
-	err := eachBatch(p, s, func(b batch.Batch) error {
+	err := eachBatch(ctx, p, s, func(b batch.Batch) error {
 		if b.BaseOffset() > next {
 			found.Whole = false // the source has compacted it
 		}
@@ -224,16 +261,16 @@ var commitsQuery = scanQuery("rewind.commits", func(p *partition.Partition, s sp
 				return err
 			}
 			c.At, c.Run = r.Offset, run
-			if in.Topics[c.Topic] {
-				commits = append(commits, c)
-				if count() != nil {
-					return count()
-				}
+			if !in.Topics[c.Topic] {
+				continue
+			}
+			if err := commits.add(c, in.Fold, count); err != nil {
+				return err
 			}
 		}
 		return nil
 	})
-	return commitsLog{found.Log, commits}, err
+	return commitsLog{found.Log, commits.list}, err
 })
 
 // readCommit returns no topic for records of other kinds.
