@@ -169,7 +169,7 @@ func isOrdinary(c Change, o op) bool {
 		return false
 	}
 	switch c.key.kind {
-	case kindPartitions, kindRestore, kindDeletion, kindOutage, kindHistory, kindSwitchover:
+	case kindPartitions, kindRestore, kindDeletion, kindOutage, kindAccessPage, kindHistory, kindSwitchover:
 		return false
 	case kindMirror, kindPush, kindFence:
 		return o.rev == 0

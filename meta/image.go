@@ -25,8 +25,11 @@ type Image struct {
 	Fences     map[kafka.TopicID]*Fence   // by FenceID
 	Outages    map[kafka.TopicID]*Outage  // by link
 	Histories  map[kafka.TopicID]*History // by HistoryID
-	Deletions  map[kafka.TopicID]*Deletion
-	Replays    map[kafka.TopicID]*Replay // by Replay.ID
+
+	AccessPages map[kafka.TopicID]*AccessPage
+
+	Deletions map[kafka.TopicID]*Deletion
+	Replays   map[kafka.TopicID]*Replay // by Replay.ID
 
 	Switchovers map[kafka.TopicID]*Switchover // by link
 	RemovedACLs map[kafka.TopicID]*RemovedACL // by ACL.Key
@@ -85,6 +88,7 @@ func emptyImage() *Image {
 		Fences:      map[kafka.TopicID]*Fence{},
 		Outages:     map[kafka.TopicID]*Outage{},
 		Histories:   map[kafka.TopicID]*History{},
+		AccessPages: map[kafka.TopicID]*AccessPage{},
 		Switchovers: map[kafka.TopicID]*Switchover{},
 		Deletions:   map[kafka.TopicID]*Deletion{},
 		Replays:     map[kafka.TopicID]*Replay{},

@@ -14,8 +14,9 @@ var Outages = Feature{3, "records of outages"}
 type Outage struct {
 	Link    kafka.TopicID `json:"link"`
 	SinceMs int64         `json:"since_ms"` // Unix ms at which its first topic stopped
-	// Access is who could use this cluster then. It is nil if that was too much to store.
-	Access *Access `json:"access,omitempty"`
+	// Access is who could use this cluster then. If that is too much for one record, Pages has its keys in Image.AccessPages instead.
+	Access *Access         `json:"access,omitempty"`
+	Pages  []kafka.TopicID `json:"pages,omitempty"`
 	// UncheckedMs is the time of a stop after which the source has not been asked yet whether it is there. DownMs is that of the first stop after
 	// which it did not answer. Both are Unix ms, or 0.
 	UncheckedMs int64 `json:"unchecked_ms,omitempty"`
@@ -30,6 +31,23 @@ type Access struct {
 	Quotas []Quota           `json:"quotas,omitempty"`
 	Users  map[string]string `json:"users,omitempty"` // a digest of the user's salts, which are new for each password
 }
+
+// PagedOutages is needed for an outage with pages.
+var PagedOutages = Feature{4, "records of outages with many ACLs"}
+
+// AccessPage is a part of the Access of an outage. It is stored before the outage, and never changes.
+type AccessPage struct {
+	Link   kafka.TopicID `json:"link"`
+	Access Access        `json:"access"`
+}
+
+// PutAccessPage writes a page.
+func PutAccessPage(id kafka.TopicID, p *AccessPage) Change {
+	return Change{key: idKey(kindAccessPage, id), value: p}
+}
+
+// DeleteAccessPage removes a page.
+func DeleteAccessPage(id kafka.TopicID) Change { return Change{key: idKey(kindAccessPage, id)} }
 
 // History is what a topic of this cluster has in common with one other cluster, over whichever link.
 type History struct {

@@ -29,6 +29,7 @@ const (
 	kindPush       = "push"
 	kindFence      = "fence"
 	kindOutage     = "outage"
+	kindAccessPage = "accesspage"
 	kindHistory    = "history"
 	kindSwitchover = "switchover"
 	kindDeletion   = "deletion"
@@ -157,6 +158,7 @@ func newSchema(s *sealer) schema {
 		kindFence:      mapped(func(i *Image) *map[kafka.TopicID]*Fence { return &i.Fences }, kafka.ParseTopicID, decode[Fence]),
 		kindOutage:     mapped(func(i *Image) *map[kafka.TopicID]*Outage { return &i.Outages }, kafka.ParseTopicID, decode[Outage]),
 		kindHistory:    mapped(func(i *Image) *map[kafka.TopicID]*History { return &i.Histories }, kafka.ParseTopicID, decode[History]),
+		kindAccessPage: mapped(func(i *Image) *map[kafka.TopicID]*AccessPage { return &i.AccessPages }, kafka.ParseTopicID, decode[AccessPage]),
 		kindSwitchover: mapped(func(i *Image) *map[kafka.TopicID]*Switchover { return &i.Switchovers }, kafka.ParseTopicID, decode[Switchover]),
 		kindDeletion:   mapped(func(i *Image) *map[kafka.TopicID]*Deletion { return &i.Deletions }, kafka.ParseTopicID, decode[Deletion]),
 		kindRemovedACL: mapped(func(i *Image) *map[kafka.TopicID]*RemovedACL { return &i.RemovedACLs }, kafka.ParseTopicID, decode[RemovedACL]),

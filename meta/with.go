@@ -16,6 +16,7 @@ func (img *Image) With(changes []Change) (*Image, error) {
 	next.Partitions, next.Mirrors = maps.Clone(img.Partitions), maps.Clone(img.Mirrors)
 	next.Pushes = maps.Clone(img.Pushes)
 	next.Fences, next.Outages, next.Histories = maps.Clone(img.Fences), maps.Clone(img.Outages), maps.Clone(img.Histories)
+	next.AccessPages = maps.Clone(img.AccessPages)
 	next.Switchovers = maps.Clone(img.Switchovers)
 	for _, c := range changes {
 		id, err := kafka.ParseTopicID(c.key.id)
@@ -38,6 +39,8 @@ func (img *Image) With(changes []Change) (*Image, error) {
 			next.Fences[id] = v
 		case *Outage:
 			next.Outages[id] = v
+		case *AccessPage:
+			next.AccessPages[id] = v
 		case *History:
 			next.Histories[id] = v
 		case *Switchover:
@@ -74,6 +77,8 @@ func (img *Image) drop(before *Image, id kafka.TopicID, c Change) error {
 		delete(img.Fences, id)
 	case c.key.kind == kindOutage:
 		delete(img.Outages, id)
+	case c.key.kind == kindAccessPage:
+		delete(img.AccessPages, id)
 	case c.key.kind == kindHistory:
 		delete(img.Histories, id)
 	}

@@ -45,7 +45,7 @@ func inherited(img *meta.Image, link *meta.Link) *meta.Outage {
 		for _, h := range img.Histories {
 			if h.Stop != nil && h.Stop.Outage == id && h.Stop.AtMs >= downMs && h.Cluster == link.RemoteClusterID && img.Topics[h.Topic] != nil &&
 				!hasReturned(img, h.Topic) {
-				return &meta.Outage{Link: link.ID, SinceMs: o.SinceMs, Access: o.Access, DownMs: downMs, Whole: true}
+				return &meta.Outage{Link: link.ID, SinceMs: o.SinceMs, Access: o.Access, Pages: o.Pages, DownMs: downMs, Whole: true}
 			}
 		}
 	}

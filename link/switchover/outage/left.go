@@ -2,11 +2,9 @@ package outage
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
@@ -15,27 +13,6 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
-
-// accessMax is how many ACLs and credentials an outage stores.
-const accessMax = 20_000
-
-func accessOf(img *meta.Image) *meta.Access {
-	access, salts := &meta.Access{Users: map[string]string{}}, map[string][]string{}
-	for _, a := range img.ACLs {
-		access.ACLs = append(access.ACLs, *a)
-	}
-	for _, q := range img.Quotas {
-		access.Quotas = append(access.Quotas, *q)
-	}
-	for key, s := range img.Scrams {
-		salts[key.User] = append(salts[key.User], s.Salt.Reveal())
-	}
-	for user, list := range salts {
-		slices.Sort(list)
-		access.Users[user] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(list, ""))))
-	}
-	return access
-}
 
 // Left is what stays on this cluster when some topics of a link fail back.
 type Left struct {
@@ -94,7 +71,7 @@ func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, 
 			left.Deleted = append(left.Deleted, h.Name)
 		}
 	}
-	left.compareAccess(link, o.Access, accessOf(img), there)
+	left.compareAccess(link, accessIn(img, &o), accessOf(img), there)
 	return left
 }
 
@@ -140,7 +117,7 @@ func changedUsers(then, now *meta.Access) (list []string) {
 // AccessAtStop returns who could use this cluster when the outage of a link began, or nil if that was not recorded.
 func AccessAtStop(img *meta.Image, link kafka.TopicID) *meta.Access {
 	if o := img.Outages[link]; o != nil {
-		return o.Access
+		return accessIn(img, o)
 	}
 	return nil
 }

@@ -121,6 +121,7 @@ func ending(img *meta.Image, link kafka.TopicID) (changes []meta.Change) {
 			changes = append(changes, meta.PutHistory(empty))
 		}
 	}
+	changes = append(changes, unusedPages(img, ours)...)
 	return changes[:min(len(changes), stored.BatchMax)]
 }
 
