@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -276,6 +277,10 @@ func (s *fakeSource) Session(context.Context, int32) (fetcher.Session, error) { 
 func (s *fakeSource) EpochEnd(context.Context, kafka.TopicPartition, kafka.LeaderEpoch, kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
 	return -1, -1, nil
 }
+func (s *fakeSource) AllLeaders(context.Context, []string, bool) (map[string]fetcher.Leaders, map[string]error) {
+	panic("only a real pool asks for it")
+}
+
 func (s *fakeSource) LastStable(context.Context, kafka.TopicPartition) (kafka.Offset, error) {
 	return -1, nil
 }
@@ -358,15 +363,17 @@ func (p *fakePool) heal(topic string, n int32) {
 	p.events(fetcher.Event{Mirror: tp, Kind: fetcher.Healed})
 }
 
-func (p *fakePool) CaughtUp(_ context.Context, topic string, _ []int32, _ int32) (bool, string, error) {
+func (p *fakePool) CaughtUp(_ context.Context, topics []fetcher.Checked) []fetcher.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.asked++
-	if p.caughtUp == nil {
-		return true, "", nil
+	verdicts := make([]fetcher.Verdict, len(topics))
+	for i := 0; i < len(topics) && p.caughtUp != nil; i++ {
+		if ok, text := p.caughtUp(topics[i].Topic); !ok {
+			verdicts[i].Text = cmp.Or(text, "it is behind")
+		}
 	}
-	ok, text := p.caughtUp(topic)
-	return ok, text, nil
+	return verdicts
 }
 
 func (p *fakePool) script(caughtUp func(string) (bool, string)) {

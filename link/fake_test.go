@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -489,6 +490,12 @@ func (c *fakeCommits) Committed(topic string) map[string][]group.Synced {
 		}
 	}
 	return out
+}
+
+func (c *fakeCommits) CommittedBy(name string) ([]group.Synced, kafka.ErrorCode) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Values(c.list[name])), kafka.None
 }
 
 // set commits as a consumer would.

@@ -53,11 +53,14 @@ func (l procedureLink) Storing() (done func()) {
 }
 
 // CheckRecords implements failover.PromoteLink.
-func (l procedureLink) CheckRecords(ctx context.Context, p *failover.Promotion) {
-	found := l.Compare(ctx, p.Mirror)
-	p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
-	if l.runner.forwards() {
-		l.runner.checkForwarded(ctx, p)
+func (l procedureLink) CheckRecords(ctx context.Context, list []*failover.Promotion) {
+	all := l.CompareAll(ctx, failover.Mirrors(list))
+	for _, p := range list {
+		found := all[p.Mirror.Topic.ID]
+		p.Facts.Judged, p.Facts.CaughtUp, p.Facts.DataText, p.Facts.Written = found.Judged, found.CaughtUp, found.Text, found.Written
+		if l.runner.forwards() {
+			l.runner.checkForwarded(ctx, p)
+		}
 	}
 }
 

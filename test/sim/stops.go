@@ -40,8 +40,14 @@ func (l stopLink) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop) {}
 
 func (l stopLink) Blocked() (plan.Problem, bool) { return (&roleLink{s: l.s}).Blocked() }
 
-// CheckRecords asks the source where it ends. The answer comes later, and something else may happen meanwhile.
-func (l stopLink) CheckRecords(_ context.Context, p *failover.Promotion) {
+func (l stopLink) CheckRecords(_ context.Context, list []*failover.Promotion) {
+	for _, p := range list {
+		l.checkRecords(p)
+	}
+}
+
+// checkRecords asks the source where it ends. The answer comes later, and something else may happen meanwhile.
+func (l stopLink) checkRecords(p *failover.Promotion) {
 	s, c := l.s, l.s.c
 	source := p.Mirror.Rec.Link
 	other := c.w.record(&meta.Mirror{Link: source}, c).upstream

@@ -2,6 +2,7 @@ package leaders
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -94,6 +95,36 @@ func Committed(ctx context.Context, b *local.Broker, topic string) (map[string][
 // AwaitCommitted is Committed, but waits a short time for groups that move.
 func AwaitCommitted(ctx context.Context, b *local.Broker, topic string) (map[string][]group.Synced, error) {
 	return byGroup(committedCall.await(ctx, b, topic))
+}
+
+// groupReader is what the sync of offsets uses of group.Coordinator.
+type groupReader interface {
+	CommittedBy(group string) ([]group.Synced, kafka.ErrorCode)
+}
+
+var _ groupReader = (*group.Coordinator)(nil)
+
+var committedByCall = onCoordinators("groups.committed-by", kafka.ConsumerOffsetsTopic,
+	func(_ context.Context, b *local.Broker, names []string) (map[string][]group.Synced, error) {
+		groups, is := b.Groups.(groupReader)
+		if !is {
+			return nil, errors.ErrUnsupported
+		}
+		found := map[string][]group.Synced{}
+		for _, name := range names {
+			if list, _ := groups.CommittedBy(name); len(list) > 0 { // the code says that another broker has the group
+				found[name] = list
+			}
+		}
+		return found, nil
+	})
+
+// CommittedBy returns all offsets of some groups. The error says why some are missing.
+func CommittedBy(ctx context.Context, b *local.Broker, groups []string) (map[string][]group.Synced, error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	return byGroup(committedByCall.ask(ctx, b, groups))
 }
 
 func byGroup(shares []map[string][]group.Synced, err error) (map[string][]group.Synced, error) {

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -22,7 +25,7 @@ func (f *Partitions) Site() (*local.Broker, kafka.TopicID) { return f.broker, f.
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Partitions] {
-	return []leaders.Method[*Partitions]{progressQuery, compareQuery, writtenQuery, endsQuery, haltQuery, entriesCall}
+	return []leaders.Method[*Partitions]{progressQuery, compareQuery, compareAllQuery, writtenQuery, endsQuery, haltQuery, entriesCall}
 }
 
 // progress is how far the fetcher of a partition is.
@@ -100,21 +103,50 @@ type Comparison struct {
 	Written  []int32     `json:",omitempty"` // the partitions that have got records within promote.quiet.ms
 }
 
-var compareQuery = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare",
-	Here: func(ctx context.Context, f *Partitions, led []leaders.Led, _ leaders.None) ([]Comparison, error) {
-		var found Comparison
-		if pool, mirrors := f.current(), f.mirrorsOf(led); pool != nil && len(mirrors) == 1 {
-			topic := mirrors[0].Topic
-			found.Judged = f.judge(mirrors[0])
-			var err error
-			numbers := leaders.Each(led, func(l leaders.Led) int32 { return l.ID.Partition })
-			if found.CaughtUp, found.Text, err = pool.CaughtUp(ctx, topic.Name, numbers, topic.Partitions); err != nil {
-				found.CaughtUp, found.Text = false, err.Error()
-			}
-			found.Written = f.written(pool, topic.Name, numbers) // after the question, which may have fetched the last records
+// compareMax limits the wait for a source broker. The topics of the others still get their results.
+const compareMax = 15 * time.Second
+
+// comparesAtOnce is how many topics a broker of an earlier version is asked about at the same time.
+const comparesAtOnce = 8
+
+// Brokers before feature level 4 have only the first query, and answer it only for one topic.
+var (
+	compareQuery    = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare", Here: compareHere}
+	compareAllQuery = leaders.Query[*Partitions, leaders.None, Comparison]{Name: "fetching.compare-all", Here: compareHere}
+)
+
+func compareHere(ctx context.Context, f *Partitions, led []leaders.Led, _ leaders.None) ([]Comparison, error) {
+	pool := f.current()
+	if pool == nil {
+		return make([]Comparison, len(led)), nil
+	}
+	numbers := map[kafka.TopicID][]int32{}
+	for _, l := range led {
+		numbers[l.ID.Topic] = append(numbers[l.ID.Topic], l.ID.Partition)
+	}
+	mirrors := f.mirrorsOf(led)
+	topics := make([]fetcher.Checked, len(mirrors))
+	for i, m := range mirrors {
+		topics[i] = fetcher.Checked{Topic: m.Topic.Name, Led: numbers[m.Topic.ID], Count: m.Topic.Partitions}
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareMax)
+	defer cancel()
+	found := make(map[kafka.TopicID]Comparison, len(mirrors))
+	names := make(map[kafka.TopicID]string, len(mirrors))
+	for i, verdict := range pool.CaughtUp(ctx, topics) {
+		m := mirrors[i]
+		if verdict.Err != nil {
+			verdict.Text = verdict.Err.Error()
 		}
-		return slices.Repeat([]Comparison{found}, len(led)), nil
-	}}
+		found[m.Topic.ID] = Comparison{CaughtUp: verdict.CaughtUp(), Text: verdict.Text, Judged: f.judge(m)}
+		names[m.Topic.ID] = m.Topic.Name
+	}
+	return leaders.Each(led, func(l leaders.Led) Comparison {
+		one := found[l.ID.Topic]
+		one.Written = f.written(pool, names[l.ID.Topic], []int32{l.ID.Partition}) // the last records may have come meanwhile
+		return one
+	}), nil
+}
 
 // written returns those of the partitions that have got records within promote.quiet.ms.
 func (f *Partitions) written(pool Pool, topic string, partitions []int32) []int32 {
@@ -153,6 +185,43 @@ func (f *Partitions) Compare(ctx context.Context, m stored.Mirror) Comparison {
 	if err != nil {
 		return Comparison{Text: err.Error()}
 	}
+	return joinComparisons(m, all)
+}
+
+// CompareAll is Compare for many topics, with the round trips of one.
+func (f *Partitions) CompareAll(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]Comparison {
+	asking, cancel := context.WithTimeout(ctx, 2*compareMax)
+	defer cancel()
+	all, err := compareAllQuery.Ask(asking, f, leaders.Of(mirrors...), leaders.None{})
+	// A broker that does not know the query looks like one that has failed.
+	unanswered := kafka.CodeOf(err) == kafka.LeaderNotAvailable || asking.Err() != nil
+	list := make([]Comparison, len(mirrors))
+	var singly errgroup.Group
+	singly.SetLimit(comparesAtOnce)
+	for i, m := range mirrors {
+		switch {
+		case err == nil || all.Complete(m.Topic):
+			list[i] = joinComparisons(m, all)
+		case unanswered:
+			list[i].Text = err.Error()
+		default:
+			singly.Go(func() error {
+				ctx, cancel := context.WithTimeout(ctx, compareMax)
+				defer cancel()
+				list[i] = f.Compare(ctx, m)
+				return nil
+			})
+		}
+	}
+	_ = singly.Wait() // each comparison has its own error
+	found := make(map[kafka.TopicID]Comparison, len(mirrors))
+	for i, m := range mirrors {
+		found[m.Topic.ID] = list[i]
+	}
+	return found
+}
+
+func joinComparisons(m stored.Mirror, all leaders.Parts[Comparison]) Comparison {
 	whole := Comparison{CaughtUp: true}
 	for p := range m.Topic.Partitions {
 		one := all[m.Topic.ID][p]

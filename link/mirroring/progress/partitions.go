@@ -38,7 +38,7 @@ type Pool interface {
 	Assign(list []fetcher.Assignment)
 	Reconfigure(cfg fetcher.Config)
 	Status(mirror kafka.TopicPartition) fetcher.Status
-	CaughtUp(ctx context.Context, mirrorTopic string, led []int32, count int32) (bool, string, error)
+	CaughtUp(ctx context.Context, topics []fetcher.Checked) []fetcher.Verdict
 	Close()
 }
 

@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -16,8 +17,8 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
-// groupsAtOnce is the number of groups in one request to the source.
-const groupsAtOnce = 100
+// groupsAtOnce is how many groups are written at the same time. They share a sync to disk or an upload.
+const groupsAtOnce = 500
 
 // Offsets is the task ConsumerOffsetSync. It copies committed offsets of the source's topics to their mirror topics, limited to the records that
 // these have.
@@ -125,16 +126,16 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			committing = append(committing, g)
 		}
 	}
-	for chunk := range slices.Chunk(committing, groupsAtOnce) {
+	for chunk := range slices.Chunk(committing, source.GroupsAtOnce) {
 		answers, err := src.GroupOffsets(ctx, chunk, round.sources)
 		if err != nil {
 			return problems, counts, fmt.Errorf("read the committed offsets of the source cluster: %w", err)
 		}
+		o.readHere(ctx, round, answers)
 		var writes []write
 		matches = o.Matches() // a group may have been excluded meanwhile, to move it to this cluster
 		for _, g := range chunk {
 			answer, is := answers[g]
-			round.readHere(ctx, o.Here, answer.List)
 			switch {
 			case !matches(g):
 			case crosses(g):
@@ -215,8 +216,7 @@ type round struct {
 	topics  map[string]Mirror // by mirror topic
 	bounds  Bounds
 	unknown error                                           // why bounds are missing
-	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the topics in read
-	read    map[string]bool                                 // mirror topics whose committed offsets were read
+	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the groups that are being synced
 	behind  []string                                        // groups of the source with offsets above the end of a mirror
 }
 
@@ -224,8 +224,6 @@ func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 	r := &round{
 		mirror: make(map[string]string, len(mirrors)),
 		topics: make(map[string]Mirror, len(mirrors)),
-		here:   map[string]map[kafka.TopicPartition]plan.Commit{},
-		read:   map[string]bool{},
 	}
 	for _, m := range mirrors {
 		r.sources = append(r.sources, m.Source)
@@ -235,24 +233,16 @@ func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 	return r
 }
 
-// readHere reads the offsets that are committed on these mirror topics, each once in a run. Most topics have no group, and each read looks
-// through all groups.
-func (r *round) readHere(ctx context.Context, h Here, commits []plan.Commit) {
-	for _, c := range commits {
-		topic, is := r.mirror[c.TopicPartition.Topic]
-		if !is || r.read[topic] {
-			continue
-		}
-		r.read[topic] = true
-		for group, list := range h.Committed(ctx, topic) {
-			if r.here[group] == nil {
-				r.here[group] = map[kafka.TopicPartition]plan.Commit{}
-			}
-			for _, c := range list {
-				r.here[group][c.TopicPartition] = c
-			}
+// readHere reads what the groups with offsets on the source have committed on this cluster.
+func (o *Offsets) readHere(ctx context.Context, r *round, answers map[string]source.GroupOffsets) {
+	prefix := o.Prefix()
+	var groups []string
+	for group, answer := range answers {
+		if len(answer.List) > 0 {
+			groups = append(groups, plan.GroupName(prefix, group))
 		}
 	}
+	r.here = o.Here.Committed(ctx, groups)
 }
 
 // write is the sync of one group, with its result.
@@ -267,14 +257,18 @@ type write struct {
 // writeAll writes the offsets of groups at the same time, so that they share a sync to disk or an upload.
 func (o *Offsets) writeAll(ctx context.Context, r *round, writes []write, counts *OffsetCounts) (problems []GroupProblem) {
 	prefix := o.Prefix()
-	var all sync.WaitGroup
+	var all errgroup.Group
+	all.SetLimit(groupsAtOnce)
 	for i := range writes {
 		if w := &writes[i]; len(w.plan.Copies)+len(w.plan.Kept) > 0 {
 			w.plan.Streams = w.streams
-			all.Go(func() { w.written, w.err = o.Here.Commit(ctx, plan.GroupName(prefix, w.group), w.plan, r.bounds) })
+			all.Go(func() error {
+				w.written, w.err = o.Here.Commit(ctx, plan.GroupName(prefix, w.group), w.plan, r.bounds)
+				return nil
+			})
 		}
 	}
-	all.Wait()
+	_ = all.Wait() // each write has its own error
 	for _, w := range writes {
 		counts.Written += w.written
 		counts.Lowered += w.plan.Lowered

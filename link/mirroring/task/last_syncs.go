@@ -6,14 +6,34 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/failover"
 )
 
-// checkMax limits the time for one sync that a promotion or a reversal waits for.
-const checkMax = 15 * time.Second
+// checkMax ends a sync that a promotion or a reversal waits for, if it hangs. Each request has a shorter limit. A large link on a busy machine
+// must stay far below this one, or its topics would never open.
+const checkMax = 3 * time.Minute
+
+// LastSync syncs the configs and the groups of mirror topics once, as their promotion will. It returns what would block that, by topic. Its
+// round trips do not grow with the topics or groups.
+func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]plan.Problem {
+	list := make([]*failover.Promotion, len(mirrors))
+	for i, m := range mirrors {
+		list[i] = &failover.Promotion{Mirror: m}
+	}
+	t.CheckConfigs(ctx, list)
+	t.CheckOffsets(ctx, list)
+	found := map[kafka.TopicID][]plan.Problem{}
+	for _, p := range list {
+		if problems := slices.Concat(p.Facts.ConfigProblems, p.Facts.OffsetProblems); len(problems) > 0 {
+			found[p.Mirror.Topic.ID] = problems
+		}
+	}
+	return found
+}
 
 // CheckConfigs syncs the configs of topics once more before they are promoted. It fills in what prevents that.
 func (t *Tasks) CheckConfigs(ctx context.Context, list []*failover.Promotion) {
@@ -74,17 +94,24 @@ func (t *Tasks) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
 	if runErr != nil {
 		err = runErr
 	}
+	var general []plan.Problem
+	byTopic := map[string][]plan.Problem{}
+	for _, g := range found {
+		if g.Topics == nil {
+			general = append(general, g.Problem)
+		}
+		for _, topic := range g.Topics {
+			byTopic[topic] = append(byTopic[topic], g.Problem)
+		}
+	}
+	general = bound(general) // a dead coordinator has an error for each of its groups
 	for _, p := range ready {
 		if err != nil {
 			p.Facts.OffsetProblems = offsetProblem(err)
 			continue
 		}
 		p.Facts.OffsetsDone = true
-		for _, g := range found {
-			if g.Topics == nil || slices.Contains(g.Topics, p.Mirror.Topic.Name) {
-				p.Facts.OffsetProblems = append(p.Facts.OffsetProblems, g.Problem)
-			}
-		}
+		p.Facts.OffsetProblems = slices.Concat(general, byTopic[p.Mirror.Topic.Name])
 	}
 }
 
@@ -126,10 +153,10 @@ func (b *batches) do(ctx context.Context, p *failover.Promotion, ask func(contex
 		return ctx.Err()
 	}
 	defer func() { <-b.slot }()
-	for !own.done {
+	if !own.done {
 		b.mu.Lock()
-		next := slices.Clone(b.waiting[:min(len(b.waiting), failover.Together)])
-		b.waiting = slices.Delete(b.waiting, 0, len(next))
+		next := b.waiting
+		b.waiting = nil
 		b.mu.Unlock()
 		list := make([]*failover.Promotion, len(next))
 		for i, one := range next {

@@ -10,7 +10,7 @@ import (
 
 // A topic whose caller comes during a request is part of the next request.
 func TestBatchesAskAfterEachCallerCame(t *testing.T) {
-	const n = failover.Together + 50
+	const n = 150
 	b := newBatches()
 	begun, goOn := make(chan struct{}), make(chan struct{})
 	var rounds []int
@@ -56,7 +56,7 @@ func TestBatchesAskAfterEachCallerCame(t *testing.T) {
 			t.Error("a topic was not asked about")
 		}
 	}
-	if len(rounds) != 3 || rounds[0] != 1 || rounds[1] != failover.Together || rounds[2] != 50 {
+	if len(rounds) != 2 || rounds[0] != 1 || rounds[1] != n {
 		t.Errorf("asked in rounds of %v", rounds)
 	}
 }

@@ -41,12 +41,13 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 	return bounds, err
 }
 
-func (l thisCluster) Committed(ctx context.Context, topic string) map[string][]plan.Commit {
-	found, _ := leaders.Committed(ctx, l.broker, topic) // an offset that is missing here is sent to its coordinator, which compares it
-	out := map[string][]plan.Commit{}
+func (l thisCluster) Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit {
+	found, _ := leaders.CommittedBy(ctx, l.broker, groups) // an offset that is missing here is sent to its coordinator, which compares it
+	out := make(map[string]map[kafka.TopicPartition]plan.Commit, len(found))
 	for name, list := range found {
+		out[name] = make(map[kafka.TopicPartition]plan.Commit, len(list))
 		for _, c := range list {
-			out[name] = append(out[name], plan.Commit{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata})
+			out[name][c.TopicPartition] = plan.Commit{TopicPartition: c.TopicPartition, Offset: c.Offset, Metadata: c.Metadata}
 		}
 	}
 	return out

@@ -91,8 +91,8 @@ type Here interface {
 	Widen(ctx context.Context, m Mirror, partitions int32) error
 	// Bounds returns the current offsets of the partitions of mirror topics. The error says why some are missing.
 	Bounds(ctx context.Context, mirrors []Mirror) (Bounds, error)
-	// Committed returns the committed offsets of all groups for a topic on this cluster.
-	Committed(ctx context.Context, topic string) map[string][]plan.Commit
+	// Committed returns the committed offsets of some groups on this cluster.
+	Committed(ctx context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit
 	// Commit writes the copied offsets of a group, except for mirrors that were stopped or changed since their bounds were read. It keeps the equal
 	// ones from expiring. For a group with members, it returns kafka.NonEmptyGroup. It is called for several groups at the same time.
 	Commit(ctx context.Context, group string, offsets plan.OffsetPlan, bounds Bounds) (written int, err error)

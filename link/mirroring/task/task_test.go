@@ -69,14 +69,10 @@ func (h *fakeHere) Bounds(_ context.Context, mirrors []Mirror) (Bounds, error) {
 	}
 	return bounds, nil
 }
-func (h *fakeHere) Committed(_ context.Context, topic string) map[string][]plan.Commit {
-	out := map[string][]plan.Commit{}
-	for g, list := range h.commits {
-		for tp, c := range list {
-			if tp.Topic == topic {
-				out[g] = append(out[g], c)
-			}
-		}
+func (h *fakeHere) Committed(_ context.Context, groups []string) map[string]map[kafka.TopicPartition]plan.Commit {
+	out := map[string]map[kafka.TopicPartition]plan.Commit{}
+	for _, g := range groups {
+		out[g] = maps.Clone(h.commits[g])
 	}
 	return out
 }
@@ -274,13 +270,13 @@ func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 func TestRequestsForGroupsAreLimited(t *testing.T) {
 	h := &fakeHere{mirrors: []Mirror{{Topic: "s", Source: "s", Partitions: 1}}, end: 90}
 	s := &fakeSource{offsets: map[string]source.GroupOffsets{}}
-	for i := range 250 {
+	for i := range source.GroupsAtOnce + 1 {
 		g := fmt.Sprintf("g%d", i)
 		s.groups = append(s.groups, g)
 		s.offsets[g] = commitAt("s", 5)
 	}
 	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
-	if res := o.Run(t.Context()); res.Changed != 250 || s.calls != 3 {
+	if res := o.Run(t.Context()); res.Changed != len(s.groups) || s.calls != 2 {
 		t.Errorf("%d written in %d calls", res.Changed, s.calls)
 	}
 }

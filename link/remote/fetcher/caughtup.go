@@ -1,105 +1,173 @@
 package fetcher
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
 const (
-	checksAtOnce = 16               // concurrent requests for last stable offsets of one topic
+	checksAtOnce = 16               // concurrent requests for last stable offsets that a fetch has not returned
 	checkIdle    = 30 * time.Second // how long an unused connection for these checks stays open
 )
 
-// CaughtUp checks for a promotion whether a mirror topic has all records of its source (rules X2, P5). It asks the source at the end of
-// the mirror. The source must have nothing more, and the synced end of the mirror must equal the source's high watermark and last stable
-// offset. The text says what is missing. An error means that the check failed, not that the mirror lags. Records that are written to the
-// source after the response are not covered. led has the partitions to check, and count is how many the mirror topic has on all brokers.
-func (p *Pool) CaughtUp(ctx context.Context, mirrorTopic string, led []int32, count int32) (bool, string, error) {
-	parts := make([]*part, len(led))
+// Checked is a mirror topic in a call of CaughtUp.
+type Checked struct {
+	Topic string
+	Led   []int32 // the partitions to check
+	Count int32   // how many the mirror topic has on all brokers
+}
+
+// Verdict is the result for a Checked. Text says what is missing. An error means that the check failed, not that the mirror lags.
+type Verdict struct {
+	Text string
+	Err  error
+}
+
+// CaughtUp reports whether the mirror topic has all records of its source.
+func (v Verdict) CaughtUp() bool { return v.Text == "" && v.Err == nil }
+
+func lacks(format string, args ...any) Verdict { return Verdict{Text: fmt.Sprintf(format, args...)} }
+
+// question is what a source broker is asked about one partition.
+type question struct {
+	topic   int // its index in the call
+	part    *part
+	broker  int32
+	want    Want
+	verdict Verdict
+}
+
+// CaughtUp checks for a promotion whether mirror topics have all records of their sources (rules X2, P5). It asks the source at the ends of
+// the mirrors. The source must have nothing more, and each synced end must equal the source's high watermark and last stable offset. Records
+// that are written to the source after the response are not covered. Each source broker gets one request, however many topics there are.
+func (p *Pool) CaughtUp(ctx context.Context, topics []Checked) []Verdict {
+	parts := make([][]*part, len(topics))
+	var sources []string
+	for i, t := range topics {
+		parts[i] = p.partsOf(t)
+		if len(parts[i]) > 0 {
+			sources = append(sources, parts[i][0].Source.Topic)
+		}
+	}
+	leaders, failures := p.src.AllLeaders(ctx, sources, true)
+	verdicts := make([]Verdict, len(topics))
+	var questions []*question
+	for i, t := range topics {
+		if len(parts[i]) == 0 {
+			verdicts[i] = lacks("not all partitions of %s are being fetched", t.Topic)
+			continue
+		}
+		source := parts[i][0].Source.Topic
+		if err := failures[source]; err != nil {
+			verdicts[i].Err = fmt.Errorf("find the leaders of source topic '%s': %w", source, err)
+			continue
+		}
+		var some []*question
+		some, verdicts[i] = questionsOf(i, parts[i], t.Count, leaders[source])
+		questions = append(questions, some...)
+	}
+	byBroker := make(map[int32][]*question)
+	for _, q := range questions {
+		byBroker[q.broker] = append(byBroker[q.broker], q)
+	}
+	var brokers sync.WaitGroup
+	for broker, some := range byBroker {
+		brokers.Go(func() { p.askAtEnds(ctx, broker, some) })
+	}
+	brokers.Wait()
+	for _, q := range questions {
+		if verdicts[q.topic].CaughtUp() {
+			verdicts[q.topic] = q.verdict
+		}
+	}
+	return verdicts
+}
+
+// partsOf returns nil unless all partitions are being fetched.
+func (p *Pool) partsOf(t Checked) []*part {
 	p.mu.Lock()
-	for i, n := range led {
-		parts[i] = p.parts[kafka.TopicPartition{Topic: mirrorTopic, Partition: n}]
+	defer p.mu.Unlock()
+	parts := make([]*part, len(t.Led))
+	for i, n := range t.Led {
+		parts[i] = p.parts[kafka.TopicPartition{Topic: t.Topic, Partition: n}]
 	}
-	p.mu.Unlock()
-	if len(parts) == 0 || slices.Contains(parts, nil) {
-		return false, "not all partitions of " + mirrorTopic + " are being fetched", nil
+	if slices.Contains(parts, nil) {
+		return nil
 	}
-	source := parts[0].Source.Topic
-	leaders, err := p.src.Leaders(ctx, source, true)
-	if err != nil {
-		return false, "", fmt.Errorf("find the leaders of source topic '%s': %w", source, err)
-	}
+	return parts
+}
+
+// questionsOf returns the questions about a topic, or why it has not caught up in any case.
+func questionsOf(topic int, parts []*part, count int32, leaders Leaders) (list []*question, _ Verdict) {
 	if len(leaders.List) != int(count) {
-		return false, fmt.Sprintf("the source topic has %d partitions, the mirror %d", len(leaders.List), count), nil
+		return nil, lacks("the source topic has %d partitions, the mirror %d", len(leaders.List), count)
 	}
-	byBroker := make(map[int32][]*part)
 	for _, q := range parts {
 		if id := q.SourceID; !id.IsZero() && !leaders.TopicID.IsZero() && id != leaders.TopicID {
-			return false, fmt.Sprintf("the source topic was deleted and created again: its id is %s, not %s", leaders.TopicID, id), nil
+			return nil, lacks("the source topic was deleted and created again: its id is %s, not %s", leaders.TopicID, id)
 		}
 		leader := leaders.List[q.Source.Partition]
 		if leader.Broker < 0 {
-			return false, fmt.Sprintf("partition %d has no leader on the source cluster", q.Source.Partition), nil
+			return nil, lacks("partition %d has no leader on the source cluster", q.Source.Partition)
 		}
-		byBroker[leader.Broker] = append(byBroker[leader.Broker], q)
-	}
-	for broker, some := range byBroker {
-		if text, err := p.behind(ctx, broker, some, leaders); text != "" || err != nil {
-			return false, text, err
-		}
-	}
-	return true, "", nil
-}
-
-// behind asks one broker about its partitions. It returns which one is behind, or "".
-func (p *Pool) behind(ctx context.Context, broker int32, parts []*part, leaders Leaders) (string, error) {
-	wants := make([]Want, len(parts))
-	waiting := make(map[kafka.TopicPartition]*part, len(parts))
-	for i, q := range parts {
 		o := q.Target.Offsets()
 		if o.HighWatermark != o.LogEnd {
-			return fmt.Sprintf("%s is synced up to %d of %d", q.Mirror, o.HighWatermark, o.LogEnd), nil
+			return nil, lacks("%s is synced up to %d of %d", q.Mirror, o.HighWatermark, o.LogEnd)
 		}
-		wants[i] = Want{
+		list = append(list, &question{topic: topic, part: q, broker: leader.Broker, want: Want{
 			TopicPartition: q.Source, TopicID: leaders.TopicID, Offset: o.LogEnd,
-			LastEpoch: kafka.NoEpoch, CurrentEpoch: leaders.List[q.Source.Partition].Epoch, MaxBytes: 1,
-		}
-		waiting[q.Source] = q
+			LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch, MaxBytes: 1,
+		}})
 	}
-	answers, err := p.checks.fetch(ctx, p.src, broker, wants)
-	if err != nil {
-		return "", fmt.Errorf("read the end offsets from source broker %d: %w", broker, err)
+	return list, Verdict{}
+}
+
+// askAtEnds sets the verdicts of the partitions that one broker leads.
+func (p *Pool) askAtEnds(ctx context.Context, broker int32, questions []*question) {
+	wants := make([]Want, len(questions))
+	for i, q := range questions {
+		wants[i] = q.want
 	}
-	for i := range answers {
-		f := &answers[i]
-		q := waiting[f.TopicPartition]
-		if q == nil {
-			continue
-		}
-		delete(waiting, f.TopicPartition)
-		switch {
+	list, err := p.checks.fetch(ctx, p.src, broker, wants)
+	answers := make(map[kafka.TopicPartition]*Fetched, len(list))
+	for i := range list {
+		answers[list[i].TopicPartition] = &list[i]
+	}
+	var g errgroup.Group
+	g.SetLimit(checksAtOnce)
+	for _, q := range questions {
+		tp := q.want.TopicPartition
+		uncompared := q.part.uncompared(q.want.CurrentEpoch)
+		switch f := answers[tp]; {
+		case err != nil:
+			q.verdict.Err = fmt.Errorf("read the end offsets from source broker %d: %w", broker, err)
+		case f == nil:
+			q.verdict = lacks("the response of source broker %d does not include %s", broker, tp)
 		case f.Err != nil:
-			return fmt.Sprintf("%s: %v", q.Source, f.Err), nil //nolint:nilerr // the error is the reason that is returned
-		case len(f.Batches) > 0 || f.HighWatermark != f.Offset:
-			return fmt.Sprintf("%s ends at %d, the mirror at %d", q.Source, f.HighWatermark, f.Offset), nil
+			q.verdict = lacks("%s: %v", tp, f.Err)
+		case len(f.Batches) > 0 || f.HighWatermark != q.want.Offset:
+			q.verdict = lacks("%s ends at %d, the mirror at %d", tp, f.HighWatermark, q.want.Offset)
+		case uncompared != "":
+			q.verdict.Text = uncompared
+		case f.LastStable >= 0:
+			q.verdict = decided(q.want, f.LastStable, nil)
+		default:
+			g.Go(func() error {
+				stable, err := p.src.LastStable(ctx, tp)
+				q.verdict = decided(q.want, stable, err)
+				return nil
+			})
 		}
 	}
-	for tp := range waiting {
-		return fmt.Sprintf("the response of source broker %d does not include %s", broker, tp), nil
-	}
-	for _, q := range parts {
-		if text := q.uncompared(leaders.List[q.Source.Partition].Epoch); text != "" {
-			return text, nil
-		}
-	}
-	return p.openTransactions(ctx, wants)
+	_ = g.Wait() // each question has its own error
 }
 
 // uncompared returns the reason if it is unknown whether the mirror has the same records as the source below its end. A source that lost
@@ -116,31 +184,20 @@ func (q *part) uncompared(epoch kafka.LeaderEpoch) string {
 	return ""
 }
 
-// openTransactions returns which source partition has open transactions below its end, or "" (rule P5).
-func (p *Pool) openTransactions(ctx context.Context, wants []Want) (string, error) {
-	texts, failures := make([]string, len(wants)), make([]error, len(wants))
-	slots := make(chan struct{}, checksAtOnce)
-	var wg sync.WaitGroup
-	for i, w := range wants {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			stable, err := p.src.LastStable(ctx, w.TopicPartition)
-			switch {
-			case err != nil:
-				failures[i] = fmt.Errorf("ask for the last stable offset of source partition %s: %w", w.TopicPartition, err)
-			case stable < w.Offset:
-				texts[i] = fmt.Sprintf("%s has an open transaction from offset %d", w.TopicPartition, stable)
-			case stable > w.Offset:
-				texts[i] = fmt.Sprintf("%s has grown to %d, the mirror ends at %d", w.TopicPartition, stable, w.Offset)
-			}
-		})
+// decided checks that a source partition has no open transaction below the end of its mirror (rule P5).
+func decided(w Want, stable kafka.Offset, err error) Verdict {
+	switch {
+	case err != nil:
+		return Verdict{Err: fmt.Errorf("ask for the last stable offset of source partition %s: %w", w.TopicPartition, err)}
+	case stable < w.Offset:
+		return lacks("%s has an open transaction from offset %d", w.TopicPartition, stable)
+	case stable > w.Offset:
+		return lacks("%s has grown to %d, the mirror ends at %d", w.TopicPartition, stable, w.Offset)
 	}
-	wg.Wait()
-	return cmp.Or(texts...), cmp.Or(failures...)
+	return Verdict{}
 }
 
-// checks has the sessions of CaughtUp. They stay open for a while, because a promotion of a thousand topics checks each topic repeatedly.
+// checks has the sessions of CaughtUp. They stay open for a while, because a promotion checks its topics repeatedly.
 type checks struct {
 	mu   sync.Mutex // guards list and done
 	list map[int32]*check

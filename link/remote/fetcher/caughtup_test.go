@@ -2,6 +2,7 @@ package fetcher_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/hawserio/hawser/internal/bubble"
@@ -25,8 +26,18 @@ func TestNotCaughtUpWhileFetchingFromAnOldLeader(t *testing.T) {
 		p.Cut(10)
 		p.Lead(2, 1)
 		p.Produce(5, "other")
-		if done, _, err := b.pool.CaughtUp(b.ctx, "t", []int32{0}, 1); done || err != nil {
+		if done, _, err := b.verdict(0); done || err != nil {
 			t.Errorf("a mirror of the lost records is caught up: %t, %v", done, err)
 		}
 	})
+}
+
+// verdict checks the topic t, which has these partitions. A topic that is not fetched must not change its result.
+func (b *bench) verdict(partitions ...int32) (bool, string, error) {
+	all := b.pool.CaughtUp(b.ctx, []fetcher.Checked{{Topic: "other", Led: []int32{0}, Count: 1},
+		{Topic: "t", Led: partitions, Count: int32(len(partitions))}})
+	if all[0].CaughtUp() {
+		return false, "", errors.New("a topic that is not fetched has caught up")
+	}
+	return all[1].CaughtUp(), all[1].Text, all[1].Err
 }

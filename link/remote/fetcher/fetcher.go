@@ -18,6 +18,8 @@ type Source interface {
 	// Leaders returns the leaders of the topic's partitions with their epochs, and the id of the topic (zero if the source has none). With
 	// refresh, it asks the source again.
 	Leaders(ctx context.Context, topic string, refresh bool) (Leaders, error)
+	// AllLeaders is Leaders for many topics, in one round trip. Each topic is in one of the results.
+	AllLeaders(ctx context.Context, topics []string, refresh bool) (map[string]Leaders, map[string]error)
 	// Session opens a fetch session to a broker on its own connection.
 	Session(ctx context.Context, broker int32) (Session, error)
 	// EpochEnd sends OffsetForLeaderEpoch to the leader of the partition.

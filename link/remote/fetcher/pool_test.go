@@ -127,7 +127,7 @@ func TestNotCaughtUpBeforeTheLastBatchIsCompared(t *testing.T) {
 		b.pool.Assign(b.list)
 		for done := false; !done; {
 			var err error
-			if done, _, err = b.pool.CaughtUp(b.ctx, "t", []int32{0}, 1); err != nil {
+			if done, _, err = b.verdict(0); err != nil {
 				t.Fatal(err)
 			}
 			if done && len(target.Cuts()) == 0 {
@@ -156,7 +156,7 @@ func TestCaughtUpAsksTheSource(t *testing.T) {
 		ask := func(want bool, words string) {
 			t.Helper()
 			for {
-				ok, text, err := b.pool.CaughtUp(b.ctx, "t", []int32{0, 1}, 2)
+				ok, text, err := b.verdict(0, 1)
 				switch {
 				case err == nil && ok == want && strings.Contains(text, words):
 					return

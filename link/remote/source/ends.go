@@ -2,8 +2,8 @@ package source
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
@@ -15,7 +15,7 @@ import (
 const (
 	// endsAsked is the maximum number of partitions in one ListOffsets request.
 	endsAsked = 5000
-	// endsAtOnce is the maximum number of concurrent requests for end offsets or leaders.
+	// endsAtOnce is the maximum number of concurrent requests for end offsets.
 	endsAtOnce = 64
 )
 
@@ -76,26 +76,17 @@ func (c *Cluster) byLeader(ctx context.Context, todo []*End, refresh bool) map[i
 		byTopic[e.TopicPartition.Topic] = append(byTopic[e.TopicPartition.Topic], e)
 	}
 	out := make(map[int32][]led)
-	var mu sync.Mutex // guards out
-	var g errgroup.Group
-	g.SetLimit(endsAtOnce)
+	leaders, failures := c.AllLeaders(ctx, slices.Collect(maps.Keys(byTopic)), refresh)
 	for topic, ends := range byTopic {
-		g.Go(func() error {
-			leaders, err := c.Leaders(ctx, topic, refresh)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, e := range ends {
-				var leader fetcher.Leader
-				leader, e.Err = leaderOf(leaders, err, e.TopicPartition)
-				if e.Err == nil {
-					e.TopicID = leaders.TopicID
-					out[leader.Broker] = append(out[leader.Broker], led{e, leader.Epoch})
-				}
+		for _, e := range ends {
+			var leader fetcher.Leader
+			leader, e.Err = leaderOf(leaders[topic], failures[topic], e.TopicPartition)
+			if e.Err == nil {
+				e.TopicID = leaders[topic].TopicID
+				out[leader.Broker] = append(out[leader.Broker], led{e, leader.Epoch})
 			}
-			return nil
-		})
+		}
 	}
-	_ = g.Wait() // returns no error, as in askEnds
 	return out
 }
 

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -18,6 +21,9 @@ import (
 
 // groupsAsked is the maximum number of groups in one offset request.
 const groupsAsked = 500
+
+// GroupsAtOnce is how many groups GroupOffsets reads in one round trip.
+const GroupsAtOnce = 8 * groupsAsked
 
 // The protocol types of the groups of Kafka 4.
 const (
@@ -90,33 +96,45 @@ func (c *Cluster) GroupOffsets(ctx context.Context, groups []string, topics []st
 	// A topic has no name if the library could not find it by its id. It may be a wanted one, so its errors count.
 	wants := func(topic string) bool { return topics == nil || topic == "" || wanted[topic] }
 	all := make(map[string]GroupOffsets, len(groups))
+	var mu sync.Mutex // guards all
+	var requests errgroup.Group
+	requests.SetLimit(GroupsAtOnce / groupsAsked)
 	for some := range slices.Chunk(groups, groupsAsked) {
-		rq := kmsg.NewPtrOffsetFetchRequest()
-		for _, id := range some {
-			g := kmsg.NewOffsetFetchRequestGroup()
-			g.Group = id
-			rq.Groups = append(rq.Groups, g)
-		}
-		shards, err := c.askCoordinators(ctx, rq)
-		if err != nil {
-			return all, err
-		}
-		for _, shard := range shards {
-			if shard.Err != nil {
-				for _, id := range groupsOf(shard.Req.(*kmsg.OffsetFetchRequest)) {
-					all[id] = GroupOffsets{Err: c.classify(shard.Err, "coordinator of "+id)}
-				}
-				continue
+		requests.Go(func() error {
+			found, err := c.fetchOffsets(ctx, some, wants)
+			mu.Lock()
+			defer mu.Unlock()
+			maps.Copy(all, found)
+			return err
+		})
+	}
+	return all, requests.Wait()
+}
+
+func (c *Cluster) fetchOffsets(ctx context.Context, groups []string, wants func(topic string) bool) (map[string]GroupOffsets, error) {
+	rq := kmsg.NewPtrOffsetFetchRequest()
+	for _, id := range groups {
+		g := kmsg.NewOffsetFetchRequestGroup()
+		g.Group = id
+		rq.Groups = append(rq.Groups, g)
+	}
+	shards, err := c.askCoordinators(ctx, rq)
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[string]GroupOffsets, len(groups))
+	for _, shard := range shards {
+		if shard.Err != nil {
+			for _, id := range groupsOf(shard.Req.(*kmsg.OffsetFetchRequest)) {
+				found[id] = GroupOffsets{Err: c.classify(shard.Err, "coordinator of "+id)}
 			}
-			for _, g := range shard.Resp.(*kmsg.OffsetFetchResponse).Groups {
-				all[g.Group] = c.offsetsOf(g, wants)
-			}
+			continue
 		}
-		if err := ctx.Err(); err != nil {
-			return all, err
+		for _, g := range shard.Resp.(*kmsg.OffsetFetchResponse).Groups {
+			found[g.Group] = c.offsetsOf(g, wants)
 		}
 	}
-	return all, nil
+	return found, ctx.Err()
 }
 
 // groupsOf returns the groups of a request. Before version 8, it has only one, in another field.

@@ -39,13 +39,45 @@ type lookup struct {
 // refresh is set. If the source has responded with an error, this is a kafka.Error.
 func (c *Cluster) Leaders(ctx context.Context, topic string, refresh bool) (fetcher.Leaders, error) {
 	c.mu.Lock()
+	known, pending := c.lookUpLocked(topic, refresh)
+	c.mu.Unlock()
+	if pending != nil {
+		known = pending.await(ctx, topic)
+	}
+	return known.leaders, known.err
+}
+
+// AllLeaders implements fetcher.Source.
+func (c *Cluster) AllLeaders(ctx context.Context, topics []string, refresh bool) (map[string]fetcher.Leaders, map[string]error) {
+	known := make([]cachedTopic, len(topics))
+	pending := make([]*lookup, len(topics))
+	c.mu.Lock()
+	for i, topic := range topics {
+		known[i], pending[i] = c.lookUpLocked(topic, refresh)
+	}
+	c.mu.Unlock()
+	leaders := make(map[string]fetcher.Leaders, len(topics))
+	failures := map[string]error{}
+	for i, topic := range topics {
+		if pending[i] != nil {
+			known[i] = pending[i].await(ctx, topic)
+		}
+		if known[i].err != nil {
+			failures[topic] = known[i].err
+		} else {
+			leaders[topic] = known[i].leaders
+		}
+	}
+	return leaders, failures
+}
+
+// lookUpLocked returns what is known of a topic, or the request that it has joined.
+func (c *Cluster) lookUpLocked(topic string, refresh bool) (cachedTopic, *lookup) {
 	if known, ok := c.topics[topic]; ok && !refresh && time.Since(known.at) < c.cfg.MetadataAge {
-		c.mu.Unlock()
-		return known.leaders, known.err
+		return known, nil
 	}
 	if c.closed {
-		c.mu.Unlock()
-		return fetcher.Leaders{}, errClosed
+		return cachedTopic{err: errClosed}, nil
 	}
 	l := c.lookup
 	if l == nil || len(l.topics) >= topicsAsked {
@@ -54,17 +86,19 @@ func (c *Cluster) Leaders(ctx context.Context, topic string, refresh bool) (fetc
 		c.wg.Go(func() { c.resolve(l) })
 	}
 	l.topics[topic] = true
-	c.mu.Unlock()
+	return cachedTopic{}, l
+}
+
+func (l *lookup) await(ctx context.Context, topic string) cachedTopic {
 	select {
 	case <-l.done:
 	case <-ctx.Done():
-		return fetcher.Leaders{}, ctx.Err()
+		return cachedTopic{err: ctx.Err()}
 	}
 	if l.err != nil {
-		return fetcher.Leaders{}, l.err
+		return cachedTopic{err: l.err}
 	}
-	found := l.found[topic]
-	return found.leaders, found.err
+	return l.found[topic]
 }
 
 // resolve sends a shared lookup.

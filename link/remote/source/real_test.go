@@ -115,7 +115,7 @@ func (b *kafkaBed) create(configs map[string]*string) {
 func (b *kafkaBed) waitCaughtUp(pool *fetcher.Pool) {
 	b.Helper()
 	eventually.Within(b, time.Minute, "the mirror has caught up", func() (bool, string) {
-		ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1)
+		ok, text, err := verdictOf(b.ctx, pool, b.topic)
 		return ok && err == nil, fmt.Sprintf("%q, %v: %+v", text, err, pool.Status(b.tp))
 	})
 }
@@ -241,7 +241,7 @@ func TestRealKafkaOpenTransactionIsNotCaughtUp(t *testing.T) {
 	}
 	target := a.Target.(*stubtest.Target)
 	target.Await(b.ctx, func(o partition.Offsets) bool { return o.LogEnd == 1 })
-	if ok, text, err := pool.CaughtUp(b.ctx, b.topic, []int32{0}, 1); ok || err != nil {
+	if ok, text, err := verdictOf(b.ctx, pool, b.topic); ok || err != nil {
 		t.Errorf("caught up: %v %q %v", ok, text, err)
 	}
 	if got := b.fetch(); got.LastStable != 0 || got.HighWatermark != 1 {
@@ -335,4 +335,9 @@ func TestRealKafkaLogins(t *testing.T) {
 			c.Close()
 		}
 	}
+}
+
+func verdictOf(ctx context.Context, pool *fetcher.Pool, topic string) (bool, string, error) {
+	v := pool.CaughtUp(ctx, []fetcher.Checked{{Topic: topic, Led: []int32{0}, Count: 1}})[0]
+	return v.CaughtUp(), v.Text, v.Err
 }

@@ -10,11 +10,12 @@ import (
 // PromoteFacts has the facts about a mirror topic that is being promoted.
 type PromoteFacts struct {
 	Topic            string
-	Judged           Judged  // faults of its partitions
-	CaughtUp         bool    // the source had no more records and no open transaction, with its current leader epoch
-	DataText         string  // what was missing
-	Written          []int32 // the partitions that have got records within promote.quiet.ms
-	SourcePartitions int32   // 0 if unknown
+	Blocked          *Problem // why the source cannot be asked, so that nothing else is known
+	Judged           Judged   // faults of its partitions
+	CaughtUp         bool     // the source had no more records and no open transaction, with its current leader epoch
+	DataText         string   // what was missing
+	Written          []int32  // the partitions that have got records within promote.quiet.ms
+	SourcePartitions int32    // 0 if unknown
 	MirrorPartitions int32
 	ConfigProblems   []Problem // errors of the config sync
 	ConfigsChanged   bool      // configs were just synced, so check again
@@ -26,6 +27,9 @@ type PromoteFacts struct {
 // PromoteObstacles returns what the promotion still waits for. If there is nothing, the mirror can be
 // stopped. The data must catch up first, then configs and offsets are compared (rule G2).
 func PromoteObstacles(f PromoteFacts) []Problem {
+	if f.Blocked != nil {
+		return []Problem{*f.Blocked}
+	}
 	var list []Problem
 	if f.Judged.Judgement != Well {
 		list = append(list, f.Judged.Problem)

@@ -69,10 +69,15 @@ func (*fake) Note(kafka.TopicID, []plan.Problem)                         {}
 func (*fake) WarnOfDeletions(context.Context, []stored.Mirror) error     { return nil }
 func (*fake) Report([]stored.Mirror, map[kafka.TopicID]*meta.LastStop)   {}
 func (*fake) Blocked() (plan.Problem, bool)                              { return plan.Problem{}, false }
-func (*fake) CheckRecords(_ context.Context, p *Promotion)               { p.Facts.CaughtUp = true }
 func (*fake) CheckConfigs(context.Context, []*Promotion)                 {}
 func (*fake) CheckOffsets(context.Context, []*Promotion)                 {}
 func (*fake) Storing() func()                                            { return func() {} }
+
+func (*fake) CheckRecords(_ context.Context, list []*Promotion) {
+	for _, p := range list {
+		p.Facts.CaughtUp = true
+	}
+}
 
 func (*fake) Halt(context.Context, []stored.Mirror) (map[kafka.TopicID]*meta.LastStop, error) {
 	return nil, nil

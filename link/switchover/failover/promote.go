@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -17,21 +15,23 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-const (
-	// promoteMax bounds one look at Together topics. Each such group ends by itself, so a thousand promotions advance although one look at all
-	// of them would take too long.
-	promoteMax = time.Minute
-	// Together is how many topics are compared with the source at once, and asksAtOnce how many of them ask it at the same time.
-	Together   = 100
-	asksAtOnce = 8
-	// checkMax bounds one question to the source.
-	checkMax = 15 * time.Second
-)
+// promoteMax only ends a check that hangs. Each of its requests has a shorter limit. A limit that a large link can reach would keep that link
+// from ever being promoted.
+const promoteMax = 10 * time.Minute
 
 // Promotion is one topic that is being promoted, and what was found out about it.
 type Promotion struct {
 	Mirror stored.Mirror
 	Facts  plan.PromoteFacts
+}
+
+// Mirrors returns the topics of promotions.
+func Mirrors(list []*Promotion) []stored.Mirror {
+	mirrors := make([]stored.Mirror, len(list))
+	for i, p := range list {
+		mirrors[i] = p.Mirror
+	}
+	return mirrors
 }
 
 // PromoteLink is what promotions need of the link that they belong to.
@@ -40,8 +40,8 @@ type PromoteLink interface {
 	Blocked() (problem plan.Problem, is bool)
 	// Note shows what a topic waits for, instead of what was noted before.
 	Note(topic kafka.TopicID, problems []plan.Problem)
-	// CheckRecords compares the records of a topic with the source's.
-	CheckRecords(ctx context.Context, p *Promotion)
+	// CheckRecords compares the records of topics with the source's.
+	CheckRecords(ctx context.Context, list []*Promotion)
 	// CheckConfigs and CheckOffsets sync configs and group offsets once more, and add any problems to the promotions.
 	CheckConfigs(ctx context.Context, list []*Promotion)
 	CheckOffsets(ctx context.Context, list []*Promotion)
@@ -69,39 +69,43 @@ func (c *Promotions) Confirmed(link kafka.TopicID) (list []stored.Mirror) {
 	return list
 }
 
-// Check runs the checks once for each PENDING_STOPPED topic in the list.
-func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
-	var list []*Promotion
-	for _, m := range mirrors {
-		if m.State == mirror.PendingStopped {
-			list = append(list, &Promotion{Mirror: m, Facts: plan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}})
-		}
-	}
-	for some := range slices.Chunk(list, Together) {
-		bounded, cancel := context.WithTimeout(ctx, promoteMax)
-		c.check(bounded, some)
-		cancel()
-	}
-}
+// Obstacles returns what keeps the topic from stopping without loss.
+func (p *Promotion) Obstacles() []plan.Problem { return plan.PromoteObstacles(p.Facts) }
 
-// check checks some topics once, in the order of rule G2: records, then configs and offsets as they are after that, then the records again, because
-// the source may have been written to meanwhile.
-func (c *Promotions) check(ctx context.Context, list []*Promotion) {
+// Examine checks mirror topics once, all together, and changes no state. The order is that of rule G2: records, then configs and offsets as they
+// are after that, then the records again, because the source may have been written to meanwhile.
+func (c *Promotions) Examine(ctx context.Context, mirrors []stored.Mirror) []*Promotion {
+	list := make([]*Promotion, len(mirrors))
+	for i, m := range mirrors {
+		list[i] = &Promotion{Mirror: m, Facts: plan.PromoteFacts{Topic: m.Topic.Name, MirrorPartitions: m.Topic.Partitions}}
+	}
 	if problem, is := c.Link.Blocked(); is {
 		for _, p := range list {
-			c.Link.Note(p.Mirror.Topic.ID, []plan.Problem{problem})
+			p.Facts.Blocked = &problem
 		}
-		return
+		return list
 	}
-	c.checkRecords(ctx, list)
+	c.Link.CheckRecords(ctx, list)
 	caughtUp := slices.DeleteFunc(slices.Clone(list), func(p *Promotion) bool { return !p.Facts.CaughtUp })
 	c.Link.CheckConfigs(ctx, caughtUp)
 	c.Link.CheckOffsets(ctx, caughtUp)
-	c.checkRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(plan.PromoteObstacles(p.Facts)) > 0 }))
+	c.Link.CheckRecords(ctx, slices.DeleteFunc(caughtUp, func(p *Promotion) bool { return len(p.Obstacles()) > 0 }))
+	return list
+}
+
+// Check examines the PENDING_STOPPED topics in the list, and stops those without obstacles.
+func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
+	pending := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return m.State != mirror.PendingStopped })
+	if len(pending) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, promoteMax)
+	defer cancel()
+	list := c.Examine(ctx, pending)
 	var done []kafka.TopicID
 	read := map[kafka.TopicID]*meta.Mirror{}
 	for _, p := range list {
-		obstacles := plan.PromoteObstacles(p.Facts)
+		obstacles := p.Obstacles()
 		c.Link.Note(p.Mirror.Topic.ID, obstacles)
 		if len(obstacles) == 0 || plant.On("promoted-with-lag") {
 			done, read[p.Mirror.Topic.ID] = append(done, p.Mirror.Topic.ID), p.Mirror.Rec
@@ -118,19 +122,4 @@ func (c *Promotions) check(ctx context.Context, list []*Promotion) {
 	if err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)
 	}
-}
-
-func (c *Promotions) checkRecords(ctx context.Context, list []*Promotion) {
-	var g errgroup.Group
-	g.SetLimit(asksAtOnce)
-	for _, p := range list {
-		g.Go(func() error {
-			bounded, cancel := context.WithTimeout(ctx, checkMax)
-			defer cancel()
-			c.Link.CheckRecords(bounded, p)
-			return nil
-		})
-	}
-	// The functions return no error: each answer is in its promotion.
-	_ = g.Wait()
 }
