@@ -49,7 +49,9 @@ archives:
     ids: [hawser]
     files:
       - LICENSE
+      - README.md
       - CHANGELOG.md
+      - docs
       - {src: deploy/systemd/hawser.service, strip_parent: true}
       - {src: "{{ .Env.WORK }}/man/*", dst: man1, strip_parent: true}
   - id: provider
@@ -88,16 +90,11 @@ nfpms:
       - {src: "{{ .Env.WORK }}/man", dst: /usr/share/man/man1, type: tree}
       - {src: "{{ .Env.WORK }}/completion", dst: /usr/share/bash-completion/completions/hawser}
       - {src: LICENSE, dst: /usr/share/doc/hawser/copyright}
-      - {src: docs/config.md, dst: /usr/share/doc/hawser/config.md}
-      - {src: docs/metrics.md, dst: /usr/share/doc/hawser/metrics.md}
-      - {src: docs/runbook.md, dst: /usr/share/doc/hawser/runbook.md}
-      - {src: docs/switch-clients.md, dst: /usr/share/doc/hawser/switch-clients.md}
-      - {src: docs/security.md, dst: /usr/share/doc/hawser/security.md}
-      - {src: docs/backups.md, dst: /usr/share/doc/hawser/backups.md}
-      - {src: docs/operations.md, dst: /usr/share/doc/hawser/operations.md}
-      - {src: docs/limits.md, dst: /usr/share/doc/hawser/limits.md}
-      - {src: docs/reasons.md, dst: /usr/share/doc/hawser/reasons.md}
-      - {src: docs/offline.md, dst: /usr/share/doc/hawser/offline.md}
+      - {src: README.md, dst: /usr/share/doc/hawser/README.md}
+      - {src: CHANGELOG.md, dst: /usr/share/doc/hawser/CHANGELOG.md}
+      - {src: docs, dst: /usr/share/doc/hawser/docs, type: tree}
+      # hawser.properties names this path, and an upgrade does not replace that file.
+      - {src: /usr/share/doc/hawser/docs/config.md, dst: /usr/share/doc/hawser/config.md, type: symlink}
       - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/hawser/alerts.yml}
       - {src: deploy/grafana/hawser.json, dst: /usr/share/doc/hawser/grafana-dashboard.json}
     scripts:

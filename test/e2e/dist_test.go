@@ -173,7 +173,8 @@ func checkPackage(t *testing.T, root string) {
 		}
 	}
 	for _, file := range []string{"etc/hawser/hawser.properties", "etc/default/hawser", "usr/share/bash-completion/completions/hawser",
-		"usr/share/man/man1/hawser.1.gz", "usr/share/man/man1/hawser-mirror-failover.1.gz", "usr/share/man/man1/kafka-mirrors.1.gz", "usr/share/doc/hawser/copyright"} {
+		"usr/share/man/man1/hawser.1.gz", "usr/share/man/man1/hawser-mirror-failover.1.gz", "usr/share/man/man1/kafka-mirrors.1.gz", "usr/share/doc/hawser/copyright",
+		"usr/share/doc/hawser/docs/failover.md", "usr/share/doc/hawser/docs/failback.md"} {
 		if info, err := os.Stat(filepath.Join(root, file)); err != nil || info.Size() == 0 {
 			t.Errorf("%s: %v", file, err)
 		}
