@@ -26,7 +26,7 @@ func (a *app) agent() *cobra.Command {
 			"Create the link on hawser with connection.mode=INBOUND. Run two agents, so that one can fail.\n" +
 			"With --allow-writes, it also writes the failbacks and pushes of a link that connects directly. Transactions then need not cross\n" +
 			"the distance one by one. Give it the login of the failback. For a push, the source of the agent is the target of the link.",
-		Example: "  hawser agent --link from-prod --source-bootstrap-server broker-1:9092 --source-config kafka.properties \\\n" +
+		Example: "  hawser agent --link prod --source-bootstrap-server broker-1:9092 --source-config kafka.properties \\\n" +
 			"    --destination-bootstrap-server hawser.example:9093 --destination-config hawser.properties"}
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Link, "link", "", "`name` of the link on hawser")

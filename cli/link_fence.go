@@ -24,7 +24,7 @@ func (a *app) linkFence() *cobra.Command {
 	return a.fenceCommand(false, &cobra.Command{Use: "fence <link> [topic …]", Short: "Deny writes on the source of topics that have left it",
 		Long: "Deny writes on the source of topics that were failed over or promoted, or are being promoted. Without names, it fences all of them.\n" +
 			"Hawser creates the ACLs as soon as it can reach the source. Super users cannot be fenced.",
-		Example: "  hawser link fence from-prod --config admin.properties --dry-run\n  hawser link fence from-prod orders --wait"})
+		Example: "  hawser link fence prod --config admin.properties --dry-run\n  hawser link fence prod orders --wait"})
 }
 
 func (a *app) linkUnfence() *cobra.Command {

@@ -16,7 +16,7 @@ func (a *app) linkResumeSync() *cobra.Command {
 		Long: "Follow the ACLs and topics of the source again after a failover.\n" +
 			"If all topics of a link were failed over while its source did not answer, ACL sync and auto-mirroring wait for the failback.\n" +
 			"This command ends that wait. Synced ACLs that the source lacks are then deleted here, so run it with --dry-run first.",
-		Example: "  hawser link resume-sync from-prod --dry-run"}
+		Example: "  hawser link resume-sync prod --dry-run"}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which ACLs of this cluster would change")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())

@@ -76,13 +76,13 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var recovery recoveryFlags
 	command := client.MirrorCommand{Verb: v.name}
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
-		Example: fmt.Sprintf("  hawser mirror %s orders --dry-run\n  hawser mirror %s --pattern 'team-a\\..*' --link from-prod", v.use, v.use)}
+		Example: fmt.Sprintf("  hawser mirror %s orders --dry-run\n  hawser mirror %s --pattern 'team-a\\..*' --link prod", v.use, v.use)}
 	linkFlag(cmd, &link)
 	cmd.Flags().StringVar(&pattern, "pattern", "", "all mirror topics of the link whose full name matches this regular `expression`. Use it instead "+
 		"of topic names.")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what the command would do, without changing anything")
 	if v.name == "truncate-and-restore" {
-		cmd.Example = strings.Replace(cmd.Example, "--dry-run", "--link from-prod --dry-run", 1)
+		cmd.Example = strings.Replace(cmd.Example, "--dry-run", "--link prod --dry-run", 1)
 		cmd.Flags().Lookup("link").Usage = "bidirectional `link` to the cluster that mirrored the topics"
 		cmd.Flags().BoolVar(&withPartitions, "include-partitions", false, "show one row for each partition")
 		cmd.Flags().BoolVar(&command.Paused, "paused", false, "leave the restored mirror topic paused until it is resumed")

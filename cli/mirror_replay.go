@@ -40,7 +40,7 @@ func (a *app) mirrorReplay() *cobra.Command {
 			"Name STOPPED topics, topics that have failed back, or quarantine topics. --link alone means all topics of the link.\n" +
 			"After a failback, the live topic is on the source, and the command writes there.\n" +
 			"The records keep their partition, key, value, headers and timestamp. A repeated command writes only what is still missing.",
-		Example: "  hawser mirror replay --link from-prod --dry-run\n  hawser mirror replay orders payments\n" +
+		Example: "  hawser mirror replay --link prod --dry-run\n  hawser mirror replay orders payments\n" +
 			"  hawser mirror replay hawser.cut.orders.20261226T140500.000Z"}
 	flags := cmd.Flags()
 	flags.StringVar(&rq.LinkName, "link", "", "`link` whose topics are replayed")

@@ -63,7 +63,7 @@ func (a *app) confirmRestore() *cobra.Command {
 	cmd := &cobra.Command{Use: "confirm-restore", Short: "Let a restored cluster change other clusters, direct clients and make backups", Args: noArgs,
 		Long: "Continue what 'hawser cluster restore-status' lists. These are the decisions from the time of the backup.\n" +
 			"If a fence, failback or push has ended since, add --discard. If clients have moved since, run 'hawser link switch' first.",
-		Example: "  hawser cluster confirm-restore --dry-run\n  hawser cluster confirm-restore --link from-prod --discard"}
+		Example: "  hawser cluster confirm-restore --dry-run\n  hawser cluster confirm-restore --link prod --discard"}
 	cmd.Flags().StringVar(&rq.LinkName, "link", "", "confirm only the link with this `name` (default: all links, and the backups)")
 	cmd.Flags().BoolVar(&rq.Discard, "discard", false, "forget the restored fences, failbacks and pushes. The other cluster stays as it is.")
 	cmd.Flags().BoolVar(&rq.ValidateOnly, "dry-run", false, "validate the change without applying it")

@@ -2147,7 +2147,7 @@ components:
       additionalProperties: false
       required: [code, severity, message, fix, acknowledged]
       properties:
-        code: {type: string, description: docs/readiness.md lists the codes}
+        code: {type: string, description: docs/findings.md lists the codes}
         subject: {type: string}
         severity: {type: string, enum: [ERROR, WARNING]}
         message: {type: string}

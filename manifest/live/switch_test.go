@@ -125,7 +125,7 @@ func TestAFileKeepsWhatProtectHasSet(t *testing.T) {
 	}
 	documented := regexp.MustCompile("(?s)```yaml\n(links:.*?)```").FindSubmatch(page)[1]
 	west.prune(linkTo(east, ""))
-	for _, text := range []string{string(exported), strings.NewReplacer("from-prod", "l", "broker-1.example:9092", east.kafka).Replace(string(documented))} {
+	for _, text := range []string{string(exported), strings.NewReplacer("prod", "l", "broker-1.example:9092", east.kafka).Replace(string(documented))} {
 		west.prune(text)
 		if s, err := west.LinkStatus(t.Context(), "l", false); err != nil || !s.Protects || !s.HasAdmin {
 			t.Errorf("the status is %+v, %v after\n%s", s, err, text)

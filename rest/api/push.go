@@ -13,7 +13,7 @@ const (
 	TypeFailback = "FAILBACK"
 )
 
-// The states of a push that programs wait for. docs/failback.md explains all.
+// The states of a push that programs wait for. docs/switching.md explains all.
 const (
 	PushCopying  = "COPYING"
 	PushComplete = "COMPLETE"

@@ -14,7 +14,7 @@ import (
 	"github.com/hawserio/hawser/store/storetest"
 )
 
-// The deleted bytes share an object with those of two other partitions, one of which has moved. docs/cluster.md promises this time.
+// The deleted bytes share an object with those of two other partitions, one of which has moved. docs/buckets.md promises this time.
 func TestDeletedRecordsLeaveTheBucketAndTheCachesInTime(t *testing.T) {
 	t.Parallel()
 	const every = time.Hour

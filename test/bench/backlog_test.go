@@ -22,7 +22,7 @@ import (
 	"github.com/hawserio/hawser/store/storetest"
 )
 
-// plannedMB is the memory that docs/cluster.md tells users to give a broker.
+// plannedMB is the memory that docs/buckets.md tells users to give a broker.
 const plannedMB = 1000
 
 // TestBacklog copies a topic into a bucket with a mirror topic and with a program that does nothing else, and into Kafka with MirrorMaker 2.

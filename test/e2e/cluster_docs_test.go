@@ -34,7 +34,7 @@ func documentedCommands(t *testing.T, path, heading string) [][]string {
 	return documented
 }
 
-// TestCluster_StartsAsDocumented runs the commands of the README, of docs/cluster.md and of the Compose file, with other addresses.
+// TestCluster_StartsAsDocumented runs the commands of docs/cluster.md and of the Compose file, with other addresses.
 func TestCluster_StartsAsDocumented(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../deploy/compose/cluster.yaml")
@@ -57,7 +57,6 @@ func TestCluster_StartsAsDocumented(t *testing.T) {
 		}
 	}
 	t.Run("docs", func(t *testing.T) { startAll(t, documentedCommands(t, "../../docs/cluster.md", "Several brokers")) })
-	t.Run("README", func(t *testing.T) { startAll(t, documentedCommands(t, "../../README.md", "Start three brokers")) })
 	t.Run("compose", func(t *testing.T) { startAll(t, composed) })
 }
 

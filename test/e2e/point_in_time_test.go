@@ -189,8 +189,8 @@ func TestRunbook_RecoverFromAMistake(t *testing.T) {
 	walkWith(t, "Recover from a mistake", []string{"A=" + a.Kafka, "B=" + b.Kafka, "BASH_ENV=" + file}, map[string]func(){
 		"Stop the applications on A": func() {},
 		"Find a time before the mistake": func() {
-			fatal(t, os.WriteFile(file, []byte("TIME="+b.checkpointed("from-a")), 0o600))
-			walkWith(t, "Rehearse", []string{"B=" + b.Kafka, "CLONE=127.0.0.1:0", "LENGTH=1ms"}, nil)
+			fatal(t, os.WriteFile(file, []byte("TIME="+b.checkpointed("prod")), 0o600))
+			walkPage(t, "readiness.md", "Rehearse a failover", []string{"B=" + b.Kafka, "CLONE=127.0.0.1:0", "LENGTH=1ms"}, nil)
 			produce(t, source, texts("orders", "bad", 0, 5)...)
 			WaitCaughtUp(t, source, Client(t, b.Kafka), "orders", 1, time.Minute)
 		},

@@ -19,8 +19,8 @@ func TestRunbook_FailBack(t *testing.T) {
 	a, b := Client(t, k.Bootstrap()), Client(t, h.Kafka)
 	CreateTopic(t, a, "orders", 1, 1, map[string]string{"segment.bytes": "50000000"})
 	produce(t, a, texts("orders", "first", 0, 5)...)
-	h.says(0, "link create from-a --sync-groups * --source-bootstrap-server "+k.Bootstrap())
-	h.says(0, "mirror create orders --link from-a --wait")
+	h.says(0, "link create prod --sync-groups * --source-bootstrap-server "+k.Bootstrap())
+	h.says(0, "mirror create orders --link prod --wait")
 	stop := func(name string) func() { return func() { s.stop[name]() } }
 	outages := 0
 	// outage fails over, lets A get more records, and moves the clients.
@@ -36,8 +36,8 @@ func TestRunbook_FailBack(t *testing.T) {
 		s.consume(h.Kafka)
 		s.reads()
 	}
-	back := func(title string) string {
-		out := walk(t, title, k.Bootstrap(), h.Kafka, map[string]func(){
+	back := func(method string) string {
+		out := walkWith(t, "Fail back", []string{"A=" + k.Bootstrap(), "B=" + h.Kafka, "METHOD=" + method}, map[string]func(){
 			"Stop the consumers on B":  stop("consumers"),
 			"Stop the producers on B":  stop("producers"),
 			"Start the consumers on A": func() { s.consume(k.Bootstrap()) },
@@ -65,23 +65,23 @@ func TestRunbook_FailBack(t *testing.T) {
 	}
 
 	outage("", 0)
-	back("Fail back")
+	back("")
 
 	outage("--offset-gap 3000", 4)
-	if out := back("Fail back"); onA("tail4") != 4 || !strings.Contains(out, "The groups 'billing' continue after") {
+	if out := back(""); onA("tail4") != 4 || !strings.Contains(out, "The groups 'billing' continue after") {
 		t.Errorf("A has %d of its 4 own records, or the group that has passed them is not reported", onA("tail4"))
 	}
 
 	outage("", 5)
-	back("Fail back with translated offsets")
+	back("--translate-offsets")
 	if onA("tail5") != 5 {
 		t.Errorf("A has %d of its 5 own records", onA("tail5"))
 	}
 
 	outage("", 6)
 	commit(t, a, "only-on-a", "orders", 3)
-	h.says(0, "link update from-a --sync-groups billing")
-	if saved := quarantined(back("Fail back and create the topic again")); onA("tail6") != 0 || !slices.Equal(saved, valuesOf(texts("", "tail6", 0, 6))) {
+	h.says(0, "link update prod --sync-groups billing")
+	if saved := quarantined(back("--recreate --force")); onA("tail6") != 0 || !slices.Equal(saved, valuesOf(texts("", "tail6", 0, 6))) {
 		t.Errorf("A has %d of its own records, and the quarantine topic has %v", onA("tail6"), saved)
 	}
 	sameText(t, "map[segment.bytes:50000000] 3", fmt.Sprint(setConfigs(t, a, "orders"), committed(t, a, "only-on-a", "orders")))

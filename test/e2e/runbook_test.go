@@ -27,16 +27,16 @@ type runbookStep struct{ commands, byHand string }
 
 var runbookBold = regexp.MustCompile(`^\d+\. \*\*(.+)\.\*\*$`)
 
-// readWalk reads the steps of one section of docs/runbook.md.
-func readWalk(t *testing.T, title string) []runbookStep {
+// readWalk reads the steps of one section of a page in docs.
+func readWalk(t *testing.T, page, title string) []runbookStep {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/runbook.md")
+	text, err := os.ReadFile("../../docs/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## "+title+"\n")
 	if !found {
-		t.Fatalf("docs/runbook.md has no section %q", title)
+		t.Fatalf("docs/%s has no section %q", page, title)
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var steps []runbookStep
@@ -71,11 +71,17 @@ func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
 // walkWith is walk with any variables.
 func walkWith(t *testing.T, title string, variables []string, byHand map[string]func()) string {
 	t.Helper()
+	return walkPage(t, "runbook.md", title, variables, byHand)
+}
+
+// walkPage is walkWith for any page in docs.
+func walkPage(t *testing.T, page, title string, variables []string, byHand map[string]func()) string {
+	t.Helper()
 	s := newShell(t)
 	s.addKafkaTool("kafka-consumer-groups.sh", groupsTool)
 	s.env = append(s.env, variables...)
 	var printed strings.Builder
-	for _, step := range readWalk(t, title) {
+	for _, step := range readWalk(t, page, title) {
 		if step.byHand != "" {
 			do := byHand[step.byHand]
 			if do == nil {
@@ -302,7 +308,7 @@ func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
 	})
 	s.stop["producers"]()
 	s.settle(1)
-	if m := h.Mirror("from-a", "orders"); m.Status != "ACTIVE" {
+	if m := h.Mirror("prod", "orders"); m.Status != "ACTIVE" {
 		t.Errorf("the mirror is %v", m.Raw)
 	}
 }

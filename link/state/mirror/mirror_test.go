@@ -285,7 +285,7 @@ var statusHelp = map[string]string{
 	"FAILED":                    "Mirroring cannot continue. The topic stays readable. | Look up its error in [Errors](reasons.md).",
 	StatusLinkPaused:            "The whole link is paused. | Set `cluster.link.paused=false` on the link.",
 	StatusLinkFailed:            "The credentials or other configs of the link do not work. | Correct the error that `hawser link describe` shows.",
-	StatusSourceUnavailable:     "The source does not respond. Mirroring continues when it is back. | If it is lost, [fail over](runbook.md#fail-over).",
+	StatusSourceUnavailable:     "The source does not respond. Mirroring continues when it is back. | If it is lost, [fail over](failover.md).",
 }
 
 func docs(t *testing.T) string {

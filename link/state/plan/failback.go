@@ -80,7 +80,7 @@ type PushPlan struct {
 	Trips int64
 }
 
-// FillTime estimates the broker CPU time for using up those offsets. The rates are in docs/failback.md.
+// FillTime estimates the broker CPU time for using up those offsets. The rates are in docs/switching.md.
 func (p PushPlan) FillTime() time.Duration {
 	return time.Duration(p.Markers)*9*time.Microsecond + time.Duration(p.Fillers)*90*time.Nanosecond
 }
