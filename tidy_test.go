@@ -26,8 +26,8 @@ var layers = [][]string{
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/schemas/merge", "link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/compare", "link/recovery/cut", "store/object/layout"},
-	{"link/state/standing", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
-	{"store", "link/switchover/explain"},
+	{"event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
+	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
 	{"commitlog", "migrate", "store/object/metalog", "cluster/claim", "cluster/archive"},
@@ -37,8 +37,8 @@ var layers = [][]string{
 	{"txn", "share"},
 	{"link/remote/fetcher"},
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
-	{"link/local", "link/remote/errcode", "link/remote/settings"},
-	{"link/local/leaders", "link/remote/logins"},
+	{"link/local", "link/remote/errcode", "link/state/switching", "link/remote/settings"},
+	{"link/local/leaders", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
 	{"link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
@@ -64,7 +64,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/standing", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,11 +38,12 @@ type switchRun struct {
 	verbose                     bool
 	timeout                     time.Duration
 
-	c      *client.Client
-	link   string
-	result switchResult
-	warned []string
-	begun  bool // it has given a command that was no dry run
+	c         *client.Client
+	link      string
+	result    switchResult
+	warned    []string
+	confirmed []api.Risk // of the plan that the operator has agreed to; nil before that
+	begun     bool       // it has given a command that was no dry run
 }
 
 // switchResult is the output for programs.
@@ -92,10 +94,11 @@ func (a *app) linkFailover() *cobra.Command {
 	r := &switchRun{app: a}
 	var rq api.FailoverRequest
 	var acceptLoss bool
-	var maxRPO time.Duration
+	var maxRPO, maxPause time.Duration
+	var recovery recoveryFlags
 	cmd := &cobra.Command{Use: "failover <link>", Short: "Make this cluster the live one for all topics of a link",
 		Long: "Make this cluster the live one for all topics of a link. The command shows its plan, asks, and waits.\n" +
-			"If the source answers, hawser fences it and waits for its last records, so none is lost.\n" +
+			"If the source answers, hawser fences it and copies its last records. The plan names the topics for which it cannot.\n" +
 			"If not, hawser keeps transactions whole where it can, and fences the source when that returns.",
 		Example: "  hawser link failover prod\n  hawser link failover prod --dry-run\n  hawser link failover prod --yes --max-rpo 5m"}
 	flags := cmd.Flags()
@@ -104,8 +107,22 @@ func (a *app) linkFailover() *cobra.Command {
 		"time since the source last answered.")
 	flags.BoolVar(&rq.KeepTorn, "keep-torn", false, "keep every mirrored record, also parts of transactions")
 	flags.BoolVar(&rq.NoFence, "no-fence", false, "create no ACLs on the source")
+	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on the source. They stay mirror topics, and are not fenced.")
+	flags.DurationVar(&maxPause, "max-pause", 0, "lift the fence if the topics cannot open within this `time`. The default is 1m.")
+	flags.StringVar(&recovery.asOf, "as-of", "", "return all topics and groups to this `time`, such as 2026-12-26T14:05:00Z or 15m. Later records go to "+
+		"quarantine topics.")
+	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the link's user on the source, such as User:hawser, if the plan asks for it")
 	r.bind(cmd, "cancel a switch without loss that is still waiting, and lift its fence", func(ctx context.Context, admin []api.ConfigData) error {
 		rq.AdminConfigs = admin
+		state, _, err := recovery.read(cmd)
+		if err = cmp.Or(err, checkNotEmpty(cmd, "leave")); err != nil {
+			return err
+		}
+		if flags.Changed("max-pause") && maxPause < time.Second {
+			return errors.New("--max-pause must be at least 1s")
+		}
+		rq.AsOfMs = state.AsOfMs
+		rq.MaxPauseMs = maxPause.Milliseconds()
 		if acceptLoss {
 			rq.Mode = api.Emergency
 		}
@@ -118,7 +135,10 @@ func (a *app) linkFailover() *cobra.Command {
 }
 
 func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error {
-	send := func(mode client.Mode) (api.SwitchPlan, error) { return r.c.FailOverLink(ctx, r.link, rq, mode) }
+	send := func(mode client.Mode) (api.SwitchPlan, error) {
+		rq.Confirmed = r.confirmed
+		return r.c.FailOverLink(ctx, r.link, rq, mode)
+	}
 	p, err := r.outwait(ctx, send)
 	if err != nil {
 		return err
@@ -127,7 +147,7 @@ func (r *switchRun) failOver(ctx context.Context, rq api.FailoverRequest) error 
 		return err
 	}
 	rq.Mode = p.Mode // the operator has agreed to this one
-	if err := r.start(send); err != nil || r.noWait {
+	if err := r.start(ctx, send); err != nil || r.noWait {
 		return err
 	}
 	status, err := r.follow(ctx, func(s api.LinkStatus) bool { // a failback that was given up goes on copying
@@ -158,6 +178,7 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.StringVar(&rq.NewClusterID, "new-cluster-id", "", "accept a source that was built again with this `id`")
 	flags.BoolVar(&rq.NoLock, "no-lock", false, "do not lock the source's topics with ACLs during the copy")
 	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, or tears a transaction that only the source has")
+	flags.StringVar(&rq.SourcePrincipal, "principal", "", "`principal` of the credentials on the source, such as User:hawser, if the plan asks for it")
 	flags.BoolVar(&r.verbose, "verbose", false, "show each change of each topic, and each ACL")
 	r.bind(cmd, "cancel the failback, and undo its configs and locks on the source", func(ctx context.Context, admin []api.ConfigData) error {
 		if err := checkNotEmpty(cmd, "recreate", "translate-offsets", "delete", "leave"); err != nil {
@@ -170,7 +191,10 @@ func (a *app) linkFailback() *cobra.Command {
 }
 
 func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error {
-	send := func(mode client.Mode) (api.SwitchPlan, error) { return r.c.FailBackLink(ctx, r.link, rq, mode) }
+	send := func(mode client.Mode) (api.SwitchPlan, error) {
+		rq.Confirmed = r.confirmed
+		return r.c.FailBackLink(ctx, r.link, rq, mode)
+	}
 	p, err := r.outwait(ctx, send)
 	if err != nil {
 		return err
@@ -180,7 +204,7 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	}
 	if !rq.Prepare && !r.yes && !r.noWait && len(p.Lines) > 0 { // a person chooses the moment of the switch, unless that has begun
 		rq.Prepare = true
-		if err := r.start(send); err != nil {
+		if err := r.start(ctx, send); err != nil {
 			return err
 		}
 		status, err := r.follow(ctx, nil)
@@ -195,7 +219,7 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 		}
 		rq.Prepare = false
 	}
-	if err := r.start(send); err != nil || r.noWait {
+	if err := r.start(ctx, send); err != nil || r.noWait {
 		return err
 	}
 	status, err := r.follow(ctx, nil)
@@ -310,6 +334,7 @@ func (r *switchRun) show(p api.SwitchPlan) error {
 
 // agree shows the plan, and reports whether to carry it out.
 func (r *switchRun) agree(ctx context.Context, p api.SwitchPlan) (bool, error) {
+	r.confirmed = p.Risks
 	switch err := r.show(p); {
 	case err != nil || r.dryRun || p.Done:
 		return false, err
@@ -336,11 +361,21 @@ func (r *switchRun) ask(ctx context.Context, question, want string) bool {
 	return answer == want
 }
 
-// start gives the command, whose plan the operator has seen.
-func (r *switchRun) start(send func(client.Mode) (api.SwitchPlan, error)) error {
+// start gives the command, whose plan the operator has seen. If the plan has become worse, a person is asked again, and a script fails.
+func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.SwitchPlan, error)) error {
 	p, err := send(client.Do)
 	if err != nil {
 		return err
+	}
+	if len(p.Obstacles) > 0 && p.Obstacles[0].Code == api.PlanChanged {
+		fmt.Fprintln(r.people(), "The plan has changed:")
+		if !r.yes {
+			p.Obstacles = nil
+		}
+		if goOn, err := r.agree(ctx, p); !goOn {
+			return err
+		}
+		return r.start(ctx, send)
 	}
 	r.begun = true
 	if len(p.Obstacles) > 0 {

@@ -155,7 +155,7 @@ func (ls *Links) Delays(listener string, topic kafka.TopicID) bool {
 	}
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[topic]
-	return rec != nil && rec.Link == found.Link && clients.SideOfTopic(img, rec) != plan.SideHere
+	return rec != nil && rec.Link == found.Link && stored.SideOf(img, rec) != plan.SideHere
 }
 
 // redirectSource is what redirections use of source.Cluster.
@@ -299,7 +299,7 @@ func (e *execution) staying(img *meta.Image, names []string) []Coded {
 	}
 	left := slices.DeleteFunc(stored.Mirrors(img, e.link.ID), func(m stored.Mirror) bool {
 		_, named := slices.BinarySearch(names, m.Topic.Name)
-		return named || clients.SideOfTopic(img, m.Rec) != plan.SideSource
+		return named || stored.SideOf(img, m.Rec) != plan.SideSource
 	})
 	if len(left) == 0 {
 		return nil

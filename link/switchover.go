@@ -4,21 +4,22 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
-	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 func (r *runner) newSwitchover() *protect.Runner {
-	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: wholeLink{r}, Pushes: r.pushes, Tasks: r.tasks,
+	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: linkMirrors{r}, Partitions: r.partitions,
+		Promotions: &failover.Promotions{Broker: r.ls.broker, Link: r.procedures(), Name: r.name}, Pushes: r.pushes, Tasks: r.tasks,
 		Schemas: r.schemas, Checker: r.checker, Rewinder: r.rewinder, Sign: r.ls.env.Sign}).Init()
 }
 
@@ -45,10 +46,12 @@ func (ls *Links) Status(ctx context.Context, name string, refresh bool) (api.Lin
 	if err != nil {
 		return api.LinkStatus{}, err
 	}
+	look := protect.Usual
 	if refresh {
-		return whole.Status(ctx, protect.Fresh), nil
+		look = protect.Fresh
 	}
-	return whole.Status(ctx, protect.Usual), nil
+	status, err := whole.Status(ctx, look)
+	return status, switchError(err)
 }
 
 // OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby.
@@ -56,8 +59,12 @@ func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 	img := ls.env.Metadata.Image()
 	for id, rec := range img.Links {
 		if _, here := ls.coordinator(id); here && (settings.Protects(rec) || stored.StepOf(img, id).Open()) {
-			if whole, _, err := ls.whole(rec.Name); err == nil {
-				list = append(list, whole.Status(ctx, protect.Passive))
+			whole, _, err := ls.whole(rec.Name)
+			if err != nil {
+				continue
+			}
+			if status, err := whole.Status(ctx, protect.Passive); err == nil {
+				list = append(list, status)
 			}
 		}
 	}
@@ -95,7 +102,7 @@ func switchError(err error) error {
 	switch {
 	case err == nil, errors.As(err, &given):
 		return err
-	case errors.As(err, new(protect.Refusal)), obstacle.Of(err).Blocks():
+	case obstacle.Of(err).Blocks():
 		return badRequest("%v", err)
 	}
 	return internal("carry out the command", err)
@@ -115,19 +122,20 @@ func (ls *Links) OutageReport(name string) (string, error) {
 	return signed, switchError(err)
 }
 
-// wholeLink implements protect.Mirrors.
-type wholeLink struct{ *runner }
+// linkMirrors implements protect.Mirrors.
+type linkMirrors struct{ *runner }
 
-func (w wholeLink) Describe() []standing.Topic {
+func (w linkMirrors) Seen() map[string]switching.Seen {
 	img := w.ls.env.Metadata.Image()
 	link, mirrors := img.Links[w.id], stored.Mirrors(img, w.id)
+	seen := map[string]switching.Seen{}
 	if link == nil {
-		return nil
+		return seen
 	}
-	h, list := hearOf(w.ls, img, []string{w.name}), make([]standing.Topic, len(mirrors))
-	for i, m := range mirrors {
+	h := hearOf(w.ls, img, []string{w.name})
+	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
-		t := standing.Topic{Name: info.Topic, State: m.State, RPO: new(time.Duration), Stranded: *cmp.Or(info.Stranded, new(int64))}
+		t := switching.Seen{RPO: new(time.Duration), Stranded: *cmp.Or(info.Stranded, new(int64))}
 		for _, lag := range info.Lags {
 			if lag.RPO == nil {
 				t.RPO = nil
@@ -143,36 +151,42 @@ func (w wholeLink) Describe() []standing.Topic {
 		case info.Err != string(mirror.NoError) && (m.State.Live() || info.Err == string(mirror.StorageError)):
 			t.Problem = info.Err + ": " + info.ErrText
 		}
-		list[i] = t
+		seen[info.Topic] = t
 	}
-	return list
+	return seen
 }
 
-func (w wholeLink) Command(ctx context.Context, given protect.TopicCommand) ([]protect.TopicOutcome, error) {
-	verbs := map[mirror.Event]Verb{mirror.PromoteAsked: Promote, mirror.FailoverAsked: Failover, mirror.ReverseAsked: ReverseAndStart,
-		mirror.RestoreAsked: TruncateAndRestore}
-	outcomes, err := w.ls.Command(ctx, w.name, Command{Verb: verbs[given.Event], Topics: given.Topics, Pattern: given.Pattern, Recovery: given.Recovery,
-		ValidateOnly: given.ValidateOnly})
-	list := make([]protect.TopicOutcome, len(outcomes))
-	for i, out := range outcomes {
-		one := protect.TopicOutcome{Topic: out.Topic, Truncated: *cmp.Or(out.Truncated, new(int64))}
-		switch {
-		case out.Code != 0 && !out.Already:
-			one.Refusal = out.Text
-		case len(out.Waits) > 0:
-			one.Waits = out.Waits[0].Text
-		case slices.ContainsFunc(out.Lags, func(l Lag) bool { return l.Records != 0 }):
-			one.Waits = "The last records are being mirrored"
+var switchVerbs = map[switching.Verb]Verb{switching.StopDrained: Failover, switching.StopTopics: Failover, switching.StopAtCut: Failover,
+	switching.PromoteTopics: Promote, switching.ReverseTopics: ReverseAndStart, switching.PlanRestore: TruncateAndRestore,
+	switching.RestoreTopics: TruncateAndRestore}
+
+func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
+	cmd := Command{Verb: switchVerbs[job.Verb], Topics: job.Topics}
+	switch job.Verb {
+	case switching.StopDrained:
+		cmd.Gap = new(int64)
+	case switching.StopAtCut:
+		cmd.Recovery = new(job.Recovery())
+	case switching.PlanRestore:
+		cmd.Pattern = ".*"
+		cmd.ValidateOnly = true
+		job.Facts.Restores = map[string]int64{}
+	}
+	outcomes, err := w.ls.Command(ctx, w.name, cmd)
+	for _, out := range outcomes {
+		if out.Code != 0 && !out.Already {
+			job.Refuse(out.Topic, out.Text)
+		} else if job.Verb == switching.PlanRestore {
+			job.Facts.Restores[out.Topic] = *cmp.Or(out.Truncated, new(int64))
 		}
-		list[i] = one
 	}
-	return list, err
+	return err
 }
 
-func (w wholeLink) CreateMirror(ctx context.Context, source string) error {
+func (w linkMirrors) CreateMirror(ctx context.Context, source string) error {
 	return w.creation.CreateMirror(ctx, source)
 }
 
-func (w wholeLink) AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error {
+func (w linkMirrors) AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error {
 	return w.ls.AlterConfigs(ctx, w.name, changes, validateOnly)
 }

@@ -2,6 +2,8 @@ package meta
 
 import (
 	"encoding/json"
+	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -31,11 +33,60 @@ type Switchover struct {
 	// Rebuilt says that a failback has found the source without any of its old topics. What it lacks was then lost, and not removed on purpose.
 	Rebuilt bool `json:"rebuilt,omitempty"`
 
+	// Terms is nil for an emergency failover without options, and for all failovers of feature level 3.
+	Terms *Terms `json:"terms,omitempty"`
+
 	Return *Return `json:"return,omitempty"`
 	// Undone says why the last attempt to switch was given up.
 	Undone string `json:"undone,omitempty"`
 	// Report is a rest/api.OutageReport.
 	Report json.RawMessage `json:"report,omitempty"`
+}
+
+// SwitchTerms is needed for Terms and Return.Principal. An older coordinator would not keep what the operator has confirmed.
+var SwitchTerms = Feature{4, "planned failovers with a time limit, and newer options of switches"}
+
+// Feature returns what a cluster needs to store the record.
+func (s Switchover) Feature() Feature {
+	if s.Terms != nil || s.Return != nil && s.Return.Principal != "" {
+		return SwitchTerms
+	}
+	return Switchovers
+}
+
+// Terms is what the operator has confirmed about a failover.
+type Terms struct {
+	// PauseMs limits the time from DrainMs, in Unix ms, to the decision to open the topics. DrainMs is stored before the first fence.
+	PauseMs int64 `json:"pause_ms,omitempty"`
+	DrainMs int64 `json:"drain_ms,omitempty"`
+	// FenceLater says that the source cannot store a fence now. It gets one after the topics have opened.
+	FenceLater bool `json:"fence_later,omitempty"`
+	// Lossy has the partitions that may open without their last records, by topic. An empty list stands for all.
+	Lossy map[string][]int32 `json:"lossy,omitempty"`
+	// Damaged says that brokers of the source are missing, so open transactions and the last group offsets may never arrive.
+	Damaged bool `json:"damaged,omitempty"`
+	// Leave has the topics that stay mirror topics, sorted.
+	Leave  []string `json:"leave,omitempty"`
+	AsOfMs int64    `json:"as_of_ms,omitempty"`
+	// Principal is the link's own name on the source, if the command has named it.
+	Principal string `json:"principal,omitempty"`
+}
+
+// Pause returns PauseMs.
+func (t Terms) Pause() time.Duration { return time.Duration(t.PauseMs) * time.Millisecond }
+
+// MayLoseAny reports whether a topic may open without the last records of some partitions.
+func (t Terms) MayLoseAny(topic string) bool {
+	_, is := t.Lossy[topic]
+	return is
+}
+
+// MayLoseAll is MayLoseAny for all partitions.
+func (t Terms) MayLoseAll(topic string) bool { return t.MayLoseAny(topic) && len(t.Lossy[topic]) == 0 }
+
+// MayLose is MayLoseAny for these partitions.
+func (t Terms) MayLose(topic string, partitions []int32) bool {
+	return t.MayLoseAll(topic) || !slices.ContainsFunc(partitions, func(p int32) bool { return !slices.Contains(t.Lossy[topic], p) })
 }
 
 // Return is the command that fails a whole link back. The lists have names of topics on this cluster.
@@ -54,6 +105,8 @@ type Return struct {
 	AcceptDifference bool                     `json:"accept_difference,omitempty"`
 	// NoClients is set if the operator has asked for NoLock, and so keeps clients away from the source.
 	NoClients bool `json:"no_clients,omitempty"`
+	// Principal is the name of the failback's credentials on the source, if the command has named it.
+	Principal string `json:"principal,omitempty"`
 }
 
 // PushWhole marks a failback that switches together with all topics of its link.

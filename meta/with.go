@@ -31,6 +31,9 @@ func (img *Image) With(changes []Change) (*Image, error) {
 			next.Topics[id], next.TopicIDs[v.Name] = v, id
 		case *Partitions:
 			next.Partitions[id] = v
+		case *Link:
+			next.Links = maps.Clone(next.Links)
+			next.Links[id] = v
 		case *Mirror:
 			next.Mirrors[id] = v
 		case *Push:

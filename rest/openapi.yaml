@@ -2664,6 +2664,11 @@ components:
         keep_torn: {type: boolean}
         no_fence: {type: boolean}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}
+        leave: {type: array, items: {type: string}, description: 'Topics that stay mirror topics, and are not fenced'}
+        max_pause_ms: {type: integer, format: int64, minimum: 0, maximum: 86400000, description: Limits the time in which no cluster accepts writes. 0 is the default}
+        as_of_ms: {type: integer, format: int64, minimum: 0, description: Returns all topics and groups to this time. That is an emergency failover}
+        source_principal: {type: string, description: 'The name of the user of the link on the source, if hawser cannot derive it'}
+        confirmed: {$ref: '#/components/schemas/Risks'}
     FailbackRequest:
       type: object
       additionalProperties: false
@@ -2678,6 +2683,18 @@ components:
         no_lock: {type: boolean}
         accept_difference: {type: boolean}
         admin_configs: {$ref: '#/components/schemas/AdminConfigs'}
+        source_principal: {type: string, description: 'The name of the credentials on the source, if hawser cannot derive it'}
+        confirmed: {$ref: '#/components/schemas/Risks'}
+    Risks:
+      type: array
+      description: What a plan can lose or destroy. Send the risks of a dry run as 'confirmed', and the broker refuses a plan that has more
+      items:
+        type: object
+        additionalProperties: false
+        required: [code]
+        properties:
+          code: {type: string}
+          names: {type: array, items: {type: string}, description: 'Without names, it applies to all topics'}
     PlanLine:
       type: object
       additionalProperties: false
@@ -2695,6 +2712,7 @@ components:
         summary: {type: string}
         lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         warnings: {type: array, items: {type: string}}
+        risks: {$ref: '#/components/schemas/Risks'}
         obstacles:
           type: array
           items:
@@ -2705,6 +2723,7 @@ components:
               code: {type: string, description: 'An option of the request removes NEEDS_METHOD, NEEDS_PASSWORDS, NEEDS_CLUSTER_ID, NEEDS_CREDENTIALS and FALSE_ALARM'}
               message: {type: string}
               names: {type: array, items: {type: string}}
+              remedies: {type: array, items: {type: string}}
               passing: {type: boolean, description: It usually ends by itself}
         next_command: {type: string}
         topics: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/switchover/protect"
@@ -77,6 +79,15 @@ func (c *call) adminOf(list *[]api.ConfigData) (map[string]string, error) {
 	return credentialsOf(*list)
 }
 
+const pauseMax = 24 * time.Hour
+
+func checkSourcePrincipal(principal string) error {
+	if kind, name, _ := strings.Cut(principal, ":"); principal != "" && (kind == "" || name == "" || name == "*") {
+		return badRequest("The principal '%s' is not that of one user, such as User:hawser.", principal)
+	}
+	return nil
+}
+
 func failOverLink(c *call) (err error) {
 	cmd := protect.Command{Failover: &api.FailoverRequest{}}
 	rq := cmd.Failover
@@ -88,8 +99,16 @@ func failOverLink(c *call) (err error) {
 		return badRequest("The field 'mode' is '%s'. Use %s or %s, or leave it out.", rq.Mode, api.Planned, api.Emergency)
 	case rq.MaxRPOMs != nil && *rq.MaxRPOMs < 0:
 		return badRequest("The field 'max_rpo_ms' is %d. It must not be negative.", *rq.MaxRPOMs)
+	case rq.MaxPauseMs < 0 || rq.MaxPauseMs > pauseMax.Milliseconds():
+		return badRequest("The field 'max_pause_ms' is %d. It must be between 0 and %d.", rq.MaxPauseMs, pauseMax.Milliseconds())
+	case rq.AsOfMs < 0 || rq.AsOfMs > 0 && rq.Mode == api.Planned:
+		return badRequest("The field 'as_of_ms' must be a Unix time in ms, and cannot be used with the mode %s.", api.Planned)
 	}
-	c.audited.forced = rq.Mode == api.Emergency
+	if err := checkSourcePrincipal(rq.SourcePrincipal); err != nil {
+		return err
+	}
+	c.audited.topics = rq.Leave[:min(len(rq.Leave), auditedMax)]
+	c.audited.forced = rq.Mode == api.Emergency || rq.AsOfMs != 0
 	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {
 		return err
 	}
@@ -100,6 +119,9 @@ func failBackLink(c *call) (err error) {
 	cmd := protect.Command{Failback: &api.FailbackRequest{}}
 	rq := cmd.Failback
 	if err := c.body(rq, bodyRequired); err != nil {
+		return err
+	}
+	if err := checkSourcePrincipal(rq.SourcePrincipal); err != nil {
 		return err
 	}
 	named := slices.Concat(rq.Recreate, rq.TranslateOffsets, rq.Delete)

@@ -16,6 +16,9 @@ const methods = [
 /** @param {...{node: Node}} boxes */
 const rows = (...boxes) => boxes.map((one) => make("div", "field", one.node));
 
+/** @param {string} text */
+const namesIn = (text) => text.split(",").map((name) => name.trim()).filter(Boolean);
+
 export function protectOptions() {
   const only = checkbox("Only store the credentials, and keep the configs of the link");
   return { nodes: rows(only), read: () => ({ only_admin: only.box.checked }) };
@@ -24,7 +27,12 @@ export function protectOptions() {
 export function failoverOptions() {
   const loss = checkbox("Do not wait for the source. Records that are not mirrored are lost (--accept-loss)"), torn = checkbox("Keep every mirrored record, also parts of transactions (--keep-torn)");
   const open = checkbox("Do not fence the source. Its producers can still write there (--no-fence)");
-  return { nodes: rows(loss, torn, open), read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, keep_torn: torn.box.checked, no_fence: open.box.checked }) };
+  const left = input("text");
+  left.autocomplete = "off";
+  return {
+    nodes: [...rows(loss, torn, open), field("Topics to leave on the source (--leave)", left, "Names separated by commas. These topics are not fenced.")],
+    read: () => ({ mode: loss.box.checked ? "EMERGENCY" : undefined, keep_torn: torn.box.checked, no_fence: open.box.checked, leave: namesIn(left.value) }),
+  };
 }
 
 export function returnOptions() {
@@ -32,7 +40,7 @@ export function returnOptions() {
   gone.autocomplete = "off";
   return {
     nodes: [field("Topics to delete on the source (--delete)", gone, "Names of topics that were deleted here, separated by commas. Others stay on the source."), ...rows(noLock, differs)],
-    read: () => ({ delete: gone.value.split(",").map((/** @type {string} */ name) => name.trim()).filter(Boolean), no_lock: noLock.box.checked, accept_difference: differs.box.checked }),
+    read: () => ({ delete: namesIn(gone.value), no_lock: noLock.box.checked, accept_difference: differs.box.checked }),
   };
 }
 

@@ -46,7 +46,8 @@ function drawPlan(plan) {
 /** question is what the person confirms. @param {string} action @param {SwitchPlan} plan @param {any} request */
 function question(action, plan, request) {
   const lines = [plan.summary];
-  if (action === "failover") lines.push(plan.mode === "EMERGENCY" ? "This is an emergency failover. Records that were not mirrored are lost." : "This is a planned failover. No records are lost.");
+  const planned = "This is a planned failover. " + (plan.risks?.some((risk) => risk.code === "LOSS") ? "Some topics can lose records." : "No records are lost.");
+  if (action === "failover") lines.push(plan.mode === "EMERGENCY" ? "This is an emergency failover. Records that were not mirrored are lost." : planned);
   if (action === "failback") lines.push("After the copy, all topics become read-only here, and applications must move to the source.");
   const deleted = [...request.recreate || [], ...request.delete || []];
   if (deleted.length > 0) lines.push("These topics are deleted on the source: " + deleted.join(", ") + ".");
@@ -81,7 +82,7 @@ export async function switchPage(box, rest) {
     if (grave && !await sure(action.title + link + "?", question(name, plan, request), actionNames[name])) return;
     said.say("Sending the command …");
     // With the mode that was shown, a planned failover is refused if the source has gone meanwhile.
-    const result = await post(name === "failover" ? { ...request, mode: plan.mode } : request, false);
+    const result = await post(name === "failover" ? { ...request, mode: plan.mode, confirmed: plan.risks } : { ...request, confirmed: plan.risks }, false);
     go.replaceChildren();
     show(result);
     focusTitle(whole);

@@ -25,7 +25,7 @@
  *   switching?: boolean, progress?: SwitchProgress, failover_ms?: number, has_report?: boolean}} LinkStatus
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
  * @typedef {{mode?: string, done: boolean, summary: string, lines: {verb: string, text: string}[], warnings: string[], obstacles: Obstacle[],
- *   topics?: {topic_name: string, changes?: string[]}[], acls?: {verb: string, text: string}[]}} SwitchPlan
+ *   topics?: {topic_name: string, changes?: string[]}[], acls?: {verb: string, text: string}[], risks?: {code: string, names?: string[]}[]}} SwitchPlan
  * @typedef {{cluster: string, root: string, links: Link[], statuses: LinkStatus[], mirrors: Mirror[], events: Event[],
  *   trouble: string}} Seen what the page about links shows. trouble is what fails in the broker's bucket or etcd, or waits after a restore
  * @typedef {{topic_name: string, partition_id: number, current_offset: number, log_end_offset: number, lag: number, consumer_id: string, client_id: string, synced_by_link?: string}} GroupLag

@@ -11,8 +11,8 @@ import (
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -149,7 +149,7 @@ func describe(url string, steps []merge.Step, levels []levelChange) (lines []api
 	}
 	add := func(verb, format, noun string, names []string) {
 		if len(names) > 0 {
-			lines = append(lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, standing.Count(len(names), noun), brief.List(names, shownMax), url)})
+			lines = append(lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, explain.Count(len(names), noun), brief.List(names, shownMax), url)})
 		}
 	}
 	add("Register", "%[1]s in %[3]s, before the records: %[2]s. Each subject has the mode IMPORT for a moment", "schema version", registered)

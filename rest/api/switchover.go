@@ -129,6 +129,16 @@ type FailoverRequest struct {
 	KeepTorn     bool         `json:"keep_torn,omitempty"`
 	NoFence      bool         `json:"no_fence,omitempty"`
 	AdminConfigs []ConfigData `json:"admin_configs,omitempty"`
+	// Leave has topics that stay mirror topics, and are not fenced.
+	Leave []string `json:"leave,omitempty"`
+	// MaxPauseMs limits the time in which a planned failover lets no cluster accept writes. 0 is the default.
+	MaxPauseMs int64 `json:"max_pause_ms,omitempty"`
+	// AsOfMs returns the topics and their groups to this Unix time in ms. That is an emergency failover.
+	AsOfMs int64 `json:"as_of_ms,omitempty"`
+	// SourcePrincipal is the name of the link's own user on the source, if hawser cannot derive it.
+	SourcePrincipal string `json:"source_principal,omitempty"`
+	// Confirmed has the risks of the plan that was agreed to. A plan with more is refused. nil accepts any plan.
+	Confirmed []Risk `json:"confirmed,omitzero"`
 }
 
 // FailbackRequest returns all topics of a link to its source. The lists have names of topics on this cluster.
@@ -145,6 +155,28 @@ type FailbackRequest struct {
 	NoLock           bool         `json:"no_lock,omitempty"`
 	AcceptDifference bool         `json:"accept_difference,omitempty"`
 	AdminConfigs     []ConfigData `json:"admin_configs,omitempty"`
+	// SourcePrincipal is the name of the failback's credentials on the source, if hawser cannot derive it.
+	SourcePrincipal string `json:"source_principal,omitempty"`
+	// Confirmed has the risks of the plan that was agreed to. A plan with more is refused. nil accepts any plan.
+	Confirmed []Risk `json:"confirmed,omitzero"`
+}
+
+// The codes of risks.
+const (
+	RiskLoss          = "LOSS"     // records stay behind, or go to a quarantine topic
+	RiskNoFence       = "NO_FENCE" // both clusters can accept writes
+	RiskTorn          = "TORN_TRANSACTIONS"
+	RiskPresentState  = "PRESENT_STATE" // topics cannot go back in time
+	RiskDeleteTopic   = "DELETE_TOPIC"  // on the source
+	RiskOtherOffsets  = "OTHER_OFFSETS"
+	RiskOverwriteKeys = "OVERWRITE_KEYS"
+	RiskRevokeACLs    = "REVOKE_ACLS" // its names are principals
+)
+
+// Risk is something that a plan can lose or destroy. Without names, it applies to all topics.
+type Risk struct {
+	Code  string   `json:"code"`
+	Names []string `json:"names,omitempty"`
 }
 
 // SwitchPlan is what a failover or failback of a link does, or would do. With obstacles, nothing was changed.
@@ -156,6 +188,8 @@ type SwitchPlan struct {
 	Lines     []PlanLine `json:"lines"`
 	Warnings  []string   `json:"warnings"`
 	Obstacles []Obstacle `json:"obstacles"`
+	// Risks goes into Confirmed, to make the plan binding. It is nil only from a broker that does not know that field.
+	Risks []Risk `json:"risks,omitzero"`
 	// NextCommand is the command with the options that the obstacles need.
 	NextCommand string `json:"next_command,omitempty"`
 	// Topics and ACLs have each change that a failback makes on the source.
@@ -175,6 +209,7 @@ const (
 	NeedsPasswords   = "NEEDS_PASSWORDS"   // PasswordsSet, after Names were changed on the source
 	NeedsClusterID   = "NEEDS_CLUSTER_ID"  // NewClusterID, which is in Names
 	NeedsCredentials = "NEEDS_CREDENTIALS" // AdminConfigs
+	PlanChanged      = "PLAN_CHANGED"      // Confirmed, with the risks of the new plan
 	FalseAlarm       = "FALSE_ALARM"       // AcceptDifference, which can undo the new records of Names on the source
 )
 
@@ -185,6 +220,8 @@ type Obstacle struct {
 	Names   []string `json:"names,omitempty"`
 	// Passing says that it usually ends by itself, such as an open transaction.
 	Passing bool `json:"passing,omitempty"`
+	// Remedies names what removes it, with the least harmful one first. Message has them in words.
+	Remedies []string `json:"remedies,omitempty"`
 }
 
 // What a failover did to transactions.

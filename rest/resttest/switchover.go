@@ -2,10 +2,13 @@ package resttest
 
 import (
 	"context"
+	"time"
 
 	"github.com/hawserio/hawser/link"
-	"github.com/hawserio/hawser/link/state/standing"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/protect"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -13,7 +16,8 @@ import (
 
 // Status implements rest.Switchovers.
 func (ls *Links) Status(_ context.Context, name string, _ bool) (api.LinkStatus, error) {
-	return standing.Judge(standing.Facts{Link: name}), ls.exists(name)
+	state := switching.Read(switching.Records{Image: &meta.Image{}, Link: &meta.Link{Name: name}}, time.Now())
+	return explain.Status(switching.Judge(state, switching.Wait{}, switching.NewFacts())), ls.exists(name)
 }
 
 // Protect implements rest.Switchovers.

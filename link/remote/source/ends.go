@@ -31,6 +31,15 @@ type End struct {
 // Ends requests the end offsets of many partitions. It sends one request to each leader, and another one for partitions whose
 // leader has moved. The result has the order of list. A partition without a response has an error, never an estimate.
 func (c *Cluster) Ends(ctx context.Context, list []kafka.TopicPartition) []End {
+	return c.ends(ctx, list, consumer)
+}
+
+// LogEnds is Ends for the ends of the leaders' logs. Under min.insync.replicas, they have acknowledged records above the high watermark.
+func (c *Cluster) LogEnds(ctx context.Context, list []kafka.TopicPartition) []End {
+	return c.ends(ctx, list, debuggingReplica)
+}
+
+func (c *Cluster) ends(ctx context.Context, list []kafka.TopicPartition, replica int32) []End {
 	out := make([]End, len(list))
 	todo := make([]*End, len(list))
 	for i, tp := range list {
@@ -38,7 +47,7 @@ func (c *Cluster) Ends(ctx context.Context, list []kafka.TopicPartition) []End {
 		todo[i] = &out[i]
 	}
 	for try := range 2 {
-		c.askEnds(ctx, todo, try > 0)
+		c.askEnds(ctx, todo, replica, try > 0)
 		todo = slices.DeleteFunc(todo, func(e *End) bool { return e.Err == nil || !movedOrGone(e.Err) })
 		if len(todo) == 0 || ctx.Err() != nil {
 			break
@@ -48,13 +57,13 @@ func (c *Cluster) Ends(ctx context.Context, list []kafka.TopicPartition) []End {
 }
 
 // askEnds sets the ends of todo.
-func (c *Cluster) askEnds(ctx context.Context, todo []*End, refresh bool) {
+func (c *Cluster) askEnds(ctx context.Context, todo []*End, replica int32, refresh bool) {
 	var g errgroup.Group
 	g.SetLimit(endsAtOnce)
 	for broker, ends := range c.byLeader(ctx, todo, refresh) {
 		for some := range slices.Chunk(ends, endsAsked) {
 			g.Go(func() error {
-				c.endsOf(ctx, broker, some)
+				c.endsOf(ctx, broker, replica, some)
 				return nil
 			})
 		}
@@ -104,9 +113,9 @@ func leaderOf(leaders fetcher.Leaders, err error, tp kafka.TopicPartition) (fetc
 }
 
 // endsOf requests the end offsets of partitions from their leader.
-func (c *Cluster) endsOf(ctx context.Context, broker int32, list []led) {
+func (c *Cluster) endsOf(ctx context.Context, broker, replica int32, list []led) {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = -1, int8(kafka.ReadUncommitted)
+	req.ReplicaID, req.IsolationLevel = replica, int8(kafka.ReadUncommitted)
 	waiting := make(map[kafka.TopicPartition]*End, len(list))
 	topics := make(map[string]int)
 	for _, one := range list {

@@ -31,3 +31,19 @@ func (s Step) Returns() bool { return s == StepCopying || s == StepSwitching || 
 
 // Fences reports whether the source must be fenced although its topics are still mirrored.
 func (s Step) Fences() bool { return s == StepFencing || s == StepPromoting || s == StepStopping }
+
+// Found is what a command has found out about a topic, for the plan of a whole link.
+type Found struct {
+	Assessed      bool // otherwise its failback was running already, or the rest is unknown
+	Exists, Known bool // as in PushFacts
+	// NeedsMethod says that it was refused, but could return with another method. Passing says that the reason usually ends by itself.
+	NeedsMethod, Passing bool
+	// Unmirrored is how many offsets only the source has used for records, at most. Offsets is how many get copied.
+	Unmirrored, Offsets int64
+	Keys, Configs       int // that get the values of this cluster
+	Widens, Fillers     bool
+	Written             bool     // this cluster has had records of its own since the failover
+	Groups              []string // whose offsets are committed
+	Configured          []string // groups whose configs change
+	Streams             []string // streams groups that are created
+}

@@ -21,6 +21,24 @@ func HasLeftSource(img *meta.Image, link kafka.TopicID) bool {
 	return StepOf(img, link).LeftSource() && !img.Switchovers[link].SyncResumed
 }
 
+// SideOf returns where a topic with a mirror record accepts writes. Plans, statuses, the record of an outage and clients all ask here.
+func SideOf(img *meta.Image, rec *meta.Mirror) plan.Side {
+	return plan.SideOfTopic(NewMirror(rec, nil).State, StageOf(img.FailbackOf(rec.Topic)))
+}
+
+// LeftOut reports whether a topic does not switch with its link: it belongs to the source cluster itself, or the failover has left it there.
+func LeftOut(img *meta.Image, rec *meta.Mirror) bool {
+	if plan.ServiceTopic(rec.SourceTopic) {
+		return true
+	}
+	s := img.Switchovers[rec.Link]
+	if s == nil || s.Terms == nil || img.Topics[rec.Topic] == nil || !NewMirror(rec, nil).State.Steady() {
+		return false
+	}
+	_, is := slices.BinarySearch(s.Terms.Leave, img.Topics[rec.Topic].Name)
+	return is
+}
+
 // Handed reports whether a failback has done all that comes before the source is opened.
 func Handed(p *meta.Push) bool {
 	if StageOf(p) == plan.HandingOver {

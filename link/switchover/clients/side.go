@@ -47,11 +47,6 @@ func sideFor(set settings.Clients, auto plan.Side) plan.Side {
 	return auto
 }
 
-// SideOfTopic returns where a topic with a mirror record accepts writes.
-func SideOfTopic(img *meta.Image, rec *meta.Mirror) plan.Side {
-	return plan.SideOfTopic(stored.NewMirror(rec, nil).State, stored.StageOf(img.FailbackOf(rec.Topic)))
-}
-
 // Decider stores the side of one link, on the broker that coordinates it. All brokers follow the stored side, also after a restart.
 type Decider struct {
 	Broker *local.Broker
@@ -125,11 +120,11 @@ func (d *Decider) decide(ctx context.Context) (pause time.Duration, _ error) {
 func factsOf(img *meta.Image, link *meta.Link) (facts plan.ClientFacts, failingBack bool) {
 	facts = plan.ClientFacts{Before: plan.Side(link.Clients), TwoWay: settings.Bidirectional(link)}
 	for id, rec := range img.Mirrors {
-		if topic := img.Topics[id]; rec.Link != link.ID || topic == nil || kafka.IsInternal(topic.Name) {
+		if topic := img.Topics[id]; rec.Link != link.ID || topic == nil || kafka.IsInternal(topic.Name) || stored.LeftOut(img, rec) {
 			continue
 		}
 		failingBack = failingBack || stored.FailingBack(img, id)
-		switch SideOfTopic(img, rec) {
+		switch stored.SideOf(img, rec) {
 		case plan.SideHere:
 			facts.Here++
 		case plan.SideSource:

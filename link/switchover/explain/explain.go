@@ -1,2 +1,145 @@
-// Package explain turns obstacles and their remedies into sentences and flags.
+// Package explain turns the notes, obstacles and remedies of switches into sentences and flags, and into the types of the REST API. It decides
+// nothing, and has no clock and no I/O.
 package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/cause"
+	"github.com/hawserio/hawser/internal/shellword"
+	sw "github.com/hawserio/hawser/link/state/switching"
+)
+
+// textsMax is how many different texts of topics one note shows.
+const textsMax = 5
+
+// words is how a kind of note is shown.
+type words struct {
+	label string // the verb of a line, or the code of an obstacle or a cause
+	text  string // a template over view
+}
+
+func wordsOf(k sw.Kind) words {
+	return cmp.Or(failoverWords[k], failbackWords[k], obstacleWords[k], stepWords[k], statusWords[k])
+}
+
+func label(n sw.Note) string { return cmp.Or(n.Code, wordsOf(n.Kind).label) }
+
+// view is a note as templates see it.
+type view struct {
+	sw.Note
+	link string
+}
+
+func (v view) List() string                    { return List(v.Names) }
+func (v view) First(n int) string              { return brief.List(v.Names, n) }
+func (v view) Name() string                    { return strings.Join(v.Names[:min(len(v.Names), 1)], "") }
+func (v view) Count(noun string) string        { return Count(len(v.Names), noun) }
+func (v view) Counted(one, many string) string { return Counted(len(v.Names), one, many) }
+func (v view) Number(noun string) string       { return Count(int(v.N), noun) }
+func (v view) Size() string                    { return Size(v.N) }
+func (v view) Millis() string                  { return Duration(new(HoldTime(v.N))) }
+func (v view) Duration() string                { return Duration(v.Span) }
+func (v view) Date() string                    { return v.Time.UTC().Format(timeFormat) }
+func (v view) Link() string                    { return shellword.Quote(v.link) }
+
+func (v view) Run(verb string, flags ...string) string {
+	return shellword.Command("hawser link "+verb, v.link, flags...)
+}
+
+func (v view) Sentence() string {
+	if len(v.Each) > 0 { // it can begin with the name of a topic
+		return v.Text
+	}
+	return Sentence(v.Text)
+}
+
+func (v view) Why() string {
+	if v.Cause == nil {
+		return ""
+	}
+	return Note(v.link, *v.Cause)
+}
+
+func (v view) Silence() string {
+	if v.Span == nil {
+		return "The source has not answered"
+	}
+	return "The source has not answered for " + Duration(v.Span)
+}
+
+func (v view) Address() string {
+	if v.Yes {
+		return "the link's bootstrap address, which then leads here"
+	}
+	return "the address of this cluster"
+}
+
+// Note returns the sentences of a note, with those of its remedies.
+func Note(link string, n sw.Note) string {
+	if len(n.Each) > 0 {
+		n.Text = strings.Join(grouped(n.Each, 2), " ")
+	}
+	return view{n, link}.String()
+}
+
+func (v view) String() string {
+	var out strings.Builder
+	t, err := template.New("").Parse(wordsOf(v.Kind).text)
+	if err == nil {
+		err = t.Execute(&out, v)
+	}
+	if err != nil {
+		return fmt.Sprintf("BUG: note %d cannot be shown: %v", v.Kind, err)
+	}
+	return strings.TrimSpace(strings.TrimSpace(out.String()) + " " + advice(v.link, v.Note))
+}
+
+// messages words notes. One that quotes topics has a message for each of their causes.
+func messages(link string, notes ...sw.Note) []string {
+	list := []string{}
+	for _, n := range notes {
+		if len(n.Each) == 0 {
+			list = append(list, Note(link, n))
+		}
+		for _, text := range grouped(n.Each, textsMax) {
+			n.Text = text
+			list = append(list, view{n, link}.String())
+		}
+	}
+	return list
+}
+
+// grouped joins the texts that differ only in the topic's name and in numbers. It returns the largest groups, and one more text for the rest.
+func grouped(list []sw.TopicText, most int) (texts []string) {
+	var groups cause.Groups[string]
+	for _, one := range list {
+		groups.Add(cause.QuotedKey(one.Text, one.Topic), one.Topic, Sentence(one.Text))
+	}
+	slices.SortStableFunc(groups.List, func(a, b *cause.Group[string]) int { return cmp.Compare(len(b.Topics), len(a.Topics)) })
+	var rest []string
+	for i, g := range groups.List {
+		switch text := g.Messages[0]; {
+		case i >= most:
+			rest = append(rest, g.Topics...)
+		case len(g.Topics) > 1:
+			texts = append(texts, fmt.Sprintf("%d topics (%s): %s", len(g.Topics), List(g.Topics), text))
+		case strings.Contains(text, "'"+g.Topics[0]+"'"):
+			texts = append(texts, text)
+		default:
+			texts = append(texts, g.Topics[0]+": "+text)
+		}
+	}
+	if len(rest) > 0 {
+		texts = append(texts, "Other messages are about "+List(slices.Compact(slices.Sorted(slices.Values(rest))))+".")
+	}
+	return texts
+}
+
+func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }

@@ -48,7 +48,7 @@ func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, 
 	o := meta.Outage{SinceMs: math.MaxInt64}
 	for _, m := range stored.Mirrors(img, link) {
 		switch stop := AtStop(img, m.Rec); {
-		case !isAway(m):
+		case !hasStopped(m):
 		case !returning[m.Topic.Name] && !stored.Running(img.FailbackOf(m.Topic.ID)):
 			left.Stopped = append(left.Stopped, m.Topic.Name)
 		case stop != nil && img.Outages[stop.Outage] != nil:

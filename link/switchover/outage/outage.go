@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -52,7 +53,7 @@ func Describe(img *meta.Image, link kafka.TopicID, mirrors []stored.Mirror) *Inf
 	}
 	info := &Info{SinceMs: o.SinceMs, SyncWaits: SyncWaits(img, link)}
 	for _, m := range mirrors {
-		if isAway(m) {
+		if hasStopped(m) && stored.SideOf(img, m.Rec) != plan.SideSource {
 			info.Here++
 		} else {
 			info.OnSource++
@@ -71,7 +72,7 @@ func Describe(img *meta.Image, link kafka.TopicID, mirrors []stored.Mirror) *Inf
 	return info
 }
 
-func isAway(m stored.Mirror) bool { return m.State == mirror.Stopped || m.State == mirror.Stopping }
+func hasStopped(m stored.Mirror) bool { return m.State == mirror.Stopped || m.State == mirror.Stopping }
 
 // hasReturned reports whether a topic mirrors again. A restore can still be canceled.
 func hasReturned(img *meta.Image, topic kafka.TopicID) bool {
@@ -126,7 +127,7 @@ func ending(img *meta.Image, link kafka.TopicID) (changes []meta.Change) {
 }
 
 func mirrorsAny(img *meta.Image, link kafka.TopicID) bool {
-	return slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool { return !isAway(m) })
+	return slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool { return !hasStopped(m) && !stored.LeftOut(img, m.Rec) })
 }
 
 func resumed(o meta.Outage) meta.Outage {

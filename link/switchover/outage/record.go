@@ -133,7 +133,7 @@ func (s *snapshot) lacks(img *meta.Image, m stored.Mirror) bool {
 		return true
 	}
 	sameStop := rec.LastStop != nil && rec.LastStop.AtMs == m.Rec.StateMs
-	return sameStop && isAway(stored.NewMirror(rec, nil)) && !stored.Running(img.FailbackOf(m.Topic.ID))
+	return sameStop && hasStopped(stored.NewMirror(rec, nil)) && !stored.Running(img.FailbackOf(m.Topic.ID))
 }
 
 func (k *Keeper) writeOutage(ctx context.Context, s *snapshot) error {

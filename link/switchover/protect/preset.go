@@ -14,8 +14,8 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/standing"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -73,12 +73,12 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	case code == kafka.SecurityDisabled:
 		done.NotSet = append(done.NotSet, "ACL sync: the source has no authorizer.")
 	case err != nil:
-		done.NotSet = append(done.NotSet, "ACL sync: "+sentence(err.Error()))
+		done.NotSet = append(done.NotSet, "ACL sync: "+explain.Sentence(err.Error()))
 	default:
 		can.ACLs = true
 	}
 	if _, err := src.Quotas(ctx); err != nil {
-		done.NotSet = append(done.NotSet, "Quota sync: "+sentence(err.Error()))
+		done.NotSet = append(done.NotSet, "Quota sync: "+explain.Sentence(err.Error()))
 	} else {
 		can.Quotas = true
 	}
@@ -157,10 +157,10 @@ func describe(link *meta.Link, done *api.Protection) {
 	say(settings.OffsetGap(link) > 0, "A failover leaves a gap of %s, so that unmirrored records do not change offsets in the failback.", gap)
 	holdMs, holdBytes := settings.CompactionHold(link)
 	say(holdMs > 0, "After a failover, new records are not compacted for %s, or up to %s in a partition. That keeps the failback fast.",
-		standing.Duration(new(standing.HoldTime(holdMs))), standing.Size(holdBytes))
+		explain.Duration(new(explain.HoldTime(holdMs))), explain.Size(holdBytes))
 	recovery := settings.RecoveryOf(link)
 	say(recovery.Transactions, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
-		standing.Duration(&recovery.Window))
+		explain.Duration(&recovery.Window))
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%g s", d.Seconds()) }
@@ -169,11 +169,11 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%g s", d.Seconds()) }
 func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *api.Protection) error {
 	var lacking []string
 	err := r.withAdmin(ctx, configs, func(ctx context.Context, a admin) error {
-		why, err := whyNoFence(ctx, a)
+		fencing, _, err := mayFence(ctx, a)
 		if err != nil {
 			return err
 		}
-		if why != "" && why != noAuthorizer {
+		if fencing.Denied {
 			return errors.New("they need ALTER and DESCRIBE on the cluster")
 		}
 		if _, err := a.Quotas(ctx); kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed {
@@ -205,7 +205,7 @@ func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *
 	if len(lacking) > 0 {
 		slices.Sort(lacking)
 		done.Warnings = append(done.Warnings, fmt.Sprintf("The credentials of --admin-config lack READ, WRITE, DESCRIBE_CONFIGS or ALTER_CONFIGS on %s: "+
-			"%s. A failback needs them.", standing.Count(len(lacking), "topic"), standing.List(lacking)))
+			"%s. A failback needs them.", explain.Count(len(lacking), "topic"), explain.List(lacking)))
 	}
 	done.Set = append(done.Set, "Has tested credentials for the fence and the failback, and stores them encrypted. Only those commands use them.")
 	return nil
@@ -215,7 +215,7 @@ func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *
 func (r *Runner) replaceAdmin(ctx context.Context, configs map[string]string) error {
 	if r.Broker.Require != nil {
 		if err := r.Broker.Require(ctx, meta.Switchovers); err != nil {
-			return Refusal(*kafka.MessageOf(err))
+			return refuse("%s", *kafka.MessageOf(err))
 		}
 	}
 	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

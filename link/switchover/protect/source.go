@@ -1,15 +1,17 @@
 package protect
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -17,10 +19,10 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// The source counts as down if it does not answer in this time. An emergency has no time for more.
 const (
-	answerMax     = 4 * time.Second
-	answerMaxDown = time.Second // if the link has noticed that already
+	// askMax limits a small question, and adminMax an action that can read or change all ACLs or groups of the source.
+	askMax   = 15 * time.Second
+	adminMax = 2 * time.Minute
 )
 
 // admin is a connection that may change the source.
@@ -66,100 +68,78 @@ func credentials(link *meta.Link, configs map[string]string) map[string]string {
 
 // withAdmin calls do with a connection to the link's source.
 func (r *Runner) withAdmin(ctx context.Context, configs map[string]string, do func(context.Context, admin) error) error {
+	return r.withCluster(ctx, configs, "", do)
+}
+
+// withCluster is withAdmin for a cluster that is about to replace the source, unless its ID is empty.
+func (r *Runner) withCluster(ctx context.Context, configs map[string]string, cluster string, do func(context.Context, admin) error) error {
 	link := r.image().Links[r.ID]
 	if link == nil {
 		return errDeleted
 	}
-	a, err := r.dial(link, configs, link.RemoteClusterID)
+	a, err := r.dial(link, configs, cmp.Or(cluster, link.RemoteClusterID))
 	if err != nil {
 		return err
 	}
 	defer a.Close()
-	ctx, cancel := context.WithTimeout(ctx, 2*askMax)
+	ctx, cancel := context.WithTimeout(ctx, adminMax)
 	defer cancel()
 	return do(ctx, a)
 }
 
+// asAdmin gives an action such a connection.
+func asAdmin(do func(*Runner, context.Context, Job, admin) error) func(*Runner, context.Context, Job) error {
+	return func(r *Runner, ctx context.Context, job Job) error {
+		return r.withCluster(ctx, job.Admin, job.Facts.Cluster, func(ctx context.Context, a admin) error { return do(r, ctx, job, a) })
+	}
+}
+
 // probe returns why the source does not answer now. The state of the link would say so only after several checks.
-func (r *Runner) probe(ctx context.Context) error {
-	limit := answerMax
-	if r.Remote.State() == mirror.LinkUnavailable {
-		limit = answerMaxDown
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+func (r *Runner) probe(ctx context.Context, _ Job) error {
 	src, err := r.Remote.KnownSource()
-	if err == nil {
+	if err != nil {
+		return err
+	}
+	for {
 		_, err = src.Probe(ctx)
+		if err == nil || errcode.Of(err) != string(mirror.Timeout) || !backoff.Sleep(ctx, restBusy) { // one request has less time than the action
+			return err
+		}
 	}
-	return err
 }
 
-// whyNoFence says why nobody can be fenced on the source. It is empty if a fence is possible.
-func whyNoFence(ctx context.Context, a admin) (why string, _ error) {
-	_, err := a.ACLs(ctx)
-	denied, _ := a.Denied(ctx) // before Kafka 2.8, it is unknown
-	switch code := kafka.CodeOf(err); {
-	case code == kafka.SecurityDisabled:
-		return noAuthorizer, nil
-	case code == kafka.ClusterAuthorizationFailed, err == nil && slices.Contains(denied, string(source.Alter)):
-		return "A fence needs credentials with ALTER and DESCRIBE on that cluster (--admin-config).", nil
-	}
-	return "", err
-}
-
-const noAuthorizer = "It has no authorizer."
-
-// sourceOnly lists the topics that only the source has, under the names that they would have here. coming are those that the link is about to
-// mirror, under their names there.
-func (r *Runner) sourceOnly(ctx context.Context) (missing, coming []string, _ error) {
+func (r *Runner) listSource(ctx context.Context, job Job) error {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	src, err := r.Remote.KnownSource()
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	topics, err := src.Topics(ctx, nil)
-	img, set := r.image(), r.Remote.Settings()
-	facts := plan.AutoCreateFacts{Prefix: set.Prefix, Taken: func(string, string) plan.Taken { return plan.Free }, Collides: func(string) string { return "" }}
-	if set.AutoCreate.Enabled {
-		facts.Filters = set.AutoCreate.Filters
+	if err != nil {
+		return fmt.Errorf("list the topics of the source: %w", err)
 	}
+	img := r.image()
+	set := r.Remote.Settings()
+	var missing []plan.SourceTopic
 	for _, t := range topics {
-		if !t.Internal && !kafka.IsInternal(t.Name) && img.TopicByName(set.Prefix+t.Name) == nil {
-			missing, facts.Source = append(missing, set.Prefix+t.Name), append(facts.Source, plan.SourceTopic{Name: t.Name, Denied: t.Err != nil})
+		ofUsers := !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) && !quarantine.Is(t.Name)
+		if ofUsers && img.TopicByName(set.Prefix+t.Name) == nil {
+			job.Facts.Missing = append(job.Facts.Missing, set.Prefix+t.Name)
+			missing = append(missing, plan.SourceTopic{Name: t.Name, Denied: t.Err != nil})
 		}
 	}
-	slices.Sort(missing)
-	coming, _ = plan.AutoCreate(facts) // the others stay missing
-	return missing, coming, err
+	slices.Sort(job.Facts.Missing)
+	job.Facts.Coming = coming(set, missing)
+	return nil
 }
 
-// lastMissing is what the link has last known of the topics that only the source has.
-func (r *Runner) lastMissing() (missing []string) {
-	last, _ := r.Checker.Last()
-	img, prefix := r.image(), r.Remote.Settings().Prefix
-	names := r.Tasks.SourceTopics()
-	for _, f := range last.Findings {
-		if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "SCHEMAS_NOT_MIRRORED" {
-			names = append(names, f.Subject)
-		}
+// coming returns those of the missing topics that the link is about to mirror.
+func coming(set settings.Settings, missing []plan.SourceTopic) []string {
+	if !set.AutoCreate.Enabled {
+		return nil
 	}
-	for _, name := range names {
-		if name != "" && img.TopicByName(prefix+name) == nil {
-			missing = append(missing, prefix+name)
-		}
-	}
-	slices.Sort(missing)
-	return slices.Compact(missing)
-}
-
-// missed leaves out the topics that the operator has accepted as not mirrored, and the one that schema sync replaces.
-func (r *Runner) missed(missing []string) []string {
-	set, link := r.Remote.Settings(), r.image().Links[r.ID]
-	syncsSchemas := link != nil && settings.IsTrue(link.Configs[settings.KeySchemaSync])
-	return slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
-		return syncsSchemas && name == set.Prefix+config.SchemasTopic ||
-			readiness.Finding{Code: "TOPIC_NOT_MIRRORED", Subject: strings.TrimPrefix(name, set.Prefix)}.AcknowledgedBy(set.Acknowledged)
-	})
+	list, _ := plan.AutoCreate(plan.AutoCreateFacts{Source: missing, Prefix: set.Prefix, Filters: set.AutoCreate.Filters, // the others stay missing
+		Taken: func(string, string) plan.Taken { return plan.Free }, Collides: func(string) string { return "" }})
+	return list
 }

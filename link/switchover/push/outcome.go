@@ -30,7 +30,7 @@ type Outcome struct {
 	Warnings      []string
 	// Advice has the remedies of some warnings, by their text.
 	Advice map[string][]obstacle.Remedy `json:"-"`
-	Found  Found                        `json:"-"`
+	Found  plan.Found                   `json:"-"`
 }
 
 // JSON returns the outcome as REST shows it.
@@ -75,23 +75,7 @@ func obstacleOf(err error) obstacle.Obstacle {
 	return obstacle.First(obstacle.Of(err), obstacle.New(obstacle.TopicRefused, "%s", *kafka.MessageOf(err)))
 }
 
-// Found is what a command has found out about a topic, for the plan of a whole link.
-type Found struct {
-	Assessed      bool // otherwise its failback was running already, or the rest is unknown
-	Exists, Known bool // as in plan.PushFacts
-	// NeedsMethod says that it was refused, but could return with another method. Passing says that the reason usually ends by itself.
-	NeedsMethod, Passing bool
-	// Unmirrored is how many offsets only the source has used for records, at most. Offsets is how many get copied.
-	Unmirrored, Offsets int64
-	Keys, Configs       int // that get the values of this cluster
-	Widens, Fillers     bool
-	Written             bool     // this cluster has had records of its own since the failover
-	Groups              []string // whose offsets are committed
-	Configured          []string // groups whose configs change
-	Streams             []string // streams groups that are created
-}
-
-func (a *assessment) summarize(f *Found, include []string) {
+func (a *assessment) summarize(f *plan.Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
 	f.Fillers, f.Unmirrored = stored.FillStep(a.rec).Open(), a.facts.Unmirrored().Records
 	if plan.PlanPush(a.facts).Obstacle.Blocks() {

@@ -1,7 +1,8 @@
-package standing
+package explain
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
@@ -57,18 +58,10 @@ func HoldTime(ms int64) time.Duration {
 	return time.Duration(min(ms, century.Milliseconds())) * time.Millisecond
 }
 
-// Millis returns a time in ms. nil stays nil.
-func Millis(d *time.Duration) *int64 {
-	if d == nil {
-		return nil
+// Sentence turns the text of an error into a sentence.
+func Sentence(text string) string {
+	if text == "" {
+		return ""
 	}
-	return new(d.Milliseconds())
-}
-
-// AtRisk says which records a failover with this RPO can lose.
-func AtRisk(rpo *time.Duration, now time.Time) string {
-	if rpo == nil {
-		return "It is unknown which records would be lost, because some topics have not caught up since they were created or this broker started."
-	}
-	return fmt.Sprintf("Records that the source has accepted since %s may be lost.", now.Add(-*rpo).UTC().Format(timeFormat))
+	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
 }

@@ -1,0 +1,31 @@
+package obstacle
+
+// The remedies that are options of the commands for a whole link.
+const (
+	AcceptLoss   Remedy = "ACCEPT_LOSS"
+	NoFence      Remedy = "NO_FENCE"
+	Leave        Remedy = "LEAVE"
+	LongerPause  Remedy = "LONGER_PAUSE"
+	AnyRPO       Remedy = "ANY_RPO"
+	PresentState Remedy = "PRESENT_STATE" // instead of an earlier one
+	PasswordsSet Remedy = "PASSWORDS_SET"
+	NewClusterID Remedy = "NEW_CLUSTER_ID"
+)
+
+// The remedies that are other commands.
+const (
+	FailOver     Remedy = "FAIL_OVER"
+	FailBack     Remedy = "FAIL_BACK"
+	PlanFailback Remedy = "PLAN_FAILBACK"
+	MirrorAgain  Remedy = "MIRROR_AGAIN" // and keep the source as it is
+	Protect      Remedy = "PROTECT"
+	Fence        Remedy = "FENCE"
+	Unfence      Remedy = "UNFENCE"
+	ResumeLink   Remedy = "RESUME_LINK"
+	ResumeTopics Remedy = "RESUME_TOPICS"
+	NoSchemaSync Remedy = "NO_SCHEMA_SYNC"
+	Check        Remedy = "CHECK"
+	Describe     Remedy = "DESCRIBE"
+	ListMirrors  Remedy = "LIST_MIRRORS"
+	ListTasks    Remedy = "LIST_TASKS"
+)

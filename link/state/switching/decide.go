@@ -1,0 +1,163 @@
+package switching
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Command is a command to a whole link. Exactly one of Failover, Failback and Cancel is set.
+type Command struct {
+	Failover *api.FailoverRequest `json:",omitempty"`
+	Failback *api.FailbackRequest `json:",omitempty"`
+	Cancel   bool                 `json:",omitempty"`
+	// Admin has credentials for the source that replace the stored ones.
+	Admin        map[string]string `json:",omitempty"`
+	Principal    string            // who gave it
+	ValidateOnly bool
+}
+
+// confirmed returns the risks that the operator has agreed to. It is nil if the command accepts any plan.
+func (c Command) confirmed() []api.Risk {
+	switch {
+	case c.Failover != nil:
+		return c.Failover.Confirmed
+	case c.Failback != nil:
+		return c.Failback.Confirmed
+	}
+	return nil
+}
+
+// Plan is what a command does. With an Action, the loop calls Decide again, and ignores the rest.
+type Plan struct {
+	Action *Action
+	// Mistake says what is wrong with the command itself, if anything.
+	Mistake Note
+
+	Mode                                string // of a failover
+	Done                                bool   // the link is where the command would take it
+	Summary, Lines, Warnings, Obstacles Notes
+	Risks                               []api.Risk
+	Report                              Reported
+
+	// Change is nil for a dry run, and if there are obstacles. Then follows it.
+	Change *Change
+	Then   *Action
+}
+
+// Reported is what the report of the outage takes from a plan, beside its texts.
+type Reported struct {
+	Topics, Moving int
+	RPOMs          *int64
+	Transactions   string
+	SinceMs        int64            // when the first topic left the source
+	Unmirrored     map[string]int64 // of the topics for which that is known
+	Assessed       []Assessment
+	ACLs           []plan.ACLChange
+}
+
+type deciding struct {
+	asking
+	Plan
+	cmd Command
+}
+
+// Decide plans a command.
+func Decide(s State, cmd Command, f *Facts) Plan {
+	d := &deciding{asking: asking{State: s, Facts: f}, cmd: cmd}
+	switch {
+	case d.needs(Action{Verb: Observe}):
+	case cmd.Failover != nil:
+		d.failOver(*cmd.Failover)
+	case cmd.Cancel:
+		d.cancel()
+	case s.Settings.TwoWay:
+		d.takeBack(*cmd.Failback)
+	default:
+		d.failBack(*cmd.Failback)
+	}
+	if d.action != nil {
+		return Plan{Action: d.action}
+	}
+	if confirmed := cmd.confirmed(); confirmed != nil && len(d.Obstacles) == 0 && !covers(confirmed, d.Risks) {
+		d.block(Note{Kind: PlanChanged})
+	}
+	if cmd.ValidateOnly || len(d.Obstacles) > 0 {
+		d.Change = nil
+		d.Then = nil
+	}
+	return d.Plan
+}
+
+func covers(confirmed, risks []api.Risk) bool {
+	for _, risk := range risks {
+		covered := func(c api.Risk) bool {
+			return c.Code == risk.Code && (len(c.Names) == 0 || len(risk.Names) > 0 && len(without(risk.Names, c.Names)) == 0)
+		}
+		if !slices.ContainsFunc(confirmed, covered) {
+			return false
+		}
+	}
+	return true
+}
+
+// risk notes that the plan loses or destroys something of these topics, if there are any.
+func (d *deciding) risk(code string, names []string) {
+	if len(names) > 0 {
+		d.Risks = append(d.Risks, api.Risk{Code: code, Names: names})
+	}
+}
+
+func (d *deciding) riskAll(code string) { d.Risks = append(d.Risks, api.Risk{Code: code}) }
+
+func (d *deciding) block(n Note, remedies ...obstacle.Remedy) {
+	n.Remedies = remedies
+	d.Obstacles.add(n)
+}
+
+func (d *deciding) finished(k Kind) {
+	d.Done = true
+	d.Summary.say(k)
+}
+
+// cancel ends a planned failover or a failback that has not switched yet.
+func (d *deciding) cancel() {
+	switch d.Step {
+	case plan.StepFencing:
+		d.Summary.say(FailoverCanceled)
+		d.Change = withdrawal(d.State)
+	case plan.StepCopying, plan.StepSwitching, plan.StepHere:
+		d.cancelFailback()
+	case plan.StepRestoring:
+		d.Summary.say(TakeBackCanceled)
+		d.Change = &Change{Event: Withdrawn, Record: d.Record}
+	case "", plan.StepEnded:
+		d.finished(NothingToCancel)
+	default:
+		d.block(Note{Kind: TooLateToCancel})
+	}
+}
+
+// cancelFailback ends the failbacks of all topics, which undo their changes of the source.
+func (d *deciding) cancelFailback() {
+	running := those(d.Topics, returnsWithLink)
+	if len(running) == 0 && d.Record.Return == nil {
+		d.finished(NoFailbackToCancel)
+		return
+	}
+	d.Summary.say(FailbackCanceled)
+	d.Lines.about(UndoesConfigs, names(running, every))
+	d.Lines.about(DeletesCopies, names(running, func(t Topic) bool {
+		fill := t.Failback.Merged().Fill
+		return fill != nil && plan.FillStep(fill.Step).MayShow()
+	}))
+	d.Warnings.about(IncompleteCopies, names(running, func(t Topic) bool { return t.Failback.Target.Deleted }))
+	d.Record.Return = nil
+	d.Record.Undone = ""
+	d.Change = &Change{Event: StaysHere, Record: d.Record}
+	if len(running) > 0 {
+		d.Then = &Action{Verb: Abandon, Topics: names(running, every)}
+	}
+}

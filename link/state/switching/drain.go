@@ -1,0 +1,258 @@
+package switching
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The step FENCING does all that can fail or take long in a planned failover. No topic has opened yet, so all of it can be undone.
+
+const (
+	// nearRPO is how far a topic may be behind when a planned failover takes the source from its producers.
+	nearRPO = 10 * time.Second
+	// graceMax is how long a drain waits for what its plan allows to lose. A partition may only be electing a leader.
+	graceMax = 10 * time.Second
+	// missingMax is how many names of missing topics a record stores.
+	missingMax = 2000
+)
+
+func (d *stepping) fence() {
+	terms := d.terms()
+	// A fence can also be that of an earlier attempt, or of a command that was repeated without one.
+	fenced := slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.Fence != nil && t.mirrors() })
+	switch {
+	case fenced && d.Record.Terms == nil:
+		terms.DrainMs = max(d.Record.StepMs, d.Memory.SinceMs)
+	case fenced && terms.DrainMs == 0:
+		terms.DrainMs = d.Record.StepMs
+	}
+	if terms.DrainMs == 0 {
+		if !d.prepare(terms) {
+			return
+		}
+		terms.DrainMs = d.nowMs()
+		if d.Record.Terms != nil && !d.stopsProducers() {
+			d.Record.Terms = &terms
+			d.store(Amended) // before the fence, so that no crash loses the limit
+			return
+		}
+	}
+	if d.stopsProducers() {
+		d.drained(Drained)
+		return
+	}
+	closed := fenced || d.fencesFirst()
+	left := terms.Pause() - d.since(terms.DrainMs)
+	if closed {
+		d.within = left
+	}
+	d.drain(terms)
+	if closed && left <= 0 && d.Change == nil && !plant.On("fence-without-limit") {
+		d.action = nil
+		d.giveUp(d.lastCause(), terms)
+	}
+}
+
+func (s State) fencesFirst() bool {
+	return s.Record.Fence && !s.terms().FenceLater && !s.stopsProducers()
+}
+
+// lastCause prefers what a whole look has found to the timeout of a look that the limit has cut short.
+func (d *stepping) lastCause() Note {
+	for _, w := range []Wait{d.before, d.Memory.Wait} {
+		if w.Kind != None {
+			return w.Note
+		}
+	}
+	return Note{Kind: TookTooLong, Remedies: []obstacle.Remedy{obstacle.LongerPause}}
+}
+
+// giveUp ends a planned failover that has opened no topic. The fences go by themselves, because their topics still mirror the source.
+func (d *stepping) giveUp(why Note, terms meta.Terms) {
+	d.Change = withdrawal(d.State)
+	why.Span = new(terms.Pause())
+	d.Change.Undone = &why
+}
+
+func withdrawal(s State) *Change {
+	rec := s.Record
+	rec.Fence = false
+	if s.Arrived { // other topics have failed over before
+		return &Change{Event: StaysHere, Record: rec}
+	}
+	rec.Report = nil
+	rec.Terms = nil
+	return &Change{Event: Withdrawn, Record: rec}
+}
+
+func follows(t Topic) bool { return t.State.Follows() }
+
+// awaitsTopics mirrors the newest topics of the source. Those that refuse stay missing, as the plan has said of others.
+func (d *stepping) awaitsTopics() bool {
+	return d.awaits(Action{Verb: ListSource}) || len(d.Coming) > 0 && d.needs(Action{Verb: MirrorTopics, Topics: d.Coming})
+}
+
+// prepare reports whether all is done that does not need the fence. The source accepts writes meanwhile, so this has no limit.
+func (d *stepping) prepare(terms meta.Terms) bool {
+	if d.rests() || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
+		return false
+	}
+	sound := func(t Topic) bool { return follows(t) && !terms.MayLoseAny(t.Name) }
+	if behind := names(d.Topics, func(t Topic) bool { return sound(t) && d.Seen[t.Name].behind(nearRPO) }); len(behind) > 0 {
+		d.wait(Note{Kind: CatchingUp, Names: behind})
+		return false
+	}
+	if d.awaitsStorage() {
+		return false
+	}
+	if d.stopsProducers() || terms.Damaged {
+		return true
+	}
+	if d.awaitsFor(SyncBefore, names(d.Topics, sound)) {
+		d.Memory.Wait.Remedies = []obstacle.Remedy{obstacle.AcceptLoss}
+		d.retryLater()
+		return false
+	}
+	if d.fencesFirst() && 2*d.Results[SyncBefore].Took > terms.Pause() {
+		d.giveUp(Note{Kind: SyncTooSlow, Remedies: []obstacle.Remedy{obstacle.LongerPause}}, terms)
+		return false
+	}
+	return true
+}
+
+// awaitsStorage reports whether a topic could not take the records of its producers.
+func (d *stepping) awaitsStorage() bool {
+	if d.needs(Action{Verb: AskHere}) {
+		return true
+	}
+	moving := those(d.Topics, Topic.mirrors)
+	if list := d.unwritable(moving); len(list) > 0 {
+		d.wait(aboutEach(CannotWrite, list))
+		return true
+	}
+	if unknown := names(moving, func(t Topic) bool { return !d.Here[t.Name].Known }); len(unknown) > 0 {
+		d.wait(Note{Kind: NoLeaderHere, Names: unknown})
+		return true
+	}
+	return false
+}
+
+func (f *Facts) unwritable(topics []Topic) (list []TopicText) {
+	for _, t := range topics {
+		if why := f.Here[t.Name].Unwritable; why != "" {
+			list = append(list, TopicText{t.Name, why})
+		}
+	}
+	return list
+}
+
+// drain fences the source, and decides that this cluster is live once it has all that the plan has promised.
+func (d *stepping) drain(terms meta.Terms) {
+	if d.awaitsTopics() || d.fencesFirst() && d.awaitsFences(terms) {
+		return
+	}
+	if d.awaits(Action{Verb: AskEnds, Topics: names(d.Topics, follows)}) || d.awaitsStorage() {
+		return
+	}
+	grace := min(graceMax, terms.Pause()/4)
+	late := d.since(terms.DrainMs) >= grace
+	event := Drained
+	var complete, synced []string
+	lacking := map[Kind][]string{}
+	for _, t := range those(d.Topics, Topic.mirrors) {
+		switch kind, allowed := d.lacks(t, terms); {
+		case kind == None:
+			complete = append(complete, t.Name)
+			synced = append(synced, t.Name)
+		case allowed && kind == TopicGone:
+		case allowed && late:
+			synced = append(synced, t.Name)
+			if terms.Damaged {
+				event = DrainedInPart
+			}
+		default:
+			lacking[kind] = append(lacking[kind], t.Name)
+		}
+	}
+	for _, kind := range []Kind{TopicGone, EndsUnknown, StillWritten, RecordsLeft, TransactionOpen} {
+		if list := lacking[kind]; len(list) > 0 {
+			d.wait(Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why}, obstacle.Leave, obstacle.AcceptLoss)
+			return
+		}
+	}
+	last := Action{Verb: SyncLast, Topics: synced}
+	if terms.Damaged { // a dead coordinator must not use up the whole limit
+		last.Within = grace
+	}
+	if d.needs(last) {
+		return
+	}
+	refused := those(d.Refused[SyncLast], func(one TopicText) bool { return has(complete, one.Topic) })
+	switch {
+	case !d.failed(SyncLast) && len(refused) == 0:
+		d.drained(event)
+	case terms.Damaged && late:
+		d.drained(DrainedInPart)
+	case len(refused) > 0:
+		d.wait(aboutEach(Quoted, refused), obstacle.Leave, obstacle.AcceptLoss)
+	default:
+		d.awaits(last)
+	}
+}
+
+// lacks says what this cluster does not have of a topic yet, and whether the plan allows to open the topic without that.
+func (d *stepping) lacks(t Topic, terms meta.Terms) (_ Kind, allowed bool) {
+	e, asked := d.Ends[t.Name]
+	broken := slices.Concat(e.Unreadable, e.Hidden, e.Shorter)
+	switch {
+	case t.State == mirror.Failed || e.Gone:
+		return TopicGone, terms.MayLoseAll(t.Name) || d.Record.Terms == nil
+	case !follows(t): // a command for this topic is stopping it
+		return TopicGone, true
+	case !asked:
+		return RecordsLeft, false
+	case e.Written:
+		return StillWritten, terms.MayLoseAll(t.Name)
+	case len(e.Behind) > 0: // they can be read, so they get more time
+		return RecordsLeft, terms.MayLose(t.Name, slices.Concat(broken, e.Behind)) && d.since(terms.DrainMs) > terms.Pause()/2
+	case len(broken) > 0:
+		return EndsUnknown, terms.MayLose(t.Name, broken) || plant.On("loss-not-confirmed")
+	case d.Here[t.Name].OpenTransaction:
+		return TransactionOpen, terms.Damaged || terms.MayLoseAll(t.Name)
+	}
+	return None, false
+}
+
+func (d *stepping) drained(e Event) {
+	missing := those(d.Missing, func(name string) bool { return d.Image.TopicByName(name) == nil })
+	d.Record.Missing = missing[:min(len(missing), missingMax)]
+	d.Record.Fence = d.Record.Fence && !d.fencesFirst()
+	d.store(e)
+}
+
+// awaitsFences reports whether the source of a topic is not fenced yet.
+func (d *stepping) awaitsFences(terms meta.Terms) bool {
+	// The fences of an earlier attempt may be half lifted, so each drain stores all of them once.
+	again := d.Memory.FencedMs != terms.DrainMs
+	topics := those(d.Topics, not(Topic.returns))
+	todo := names(topics, func(t Topic) bool { return again || t.Fence == nil })
+	if len(todo) > 0 && d.awaits(Action{Verb: FenceTopics, Topics: todo, Principal: terms.Principal}) {
+		return true
+	}
+	if why := d.Fencing.Refusal; why != "" { // the plan has promised a fence
+		d.giveUp(Note{Kind: FenceRefused, Text: why, Remedies: []obstacle.Remedy{obstacle.NoFence}}, terms)
+		return true
+	}
+	d.Memory.FencedMs = terms.DrainMs
+	pending := those(topics, func(t Topic) bool { return t.Fence == nil || plan.FenceState(t.Fence.State) != plan.Fenced })
+	if len(pending) > 0 && !d.needs(Action{Verb: Observe}) {
+		d.wait(Note{Kind: FencePending, Names: names(pending, every), Text: d.FenceProblems[pending[0].Rec.SourceTopic]}, obstacle.NoFence)
+	}
+	return len(pending) > 0
+}

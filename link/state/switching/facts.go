@@ -1,0 +1,263 @@
+package switching
+
+import (
+	"time"
+
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Verb is the kind of an action. One look at a link runs each at most once, so every look ends.
+type Verb string
+
+// Questions change nothing. Each fills the fields of Facts that its comment names.
+const (
+	Observe       Verb = "observe"        // Observed, without the source
+	AskHere       Verb = "ask-here"       // Here
+	Probe         Verb = "probe"          // fails if the source does not answer
+	ListSource    Verb = "list-source"    // Missing, Coming
+	AskFence      Verb = "ask-fence"      // Fencing
+	AskGroups     Verb = "ask-groups"     // ActiveGroups
+	AskEnds       Verb = "ask-ends"       // Ends
+	PlanCut       Verb = "plan-cut"       // Cut
+	AskOther      Verb = "ask-other"      // MirroredThere
+	PlanRestore   Verb = "plan-restore"   // Restores
+	Identify      Verb = "identify"       // Cluster, NoAuthorizer
+	DescribeThere Verb = "describe-there" // There
+	Assess        Verb = "assess"         // Assessed
+	PlanSchemas   Verb = "plan-schemas"   // SchemaLines
+	PlanAccess    Verb = "plan-access"    // Access
+	AskReaders    Verb = "ask-readers"    // Refused
+)
+
+// These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
+const (
+	MirrorTopics   Verb = "mirror"      // by their names on the source
+	SyncBefore     Verb = "sync-before" // configs and group offsets
+	SyncLast       Verb = "sync-last"   // the same, between two comparisons of the records
+	FenceTopics    Verb = "fence"       // fills Fencing.Refusal
+	LiftFences     Verb = "lift-fences"
+	ForgetFences   Verb = "forget-fences" // that have no ACL
+	StopDrained    Verb = "stop-drained"  // without a gap
+	StopTopics     Verb = "stop"
+	StopAtCut      Verb = "stop-at-cut"
+	PromoteTopics  Verb = "promote"
+	ReverseTopics  Verb = "reverse"
+	RestoreTopics  Verb = "restore"
+	ReplaceSource  Verb = "replace-source"
+	BeginFailbacks Verb = "begin-failbacks" // fills Assessed
+	KeepCopying    Verb = "keep-copying"    // topics accept writes, and are copied
+	HandOver       Verb = "hand-over"       // they become read-only
+	Abandon        Verb = "abandon"
+	CarryAccess    Verb = "carry-access" // fills Settled
+	CleanUp        Verb = "clean-up"     // fills Undeleted
+)
+
+// Action is one thing for the loop to find out or to do.
+type Action struct {
+	Verb   Verb
+	Topics []string
+	// Within limits its time; 0 for the usual limit.
+	Within time.Duration
+	// Patient makes AskEnds wait out an election, and AskFence test the controller.
+	Patient bool
+	// Cached lets AskOther return its last answer.
+	Cached bool
+	// AsOfMs and Consistent choose the state of PlanCut and StopAtCut.
+	AsOfMs     int64
+	Consistent bool
+	Principal  string // of FenceTopics
+	// The rest is for failbacks. Created has those of Topics that were created during the outage.
+	Return  meta.Return
+	Created []string
+	Rebuilt bool
+}
+
+// Result is how an action has ended.
+type Result struct {
+	plan.Problem // empty after a success
+	Took         time.Duration
+}
+
+// Facts is what one look at a link has found so far.
+type Facts struct {
+	Results map[Verb]Result
+	Refused map[Verb][]TopicText
+	Observed
+	Here map[string]Local
+	Ends map[string]Ends
+	// Missing has the topics that only the source has, under the names that they would have here. Coming has those that the link is about to
+	// mirror, under their names there.
+	Missing, Coming []string
+	Fencing         Fencing
+	ActiveGroups    []string // on the source
+	Cut             Cut
+
+	MirroredThere map[string]bool  // topics that another hawser mirrors from this one; nil if unknown
+	Restores      map[string]int64 // topics that can be restored from it, with the records that only this cluster has
+
+	Cluster      string // that answers at the address of the source
+	NoAuthorizer bool
+	There        map[string]plan.Target // by their names here
+	Assessed     []Assessment
+	SchemaLines  []api.PlanLine
+	Access       Access
+	Settled      bool // all brokers of the source have the carried ACLs
+	Undeleted    []TopicText
+}
+
+// NewFacts returns the facts at the beginning of a look.
+func NewFacts() *Facts { return &Facts{Results: map[Verb]Result{}, Refused: map[Verb][]TopicText{}} }
+
+func (f *Facts) failed(v Verb) bool { return f.Results[v].Text != "" }
+
+// TopicText is what another part of the link says about a topic.
+type TopicText struct{ Topic, Text string }
+
+// Observed is what the running link knows.
+type Observed struct {
+	At          time.Time
+	Seen        map[string]Seen
+	Health      mirror.LinkHealth
+	Problem     plan.Problem // of the last check of the connection. One failure counts, although the link stays ACTIVE until the third
+	LastContact time.Time    // zero if unknown
+
+	// CheckedMs is when the last check of the link read the source, or 0. Checking says that a newer one is on its way.
+	CheckedMs int64
+	Checking  bool
+	Findings  []Finding
+	// LastMissing is what the link has last known of the topics that only the source has.
+	LastMissing   []string
+	FenceProblems map[string]string // by source topic
+	ChangedUsers  []string          // have other passwords since the failover
+	Registry      Registry
+	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
+	TransactionLog string
+}
+
+func (o Observed) sourceIsDown() bool {
+	return o.Problem.Code != "" && o.Health != mirror.LinkFailed && o.Health != mirror.LinkPaused
+}
+
+func (o Observed) sourceAnswers() bool { return o.Health == mirror.LinkActive && o.Problem.Code == "" }
+
+// rpo returns the highest RPO of the topics that mirror the source. It is nil if one is unknown, or if there are none.
+func (o Observed) rpo(topics []Topic) (most *time.Duration) {
+	for _, t := range those(topics, Topic.mirrors) {
+		switch one := o.Seen[t.Name].RPO; {
+		case one == nil:
+			return nil
+		case most == nil || *one > *most:
+			most = one
+		}
+	}
+	return most
+}
+
+// Unknown stands for a number that is not known.
+const Unknown = -1
+
+// Seen is what the running link knows of a topic.
+type Seen struct {
+	Problem  string // why it does not follow its source, or does not reach its next state
+	RPO      *time.Duration
+	Stranded int64 // records that only the source has; 0 also if that is unknown
+
+	// Of its failback, if one is running or has failed in this outage:
+	Stage   plan.Stage
+	KeepsUp bool
+	Lag     int64 // or Unknown
+	Left    *time.Duration
+}
+
+func (s Seen) behind(most time.Duration) bool { return s.RPO == nil || *s.RPO > most }
+
+// Finding is an error of the link's check that was not acknowledged.
+type Finding struct{ Code, Subject, Text, Fix string }
+
+// Registry is the schema registry beside this cluster.
+type Registry struct {
+	URL string
+	// Synced says that schema sync is on. Closed says that it has left the registry in the mode IMPORT.
+	Synced, Closed bool
+	// Unfinished says what a switch has not done yet to the registries. Problem is the error of schema sync.
+	Unfinished, Problem string
+}
+
+// Local is the state of a topic's partitions on this cluster.
+type Local struct {
+	Known           bool   // each of them has a leader that has answered
+	Unwritable      string // why one could not take records
+	Transactional   bool
+	OpenTransaction bool
+}
+
+// Ends compares the log ends of a topic on both clusters. The lists have partitions.
+type Ends struct {
+	Gone       bool    // the source has deleted the topic
+	Unreadable []int32 // their ends are unknown
+	Hidden     []int32 // have records above the high watermark, which no consumer can read
+	Shorter    []int32 // the source has lost records
+	Behind     []int32 // have readable records that are not on this cluster
+	Written    bool    // it has got records within promote.quiet.ms
+	Why        string  // the error of an unreadable partition
+}
+
+// Fencing says whether the source can be fenced.
+type Fencing struct {
+	NoAuthorizer, Denied, NoController bool
+	Refusal                            string
+	// NoWriters has the topics that no ACL lets anybody write to, sorted.
+	NoWriters []string
+}
+
+// Cut is what a failover removes to reach its state.
+type Cut struct {
+	Offsets  int64
+	AsOfMs   int64    // of the checkpoint
+	Unproven []string // why transactions may still be torn
+}
+
+// Assessment is what a failback would do to one topic.
+type Assessment struct {
+	plan.Found
+	Topic    string
+	Method   plan.Method
+	Obstacle obstacle.Obstacle
+	Shown    api.PushOutcome
+}
+
+func (a Assessment) refused() bool { return a.Shown.ErrorCode != 0 }
+
+// Access is what a failback would do to the ACLs and quotas of the source, and what it cannot do to its users.
+type Access struct {
+	Unreadable bool // with these credentials
+	Unrecorded bool // by the failover
+	ACLs       plan.CarriedACLs
+	Quotas     []string
+	// NoACLs and NoQuotas say why the changes of this cluster do not return.
+	NoACLs, NoQuotas         string
+	ACLsDenied, QuotasDenied bool
+	// Users must be changed on the source, which has no SCRAM credentials for those in Lacking. NoUsers says why its users are unknown.
+	Users, Lacking []string
+	NoUsers        string
+}
+
+// asking is the part of a decision that asks for facts.
+type asking struct {
+	State
+	*Facts
+	// action is the first one whose result is missing. What is decided after it means nothing.
+	action *Action
+}
+
+// needs reports whether the decision must wait for an action.
+func (a *asking) needs(action Action) bool {
+	if _, done := a.Results[action.Verb]; !done && a.action == nil {
+		a.action = &action
+	}
+	return a.action != nil
+}

@@ -1,0 +1,245 @@
+package switching
+
+// Kind says what a note is about. Package explain has the sentence of each kind, and its code. No number of a kind is stored or sent.
+type Kind int
+
+// The kinds.
+const (
+	None Kind = iota
+
+	// The plan of a failover.
+
+	StillLive
+	LiveAlready
+	OpeningAlready
+	MovedOneByOne
+	LosesNothing
+	LosesSome
+	SourceUnusable
+	SourceSilent
+	AtRiskSinceOpening
+	NothingMirrors
+	Fences
+	FencesLater
+	Pauses
+	Promotes
+	Reverses
+	Opens
+	OpensFailed
+	OpensUnstoppable
+	OpensDamaged
+	Rewinds
+	KeepsWhole
+	KeepsMirroring
+	MirrorsFirst
+	Misses
+	Restarts
+	RestartsOfTwo
+	RestartsAll
+	SendsClients
+	OpensRegistry
+	CannotFence
+	FenceDeclined
+	NoAuthorizer
+	NoController
+	FenceDenied
+	FenceLoginFails
+	FenceNeedsPrincipal
+	SourceMayLive
+	NoGap
+	MayTear
+	TornAsked
+	NoTransactionSync
+	Unproven
+	TornAfterAll
+	StaysPresent
+	MissesTooMany
+	RegistryBehind
+	RegistryClosed
+	CheckHasFound
+	NotStored
+
+	// The plans of a failback, and of a cancellation.
+
+	Returns
+	SourceLiveAlready
+	SwitchingAlready
+	Accepts
+	Continues
+	KeepsOffsets
+	Creates
+	Recreates
+	Appends
+	ChangesTopics
+	KeepsUnmirrored
+	Repairs
+	Fills
+	Cleans
+	Commits
+	CreatesStreams
+	CreatesLog
+	ChangesGroups
+	Locks
+	Leaves
+	LeavesOwn
+	Deletes
+	MirrorsDeleted
+	Grants
+	Revokes
+	SetsQuotas
+	Trusts
+	PausesFailback
+	QuotedLine
+	CannotLock
+	ClientsStay
+	ACLsStay
+	ACLsLost
+	ACLsKept
+	AccessUnrecorded
+	QuotasStay
+	UsersUnknown
+	UsersLacking
+	Accepted
+	NotDeleted
+	CreatedInSwitch
+	TakesBack
+	ReversingAlready
+	StandbyAlready
+	RestoresTopics
+	Saves
+	MirrorsNew
+	ReversesLater
+	AccessOfTwo
+	FailoverCanceled
+	FailbackCanceled
+	TakeBackCanceled
+	NothingToCancel
+	NoFailbackToCancel
+	UndoesConfigs
+	DeletesCopies
+	IncompleteCopies
+
+	// Mistakes in a command, and the obstacles of plans.
+
+	LeavesUnknown
+	LeavesAll
+	NamesUnknown
+	DeletesUnknown
+	NamesTwice
+	LeavesCopied
+	OptionsOfTwo
+	PlanChanged
+	NoTopics
+	NoTopicsOfTwo
+	NoPlannedFailover
+	NoAnswer
+	OtherSilent
+	CannotCompare
+	TopicRefused
+	CannotWrite
+	LinkPaused
+	TopicsPaused
+	FailbackFinishing
+	StillFailingOver
+	RestoreUnconfirmed
+	RPOExceeded
+	NoCheckpoint
+	NoEarlierState
+	TooLateToCancel
+	RunOnOldSource
+	LeadsHere
+	MirrorsOldCluster
+	OtherCluster
+	NeedsMethod
+	CreatedOnBoth
+	NamesTaken
+	FalseAlarm
+	LoginRefused
+	LacksPermissions
+	MayNotDelete
+	MayNotReadAccess
+	MayNotChangeACLs
+	MayNotChangeQuotas
+	NeedsPasswords
+	SchemasBlocked
+
+	// Why a step waits, or was given up.
+
+	Quoted
+	CatchingUp
+	NoLeaderHere
+	FencePending
+	FenceRefused
+	TopicGone
+	EndsUnknown
+	StillWritten
+	RecordsLeft
+	TransactionOpen
+	SyncTooSlow
+	TookTooLong
+	EndedByFailover
+	FailbackEnded
+	TopicDidNotFinish
+	TopicsTooSlow
+	AccessPending
+	FenceLifting
+
+	// The status of a link, and its causes.
+
+	IsProtected
+	IsNotProtected
+	IsDown
+	IsFailingOver
+	IsFailedOver
+	IsFenced
+	CompactionHeld
+	IsSplit
+	IsCopying
+	IsPrepared
+	IsSwitching
+	IsOpening
+	IsRestoring
+	IsReversing
+	IsAloneOfTwo
+	IsLiveOfTwo
+	IsDeserted
+	AtRisk
+	RiskUnknown
+	Down
+	DownInFailover
+	DownInOutage
+	DownInCopy
+	DownInOpening
+	OtherUnknown
+	LinkFails
+	NotChecked
+	CheckingAgain
+	Found
+	FoundMore
+	TopicProblem
+	Behind
+	OnlyOnSource
+	OtherLacks
+	OtherMayBeLive
+	OtherNotChecked
+	ReturnOnOther
+	StillMirrored
+	SplitTopics
+	Waiting
+	Blocked
+	SwitchUndone
+	FailoverGivenUp
+	FenceLeft
+	NotFenced
+	NotFencedYet
+	NotLocked
+	Stranded
+	CompactionResumed
+	AccessNotReturned
+	UsersChanged
+	SchemasPending
+	SchemaSyncFails
+
+	// Kinds follows the last kind.
+	Kinds
+)

@@ -1,0 +1,202 @@
+// Package switching decides every failover and failback of a whole link, and says where a link stands. Read turns stored records into a State.
+// Decide plans a command, Step takes the next step, and Judge returns the status. They have no clock and no I/O: where they lack a fact, they
+// return the Action that finds it. Package protect runs them, and package explain turns their notes into sentences.
+package switching
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Settings is what the configs of a link mean for a switch.
+type Settings struct {
+	Prefix                             string
+	Paused, TwoWay, Forwards, Protects bool
+	HasAdmin                           bool // it has stored credentials that may change the source
+	// HasAddress says that it offers a bootstrap address. MovesClients is also true if it only redirects clients.
+	HasAddress, MovesClients bool
+	SyncsTransactions        bool
+	Gap                      int64
+	Quiet                    time.Duration // promote.quiet.ms
+	Hold                     time.Duration // of compaction after a failover
+	HoldBytes                int64
+
+	// Moved reports whether the operator has accepted that a topic stays on this cluster for good.
+	Moved func(topic string) bool
+	// Selects reports whether the link would mirror a topic of the source with this name.
+	Selects func(sourceTopic string) bool
+	// Unneeded reports whether nobody misses a topic that only the source has.
+	Unneeded func(topic string) bool
+}
+
+// Records is all that is stored about a link.
+type Records struct {
+	Image    *meta.Image
+	Link     *meta.Link
+	Settings Settings
+	// Arrived says that a failover is running, and an earlier one of this outage has finished.
+	Arrived bool
+	// Awaited has the topics of a deleted link that this one replaces. Plain has the topics of users without a mirror record.
+	Awaited, Plain []*meta.Topic
+	// Began returns when the outage began whose first topic stopped at this time, in Unix ms.
+	Began func(stoppedMs int64) int64
+}
+
+// Topic is a present or former mirror topic of the link.
+type Topic struct {
+	stored.Mirror
+	Name     string
+	Side     plan.Side   // where it accepts writes
+	Failback *meta.Push  // the last one, or nil
+	Fence    *meta.Fence // or nil
+}
+
+// mirrors reports whether the topic has not become a regular topic.
+func (t Topic) mirrors() bool { return t.State.Live() }
+
+func (t Topic) returns() bool { return stored.Running(t.Failback) }
+
+func (t Topic) isHere() bool { return t.Side == plan.SideHere }
+
+// State is where a link is.
+type State struct {
+	Records
+	Now    time.Time
+	Record meta.Switchover // empty if the link has none
+	Step   plan.Step
+	// Topics switch together. It lacks those that have moved for good, and those in LeftOut, which stay mirror topics. Both are sorted.
+	Topics, LeftOut []Topic
+	Fences          []*meta.Fence // sorted; also those of deleted topics
+}
+
+// Read returns the state of a link.
+func Read(r Records, now time.Time) State {
+	img := r.Image
+	id := r.Link.ID
+	s := State{Records: r, Now: now, Record: meta.Switchover{Link: id}, Step: stored.StepOf(img, id)}
+	if rec := img.Switchovers[id]; rec != nil {
+		s.Record = *rec
+	}
+	for _, m := range stored.Mirrors(img, id) {
+		t := Topic{Mirror: m, Name: m.Topic.Name, Side: stored.SideOf(img, m.Rec), Failback: img.FailbackOf(m.Topic.ID),
+			Fence: img.Fences[meta.FenceID(id, m.Rec.SourceTopic)]}
+		switch {
+		case !t.mirrors() && r.Settings.Moved(t.Name):
+		case stored.LeftOut(img, m.Rec):
+			s.LeftOut = append(s.LeftOut, t)
+		default:
+			s.Topics = append(s.Topics, t)
+		}
+	}
+	for _, f := range img.Fences {
+		if f.Link == id {
+			s.Fences = append(s.Fences, f)
+		}
+	}
+	slices.SortFunc(s.Fences, func(a, b *meta.Fence) int { return strings.Compare(a.Name, b.Name) })
+	return s
+}
+
+func (s State) nowMs() int64 { return s.Now.UnixMilli() }
+
+func (s State) since(ms int64) time.Duration { return s.Now.Sub(time.UnixMilli(ms)) }
+
+// terms returns those of the failover. One of feature level 3 has stored none.
+func (s State) terms() meta.Terms {
+	if s.Record.Terms == nil {
+		return meta.Terms{PauseMs: s.defaultPause().Milliseconds()}
+	}
+	return *s.Record.Terms
+}
+
+// defaultPause outlasts the default timeout of transactions.
+func (s State) defaultPause() time.Duration { return max(time.Minute, 2*s.Settings.Quiet) }
+
+// stopsProducers reports whether the promotion itself takes the source from its producers, as a reversal and forwarding do.
+func (s State) stopsProducers() bool { return s.Settings.TwoWay || s.Settings.Forwards }
+
+// restoreWaits reports whether this cluster was restored from a backup, and must not change the source yet.
+func (s State) restoreWaits() bool { return s.Image.Restore.Waits(s.Link.ID) }
+
+// successor returns an empty record that can replace the stored one.
+func (s State) successor() meta.Switchover {
+	return meta.Switchover{Link: s.Link.ID, Step: s.Record.Step, StepMs: s.Record.StepMs}
+}
+
+func (s State) failbackOf(topic string) *meta.Push {
+	return s.Image.FailbackOf(s.Image.TopicIDs[topic])
+}
+
+// away is the topics that a failback is about. All lists are sorted.
+type away struct {
+	old     []string // have a mirror record, or had one over a deleted link
+	created []string // during the outage
+	staying []string // were created during the outage, but do not belong to the link
+	own     []string // were created here before, and never had a source
+	deleted []string // here, during the outage
+	sinceMs int64
+}
+
+func (a away) returning() []string { return union(a.old, a.created) }
+
+func (s State) away(leave []string) away {
+	a := away{sinceMs: math.MaxInt64}
+	if s.Step.Open() && s.Record.FailoverMs != 0 {
+		a.sinceMs = s.Record.FailoverMs
+	}
+	stopped := func(name string, ms int64) {
+		if !slices.Contains(leave, name) {
+			a.old = append(a.old, name)
+			a.sinceMs = min(a.sinceMs, ms)
+		}
+	}
+	for _, t := range those(s.Topics, not(Topic.mirrors)) {
+		stopped(t.Name, t.Rec.StateMs)
+	}
+	for _, t := range s.Awaited {
+		stopped(t.Name, t.Origin.StoppedMs)
+	}
+	beganMs := s.Began(a.sinceMs)
+	for _, t := range s.Plain {
+		name, prefixed := strings.CutPrefix(t.Name, s.Settings.Prefix)
+		switch {
+		case t.Origin != nil || slices.Contains(leave, t.Name):
+		case t.CreatedMs < beganMs:
+			a.own = append(a.own, t.Name)
+		case !prefixed || name == "" || !s.Settings.Selects(name):
+			a.staying = append(a.staying, t.Name)
+		default:
+			a.created = append(a.created, t.Name)
+		}
+	}
+	for _, h := range s.Image.Histories {
+		if h.Stop != nil && h.Stop.Outage == s.Link.ID && s.Image.TopicByName(h.Name) == nil {
+			a.deleted = append(a.deleted, h.Name)
+		}
+	}
+	for _, list := range []*[]string{&a.old, &a.created, &a.staying, &a.own, &a.deleted} {
+		*list = union(*list, nil)
+	}
+	return a
+}
+
+// writable lists the topics of users that accept writes here, whichever link they have come from.
+func (s State) writable() (list []string) {
+	for _, t := range s.Plain {
+		list = append(list, t.Name)
+	}
+	for id, rec := range s.Image.Mirrors {
+		if t := s.Image.Topics[id]; t != nil && stored.NewMirror(rec, t).State == mirror.Stopped && !kafka.IsInternal(t.Name) {
+			list = append(list, t.Name)
+		}
+	}
+	return slices.DeleteFunc(union(list, nil), s.Settings.Moved)
+}

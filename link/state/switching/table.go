@@ -1,0 +1,96 @@
+package switching
+
+import (
+	"fmt"
+
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Event is a reason to store the record of a link.
+type Event string
+
+// The events. The documentation shows their texts.
+const (
+	Amended        Event = "" // the step stays
+	PlannedAsked   Event = "a planned failover is confirmed"
+	EmergencyAsked Event = "an emergency failover is confirmed"
+	Drained        Event = "hawser has all records of the source"
+	DrainedInPart  Event = "hawser has all records that a damaged source can give"
+	Withdrawn      Event = "the command is canceled or given up"
+	StaysHere      Event = "the command ends, and topics stay on hawser"
+	Opened         Event = "all topics accept writes"
+	SourceReplaced Event = "another cluster replaces the source"
+	FailbackAsked  Event = "a failback is confirmed"
+	TakeBackAsked  Event = "a failback between two hawser clusters is confirmed"
+	CaughtUp       Event = "all topics keep up, and the command asks for the switch"
+	HandedOver     Event = "the source has all records, groups, ACLs and quotas"
+	Finished       Event = "all topics have returned"
+)
+
+// Row is one step, with its work and the steps that can follow it.
+type Row struct {
+	Step plan.Step
+	Work string
+	Next map[Event]plan.Step
+	work func(*stepping)
+}
+
+// Table returns all steps. A link without a record is in the first.
+func Table() []Row {
+	type to = map[Event]plan.Step
+	const fencing, stopping, here, copying, ended = plan.StepFencing, plan.StepStopping, plan.StepHere, plan.StepCopying, plan.StepEnded
+	return []Row{
+		{ended, "mirror the source", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
+			TakeBackAsked: plan.StepRestoring}, func(*stepping) {}},
+		{fencing, "catch up, fence the source, and copy its last records and group offsets", to{PlannedAsked: fencing, EmergencyAsked: stopping,
+			Drained: plan.StepPromoting, DrainedInPart: stopping, Withdrawn: ended, StaysHere: here}, (*stepping).fence},
+		{plan.StepPromoting, "open all topics, or reverse them", to{EmergencyAsked: stopping, Opened: here}, (*stepping).promote},
+		{stopping, "open all topics with a gap, and keep transactions whole", to{EmergencyAsked: stopping, Opened: here}, (*stepping).stop},
+		{here, "keep the source fenced", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
+			StaysHere: here, Finished: ended}, (*stepping).stayHere},
+		{copying, "copy all topics to the source, also new ones", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying,
+			SourceReplaced: here, StaysHere: here, Withdrawn: copying, CaughtUp: plan.StepSwitching}, (*stepping).copy},
+		{plan.StepSwitching, "make all topics read-only, and copy the rest", to{Withdrawn: copying, StaysHere: here, HandedOver: plan.StepOpening},
+			(*stepping).switchBack},
+		{plan.StepOpening, "unlock the source, and mirror it again", to{EmergencyAsked: stopping, StaysHere: here, Finished: ended}, (*stepping).open},
+		{plan.StepRestoring, "follow the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, TakeBackAsked: plan.StepRestoring,
+			Withdrawn: ended, CaughtUp: plan.StepReversing, Finished: ended}, (*stepping).restore},
+		{plan.StepReversing, "take all topics back from the other hawser cluster", to{PlannedAsked: fencing, EmergencyAsked: stopping, Finished: ended},
+			(*stepping).reverse},
+	}
+}
+
+func rowOf(step plan.Step) Row {
+	rows := Table()
+	for _, row := range rows {
+		if row.Step == step {
+			return row
+		}
+	}
+	return rows[0]
+}
+
+// Change is a decision to store.
+type Change struct {
+	Event  Event
+	Record meta.Switchover // still in its old step
+	// Unfenced and Undone replace the texts of the record, unless they are nil.
+	Unfenced, Undone *Note
+	Warnings         []Note // for the report
+}
+
+// Apply returns the record in its next step. Nothing else changes a step.
+func (c Change) Apply(nowMs int64) (meta.Switchover, error) {
+	rec := c.Record
+	next, allowed := rowOf(plan.Step(rec.Step)).Next[c.Event]
+	switch {
+	case c.Event == Amended:
+	case !allowed:
+		return rec, fmt.Errorf("BUG: step %s has no event %q", rec.Step, c.Event)
+	case string(next) != rec.Step:
+		rec.Step = string(next)
+		rec.StepMs = nowMs
+	}
+	return rec, nil
+}

@@ -1,0 +1,64 @@
+package explain
+
+import sw "github.com/hawserio/hawser/link/state/switching"
+
+// The plan of a failover.
+var failoverWords = map[sw.Kind]words{
+	sw.StillLive:          {"", "This cluster is still live. The switch to the source is given up, and all topics accept writes."},
+	sw.LiveAlready:        {"", "This cluster is live already."},
+	sw.OpeningAlready:     {"", "The failover is decided, and the topics are being opened."},
+	sw.MovedOneByOne:      {"", "Commands for single topics have failed over all topics already."},
+	sw.LosesNothing:       {"", "The source answers, and all of its logs can be read to their ends, so no record is lost."},
+	sw.LosesSome:          {"", "The source answers. Only {{.Count `topic`}} can lose records: {{.List}}."},
+	sw.SourceUnusable:     {"", "The link cannot use its source."},
+	sw.SourceSilent:       {"", "The source does not answer."},
+	sw.AtRiskSinceOpening: {"", "Records that the source has accepted since it was opened may be lost."},
+	sw.NothingMirrors:     {"", "No topic mirrors the source any more."},
+	sw.Fences:             {"Fence", "the source with ACLs. Its producers then get errors of authorization"},
+	sw.FencesLater:        {"Fence", "the source with ACLs once it can be reached, if it has an authorizer. Keep producers away from it until then"},
+	sw.Pauses:             {"Pause", "all writes for at most {{.Duration}}. If the topics cannot open by then, hawser lifts the fence"},
+	sw.Promotes:           {"Promote", "{{.Count `topic`}}, with their last records and group offsets"},
+	sw.Reverses:           {"Reverse", "{{.Count `topic`}}. The other cluster then mirrors them"},
+	sw.Opens:              {"Open", "{{.Count `topic`}} for writes"},
+	sw.OpensFailed:        {"Open", "{{.Count `topic`}} as they are, because the source has lost them or their mirroring has failed: {{.List}}"},
+	sw.OpensUnstoppable: {"Open", "{{.Count `topic`}} even if their writers go on, because a fence may not stop those: {{.List}}. Their later records " +
+		"stay on the source"},
+	sw.OpensDamaged: {"Open", "{{.Count `topic`}} with a gap, because the source cannot give all records of {{.Number `partition`}}: {{.List}}. " +
+		"Groups can repeat their last work"},
+	sw.Rewinds: {"Rewind", "{{.Count `topic`}} and their groups to {{.Date}}. That moves the records of {{.Number `offset`}} to quarantine " +
+		"topics"},
+	sw.KeepsWhole:     {"Keep", "transactions whole{{if .Yes}}. That moves the records of {{.Number `offset`}} to quarantine topics{{end}}"},
+	sw.KeepsMirroring: {"Leave", "{{.Count `topic`}} on the source, without a fence: {{.List}}"},
+	sw.MirrorsFirst:   {"Mirror", "{{.Count `topic`}} first: {{.List}}"},
+	sw.Misses:         {"Miss", "{{.Count `topic`}} that only the source has: {{.List}}. Producers cannot create them here"},
+	sw.Restarts: {"Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with " +
+		"{{.Address}}. Running clients do not leave a Kafka that is alive"},
+	sw.RestartsOfTwo: {"Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them"},
+	sw.RestartsAll:   {"Restart", "all producers and consumers with the address of this cluster"},
+	sw.SendsClients:  {"Send", "the clients of the link's bootstrap address here. Some need a restart"},
+	sw.OpensRegistry: {"Open", "the schema registry {{.Text}} for new schemas. Give applications its URL"},
+	sw.CannotFence: {"", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records " +
+		"stay there."},
+	sw.FenceDeclined:       {"", "The failover had --no-fence."},
+	sw.NoAuthorizer:        {"", "It has no authorizer."},
+	sw.NoController:        {"", "Its controller does not answer. Hawser sets the fence when the controller is back."},
+	sw.FenceDenied:         {"", "A fence needs credentials with ALTER and DESCRIBE on that cluster (--admin-config)."},
+	sw.FenceLoginFails:     {"", "Hawser cannot use its credentials for a fence: {{.Sentence}}"},
+	sw.FenceNeedsPrincipal: {"", "{{.Sentence}} Name the link's user with --principal."},
+	sw.SourceMayLive:       {"", "The source may still be live: {{.Sentence}} Make sure that no producer writes there."},
+	sw.NoGap: {"", "The link has no failover.offset.gap. If the source has unmirrored records, a failback must create their topics again or " +
+		"change offsets."},
+	sw.MayTear:           {"", "The last transactions of {{.List}} can be committed in only some partitions. {{.Why}}"},
+	sw.TornAsked:         {"", "The failover has --keep-torn."},
+	sw.NoTransactionSync: {"", "The link has no transaction.sync.enable."},
+	sw.Unproven:          {"", "Hawser cannot prove that every transaction stays whole. {{.Text}}"},
+	sw.TornAfterAll:      {"", "Transactions could not be kept whole after all: {{.Sentence}}"},
+	sw.StaysPresent:      {"", "Hawser has no state of that time for {{.Count `topic`}}. These keep all of their records: {{.List}}."},
+	sw.MissesTooMany: {"", "Hawser keeps producers from creating only the first {{.Number `missing topic`}}. Turn off auto.create.topics.enable on " +
+		"this cluster."},
+	sw.RegistryBehind: {"", "That registry may lack the newest schemas. {{.Sentence}}"},
+	sw.RegistryClosed: {"", "Schema sync is off, so the registry {{.Text}} may stay in the mode IMPORT, which refuses producers. To open it, set " +
+		"schema.sync.enable=true."},
+	sw.CheckHasFound: {"", "The last check of the link has found {{.List}}. 'hawser link check' says what that costs."},
+	sw.NotStored:     {"", "The topics fail over without a fence and a report. {{.Sentence}}"},
+}

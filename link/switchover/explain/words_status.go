@@ -1,0 +1,66 @@
+package explain
+
+import sw "github.com/hawserio/hawser/link/state/switching"
+
+// The status of a link, and its causes.
+var statusWords = map[sw.Kind]words{
+	sw.IsProtected:    {"", "The source is live. This cluster mirrors {{.Number `topic`}}, with an RPO of {{.Duration}}."},
+	sw.IsNotProtected: {"", "The source is live, but applications could not continue here. This cluster mirrors {{.Number `topic`}}."},
+	sw.IsDown:         {"", "{{.Silence}}. You can fail over."},
+	sw.IsFailingOver:  {"", "{{.N}} of {{.Count `topic`}} accept writes here."},
+	sw.IsFailedOver:   {"", "This cluster is live, with {{.Number `topic`}} and no standby."},
+	sw.IsFenced:       {"", "The source is fenced{{if .Yes}} for {{.N}} of them{{end}}."},
+	sw.CompactionHeld: {"", "Compaction waits until {{.Date}}, or until a partition has grown by {{.Size}}."},
+	sw.IsSplit:        {"", "{{.N}} of {{.Count `topic`}} accept writes here, and the others on the source."},
+	sw.IsCopying:      {"", "This cluster is live. The source has caught up with {{.N}} of {{.Count `topic`}}."},
+	sw.IsPrepared:     {"", "This cluster is live. The source keeps up with its {{.Number `topic`}}."},
+	sw.IsSwitching:    {"", "The topics are read-only. Complete on the source: {{.N}} of {{len .Names}}."},
+	sw.IsOpening:      {"", "The source is live again. Topics that mirror it: {{.N}} of {{len .Names}}."},
+	sw.IsRestoring:    {"", "The other cluster is live. {{.N}} of {{.Count `topic`}} follow it."},
+	sw.IsReversing:    {"", "{{.N}} of {{.Count `topic`}} accept writes here again."},
+	sw.IsAloneOfTwo:   {"", "This cluster is live, with {{.Number `topic`}} and no complete standby."},
+	sw.IsLiveOfTwo:    {"", "This cluster is live. The other cluster mirrors its {{.Number `topic`}}."},
+	sw.IsDeserted:     {"", "The other cluster mirrors no topic of this one."},
+	sw.AtRisk:         {"AT_RISK", "Records that the source has accepted since {{.Date}} may be lost."},
+	sw.RiskUnknown: {"AT_RISK", "It is unknown which records would be lost, because some topics have not caught up since they were created or this " +
+		"broker started."},
+	sw.Down:           {"SOURCE_DOWN", "{{.Silence}}."},
+	sw.DownInFailover: {"SOURCE_DOWN", "{{.Silence}}, so a switch without loss cannot finish. {{.Why}}"},
+	sw.DownInOutage:   {"SOURCE_DOWN", "{{.Silence}}. When it is back, run '{{.Run `failback` `--prepare`}}'."},
+	sw.DownInCopy:     {"SOURCE_DOWN", "{{.Silence}}. The copy continues when it answers."},
+	sw.DownInOpening:  {"SOURCE_DOWN", "{{.Silence}}, so no cluster accepts writes. The failback continues when it answers."},
+	sw.OtherUnknown:   {"SOURCE_DOWN", "The other cluster has not said which topics it mirrors. {{.Text}}"},
+	sw.LinkFails:      {"", "The link cannot use its source: {{.Text}}"},
+	sw.NotChecked:     {"CHECK_RUNNING", "The link has not compared both clusters yet."},
+	sw.CheckingAgain:  {"CHECK_RUNNING", "The link is comparing both clusters again."},
+	sw.Found:          {"", "{{if .Names}}{{.List}}: {{end}}{{.Text}}"},
+	sw.FoundMore:      {"MORE", "The check has more errors: {{.List}}."},
+	sw.TopicProblem:   {"TOPIC_PROBLEM", "{{.Text}}"},
+	sw.Behind:         {"MIRROR_BEHIND", "{{.Counted `topic has` `topics have`}} not caught up within the last minute: {{.List}}."},
+	sw.OnlyOnSource:   {"TOPIC_NOT_MIRRORED", "Only the source has {{.Count `topic`}}: {{.List}}."},
+	sw.OtherLacks: {"TOPIC_NOT_MIRRORED", "The other cluster does not mirror {{.List}}.{{if .Yes}} To return, on the other cluster, run " +
+		"'{{.Run `failback`}}'.{{end}}"},
+	sw.OtherMayBeLive:  {"TOPIC_NOT_MIRRORED", "If it has failed over, stop the applications here, and take the topics back with the next command."},
+	sw.OtherNotChecked: {"NOT_CHECKED", "Only the other cluster knows its lag and its logins. Run this command there too."},
+	sw.ReturnOnOther:   {"FAILED_OVER", "To return, on the other cluster, run '{{.Run `failback`}}'."},
+	sw.StillMirrored:   {"LEFT_OUT", "The failover has left {{.Count `topic`}} on the source: {{.List}}. 'hawser mirror failover' opens a single topic."},
+	sw.SplitTopics: {"SPLIT", "These accept writes here, and have no standby: {{.List}}. If they have moved for good, run " +
+		"'{{.Run `check` `--acknowledge` (print `SPLIT:` .Name)}}'."},
+	sw.Waiting:         {"WAITING", "{{.Why}}"},
+	sw.Blocked:         {"BLOCKED", "{{.Why}}"},
+	sw.SwitchUndone:    {"SWITCH_UNDONE", "The last switch was given up, and the topics accept writes here again: {{.Text}}"},
+	sw.FailoverGivenUp: {"SWITCH_UNDONE", "The last failover was given up, and the source stays live. {{.Text}}"},
+	sw.FenceLeft:       {"FENCE_LEFT", "A fence still denies writes to {{.List}} on the source. {{.Sentence}}"},
+	sw.NotFenced:       {"NOT_FENCED", "The source is not fenced, so keep producers away from it. {{.Text}}"},
+	sw.NotFencedYet: {"NOT_FENCED", "The source is not fenced yet, so keep producers away from it. {{if .Yes}}Hawser fences it when it answers, if " +
+		"it has an authorizer.{{else}}{{.Sentence}}{{end}}"},
+	sw.NotLocked: {"NOT_FENCED", "The source is not locked, so keep producers away from it. One foreign record ends the copy of its topic."},
+	sw.Stranded: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To see them, run 'hawser mirror replay " +
+		"--link {{.Link}} --dry-run'."},
+	sw.CompactionResumed: {"COMPACTION_RESUMED", "Compaction runs again since {{.Date}}. A failback of compacted topics can take longer, or need " +
+		"--recreate."},
+	sw.AccessNotReturned: {"ACCESS_NOT_RETURNED", "The source gets the ACLs and quotas of the outage only at the switch."},
+	sw.UsersChanged:      {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},
+	sw.SchemasPending:    {"SCHEMAS_PENDING", "{{.Text}} {{.Why}}"},
+	sw.SchemaSyncFails:   {"TASK_IN_ERROR", "SchemaSync: {{.Sentence}}"},
+}

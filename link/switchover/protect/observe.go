@@ -1,0 +1,134 @@
+package protect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/schemas/merge"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/clients"
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/switchover/outage"
+)
+
+// observe collects what the parts of the link know. It does not ask the source.
+func (r *Runner) observe(_ context.Context, job Job) error {
+	s := job.State
+	health := r.Remote.Health()
+	registries := settings.SchemasOf(s.Link)
+	o := &job.Facts.Observed
+	*o = switching.Observed{At: r.Broker.Now(), Seen: r.seen(s), Health: health.State, Problem: health.Problem, LastContact: r.Remote.LastContact(),
+		FenceProblems: map[string]string{}}
+	o.Registry = switching.Registry{URL: registries.Target.URL, Synced: registries.Enabled, Unfinished: r.Schemas.Unfinished(), Problem: r.Schemas.Problem(),
+		Closed: s.Link.Schemas != nil && merge.Phase(s.Link.Schemas.Phase) != merge.Open}
+	for _, f := range r.Pushes.Fences() {
+		o.FenceProblems[f.SourceTopic] = f.Problem.Text
+	}
+	if s.Step.Returns() {
+		o.ChangedUsers = slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(s.Image, r.ID))))
+	}
+	if clients.NeedsTransactionLog(s.Image, s.Link) {
+		o.TransactionLog = clients.TransactionLogText
+	}
+	r.addCheck(s, o)
+	return nil
+}
+
+// seen returns the facts of the link's topics, with those of their failbacks.
+func (r *Runner) seen(s switching.State) map[string]switching.Seen {
+	all := r.Mirrors.Seen()
+	img := s.Image
+	for _, info := range r.Pushes.Infos(img, s.Link) {
+		id := img.TopicIDs[info.Topic]
+		running := stored.Running(img.FailbackOf(id))
+		failed := s.Record.Return != nil && info.StageMs > s.Record.Return.AtMs && info.Stage != plan.Complete
+		if img.Mirrors[id] == nil || stored.NewMirror(img.Mirrors[id], nil).State.Live() || !running && !failed {
+			continue
+		}
+		t := all[info.Topic]
+		t.Stage = info.Stage
+		t.KeepsUp = info.KeepsUp
+		t.Lag = info.Lag()
+		t.Problem = explain.ForLink(r.Name, obstacle.Obstacle{Reason: info.Problem.Text, Topics: []string{info.Topic}, Remedies: info.Remedies})
+		if info.TimeLeft != plan.TimeUnknown {
+			t.Left = &info.TimeLeft
+		}
+		if !running {
+			t.Problem = cmp.Or(info.Error.Text, t.Problem)
+		}
+		all[info.Topic] = t
+	}
+	return all
+}
+
+// addCheck adds the errors of the last check that the operator has not accepted, and the topics that only the source had then or since.
+func (r *Runner) addCheck(s switching.State, o *switching.Observed) {
+	r.mu.Lock()
+	o.Checking = r.checked != nil
+	r.mu.Unlock()
+	last, known := r.Checker.Last()
+	if known {
+		o.CheckedMs = last.Read.UnixMilli()
+	}
+	set := r.Remote.Settings()
+	lacks := func(topic string) bool {
+		return topic != "" && !plan.ServiceTopic(topic) && s.Image.TopicByName(set.Prefix+topic) == nil
+	}
+	topics := r.Tasks.SourceTopics()
+	for _, f := range last.Findings {
+		if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "SCHEMAS_NOT_MIRRORED" {
+			topics = append(topics, f.Subject)
+		}
+		if f.Code == "TOPIC_NOT_MIRRORED" && lacks(f.Subject) && len(coming(set, []plan.SourceTopic{{Name: f.Subject}})) > 0 {
+			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
+			f.Fix = ""
+		}
+		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
+			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix})
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if lacks(name) {
+			o.LastMissing = append(o.LastMissing, set.Prefix+name)
+		}
+	}
+}
+
+// otherEvery is how long a status uses the answer of another hawser cluster about its mirror topics.
+const otherEvery = 2 * time.Second
+
+// otherCluster is what that cluster has last said.
+type otherCluster struct {
+	at       time.Time
+	mirrored map[string]bool // topics of this cluster; nil if it has not answered
+}
+
+func (r *Runner) askOther(ctx context.Context, job Job) (err error) {
+	r.mu.Lock()
+	other := r.other
+	r.mu.Unlock()
+	if !job.Cached || r.Broker.Now().Sub(other.at) >= otherEvery {
+		other = otherCluster{at: r.Broker.Now()}
+		if r.Remote.Health().Problem.Code == "" {
+			ctx, cancel := context.WithTimeout(ctx, otherEvery)
+			defer cancel()
+			other.mirrored, err = r.Tasks.MirroredThere(ctx)
+		}
+		r.keepOther(other)
+	}
+	job.Facts.MirroredThere = other.mirrored
+	return err
+}
+
+func (r *Runner) keepOther(other otherCluster) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.other = other
+}

@@ -1,0 +1,74 @@
+package protect
+
+import (
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// read returns the present state. unstored stands in for the stored record, unless it is nil.
+func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
+	img := l.Broker.Metadata.Image()
+	link := img.Links[l.ID]
+	if link == nil {
+		return s, errDeleted
+	}
+	if unstored != nil {
+		if img, err = img.With([]meta.Change{meta.PutSwitchover(*unstored)}); err != nil {
+			return s, err
+		}
+	}
+	r := switching.Records{Image: img, Link: link, Settings: l.World.Settings(link),
+		Began: func(stoppedMs int64) int64 { return outage.Began(img, l.ID, stoppedMs) }}
+	if rec := img.Switchovers[l.ID]; rec != nil && plan.Step(rec.Step).Fences() {
+		report := explain.Report(*rec)
+		r.Arrived = report.Failback != nil || report.Failover != nil && report.Failover.Writable != ""
+	}
+	for id, awaited := range outage.Awaited(img, link) {
+		if awaited {
+			r.Awaited = append(r.Awaited, img.Topics[id])
+		}
+	}
+	for id, t := range img.Topics {
+		if img.Mirrors[id] == nil && !kafka.IsInternal(t.Name) && !quarantine.Is(t.Name) {
+			r.Plain = append(r.Plain, t)
+		}
+	}
+	return switching.Read(r, l.Broker.Now()), nil
+}
+
+// Settings implements World.
+func (r *Runner) Settings(link *meta.Link) switching.Settings {
+	return SettingsOf(link, r.Remote.Settings())
+}
+
+// SettingsOf returns what the configs of a link mean for a switch.
+func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
+	clients := settings.ClientsOf(link.Configs)
+	holdMs, holdBytes := settings.CompactionHold(link)
+	accepted := func(code, subject string) bool {
+		return readiness.Finding{Code: code, Subject: subject}.AcknowledgedBy(set.Acknowledged)
+	}
+	return switching.Settings{Prefix: set.Prefix, Paused: set.Paused, TwoWay: settings.Bidirectional(link), Forwards: settings.Forwards(link),
+		Protects: settings.Protects(link), HasAdmin: settings.Admin(link) != nil, HasAddress: clients.Address() != "", MovesClients: clients.Moves(),
+		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
+		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
+		Moved: func(topic string) bool { return accepted(api.Split, topic) },
+		Selects: func(topic string) bool {
+			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
+		},
+		Unneeded: func(topic string) bool {
+			topic = strings.TrimPrefix(topic, set.Prefix)
+			return topic == config.SchemasTopic && settings.IsTrue(link.Configs[settings.KeySchemaSync]) || accepted("TOPIC_NOT_MIRRORED", topic)
+		}}
+}
