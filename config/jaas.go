@@ -9,6 +9,7 @@ import (
 
 // Login is one entry of a JAAS config.
 type Login struct {
+	Section string // of a JAAS file
 	Module  string
 	Options map[string]string
 }
@@ -27,9 +28,11 @@ func ParseJAAS(text string) (Login, error) {
 // ParseJAASFile reads the entries of all sections of a JAAS file, such as KafkaServer { … };. Entries without a section count too.
 func ParseJAASFile(text string) (logins []Login, _ error) {
 	tokens, err := jaasTokens(text, ";={}")
+	section := ""
 	for len(tokens) > 0 && err == nil {
 		switch {
 		case len(tokens) > 1 && tokens[1].bare("{"):
+			section = tokens[0].text
 			tokens = tokens[2:]
 		case tokens[0].bare("}") || tokens[0].bare(";"):
 			tokens = tokens[1:]
@@ -37,6 +40,7 @@ func ParseJAASFile(text string) (logins []Login, _ error) {
 			end := cmp.Or(slices.IndexFunc(tokens, func(t jaasToken) bool { return t.bare(";") })+1, len(tokens))
 			var l Login
 			l, err = jaasLogin(tokens[:end])
+			l.Section = section
 			logins, tokens = append(logins, l), tokens[end:]
 		}
 	}

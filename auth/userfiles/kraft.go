@@ -53,8 +53,8 @@ func (r *reader) directory(dir string) error {
 		names = append(names, newest)
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("it has neither %s nor the files of that directory. Look in metadata.log.dir, or in the first of log.dirs. A Kafka with "+
-			"ZooKeeper has no such files", metadataDir)
+		return fmt.Errorf("it has neither %s nor the files of that directory. Look in metadata.log.dir, or in the first of log.dirs. With "+
+			"ZooKeeper, import the output of '%s'", metadataDir, describeZooKeeper)
 	}
 	for _, name := range names {
 		if err := r.path(filepath.Join(dir, name), nil); err != nil {

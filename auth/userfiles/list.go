@@ -1,13 +1,14 @@
 package userfiles
 
 import (
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -19,14 +20,20 @@ import (
 // nameFields are the titles of a user's name, the most specific first.
 var nameFields = []string{"username", "user", "login", "name"}
 
-// titleLines is how many lines can come before the header of a table.
-const titleLines = 10
+const (
+	// titleLines is how many lines can come before the header of a table.
+	titleLines = 10
+	// headerMax limits that header, in bytes.
+	headerMax = 16 << 10
+)
+
+var withoutSeparators = strings.NewReplacer("_", "", "-", "", " ", "")
 
 // findFields returns the places of the name and the password among some titles.
 func findFields(titles []string) (name, password int, found bool) {
 	plain := make([]string, len(titles))
 	for i, title := range titles {
-		plain[i] = strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(strings.TrimSpace(title)))
+		plain[i] = withoutSeparators.Replace(strings.ToLower(strings.TrimSpace(title)))
 	}
 	for _, field := range nameFields {
 		name, password = slices.Index(plain, field), slices.Index(plain, "password")
@@ -37,28 +44,35 @@ func findFields(titles []string) (name, password int, found bool) {
 	return 0, 0, false
 }
 
-func (r *reader) list(text []byte) error {
-	if !utf8.Valid(text) {
-		return errors.New("it is not in UTF-8, so passwords would change. Save it as UTF-8")
-	}
-	rest := string(text)
-	if !strings.Contains(rest, "\n") {
-		rest = strings.ReplaceAll(rest, "\r", "\n")
-	}
+var errEncoding = errors.New("it is not in UTF-8, so passwords would change. Save it as UTF-8")
+
+// table reads CSV, if the text has such a header.
+func (r *reader) table(text []byte) (is bool, _ error) {
+	rest := text
 	for skipped := range titleLines {
+		line, below, _ := bytes.Cut(rest, []byte("\n"))
 		for _, comma := range ",;\t|" {
-			table := csv.NewReader(strings.NewReader(rest))
-			table.Comma, table.FieldsPerRecord = comma, -1
-			header, _ := table.Read() // a line that cannot be read is no header
+			header, _ := newTable(line[:min(len(line), headerMax)], comma).Read() // a line that cannot be read is no header
 			if name, password, found := findFields(header); found {
+				table := newTable(below, comma)
 				// A space after each separator belongs to no password if the header has it too.
 				table.TrimLeadingSpace = comma != '\t' && strings.HasPrefix(header[len(header)-1], " ")
-				return r.rows(table, len(header), name, password, skipped)
+				if bytes.Count(below, []byte{byte(comma)}) > valuesMax {
+					return true, errTooLarge
+				}
+				return true, r.rows(table, len(header), name, password, skipped+1)
 			}
 		}
-		_, rest, _ = strings.Cut(rest, "\n")
+		rest = below
 	}
-	return r.objects(text)
+	return false, nil
+}
+
+func newTable(text []byte, comma rune) *csv.Reader {
+	table := csv.NewReader(bytes.NewReader(text))
+	table.Comma = comma
+	table.FieldsPerRecord = -1
+	return table
 }
 
 func (r *reader) rows(table *csv.Reader, columns, name, password, skipped int) error {
@@ -91,23 +105,42 @@ func (r *reader) rows(table *csv.Reader, columns, name, password, skipped int) e
 	}
 }
 
-var errUnknownFormat = errors.New("its format is unknown. Use Kafka's directory " + metadataDir + ", the output of kafka-dump-log, Secrets of " +
-	"Strimzi, a JAAS config, or a list in CSV, JSON or YAML with the fields user and password")
+var errUnknownFormat = errors.New("its format is unknown. A list needs the fields user and password. JSON that maps names to passwords must be in " +
+	"a file named *users*.json. 'hawser user import --help' has the other formats")
 
-// objects reads JSON or YAML: one user, or a list of them. It takes each value as it is written, so that 0123 stays a text.
-func (r *reader) objects(text []byte) error {
-	all, err := documents[yaml.Node](text)
-	if err != nil {
-		return fmt.Errorf("%w. As YAML or JSON: %w", errUnknownFormat, err)
+// pairsName matches the files that map names to passwords, as for Confluent's operator. Their content looks like any other JSON.
+var pairsName = regexp.MustCompile(`users.*\.json$`)
+
+func isPairs(file string, tops []*yaml.Node) bool {
+	if len(tops) != 1 || !pairsName.MatchString(file) {
+		return false
 	}
+	names, _ := fieldsOf(tops[0])
+	_, _, hasPassword := findFields(append(names, "user"))
+	return len(names) > 0 && 2*len(names) == len(tops[0].Content) && !hasPassword && !hasKey(tops[0], "username") && !hasKey(tops[0], secretString)
+}
+
+func (r *reader) pairs(top *yaml.Node) error {
+	names, passwords := fieldsOf(top)
+	for i, name := range names {
+		if err := r.addPassword(api.OriginList, name, passwords[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// secretString has the JSON of a user in the output of 'aws secretsmanager get-secret-value'.
+const secretString = "SecretString"
+
+// objects reads users, or lists of them. It takes each value as it is written, so that 0123 stays a text.
+func (r *reader) objects(tops []*yaml.Node) (err error) {
 	var users []*yaml.Node
-	for _, document := range all {
-		for _, top := range document.Content {
-			if top.Kind == yaml.SequenceNode {
-				users = append(users, top.Content...)
-			} else if top.Tag != "!!null" {
-				users = append(users, top)
-			}
+	for _, top := range tops {
+		if top.Kind == yaml.SequenceNode {
+			users = append(users, top.Content...)
+		} else {
+			users = append(users, top)
 		}
 	}
 	if len(users) == 0 {
@@ -115,6 +148,11 @@ func (r *reader) objects(text []byte) error {
 	}
 	for i, user := range users {
 		titles, values := fieldsOf(user)
+		if at := slices.Index(titles, secretString); at >= 0 {
+			if inner, _ := documents([]byte(values[at])); len(inner) == 1 { // otherwise, the fields are missing
+				titles, values = fieldsOf(inner[0])
+			}
+		}
 		name, password, found := findFields(titles)
 		switch {
 		case found:
@@ -137,7 +175,8 @@ func fieldsOf(node *yaml.Node) (titles, values []string) {
 		if value.Alias != nil {
 			value = value.Alias
 		}
-		if value.Kind == yaml.ScalarNode && value.Tag != "!!null" {
+		isReference := !strings.HasPrefix(value.Tag, "!!") // such as !Ref or !vault
+		if value.Kind == yaml.ScalarNode && value.Tag != "!!null" && !isReference {
 			titles, values = append(titles, node.Content[i].Value), append(values, value.Value)
 		}
 	}

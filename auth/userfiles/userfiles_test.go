@@ -95,13 +95,18 @@ var texts = map[string]string{
 	"Dumping 0.log\nbaseOffset: 0 lastOffset: 0 count: 1":                                    "!--cluster-metadata-decoder",
 }
 
+func check(t *testing.T, path, text, want string) {
+	t.Helper()
+	found, err := Read([]string{path}, strings.NewReader(text))
+	if part, fails := strings.CutPrefix(want, "!"); fails != (err != nil) || !fails && shown(found) != want ||
+		fails && (!strings.Contains(err.Error(), part) || strings.Contains(err.Error(), "SECRET")) {
+		t.Errorf("%s %.1000s\ngot %s, %v\nwant %s", path, text, shown(found), err, want)
+	}
+}
+
 func TestTexts(t *testing.T) {
 	for text, want := range texts {
-		found, err := Read([]string{"-"}, strings.NewReader(text))
-		if part, fails := strings.CutPrefix(want, "!"); fails != (err != nil) || !fails && shown(found) != want ||
-			fails && (!strings.Contains(err.Error(), part) || strings.Contains(err.Error(), "SECRET")) {
-			t.Errorf("%s\ngot %s, %v\nwant %s", text, shown(found), err, want)
-		}
+		check(t, "-", text, want)
 	}
 }
 
@@ -183,13 +188,13 @@ func FuzzRead(f *testing.F) {
 	f.Add(batches(0, record(setCredential, "a", "salt"), nil))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		for _, read := range []func(*reader) error{
-			func(r *reader) error { return r.stream(bytes.NewReader(raw)) },
+			func(r *reader) error { return r.stream("users.json", bytes.NewReader(raw)) },
 			func(r *reader) error { return r.kraft.file("00000000000000000000.log", bytes.NewReader(raw)) },
 			func(r *reader) error {
 				return r.kraft.file("00000000000000000000.log", bytes.NewReader(batches(0, raw)))
 			},
 		} {
-			r := &reader{passwords: map[string]map[string]string{}}
+			r := newReader()
 			if read(r) != nil {
 				continue
 			}

@@ -21,6 +21,8 @@ type Credential struct {
 	Mechanism  string `json:"mechanism"` // SCRAM-SHA-256 or SCRAM-SHA-512
 	Iterations int32  `json:"iterations"`
 	Origin     string `json:"origin,omitempty"` // of an import
+	// Disabled says that the source of a link has deleted the imported credential, so that it is refused here too.
+	Disabled bool `json:"disabled,omitempty"`
 }
 
 // SetUserRequest is the body of POST …/users, which creates a user or changes a password. Defaults: both mechanisms, and 8192
@@ -34,10 +36,11 @@ type SetUserRequest struct {
 
 // The origins of imported users. Those of the last two can also log in with PLAIN.
 const (
-	OriginKRaft   = "kraft"
-	OriginStrimzi = "strimzi"
-	OriginJAAS    = "jaas"
-	OriginList    = "list"
+	OriginKRaft     = "kraft"
+	OriginZooKeeper = "zookeeper"
+	OriginStrimzi   = "strimzi"
+	OriginJAAS      = "jaas"
+	OriginList      = "list"
 )
 
 // ImportUsersMax limits the users of one ImportUsersRequest.
@@ -51,6 +54,8 @@ type ImportUsersRequest struct {
 	Delete []string `json:"delete,omitempty"`
 	// Overwrite also replaces credentials that were set on the cluster, or that have another origin.
 	Overwrite bool `json:"overwrite,omitempty"`
+	// AllowReserved names users to import although the broker's super.users or sasl.jaas.config has their names.
+	AllowReserved []string `json:"allow_reserved,omitempty"`
 }
 
 // ImportedUser has either a password, or all SCRAM credentials of the user.
@@ -82,4 +87,5 @@ const (
 	UserDeleted   = "DELETED"
 	UserUnchanged = "UNCHANGED"
 	UserKept      = "KEPT"
+	UserReserved  = "RESERVED" // left out: see ImportUsersRequest.AllowReserved
 )
