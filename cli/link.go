@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -264,6 +265,9 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
 			return err
 		}
+		if set["bootstrap.servers"]+set["bootstrap.address.map"] != "" && len(protection.AdminConfigs) == 0 && !protection.RemoveAdmin {
+			a.noteAdminAddress(cmd.Context(), c, args[0])
+		}
 		if filters, err := config.ParseTopicFilters(set["auto.create.mirror.topics.filters"]); err == nil {
 			for _, text := range filters.Useless() {
 				fmt.Fprintf(a.err, "Warning: %s\n", text)
@@ -280,6 +284,13 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		return a.protect(cmd.Context(), c, args[0], protection, dryRun)
 	}
 	return cmd
+}
+
+func (a *app) noteAdminAddress(ctx context.Context, c *client.Client, link string) {
+	if status, err := c.LinkStatus(ctx, link, false); err == nil && status.HasAdmin {
+		fmt.Fprintf(a.err, "Note: A stored admin password does not follow a new address. To use it there, run: %s --admin-config FILE\n",
+			shellword.Command("hawser link update", link))
+	}
 }
 
 // alterLink changes the configs of a link. If the other cluster does not respond with the new configs, the error says how to change

@@ -103,7 +103,7 @@ func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode cli
 		return runLive(ctx, c, step, mode)
 	}
 	// An address or a password with a slip in it would stop a link that works, so the cluster tries them first.
-	return c.TryLinkConfigs(ctx, step.Name, manifest.Alterations(step.Changes), mode)
+	return c.TryLinkConfigs(ctx, step.Name, manifest.Alterations(withSecrets(step)), mode)
 }
 
 func runMirror(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {

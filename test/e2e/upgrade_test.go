@@ -152,8 +152,10 @@ func openRelease(t *testing.T, start func(part string) (h *Hawser, secured strin
 		t.Errorf("at the source payments holds %v", have)
 	}
 
-	// The source has another address now; the password that was sealed is good for it.
-	dst.alter("east", map[string]string{"bootstrap.servers": secured})
+	// The source has another address now; that needs the password again.
+	moved := loginConfigs("PLAIN", "bob", "bob-secret")
+	moved["bootstrap.servers"] = secured
+	dst.alter("east", moved)
 	transaction(t, src.Kafka, "left-open", "payments", "after", kgo.TryCommit) // aborts the open transaction, unless it has timed out
 	produce(t, source, keyed("orders", "after", "a", "b")...)
 	produce(t, source, keyed("accounts", "after", "a", "b")...)

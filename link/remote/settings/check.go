@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/config"
@@ -124,6 +125,9 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	if checked == nil {
 		_, err := Read(rec.Name, set)
 		faults = append(faults, err, checkRecovery(set), checkSchemas(set), checkNotSwapped(rec, set))
+		faults = append(faults, checkSecretsStay(All(rec), set, func(name string) bool {
+			return slices.ContainsFunc(changes, func(c Change) bool { return c.Name == name })
+		}))
 	}
 	if err := errors.Join(faults...); err != nil {
 		return nil, err
@@ -132,7 +136,7 @@ func Alter(rec *meta.Link, changes []Change) (*meta.Link, error) {
 	next.Configs, next.Secrets = Split(set)
 	for name, secret := range rec.Secrets {
 		if IsLogin(name) {
-			next.Secrets[name] = secret
+			next.Secrets[name] = pinLogin(rec, &next, secret)
 		}
 	}
 	return &next, nil
@@ -171,17 +175,18 @@ func Value(set map[string]string, name string) string {
 
 // SameConnection reports whether two sets of configs connect to the other cluster in the same way.
 func SameConnection(a, b map[string]string) bool {
-	relevant := func(name string) bool {
-		return name == KeyBootstrap || name == KeyAddressMap || strings.HasPrefix(name, "security.") ||
-			strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.")
-	}
 	differs := func(a, b map[string]string) bool {
 		for name, value := range a {
-			if other, is := b[name]; relevant(name) && (!is || other != value) {
+			if other, is := b[name]; isOfConnection(name) && (!is || other != value) {
 				return true
 			}
 		}
 		return false
 	}
 	return !differs(a, b) && !differs(b, a)
+}
+
+func isOfConnection(name string) bool {
+	return name == KeyBootstrap || name == KeyAddressMap || strings.HasPrefix(name, "security.") ||
+		strings.HasPrefix(name, "sasl.") || strings.HasPrefix(name, "ssl.")
 }

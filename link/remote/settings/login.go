@@ -53,8 +53,8 @@ func isCredential(name string) bool {
 // CheckLogin returns an error if configs cannot be the credentials of a command.
 func CheckLogin(link *meta.Link, configs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if !isCredential(name) && !strings.HasPrefix(name, "ssl.") && name != "security.protocol" && name != KeyBootstrap {
-			return fmt.Errorf("%s is not a config of the connection. Use only bootstrap.servers, security.protocol, sasl.* and ssl.*", name)
+		if !isOfConnection(name) {
+			return fmt.Errorf("%s is not a config of the connection. Use only bootstrap.servers, bootstrap.address.map, security.protocol, sasl.* and ssl.*", name)
 		}
 	}
 	set, err := ForLogin(link, "", configs)
@@ -63,6 +63,9 @@ func CheckLogin(link *meta.Link, configs map[string]string) error {
 	}
 	if err == nil {
 		_, err = Read(link.Name, set)
+	}
+	if err == nil {
+		err = checkSecretsStay(All(link), set, func(name string) bool { return configs[name] != "" })
 	}
 	return err
 }
