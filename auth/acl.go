@@ -59,6 +59,7 @@ type aclIndex struct {
 	of       map[kafka.TopicID]*meta.ACL // its source; this reference keeps the address unique
 	literal  map[resource][]*meta.ACL
 	prefixed map[kmsg.ACLResourceType][]*meta.ACL
+	named    map[string]bool // the principals with an ALLOW that was created on this cluster
 }
 
 type resource struct {
@@ -71,8 +72,12 @@ func (a *Authorizer) current() *aclIndex {
 	if index := a.index.Load(); index != nil && sameMap(index.of, acls) {
 		return index
 	}
-	index := &aclIndex{of: acls, literal: map[resource][]*meta.ACL{}, prefixed: map[kmsg.ACLResourceType][]*meta.ACL{}}
+	index := &aclIndex{of: acls, literal: map[resource][]*meta.ACL{}, prefixed: map[kmsg.ACLResourceType][]*meta.ACL{},
+		named: map[string]bool{}}
 	for _, acl := range acls {
+		if isOwnGrant(acl) {
+			index.named[acl.Principal] = true
+		}
 		kind, err := kmsg.ParseACLResourceType(acl.ResourceType)
 		if err != nil {
 			continue // from a newer version: an unknown ACL grants nothing
@@ -99,7 +104,7 @@ var implied = map[kmsg.ACLOperation][]kmsg.ACLOperation{
 	kmsg.ACLOperationDescribeConfigs: {kmsg.ACLOperationAlterConfigs},
 }
 
-// Allowed implements handler.Authorizer. DENY has priority over ALLOW. A quarantine topic also needs the permission on its original.
+// Allowed implements handler.Authorizer. DENY has priority over ALLOW. A copy of a topic also needs the permission on its original.
 func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	if a.rules.SuperUsers[principal] {
 		return true
@@ -108,6 +113,9 @@ func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind 
 		if original, known := a.image().OriginalOf(name); !known || !a.Allowed(principal, host, op, kind, original) {
 			return false
 		}
+	}
+	if original, is := internalOriginal(name); is && kind == kmsg.ACLResourceTypeTopic && !a.Allowed(principal, host, op, kind, original) {
+		return false
 	}
 	allowed, spoken := false, false
 	for acl := range a.current().about(kind, name) {
@@ -129,6 +137,39 @@ func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind 
 		}
 	}
 	return allowed || !spoken && a.rules.AllowUnlisted
+}
+
+// internalOriginal returns the internal topic of Kafka whose content a link keeps in a topic of its own. Checkpoints have group offsets.
+func internalOriginal(topic string) (original string, is bool) {
+	switch {
+	case strings.HasPrefix(topic, kafka.OwnPrefix+"offsets."), strings.HasPrefix(topic, kafka.OwnPrefix+"checkpoints."):
+		return kafka.ConsumerOffsetsTopic, true
+	case strings.HasPrefix(topic, kafka.OwnPrefix+"transactions."):
+		return kafka.TransactionStateTopic, true
+	}
+	return "", false
+}
+
+// Names reports whether the operator of this cluster has granted anything to the principal by its name.
+func (a *Authorizer) Names(principal string) bool {
+	return a.rules.SuperUsers[principal] || a.current().named[principal]
+}
+
+// AllowedByName is Allowed with only such grants: without User:*, allow.everyone.if.no.acl.found, and what links have synced.
+func (a *Authorizer) AllowedByName(principal, host string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+	for acl := range a.current().about(kind, name) {
+		if !isOwnGrant(acl) || acl.Principal != principal || !coversHost(acl.Host, host) {
+			continue
+		}
+		if granted, err := parseOperation(acl.Operation); err == nil && grants(granted, op) {
+			return a.Allowed(principal, host, op, kind, name)
+		}
+	}
+	return a.rules.SuperUsers[principal]
+}
+
+func isOwnGrant(acl *meta.ACL) bool {
+	return acl.Link.IsZero() && acl.Permission == kmsg.ACLPermissionTypeAllow.String()
 }
 
 // coversHost reports whether the host of an ACL applies to a client. The Kafka listener writes a slash before the address of a client,

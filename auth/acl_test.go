@@ -3,10 +3,12 @@ package auth_test
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestHostsOfACLsAreComparedAsAddresses(t *testing.T) {
@@ -98,6 +100,19 @@ func TestAQuarantineTopicNeedsThePermissionOnItsOriginalToo(t *testing.T) {
 		}
 		if reads("User:alice") != want || reads("User:bob") {
 			t.Errorf("%s: alice %v, bob %v", original, reads("User:alice"), reads("User:bob"))
+		}
+	}
+}
+
+func TestADenyCoversTheCopiesOfInternalTopics(t *testing.T) {
+	img := image(rule("ALLOW User:* READ TOPIC LITERAL *"), rule("DENY User:alice READ TOPIC LITERAL __consumer_offsets"),
+		rule("DENY User:alice READ TOPIC LITERAL __transaction_state"))
+	a := auth.NewAuthorizer(func() *meta.Image { return img }, auth.Rules{})
+	for _, kind := range []string{stored.Offsets, stored.Transactions, stored.Checkpoints} {
+		for user, want := range map[string]bool{"User:alice": false, "User:bob": true} {
+			if a.Allowed(user, "h", kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, stored.OwnTopic(kind, kafka.TopicID{1})) != want {
+				t.Errorf("%s reads %s: want %t", user, kind, want)
+			}
 		}
 	}
 }

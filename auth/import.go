@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hawserio/hawser/auth/userfiles"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -17,13 +18,23 @@ const (
 	importIterations = 8192
 	// importedNameMax and importedSaltMax limit what is stored, in bytes.
 	importedNameMax, importedSaltMax = 1000, 1024
+	// restampMs is how old Scram.ImportedMs can get, so that a frequent import without changes writes nothing.
+	restampMs = 86_400_000
 )
 
 var scramMechanisms = []string{ScramSHA256, ScramSHA512}
 
+// Importing is what an import needs beside its request.
+type Importing struct {
+	ValidateOnly bool
+	// Reserved has the names of this cluster's own users. A user of another cluster with such a name would get their permissions.
+	Reserved map[string]bool
+	NowMs    int64 // 0 if the cluster cannot store it
+}
+
 // Import stores the credentials of users of another cluster. It checks all of them first, and changes each user in one transaction. Credentials
 // that are the same keep their salts. After an error, the results say what was changed before.
-func (k *Keeper) Import(ctx context.Context, rq api.ImportUsersRequest, validateOnly bool) (results []api.ImportResult, _ error) {
+func (k *Keeper) Import(ctx context.Context, rq api.ImportUsersRequest, how Importing) (results []api.ImportResult, _ error) {
 	if err := checkImport(rq); err != nil {
 		return nil, err
 	}
@@ -36,13 +47,13 @@ func (k *Keeper) Import(ctx context.Context, rq api.ImportUsersRequest, validate
 		decide := func(img *meta.Image) (all []meta.Change, _ error) {
 			done = nil
 			for _, u := range some {
-				changes, result, err := importUser(img, rq, u)
+				changes, result, err := how.user(img, rq, u)
 				if err != nil {
 					return nil, err
 				}
 				all, done = append(all, changes...), append(done, api.ImportResult{UserName: u.UserName, Result: result})
 			}
-			if validateOnly {
+			if how.ValidateOnly {
 				return nil, nil
 			}
 			return all, nil
@@ -64,6 +75,9 @@ func checkImport(rq api.ImportUsersRequest) error {
 		names = append(names, u.UserName)
 		if (u.Password == "") == (len(u.Credentials) == 0) {
 			return bad(u.UserName, "needs either a password or credentials")
+		}
+		if userfiles.IsPlaceholder(u.Password) {
+			return bad(u.UserName, "has a placeholder instead of a password")
 		}
 		for i, c := range u.Credentials {
 			switch size := digest(c.Mechanism)().Size(); {
@@ -93,8 +107,26 @@ func checkImport(rq api.ImportUsersRequest) error {
 // OriginReturned is the origin of credentials that were set here during an outage, and on the source for the failback. Any import replaces them.
 const OriginReturned = "failback"
 
-// importUser decides about one user. Without a password and credentials, it is deleted.
-func importUser(img *meta.Image, rq api.ImportUsersRequest, u api.ImportedUser) (changes []meta.Change, result string, _ error) {
+// owns reports whether an import may replace a credential. A migration to KRaft keeps the users of ZooKeeper.
+func owns(origin string, s *meta.Scram) bool {
+	return s.Origin == origin || s.Origin == OriginReturned || s.Origin == api.OriginZooKeeper && origin == api.OriginKRaft
+}
+
+// refuses reports whether a user would take a reserved name. One that was imported before still gets its new password.
+func (how Importing) refuses(img *meta.Image, rq api.ImportUsersRequest, name string) bool {
+	imported := func(mechanism string) bool {
+		have := img.Scrams[meta.ScramKey{User: name, Mechanism: mechanism}]
+		return have != nil && have.Origin != OriginReturned && owns(rq.Origin, have)
+	}
+	return how.Reserved[name] && !slices.Contains(rq.AllowReserved, name) && !slices.Contains(rq.Delete, name) &&
+		!slices.ContainsFunc(scramMechanisms, imported)
+}
+
+// user decides about one user. Without a password and credentials, it is deleted.
+func (how Importing) user(img *meta.Image, rq api.ImportUsersRequest, u api.ImportedUser) (changes []meta.Change, result string, _ error) {
+	if how.refuses(img, rq, u.UserName) {
+		return nil, api.UserReserved, nil
+	}
 	exists, foreign, differs, remains := false, false, false, false
 	var wanted []*meta.Scram
 	for _, mechanism := range scramMechanisms {
@@ -104,7 +136,7 @@ func importUser(img *meta.Image, rq api.ImportUsersRequest, u api.ImportedUser) 
 		if err != nil {
 			return nil, "", err
 		}
-		exists, foreign = exists || have != nil, foreign || have != nil && have.Origin != rq.Origin && have.Origin != OriginReturned
+		exists, foreign = exists || have != nil, foreign || have != nil && !owns(rq.Origin, have)
 		switch {
 		case want != nil:
 			differs = differs || have != nil && !sameKeys(have, want)
@@ -119,6 +151,7 @@ func importUser(img *meta.Image, rq api.ImportUsersRequest, u api.ImportedUser) 
 	if shared && (differs || u.Password == "" && hasNew(img, wanted)) {
 		return nil, api.UserKept, nil
 	}
+	changed := len(changes) > 0
 	for _, want := range wanted {
 		have := img.Scrams[meta.ScramKey{User: want.User, Mechanism: want.Mechanism}]
 		if shared && have == nil {
@@ -127,13 +160,22 @@ func importUser(img *meta.Image, rq api.ImportUsersRequest, u api.ImportedUser) 
 		if shared {
 			want.Origin = have.Origin
 		}
+		if have != nil {
+			want.ImportedMs = have.ImportedMs
+			want.Link = have.Link
+			want.Disabled = have.Disabled && sameKeys(have, want) && !rq.Overwrite // an old file must not bring a deleted user back
+		}
+		changed = changed || have == nil || *have != *want
+		if want.Origin != "" && how.NowMs-want.ImportedMs >= restampMs {
+			want.ImportedMs = how.NowMs
+		}
 		if have == nil || *have != *want {
 			changes = append(changes, meta.PutScram(want))
 		}
 	}
 	switch {
-	case len(changes) == 0:
-		return nil, api.UserUnchanged, nil
+	case !changed:
+		return changes, api.UserUnchanged, nil
 	case !exists:
 		return changes, api.UserCreated, nil
 	case !remains:

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/auth"
+	"github.com/hawserio/hawser/auth/userfiles"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -44,12 +45,12 @@ func TestAnImportChangesOnlyWhatDiffersAndWhatItOwns(t *testing.T) {
 		t.Helper()
 		for _, dry := range []bool{true, false} {
 			before := m.Image().Scrams
-			results, err := k.Import(t.Context(), rq, dry)
+			results, err := k.Import(t.Context(), rq, auth.Importing{ValidateOnly: dry, Reserved: map[string]bool{"admin": true}, NowMs: 1 << 40})
 			if err != nil || len(results) != 1 || results[0].Result != want {
 				t.Fatalf("got %v, %v, want %s", results, err, want)
 			}
 			same := maps.EqualFunc(before, m.Image().Scrams, func(a, b *meta.Scram) bool { return *a == *b })
-			if same != (dry || want == api.UserUnchanged || want == api.UserKept) {
+			if same != (dry || want == api.UserUnchanged || want == api.UserKept || want == api.UserReserved) {
 				t.Fatalf("%s, dry run %v: the credentials are the same: %v", want, dry, same)
 			}
 		}
@@ -87,6 +88,33 @@ func TestAnImportChangesOnlyWhatDiffersAndWhatItOwns(t *testing.T) {
 		t.Error("the old password still works with the other mechanism")
 	}
 	run(api.UserDeleted, api.ImportUsersRequest{Origin: api.OriginKRaft, Delete: []string{"a"}})
+
+	admin := kraft("admin", "s")
+	admin.Overwrite = true
+	run(api.UserReserved, admin)
+	admin.AllowReserved = []string{"admin"}
+	run(api.UserCreated, admin)
+	run(api.UserUpdated, kraft("admin", "rotated"))
+
+	gone := jaas("gone", "one")
+	run(api.UserCreated, gone)
+	m.Update(t.Context(), func(img *meta.Image) (changes []meta.Change, _ error) {
+		for _, s := range img.Scrams {
+			next := *s
+			next.Disabled = true
+			changes = append(changes, meta.PutScram(&next))
+		}
+		return changes, nil
+	})
+	run(api.UserUnchanged, gone)
+	if plain("gone", "one") {
+		t.Error("an old file has enabled a deleted user")
+	}
+	gone.Overwrite = true
+	run(api.UserUpdated, gone)
+	if !plain("gone", "one") {
+		t.Error("the user is still disabled")
+	}
 }
 
 func TestAWrongUserRefusesTheWholeImport(t *testing.T) {
@@ -98,6 +126,7 @@ func TestAWrongUserRefusesTheWholeImport(t *testing.T) {
 	}
 	for want, user := range map[string]api.ImportedUser{
 		"either a password": {UserName: "b"},
+		"placeholder":       {UserName: "b", Password: "${B}"},
 		"needs a name":      {Password: "p"},
 		"request twice":     {UserName: "a", Password: "q"},
 		"SHA-256 twice":     {UserName: "b", Credentials: []api.ScramKeys{scramKeys("s"), scramKeys("t")}},
@@ -107,9 +136,23 @@ func TestAWrongUserRefusesTheWholeImport(t *testing.T) {
 		"needs a salt":      with(func(c *api.ScramKeys) { c.Salt = nil }),
 	} {
 		rq := api.ImportUsersRequest{Origin: api.OriginList, Data: []api.ImportedUser{{UserName: "a", Password: "p"}, user}}
-		_, err := auth.NewKeeper(m).Import(t.Context(), rq, false)
+		_, err := auth.NewKeeper(m).Import(t.Context(), rq, auth.Importing{})
 		if kafka.CodeOf(err) != kafka.InvalidRequest || !strings.Contains(err.Error(), want) || len(m.Image().Scrams) > 0 {
 			t.Errorf("want %q, got %v", want, err)
 		}
+	}
+}
+
+func TestAUserOfZooKeeperLogsIn(t *testing.T) {
+	found, err := userfiles.Read([]string{"userfiles/testdata/describe.txt"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := metatest.New(t)
+	rq := api.ImportUsersRequest{Origin: api.OriginZooKeeper, Data: found.Users[api.OriginZooKeeper]}
+	_, err = auth.NewKeeper(m).Import(t.Context(), rq, auth.Importing{})
+	logins, _ := auth.NewSASL(auth.SASLConfig{Mechanisms: []string{auth.ScramSHA512}, Image: m.Image})
+	if err != nil || !logins.CheckPassword("svc=a,b@corp", "x-secret") {
+		t.Errorf("the user cannot log in: %v", err)
 	}
 }

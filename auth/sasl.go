@@ -121,7 +121,7 @@ func (s *SASL) Begin(mechanism string) (*Exchange, error) {
 func (s *SASL) scramStep(e *Exchange, mechanism string) func(token []byte) ([]byte, error) {
 	c := &conversation{mechanism: mechanism, lookUp: func(user string) *meta.Scram {
 		image := s.image()
-		if kept := image.Scrams[meta.ScramKey{User: user, Mechanism: mechanism}]; kept != nil {
+		if kept := image.Scrams[meta.ScramKey{User: user, Mechanism: mechanism}]; kept != nil && !kept.Disabled {
 			return kept
 		}
 		return unknownUser(user, mechanism, mostIterations(image, mechanism))
@@ -188,7 +188,7 @@ func (s *SASL) checkPlain(user, password string) bool {
 	}
 	all := s.image().Scrams
 	for _, mechanism := range scramMechanisms {
-		if kept := all[meta.ScramKey{User: user, Mechanism: mechanism}]; kept != nil && kept.Plain && !known {
+		if kept := all[meta.ScramKey{User: user, Mechanism: mechanism}]; kept != nil && kept.Plain && !kept.Disabled && !known {
 			return s.checkScram(user, mechanism, password)
 		}
 	}
@@ -217,7 +217,7 @@ func (s *SASL) checkScram(user, mechanism, password string) bool {
 	image := s.image()
 	longest := int(mostIterations(image, mechanism))
 	kept := image.Scrams[meta.ScramKey{User: user, Mechanism: mechanism}]
-	if kept == nil {
+	if kept == nil || kept.Disabled {
 		kept = &meta.Scram{Salt: meta.NewSecret(strings.Repeat("x", saltBytes)), Iterations: int32(longest)}
 	}
 	salt := []byte(kept.Salt.Reveal())

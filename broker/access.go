@@ -20,18 +20,24 @@ type access struct {
 	b *Broker
 	// login: clients without a login are rejected, whatever the ACLs say about User:ANONYMOUS.
 	login bool
+	// byName: all Kafka clients must log in, so "everyone" means every user. A client without a login gets only what names User:ANONYMOUS.
+	byName bool
 }
 
 // restAccess returns nil if everybody may do everything.
 func (b *Broker) restAccess(listeners []handler.Listener) rest.Access {
 	asked := b.values.Text("hawser.http.authentication")
-	guarded, now := false, (&configs{b}).values()
+	now := (&configs{b}).values()
+	var guarded, open bool
 	for _, l := range listeners {
-		guarded = guarded || l.SASL != nil || l.TLS != nil && now.ListenerText(l.Name, "", "ssl.client.auth") == "required"
+		hasLogin := l.SASL != nil || l.TLS != nil && strings.EqualFold(clientAuthOf(now, l.Name, false), "required")
+		forBrokers := strings.EqualFold(l.Name, b.values.Text("inter.broker.listener.name"))
+		guarded = guarded || hasLogin
+		open = open || !hasLogin && !forBrokers
 	}
 	login := asked == "required" || asked == "auto" && b.acls == nil && guarded
 	if b.acls != nil || login {
-		return access{b, login}
+		return access{b: b, login: login, byName: asked == "auto" && b.acls != nil && guarded && !open}
 	}
 	certified := b.values.Text("hawser.http.security.protocol") == "SSL" &&
 		b.values.ListenerText(httpListener, "", "ssl.client.auth") == "required"
@@ -48,7 +54,7 @@ func (b *Broker) metricsAccess() rest.Access {
 	if !b.values.Bool("hawser.http.metrics.authentication.enable") {
 		return nil
 	}
-	return access{b, true}
+	return access{b: b, login: true}
 }
 
 // openAloud returns the warning about an HTTP port without authentication. It is empty if only this machine can reach the port.
@@ -65,7 +71,8 @@ func openAloud(address, asked string) string {
 // Login implements rest.Access. It accepts a SASL user with HTTP Basic, a bearer token of OAUTHBEARER, or a client certificate.
 func (a access) Login(r *http.Request) (string, error) {
 	principal, err := a.who(r)
-	if err == nil && principal == handler.Anonymous && a.login {
+	required := a.login || a.byName && !a.b.acls.Names(handler.Anonymous)
+	if err == nil && principal == handler.Anonymous && required {
 		return "", kafka.Errorf(kafka.SaslAuthenticationFailed, "%s", a.b.howToLogIn())
 	}
 	return principal, err
@@ -159,5 +166,29 @@ func (a access) Allowed(r *http.Request, principal string, op rest.Operation, re
 	if err != nil {
 		host = r.RemoteAddr
 	}
+	if a.byName && principal == handler.Anonymous {
+		return a.b.acls.AllowedByName(principal, host, operation, kind, name)
+	}
 	return a.b.acls.Allowed(principal, host, operation, kind, name)
+}
+
+// reservedUsers returns the names that the configs of this broker give to somebody: its super users, and the users of sasl.jaas.config.
+func (b *Broker) reservedUsers() map[string]bool {
+	names := map[string]bool{}
+	for principal := range auth.ParseSuperUsers(b.values.Text("super.users")) {
+		if name, is := strings.CutPrefix(principal, "User:"); is {
+			names[name] = true
+		}
+	}
+	if b.bound.Load() == nil {
+		return names // the guards are still being added
+	}
+	for _, g := range b.guards {
+		if logins := g.logins.Load(); logins != nil {
+			for _, name := range logins.PlainUsers() {
+				names[name] = true
+			}
+		}
+	}
+	return names
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/hawserio/hawser/broker"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
@@ -95,6 +98,30 @@ func TestRESTIsOpenAloud(t *testing.T) {
 	} {
 		if got := broker.OpenAloud(c.address, c.asked); (got != "") != c.loud || c.loud && !strings.Contains(got, "hawser.http.authentication="+c.asked) {
 			t.Errorf("%s: %q", c.name, got)
+		}
+	}
+}
+
+func TestEveryoneMeansUsersWhereClientsMustLogIn(t *testing.T) {
+	t.Parallel()
+	b := start(t, t.TempDir(), map[string]string{"listeners": saslListener, "authorizer.class.name": config.StandardAuthorizer,
+		"allow.everyone.if.no.acl.found": "true", "sasl.jaas.config": plainUsers})
+	for _, c := range []struct {
+		acl  meta.ACL
+		want int
+	}{
+		{meta.ACL{Principal: "User:*", Operation: "ALL"}, 401},
+		{meta.ACL{Principal: "User:ANONYMOUS", Operation: "ALL", Link: kafka.TopicID{1}}, 401},
+		{meta.ACL{Principal: "User:ANONYMOUS", Operation: "CREATE"}, 403},
+		{meta.ACL{Principal: "User:ANONYMOUS", Operation: "DESCRIBE"}, 200},
+	} {
+		acl := &meta.ACL{ResourceType: "CLUSTER", Resource: "kafka-cluster", PatternType: "LITERAL", Host: "*", Permission: "ALLOW",
+			Principal: c.acl.Principal, Operation: c.acl.Operation, Link: c.acl.Link}
+		b.Metadata().Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutACL(acl)}, nil })
+		for user, want := range map[string]int{"": c.want, "bob": 200} {
+			if status, body := ask(t, b, "/kafka/v3/clusters/"+b.ClusterID()+"/acls", user, "bob-secret"); status != want {
+				t.Errorf("%q with %+v: %d, want %d: %s", user, c.acl, status, want, body)
+			}
 		}
 	}
 }

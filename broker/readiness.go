@@ -18,6 +18,7 @@ func (b *Broker) forChecks() readiness.Broker {
 		AllowsUnlisted:   b.values.Bool("allow.everyone.if.no.acl.found"),
 		AnonymousIsSuper: auth.ParseSuperUsers(b.values.Text("super.users"))[handler.Anonymous],
 		ClientListeners:  b.clientListeners,
+		ReservedUsers:    b.reservedUsers,
 		OneDisk:          b.bucket == nil,
 		SlowAcks:         b.bucket != nil && !b.fastAcks(),
 		FlushInterval:    b.values.Millis("hawser.store.flush.interval.ms"),

@@ -70,6 +70,8 @@ func (b *Broker) openBackend(context.Context) error {
 		return err
 	}
 	b.backend = backend.New(backend.Env{
+		ReservedUsers: b.reservedUsers,
+
 		Schemas:    schemas,
 		Samples:    func(now time.Time) ([]trend.Sample, error) { return b.trends.Load().Read(now) },
 		Version:    b.cfg.Version,

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -26,12 +28,13 @@ type userRow struct {
 	Mechanism  string `human:"Mechanism" json:"mechanism"`
 	Iterations int32  `human:"Iterations" json:"iterations"`
 	Origin     string `json:"origin,omitempty"`
+	Disabled   bool   `json:"disabled,omitempty"`
 }
 
 func userRows(u api.User) []userRow {
 	var rows []userRow
 	for _, c := range u.Credentials {
-		rows = append(rows, userRow{u.UserName, c.Mechanism, c.Iterations, c.Origin})
+		rows = append(rows, userRow{u.UserName, c.Mechanism, c.Iterations, c.Origin, c.Disabled})
 	}
 	return rows
 }
@@ -51,9 +54,27 @@ func (a *app) userList() *cobra.Command {
 		for _, u := range users {
 			rows = append(rows, userRows(u)...)
 		}
+		a.noteDisabled(users)
 		return printRows(a, rows)
 	}
 	return cmd
+}
+
+func (a *app) noteDisabled(users []api.User) {
+	var names []string
+	for _, u := range users {
+		if !canLogIn(u) {
+			names = append(names, u.UserName)
+		}
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(a.err, "Note: These users are disabled, because the source has deleted them: %s. To let one log in, set its password with "+
+			"'hawser user add'. After a failover, you can also import them with --overwrite.\n", clean(brief.Quoted(names)))
+	}
+}
+
+func canLogIn(u api.User) bool {
+	return slices.ContainsFunc(u.Credentials, func(c api.Credential) bool { return !c.Disabled })
 }
 
 func (a *app) userSet() *cobra.Command {

@@ -20,7 +20,7 @@ import (
 // userImport is one run of 'hawser user import'.
 type userImport struct {
 	*app
-	only                     []string
+	only, reserved           []string
 	dryRun, prune, overwrite bool
 }
 
@@ -30,17 +30,20 @@ func (a *app) userImport() *cobra.Command {
 		Long: "Import the users of a Kafka, so that applications keep their passwords. A path is one of these, or - for standard input:\n\n" +
 			"  a copy of Kafka's directory __cluster_metadata-0, or the directory that has it\n" +
 			"  the output of kafka-dump-log --cluster-metadata-decoder\n" +
-			"  Strimzi's Secrets, as kubectl prints them in YAML or JSON\n" +
-			"  a JAAS file or a server.properties with the users of PLAIN\n" +
+			"  the output of kafka-configs --zookeeper HOST:PORT --describe --entity-type users\n" +
+			"  the Secrets of one Strimzi cluster, as kubectl prints them in YAML or JSON\n" +
+			"  a JAAS file, server.properties, ConfigMap, Compose file or env file with the users of PLAIN\n" +
+			"  a plain-users.json, which maps names to passwords\n" +
 			"  a list in CSV, JSON or YAML with the fields user and password\n\n" +
 			"The command sends only the credentials to the cluster. Repeat it when passwords change. It changes only what differs.",
 		Example: "  hawser user import ./kafka-data --dry-run\n" +
-			"  kubectl get secrets -l strimzi.io/kind=KafkaUser -o yaml | hawser user import - --prune",
+			"  kubectl get secrets -l strimzi.io/kind=KafkaUser,strimzi.io/cluster=prod -o yaml | hawser user import - --prune",
 		RunE: u.run}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&u.only, "only", nil, "import and prune only these users: "+nameWords)
+	flags.StringSliceVar(&u.reserved, "allow-reserved", nil, "import the users with these `names`, although hawser's super.users or sasl.jaas.config has them")
 	flags.BoolVar(&u.prune, "prune", false, "delete the users that were imported from this kind of file, and that it no longer has")
-	flags.BoolVar(&u.overwrite, "overwrite", false, "also replace passwords that were set on this cluster, or imported from another kind of file")
+	flags.BoolVar(&u.overwrite, "overwrite", false, "also replace passwords that were set on this cluster, or imported from another kind of file, and enable disabled users")
 	flags.BoolVar(&u.dryRun, "dry-run", false, "show what would change")
 	return cmd
 }
@@ -100,11 +103,13 @@ func (u *userImport) filter(cmd *cobra.Command) (func(user string) bool, error) 
 const importedAtOnce = 100
 
 func (u *userImport) requests(ctx context.Context, c *client.Client, found userfiles.Found, selects func(string) bool) (list []api.ImportUsersRequest, err error) {
-	var existing []api.User
-	if u.prune {
-		if existing, err = c.Users(ctx); err != nil {
-			return nil, err
-		}
+	existing, err := c.Users(ctx)
+	if err != nil && u.prune { // otherwise, only notes need them
+		return nil, err
+	}
+	if !u.prune && !u.overwrite {
+		u.noteDisabled(existing)
+		existing = slices.DeleteFunc(existing, func(one api.User) bool { return !canLogIn(one) })
 	}
 	read := 0
 	for _, origin := range slices.Sorted(maps.Keys(found.Users)) {
@@ -114,7 +119,7 @@ func (u *userImport) requests(ctx context.Context, c *client.Client, found userf
 		}
 		read += len(users)
 		for some := range slices.Chunk(slices.DeleteFunc(users, func(one api.ImportedUser) bool { return !selects(one.UserName) }), importedAtOnce) {
-			list = append(list, api.ImportUsersRequest{Origin: origin, Data: some, Overwrite: u.overwrite})
+			list = append(list, api.ImportUsersRequest{Origin: origin, Data: some, Overwrite: u.overwrite, AllowReserved: u.reserved})
 		}
 		var gone []string
 		for _, one := range existing {
@@ -122,6 +127,10 @@ func (u *userImport) requests(ctx context.Context, c *client.Client, found userf
 				slices.ContainsFunc(one.Credentials, func(c api.Credential) bool { return c.Origin == origin }) {
 				gone = append(gone, one.UserName)
 			}
+		}
+		if len(gone) > 0 && !u.prune {
+			fmt.Fprintf(u.err, "Note: The input lacks these users of an earlier import: %s. To delete them, add --prune.\n", clean(brief.Quoted(gone)))
+			continue
 		}
 		for some := range slices.Chunk(gone, importedAtOnce) {
 			list = append(list, api.ImportUsersRequest{Origin: origin, Delete: some})
@@ -156,7 +165,7 @@ func (u *userImport) print(results []api.ImportResult) error {
 		names[r.Result] = append(names[r.Result], clean(r.UserName))
 	}
 	var totals, lines []string
-	for _, result := range []string{api.UserCreated, api.UserUpdated, api.UserDeleted, api.UserUnchanged, api.UserKept} {
+	for _, result := range []string{api.UserCreated, api.UserUpdated, api.UserDeleted, api.UserUnchanged, api.UserKept, api.UserReserved} {
 		list, word := names[result], strings.ToLower(result)
 		if len(list) == 0 {
 			continue
@@ -165,6 +174,9 @@ func (u *userImport) print(results []api.ImportResult) error {
 		switch shown := brief.List(list, statesMost); result {
 		case api.UserKept:
 			lines = append(lines, fmt.Sprintf("kept: %s. Their passwords were set in another way, and can differ. To replace them, add --overwrite.", shown))
+		case api.UserReserved:
+			lines = append(lines, fmt.Sprintf("reserved: %s. They are left out, because they would get the permissions of hawser's own users with "+
+				"these names (super.users, sasl.jaas.config). Rename those, or add --allow-reserved NAME.", shown))
 		case api.UserDeleted:
 			lines = append(lines, "deleted: "+strings.Join(list, ", "))
 		case api.UserCreated, api.UserUpdated:

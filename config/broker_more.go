@@ -192,6 +192,7 @@ func brokerOwnKeys() []Key {
 				"machine."},
 		Key{Name: "hawser.http.authentication", Type: String, Default: "auto", Fixed: true,
 			Doc: "Authentication for REST and the console. auto: with an authorizer, requests without credentials are User:ANONYMOUS and need ACLs. " +
+				"If all listeners for clients require authentication, only super.users and this cluster's own ACLs for that very name count. " +
 				"Without an authorizer, authentication is required if any Kafka listener requires it when the broker starts (SASL, or " +
 				"ssl.client.auth=required). required: always required. none: never required. Metrics have their own config, " +
 				"hawser.http.metrics.authentication.enable. Health and the API description need no " +

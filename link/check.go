@@ -99,9 +99,7 @@ func (r *runner) knownHere() readiness.Here {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
 	maps.Copy(here.ACLs, stored.Locks(img, r.id)) // they must not be here
-	for _, s := range img.Scrams {
-		here.Users[s.User] = append(here.Users[s.User], s.Mechanism)
-	}
+	r.addUsers(&here, img)
 	if here.ClientListeners != nil {
 		here.Listeners = here.ClientListeners()
 	}
@@ -130,6 +128,20 @@ func (r *runner) knownHere() readiness.Here {
 	}
 	r.addMirrors(&here, img, link)
 	return here
+}
+
+func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
+	here.Credentials = img.Scrams
+	for _, s := range img.Scrams {
+		here.Users[s.User] = append(here.Users[s.User], s.Mechanism)
+	}
+	if here.ReservedUsers != nil {
+		here.Reserved = here.ReservedUsers()
+	}
+	here.OtherLinks = map[kafka.TopicID]bool{}
+	for id := range img.Links {
+		here.OtherLinks[id] = id != r.id
+	}
 }
 
 // addMirrors adds the mirror topics of all links to the same cluster.

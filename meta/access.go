@@ -45,7 +45,15 @@ type Scram struct {
 	Origin string `json:"origin,omitempty"`
 	// Plain says that the user can also log in with PLAIN, as on the cluster that it was imported from. It outlives a change of the password.
 	Plain bool `json:"plain,omitempty"`
+	// ImportedMs is when an import last had these credentials, to within a day. It is 0 if that is unknown.
+	ImportedMs int64 `json:"imported_ms,omitempty"`
+	// Link is a link whose source has listed the imported user. Disabled says that it no longer does, so that the user cannot log in.
+	Link     kafka.TopicID `json:"link,omitzero"`
+	Disabled bool          `json:"disabled,omitempty"`
 }
+
+// FollowedUsers is needed for Scram.ImportedMs. Only credentials with that field get Scram.Link and Scram.Disabled.
+var FollowedUsers = Feature{4, "users that follow their source"}
 
 // ImportedUsers is needed for Scram.Origin and Scram.Plain.
 var ImportedUsers = Feature{3, "the import of users"}

@@ -3306,8 +3306,9 @@ components:
       additionalProperties: false
       required: [origin]
       properties:
-        origin: {type: string, enum: [kraft, strimzi, jaas, list], description: Users of jaas and list can also log in with PLAIN}
+        origin: {type: string, enum: [kraft, zookeeper, strimzi, jaas, list], description: Users of jaas and list can also log in with PLAIN}
         overwrite: {type: boolean, description: 'Also replace credentials that were set on the cluster, or that have another origin'}
+        allow_reserved: {type: array, items: {type: string}, description: Users to import although super.users or sasl.jaas.config has their names}
         delete: {type: array, items: {type: string}, description: Users to delete if they have this origin}
         data:
           type: array
@@ -3346,7 +3347,7 @@ components:
             required: [user_name, result]
             properties:
               user_name: {type: string}
-              result: {type: string, enum: [CREATED, UPDATED, DELETED, UNCHANGED, KEPT], description: 'KEPT: the user has other credentials, of another origin'}
+              result: {type: string, enum: [CREATED, UPDATED, DELETED, UNCHANGED, KEPT, RESERVED], description: 'KEPT: the user has other credentials, of another origin. RESERVED: see allow_reserved'}
     SetUserRequest:
       type: object
       additionalProperties: false
@@ -3375,6 +3376,7 @@ components:
               mechanism: {type: string, enum: [SCRAM-SHA-256, SCRAM-SHA-512]}
               iterations: {type: integer, format: int32}
               origin: {type: string, description: 'Where an import got the credentials. Absent if they were set on this cluster, and failback once the source has them too'}
+              disabled: {type: boolean, description: 'The source of a link has deleted the credentials, so they are refused here too'}
     UserList:
       type: object
       additionalProperties: false

@@ -243,6 +243,7 @@ type Credential struct {
 	Mechanism  string
 	Iterations int32
 	Origin     string // of an import; empty if it was set here
+	Disabled   bool
 }
 
 // UserChange sets the password of a user.

@@ -86,7 +86,7 @@ func importUsers(c *call) error {
 	if err != nil {
 		return err
 	}
-	origins := []string{api.OriginKRaft, api.OriginStrimzi, api.OriginJAAS, api.OriginList}
+	origins := []string{api.OriginKRaft, api.OriginZooKeeper, api.OriginStrimzi, api.OriginJAAS, api.OriginList}
 	switch n := len(rq.Data) + len(rq.Delete); {
 	case !slices.Contains(origins, rq.Origin):
 		return badRequest("The field 'origin' must be one of %s.", strings.Join(origins, ", "))
@@ -95,7 +95,7 @@ func importUsers(c *call) error {
 	}
 	results, err := c.Users.ImportUsers(c.r.Context(), rq, validateOnly)
 	for _, r := range results {
-		if r.Result != api.UserUnchanged && r.Result != api.UserKept {
+		if r.Result != api.UserUnchanged && r.Result != api.UserKept && r.Result != api.UserReserved {
 			c.audited.users = append(c.audited.users, strings.ToLower(r.Result)+" "+r.UserName)
 		}
 	}
@@ -130,7 +130,8 @@ func (c *call) userJSON(u User) api.User {
 	out := api.User{Kind: api.KindUser, Metadata: c.metadata(c.self("users", escape(u.Name)), "/user="+u.Name),
 		ClusterID: c.Cluster.ID(), UserName: u.Name, Credentials: []api.Credential{}}
 	for _, credential := range u.Credentials {
-		out.Credentials = append(out.Credentials, api.Credential{Mechanism: credential.Mechanism, Iterations: credential.Iterations, Origin: credential.Origin})
+		out.Credentials = append(out.Credentials, api.Credential{Mechanism: credential.Mechanism, Iterations: credential.Iterations, Origin: credential.Origin,
+			Disabled: credential.Disabled})
 	}
 	return out
 }

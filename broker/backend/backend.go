@@ -43,6 +43,8 @@ type Env struct {
 	HasACLs    bool
 	Configs    Configs
 	Schemas    *schema.Decoder // nil without a schema registry
+	// ReservedUsers returns the names of the super users, and of the users in sasl.jaas.config.
+	ReservedUsers func() map[string]bool
 	// Samples returns those of this broker's graphs for the day before now, oldest first.
 	Samples func(now time.Time) ([]trend.Sample, error)
 	// AlterBroker checks and changes the configs of a broker, as a Kafka request does.

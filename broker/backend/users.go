@@ -3,13 +3,15 @@ package backend
 import (
 	"cmp"
 	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/api"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // restUsers provides SCRAM credentials to the REST API, with the same data as for Kafka clients. It implements rest.Users.
@@ -27,8 +29,9 @@ func (u *restUsers) Users(ctx context.Context) ([]rest.User, error) {
 			if err != nil {
 				return nil, err
 			}
-			origin := cmp.Or(kept[meta.ScramKey{User: result.User, Mechanism: mechanism}], &meta.Scram{}).Origin
-			user.Credentials = append(user.Credentials, rest.Credential{Mechanism: mechanism, Iterations: info.Iterations, Origin: origin})
+			scram := cmp.Or(kept[meta.ScramKey{User: result.User, Mechanism: mechanism}], &meta.Scram{})
+			user.Credentials = append(user.Credentials, rest.Credential{Mechanism: mechanism, Iterations: info.Iterations, Origin: scram.Origin,
+				Disabled: scram.Disabled})
 		}
 		list = append(list, user)
 	}
@@ -54,12 +57,16 @@ func (u *restUsers) SetUser(ctx context.Context, change rest.UserChange) error {
 
 // ImportUsers implements rest.Users.
 func (u *restUsers) ImportUsers(ctx context.Context, rq api.ImportUsersRequest, validateOnly bool) ([]api.ImportResult, error) {
+	how := auth.Importing{ValidateOnly: validateOnly, Reserved: u.b.ReservedUsers()}
 	if !validateOnly {
 		if err := u.b.Metadata.Require(ctx, meta.ImportedUsers); err != nil {
 			return nil, err
 		}
+		if u.b.Metadata.Require(ctx, meta.FollowedUsers) == nil { // an import also works beside older brokers, and the check asks for another
+			how.NowMs = time.Now().UnixMilli()
+		}
 	}
-	return u.b.Security.Import(ctx, rq, validateOnly)
+	return u.b.Security.Import(ctx, rq, how)
 }
 
 // DeleteUser implements rest.Users.

@@ -21,7 +21,7 @@ func (n noUsers) Update(_ context.Context, decide func(*meta.Image) ([]meta.Chan
 
 // ImportUsers refuses what a broker refuses, and creates the others.
 func (us *Users) ImportUsers(ctx context.Context, rq api.ImportUsersRequest, validateOnly bool) ([]api.ImportResult, error) {
-	results, err := auth.NewKeeper(noUsers{}).Import(ctx, rq, validateOnly)
+	results, err := auth.NewKeeper(noUsers{}).Import(ctx, rq, auth.Importing{ValidateOnly: validateOnly})
 	for i := 0; i < len(rq.Data) && err == nil && !validateOnly; i++ {
 		err = us.SetUser(ctx, rest.UserChange{Name: rq.Data[i].UserName, Password: rq.Data[i].Password, Iterations: 4096})
 	}

@@ -1,14 +1,10 @@
 package readiness
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/hawserio/hawser/internal/brief"
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -125,52 +121,4 @@ func (f *findings) listeners(here Here, there There) {
 			"listener here accepts. Applications that do the same would need other configs.",
 			strings.Join(append([]string{link.Protocol}, link.Mechanisms...), " and "))
 	}
-}
-
-const (
-	importKRaft = "hawser user import COPY_OF_KAFKAS_METADATA_DIRECTORY"
-	importJAAS  = "hawser user import JAAS_FILE"
-)
-
-func (f *findings) users(here Here, there There) {
-	accepted := loginsOf(here.Listeners)
-	// Without a login and an authorizer here, only the configs of applications are in the way, and other findings say so.
-	guarded := here.Authorizer || len(accepted.mechanisms) > 0 || len(here.Listeners) > 0 && !accepted.open
-	severity := map[bool]string{true: Error, false: Warning}
-	refused := map[string]bool{}
-	for name, mechanisms := range there.Users {
-		missing := slices.DeleteFunc(slices.Clone(mechanisms), func(m string) bool { return slices.Contains(here.Users[name], m) })
-		switch {
-		case len(missing) == len(mechanisms):
-			f.add(severity[guarded], codeNoCredentials, "User:"+name, importKRaft, "The user has a SCRAM password on the source, but none here.")
-		case len(missing) > 0:
-			f.add(Warning, codeNoCredentials, "User:"+name, importKRaft, "The user has a password for %s on the source, but not here.", missing[0])
-		}
-		if !slices.ContainsFunc(mechanisms, func(m string) bool { return accepted.mechanisms[m] }) {
-			refused[name] = true
-		}
-	}
-	if len(refused) > 0 && len(here.Listeners) > 0 {
-		f.add(severity[guarded], "SCRAM_NOT_ENABLED", "", "add a SASL listener, and the mechanisms to sasl.enabled.mechanisms: see docs/security.md",
-			"No listener here accepts the SCRAM mechanisms of these users of the source: %s.", brief.Quoted(slices.Collect(maps.Keys(refused))))
-	}
-	// On a source with SCRAM, the other principals are often left over, and no import would bring them.
-	certain := guarded && len(there.Users) == 0 && !accepted.unnamed
-	for name := range usersWithACLs(there.ACLs) {
-		if len(there.Users[name]) == 0 && len(here.Users[name]) == 0 && !accepted.plainUsers[name] {
-			f.add(severity[certain], codeNoCredentials, "User:"+name, shellword.Command("hawser user create", name),
-				"It has ACLs on the source, but no password here. If it logs in another way, or no longer exists, acknowledge this.")
-			f.forAll(fmt.Sprintf("%s, or hawser user create for each", importJAAS))
-		}
-	}
-}
-
-func usersWithACLs(acls []plan.ACL) map[string]bool {
-	users := map[string]bool{}
-	for _, a := range acls {
-		if name, is := strings.CutPrefix(a.Principal, "User:"); is && a.Permission == "ALLOW" && name != "*" && name != "ANONYMOUS" {
-			users[name] = true
-		}
-	}
-	return users
 }

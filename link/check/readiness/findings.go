@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -56,6 +57,8 @@ type Broker struct {
 	SlowAcks                         bool              // producers wait for the bucket
 	FlushInterval                    time.Duration
 	FastAcksMax                      func() int64 // the bytes per second of the cluster
+	// ReservedUsers returns the names that an import leaves out. nil for none.
+	ReservedUsers func() map[string]bool
 	// GroupValues returns what applies to a group with these configs, by the defaults and limits of the broker. nil if those are unknown.
 	GroupValues func(set map[string]string) config.Values
 }
@@ -105,6 +108,10 @@ type Here struct {
 	Registries  Registries
 
 	GroupConfigs func(group string, there map[string]string) plan.GroupConfigs // for a name on the source
+
+	Credentials map[meta.ScramKey]*meta.Scram
+	Reserved    map[string]bool // from ReservedUsers
+	OtherLinks  map[kafka.TopicID]bool
 }
 
 // There is what the source has.

@@ -142,6 +142,7 @@ func (t *Tasks) runner(name string, conditions func() Conditions, run func(conte
 func (t *Tasks) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { t.followCommits(ctx) })
+	all.Go(func() { t.followUsers(ctx) })
 	for _, r := range t.runners.all() {
 		all.Go(func() { r.Loop(ctx) })
 	}

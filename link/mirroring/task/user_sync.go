@@ -1,0 +1,107 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// userSource is what followUsers uses of source.Cluster.
+type userSource interface {
+	ScramUsers(ctx context.Context) (map[string][]string, error)
+}
+
+// followUsers disables imported users while the source lacks them, until ctx ends. It has no state in the REST API, because the check of the
+// link reports users that cannot be listed, or that still have access.
+func (t *Tasks) followUsers(ctx context.Context) {
+	conditions := func() Conditions {
+		set := t.link.Settings()
+		return Conditions{Enabled: set.ACLs.Enabled || set.AutoCreate.Enabled, Blocked: t.blockedOrFailedOver(), Period: set.ACLs.Period}
+	}
+	run := func(ctx context.Context) Result { return Result{Err: t.syncUsers(ctx)} }
+	t.runner("UserSync", conditions, run).Loop(ctx)
+}
+
+func (t *Tasks) syncUsers(ctx context.Context) error {
+	img := t.broker.Metadata.Image()
+	here := t.importedCredentials(img)
+	if len(here) == 0 {
+		return nil
+	}
+	client, err := t.link.KnownSource()
+	src, is := client.(userSource)
+	if err != nil || !is {
+		return err
+	}
+	there, err := src.ScramUsers(ctx)
+	if err != nil {
+		return err
+	}
+	enable, disable := plan.FollowUsers(here, there)
+	if err := t.setUsers(ctx, img, enable, false); err != nil || len(disable) == 0 {
+		return err
+	}
+	again, err := src.ScramUsers(ctx) // a broker that is starting lists too few users
+	if err != nil || !maps.EqualFunc(there, again, slices.Equal) {
+		return err
+	}
+	return t.setUsers(ctx, img, disable, true)
+}
+
+func (t *Tasks) importedCredentials(img *meta.Image) (list []plan.ImportedCredential) {
+	for key, s := range img.Scrams {
+		if s.ImportedMs == 0 || s.Origin == api.OriginJAAS {
+			continue
+		}
+		list = append(list, plan.ImportedCredential{Credential: plan.Credential(key), Disabled: s.Disabled,
+			AnyMechanism: s.Origin != api.OriginKRaft && s.Origin != api.OriginZooKeeper,
+			Followed:     s.Link == t.id, Foreign: s.Link != t.id && img.Links[s.Link] != nil})
+	}
+	return list
+}
+
+// setUsers leaves out the credentials that have changed since the image compared.
+func (t *Tasks) setUsers(ctx context.Context, compared *meta.Image, list []plan.Credential, disabled bool) error {
+	for some := range slices.Chunk(list, stored.BatchMax-1) {
+		var users []string
+		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+			users = nil
+			if img.Links[t.id] == nil || !outage.FollowsSource(img, t.id) {
+				return nil, nil
+			}
+			changes := []meta.Change{meta.KeepLink(t.id)}
+			for _, c := range some {
+				next := *compared.Scrams[meta.ScramKey(c)]
+				if now := img.Scrams[meta.ScramKey(c)]; now == nil || *now != next {
+					continue
+				}
+				if next.Disabled != disabled && !slices.Contains(users, c.User) {
+					users = append(users, c.User)
+				}
+				next.Link = t.id
+				next.Disabled = disabled
+				changes = append(changes, meta.PutScram(&next))
+			}
+			return changes, nil
+		})
+		if err != nil {
+			return fmt.Errorf("store users: %w", err)
+		}
+		entry := event.AuditEntry{Verb: "sync-enable-users", Link: t.name, Users: users}
+		if disabled {
+			entry.Verb = "sync-disable-users"
+		}
+		if t.broker.Audit != nil && len(users) > 0 {
+			t.broker.Audit(entry)
+		}
+	}
+	return nil
+}
