@@ -298,10 +298,15 @@ func (k *Keeper) Remove(ctx context.Context, f Filter) ([]*meta.ACL, error) {
 	return removed, nil
 }
 
+// listedAgainMax limits how many deleted ACLs a response lists for further filters that match them.
+const listedAgainMax = 100_000
+
 // DeleteACLs implements handler.Security. As in Kafka, an ACL that matches several filters is in the result of each.
 func (k *Keeper) DeleteACLs(ctx context.Context, rq *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
 	resp := rq.ResponseKind().(*kmsg.DeleteACLsResponse)
 	var gone []*meta.ACL
+	done := map[Filter]bool{}
+	room := listedAgainMax
 	for _, in := range rq.Filters {
 		result := kmsg.NewDeleteACLsResponseResult()
 		f := Filter{
@@ -315,10 +320,18 @@ func (k *Keeper) DeleteACLs(ctx context.Context, rq *kmsg.DeleteACLsRequest) *km
 		}
 		var removed []*meta.ACL
 		if err == nil && !hasEmpty(in.ResourceName, in.Principal, in.Host) {
-			removed, err = k.Remove(ctx, f)
-			before := slices.DeleteFunc(slices.Clone(gone), func(acl *meta.ACL) bool { return !f.Matches(acl) })
-			gone = append(gone, removed...)
-			removed = append(removed, before...)
+			earlier := gone
+			if !done[f] {
+				removed, err = k.Remove(ctx, f)
+				done[f] = err == nil
+				gone = append(gone, removed...)
+			}
+			for i := 0; i < len(earlier) && room > 0; i++ {
+				if f.Matches(earlier[i]) {
+					removed = append(removed, earlier[i])
+					room--
+				}
+			}
 		}
 		result.ErrorCode, result.ErrorMessage = int16(kafka.CodeOf(err)), kafka.MessageOf(err)
 		for _, acl := range removed {

@@ -67,7 +67,7 @@ func (k *Keeper) alterQuota(ctx context.Context, entity meta.QuotaEntity, ops []
 			}
 			values[op.Key] = op.Value
 		}
-		if old := img.Quotas[entity]; old == nil && len(values) == 0 {
+		if old := img.Quotas[entity]; old == nil && len(values) == 0 || old != nil && old.Link.IsZero() && maps.Equal(old.Values, values) {
 			return nil, nil
 		}
 		return []meta.Change{meta.PutQuota(&meta.Quota{Entity: entity, Values: values})}, nil

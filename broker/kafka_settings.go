@@ -16,6 +16,7 @@ import (
 // kafkaSettings returns the settings for the Kafka listeners.
 func kafkaSettings(v config.Values) handler.Settings {
 	return handler.Settings{
+		QuarantineClients: v.List("hawser.quarantine.list.client.ids"),
 		RequestMaxBytes:   int32(v.Int("socket.request.max.bytes")),
 		QueuedMaxBytes:    max(v.Int("queued.max.request.bytes"), 0),
 		FetchMaxBytes:     int32(v.Int("fetch.max.bytes")),

@@ -197,6 +197,9 @@ func brokerOwnKeys() []Key {
 				"ssl.client.auth=required). required: always required. none: never required. Metrics have their own config, " +
 				"hawser.http.metrics.authentication.enable. Health and the API description need no " +
 				"authentication. Without an authorizer, each authenticated user has all permissions, as on the Kafka listeners."}.with(oneOf("auto", "required", "none")),
+		{Name: "hawser.quarantine.list.client.ids", Type: List, Default: "", Fixed: true,
+			Doc: "Client IDs that find quarantine topics when they list all topics. An entry can end with *, and * alone matches all clients. " +
+				"Leave out consumers that subscribe by a pattern, because they would read the quarantined records."},
 		{Name: "hawser.http.hosts", Type: List, Default: "", Fixed: true,
 			Doc: "Additional host names that clients without authentication can use for the HTTP port, such as the name of a proxy. * allows all " +
 				"names. IP addresses, the host names of this machine and its advertised names are always allowed. Other names are rejected, because a web " +

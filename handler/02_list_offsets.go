@@ -21,7 +21,7 @@ const (
 	timeEarliestPend  = -6 // v11: hawser has no tiered storage
 )
 
-// ListOffsets, key 2, versions 1-11. Finds offsets by time.
+// ListOffsets, key 2, versions 0-11. Finds offsets by time.
 //
 //	-1 is the end (the last stable offset for read_committed), with all that was acknowledged before; -2 the start, -3 the
 //	record with the largest timestamp. A time that nothing is at or after: -1/-1, no error.
@@ -111,7 +111,23 @@ func (c *call) listOffset(rq *kmsg.ListOffsetsRequest, t *meta.Topic, in *kmsg.L
 		return out
 	}
 	out.Offset, out.Timestamp, out.LeaderEpoch = int64(found.Offset), found.Timestamp, int32(found.Epoch)
+	if c.version == 0 {
+		out.OldStyleOffsets = offsetsDownFrom(p, found.Offset, in.MaxNumOffsets)
+	}
 	return out
+}
+
+// offsetsDownFrom returns the list of version 0, which falls to the log start offset. A time after all records finds the end.
+func offsetsDownFrom(p *partition.Partition, found kafka.Offset, most int32) []int64 {
+	o := p.ConsumerOffsets()
+	if found == kafka.NoOffset {
+		found = o.HighWatermark
+	}
+	list := []int64{int64(found)}
+	if o.LogStart < found {
+		list = append(list, int64(o.LogStart))
+	}
+	return list[:min(len(list), int(max(most, 0)))]
 }
 
 // debuggingReplica asks for the log end, as in Kafka. A push needs it to see that no append is still waiting for its sync (rule F1).

@@ -28,16 +28,8 @@ func metadata(ctx context.Context, c *call, rq *kmsg.MetadataRequest) (kmsg.Resp
 		return &allTopics{resp, m}, nil
 	}
 	m.listBrokers(resp)
-	seen := map[string]bool{}
 	for i := range rq.Topics {
-		in := &rq.Topics[i]
-		if in.Topic != nil && kafka.TopicID(in.TopicID).IsZero() {
-			if seen[*in.Topic] {
-				continue
-			}
-			seen[*in.Topic] = true
-		}
-		resp.Topics = append(resp.Topics, m.topic(ctx, in))
+		resp.Topics = append(resp.Topics, m.topic(ctx, &rq.Topics[i]))
 	}
 	return resp, nil
 }

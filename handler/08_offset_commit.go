@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetCommit, key 8, versions 2-10. Commits a group's offsets.
+// OffsetCommit, key 8, versions 0-10. Commits a group's offsets.
 //
 //	Unknown and forbidden partitions get their own errors. The others are committed.
 //	v5 no retention time. v6 leader epochs. v7 static members. v8 flexible encoding.

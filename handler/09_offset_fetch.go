@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetFetch, key 9, versions 1-10. Reads groups' committed offsets.
+// OffsetFetch, key 9, versions 0-10. Reads groups' committed offsets.
 //
 //	Null topics mean all that the group committed and the caller may see. A partition
 //	without a commit gets offset -1 and no error.
@@ -25,7 +25,7 @@ func offsetFetch(ctx context.Context, c *call, rq *kmsg.OffsetFetchRequest) (kms
 	return resp, nil
 }
 
-// offsetFetchOne handles versions 1-7: one group, with topics by name.
+// offsetFetchOne handles versions 0-7: one group, with topics by name.
 func (c *call) offsetFetchOne(ctx context.Context, rq *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	if !c.groupAllowed(kmsg.ACLOperationDescribe, rq.Group) {
 		return c.refuseOffsetFetch(rq, errGroupDenied)
@@ -53,7 +53,7 @@ func (c *call) offsetFetchOne(ctx context.Context, rq *kmsg.OffsetFetchRequest) 
 	return resp
 }
 
-// refuseOffsetFetch returns an error for a whole group. Version 1 has only error codes for partitions.
+// refuseOffsetFetch returns an error for a whole group. Versions 0 and 1 have only error codes for partitions.
 func (c *call) refuseOffsetFetch(rq *kmsg.OffsetFetchRequest, err error) *kmsg.OffsetFetchResponse {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	resp.ErrorCode = code(err)

@@ -19,7 +19,7 @@ const createPartitionsMax = 10_000
 // clusterMetadataTopic is the name of Apache Kafka's metadata log. As in Kafka, no topic can have it.
 const clusterMetadataTopic = "__cluster_metadata"
 
-// CreateTopics, key 19, versions 2-7. Creates topics, or mirror topics if they have the config hawser.mirror.link.
+// CreateTopics, key 19, versions 0-7. Creates topics, or mirror topics if they have the config hawser.mirror.link.
 //
 //	Each topic has its own result. validate_only changes nothing.
 //	The replication factor is at most the number of brokers. The first replica of an assignment leads the partition.

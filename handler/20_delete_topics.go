@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeleteTopics, key 20, versions 1-6. Deletes topics, their data and the groups' commits on them.
+// DeleteTopics, key 20, versions 0-6. Deletes topics, their data and the groups' commits on them.
 //
 //	Mirror topics can be deleted as any other.
 //	v4 flexible encoding. v5 messages; refused over the quota of mutations (KIP-599). v6 topic ids.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// OffsetForLeaderEpoch, key 23, versions 2-4. Says where the largest epoch that is not above the one asked for ends.
+// OffsetForLeaderEpoch, key 23, versions 0-4. Says where the largest epoch that is not above the one asked for ends.
 //
 //	Epoch and offset -1 for an epoch above the current one. The log's own epochs answer, and after a cut the cut; one that is older
 //	than all of them ended where the first begins. A failback that keeps the offsets is a cut only for links.

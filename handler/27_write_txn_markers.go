@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteTxnMarkers, key 27, versions 1-2. Writes the markers that end transactions; for brokers and the tool that aborts hanging ones.
+// WriteTxnMarkers, key 27, versions 0-2. Writes the markers that end transactions; for brokers and the tool that aborts hanging ones.
 //
 //	On a partition that is not open for producers it succeeds without writing.
 //	v2 the transaction version, which only the coordinators of Apache Kafka set (KIP-1228). It has no effect.

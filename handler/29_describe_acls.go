@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeAcls, key 29, versions 1-3. Lists the ACLs that match a filter.
+// DescribeAcls, key 29, versions 0-3. Lists the ACLs that match a filter.
 //
 //	Without an authorizer: SECURITY_DISABLED.
 //	v1 prefixed patterns. v2 flexible encoding. v3 users as resources.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CreateAcls, key 30, versions 1-3. Creates ACLs, each with its own result.
+// CreateAcls, key 30, versions 0-3. Creates ACLs, each with its own result.
 //
 //	Without an authorizer: SECURITY_DISABLED.
 //	v1 prefixed patterns. v2 flexible encoding. v3 users as resources.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DeleteAcls, key 31, versions 1-3. Deletes the ACLs that match filters, and lists them.
+// DeleteAcls, key 31, versions 0-3. Deletes the ACLs that match filters, and lists them.
 //
 //	Without an authorizer: SECURITY_DISABLED.
 //	v1 prefixed patterns. v2 flexible encoding. v3 users as resources.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// DescribeLogDirs, key 35, versions 1-5. Shows the data directory and how large each partition in it is.
+// DescribeLogDirs, key 35, versions 0-5. Shows the data directory and how large each partition in it is.
 //
 //	Null topics mean all.
 //	v2 flexible encoding. v3 a code for the whole. v4 the size of the volume. v5 whether it is cordoned, which it never is.

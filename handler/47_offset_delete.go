@@ -45,20 +45,10 @@ func offsetDelete(ctx context.Context, c *call, rq *kmsg.OffsetDeleteRequest) (k
 	}
 	resp := c.Groups.OffsetDelete(ctx, &forward)
 	if resp.ErrorCode == 0 {
-		for _, out := range refused {
-			resp.Topics = mergeDeleted(resp.Topics, out)
-		}
+		// Java clients read each topic only once.
+		resp.Topics = mergeLists(append(resp.Topics, refused...), func(t *kmsg.OffsetDeleteResponseTopic) (string, *[]kmsg.OffsetDeleteResponseTopicPartition) {
+			return t.Topic, &t.Partitions
+		})
 	}
 	return resp, nil
-}
-
-// mergeDeleted combines the partitions of a topic, because Java clients read each topic only once.
-func mergeDeleted(topics []kmsg.OffsetDeleteResponseTopic, more kmsg.OffsetDeleteResponseTopic) []kmsg.OffsetDeleteResponseTopic {
-	for i := range topics {
-		if topics[i].Topic == more.Topic {
-			topics[i].Partitions = append(topics[i].Partitions, more.Partitions...)
-			return topics
-		}
-	}
-	return append(topics, more)
 }

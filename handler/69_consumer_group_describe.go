@@ -11,17 +11,9 @@ import (
 //
 //	A group that has topics which the caller may not describe is not shown. v1 says which protocol a member speaks.
 func consumerGroupDescribe(ctx context.Context, c *call, rq *kmsg.ConsumerGroupDescribeRequest) (kmsg.Response, error) {
-	forward := *rq
-	forward.Groups = []string{}
-	denied := []kmsg.ConsumerGroupDescribeResponseGroup{}
-	for _, name := range rq.Groups {
-		if c.groupAllowed(kmsg.ACLOperationDescribe, name) {
-			forward.Groups = append(forward.Groups, name)
-			continue
-		}
-		denied = append(denied, hiddenGroup(name, errGroupDenied))
-	}
-	resp := c.Groups.ConsumerGroupDescribe(ctx, &forward)
+	var denied []string
+	rq.Groups, denied = c.splitGroups(rq.Groups)
+	resp := c.Groups.ConsumerGroupDescribe(ctx, rq)
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
 		if !c.mayDescribeMembers(out.Members) {
@@ -29,7 +21,9 @@ func consumerGroupDescribe(ctx context.Context, c *call, rq *kmsg.ConsumerGroupD
 		}
 		out.AuthorizedOperations = c.groupOperations(out.Group, rq.IncludeAuthorizedOperations && out.ErrorCode == 0)
 	}
-	resp.Groups = append(resp.Groups, denied...)
+	for _, name := range denied {
+		resp.Groups = append(resp.Groups, hiddenGroup(name, errGroupDenied))
+	}
 	return resp, nil
 }
 

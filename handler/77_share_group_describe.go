@@ -11,6 +11,8 @@ import (
 //
 //	A group that has topics which the caller may not describe is not shown.
 func shareGroupDescribe(ctx context.Context, c *call, rq *kmsg.ShareGroupDescribeRequest) (kmsg.Response, error) {
+	var denied []string
+	rq.GroupIDs, denied = c.splitGroups(rq.GroupIDs)
 	resp := c.Groups.ShareGroupDescribe(ctx, rq)
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
@@ -21,10 +23,14 @@ func shareGroupDescribe(ctx context.Context, c *call, rq *kmsg.ShareGroupDescrib
 				topics = append(topics, t.Topic)
 			}
 		}
-		if err := c.mayDescribeGroup(out.GroupID, topics); err != nil {
+		if err := c.mayDescribeTopics(topics); err != nil {
 			*out = kmsg.ShareGroupDescribeResponseGroup{GroupID: out.GroupID, ErrorCode: code(err), ErrorMessage: kafka.MessageOf(err)}
 		}
 		out.AuthorizedOperations = c.groupOperations(out.GroupID, rq.IncludeAuthorizedOperations && out.ErrorCode == 0)
+	}
+	for _, name := range denied {
+		resp.Groups = append(resp.Groups, kmsg.ShareGroupDescribeResponseGroup{GroupID: name, ErrorCode: code(errGroupDenied),
+			ErrorMessage: kafka.MessageOf(errGroupDenied), AuthorizedOperations: noAuthorizedOps})
 	}
 	return resp, nil
 }

@@ -12,6 +12,8 @@ import (
 //
 //	A group that has topics which the caller may not describe is not shown. v1 the assignor.
 func streamsGroupDescribe(ctx context.Context, c *call, rq *kmsg.StreamsGroupDescribeRequest) (kmsg.Response, error) {
+	var denied []string
+	rq.Groups, denied = c.splitGroups(rq.Groups)
 	resp := c.Groups.StreamsGroupDescribe(ctx, rq)
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
@@ -22,10 +24,14 @@ func streamsGroupDescribe(ctx context.Context, c *call, rq *kmsg.StreamsGroupDes
 					infoNames(s.StateChangelogTopics))...)
 			}
 		}
-		if err := c.mayDescribeGroup(out.Group, topics); err != nil {
+		if err := c.mayDescribeTopics(topics); err != nil {
 			*out = kmsg.StreamsGroupDescribeResponseGroup{Group: out.Group, ErrorCode: code(err), ErrorMessage: kafka.MessageOf(err)}
 		}
 		out.AuthorizedOperations = c.groupOperations(out.Group, rq.IncludeAuthorizedOperations && out.ErrorCode == 0)
+	}
+	for _, name := range denied {
+		resp.Groups = append(resp.Groups, kmsg.StreamsGroupDescribeResponseGroup{Group: name, ErrorCode: code(errGroupDenied),
+			ErrorMessage: kafka.MessageOf(errGroupDenied), AuthorizedOperations: noAuthorizedOps})
 	}
 	return resp, nil
 }

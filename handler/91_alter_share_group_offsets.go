@@ -14,6 +14,11 @@ import (
 //	It creates a group that is missing. An offset can be above the end of the log.
 func alterShareGroupOffsets(ctx context.Context, c *call, rq *kmsg.AlterShareGroupOffsetsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
+	if err := c.mayAlterShares(kmsg.ACLOperationRead, rq.GroupID); err != nil {
+		resp.ErrorCode = code(err)
+		resp.ErrorMessage = kafka.MessageOf(err)
+		return resp, nil
+	}
 	var positions []share.Position
 	for _, in := range rq.Topics {
 		topic := kmsg.NewAlterShareGroupOffsetsResponseTopic()
@@ -36,11 +41,7 @@ func alterShareGroupOffsets(ctx context.Context, c *call, rq *kmsg.AlterShareGro
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
-	err := c.mayAlterShares(kmsg.ACLOperationRead, rq.GroupID)
-	if err == nil {
-		_, err = c.Shares.States.Replace(ctx, rq.GroupID, positions)
-	}
-	if err != nil {
+	if _, err := c.Shares.States.Replace(ctx, rq.GroupID, positions); err != nil {
 		resp.Topics, resp.ErrorCode, resp.ErrorMessage = nil, code(shareAdminError(err)), kafka.MessageOf(err)
 	}
 	return resp, nil

@@ -34,7 +34,7 @@ type listingKey struct {
 	throttle        int32
 	topics, cluster bool   // with the operations that the client may do
 	principal, host string // only with ACLs
-	quarantine      bool   // with quarantine topics
+	quarantine      visibility
 }
 
 // listings are the responses that nobody has begun to build.
@@ -74,9 +74,28 @@ func (a *allTopics) key() listingKey {
 	return key
 }
 
-// listsQuarantine reports whether the client sees quarantine topics, as internal ones. Consumers match their patterns against this list, and
-// librdkafka also subscribes to internal topics. But Kafka's tools describe and delete only the topics that their Admin client finds in it.
-func (a *allTopics) listsQuarantine() bool { return strings.HasPrefix(a.m.from.ID, "adminclient-") }
+// visibility is how a client sees quarantine topics.
+type visibility int8
+
+const (
+	unlisted visibility = iota
+	listedAsInternal
+	listedAsRegular
+)
+
+// listsQuarantine hides quarantine topics by default. Consumers match their patterns against this list, and librdkafka also subscribes to
+// internal topics. But Kafka's tools describe and delete only the topics that their Admin client finds in it.
+func (a *allTopics) listsQuarantine() visibility {
+	for _, id := range a.m.Settings.QuarantineClients {
+		if prefix, is := strings.CutSuffix(id, "*"); id == a.m.from.ID || is && strings.HasPrefix(a.m.from.ID, prefix) {
+			return listedAsRegular
+		}
+	}
+	if strings.HasPrefix(a.m.from.ID, "adminclient-") {
+		return listedAsInternal
+	}
+	return unlisted
+}
 
 // writeTo implements streamed.
 func (a *allTopics) writeTo(c *conn, correlationID int32) error {
@@ -113,10 +132,11 @@ func (a *allTopics) encode() []byte {
 	a.m.listBrokers(a.MetadataResponse)
 	topics := a.m.Topics.All()
 	a.Topics = make([]kmsg.MetadataResponseTopic, 0, len(topics))
+	shown := a.listsQuarantine()
 	for _, t := range topics {
-		if quarantine := meta.IsQuarantine(t.Name); (!quarantine || a.listsQuarantine()) && a.m.topicAllowed(kmsg.ACLOperationDescribe, t.Name) {
+		if quarantine := meta.IsQuarantine(t.Name); (!quarantine || shown != unlisted) && a.m.topicAllowed(kmsg.ACLOperationDescribe, t.Name) {
 			one := a.m.describe(t)
-			one.IsInternal = one.IsInternal || quarantine
+			one.IsInternal = one.IsInternal || quarantine && shown == listedAsInternal
 			a.Topics = append(a.Topics, one)
 		}
 	}

@@ -294,16 +294,16 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 		}
 		return fmt.Errorf("API key %d version %d is not supported", h.Key, h.Version)
 	}
-	if err := c.account(h, rest); err != nil {
+	if err := c.login.check(h.Key, c.server.Now()); err != nil {
+		return err
+	}
+	if err := c.account(rq, rest); err != nil {
 		return err
 	}
 	if err := wire.Decode(rq, rest); err != nil {
 		return err
 	}
-	if err := c.checkElements(h, rq); err != nil {
-		return err
-	}
-	if err := c.login.check(h.Key, c.server.Now()); err != nil {
+	if err := dropRepeats(rq); err != nil {
 		return err
 	}
 	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, clientID: h.ClientID, size: c.size,

@@ -66,6 +66,8 @@ type Deps struct {
 // Settings has the broker configs that the server uses. The zero value of a field means Kafka's default, unless its comment says
 // otherwise.
 type Settings struct {
+	QuarantineClients []string // hawser.quarantine.list.client.ids
+
 	RequestMaxBytes int32          // socket.request.max.bytes
 	QueuedMaxBytes  int64          // queued.max.request.bytes: of all large requests together; zero: 512 MiB
 	FetchMaxBytes   int32          // fetch.max.bytes: of one response

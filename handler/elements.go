@@ -2,16 +2,18 @@ package handler
 
 import (
 	"fmt"
-	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka/wire"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
 	// elementsMax limits how many elements (topics, partitions, groups, names and so on) a request can have. 16 MiB have room for
 	// millions of short names, and the response needs hundreds of bytes for each. One request could otherwise use all memory.
 	elementsMax = 100_000
+	// nameBytesMax limits wire.Size.NameBytes. It is enough for elementsMax partitions of topics with the longest valid names.
+	nameBytesMax = elementsMax * 256
 	// laidOut is the factor between the size of a request without records and the memory for it. Decoded lists of short names need
 	// this much or more.
 	laidOut = 8
@@ -26,68 +28,34 @@ const (
 	countedLeast = 16 << 10
 )
 
-// account checks the bytes of a request before they are decoded. It reserves memory for them from the memory of all requests, and
-// rejects a Produce request with too many lists.
-func (c *conn) account(h wire.Header, rest []byte) error {
-	if h.Key == kmsg.Produce.Int16() {
-		if len(rest) <= elementsMax {
-			return nil
-		}
-		return wire.CheckProduce(rest, h.Version, elementsMax)
-	}
-	if len(rest) < laidOutLeast {
-		return nil
-	}
-	return c.reserve(int(min(laidOut*int64(len(rest)), c.server.Settings.QueuedMaxBytes/2)))
-}
-
-// checkElements rejects a request with too many elements, and reserves memory for the response to others.
-func (c *conn) checkElements(h wire.Header, rq kmsg.Request) error {
-	if c.size < countedLeast || h.Key == kmsg.Produce.Int16() {
+// account checks the bytes of a request before they are decoded. It rejects too many elements, and reserves memory for the decoded request
+// and its response from the memory of all requests.
+func (c *conn) account(rq kmsg.Request, rest []byte) error {
+	if len(rest) < countedLeast {
 		return nil
 	}
 	most, cost := elementsMax, int64(elementCost)
-	if h.Key == kmsg.DescribeConfigs.Int16() {
+	if rq.Key() == kmsg.DescribeConfigs.Int16() {
 		most, cost = configsMax, configsCost
 	}
-	left := most
-	if !within(reflect.ValueOf(rq).Elem(), &left) {
-		return fmt.Errorf("a request of API key %d has more than %d elements. Split it into several requests", h.Key, most)
-	}
-	need := min(int64(most-left)*cost, c.server.Settings.QueuedMaxBytes/2)
-	if need <= c.held.bytes {
+	size, err := wire.Measure(rq, rest, most)
+	switch {
+	case err != nil:
+		return err
+	case size.Elements > most:
+		return fmt.Errorf("a request of API key %d has more than %d elements. Split it into several requests", rq.Key(), most)
+	case size.NameBytes > nameBytesMax:
+		return fmt.Errorf("a request of API key %d has too many elements for such long names. Split it into several requests", rq.Key())
+	case rq.Key() == kmsg.Produce.Int16():
 		return nil
 	}
-	return c.reserve(int(need - c.held.bytes))
-}
-
-// within subtracts the elements of all lists in a request from left. It returns false if left is used up.
-func within(v reflect.Value, left *int) bool {
-	switch v.Kind() {
-	case reflect.Pointer:
-		return v.IsNil() || within(v.Elem(), left)
-	case reflect.Struct:
-		for i := range v.NumField() {
-			if v.Type().Field(i).IsExported() && !within(v.Field(i), left) {
-				return false
-			}
-		}
-	case reflect.Slice:
-		element := v.Type().Elem().Kind()
-		if element == reflect.Uint8 {
-			return true
-		}
-		*left -= v.Len()
-		if *left < 0 {
-			return false
-		}
-		if element == reflect.Struct || element == reflect.Pointer || element == reflect.Slice {
-			for i := range v.Len() {
-				if !within(v.Index(i), left) {
-					return false
-				}
-			}
-		}
+	limit := c.server.Settings.QueuedMaxBytes / 2
+	need := min(int64(size.Elements)*cost+laidOut*size.NameBytes, limit) - c.held.bytes
+	if len(rest) >= laidOutLeast {
+		need = max(need, min(laidOut*int64(len(rest)), limit))
 	}
-	return true
+	if need <= 0 {
+		return nil
+	}
+	return c.reserve(int(need))
 }

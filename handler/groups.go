@@ -46,11 +46,20 @@ func (c *call) mayJoin(group string, topics []string) error {
 	return nil
 }
 
-// mayDescribeGroup returns an error if the caller may not see a group that has these topics.
-func (c *call) mayDescribeGroup(group string, topics []string) error {
-	if !c.groupAllowed(kmsg.ACLOperationDescribe, group) {
-		return errGroupDenied
+// splitGroups separates the groups that the caller may describe from the others.
+func (c *call) splitGroups(names []string) (allowed, denied []string) {
+	for _, name := range names {
+		if c.groupAllowed(kmsg.ACLOperationDescribe, name) {
+			allowed = append(allowed, name)
+		} else {
+			denied = append(denied, name)
+		}
 	}
+	return allowed, denied
+}
+
+// mayDescribeTopics returns an error if the caller may not see a group that has these topics.
+func (c *call) mayDescribeTopics(topics []string) error {
 	for _, topic := range topics {
 		if !c.topicAllowed(kmsg.ACLOperationDescribe, topic) {
 			return errGroupTopicsDenied

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -24,7 +25,9 @@ type userSource interface {
 func (t *Tasks) followUsers(ctx context.Context) {
 	conditions := func() Conditions {
 		set := t.link.Settings()
-		return Conditions{Enabled: set.ACLs.Enabled || set.AutoCreate.Enabled, Blocked: t.blockedOrFailedOver(), Period: set.ACLs.Period}
+		link := t.broker.Metadata.Image().Links[t.id]
+		enabled := set.ACLs.Enabled || link != nil && settings.Protecting(link)
+		return Conditions{Enabled: enabled, Blocked: t.blockedOrFailedOver(), Period: set.ACLs.Period}
 	}
 	run := func(ctx context.Context) Result { return Result{Err: t.syncUsers(ctx)} }
 	t.runner("UserSync", conditions, run).Loop(ctx)

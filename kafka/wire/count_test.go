@@ -36,45 +36,47 @@ func produceBody(version int16, topics, partitions int) []byte {
 	return rq.AppendTo(body)
 }
 
-func TestProduceIsWalkedBeforeItIsLaidOut(t *testing.T) {
+func TestARequestIsMeasuredBeforeItIsDecoded(t *testing.T) {
 	for version := range kmsg.NewPtrProduceRequest().MaxVersion() + 1 {
+		rq := &kmsg.ProduceRequest{Version: version}
 		body := produceBody(version, 3, 5)
-		if err := wire.CheckProduce(body, version, 18); err != nil {
-			t.Errorf("version %d: %v", version, err)
+		want := 18
+		if rq.IsFlexible() {
+			want++
 		}
-		if err := wire.CheckProduce(body, version, 17); !errors.Is(err, wire.ErrMalformed) {
-			t.Errorf("version %d, 18 topics and partitions where 17 are taken: %v", version, err)
+		if size, err := wire.Measure(rq, body, 100); err != nil || size.Elements != want {
+			t.Errorf("version %d: %+v, %v", version, size, err)
 		}
-		for cut := range len(body) - 1 {
-			err := wire.CheckProduce(body[:cut], version, 18)
-			if err == nil {
-				t.Errorf("version %d cut to %d bytes of %d passes", version, cut, len(body))
-				break
+		if size, _ := wire.Measure(rq, body, 5); size.Elements <= 5 {
+			t.Errorf("version %d is within a limit of 5: %+v", version, size)
+		}
+		for cut := range len(body) {
+			if _, err := wire.Measure(rq, body[:cut], 100); !errors.Is(err, wire.ErrMalformed) {
+				t.Fatalf("version %d cut to %d bytes of %d passes", version, cut, len(body))
 			}
 		}
 	}
 }
 
-// FuzzCheckProduce looks for bytes that decode and do not pass, or that take long.
-func FuzzCheckProduce(f *testing.F) {
+// FuzzMeasure looks for bytes that decode to more elements than were counted.
+func FuzzMeasure(f *testing.F) {
 	for _, version := range []int16{0, 3, 9, 12, 13} {
 		f.Add(produceBody(version, 2, 2), version)
 	}
 	f.Fuzz(func(t *testing.T, body []byte, version int16) {
-		rq := kmsg.NewPtrProduceRequest()
+		rq := &kmsg.ProduceRequest{Version: version}
 		if version < 0 || version > rq.MaxVersion() {
 			return
 		}
-		rq.SetVersion(version)
-		walked := wire.CheckProduce(body, version, 1000)
-		if decoded := wire.Decode(rq, body); decoded == nil && walked != nil {
-			named := 0
-			for _, topic := range rq.Topics {
-				named += 1 + len(topic.Partitions)
-			}
-			if named <= 1000 {
-				t.Fatalf("version %d decodes and does not pass: %v", version, walked)
-			}
+		size, err := wire.Measure(rq, body, 1000)
+		if err != nil || size.Elements > 1000 || wire.Decode(rq, body) != nil {
+			return
+		}
+		for _, topic := range rq.Topics {
+			size.Elements -= 1 + len(topic.Partitions)
+		}
+		if size.Elements < 0 {
+			t.Fatalf("version %d has %d elements more than were counted", version, -size.Elements)
 		}
 	})
 }
