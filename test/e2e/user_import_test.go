@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -79,9 +80,23 @@ func TestUserImport_FromTheFilesOfKafka(t *testing.T) {
 	h.Start()
 	h.says(0, "user import "+k.nodes[0].properties+" "+data+" --prune", "Users: 3 unchanged, 1 kept")
 
+	// The link follows a user from the first run that finds it, so Kafka may have to delete it more than once.
+	h.says(0, "link create prod --sync-acls --config acl.sync.ms=1000 --source-bootstrap-server "+k.Bootstrap())
+	shop := as("shop", "shop-secret").AsSha512Mechanism()
+	eventually.Within(t, pushPatience, "a user that Kafka has deleted is disabled", func() (bool, string) {
+		scramUser(t, source, "shop", "shop-secret")
+		time.Sleep(2 * time.Second)
+		remove("shop", kadm.ScramSha512)
+		time.Sleep(2 * time.Second)
+		list := h.says(0, "user list -o json")
+		return strings.Contains(list, `"disabled"`) && !logsIn(shop), list
+	})
+	scramUser(t, source, "shop", "shop-secret")
+	eventually.True(t, "it logs in when Kafka has it again", func() bool { return logsIn(shop) })
+
 	audit, err := os.ReadFile(filepath.Join(h.data(), "audit.log"))
 	fatal(t, err)
-	wantText(t, string(audit), `"verb":"import-users"`, "created shop", "deleted later-gone")
+	wantText(t, string(audit), `"verb":"import-users"`, "created shop", "deleted later-gone", "sync-disable-users")
 	log, err := os.ReadFile(h.logPath())
 	fatal(t, err)
 	if all := string(audit) + string(log) + h.says(0, "export") + h.says(0, "user list -o json"); strings.Contains(all, "plain-secret") || strings.Contains(all, "stored_key") {
