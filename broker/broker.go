@@ -82,6 +82,7 @@ type Config struct {
 type Broker struct {
 	cfg          Config
 	shown        atomic.Pointer[map[string]string] // the settings as clients see them. The HTTP address comes when other parts already run
+	lastStatic   atomic.Pointer[staticConfigs]
 	values       config.Values
 	log          *slog.Logger
 	lock         *os.File // holds the data directory
@@ -399,9 +400,8 @@ func (b *Broker) raiseProducerIDs(ctx context.Context) error {
 	return b.meta.RaiseProducerIDs(ctx, highest)
 }
 
-func (b *Broker) openGroups(ctx context.Context) error {
-	v := b.values
-	b.groups = group.New(group.Config{
+func (b *Broker) groupConfig(v config.Values) group.Config {
+	return group.Config{
 		SessionMin:       v.Millis("group.min.session.timeout.ms"),
 		SessionMax:       v.Millis("group.max.session.timeout.ms"),
 		InitialDelay:     v.Millis("group.initial.rebalance.delay.ms"),
@@ -415,7 +415,12 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		Migration:        group.Migration(strings.ToLower(v.Text("group.consumer.migration.policy"))),
 		ClassicOnly:      !slices.Contains(v.List("group.coordinator.rebalance.protocols"), "consumer"),
 		Logger:           b.log,
-	}, group.Env{
+	}
+}
+
+func (b *Broker) openGroups(ctx context.Context) error {
+	b.groups = group.New(b.static().groups, group.Env{
+		Limits:            func() *group.Config { return &b.static().groups },
 		Alive:             b.alive(),
 		DeleteShareState:  func(ctx context.Context, id string) error { return b.shares.States.Delete(ctx, id, nil) },
 		OffsetsPartition:  b.topics.OffsetsPartition,
@@ -516,35 +521,36 @@ func (b *Broker) openKafka(context.Context) error {
 	near, stopNear := b.startNearby()
 	defer b.onClose(stopNear) // registered last, so it runs before the listeners shut down
 	b.kafka = handler.NewServer(handler.Deps{
-		ClusterID:    b.ClusterID(),
-		NodeID:       b.cfg.NodeID,
-		Rack:         b.values.Text("broker.rack"),
-		Settings:     kafkaSettings((&configs{b}).values()),
-		Topics:       b.topics,
-		Partition:    find,
-		Cluster:      b.view,
-		Coordinators: b.topics,
-		Moves:        moving,
-		Nearby:       near,
-		Groups:       b.groups,
-		Shares:       &handler.Shares{Leader: b.shares.Leader, States: b.shares.States, Lags: b.backend.ShareLags},
-		Configs:      &configs{b},
-		ProducerID:   b.ids.Next,
-		CommitFirst:  b.bucket != nil,
-		LogDir:       handler.LogDir{Path: b.cfg.Dir, Space: volumeSpace(b.cfg.Dir)},
-		Mirrors:      &mirrors{b},
-		Clients:      movingClients{b.links, b},
-		Peers:        b.allLinks,
-		Calls:        b.calls,
-		OffsetsSet:   b.links.OffsetsSet,
-		Transactions: transactions{b.txns},
-		Authorizer:   b.authorizer(),
-		Security:     b.keeper,
-		Quotas:       auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
-		Audit:        b.recordCommand,
-		Observe:      b.cfg.clone.observer(),
-		Logger:       b.log,
-		LogLevel:     b.cfg.LogLevel,
+		ClusterID:     b.ClusterID(),
+		NodeID:        b.cfg.NodeID,
+		Rack:          b.values.Text("broker.rack"),
+		Settings:      kafkaSettings((&configs{b}).values()),
+		TopicSettings: func() *handler.Settings { return &b.static().kafka },
+		Topics:        b.topics,
+		Partition:     find,
+		Cluster:       b.view,
+		Coordinators:  b.topics,
+		Moves:         moving,
+		Nearby:        near,
+		Groups:        b.groups,
+		Shares:        &handler.Shares{Leader: b.shares.Leader, States: b.shares.States, Lags: b.backend.ShareLags},
+		Configs:       &configs{b},
+		ProducerID:    b.ids.Next,
+		CommitFirst:   b.bucket != nil,
+		LogDir:        handler.LogDir{Path: b.cfg.Dir, Space: volumeSpace(b.cfg.Dir)},
+		Mirrors:       &mirrors{b},
+		Clients:       movingClients{b.links, b},
+		Peers:         b.allLinks,
+		Calls:         b.calls,
+		OffsetsSet:    b.links.OffsetsSet,
+		Transactions:  transactions{b.txns},
+		Authorizer:    b.authorizer(),
+		Security:      b.keeper,
+		Quotas:        auth.NewLimiter(b.meta.Image, limiterConfig(b.values)),
+		Audit:         b.recordCommand,
+		Observe:       b.cfg.clone.observer(),
+		Logger:        b.log,
+		LogLevel:      b.cfg.LogLevel,
 
 		StoppedBrokers: b.meta.StoppedMembers,
 	})

@@ -54,8 +54,8 @@ func (b *Broker) openCertificates(context.Context) error {
 func (b *Broker) lookAtCertificates(now time.Time) {
 	ends := map[string]time.Time{}
 	for _, g := range b.guards {
-		if end := g.certificateEnd(); !end.IsZero() {
-			ends["listener "+g.listener] = end
+		if leaf := g.certificate(); leaf != nil {
+			ends["listener "+g.listener] = leaf.NotAfter
 		}
 	}
 	for name, end := range b.links.Certificates() {

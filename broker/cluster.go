@@ -242,7 +242,7 @@ func (b *Broker) followCreated(old, now *meta.Image) {
 }
 
 func sameConfigs(old, now *meta.Image, node string) bool {
-	for _, entity := range []string{"", node} {
+	for _, entity := range []string{"", node, takenEntity} {
 		if !sameTexts(old.Configs[entity], now.Configs[entity]) {
 			return false
 		}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/broker/topics"
@@ -21,8 +20,8 @@ type configs struct{ b *Broker }
 
 // Broker implements handler.Configs.
 func (c *configs) Broker() (node, cluster, static map[string]string) {
-	all := c.b.meta.Image().Configs
-	return all[strconv.Itoa(int(c.b.cfg.NodeID))], all[""], *c.b.shown.Load()
+	node, cluster, _ = c.b.ownConfigs()
+	return node, cluster, c.b.static().all
 }
 
 // values returns all broker configs, including dynamic ones.

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/handler"
@@ -24,6 +23,9 @@ func (b *Broker) forChecks() readiness.Broker {
 		FlushInterval:    b.values.Millis("hawser.store.flush.interval.ms"),
 		FastAcksMax:      b.fastAcksMax,
 		GroupValues:      b.groupValues,
+		Configs:          b.standbyConfigs,
+		StoreConfigs:     b.takeOver,
+		CountBrokers:     b.countBrokers,
 	}
 }
 
@@ -39,7 +41,10 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 			if !strings.EqualFold(g.listener, l.Name) {
 				continue
 			}
-			one.Expires = g.certificateEnd()
+			one.Leaf = g.certificate()
+			if one.Leaf != nil {
+				one.Expires = one.Leaf.NotAfter
+			}
 			if logins := g.logins.Load(); logins != nil {
 				one.Mechanisms, one.PlainUsers = logins.Mechanisms(), logins.PlainUsers()
 			}
@@ -49,19 +54,19 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 	return list
 }
 
-// certificateEnd returns when the certificate of the listener expires, or zero if it has none.
-func (g *guard) certificateEnd() time.Time {
+// certificate returns the certificate of the listener, or nil if it has none.
+func (g *guard) certificate() *x509.Certificate {
 	made := g.tls.Load()
 	if made == nil || made.GetCertificate == nil {
-		return time.Time{}
+		return nil
 	}
 	pair, err := made.GetCertificate(&tls.ClientHelloInfo{})
 	if err != nil || len(pair.Certificate) == 0 {
-		return time.Time{}
+		return nil
 	}
 	leaf, err := x509.ParseCertificate(pair.Certificate[0])
 	if err != nil {
-		return time.Time{}
+		return nil
 	}
-	return leaf.NotAfter
+	return leaf
 }

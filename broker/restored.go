@@ -40,7 +40,8 @@ func reviewRestore(report recovery.Report, settings map[string]string) recovery.
 	if img := report.Image; img != nil && img.Restore != nil {
 		report.Waiting = api.RestoreMessages(restored.Waiting(img))
 		if !img.Restore.Started {
-			report.Expiring = api.RestoreMessages(restored.Expiring(img, config.TopicDefaults(img.Configs[""], settings), time.Now()))
+			static := config.Standby{File: settings, Taken: img.Configs[takenEntity]}.Static()
+			report.Expiring = api.RestoreMessages(restored.Expiring(img, config.TopicDefaults(img.Configs[""], static), time.Now()))
 		}
 	}
 	return report

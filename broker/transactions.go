@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
@@ -31,11 +32,8 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 		env.Peers = b.peers
 		env.Elsewhere = b.router.Elsewhere
 	}
-	b.txns = txn.New(txn.Config{
-		MaxTimeout:   b.values.Millis("transaction.max.timeout.ms"),
-		IDExpiration: b.values.Millis("transactional.id.expiration.ms"),
-		Logger:       b.log,
-	}, env)
+	env.Limits = func() *txn.Config { return &b.static().txns }
+	b.txns = txn.New(b.static().txns, env)
 	b.onClose(func() error { b.txns.Close(); return nil })
 	load := b.txns.Load
 	if b.mover != nil {
@@ -45,6 +43,10 @@ func (b *Broker) openTransactions(ctx context.Context) error {
 		return fmt.Errorf("load transactions: %w", err)
 	}
 	return nil
+}
+
+func (b *Broker) txnConfig(v config.Values) txn.Config {
+	return txn.Config{MaxTimeout: v.Millis("transaction.max.timeout.ms"), IDExpiration: v.Millis("transactional.id.expiration.ms"), Logger: b.log}
 }
 
 // groupPartition returns the partition of the offsets topic for a group. A single broker creates the topic when it first writes to it.

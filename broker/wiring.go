@@ -36,6 +36,7 @@ func (b *Broker) topicsEnv() topics.Env {
 		NodeID:        b.cfg.NodeID,
 		Values:        b.values,
 		Configs:       (&configs{b}).Broker,
+		OwnConfigs:    b.ownConfigs,
 		Shared:        b.view != nil,
 		Metadata:      b.meta,
 		Update:        b.router.Announced().Update,

@@ -165,7 +165,7 @@ func (t *Table) checkOne(name, value string) *Fault {
 }
 
 func (t *Table) unknown(name string) string {
-	if t.kind == "broker" && KafkaOnly(name) {
+	if t.kind == "broker" && kafkaOnly(t, name) {
 		return "Apache Kafka config " + name + " is not supported and cannot be set"
 	}
 	text := fmt.Sprintf("Unknown %s config name: %.200s", t.kind, name)

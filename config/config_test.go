@@ -74,8 +74,9 @@ func TestTablesAgreeWithKafka(t *testing.T) {
 			t.Errorf("%s has default %q (unset: %v), in Kafka %q", name, k.Default, k.Unset, def)
 		}
 	}
-	const since41 = 4 // errors.deadletterqueue.group.enable, max.decompressed.message.bytes and remote.copy.lag.*
-	if topics+since41 != len(config.Topic.Keys()) {
+	const since41 = 4  // errors.deadletterqueue.group.enable, max.decompressed.message.bytes and remote.copy.lag.*
+	const before40 = 3 // those of topic_older.go
+	if topics+since41+before40 != len(config.Topic.Keys()) {
 		t.Errorf("%d of our %d topic keys are Kafka's", topics, len(config.Topic.Keys()))
 	}
 }
@@ -84,7 +85,7 @@ func TestTablesAgreeWithKafka(t *testing.T) {
 // code uses the key, its description must say that it has no effect.
 func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"broker", "broker/*", "cluster/moves", "handler", "partition", "link", "link/remote/settings", "link/mirroring/task", "cli", "cmd/hawser"} {
+	for _, dir := range []string{"broker", "broker/*", "cluster/moves", "handler", "partition", "link", "link/remote/settings", "link/mirroring/task", "cli", "cmd/hawser", "manifest"} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatal(dir, err)
@@ -102,7 +103,7 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 	}
 	// These keys are read by a part of their name, by the rules of the table, or through flags.
 	elsewhere := []string{"controller.quota.window.", "hawser.metadata.ssl.", "hawser.schema.registry.", "log.retention.hours", "log.retention.minutes",
-		"log.roll.hours", "remote.storage.enable",
+		"log.roll.hours", "message.timestamp.difference.max.ms",
 		"controller.listener.names", "process.roles"}
 	read := func(name string) bool { return strings.Contains(code.String(), strconv.Quote(name)) }
 	for _, k := range config.Link.Keys() {
@@ -203,7 +204,7 @@ func TestCheckReturnsAllErrors(t *testing.T) {
 	for _, want := range []string{
 		"Unknown topic config name: retenton.ms (did you mean retention.ms?)",
 		`Invalid value "-2" for configuration retention.ms: Value must be at least -1`,
-		"segment.bytes: Value must be at least 1048576",
+		"segment.bytes: Value must be at least 14",
 		`"remove" is not`, "preallocate: Expected value to be either true or false",
 		"compression.type: String must be one of: uncompressed, zstd, lz4, snappy, gzip, producer",
 		"flush.ms: Not a number of type LONG",

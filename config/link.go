@@ -389,16 +389,15 @@ func checkClusterID(text string) error {
 
 // checkInclude requires the configs that are always copied, like Confluent Platform, and finds typing errors.
 func checkInclude(text string) error {
-	const older = "message.timestamp.difference.max.ms"
 	list := splitList(text)
 	for _, name := range list {
 		_, known := Topic.Key(name)
-		if !known && name != older && name != "replication.factor" && !strings.HasPrefix(name, "confluent.") {
+		if !known && name != "replication.factor" && !strings.HasPrefix(name, "confluent.") {
 			return errorf("%s", Topic.unknown(name))
 		}
 	}
 	for _, name := range AlwaysSynced() {
-		stood := slices.Contains(list, older) && strings.HasPrefix(name, "message.timestamp.") && name != "message.timestamp.type"
+		stood := slices.Contains(list, timestampDifference) && strings.HasPrefix(name, "message.timestamp.") && name != "message.timestamp.type"
 		if !stood && !slices.Contains(list, name) {
 			return errorf("%s is always synced and must be in the list, and also %s", name, strings.Join(AlwaysSynced(), ", "))
 		}

@@ -1,9 +1,7 @@
 package config
 
 import (
-	_ "embed"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -89,31 +87,4 @@ func (v Values) layered(name string) string {
 		return ""
 	}
 	return v.Text(name)
-}
-
-//go:embed kafka_only.txt
-var kafkaOnlyText string
-
-var kafkaOnly = sync.OnceValue(func() map[string]bool {
-	set := map[string]bool{}
-	for _, name := range strings.Fields(kafkaOnlyText) {
-		set[name] = true
-	}
-	return set
-})
-
-// KafkaOnly reports whether a broker config of Apache Kafka, up to 4.4, has no meaning in hawser. A server.properties file for Kafka can
-// contain it, so the broker ignores it with a message.
-func KafkaOnly(name string) bool {
-	if kafkaOnly()[name] {
-		return true
-	}
-	rest, of := strings.CutPrefix(name, listenerPrefix)
-	for of {
-		_, rest, of = strings.Cut(rest, ".")
-		if of && perListener(rest) && kafkaOnly()[rest] {
-			return true
-		}
-	}
-	return false
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,9 +14,9 @@ const (
 	noEndD = math.MaxInt64
 )
 
-// topicKeys are the topic configs of Apache Kafka 4.4.
+// topicKeys are the topic configs of Apache Kafka 2.8 to 4.4.
 func topicKeys() []Key {
-	return idled(append(topicLogKeys(), topicOtherKeys()...))
+	return idled(slices.Concat(topicLogKeys(), topicOtherKeys(), topicOlderKeys()))
 }
 
 func topicLogKeys() []Key {
@@ -51,8 +52,9 @@ func topicLogKeys() []Key {
 		Key{Name: "retention.ms", Type: Long, Default: week, BrokerKey: "log.retention.ms",
 			Doc: "Time in ms to keep records with cleanup.policy delete, measured from the newest timestamp of their segment. -1 keeps records " +
 				"without a time limit."}.with(atLeast(-1)),
-		Key{Name: "segment.bytes", Type: Int, Default: "1073741824", BrokerKey: "log.segment.bytes",
-			Doc: "Size of a segment file in bytes. Retention and compaction work on whole segments."}.with(atLeast(1 << 20)),
+		Key{Name: "segment.bytes", Type: Int, Default: "1073741824", BrokerKey: "log.segment.bytes", ValueLevel: segmentBytesLevel,
+			Doc: "Size of a segment file in bytes. Retention and compaction work on whole segments. A value below 1048576 counts as 1048576."}.
+			with(atLeast(14)),
 		Key{Name: "segment.index.bytes", Type: Int, Default: "10485760", BrokerKey: "log.index.size.max.bytes",
 			Doc: "Maximum size of the offset index of a segment in bytes. When the index is full, a new segment is started."}.with(atLeast(4)),
 		Key{Name: "segment.jitter.ms", Type: Long, Default: "0", BrokerKey: "log.roll.jitter.ms",
@@ -104,8 +106,7 @@ func topicOtherKeys() []Key {
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."},
 		{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser has no tiered storage."},
-		Key{Name: "remote.storage.enable", Type: Bool, Default: "false",
-			Doc: "hawser does not support Kafka's tiered storage. The only valid value is false."}.with(oneOf("false")),
+		{Name: "remote.storage.enable", Type: Bool, Default: "false", Idle: true, Doc: noTiers, ValueLevel: remoteStorageLevel},
 		{Name: "unclean.leader.election.enable", Type: Bool, Default: "false", BrokerKey: "unclean.leader.election.enable",
 			Doc: "No effect. Accepted for compatibility with Kafka. hawser never elects a leader that lacks acknowledged records."},
 	}

@@ -159,7 +159,7 @@ func (c *Coordinator) mayCommit(a *asked, transactional bool) kafka.ErrorCode {
 	if _, _, ok := c.env.Bounds(a.tp); !ok {
 		return kafka.UnknownTopicOrPartition
 	}
-	if a.metadata != nil && len(*a.metadata) > c.cfg.MetadataMaxBytes {
+	if a.metadata != nil && len(*a.metadata) > c.config().MetadataMaxBytes {
 		return kafka.OffsetMetadataTooLarge
 	}
 	if c.env.Refuse != nil {

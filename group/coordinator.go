@@ -141,7 +141,7 @@ func (c *Coordinator) start(g *group) {
 		g.core = rebalance.Restore(c.limits(), snapshotOf(g.loaded), now)
 		var out rebalance.Out
 		// Without a leader, a downgrade was stored, but not its rebalance.
-		if g.loaded.Leader == nil || len(g.loaded.Members) > c.cfg.MaxSize {
+		if g.loaded.Leader == nil || len(g.loaded.Members) > c.config().MaxSize {
 			out = g.core.Rebalance(now)
 		}
 		c.carryOut(g, out)
@@ -157,7 +157,7 @@ func (c *Coordinator) stop(g *group) {
 }
 
 func (c *Coordinator) limits() rebalance.Limits {
-	return rebalance.Limits{InitialDelay: c.cfg.InitialDelay, NewMemberTimeout: newMemberTimeout, MaxSize: c.cfg.MaxSize,
+	return rebalance.Limits{InitialDelay: c.config().InitialDelay, NewMemberTimeout: newMemberTimeout, MaxSize: c.config().MaxSize,
 		MaxPending: maxPending}
 }
 

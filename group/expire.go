@@ -14,13 +14,13 @@ const expireEvery = 10 * time.Minute
 
 // expireRegularly starts the check for expired offsets, once.
 func (c *Coordinator) expireRegularly() {
-	if c.cfg.OffsetsRetention > 0 {
+	if c.config().OffsetsRetention > 0 {
 		c.expiring.Do(func() { c.work.Go(c.expireForEver) })
 	}
 }
 
 func (c *Coordinator) expireForEver() {
-	ticker := time.NewTicker(min(expireEvery, max(c.cfg.OffsetsRetention/2, time.Second)))
+	ticker := time.NewTicker(min(expireEvery, max(c.config().OffsetsRetention/2, time.Second)))
 	defer ticker.Stop()
 	for {
 		select {
@@ -94,7 +94,7 @@ const seenStored = 16
 
 // unstored reports whether an offset must be written again, with the time of its last sync.
 func (c *Coordinator) unstored(found commit) bool {
-	return found.expires < 0 && time.Duration(found.seen-found.at)*time.Millisecond >= c.cfg.OffsetsRetention/seenStored
+	return found.expires < 0 && time.Duration(found.seen-found.at)*time.Millisecond >= c.config().OffsetsRetention/seenStored
 }
 
 func (c *Coordinator) outlived(found commit, since, now time.Time) bool {
@@ -104,5 +104,5 @@ func (c *Coordinator) outlived(found commit, since, now time.Time) bool {
 	if at := time.UnixMilli(max(found.at, found.seen)); since.Before(at) {
 		since = at
 	}
-	return now.Sub(since) >= c.cfg.OffsetsRetention
+	return now.Sub(since) >= c.config().OffsetsRetention
 }

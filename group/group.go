@@ -32,6 +32,8 @@ type Config struct {
 
 // Env is what the coordinator needs from the broker.
 type Env struct {
+	// Limits returns the present times and sizes, which replace those of the start. It can be nil.
+	Limits func() *Config
 	// Alive is as in package coordinator.
 	Alive func() bool
 	// OffsetsPartition returns partition n of the offsets topic, and creates it if necessary.
@@ -90,4 +92,11 @@ type Synced struct {
 	TopicPartition kafka.TopicPartition
 	Offset         kafka.Offset
 	Metadata       string
+}
+
+func (c *Coordinator) config() *Config {
+	if c.env.Limits == nil {
+		return &c.cfg
+	}
+	return c.env.Limits()
 }

@@ -189,12 +189,12 @@ func (c *Coordinator) configs(id string) config.Values {
 }
 
 func (c *Coordinator) limitsOf(kind Kind, id string) rebalance.ConsumerLimits {
-	limits := rebalance.ConsumerLimits{Session: c.configs(id).Millis(string(kind) + ".session.timeout.ms"), MaxSize: c.cfg.ConsumerMaxSize}
+	limits := rebalance.ConsumerLimits{Session: c.configs(id).Millis(string(kind) + ".session.timeout.ms"), MaxSize: c.config().ConsumerMaxSize}
 	switch kind {
 	case KindShare:
-		limits.MaxSize = c.cfg.ShareMaxSize
+		limits.MaxSize = c.config().ShareMaxSize
 	case KindStreams:
-		limits.MaxSize = c.cfg.StreamsMaxSize
+		limits.MaxSize = c.config().StreamsMaxSize
 	}
 	return limits
 }

@@ -27,7 +27,7 @@ func (c *Coordinator) JoinGroup(ctx context.Context, from Client, rq *kmsg.JoinG
 		return fail(kafka.InvalidGroupID)
 	case !storable(rq):
 		return fail(kafka.InvalidRequest)
-	case session < c.cfg.SessionMin || session > c.cfg.SessionMax:
+	case session < c.config().SessionMin || session > c.config().SessionMax:
 		return fail(kafka.InvalidSessionTimeout)
 	}
 	find := c.table.Find

@@ -85,7 +85,7 @@ var (
 
 // upgrade converts the members of a classic group to members of the consumer protocol.
 func (c *Coordinator) upgrade(g *group, image *meta.Image) ([]rebalance.Upgraded, error) {
-	if !c.cfg.Migration.up() || g.core.ProtocolType() != consumerProtocol || len(g.core.Members()) > c.cfg.ConsumerMaxSize {
+	if !c.cfg.Migration.up() || g.core.ProtocolType() != consumerProtocol || len(g.core.Members()) > c.config().ConsumerMaxSize {
 		return nil, errNoUpgrade
 	}
 	owned := map[kafka.PartitionID]bool{}

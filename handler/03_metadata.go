@@ -95,7 +95,7 @@ func (m *describing) find(ctx context.Context, in *kmsg.MetadataRequestTopic) (*
 	if t := m.Topics.ByName(name); t != nil {
 		return t, nil
 	}
-	if !m.Settings.AutoCreateTopics || m.version >= 4 && !m.rq.AllowAutoTopicCreation || kafka.IsInternal(name) {
+	if !m.TopicSettings().AutoCreateTopics || m.version >= 4 && !m.rq.AllowAutoTopicCreation || kafka.IsInternal(name) {
 		if err := kafka.CheckTopicName(name); err != nil {
 			return nil, err
 		}
@@ -116,11 +116,11 @@ func (m *describing) create(ctx context.Context, name string) (*meta.Topic, erro
 	if t := m.Topics.ByName(name); t != nil { // another request has created it meanwhile
 		return t, nil
 	}
-	if err := m.mutate(int(m.Settings.NumPartitions), quota.Permissive); err != nil {
+	if err := m.mutate(int(m.TopicSettings().NumPartitions), quota.Permissive); err != nil {
 		return nil, err
 	}
 	t, err := m.Topics.Create(ctx, NewTopic{
-		Name: name, Partitions: m.Settings.NumPartitions, ReplicationFactor: m.Settings.ReplicationFactor, Implicit: true,
+		Name: name, Partitions: m.TopicSettings().NumPartitions, ReplicationFactor: m.TopicSettings().ReplicationFactor, Implicit: true,
 	})
 	if kafka.CodeOf(err) == kafka.TopicAlreadyExists {
 		if t := m.Topics.ByName(name); t != nil {

@@ -177,10 +177,10 @@ func (c *call) counts(in *kmsg.CreateTopicsRequestTopic) (int32, int16, []int32,
 	}
 	count, factor := in.NumPartitions, in.ReplicationFactor
 	if count == -1 {
-		count = c.Settings.NumPartitions
+		count = c.TopicSettings().NumPartitions
 	}
 	if factor == -1 {
-		factor = c.Settings.ReplicationFactor
+		factor = c.TopicSettings().ReplicationFactor
 	}
 	places := c.places()
 	brokers := len(places.live) + len(places.stopped)

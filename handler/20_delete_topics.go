@@ -60,9 +60,9 @@ func deleteTopics(ctx context.Context, c *call, rq *kmsg.DeleteTopicsRequest) (k
 func (c *call) deleteTopic(ctx context.Context, in *kmsg.DeleteTopicsRequestTopic) error {
 	mode, name, id := byName, "", kafka.TopicID(in.TopicID)
 	switch {
-	case c.Settings.NoDeleteTopics && c.version < 3:
+	case c.TopicSettings().NoDeleteTopics && c.version < 3:
 		return kafka.Errorf(kafka.InvalidRequest, "Topic deletion is disabled.")
-	case c.Settings.NoDeleteTopics:
+	case c.TopicSettings().NoDeleteTopics:
 		return kafka.Errorf(kafka.TopicDeletionDisabled, "Topic deletion is disabled.")
 	case in.Topic != nil && !id.IsZero():
 		return kafka.Errorf(kafka.InvalidRequest, "You may not specify both topic name and topic id.")

@@ -23,7 +23,9 @@ type Deps struct {
 	NodeID    int32
 	Rack      string // "" for none
 	Settings  Settings
-	Topics    Topics
+	// TopicSettings returns the present settings for creating and deleting topics. If it is nil, those of Settings stay.
+	TopicSettings func() *Settings
+	Topics        Topics
 	// StoppedBrokers lists the brokers that do not run and were not removed. It can be nil.
 	StoppedBrokers func() []meta.Member
 	// Cluster knows the other brokers; nil: there are none. Coordinators goes with it.

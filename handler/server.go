@@ -77,6 +77,9 @@ func NewServer(d Deps) *Server {
 		d.Logger = slog.New(slog.DiscardHandler)
 	}
 	d.Settings = d.Settings.withDefaults()
+	if d.TopicSettings == nil {
+		d.TopicSettings = func() *Settings { return &d.Settings }
+	}
 	s := &Server{Deps: d, table: newTable(&d), conns: map[*conn]struct{}{}, perIP: map[string]int{}}
 	s.counters = newCounters(s.table)
 	s.sessions = newSessionCache(d.Settings.FetchSessions, d.Now)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -65,6 +66,7 @@ func canMirror(link *meta.Link) bool {
 
 func (r *runner) newChecker() *readiness.Checker {
 	return &readiness.Checker{Here: r.knownHere, Schemas: r.schemas.Check, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
+		TryAdmin: func(ctx context.Context) error { return r.whole.TryStoredAdmin(ctx) },
 		Source: func() (readiness.Source, error) {
 			if problem, is := r.remote.Blocked(); is {
 				return nil, errors.New(problem.Text)
@@ -98,7 +100,7 @@ func (r *runner) knownHere() readiness.Here {
 	for _, a := range img.ACLs {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
-	maps.Copy(here.ACLs, stored.Locks(img, r.id)) // they must not be here
+	here.Locks = stored.Locks(img, r.id)
 	r.addUsers(&here, img)
 	if here.ClientListeners != nil {
 		here.Listeners = here.ClientListeners()
@@ -116,6 +118,12 @@ func (r *runner) knownHere() readiness.Here {
 	registries := settings.SchemasOf(link)
 	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != ""}
 	here.Clients = r.checkedClients(img, link)
+	here.Protecting = settings.Protecting(link)
+	here.Shared = servesOthers(img, link)
+	if c := settings.ClientsOf(link.Configs); c.Address() != "" {
+		listener, _ := clients.ListenerFor(link, r.ls.env.Listeners()) // Clients has the error
+		here.Route = readiness.BootstrapRoute{Address: c.Address(), Listener: listener, Servers: c.Servers()}
+	}
 	here.Login.Listener = settings.Entrance(link).Link
 	if strings.HasPrefix(here.Login.Protocol, "SASL") {
 		here.Login.Mechanisms = []string{settings.Value(link.Configs, "sasl.mechanism")}
@@ -142,6 +150,26 @@ func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
 	for id := range img.Links {
 		here.OtherLinks[id] = id != r.id
 	}
+}
+
+// servesOthers reports whether anything but the copy of a link's source depends on the broker configs of this cluster.
+func servesOthers(img *meta.Image, link *meta.Link) bool {
+	for _, other := range img.Links {
+		synced := plan.Synced(settings.SyncedConfigs(other))
+		ownRetention := slices.ContainsFunc(config.DefaultSynced(), func(name string) bool { return !slices.Contains(synced, name) })
+		if canMirror(other) && (other.RemoteClusterID != link.RemoteClusterID || ownRetention) {
+			return true
+		}
+	}
+	for id, topic := range img.Topics {
+		m := img.Mirrors[id]
+		_, hasRetention := topic.Configs["retention.ms"]
+		isCopy := m != nil && stored.NewMirror(m, nil).State.Live() && hasRetention
+		if !isCopy && !meta.IsOwnTopic(topic.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // addMirrors adds the mirror topics of all links to the same cluster.

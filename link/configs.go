@@ -94,6 +94,9 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	ls.env.Events.Emit(event.LinkConfigsChanged{Link: name, Names: names})
 	if r := ls.runner(rec.ID); r != nil {
 		r.hurry()
+		if !settings.SameConnection(settings.All(rec), settings.All(next)) || slices.Contains(names, settings.KeyClientListener) {
+			r.checker.Hurry()
+		}
 	}
 	return nil
 }

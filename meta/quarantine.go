@@ -32,3 +32,6 @@ func (img *Image) OriginalOf(quarantine string) (name string, known bool) {
 	}
 	return name, err != nil || id.String() != name || img.TopicByName(name) != nil
 }
+
+// IsOwnTopic reports whether hawser has created a topic for itself.
+func IsOwnTopic(name string) bool { return kafka.IsInternal(name) || IsQuarantine(name) }

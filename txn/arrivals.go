@@ -164,7 +164,7 @@ func (c *Coordinator) takeOver(ctx context.Context, id string, who identity, tra
 		return identity{}, code
 	}
 	if timeoutMs == 0 {
-		timeoutMs = int32(c.cfg.MaxTimeout.Milliseconds()) // a shorter one could abort all of its transactions
+		timeoutMs = int32(c.config().MaxTimeout.Milliseconds()) // a shorter one could abort all of its transactions
 	}
 	got, end := identity{e.t.producer, e.t.epoch}, e.End
 	switch {

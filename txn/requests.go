@@ -39,7 +39,7 @@ func (c *Coordinator) initProducer(ctx context.Context, rq *kmsg.InitProducerIDR
 		return identity{}, code
 	case *rq.TransactionalID == "" || len(*rq.TransactionalID) > idMax:
 		return identity{}, kafka.InvalidRequest
-	case timeout <= 0 || timeout > c.cfg.MaxTimeout:
+	case timeout <= 0 || timeout > c.config().MaxTimeout:
 		return identity{}, kafka.InvalidTransactionTimeout
 	}
 	var expected *identity

@@ -47,13 +47,13 @@ func (c *Coordinator) timedOut(e *entry) {
 
 // expireRegularly starts the check for expired IDs, once.
 func (c *Coordinator) expireRegularly() {
-	if c.cfg.IDExpiration > 0 {
+	if c.config().IDExpiration > 0 {
 		c.expiring.Do(func() { c.work.Go(c.expireForEver) })
 	}
 }
 
 func (c *Coordinator) expireForEver() {
-	ticker := time.NewTicker(min(expireEvery, max(c.cfg.IDExpiration/2, time.Second)))
+	ticker := time.NewTicker(min(expireEvery, max(c.config().IDExpiration/2, time.Second)))
 	defer ticker.Stop()
 	for {
 		select {
@@ -74,7 +74,7 @@ func (c *Coordinator) expire(now time.Time) {
 			continue
 		}
 		idle := now.Sub(time.UnixMilli(e.t.updatedMs))
-		if e.t.state != Ongoing && !e.t.state.preparing() && e.t.state != Dead && idle >= c.cfg.IDExpiration {
+		if e.t.state != Ongoing && !e.t.state.preparing() && e.t.state != Dead && idle >= c.config().IDExpiration {
 			if err := c.write(e.shard.Life, e, nil); err != nil && !errors.Is(err, context.Canceled) {
 				c.log.Error("cannot delete an expired transactional id", "transactional_id", e.ID, "error", err)
 			}

@@ -46,6 +46,8 @@ type Peers interface {
 
 // Env is what the coordinator needs from the broker.
 type Env struct {
+	// Limits returns the present times and sizes, which replace those of the start. It can be nil.
+	Limits func() *Config
 	// StatePartition returns partition n of the transaction state topic, and creates it if necessary.
 	StatePartition func(ctx context.Context, n int32) (*partition.Partition, error)
 	// StatePartitions returns the current or future number of partitions of the transaction state topic.
@@ -116,4 +118,11 @@ func New(cfg Config, env Env) *Coordinator {
 			return func(ctx context.Context) error { return p.WaitSynced(ctx, appended.Next) }, nil
 		},
 	})
+}
+
+func (c *Coordinator) config() *Config {
+	if c.env.Limits == nil {
+		return &c.cfg
+	}
+	return c.env.Limits()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
 )
@@ -88,10 +89,11 @@ func (t *restTopics) CreateTopic(ctx context.Context, spec rest.TopicSpec) (rest
 	if err := config.Topic.Check(spec.Configs); err != nil {
 		return rest.Topic{}, kafka.Errorf(kafka.InvalidConfig, "%v", err)
 	}
+	defaults := config.Broker.Values(t.b.Configs.Broker())
 	wanted := handler.NewTopic{
 		Name: spec.Name, Configs: spec.Configs,
-		Partitions:        cmp.Or(spec.Partitions, int32(t.b.Values.Int("num.partitions"))),
-		ReplicationFactor: int16(cmp.Or(int64(spec.ReplicationFactor), t.b.Values.Int("default.replication.factor"))),
+		Partitions:        cmp.Or(spec.Partitions, int32(defaults.Int("num.partitions"))),
+		ReplicationFactor: int16(cmp.Or(int64(spec.ReplicationFactor), defaults.Int("default.replication.factor"))),
 	}
 	if wanted.Partitions < 1 {
 		return rest.Topic{}, kafka.Errorf(kafka.InvalidPartitions, "Number of partitions must be larger than 0.")
@@ -116,7 +118,11 @@ func (t *restTopics) DeleteTopic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if !t.b.Values.Bool("delete.topic.enable") {
+	values := config.Broker.Values(t.b.Configs.Broker())
+	if m := t.b.Metadata.Image().Mirrors[topic.ID]; meta.IsOwnTopic(name) || m != nil && stored.NewMirror(m, nil).State.Live() {
+		values = t.b.Values // a config of the source must not keep the operator from removing copies
+	}
+	if !values.Bool("delete.topic.enable") {
 		return kafka.Errorf(kafka.TopicDeletionDisabled, "Topic deletion is disabled; set delete.topic.enable=true to allow it.")
 	}
 	if kafka.IsInternal(name) {
@@ -173,6 +179,9 @@ func (t *restTopics) entries(set map[string]string) []rest.TopicConfig {
 	for _, key := range config.Topic.Keys() {
 		entry := rest.TopicConfig{Name: key.Name, Sensitive: key.Sensitive, ReadOnly: key.Fixed}
 		value, ok := set[key.Name]
+		if !ok && key.Internal && key.Name != "internal.segment.bytes" { // programs may expect that one in the list
+			continue
+		}
 		addLayer(&entry, key.Name, "DYNAMIC_TOPIC_CONFIG", value, ok)
 		if key.BrokerKey != "" {
 			addBrokerLayers(&entry, key.BrokerKey, node, cluster, static)

@@ -36,6 +36,8 @@ type Env struct {
 	// Values are the broker configs at the start. Configs returns them with the dynamic ones, which are the defaults of topics.
 	Values  config.Values
 	Configs func() (node, cluster, static map[string]string)
+	// OwnConfigs is Configs without those that were taken over from a source. It can be nil.
+	OwnConfigs func() (node, cluster, static map[string]string)
 	// Shared is true if other brokers can lead partitions.
 	Shared   bool
 	Metadata *meta.Meta
@@ -172,7 +174,10 @@ func (t *Topics) Values(set map[string]string) config.Values {
 // topicConfig returns the topic configs that partitions need.
 func (t *Topics) topicConfig(topic *meta.Topic) partition.TopicConfig {
 	v := t.Values(topic.Configs)
-	segment := v.Int("segment.bytes")
+	if t.env.OwnConfigs != nil && meta.IsOwnTopic(topic.Name) { // the limits of a source are for its applications
+		v = config.Topic.Values(topic.Configs, config.TopicDefaults(t.env.OwnConfigs()))
+	}
+	segment := max(v.Int("segment.bytes"), config.SegmentBytesMin)
 	if v.Set("internal.segment.bytes") {
 		segment = v.Int("internal.segment.bytes")
 	}
@@ -184,8 +189,8 @@ func (t *Topics) topicConfig(topic *meta.Topic) partition.TopicConfig {
 		},
 		MaxMessageBytes:      int(v.Int("max.message.bytes")),
 		LogAppendTime:        v.Text("message.timestamp.type") == "LogAppendTime",
-		TimestampBeforeMaxMs: v.Int("message.timestamp.before.max.ms"),
-		TimestampAfterMaxMs:  v.Int("message.timestamp.after.max.ms"),
+		TimestampBeforeMaxMs: v.TimestampLimit(topic.Configs, "message.timestamp.before.max.ms"),
+		TimestampAfterMaxMs:  v.TimestampLimit(topic.Configs, "message.timestamp.after.max.ms"),
 		Compression:          v.Text("compression.type"),
 		Compacted:            slices.Contains(v.List("cleanup.policy"), "compact"),
 		Retain:               retainPolicy(v),

@@ -28,7 +28,7 @@ func (h *Hawser) waitFindings(want ...string) (code int) {
 			return false, out
 		}
 		var got []string
-		always := []string{"SLOW_ACKS", "NO_RECOVERY_WINDOW", "NOT_REHEARSED"}
+		always := []string{"SLOW_ACKS", "NO_RECOVERY_WINDOW", "NOT_REHEARSED", "CONFIG_DIFFERS", "CONFIG_HIDDEN"}
 		for _, f := range report.Findings {
 			if !f.Acknowledged && !slices.Contains(always, f.Code) && (f.Code != "SAME_BROKER_ID" || len(h.others) == 0) {
 				got = append(got, strings.TrimSuffix(f.Code+":"+f.Subject, ":"))

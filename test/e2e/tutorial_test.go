@@ -30,7 +30,9 @@ func TestTutorial(t *testing.T) {
 	const path = "../../docs/tutorial.md"
 	page, err := os.ReadFile(path)
 	fatal(t, err)
-	k, h, s := NewKafka(t, KafkaOptions{Brokers: 1}), StartHawser(t), newShell(t)
+	// --protect would list the configs of the tests that the reader's Kafka does not have.
+	defaults := []string{"auto.create.topics.enable=true", "group.initial.rebalance.delay.ms=3000", "message.max.bytes=1048588"}
+	k, h, s := NewKafka(t, KafkaOptions{Brokers: 1, Properties: defaults}), StartHawser(t), newShell(t)
 	s.addKafkaTool("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand")
 	s.env = append(s.env, "HAWSER_REST_URL="+h.HTTP)
 	run := func(command string) (string, error) {

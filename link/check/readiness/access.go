@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"crypto/x509"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ type Listener struct {
 	Mechanisms []string  // of SASL
 	PlainUsers []string  // in its sasl.jaas.config
 	Expires    time.Time // when its certificate ends; zero for none
+	Leaf       *x509.Certificate
 }
 
 func hasLogin(l plan.Listener) bool {
@@ -42,6 +44,11 @@ func loginsOf(listeners []Listener) logins {
 		}
 	}
 	return all
+}
+
+// withoutLocks leaves out the ACLs that fences and failbacks have created on the source.
+func (h Here) withoutLocks(acls []plan.ACL) []plan.ACL {
+	return slices.DeleteFunc(slices.Clone(acls), func(a plan.ACL) bool { return h.Locks[a] })
 }
 
 func (f *findings) acls(here Here, there There) {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/rest/api"
@@ -54,7 +55,10 @@ type Checker struct {
 	Logger  *slog.Logger
 	// Settings returns check.interval.ms and check.acknowledged.
 	Settings func() (every time.Duration, acknowledged []string)
+	// TryAdmin returns an error unless the stored admin credentials could fence the source.
+	TryAdmin func(context.Context) error
 
+	due     atomic.Bool
 	reading sync.Mutex // held during a check. It guards busiest
 	busiest busiest
 
@@ -78,17 +82,21 @@ func (c *Checker) Run(ctx context.Context) {
 		if report, _ := c.Last(); report.Open(Error) > 0 {
 			every = min(every, againAfter)
 		}
-		if every > 0 && time.Since(last) >= every {
+		if every > 0 && (c.due.Load() || time.Since(last) >= every) {
 			c.Check(ctx)
 			last = time.Now()
 		}
 	}
 }
 
+// Hurry has Run check within seconds, after a change that may have broken something.
+func (c *Checker) Hurry() { c.due.Store(true) }
+
 // Check reads the source, and compares it with this cluster. If the source cannot be read, it compares what it has read before.
 func (c *Checker) Check(ctx context.Context) Report {
 	c.reading.Lock()
 	defer c.reading.Unlock()
+	c.due.Store(false)
 	bounded, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()
 	src, err := c.Source()
@@ -97,12 +105,16 @@ func (c *Checker) Check(ctx context.Context) Report {
 		return c.compare(here, err)
 	}
 	there, err := read(bounded, src, here)
+	if err == nil {
+		there.AdminProblem, err = c.adminProblem(ctx, src, here.Failback)
+	}
 	if err != nil {
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
 	}
 	if c.Schemas != nil {
 		there.Schemas = c.Schemas(ctx)
 	}
+	c.followLimits(ctx, here, there)
 	there.Traffic = c.busiest.with(here)
 	c.mu.Lock()
 	c.there, c.read = there, here.Now
@@ -112,6 +124,20 @@ func (c *Checker) Check(ctx context.Context) Report {
 		c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)
 	}
 	return report
+}
+
+// adminProblem returns an error if the whole source has failed meanwhile, which says nothing about the credentials.
+func (c *Checker) adminProblem(ctx context.Context, src Source, way Failback) (problem string, err error) {
+	if !way.HasAdmin || way.ByAgents && !way.HasAgent {
+		return "", nil
+	}
+	if refused := c.TryAdmin(ctx); refused != nil {
+		ctx, cancel := context.WithTimeout(ctx, readMax)
+		defer cancel()
+		problem = refused.Error()
+		_, err = src.Probe(ctx)
+	}
+	return problem, err
 }
 
 // Current compares this cluster, as it is now, with what was last read of the source. It never waits for the source. It returns false

@@ -3,6 +3,8 @@ package readiness
 
 import (
 	"cmp"
+	"context"
+	"crypto/x509"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,6 +63,11 @@ type Broker struct {
 	ReservedUsers func() map[string]bool
 	// GroupValues returns what applies to a group with these configs, by the defaults and limits of the broker. nil if those are unknown.
 	GroupValues func(set map[string]string) config.Values
+	// Configs is nil if they are unknown. StoreConfigs adds to those that were taken over.
+	Configs      func() config.Standby
+	StoreConfigs func(ctx context.Context, changes map[string]string) error
+	// CountBrokers also reports whether a broker is too old to apply such configs.
+	CountBrokers func() (n int, ignoring bool)
 }
 
 // Mirror is a topic that follows its source, over this link or another one to the same cluster.
@@ -112,6 +119,11 @@ type Here struct {
 	Credentials map[meta.ScramKey]*meta.Scram
 	Reserved    map[string]bool // from ReservedUsers
 	OtherLinks  map[kafka.TopicID]bool
+
+	Protecting bool // the link is meant to be a standby
+	Shared     bool // as in config.Scope
+	Locks      map[plan.ACL]bool
+	Route      BootstrapRoute
 }
 
 // There is what the source has.
@@ -134,6 +146,9 @@ type There struct {
 
 	GroupConfigs map[string]map[string]string // of the synced groups that have some
 	Unsupported  source.Unsupported
+	Brokers      Brokers
+	Certificates map[string]*x509.Certificate // of the servers behind the bootstrap address
+	AdminProblem string                       // why the stored admin credentials do not work
 }
 
 type findings []Finding
@@ -179,6 +194,14 @@ func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 }
 
 func find(here Here, there There) (f findings) {
+	there.ACLs = here.withoutLocks(there.ACLs)
+	f.brokerConfigs(here, there)
+	f.sourceListeners(here, there)
+	f.authorizer(here, there)
+	f.requests(there)
+	f.quotaTotals(here, there)
+	f.bootstrapCertificates(here, there)
+	f.adminLogin(here, there)
 	f.topics(here, there)
 	f.groups(here, there)
 	f.shareGroups(here, there)
@@ -323,6 +346,10 @@ func (f *findings) quotas(here Here, there There) {
 
 func (f *findings) cluster(here Here, there There) {
 	for part, why := range there.Unread {
+		if part == partCertificates {
+			f.add(Warning, "NOT_CHECKED", part, "check that client.bootstrap.servers names listeners with TLS", "%s", why)
+			continue
+		}
 		severity := Warning
 		if part == partTopics || part == partGroups || part == partACLs {
 			severity = Error

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -19,7 +20,10 @@ type Source interface {
 	Listed(kinds ...string) []string
 	Shares(ctx context.Context, groups, topics []string) (map[string]source.Shares, error)
 	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]source.TopicConfigs, error)
-	Unsupported(ctx context.Context) (source.Unsupported, error)
+	BrokerConfigs(ctx context.Context, brokers []source.Broker) (config.Described, error)
+	ServesOldFormats(ctx context.Context) (bool, error)
+	MayDescribeTransaction(ctx context.Context, id string) (bool, error)
+	Unsupported(ctx context.Context, configs config.Described) (source.Unsupported, error)
 	Quotas(ctx context.Context) (plan.Quotas, error)
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 	TopicBytes(ctx context.Context) (map[string]int64, error)
@@ -62,6 +66,7 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 	note(partGroups, readGroups(ctx, src, &there))
 	note("group configs", readGroupConfigs(ctx, src, here, &there))
 	there.ACLs, err = src.ACLs(ctx)
+	there.ACLs = here.withoutLocks(there.ACLs) // they may be gone at the next comparison
 	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled
 	note(partACLs, err)
 	if kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed { // the same permission lists all groups and the users
@@ -75,9 +80,10 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 	}
 	there.Quotas, err = src.Quotas(ctx)
 	note("quotas", err)
-	if err == nil { // the same permission
-		there.Unsupported, err = src.Unsupported(ctx)
-		note("broker configs", err)
+	note(partBrokerConfigs, readBrokers(ctx, src, here, &there))
+	if here.bootstrapCertificate() != nil {
+		there.Certificates, err = readCertificates(ctx, here.Route)
+		note(partCertificates, err)
 	}
 	if here.OneDisk {
 		there.Bytes, err = src.TopicBytes(ctx)

@@ -21,7 +21,7 @@ const busyMost = 0.5
 // Failback is what a check knows of the way back without the source.
 type Failback struct {
 	Planned  bool // the way back is a failback, and not a restore
-	HasAdmin bool // it has credentials of its own, which a check does not use
+	HasAdmin bool // it has credentials of its own
 	// ByAgents says that the link opens no connections, and HasAgent that an agent allows writes.
 	ByAgents, HasAgent bool
 	Trials             Trials
@@ -142,6 +142,13 @@ func (f *findings) failback(here Here, there There) {
 		f.add(Warning, "FAILBACK_TOO_SLOW", topic, "run hawser agent --link "+shellword.Quote(here.Link)+" --allow-writes beside the source: see "+
 			"docs/agent.md", "A partition gets %.1f commits per second. At a round trip of %v, a failback copies at most %.1f. It would take longer "+
 			"than the outage, or never catch up.", commits, trip.Round(100*time.Microsecond), 0.5/trip.Seconds())
+	}
+}
+
+func (f *findings) adminLogin(here Here, there There) {
+	if here.Failback.HasAdmin && there.AdminProblem != "" {
+		f.add(Error, "ADMIN_LOGIN_FAILS", "", here.update("--admin-config", "FILE"), "The stored admin credentials do not work on the source: %s. "+
+			"A failover could not fence it, so both clusters would accept writes.", strings.TrimSuffix(there.AdminProblem, "."))
 	}
 }
 

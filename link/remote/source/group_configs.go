@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 )
@@ -115,17 +116,10 @@ type Unsupported struct {
 	Subscriptions                    []string // for the metrics of clients
 }
 
-// Unsupported reads the configs of one broker. It does not list delegation tokens, because that response has their secrets.
-func (c *Cluster) Unsupported(ctx context.Context) (u Unsupported, _ error) {
-	const twoPhase, tokenKey = "transaction.two.phase.commit.enable", "delegation.token.secret.key"
-	r, err := c.brokerConfigs(ctx, twoPhase, tokenKey)
-	if err != nil {
-		return u, err
-	}
-	for _, config := range r.Configs {
-		u.TwoPhaseCommit = u.TwoPhaseCommit || config.Name == twoPhase && orEmpty(config.Value) == "true"
-		u.DelegationTokens = u.DelegationTokens || config.Name == tokenKey && config.Source != kmsg.ConfigSourceDefaultConfig
-	}
+// Unsupported gets the result of BrokerConfigs. It does not list delegation tokens, because that response has their secrets.
+func (c *Cluster) Unsupported(ctx context.Context, configs config.Described) (u Unsupported, _ error) {
+	u.TwoPhaseCommit = configs["transaction.two.phase.commit.enable"].Value == "true"
+	u.DelegationTokens = configs["delegation.token.secret.key"].Set || configs["delegation.token.master.key"].Set
 	support, _, err := c.groupSupport(ctx)
 	if err == nil && support.ListsConfigs {
 		u.Subscriptions, err = c.configResources(ctx, kmsg.ConfigResourceTypeClientMetrics)

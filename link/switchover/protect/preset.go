@@ -11,9 +11,9 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -52,15 +52,9 @@ func (r *Runner) Protect(ctx context.Context, rq Request) (api.Protection, error
 	return done, r.replaceAdmin(ctx, rq.Admin)
 }
 
-// inventory is what a preset reads of the source.
-type inventory interface {
-	source.Client
-	Quotas(ctx context.Context) (plan.Quotas, error)
-}
-
 func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, done *api.Protection) error {
 	client, err := r.Remote.Source()
-	src, is := client.(inventory)
+	src, is := client.(readiness.Source)
 	if err == nil && is {
 		_, err = src.Probe(ctx)
 	}
@@ -104,6 +98,11 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	all := settings.All(link)
 	maps.Copy(all, set)
 	describe(&meta.Link{Name: link.Name, Configs: all}, done)
+	if taken, err := r.Checker.TakeOver(ctx, src, rq.ValidateOnly); err != nil {
+		done.NotSet = append(done.NotSet, "Limits and defaults of the source's brokers: "+explain.Sentence(err.Error()))
+	} else if len(taken) > 0 {
+		done.Set = append(done.Set, "Takes over these broker configs of the source: "+strings.Join(taken, ", ")+".")
+	}
 	if settings.Admin(link) == nil && len(rq.Admin) == 0 {
 		if denied, err := deniedTo(ctx, client); can.ACLs && err == nil && slices.Contains(denied, string(source.Alter)) {
 			done.NotSet = append(done.NotSet, "Credentials for the fence and the failback: the link's user is read-only. Add --admin-config now, or "+
@@ -207,8 +206,21 @@ func (r *Runner) tryAdmin(ctx context.Context, configs map[string]string, done *
 		done.Warnings = append(done.Warnings, fmt.Sprintf("The credentials of --admin-config lack READ, WRITE, DESCRIBE_CONFIGS or ALTER_CONFIGS on %s: "+
 			"%s. A failback needs them.", explain.Count(len(lacking), "topic"), explain.List(lacking)))
 	}
-	done.Set = append(done.Set, "Has tested credentials for the fence and the failback, and stores them encrypted. Only those commands use them.")
+	done.Set = append(done.Set, "Has tested credentials for the fence and the failback, and stores them encrypted. The check tests them regularly.")
 	return nil
+}
+
+// TryStoredAdmin returns an error unless the stored credentials could fence the source now. It only reads.
+func (r *Runner) TryStoredAdmin(ctx context.Context) error {
+	return r.withAdmin(ctx, nil, func(ctx context.Context, a admin) error {
+		if _, err := a.Probe(ctx); err != nil {
+			return err
+		}
+		if denied, _ := a.Denied(ctx); slices.Contains(denied, string(source.Alter)) { // before Kafka 2.8, it is unknown
+			return errors.New("they need ALTER and DESCRIBE on the cluster")
+		}
+		return nil
+	})
 }
 
 // replaceAdmin stores credentials for good, or removes them.

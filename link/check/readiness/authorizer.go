@@ -1,0 +1,128 @@
+package readiness
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// The same ACLs allow the same only if the authorizers agree on everything else. None of that is taken over, because it would widen access.
+
+const (
+	keyUnlisted   = "allow.everyone.if.no.acl.found"
+	keySuperUsers = "super.users"
+	keyAuthorizer = "authorizer.class.name"
+)
+
+// aclAuthorizers decide by nothing but ACLs and the two configs above.
+var aclAuthorizers = []string{"", config.StandardAuthorizer, "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
+
+// readUnlisted finds out whether the source allows what has no ACL. Kafka hides that value, so it tries with a transactional ID that has none.
+func readUnlisted(ctx context.Context, src Source, here Here, there There) *bool {
+	shown := there.Brokers.Configs[keyUnlisted]
+	if !shown.Hidden && (shown.Value != "" || there.Brokers.Configs.Complete()) {
+		return new(strings.EqualFold(shown.Value, "true"))
+	}
+	listed := slices.ContainsFunc(there.ACLs, func(a plan.ACL) bool {
+		return a.ResourceType == "TRANSACTIONAL_ID" && (a.Resource == "*" || strings.HasPrefix(probeName, a.Resource))
+	})
+	if listed || there.Open || there.Unread[partACLs] != "" || here.Failback.ByAgents { // an agent does not pass the request
+		return nil
+	}
+	allowed, err := src.MayDescribeTransaction(ctx, probeName)
+	if err != nil {
+		return nil
+	}
+	if allowed {
+		if denied, err := src.Denied(ctx); err != nil || !slices.Contains(denied, "CLUSTER_ACTION") { // it may be a super user
+			return nil
+		}
+	}
+	return &allowed
+}
+
+func (f *findings) authorizer(here Here, there There) {
+	if there.Open || there.Brokers.Count == 0 || here.Configs == nil {
+		return
+	}
+	described := there.Brokers.Configs
+	if !here.Authorizer {
+		if len(there.ACLs) == 0 && described[keyAuthorizer].Value != "" { // with ACLs, NO_AUTHORIZER says it
+			f.add(Warning, codeConfigDiffers, keyAuthorizer, addLine+line(keyAuthorizer, config.StandardAuthorizer),
+				"The source has an authorizer. This cluster has none, so every client could do everything.")
+		}
+		return
+	}
+	own := here.Configs()
+	ours := strconv.FormatBool(here.AllowsUnlisted)
+	switch theirs := there.Brokers.AllowsUnlisted; {
+	case theirs != nil && *theirs != here.AllowsUnlisted:
+		f.configDiffers(here.severe(true), keyUnlisted, keyUnlisted, ours, config.Shown{Value: strconv.FormatBool(*theirs)})
+	case theirs != nil:
+	case own.Own(keyUnlisted):
+		f.add(Warning, codeConfigHidden, keyUnlisted, "compare it with the config of the source, and acknowledge this",
+			"The source does not show its value of %s. It is %s here.", keyUnlisted, ours)
+	case described[keyUnlisted].Hidden:
+		f.add(here.severe(true), codeConfigHidden, keyUnlisted, addLine+line(keyUnlisted, "VALUE_OF_THE_SOURCE"),
+			"The source sets %s, but hides its value. If it is true, as on Amazon MSK, applications without ACLs would be denied here.", keyUnlisted)
+	}
+	foreign := !slices.Contains(aclAuthorizers, described[keyAuthorizer].Value)
+	if foreign {
+		f.add(Warning, codeConfigMissing, keyAuthorizer, "create ACLs for what its roles or policies allow, and acknowledge this",
+			"The source decides with %s. Only its ACLs are synced.", described[keyAuthorizer].Value)
+	}
+	closed := closedTopics(here, there)
+	withoutACLs := foreign || slices.Contains(here.Login.Mechanisms, "AWS_MSK_IAM")
+	if withoutACLs || there.Brokers.AllowsUnlisted == nil {
+		for _, topic := range closed {
+			f.add(here.severe(withoutACLs), "NO_ACLS", topic, "create ACLs for your applications with hawser acl create",
+				"No ACL allows the topic, so only super users could use it here. The source may let others in without ACLs.")
+		}
+	}
+	f.superUsers(own.Values().Text(keySuperUsers), described[keySuperUsers], closed)
+}
+
+// closedTopics lists the mirror topics that only super users could use.
+func closedTopics(here Here, there There) (closed []string) {
+	if here.AllowsUnlisted || there.Unread[partACLs] != "" {
+		return nil
+	}
+	coming := map[plan.ACL]bool{}
+	for _, a := range there.ACLs {
+		coming[a] = true
+	}
+	allowedHere := allowedTopics(here.ACLs)
+	allowedThere := allowedTopics(coming)
+	for name, m := range here.Mirrors {
+		if !m.OtherLink && !allowedHere(m.Topic) && !allowedThere(name) {
+			closed = append(closed, m.Topic)
+		}
+	}
+	return closed
+}
+
+func (f *findings) superUsers(ours string, theirs config.Shown, closed []string) {
+	const fix = "give ACLs to the applications among them, and acknowledge this"
+	effect := "Here, they have only their ACLs."
+	if len(closed) > 0 {
+		effect += " No ACL allows " + brief.Quoted(closed) + "."
+	}
+	split := func(text string) (names []string) {
+		for name := range strings.SplitSeq(text, ";") {
+			names = append(names, strings.TrimSpace(name))
+		}
+		return names
+	}
+	lacking := slices.DeleteFunc(split(theirs.Value), func(name string) bool { return name == "" || slices.Contains(split(ours), name) })
+	switch {
+	case theirs.Hidden:
+		f.add(Warning, codeConfigHidden, keySuperUsers, fix, "The source hides who its super users are. %s", effect)
+	case len(lacking) > 0:
+		f.add(Warning, codeConfigDiffers, keySuperUsers, fix, "Only the source has the super users %s. %s", brief.Quoted(lacking), effect)
+	}
+}

@@ -1,0 +1,153 @@
+package readiness
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// This file compares the listeners in the source's configs with those of this broker.
+
+// sourceListeners leaves out those of controllers. It is empty if the source does not show all that is needed.
+func sourceListeners(d config.Described) (list []Listener) {
+	all, _ := config.ParseListeners(d["listeners"].Value)
+	protocols, _ := config.ParseProtocolMap(d["listener.security.protocol.map"].Value)
+	controllers := words(d["controller.listener.names"].Value + "," + d["control.plane.listener.name"].Value)
+	forBrokers := cmp.Or(d["inter.broker.listener.name"].Value, d["security.inter.broker.protocol"].Value)
+	for _, l := range all {
+		if slices.Contains(controllers, l.Name) {
+			continue
+		}
+		one := Listener{Listener: plan.Listener{Name: l.Name, Protocol: protocols[l.Name], ForBrokers: strings.EqualFold(l.Name, forBrokers)}}
+		switch one.Protocol {
+		case "":
+			return nil
+		case "SSL":
+			one.Certificate = d.OfListener(l.Name, nil, "ssl.client.auth").Value == "required"
+		case "SASL_SSL": // Kafka ignores the value of the broker here
+			one.Certificate = d["listener.name."+strings.ToLower(l.Name)+".ssl.client.auth"].Value == "required"
+		}
+		if strings.HasPrefix(one.Protocol, "SASL") {
+			one.Mechanisms = words(d.OfListener(l.Name, nil, "sasl.enabled.mechanisms").Value)
+		}
+		list = append(list, one)
+	}
+	return list
+}
+
+func words(list string) []string {
+	return strings.Fields(strings.ToUpper(strings.ReplaceAll(list, ",", " ")))
+}
+
+func (f *findings) sourceListeners(here Here, there There) {
+	theirs := sourceListeners(there.Brokers.Configs)
+	if len(theirs) == 0 || len(here.Listeners) == 0 || here.Configs == nil {
+		return
+	}
+	values := here.Configs().Values()
+	if !loginsOf(theirs).open {
+		f.withoutLogin(here, there, values)
+	}
+	plain := false
+	for _, l := range theirs {
+		alike := slices.DeleteFunc(slices.Clone(here.Listeners), func(own Listener) bool { return own.Protocol != l.Protocol })
+		if l.ForBrokers && len(theirs) > 1 && l.Protocol != here.Login.Protocol {
+			continue
+		}
+		f.missingListener(here, l, alike)
+		if len(alike) > 0 {
+			f.loginConfigs(here, there, values, l, alike)
+			plain = plain || slices.Contains(l.Mechanisms, "PLAIN")
+		}
+	}
+	// Otherwise, each user that can do anything has ACLs, and the check knows its name.
+	if unlisted := there.Brokers.AllowsUnlisted; plain && (there.Open || unlisted == nil || *unlisted || allowsNameless(there.ACLs)) {
+		f.add(Warning, codeConfigHidden, "sasl.jaas.config", "run hawser user import JAAS_FILE, and acknowledge this",
+			"The source hides its users of PLAIN, and they need no ACLs of their own. So the check cannot tell whether all of them could log in here.")
+	}
+}
+
+func allowsNameless(acls []plan.ACL) bool {
+	return slices.ContainsFunc(acls, func(a plan.ACL) bool {
+		return a.Permission == "ALLOW" && (a.Principal == "User:*" || a.Principal == "User:ANONYMOUS")
+	})
+}
+
+// withoutLogin finds the ways into this cluster that need no login, for a source that has none.
+func (f *findings) withoutLogin(here Here, there There, values config.Values) {
+	// Without an authorizer, NO_AUTHORIZER is the error if the source has ACLs.
+	getsAccess := len(there.ACLs) == 0
+	if here.Authorizer {
+		getsAccess = here.AllowsUnlisted || here.AnonymousIsSuper || allowsNameless(there.ACLs)
+	}
+	const code, text = "LOGIN_NOT_REQUIRED", "All listeners of the source require a login. Here, clients get in without one, as User:ANONYMOUS."
+	for _, l := range here.Listeners {
+		if !hasLogin(l.Listener) {
+			f.add(here.severe(getsAccess), code, l.Name, "remove the listener, or require a login on it: see docs/security.md", text)
+		}
+	}
+	if values.Text("hawser.http.authentication") == "none" {
+		f.add(here.severe(getsAccess), code, "HTTP", addLine+"hawser.http.authentication=required", text)
+	}
+}
+
+// missingListener leaves out the way in which the link connects, which has its own finding.
+func (f *findings) missingListener(here Here, l Listener, alike []Listener) {
+	ofLink := l.Protocol == here.Login.Protocol
+	accepted := loginsOf(alike).mechanisms
+	lacking := slices.DeleteFunc(slices.Clone(l.Mechanisms), func(m string) bool {
+		return accepted[m] || ofLink && slices.Contains(here.Login.Mechanisms, m)
+	})
+	if len(alike) == 0 && !ofLink || len(alike) > 0 && len(lacking) > 0 {
+		f.add(Warning, "NO_LIKE_LISTENER", l.Name, "add such a listener: see docs/security.md", "This listener of the source accepts %s, which no "+
+			"listener here does. Its clients would need other configs.", strings.Join(append([]string{l.Protocol}, lacking...), " and "))
+	}
+}
+
+func (f *findings) loginConfigs(here Here, there There, values config.Values, l Listener, alike []Listener) {
+	setAs := "listener.name." + strings.ToLower(alike[0].Name) + "."
+	if l.Certificate && !slices.ContainsFunc(alike, func(own Listener) bool { return own.Certificate }) {
+		const name = "ssl.client.auth"
+		f.configDiffers(Warning, name, setAs+name, values.ListenerText(alike[0].Name, "", name), config.Shown{Value: "required"})
+	}
+	for _, c := range config.KafkaConfigs(config.CompareIdentity, config.CompareLogin) {
+		reported := slices.ContainsFunc(*f, func(one Finding) bool { return one.Subject == c.Name })
+		own := slices.DeleteFunc(slices.Clone(alike), func(own Listener) bool { return !concerns(c.Name, own) })
+		if reported || !concerns(c.Name, l) || len(own) == 0 {
+			continue
+		}
+		mechanism := ""
+		if strings.Contains(c.Name, "oauthbearer") {
+			mechanism = "OAUTHBEARER"
+		}
+		theirs := there.Brokers.Configs.OfListener(l.Name, l.Mechanisms, c.Name)
+		_, known := there.Brokers.Configs[c.Name]
+		serves := func(own Listener) bool {
+			return c.Serves(values.ListenerText(own.Name, mechanism, c.Name), theirs.Value)
+		}
+		if theirs.Hidden || known && !slices.ContainsFunc(own, serves) {
+			// Without an authorizer, names decide nothing. Issuer and audience still decide who gets in.
+			breaks := c.Treatment == config.CompareIdentity && (!there.Open || mechanism != "" && theirs.Set)
+			f.configDiffers(here.severe(breaks), c.Name, "listener.name."+strings.ToLower(own[0].Name)+"."+c.Name,
+				values.ListenerText(own[0].Name, mechanism, c.Name), theirs)
+		}
+	}
+}
+
+// concerns reports whether a config has an effect on a listener.
+func concerns(name string, l Listener) bool {
+	switch {
+	case name == "principal.builder.class":
+		return true
+	case name == "ssl.principal.mapping.rules":
+		return l.Protocol == "SSL"
+	case strings.HasPrefix(name, "ssl."):
+		return strings.HasSuffix(l.Protocol, "SSL")
+	case strings.HasPrefix(name, "sasl.oauthbearer."):
+		return slices.Contains(l.Mechanisms, "OAUTHBEARER")
+	}
+	return strings.HasPrefix(l.Protocol, "SASL")
+}

@@ -1,0 +1,91 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+)
+
+const (
+	// brokersAtOnce limits the brokers that describe their configs at the same time.
+	brokersAtOnce = 16
+	// brokerConfigsMax is how long a frozen broker can delay the configs of the others.
+	brokerConfigsMax = 10 * time.Second
+	// shownValueMax limits a value in bytes. A longer one counts as hidden.
+	shownValueMax = 4096
+)
+
+// BrokerConfigs returns the configs of all brokers that answer, combined.
+func (c *Cluster) BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerConfigsMax)
+	defer cancel()
+	all := make([]config.Described, len(brokers))
+	var asking errgroup.Group
+	asking.SetLimit(brokersAtOnce)
+	for i, b := range brokers {
+		asking.Go(func() (err error) {
+			all[i], err = c.describeBroker(ctx, b.ID)
+			return err
+		})
+	}
+	err := asking.Wait()
+	if combined := config.Combine(all...); len(combined) > 0 {
+		return combined, nil
+	}
+	return nil, cmp.Or(err, errors.New("no broker lists any"))
+}
+
+func (c *Cluster) describeBroker(ctx context.Context, id int32) (config.Described, error) {
+	resp, err := c.askBroker(ctx, id, describeConfigs(kmsg.ConfigResourceTypeBroker, []string{strconv.Itoa(int(id))}))
+	if err != nil {
+		return nil, err
+	}
+	found := config.Described{}
+	for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
+		if err := answered(r.ErrorCode, "the configs of broker %d", id); err != nil {
+			return nil, err
+		}
+		for _, entry := range r.Configs {
+			shown := config.Shown{Value: strings.TrimSpace(orEmpty(entry.Value)), Set: entry.Source != kmsg.ConfigSourceDefaultConfig}
+			if shown.Set && entry.IsSensitive || len(shown.Value) > shownValueMax {
+				shown = config.Shown{Set: true, Hidden: true}
+			}
+			found[entry.Name] = shown
+		}
+	}
+	return found, nil
+}
+
+// ServesOldFormats reports whether the cluster has the requests for the record formats before Kafka 0.11. Only Fetch tells, because Kafka 4
+// still lists the versions of Produce that it refuses.
+func (c *Cluster) ServesOldFormats(ctx context.Context) (bool, error) {
+	const firstWithBatches = 4
+	keys, err := c.apiVersions(ctx)
+	return slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.Fetch.Int16() && k.MinVersion < firstWithBatches
+	}), err
+}
+
+// MayDescribeTransaction reports whether the user has DESCRIBE on a transactional ID. Any broker can tell, because it checks the permission first.
+// It needs Kafka 3.0.
+func (c *Cluster) MayDescribeTransaction(ctx context.Context, id string) (bool, error) {
+	resp, err := c.askAny(ctx, func() kmsg.Request { return &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{id}} })
+	if err != nil {
+		return false, err
+	}
+	states := resp.(*kmsg.DescribeTransactionsResponse).TransactionStates
+	if len(states) != 1 {
+		return false, errors.New("the response does not include the transactional ID")
+	}
+	return kafka.ErrorCode(states[0].ErrorCode) != kafka.TransactionalIDAuthorizationFailed, nil
+}
