@@ -432,6 +432,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		ConfirmTxn:        b.confirmTxn,
 		Refuse:            b.topics.RefuseCommit,
 		Image:             b.meta.Image,
+		EpochsHiddenSince: b.epochsHiddenSince,
 		MayDescribe:       b.mayDescribe,
 		Configs:           b.groupConfigs,
 		AllowKinds:        func(ctx context.Context) error { return b.meta.Require(ctx, meta.NewGroupKinds) },

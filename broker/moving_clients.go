@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/txn"
 )
 
@@ -69,4 +70,9 @@ func (b *Broker) openListeners() (list []plan.Listener) {
 			ForBrokers:  strings.EqualFold(l.Name, b.values.Text("inter.broker.listener.name"))})
 	}
 	return list
+}
+
+func (b *Broker) epochsHiddenSince(topic string) int64 {
+	img := b.meta.Image()
+	return clients.EpochsHiddenSince(img, img.TopicIDs[topic])
 }

@@ -54,6 +54,11 @@ func (c *Coordinator) ConsumerGroupHeartbeat(ctx context.Context, from Client,
 		return fail(err)
 	}
 	g.noteFresh()
+	g.link = from.Link
+	if released := c.releaseConsumer(ctx, g, from, rq); released != nil {
+		c.leave(g)
+		return released
+	}
 	c.restartStuck(ctx, g, from, b.MemberID)
 	answer, err := c.beat(ctx, g, KindConsumer, b, image)
 	if err != nil {

@@ -58,6 +58,9 @@ type group struct {
 	// dismissed is the last time that a link wanted the threads of this streams group to leave.
 	dismissed     time.Time
 	transactional bool // offsets were committed in a transaction
+	// link moves the member that was heard last. releasing has the members that have got an empty assignment for that.
+	link      kafka.TopicID
+	releasing map[string]bool
 
 	timer *time.Timer
 	armed time.Time // when the timer fires; zero if it does not

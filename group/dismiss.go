@@ -22,7 +22,7 @@ func (c *Coordinator) Dismiss(link kafka.TopicID) (threads int) {
 	img, now := c.env.Image(), time.Now()
 	for _, g := range c.table.All() {
 		g.Lock()
-		if !g.Gone && g.kind() == KindStreams && readsFrom(img, g.consumer.Topology(), link) {
+		if !g.Gone && g.kind() == KindStreams && g.link == link && readsFrom(img, g.consumer.Topology(), link) {
 			g.dismissed = now
 			for _, m := range g.consumer.Members() {
 				if IsStreamsThread(m.Client.ID) {
@@ -37,10 +37,7 @@ func (c *Coordinator) Dismiss(link kafka.TopicID) (threads int) {
 
 func readsFrom(img *meta.Image, t *rebalance.Topology, link kafka.TopicID) bool {
 	return t != nil && slices.ContainsFunc(t.Subtopologies, func(s rebalance.Subtopology) bool {
-		return slices.ContainsFunc(s.Sources, func(name string) bool {
-			m := img.Mirrors[img.TopicIDs[name]]
-			return m != nil && m.Link == link
-		})
+		return anyMirrored(img, s.Sources, link)
 	})
 }
 

@@ -155,6 +155,9 @@ func (c *Coordinator) misleads(tp kafka.TopicPartition, found commit) bool {
 	if found.epoch == kafka.NoEpoch || c.env.Image == nil {
 		return false
 	}
+	if c.epochsHiddenSince(tp.Topic) != 0 {
+		return true
+	}
 	cut, is := removalOf(c.env.Image(), tp, found)
 	return is && (cut.Replaced && found.offset <= cut.Kept() || cut.Kept() == 0 && found.at > cut.AtMs)
 }

@@ -58,6 +58,8 @@ type Env struct {
 	ConfirmTxn func(ctx context.Context, transactionalID string, tp kafka.TopicPartition, id kafka.ProducerID, epoch int16) error
 	// Image returns the topics for groups of the consumer protocol (KIP-848). nil: there are none.
 	Image func() *meta.Image
+	// EpochsHiddenSince returns the Unix time in ms since which consumers get a topic without leader epochs, or 0. It may be nil.
+	EpochsHiddenSince func(topic string) int64
 	// MayDescribe reports whether the client may see a topic that matches its regular expression; nil: always.
 	MayDescribe func(from Client, topic string) bool
 	// Configs returns the configs that apply to a group. It is called for each heartbeat; nil: the defaults.
@@ -72,8 +74,11 @@ type Env struct {
 type Client struct {
 	ID, Host  string
 	Principal string
-	// Librdkafka says that the client has named this library.
-	Librdkafka bool
+	// Librdkafka says that the client has named this library, and FranzGo that one.
+	Librdkafka, FranzGo bool
+	// Link is the link that moves the client between two clusters, or zero. Leaving says that it is about to.
+	Link    kafka.TopicID
+	Leaving bool
 }
 
 // New returns a coordinator that serves no groups yet. Load serves all of them, and Take those of one partition of the offsets topic.

@@ -46,6 +46,8 @@ func (c *Coordinator) JoinGroup(ctx context.Context, from Client, rq *kmsg.JoinG
 		return fail(kafka.InconsistentGroupProtocol)
 	}
 	g.noteFresh()
+	g.link = from.Link
+	delete(g.releasing, rq.MemberID)
 	if g.consumer != nil && !g.empty() {
 		return c.joinConsumer(ctx, g, from, rq, resp)
 	}
@@ -158,6 +160,11 @@ func (c *Coordinator) SyncGroup(ctx context.Context, from Client, rq *kmsg.SyncG
 	if g.consumer != nil {
 		return c.syncConsumer(ctx, g, sync, resp)
 	}
+	if g.releasing[rq.MemberID] {
+		g.assignNothing(resp)
+		c.leave(g)
+		return resp
+	}
 	ticket, ch := c.park(g)
 	sync.Ticket = ticket
 	c.carryOut(g, g.core.Sync(sync, time.Now()))
@@ -202,6 +209,10 @@ func (c *Coordinator) Heartbeat(ctx context.Context, from Client, rq *kmsg.Heart
 		} else {
 			code = g.consumer.HeartbeatClassic(rq.MemberID, rq.InstanceID, rq.Generation, now)
 			g.arm(c, g.consumer.Next())
+		}
+		g.link = from.Link
+		if code == kafka.None && g.mustRelease(from, rq.MemberID) {
+			code = kafka.RebalanceInProgress
 		}
 		c.leave(g)
 	}

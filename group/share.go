@@ -43,6 +43,7 @@ func (c *Coordinator) shareBeat(ctx context.Context, from Client, rq *kmsg.Share
 	if err != nil {
 		return answer, err
 	}
+	g.link = from.Link
 	return c.beat(ctx, g, KindShare, rebalance.Beat{MemberID: rq.MemberID, RackID: rq.RackID, Client: rebalance.Client{ID: from.ID, Host: from.Host},
 		Epoch: rq.MemberEpoch, Rebalance: -1, Topics: rq.SubscribedTopicNames}, c.env.Image())
 }

@@ -41,6 +41,7 @@ func (c *Coordinator) streamsBeat(ctx context.Context, from Client, rq *kmsg.Str
 		return nil, err
 	}
 	g.noteFresh()
+	g.link = from.Link
 	v, topics := c.configs(g.ID), catalog{c.env.Image()}
 	core, before := c.as(KindStreams, g)
 	core.Limit(c.limitsOf(KindStreams, g.ID))

@@ -146,6 +146,9 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 		return out
 	}
 	if err == nil {
+		err = w.sendHome(t, in)
+	}
+	if err == nil {
 		p, err = w.open(t, in.Partition)
 	}
 	if err == nil {
@@ -157,6 +160,7 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	if err == nil && !plantedLoss(p, in.Records) {
 		done, err = p.Append(ctx, batch.Batches(in.Records), w.confirm(ctx, t, in.Partition))
 	}
+	w.noteResult(t, in, err)
 	if err != nil {
 		id := kafka.PartitionID{Partition: in.Partition}
 		if t != nil {

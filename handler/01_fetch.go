@@ -107,6 +107,7 @@ func (f *fetching) resolve(parts []fetchPart) {
 		}
 		if t != nil {
 			part.id = kafka.PartitionID{Topic: t.ID, Partition: part.want.number}
+			f.forgetLeaderEpoch(part)
 			if f.Nearby != nil && f.rq.Rack != "" && !f.away {
 				f.route(t, part)
 			}
@@ -301,6 +302,9 @@ func (f *fetching) finish() *fetchAnswer {
 		if out.CurrentLeader.LeaderID != -1 && f.version >= 16 {
 			f.tellBroker(answer, out.CurrentLeader.LeaderID)
 		}
+		if part.size() > 0 && f.hidesEpochs(part.id.Topic) {
+			part.ans.Slice = withoutEpochs(part.ans.Slice)
+		}
 		answer.add(part.want, out, part.ans.Slice)
 	}
 	answer.SessionID = f.sessions.end(plan)
@@ -312,7 +316,7 @@ func (f *fetching) partitionAnswer(part *fetchPart) kmsg.FetchResponseTopicParti
 	out.Partition = part.want.number
 	if part.err != nil {
 		out.ErrorCode, out.HighWatermark = code(part.err), -1
-		if f.version >= 12 {
+		if f.version >= 12 && !f.forgetsLeaderEpoch(part.id.Topic) {
 			f.leaderIfNeeded(part, &out)
 		}
 		if kafka.CodeOf(part.err) == kafka.UnknownServerError {

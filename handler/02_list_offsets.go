@@ -110,6 +110,9 @@ func (c *call) listOffset(rq *kmsg.ListOffsetsRequest, t *meta.Topic, in *kmsg.L
 		out.ErrorCode = code(err)
 		return out
 	}
+	if c.hidesEpochs(t.ID) {
+		found.Epoch = kafka.NoEpoch
+	}
 	out.Offset, out.Timestamp, out.LeaderEpoch = int64(found.Offset), found.Timestamp, int32(found.Epoch)
 	if c.version == 0 {
 		out.OldStyleOffsets = offsetsDownFrom(p, found.Offset, in.MaxNumOffsets)

@@ -138,12 +138,16 @@ func (m *describing) describe(t *meta.Topic) kmsg.MetadataResponseTopic {
 		out.AuthorizedOperations = m.authorizedOps(topicOps, kmsg.ACLResourceTypeTopic, t.Name)
 	}
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, t.Partitions)
+	forgets := m.forgetsLeaderEpoch(t.ID)
 	for i := range out.Partitions {
 		p := &out.Partitions[i]
 		*p = kmsg.NewMetadataResponseTopicPartition()
 		at, code := m.places.of(t, int32(i))
 		if m.version < 6 && code == int16(kafka.ListenerNotFound) {
 			code = int16(kafka.LeaderNotAvailable) // older clients do not know the other code
+		}
+		if forgets {
+			at.epoch = int32(kafka.NoEpoch)
 		}
 		p.Partition, p.ErrorCode, p.Leader, p.LeaderEpoch = int32(i), code, at.leader, at.epoch
 		p.Replicas, p.ISR, p.OfflineReplicas = at.replicas, at.isr, at.offline

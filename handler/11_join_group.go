@@ -21,5 +21,5 @@ func joinGroup(ctx context.Context, c *call, rq *kmsg.JoinGroupRequest) (kmsg.Re
 	}
 	ctx, stop := c.untilGone(ctx)
 	defer stop()
-	return c.Groups.JoinGroup(ctx, c.from, rq), nil
+	return c.joinUnlessMoving(ctx, rq), nil
 }

@@ -17,5 +17,7 @@ func syncGroup(ctx context.Context, c *call, rq *kmsg.SyncGroupRequest) (kmsg.Re
 	}
 	ctx, stop := c.untilGone(ctx)
 	defer stop()
+	ctx, cancel := c.untilCourse(ctx, isAway)
+	defer cancel()
 	return c.Groups.SyncGroup(ctx, c.from, rq), nil
 }

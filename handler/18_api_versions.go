@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -30,7 +31,7 @@ func apiVersions(_ context.Context, c *call, rq *kmsg.ApiVersionsRequest) (kmsg.
 		}
 	}
 	if c.conn != nil {
-		c.conn.software = software{rq.ClientSoftwareName, rq.ClientSoftwareVersion}
+		c.conn.software = apps.Software{Name: rq.ClientSoftwareName, Version: rq.ClientSoftwareVersion}
 	}
 	resp.ApiKeys = c.Server.apiKeys()
 	c.Server.features(resp)

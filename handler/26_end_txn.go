@@ -31,7 +31,7 @@ func (c *call) notCommitted() kafka.ErrorCode {
 		return kafka.ProducerFenced
 	case c.version >= 4:
 		return kafka.TransactionAbortable
-	case c.conn != nil && c.conn.software.name == "apache-kafka-java":
+	case c.software().Name == "apache-kafka-java":
 		return kafka.InvalidProducerIDMapping // it is fatal only for later clients
 	}
 	return kafka.UnknownProducerID

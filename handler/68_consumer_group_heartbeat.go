@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 
+	"github.com/hawserio/hawser/group/rebalance"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,6 +16,10 @@ func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroup
 		resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 		resp.ErrorCode, resp.ErrorMessage = code(refuse), kafka.MessageOf(refuse)
 		return resp, nil
+	}
+	if c.course.Leaving && rq.MemberEpoch == rebalance.EpochJoin {
+		c.pause(ctx, dismissedPause)
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: int16(kafka.CoordinatorLoadInProgress)}, nil
 	}
 	return c.Groups.ConsumerGroupHeartbeat(ctx, c.from, rq), nil
 }

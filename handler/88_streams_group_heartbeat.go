@@ -19,8 +19,8 @@ func streamsGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.StreamsGroupHe
 	if err := c.mayRun(rq.Group, rq.Topology); err != nil {
 		return streamsRefusal(err), nil
 	}
-	if c.isMovableStreams() && c.Groups.DepartureOf(rq.Group).Dismissed {
-		return c.dismiss(ctx, rq), nil
+	if resp := c.answerMovingThread(ctx, rq); resp != nil {
+		return resp, nil
 	}
 	resp, missing := c.Groups.StreamsGroupHeartbeat(ctx, c.from, rq)
 	if kafka.ErrorCode(resp.ErrorCode) == kafka.UnknownMemberID && c.hasOldTasks(rq) && c.Clients.Arrived() {

@@ -35,6 +35,7 @@ type listingKey struct {
 	topics, cluster bool   // with the operations that the client may do
 	principal, host string // only with ACLs
 	quarantine      visibility
+	forgets         bool // without the leader epochs of topics that fail back
 }
 
 // listings are the responses that nobody has begun to build.
@@ -68,6 +69,7 @@ func (l *listings) begin(key listingKey) {
 func (a *allTopics) key() listingKey {
 	key := listingKey{listener: a.m.listener, version: a.m.version, throttle: a.ThrottleMillis, quarantine: a.listsQuarantine(),
 		topics: a.m.rq.IncludeTopicAuthorizedOperations, cluster: a.m.rq.IncludeClusterAuthorizedOperations}
+	key.forgets = a.m.course.OneWay && a.m.software().MustForgetEarly()
 	if a.m.Authorizer != nil {
 		key.principal, key.host = a.m.from.Principal, a.m.from.Host
 	}

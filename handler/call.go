@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,8 @@ type call struct {
 	waited   time.Duration // time in it that was only waiting
 	resting  time.Duration // how long the client must wait before its next request, because of quotas
 	away     bool          // its client belongs to the other cluster of a link, so this broker leads and coordinates nothing for it
+	// course is what a link does with the client.
+	course clients.Course
 	// finish is set by a handler whose response must wait for a sync. It waits, and adds errors to the response.
 	finish func(context.Context)
 }

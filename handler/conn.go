@@ -21,6 +21,8 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka/wire"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -61,9 +63,13 @@ type conn struct {
 
 	later responseQueue
 
-	software software
-	searched [coordinatorShare]search // by kind of coordinator
-	refused  time.Time                // of the first request that belonged to another cluster
+	software  apps.Software
+	searched  [coordinatorShare]search // by kind of coordinator
+	refused   time.Time                // of the first request that belonged to another cluster
+	course    clients.Course           // of the last request
+	entered   bool                     // the link of its bootstrap address knows the client
+	returning returningProducer
+	sighted   map[kmsg.Key]time.Time
 
 	order      batchOrder
 	forwarding uint32 // its number among the connections that forward; 0 for none
@@ -308,7 +314,7 @@ func (c *conn) answer(ctx context.Context, h wire.Header, rest []byte) error {
 	}
 	call := &call{Server: c.server, listener: c.listener, conn: c, version: h.Version, clientID: h.ClientID, size: c.size,
 		begun: time.Now()}
-	call.from = group.Client{Host: c.host, Principal: c.login.principal, Librdkafka: c.software.isLibrdkafka()}
+	call.from = group.Client{Host: c.host, Principal: c.login.principal, Librdkafka: c.software.IsLibrdkafka(), FranzGo: c.software.IsFranzGo()}
 	if h.ClientID != nil {
 		call.from.ID = *h.ClientID
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// Observed is what one request has done, for the report of a rehearsal. Its strings belong to the receiver.
+// Observed is what one request has done, for the report of a rehearsal and the status of a link. Its strings belong to the receiver.
 type Observed struct {
 	Principal, API string
 	Group          string   // that the client has joined, or committed for
@@ -26,7 +26,8 @@ type ObservedError struct {
 }
 
 func (c *call) observeRequest(api string, rq kmsg.Request, resp kmsg.Response) {
-	if c.Observe == nil {
+	sighted := c.isSighted(kmsg.Key(rq.Key()))
+	if c.Observe == nil && !sighted {
 		return
 	}
 	o := Observed{Principal: c.from.Principal, API: api}
@@ -76,7 +77,12 @@ func (c *call) observeRequest(api string, rq kmsg.Request, resp kmsg.Response) {
 	if len(o.Errors) == 0 {
 		o.Group = strings.Clone(group)
 	}
-	c.Observe(o)
+	if sighted {
+		c.sight(rq, o)
+	}
+	if c.Observe != nil {
+		c.Observe(o)
+	}
 }
 
 func (c *call) nameOf(topic string, id kafka.TopicID) string {

@@ -21,7 +21,7 @@ const (
 
 // delays reports whether the client gets a retriable error for a topic, and not that of a mirror topic.
 func (c *call) delays(t *meta.Topic) bool {
-	return t != nil && c.follows() && c.Clients.Delays(c.listener.Name, t.ID)
+	return t != nil && !c.course.Link.IsZero() && c.Clients.Delays(c.course.Link, t.ID)
 }
 
 // eachTopic calls f for the topics of the request that the caller may write to.
@@ -47,6 +47,9 @@ func (w *producing) forwards(t *meta.Topic) bool { return w.Clients != nil && w.
 
 // awaitMove waits a moment while a topic of the request is moving. A transaction must not wait, because the move waits for it.
 func (w *producing) awaitMove(ctx context.Context) {
+	if w.isFromReturning() {
+		return // it sends a request for each partition, and begins its new epoch when all are answered
+	}
 	moving := func(t *meta.Topic) bool { return w.delays(t) && !w.forwards(t) }
 	for begun := time.Now(); !w.away && w.rq.TransactionID == nil && time.Since(begun) < moveWait && w.anyTopic(moving); {
 		select {
@@ -54,7 +57,7 @@ func (w *producing) awaitMove(ctx context.Context) {
 			return
 		case <-time.After(movePause):
 		}
-		w.away = w.Clients.Away(w.listener.Name)
+		w.findCourse()
 	}
 }
 

@@ -2,6 +2,7 @@ package handler
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math"
@@ -14,19 +15,29 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/forward"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Clients is what links know about clients that change between two clusters. The broker implements it with package link.
 type Clients interface {
-	// Away reports whether the clients of a listener belong to the other cluster of a link now.
-	Away(listener string) bool
-	// Delays reports whether the clients of a listener follow a topic, and the topic does not accept writes on this cluster.
-	Delays(listener string, topic kafka.TopicID) bool
-	// Metadata and Coordinator ask the cluster that the clients of a listener belong to. nil means all topics.
-	Metadata(ctx context.Context, listener string, topics []string) (*kmsg.MetadataResponse, error)
-	Coordinator(ctx context.Context, listener string, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+	// Course returns what a link does with a client. before is the last course on its connection.
+	Course(listener, principal, clientID string, before clients.Course) clients.Course
+	// Enter notes a client that has come through the bootstrap address of a link.
+	Enter(link kafka.TopicID, principal, clientID string)
+	// Delays reports whether a topic belongs to a link, and does not accept writes on this cluster.
+	Delays(link, topic kafka.TopicID) bool
+	// HidesEpochs reports whether consumers get a topic without leader epochs, and Returns whether the topic is failing back.
+	HidesEpochs(topic kafka.TopicID) bool
+	Returns(topic kafka.TopicID) bool
+	// Metadata and Coordinator ask the cluster that a client is sent to. nil means all topics.
+	Metadata(ctx context.Context, course clients.Course, topics []string) (*kmsg.MetadataResponse, error)
+	Coordinator(ctx context.Context, course clients.Course, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+	// Watches reports whether a link wants to be told what clients do, and Sight tells it.
+	Watches() bool
+	Sight(act apps.Act, resource string)
 	// Arrived reports whether a mirror topic has become writable lately, so that running clients of another cluster may be arriving.
 	Arrived() bool
 	// Linked reports whether this cluster has a link.
@@ -42,7 +53,7 @@ type Clients interface {
 // to a broker ID whose address has changed, so it must be closed. Until then, the client gets errors that make it ask for metadata.
 const leaveWithin = 200 * time.Millisecond
 
-var errMoved = errors.New("the clients of this listener belong to the other cluster of a link")
+var errMoved = errors.New("the client belongs to the other cluster of a link")
 
 // isLink reports whether the request is from the link of another cluster.
 func (c *call) isLink() bool { return strings.HasPrefix(c.from.ID, protocol.LinkClientPrefix) }
@@ -68,9 +79,25 @@ func (c *call) showID(out *kmsg.MetadataResponseTopic, t *meta.Topic) {
 	}
 }
 
+// findCourse asks what links do with the client now.
+func (c *call) findCourse() {
+	if !c.follows() || c.conn == nil || c.from.Principal == "" {
+		return
+	}
+	if link := entranceOf(c.conn.net); !link.IsZero() && !c.conn.entered {
+		c.conn.entered = true
+		c.Clients.Enter(link, c.from.Principal, c.from.ID)
+	}
+	c.course = c.Clients.Course(c.listener.Name, c.from.Principal, c.from.ID, c.conn.course)
+	c.conn.course = c.course
+	c.away = c.course.Away
+	c.from.Link = c.course.Link
+	c.from.Leaving = c.course.Leaving
+}
+
 // handle runs the handler of a request, unless its client belongs to another cluster.
 func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Response, error) {
-	c.away = c.follows() && c.Clients.Away(c.listener.Name)
+	c.findCourse()
 	if !c.away {
 		return row.handle(ctx, c, rq)
 	}
@@ -78,6 +105,10 @@ func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 	case *kmsg.ApiVersionsRequest, *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest:
 		return row.handle(ctx, c, rq)
 	case *kmsg.MetadataRequest:
+		if c.conn.returning.isKept() {
+			c.away = false
+			return row.handle(ctx, c, rq)
+		}
 		return c.remoteMetadata(ctx, rq)
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		if c.mustRelease(rq) {
@@ -116,7 +147,7 @@ func (c *call) refuse(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 	case *kmsg.HeartbeatRequest:
 		return &kmsg.HeartbeatResponse{ErrorCode: moved}, nil
 	case *kmsg.JoinGroupRequest:
-		return &kmsg.JoinGroupResponse{ErrorCode: moved, Generation: -1, Protocol: text(""), MemberID: rq.MemberID}, nil
+		return joinElsewhere(rq), nil
 	case *kmsg.SyncGroupRequest:
 		return &kmsg.SyncGroupResponse{ErrorCode: moved}, nil
 	case *kmsg.ConsumerGroupHeartbeatRequest:
@@ -138,7 +169,7 @@ func (c *call) refuse(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Resp
 // remoteMetadata answers with the brokers, leaders and cluster ID of the other cluster. The ACLs of this cluster decide which topics the client sees.
 func (c *call) remoteMetadata(ctx context.Context, rq *kmsg.MetadataRequest) (kmsg.Response, error) {
 	names, refused := c.askedTopics(rq)
-	theirs, err := c.Clients.Metadata(ctx, c.listener.Name, names)
+	theirs, err := c.Clients.Metadata(ctx, c.course, names)
 	if err == nil && len(theirs.Brokers) == 0 {
 		err = errors.New("it lists no brokers") // librdkafka would stay offline
 	}
@@ -204,7 +235,7 @@ func (c *call) hideLowerEpochs(t *kmsg.MetadataResponseTopic) {
 
 // remoteCoordinator names a broker of the other cluster. After an error, Sarama would ask here for good, without reading the metadata.
 func (c *call) remoteCoordinator(ctx context.Context, kind int8, key string) (node, error) {
-	b, err := c.Clients.Coordinator(ctx, c.listener.Name, kind, key)
+	b, err := c.Clients.Coordinator(ctx, c.course, kind, key)
 	if err != nil {
 		return node{}, kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator is on the other cluster of a link: %v", err)
 	}
@@ -218,7 +249,7 @@ func (c *call) mayKeepOldAddress(kind int8) bool {
 		return false
 	}
 	c.conn.searched[kind] = search{true, c.away}
-	affected := c.conn.software.isLibrdkafka() || c.conn.software.isFranzGo() && kind == coordinatorTransaction
+	affected := c.conn.software.IsLibrdkafka() || c.conn.software.IsFranzGo() && kind == coordinatorTransaction
 	return affected && c.follows() && (c.away || c.Clients.Arrived())
 }
 
@@ -232,14 +263,21 @@ var errAskAgain = kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator m
 // address in the response, and nothing else makes a producer read the metadata while it ends a transaction.
 const unknownBroker = math.MaxInt32
 
-// software is what a client has said about itself in ApiVersions.
-type software struct{ name, version string }
-
-func (s software) isLibrdkafka() bool {
-	return strings.Contains(s.name, "rdkafka") || strings.Contains(s.version, "rdkafka") || strings.HasPrefix(s.name, "confluent-kafka")
+func (c *call) software() apps.Software {
+	if c.conn == nil {
+		return apps.Software{}
+	}
+	return c.conn.software
 }
 
-func (s software) isFranzGo() bool { return s.name == "kgo" }
+// entranceOf returns the link through whose bootstrap address a connection has come, or zero.
+func entranceOf(nc net.Conn) kafka.TopicID {
+	if secure, is := nc.(*tls.Conn); is {
+		nc = secure.NetConn()
+	}
+	entrant, _ := nc.(clients.Entrant)
+	return entrant.Link
+}
 
 // Adopt serves a connection that was accepted elsewhere, as one of a listener.
 func (s *Server) Adopt(name string, nc net.Conn) error {

@@ -49,6 +49,22 @@ func releaseTasks(rq *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeart
 	return resp
 }
 
+// answerMovingThread returns nil unless a link is about to send the thread away.
+func (c *call) answerMovingThread(ctx context.Context, rq *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbeatResponse {
+	if !c.isMovableStreams() {
+		return nil
+	}
+	releases := c.Groups.ReleasesThread(c.from, rq)
+	dismissed := !c.course.Link.IsZero() && c.Groups.DepartureOf(rq.Group).Dismissed
+	switch {
+	case releases && !dismissed && c.hasOldTasks(rq):
+		return releaseTasks(rq) // it stays a member, so that it can commit
+	case releases || dismissed || c.course.Leaving:
+		return c.dismiss(ctx, rq)
+	}
+	return nil
+}
+
 // dismiss removes a thread from a group whose link waits to send clients away. With its tasks, the thread would lose its positions on Kafka,
 // whose leader epochs are lower, and process its input again from the start.
 func (c *call) dismiss(ctx context.Context, rq *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbeatResponse {

@@ -28,6 +28,8 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, partOf(ls, func(r *runner) *writer.Leader { return r.pusher }), writer.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *clients.Bootstrap { return r.moving.bootstrap }), clients.StatusCall)
+	leaders.Serve(table, func(kafka.TopicID) (*clients.Courses, error) { return &ls.courses, nil }, clients.GuestsCall, clients.ReleaseCall)
+	leaders.Serve(table, func(kafka.TopicID) (*clients.Sightings, error) { return &ls.sightings, nil }, clients.SeenCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)
 	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil },
 		slices.Concat(rewind.Methods(), rehearsal.Methods(), replay.Methods())...)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
-	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -20,7 +19,7 @@ func (ls *Links) follow(img *meta.Image) {
 	}
 	told, all := news(ls.followed, img)
 	ls.followed = img
-	ls.redirects.Store(new(clients.Redirects(img)))
+	ls.courses.Follow(img)
 	for id, r := range ls.running {
 		if img.Links[id] == nil {
 			delete(ls.running, id)

@@ -31,8 +31,9 @@ type Links struct {
 	closed   bool
 	led      map[int32]bool // partitions of __consumer_offsets that this broker leads. Links are coordinated there, as groups are
 
-	memory    atomic.Int64                                // bytes of source answers that each link may hold
-	redirects atomic.Pointer[map[string]clients.Redirect] // of followed, by listener
+	memory    atomic.Int64 // bytes of source answers that each link may hold
+	courses   clients.Courses
+	sightings clients.Sightings
 	verifying verify.Verifications
 	replayer  replay.Replayer
 	broker    *local.Broker      // what the parts of all links use of this cluster
@@ -51,6 +52,9 @@ func New(env Env) *Links {
 	}
 	ls.local = &connection.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}
 	ls.replayer.Broker, ls.replayer.Source, ls.replayer.Target = ls.broker, ls.replaySource, ls.replayTarget
+	ls.courses.Broker = ls.broker
+	ls.courses.Listeners = ls.env.Listeners
+	ls.sightings.Broker = ls.broker
 	ls.verifying.Broker, ls.verifying.Sign = ls.broker, ls.env.Sign
 	ls.roles = &rolechange.Broker{Broker: ls.broker, Ahead: true, Runner: func(link kafka.TopicID) *rolechange.Runner {
 		if r := ls.runner(link); r != nil {

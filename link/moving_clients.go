@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -42,6 +43,7 @@ type moving struct {
 	bootstrap *clients.Bootstrap
 	decider   *clients.Decider
 	ids       *clients.IDs
+	census    *clients.Census
 	// Room for one each: the bootstrap address and the decider look at what is stored.
 	bootstrapWakes, deciderWakes chan struct{}
 }
@@ -49,9 +51,11 @@ type moving struct {
 func (r *runner) newMoving() moving {
 	b := r.ls.broker
 	return moving{
-		bootstrap:      &clients.Bootstrap{Broker: b, Link: r.id, Listeners: r.ls.env.Listeners, Serve: r.ls.env.Serve},
-		decider:        &clients.Decider{Broker: b, Link: r.id, Call: r.remote.Call, Require: r.ls.requireMoving, FindTransaction: r.findTransaction},
-		ids:            &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source, Require: r.ls.requireMoving},
+		bootstrap: &clients.Bootstrap{Broker: b, Link: r.id, Listeners: r.ls.env.Listeners, Serve: r.ls.env.Serve},
+		decider:   &clients.Decider{Broker: b, Link: r.id, Courses: &r.ls.courses, Call: r.remote.Call, Require: r.ls.requireMoving, FindTransaction: r.findTransaction},
+		ids:       &clients.IDs{Broker: b, Link: r.id, Source: r.remote.Source, Require: r.ls.requireMoving},
+		census: &clients.Census{Broker: b, Link: r.id, Courses: &r.ls.courses, Sightings: &r.ls.sightings, Source: r.groupSource,
+			GroupPrefix: func() string { return r.remote.Settings().Offsets.GroupPrefix }},
 		bootstrapWakes: make(chan struct{}, 1), deciderWakes: make(chan struct{}, 1),
 	}
 }
@@ -113,10 +117,12 @@ func (ls *Links) checkClients(ctx context.Context, before, next *meta.Link, vali
 }
 
 func (ls *Links) checkListeners(img *meta.Image, link *meta.Link) error {
-	set, claimed := settings.ClientsOf(link.Configs), clients.Redirects(img)
+	set := settings.ClientsOf(link.Configs)
 	for _, name := range set.Redirected() {
-		if other := img.Links[claimed[name].Link]; other != nil && other.ID != link.ID {
-			return badRequest("Cluster link '%s' already redirects the clients of listener %s. Give each link its own listener.", other.Name, name)
+		for _, other := range img.Links {
+			if other.ID != link.ID && slices.Contains(settings.ClientsOf(other.Configs).Redirected(), name) {
+				return badRequest("Cluster link '%s' already redirects the clients of listener %s. Give each link its own listener.", other.Name, name)
+			}
 		}
 	}
 	var known []string
@@ -131,31 +137,47 @@ func (ls *Links) checkListeners(img *meta.Image, link *meta.Link) error {
 	return nil
 }
 
-// redirect returns what a link does with the clients of a listener.
-func (ls *Links) redirect(listener string) (clients.Redirect, bool) {
-	all := ls.redirects.Load()
-	if all == nil || len(*all) == 0 {
-		return clients.Redirect{}, false
-	}
-	found, is := (*all)[strings.ToUpper(listener)]
-	return found, is
+// Course returns what a link does with a client; see clients.Courses.
+func (ls *Links) Course(listener, principal, clientID string, before clients.Course) clients.Course {
+	return ls.courses.Of(listener, principal, clientID, before)
 }
 
-// Away reports whether the clients of a listener belong to the other cluster of a link now.
-func (ls *Links) Away(listener string) bool {
-	found, _ := ls.redirect(listener)
-	return found.Away
+// Enter notes a client that has come through the bootstrap address of a link.
+func (ls *Links) Enter(link kafka.TopicID, principal, clientID string) {
+	ls.courses.Enter(link, principal, clientID)
 }
 
-// Delays reports whether the clients of a listener follow a topic that does not accept writes on this cluster.
-func (ls *Links) Delays(listener string, topic kafka.TopicID) bool {
-	found, is := ls.redirect(listener)
-	if !is {
-		return false
-	}
+// Watches reports whether a link wants to know what clients do.
+func (ls *Links) Watches() bool { return ls.sightings.Wanted() }
+
+// Sight notes what a client does.
+func (ls *Links) Sight(act apps.Act, resource string) { ls.sightings.Note(act, resource) }
+
+// Delays reports whether a topic belongs to a link, and does not accept writes on this cluster.
+func (ls *Links) Delays(link, topic kafka.TopicID) bool {
 	img := ls.env.Metadata.Image()
 	rec := img.Mirrors[topic]
-	return rec != nil && rec.Link == found.Link && stored.SideOf(img, rec) != plan.SideHere
+	return rec != nil && rec.Link == link && stored.SideOf(img, rec) != plan.SideHere
+}
+
+// HidesEpochs reports whether consumers get a topic without leader epochs.
+func (ls *Links) HidesEpochs(topic kafka.TopicID) bool {
+	return clients.EpochsHiddenSince(ls.env.Metadata.Image(), topic) != 0
+}
+
+// Returns reports whether a topic is failing back.
+func (ls *Links) Returns(topic kafka.TopicID) bool {
+	return stored.Running(ls.env.Metadata.Image().FailbackOf(topic))
+}
+
+// groupSource implements clients.Census.Source.
+func (r *runner) groupSource() clients.GroupSource {
+	src, err := r.remote.KnownSource()
+	if err != nil || r.remote.Health().Problem.Code != "" {
+		return nil
+	}
+	asked, _ := src.(clients.GroupSource)
+	return asked
 }
 
 // redirectSource is what redirections use of source.Cluster.
@@ -178,10 +200,9 @@ func (r *runner) findTransaction(ctx context.Context, id string) error {
 	return err
 }
 
-// redirectedTo returns the cluster that the clients of a listener are sent to, and a function that gives a broker its address for clients.
-func (ls *Links) redirectedTo(listener string) (redirectSource, func(*kmsg.MetadataResponseBroker), error) {
-	found, _ := ls.redirect(listener)
-	r, link := ls.runner(found.Link), ls.env.Metadata.Image().Links[found.Link]
+// redirectedTo returns the cluster that a client is sent to, and a function that gives a broker its address for clients.
+func (ls *Links) redirectedTo(course clients.Course) (redirectSource, func(*kmsg.MetadataResponseBroker), error) {
+	r, link := ls.runner(course.Link), ls.env.Metadata.Image().Links[course.Link]
 	if r == nil || link == nil {
 		return nil, nil, errors.New("the link does not run")
 	}
@@ -191,6 +212,9 @@ func (ls *Links) redirectedTo(listener string) (redirectSource, func(*kmsg.Metad
 		return nil, nil, cmp.Or(err, errors.New("the connection cannot ask for clients"))
 	}
 	mapped := settings.ClientsOf(link.Configs).RedirectMap()
+	if course.Guest && len(mapped) == 0 && !settings.Entrance(link).Shared {
+		asked = clients.Signpost{Servers: settings.ClientsOf(link.Configs).ClientServers(), Read: asked.ClientMetadata}
+	}
 	return asked, func(b *kmsg.MetadataResponseBroker) {
 		if host, port, err := net.SplitHostPort(mapped[net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))]); err == nil {
 			number, _ := strconv.ParseUint(port, 10, 16) // the table has checked it
@@ -199,9 +223,9 @@ func (ls *Links) redirectedTo(listener string) (redirectSource, func(*kmsg.Metad
 	}, nil
 }
 
-// Metadata asks the cluster that the clients of a listener are sent to. nil means all topics.
-func (ls *Links) Metadata(ctx context.Context, listener string, topics []string) (*kmsg.MetadataResponse, error) {
-	src, address, err := ls.redirectedTo(listener)
+// Metadata asks the cluster that a client is sent to. nil means all topics.
+func (ls *Links) Metadata(ctx context.Context, course clients.Course, topics []string) (*kmsg.MetadataResponse, error) {
+	src, address, err := ls.redirectedTo(course)
 	if err != nil {
 		return nil, err
 	}
@@ -215,8 +239,8 @@ func (ls *Links) Metadata(ctx context.Context, listener string, topics []string)
 }
 
 // Coordinator is Metadata for the coordinator of a group or a transactional ID.
-func (ls *Links) Coordinator(ctx context.Context, listener string, kind int8, key string) (b kmsg.MetadataResponseBroker, _ error) {
-	src, address, err := ls.redirectedTo(listener)
+func (ls *Links) Coordinator(ctx context.Context, course clients.Course, kind int8, key string) (b kmsg.MetadataResponseBroker, _ error) {
+	src, address, err := ls.redirectedTo(course)
 	if err != nil {
 		return b, err
 	}
@@ -332,13 +356,12 @@ func (r *runner) checkedClients(img *meta.Image, link *meta.Link) readiness.Clie
 
 // warnOfRedirection says what a failback does for running clients, and which of them cannot follow it.
 func warnOfRedirection(img *meta.Image, link *meta.Link, cmd push.Command, outcomes []push.Outcome) {
-	if cmd.Verb != push.Failback || len(outcomes) == 0 || len(settings.ClientsOf(link.Configs).Redirected()) == 0 {
+	if cmd.Verb != push.Failback || len(outcomes) == 0 || !settings.ClientsOf(link.Configs).Moves() {
 		return
 	}
 	if first := slices.IndexFunc(outcomes, func(out push.Outcome) bool { return out.Code == 0 }); first >= 0 && clients.NeedsTransactionLog(img, link) {
 		outcomes[first].Changes = append(outcomes[first].Changes, "Create "+clients.TransactionLogText+".")
 	}
-	outcomes[0].Warnings = append(outcomes[0].Warnings, "Running clients are sent to the source when all topics of the link have returned. Stop "+
-		"consumers without a group first: they can lose their position, and skip records. Stop Kafka Streams too, unless it has "+
-		"exactly_once_v2 or group.protocol=streams. Restart transactional producers afterwards. See docs/switch-clients.md for each client.")
+	outcomes[0].Warnings = append(outcomes[0].Warnings, "Running clients are sent to the source when all topics of the link have returned. Groups "+
+		"then read the records since their last commit again, which 'hawser link failback' avoids. Restart transactional producers afterwards.")
 }

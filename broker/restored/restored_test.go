@@ -72,7 +72,9 @@ func TestOnlyLinksThatActBeyondTheClusterWait(t *testing.T) {
 		if got := kinds(Waiting(img)); got != strings.TrimSpace("BACKUPS "+one.kind) || img.Restore.Waits(linkID) != (one.kind != "") {
 			t.Errorf("%+v: %s waits", one, got)
 		}
-		if forward.WayOf(img, topicID) == plan.WriteSource || clients.Redirects(img)["A"].Away || (RefuseWrite(img, topicID) != nil) != one.refuses {
+		courses := clients.Courses{Broker: &local.Broker{Now: time.Now}}
+		courses.Follow(img)
+		if forward.WayOf(img, topicID) == plan.WriteSource || courses.Of("A", "", "", clients.Course{}).Away || (RefuseWrite(img, topicID) != nil) != one.refuses {
 			t.Errorf("%+v: a client is sent on, or gets %v", one, RefuseWrite(img, topicID))
 		}
 		_, err := c.Confirm(t.Context(), api.ConfirmRestoreRequest{LinkName: "l"})

@@ -158,6 +158,7 @@ type Streams interface {
 	Ensure(ctx context.Context, group string, kind group.Kind) error
 	Topology(group string) *kmsg.StreamsGroupHeartbeatRequestTopology
 	Dismiss(link kafka.TopicID) (threads int)
+	Readers(link kafka.TopicID) []group.Reader
 	InUse(names []string) []string
 }
 

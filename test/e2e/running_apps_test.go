@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,6 +27,7 @@ const (
 	roleGroup        = "group"
 	roleAssigned     = "assigned"
 	roleStreams      = "streams"
+	roleCounts       = "counts"
 	roleShare        = "share"
 )
 
@@ -43,12 +45,13 @@ type runningApp struct {
 	appKind
 	mu     sync.Mutex                   // guards the fields below
 	done   map[string]map[int]time.Time // by role: when each number was first written or read
+	again  map[string][]int             // by role: the numbers that were read again
 	failed map[string]string            // by role
 	said   []string                     // the last other lines
 }
 
 func startApp(t *testing.T, kind appKind, bootstrap string) *runningApp {
-	a := &runningApp{appKind: kind, done: map[string]map[int]time.Time{}, failed: map[string]string{}}
+	a := &runningApp{appKind: kind, done: map[string]map[int]time.Time{}, again: map[string][]int{}, failed: map[string]string{}}
 	for _, role := range kind.roles {
 		a.done[role] = map[int]time.Time{}
 	}
@@ -68,7 +71,15 @@ func (a *runningApp) line(text string) {
 		a.failed[role] = rest
 	case !fatal && a.done[role][n].IsZero():
 		a.done[role][n] = time.Now()
+	case !fatal:
+		a.again[role] = append(a.again[role], n)
 	}
+}
+
+func (a *runningApp) doneBy(role string) map[int]time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.done[role])
 }
 
 // run runs a role in this process until the test ends.

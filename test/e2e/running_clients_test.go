@@ -218,9 +218,7 @@ func (f *fleet) check(bootstrap string, lost func(topic string) time.Time) {
 	in, _ := f.numbers(bootstrap, "in")
 	for _, a := range f.apps {
 		for _, role := range a.roles {
-			a.mu.Lock()
-			done := maps.Clone(a.done[role])
-			a.mu.Unlock()
+			done := a.doneBy(role)
 			switch {
 			case role == roleProducer:
 				f.checkWritten(bootstrap, a.name+"-out", done, lost, func(n, p int) bool { return n%2 == p })

@@ -74,6 +74,9 @@ func (c Clients) Servers() []string {
 	return list
 }
 
+// ClientServers returns client.bootstrap.servers as clients reach them, without the address map of the link.
+func (c Clients) ClientServers() []string { return c.r.list(KeyClientServers) }
+
 // Redirected returns the names of the listeners whose clients follow the topics, in upper case.
 func (c Clients) Redirected() []string {
 	list := c.r.list(KeyRedirect)

@@ -171,19 +171,22 @@ func (b *Bootstrap) toListener(period context.Context, conn net.Conn, link *meta
 	}
 	ctx, closed := context.WithCancel(period)
 	defer closed()
-	if listener == "" || b.Serve(listener, watchedConn{conn, closed}) != nil {
+	if listener == "" || b.Serve(listener, Entrant{conn, b.Link, closed}) != nil {
 		return false // the broker is starting
 	}
 	<-ctx.Done()
 	return true
 }
 
-type watchedConn struct {
+// Entrant is a connection that has come through the bootstrap address of a link.
+type Entrant struct {
 	net.Conn
+	Link   kafka.TopicID
 	closed func()
 }
 
-func (c watchedConn) Close() error {
+// Close implements net.Conn.
+func (c Entrant) Close() error {
 	defer c.closed()
 	return c.Conn.Close()
 }

@@ -88,14 +88,14 @@ func TestTheSideFollowsTheTopics(t *testing.T) {
 	} {
 		b.enter(step.state)
 		b.configure(settings.KeyClientTarget, step.target)
-		d := Decider{Broker: b.broker, Link: b.link, Require: supported,
+		d := Decider{Broker: b.broker, Courses: b.courses(), Link: b.link, Require: supported,
 			Call: func(context.Context, protocol.Ask) ([]byte, error) {
 				return protocol.MirrorsAnswer{}.Encode(), step.other
 			}}
 		_, err := d.decide(t.Context())
 		img := b.broker.Metadata.Image()
-		if got := plan.Side(img.Links[b.link].Clients); got != step.want || Redirects(img)["CLIENTS"].Away != (got == plan.SideSource) {
-			t.Errorf("step %d: %q, %v, %v", i, got, Redirects(img), err)
+		if got := plan.Side(img.Links[b.link].Clients); got != step.want || b.courses().Of("CLIENTS", "", "", Course{}).Away != (got == plan.SideSource) {
+			t.Errorf("step %d: %q, %v", i, got, err)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -24,7 +23,7 @@ const (
 // NeedsTransactionLog reports whether a failback lets the source create its transaction log. Kafka does that when a producer asks for a
 // coordinator. One that is running only writes, and gets NOT_ENOUGH_REPLICAS forever.
 func NeedsTransactionLog(img *meta.Image, link *meta.Link) bool {
-	return len(settings.ClientsOf(link.Configs).Redirected()) > 0 && !settings.Bidirectional(link) && img.TopicByName(kafka.TransactionStateTopic) != nil
+	return takesClientsBack(link) && img.TopicByName(kafka.TransactionStateTopic) != nil
 }
 
 // TransactionLogText follows the verb "Create" in the plan of a failback.
@@ -32,11 +31,12 @@ const TransactionLogText = "the topic " + kafka.TransactionStateTopic + " if the
 
 // mayDepart reports whether the clients are ready to be redirected. Nothing that fails here keeps them on a cluster where they cannot write.
 func (d *Decider) mayDepart(ctx context.Context, img *meta.Image, link *meta.Link) bool {
-	if len(settings.ClientsOf(link.Configs).Redirected()) == 0 {
+	if !movesClients(link) {
 		return true
 	}
 	if d.departing.IsZero() {
 		d.departing, d.mustAsk = d.Broker.Now(), NeedsTransactionLog(img, link)
+		d.Courses.share(ctx, d.Link)
 	}
 	if d.mustAsk {
 		d.mustAsk = !d.askForTransactionLog(ctx, link)

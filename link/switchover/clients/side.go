@@ -49,8 +49,9 @@ func sideFor(set settings.Clients, auto plan.Side) plan.Side {
 
 // Decider stores the side of one link, on the broker that coordinates it. All brokers follow the stored side, also after a restart.
 type Decider struct {
-	Broker *local.Broker
-	Link   kafka.TopicID
+	Broker  *local.Broker
+	Link    kafka.TopicID
+	Courses *Courses
 	// Call sends a private request to the other cluster. Require succeeds if all brokers can read the side.
 	Call    func(context.Context, protocol.Ask) ([]byte, error)
 	Require func(context.Context) error
@@ -170,26 +171,4 @@ func (d *Decider) store(ctx context.Context, read *meta.Link, facts plan.ClientF
 		d.Broker.Events.Emit(event.ClientsMoved{Link: read.Name, To: string(side)})
 	}
 	return err
-}
-
-// Redirect is what a link does with the clients of a listener.
-type Redirect struct {
-	Link kafka.TopicID
-	Away bool // they belong to the other cluster now
-}
-
-// Redirects returns the listeners that links have claimed, by their names in upper case.
-func Redirects(img *meta.Image) (all map[string]Redirect) {
-	for id, link := range img.Links {
-		if link.Configs[settings.KeyRedirect] == "" {
-			continue
-		}
-		if all == nil {
-			all = map[string]Redirect{}
-		}
-		for _, name := range settings.ClientsOf(link.Configs).Redirected() {
-			all[name] = Redirect{Link: id, Away: SideOf(link) == plan.SideSource && !img.Restore.Waits(id)}
-		}
-	}
-	return all
 }

@@ -20,6 +20,7 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
  *
  * producer writes numbers to NAME-out. transactions writes each to both partitions of NAME-txn. group and assigned read the topic in, and
  * would jump to its end if they lost their position. streams copies it to NAME-out exactly once, through a state store. share reads it in a share group.
+ * counts writes the number of its records for each key to NAME-out, with Kafka Streams.
  */
 public class Keep {
     static Properties common = new Properties();
@@ -39,6 +40,7 @@ public class Keep {
                         case "producer" -> produce();
                         case "transactions" -> transact();
                         case "streams" -> stream();
+                        case "counts" -> count();
                         case "share" -> Share.consume();
                         default -> consume(role);
                     }
@@ -125,11 +127,23 @@ public class Keep {
         var builder = new StreamsBuilder();
         builder.<String, String>stream("in").groupByKey().reduce((last, next) -> next).toStream()
             .peek((key, value) -> System.out.println("streams " + value)).to(name + "-out");
+        common.put("processing.guarantee", "exactly_once_v2");
+        start("streams", builder);
+    }
+
+    static void count() {
+        var builder = new StreamsBuilder();
+        builder.<String, String>stream("in").peek((key, value) -> System.out.println("counts " + value))
+            .groupByKey().count().toStream().mapValues(n -> n.toString()).to(name + "-out");
+        start("counts", builder);
+    }
+
+    static void start(String role, StreamsBuilder builder) {
         String serde = Serdes.StringSerde.class.getName();
-        var streams = new KafkaStreams(builder.build(), with("application.id", name, "processing.guarantee", "exactly_once_v2",
+        var streams = new KafkaStreams(builder.build(), with("application.id", name,
             "default.key.serde", serde, "default.value.serde", serde, "statestore.cache.max.bytes", "0", "default.dsl.store", "in_memory"));
         streams.setUncaughtExceptionHandler(e -> {
-            System.out.println("streams! " + e + ", caused by " + e.getCause());
+            System.out.println(role + "! " + e + ", caused by " + e.getCause());
             return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
         });
         streams.start();

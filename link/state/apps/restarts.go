@@ -1,0 +1,85 @@
+package apps
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+// Return says what a failback means for the applications that run on this cluster. The lists are sorted.
+type Return struct {
+	// Following counts the groups and producers that move by themselves.
+	Following int
+	// Groups and Producers have connected to this cluster directly, so nothing sends them to the source.
+	Groups, Producers []string
+	// Transactional producers have an ID that the source does not know. librdkafka and Kafka Streams recover from that.
+	Transactional []string
+	// Outdated clients have a library that ignores the leaders of the source.
+	Outdated []string
+}
+
+// PlanReturn finds the applications that must restart after a failback.
+func PlanReturn(f Facts) (r Return) {
+	for _, g := range f.Groups {
+		if g.Follows {
+			r.Following++
+		} else {
+			r.Groups = append(r.Groups, g.Name)
+		}
+	}
+	var following []string
+	for _, s := range f.Sightings {
+		follows := !s.Link.IsZero()
+		switch {
+		case s.Refusal != kafka.None || s.Streams:
+		case follows && s.Software.KeepsLeaderEpoch():
+			r.Outdated = append(r.Outdated, s.name()+" at "+s.Host)
+		case !s.Writes:
+		case !follows:
+			r.Producers = append(r.Producers, s.name()+" at "+s.Host)
+		case s.TransactionalID != "" && !s.Software.IsLibrdkafka():
+			r.Transactional = append(r.Transactional, s.TransactionalID)
+		default:
+			following = append(following, s.name()+" at "+s.Host)
+		}
+	}
+	for _, list := range []*[]string{&r.Groups, &r.Producers, &r.Transactional, &r.Outdated, &following} {
+		slices.Sort(*list)
+		*list = slices.Compact(*list)
+	}
+	r.Following += len(following)
+	return r
+}
+
+// longOutage is half the default time after which a commit of Kafka Streams times out. The other half passes while a person reads the plan.
+const longOutage = 30 * time.Second
+
+// StreamsAtRisk returns the Kafka Streams applications with state stores, if the source has been down for long. After a commit has timed out,
+// Streams 4.1 with exactly-once wipes its stores. If it then loses its membership while it restores them, it takes them for complete.
+func StreamsAtRisk(down time.Duration, groups, topics []string) (list []string) {
+	if down < longOutage {
+		return nil
+	}
+	known := map[string]bool{}
+	for _, name := range groups {
+		known[name] = true
+	}
+	for _, topic := range topics {
+		name, isChangelog := strings.CutSuffix(topic, "-changelog")
+		if !isChangelog {
+			continue
+		}
+		// The name is APPLICATION-STORE, and both can have hyphens.
+		end := strings.LastIndex(name, "-")
+		for end > 0 && !known[name[:end]] {
+			end = strings.LastIndex(name[:end], "-")
+		}
+		if end > 0 {
+			list = append(list, name[:end])
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}

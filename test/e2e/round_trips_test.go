@@ -1,0 +1,274 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/eventually"
+	"github.com/hawserio/hawser/internal/tier"
+)
+
+const (
+	tripsBegin = "<!-- made by TestClients_TwoDisasters -->\n"
+	// commitRecords is how many records the topic in gets in one commit interval of the groups.
+	commitRecords = int(500 * time.Millisecond / appPause)
+	// exactlyOnceApp repeats only what it aborts, so its counts are checked instead.
+	exactlyOnceApp = "exact"
+)
+
+// trips takes the same applications through disasters and failbacks. They know only the bootstrap address.
+type trips struct {
+	*fleet
+	k       *Kafka
+	h       *Hawser
+	address string
+	proxies []*Proxy
+	// unmirrored has the numbers that only Kafka had at a failover.
+	unmirrored map[int]bool
+	// repeats has the records that each application has read again, for each move.
+	repeats map[string][]int
+}
+
+// travelers leaves out the transactional producers that the plan of a failback names.
+func travelers(kinds []appKind) []appKind {
+	for i, kind := range kinds {
+		if kind.name != "librdkafka" {
+			kinds[i].roles = slices.DeleteFunc(slices.Clone(kind.roles), func(role string) bool { return role == roleTransactions })
+		}
+	}
+	return kinds
+}
+
+func allTravelers(t *testing.T) []appKind {
+	streams := "Kafka Streams " + kafkaVersion(t)
+	return travelers(slices.Concat(javaApps(t)[:2], []appKind{
+		javaApp("least", streams+", at least once", "HAWSER_KAFKA_LIBS", []string{roleCounts}, rebootstrapSoon, "commit.interval.ms=3000"),
+		javaApp(exactlyOnceApp, streams+", exactly once", "HAWSER_KAFKA_LIBS", []string{roleCounts}, rebootstrapSoon,
+			"processing.guarantee=exactly_once_v2", "commit.interval.ms=500"),
+	}, quickApps(t)))
+}
+
+func newTrips(t *testing.T, h *Hawser, kinds []appKind) *trips {
+	r := &trips{k: NewKafka(t, KafkaOptions{Brokers: 1}), h: h, address: freeAddress(t), unmirrored: map[int]bool{}, repeats: map[string][]int{}}
+	r.fleet = newFleet(t, kinds, noColumn, r.k.Bootstrap())
+	mapping, bootstrap, proxies := ProxyAll(t, r.k)
+	r.proxies = proxies
+	h.says(0, "link create dr --protect --source-bootstrap-server "+bootstrap+quickLink+",auto.create.mirror.topics.interval.ms=1000"+
+		",client.bootstrap.listener="+r.address+" --config bootstrap.address.map="+mapping)
+	h.sendsClients("dr", "SOURCE")
+	r.start(r.address, r.k.Bootstrap())
+	return r
+}
+
+// settle waits until hawser has commits of all groups for the records so far, and returns the last number of those.
+func (r *trips) settle(live string) int {
+	r.stopFeed()
+	last := r.fed
+	there, here := Client(r.t, live, kgo.ClientID("hawser-cli")), Client(r.t, r.h.Kafka, kgo.ClientID("hawser-cli"))
+	defer there.Close()
+	defer here.Close()
+	var ends [2]int64
+	for p := range ends {
+		_, ends[p] = Ends(r.t, there, "in", int32(p))
+	}
+	r.feed(r.address)
+	for _, a := range r.apps {
+		eventually.Within(r.t, appPatience, a.name+" has committed", func() (bool, any) {
+			offsets, err := kadm.NewClient(here).FetchOffsets(testContext(r.t), a.name)
+			return err == nil && offsets["in"][0].At >= ends[0] && offsets["in"][1].At >= ends[1], offsets
+		})
+	}
+	return last
+}
+
+// arrive waits until all roles work on the live cluster and have committed there.
+func (r *trips) arrive(live string, moved time.Time) {
+	r.await(moved, r.feed(live), appPatience)
+	if len(r.stuck) > 0 {
+		r.t.Fatalf("these need a restart: %v", r.stuck)
+	}
+	r.settle(live)
+}
+
+// countRepeats checks the records that were read again since its last call. None may have been committed before the move.
+func (r *trips) countRepeats(committed, most int) {
+	for _, a := range r.apps {
+		a.mu.Lock()
+		again := a.again
+		a.again = map[string][]int{}
+		a.mu.Unlock()
+		worst := 0
+		for role, numbers := range again {
+			if a.name == exactlyOnceApp {
+				continue
+			}
+			worst = max(worst, len(numbers))
+			if len(numbers) > most || slices.Min(numbers) <= committed {
+				r.t.Errorf("%s, %s: has read %v again, and had committed %d", a.name, role, numbers, committed)
+			}
+		}
+		r.repeats[a.name] = append(r.repeats[a.name], worst)
+	}
+	r.t.Logf("read again in each move: %v", r.repeats)
+}
+
+func (r *trips) loseKafka() {
+	r.h.waitSays("link status dr", "PROTECTED. The source is live")
+	committed := r.settle(r.k.Bootstrap())
+	first := r.feed(r.k.Bootstrap())
+	for _, p := range r.proxies {
+		p.Refuse()
+	}
+	r.await(time.Now(), first, appPatience) // so all applications get ahead of the mirror topics
+	r.stopFeed()
+	r.k.KillAll()
+	r.h.waitSays("link status dr", "SOURCE DOWN")
+	commanded := time.Now()
+	r.h.says(0, "link failover dr --yes", "FAILED OVER")
+	mirrored, _ := r.numbers(r.h.Kafka, "in")
+	before := len(r.unmirrored)
+	for n := first; n <= r.fed; n++ {
+		if !slices.Contains(mirrored[n%2], n) {
+			r.unmirrored[n] = true
+		}
+	}
+	if len(r.unmirrored) == before {
+		r.t.Fatal("the link had no lag")
+	}
+	uncommitted := r.fed - committed
+	r.arrive(r.h.Kafka, commanded)
+	// A member reads new records until a heartbeat tells it to join, and cannot commit them.
+	r.countRepeats(committed, uncommitted+int(time.Since(commanded)/appPause))
+}
+
+func (r *trips) failBack() {
+	r.k.Start(r.t, 1)
+	for _, p := range r.proxies {
+		p.Allow()
+	}
+	committed := r.settle(r.h.Kafka)
+	eventually.Within(r.t, appPatience, "the failback has no obstacle", func() (bool, string) {
+		out, code := r.h.CLI("link", "failback", "dr", "--dry-run")
+		return code == 0, out
+	})
+	r.h.says(0, "link failback dr --yes", "at the same offsets")
+	r.h.sendsClients("dr", "SOURCE")
+	r.arrive(r.k.Bootstrap(), time.Now())
+	r.countRepeats(committed, commitRecords)
+}
+
+// checkLedgers compares what the applications have done with the topics on Kafka, which also has the unmirrored records.
+func (r *trips) checkLedgers() {
+	r.stopFeed()
+	in, _ := r.numbers(r.k.Bootstrap(), "in")
+	counts := map[string]string{}
+	for p := range in {
+		in[p] = slices.DeleteFunc(in[p], func(n int) bool { return r.unmirrored[n] })
+		counts[fmt.Sprint(p)] = fmt.Sprint(len(in[p]))
+	}
+	for _, a := range r.apps {
+		for _, role := range a.roles {
+			if role == roleProducer || role == roleTransactions {
+				r.checkAcknowledged(a, role)
+				continue
+			}
+			eventually.Within(r.t, time.Minute, a.name+", "+role+": has read each mirrored record", func() (bool, any) {
+				done := a.doneBy(role)
+				unread := slices.DeleteFunc(slices.Concat(in[:]...), func(n int) bool { return !done[n].IsZero() })
+				return len(unread) == 0, unread
+			})
+		}
+		if a.name == exactlyOnceApp {
+			eventually.Within(r.t, time.Minute, fmt.Sprint("the counts are ", counts), func() (bool, any) {
+				got := lastValues(append(visible(r.t, r.k.Bootstrap(), a.name+"-out", 0), visible(r.t, r.k.Bootstrap(), a.name+"-out", 1)...))
+				return maps.Equal(got, counts), got
+			})
+		}
+	}
+}
+
+// checkAcknowledged allows one kind of duplicate: Kafka has stored a batch, and died before it was mirrored or acknowledged.
+func (r *trips) checkAcknowledged(a *runningApp, role string) {
+	topic := a.name + map[string]string{roleProducer: "-out", roleTransactions: "-txn"}[role]
+	acknowledged := a.doneBy(role)
+	eventually.Within(r.t, time.Minute, "Kafka has each acknowledged record of "+topic, func() (bool, any) {
+		lacking := maps.Clone(acknowledged)
+		for p := range int32(2) {
+			last, next := -1, int64(0)
+			for _, record := range visible(r.t, r.k.Bootstrap(), topic, p) {
+				n, err := strconv.Atoi(string(record.Value))
+				fatal(r.t, err)
+				if afterGap := record.Offset > next+100; n <= last && !afterGap {
+					r.t.Fatalf("%s-%d has %d after %d, at offset %d", topic, p, n, last, record.Offset)
+				}
+				last = n
+				next = record.Offset + 1
+				delete(lacking, n)
+			}
+		}
+		return len(lacking) == 0, slices.Sorted(maps.Keys(lacking))
+	})
+}
+
+func (r *trips) run(disasters int) {
+	for range disasters {
+		r.loseKafka()
+		r.failBack()
+	}
+	r.checkLedgers()
+}
+
+// writeTable replaces the rows of the applications that have run.
+func (r *trips) writeTable() {
+	text, err := os.ReadFile(runningPage)
+	fatal(r.t, err)
+	before, rest, _ := strings.Cut(string(text), tripsBegin)
+	old, after, found := strings.Cut(rest, runningEnds)
+	if !found {
+		r.t.Fatalf("%s has no place for the table", runningPage)
+	}
+	table := "| Client | Roles that keep running | Read again in the failovers | In the failbacks |\n|---|---|---|---|\n"
+	for _, kind := range allTravelers(r.t) {
+		if n := r.repeats[kind.name]; n != nil {
+			table += fmt.Sprintf("| %s | %s | %d, %d | %d, %d |\n", kind.title, strings.Join(kind.roles, ", "), n[0], n[2], n[1], n[3])
+			continue
+		}
+		for row := range strings.Lines(old) {
+			if strings.HasPrefix(row, "| "+kind.title+" |") {
+				table += row
+			}
+		}
+	}
+	fatal(r.t, os.WriteFile(runningPage, []byte(before+tripsBegin+table+runningEnds+after), 0o644))
+}
+
+func TestRunningClients_ThereAndBack(t *testing.T) {
+	t.Parallel()
+	newTrips(t, StartHawser(t), travelers(quickApps(t))).run(1)
+}
+
+// HAWSER_UPDATE=1 writes the table of clients. HAWSER_APPS="java exact" runs only some applications.
+func TestClients_TwoDisasters(t *testing.T) {
+	tier.Nightly(t, "it runs five JVMs through two starts of Kafka")
+	t.Parallel()
+	kinds := allTravelers(t)
+	if names := strings.Fields(os.Getenv("HAWSER_APPS")); len(names) > 0 {
+		kinds = slices.DeleteFunc(kinds, func(kind appKind) bool { return !slices.Contains(names, kind.name) })
+	}
+	r := newTrips(t, StartHawser(t), kinds)
+	r.run(2)
+	if os.Getenv("HAWSER_UPDATE") != "" && !t.Failed() {
+		r.writeTable()
+	}
+}
