@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -12,6 +13,9 @@ type AgentOptions struct {
 	Link                string
 	Source, Destination map[string]string // link configs; not yet checked against the table
 	AllowWrites         bool
+	// BootstrapListener is where the agent offers the bootstrap address, or "".
+	BootstrapListener, ClientServers string
+	SourceLiveUntil                  time.Time
 }
 
 func (a *app) agent() *cobra.Command {
@@ -25,12 +29,16 @@ func (a *app) agent() *cobra.Command {
 		Long: "Run beside any Kafka, and open the connections to a hawser that cannot reach it. The credentials of the source stay with the agent.\n" +
 			"Create the link on hawser with connection.mode=INBOUND. Run two agents, so that one can fail.\n" +
 			"With --allow-writes, it also writes the failbacks and pushes of a link that connects directly. Transactions then need not cross\n" +
-			"the distance one by one. Give it the login of the failback. For a push, the source of the agent is the target of the link.",
+			"the distance one by one. Give it the login of the failback. For a push, the source of the agent is the target of the link.\n" +
+			"With --bootstrap-listener, it offers a second bootstrap address, so that applications can start while hawser is down.",
 		Example: "  hawser agent --link prod --source-bootstrap-server broker-1:9092 --source-config kafka.properties \\\n" +
 			"    --destination-bootstrap-server hawser.example:9093 --destination-config hawser.properties"}
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Link, "link", "", "`name` of the link on hawser")
 	flags.BoolVar(&opts.AllowWrites, "allow-writes", false, "also serve failbacks, pushes, fences and forwarding, which change the Kafka beside the agent")
+	flags.StringVar(&opts.BootstrapListener, "bootstrap-listener", "", "`HOST:PORT` of a bootstrap address that is open while the source is the live cluster")
+	flags.StringVar(&opts.ClientServers, "client-bootstrap-server", "", "`HOST:PORT` that this address leads to, if clients use another listener than the agent")
+	liveUntil := flags.String("source-live-until", "", "open this address without an answer from hawser until this `time`, such as 2027-01-31T18:00:00Z")
 	for i := range sides {
 		s := &sides[i]
 		flags.StringVar(&s.bootstrap, s.word+"-bootstrap-server", "", "`HOST:PORT` of "+s.what+", or several with commas")
@@ -42,6 +50,15 @@ func (a *app) agent() *cobra.Command {
 			return errors.New("this binary was built without a broker")
 		case opts.Link == "":
 			return errors.New("the name of the link is missing. Set --link")
+		case opts.BootstrapListener == "" && opts.ClientServers+*liveUntil != "":
+			return errors.New("--client-bootstrap-server and --source-live-until apply to a bootstrap address. Set --bootstrap-listener")
+		}
+		if *liveUntil != "" {
+			until, err := time.Parse(time.RFC3339, *liveUntil)
+			if err != nil {
+				return fmt.Errorf("--source-live-until cannot be %q. Give a time with its zone, such as 2027-01-31T18:00:00Z", *liveUntil)
+			}
+			opts.SourceLiveUntil = until
 		}
 		for _, s := range sides {
 			set, err := readLinkConfigs(a.err, nil, s.configs)

@@ -2,6 +2,7 @@ package link
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -9,10 +10,13 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/rolechange"
 	"github.com/hawserio/hawser/meta"
 )
@@ -33,6 +37,7 @@ var answers = map[protocol.Key]func(question, context.Context) ([]byte, error){
 	protocol.Chain:             question.chain,
 	protocol.DescribeACLs:      question.acls,
 	protocol.DescribeAncestors: question.ancestors,
+	protocol.DescribeSide:      question.side,
 }
 
 // Answer answers a request of the other cluster of a link. The caller has checked the permissions that package protocol lists. Errors are kafka.Error.
@@ -99,10 +104,11 @@ func (ls *Links) Connect(ctx context.Context, _ string, rq *protocol.Request) ([
 func (ls *Links) IsAgent(principal string, rq *protocol.Request) bool {
 	img := ls.env.Metadata.Image()
 	link := img.Links[rq.Link]
-	if m, err := protocol.DecodeHelloRequest(rq.Body); link == nil && rq.Ask.Key == protocol.Hello && err == nil {
+	byName := rq.Ask.Key == protocol.Hello || rq.Ask.Key == protocol.DescribeSide
+	if m, err := protocol.DecodeHelloRequest(rq.Body); link == nil && byName && err == nil {
 		link = img.LinkByName(m.Link.Name)
 	}
-	return link != nil && (rq.Ask.Key == protocol.Hello || rq.Ask.Key == protocol.Connect) &&
+	return link != nil && (byName || rq.Ask.Key == protocol.Connect) &&
 		slices.ContainsFunc(strings.Split(link.Configs[settings.KeyAgents], ";"), func(listed string) bool { return strings.TrimSpace(listed) == principal })
 }
 
@@ -138,6 +144,32 @@ func (q question) hello(context.Context) ([]byte, error) {
 		answer.Link = &linkInfo
 	}
 	return answer.Encode(), nil
+}
+
+// side tells an agent where clients belong.
+func (q question) side(context.Context) ([]byte, error) {
+	m, err := protocol.DecodeHelloRequest(q.Body)
+	if err != nil {
+		return nil, errcode.Malformed(err)
+	}
+	if cluster := q.ls.env.Cluster; cluster != nil {
+		if err := leaders.CheckAlive(cluster); err != nil {
+			return nil, err // its metadata may be older than a failover
+		}
+	}
+	link := cmp.Or(q.link, q.img.LinkByName(m.Link.Name))
+	side := clients.SideOf(link)
+	switch {
+	case link == nil:
+		return nil, kafka.Errorf(kafka.ResourceNotFound, "Cluster %s has no cluster link '%s'.", q.img.Cluster.ID, m.Link.Name)
+	case side == plan.NoSide:
+		return nil, kafka.Errorf(kafka.InvalidConfig, "Cluster link '%s' moves no clients. Set its config %s.", link.Name, settings.KeyClientListener)
+	case q.img.Restore.Waits(link.ID):
+		return nil, kafka.Errorf(kafka.InvalidRequest, "Cluster link '%s' waits: %s.", link.Name, meta.RestoreWaits)
+	case side == plan.SideSource && link.RemoteClusterID != q.Caller:
+		return nil, kafka.Errorf(kafka.InconsistentClusterID, "The source of cluster link '%s' is not cluster %s.", link.Name, q.Caller)
+	}
+	return []byte(side), nil
 }
 
 // acls lists the ACLs and quotas that this cluster has copied from the calling one, over any link.

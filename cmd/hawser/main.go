@@ -43,7 +43,8 @@ func rehearse(ctx context.Context, o cli.RehearseOptions) (string, error) {
 
 func runAgent(ctx context.Context, o cli.AgentOptions) error {
 	return agent.Run(ctx, agent.Config{Link: o.Link, Source: o.Source, Destination: o.Destination, AllowWrites: o.AllowWrites,
-		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+		Bootstrap: agent.Bootstrap{Listener: o.BootstrapListener, Servers: o.ClientServers, LiveUntil: o.SourceLiveUntil},
+		Logger:    slog.New(slog.NewTextHandler(os.Stderr, nil))})
 }
 
 func migrate(ctx context.Context, o cli.MigrateOptions) (cli.Migrated, error) {

@@ -1,5 +1,6 @@
 // Package agent implements `hawser agent`. It runs beside any Kafka, and opens the connections of a link that cannot reach that Kafka. For any
-// link, it can also write the copies of failbacks and pushes (ADR 0047). It stores nothing, so several agents can serve one link (ADR 0012).
+// link, it can also write the copies of failbacks and pushes (ADR 0047), and offer the bootstrap address (ADR 0066).
+// It stores nothing, so several agents can serve one link (ADR 0012).
 package agent
 
 import (
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/config"
@@ -31,6 +33,7 @@ type Config struct {
 	// Source and Destination are link configs that say how to connect: to the Kafka beside the agent, and to hawser.
 	Source, Destination map[string]string
 	AllowWrites         bool
+	Bootstrap           Bootstrap
 	Logger              *slog.Logger
 }
 
@@ -55,6 +58,15 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer a.there.Close()
 	defer func() { a.opener.Close() }()
+	if cfg.Bootstrap.Listener != "" {
+		offered, err := a.newAddress()
+		if err != nil {
+			return fmt.Errorf("offer the bootstrap address: %w", err)
+		}
+		var offering sync.WaitGroup
+		defer offering.Wait()
+		offering.Go(func() { offered.run(ctx) })
+	}
 	for said := "nothing"; ; {
 		wait, now := checkEvery, ""
 		if err := a.check(ctx); err != nil {
@@ -95,6 +107,8 @@ func (a *agent) connect(configs map[string]string) (set settings.Settings, _ *so
 func (a *agent) check(ctx context.Context) error {
 	spec, err := a.findLink(ctx)
 	switch {
+	case errors.Is(err, errDirect) && a.Bootstrap.Listener != "":
+		return nil
 	case err != nil:
 		return err
 	case a.opener != nil && a.id == spec.LinkID:
@@ -138,6 +152,9 @@ func (a *agent) check(ctx context.Context) error {
 	return nil
 }
 
+var errDirect = errors.New("the link connects directly, so it needs no connections. To write its failbacks or pushes, add --allow-writes. To " +
+	"offer its bootstrap address, add --bootstrap-listener")
+
 // findLink asks hawser for its link to the source.
 func (a *agent) findLink(ctx context.Context) (spec reverseconn.Spec, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
@@ -168,7 +185,7 @@ func (a *agent) findLink(ctx context.Context) (spec reverseconn.Spec, _ error) {
 		return spec, fmt.Errorf("the destination has no such link to this source. Create it with %s", create)
 	case answer.Link.Connection != protocol.Inbound && answer.Link.Mode != protocol.Source:
 		if !a.AllowWrites {
-			return spec, errors.New("the link connects directly, so it needs an agent only to write its failbacks or pushes. For that, add --allow-writes")
+			return spec, errDirect
 		}
 	case answer.Link.Mode != protocol.Destination:
 		return spec, fmt.Errorf("the link on the destination cannot use an agent. Create one with %s", create)

@@ -27,6 +27,8 @@ const (
 	Chain             Key = 31210
 	DescribeACLs      Key = 31211
 	DescribeAncestors Key = 31212
+	// DescribeSide has the request of Hello. Its answer is the name of a link/state/plan.Side.
+	DescribeSide Key = 31213
 )
 
 // Relay has appends that an agent carries out on the cluster beside it. No broker serves it, so it has no row.
@@ -77,6 +79,8 @@ var rows = []Row{
 		Doc: "lists the ACLs that were copied from the caller, so that they are not copied back"},
 	{Key: DescribeAncestors, Name: "LinkDescribeKin", Topic: kmsg.ACLOperationDescribe, Link: WithoutLink,
 		Doc: "lists the topics on all clusters that a topic was copied from. Each can be restored from it"},
+	{Key: DescribeSide, Name: "LinkDescribeSide", Cluster: kmsg.ACLOperationDescribe, Link: WithoutLink,
+		Doc: "tells an agent which cluster the clients of a link belong to"},
 }
 
 // Rows lists the table, by key. It is a copy.

@@ -16,7 +16,7 @@ import (
 
 // Rule R9: what freezes, hands over, holds or reads stop points takes ALTER on the topic and on the cluster.
 func TestWhatChangesATopicTakesAlterOnItAndOnTheCluster(t *testing.T) {
-	reads := []Key{Hello, DescribeMirrors, Chain, DescribeACLs, DescribeAncestors}
+	reads := []Key{Hello, DescribeMirrors, Chain, DescribeACLs, DescribeAncestors, DescribeSide}
 	for i, row := range Rows() {
 		if i > 0 && rows[i-1].Key >= row.Key {
 			t.Errorf("%s is out of order", row.Name)

@@ -2,15 +2,11 @@ package clients
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/hawserio/hawser/internal/descriptors"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -39,28 +35,15 @@ type Bootstrap struct {
 	Listeners func() []plan.Listener
 	Serve     func(listener string, conn net.Conn) error
 
-	work    sync.WaitGroup
-	turn    atomic.Uint32             // which broker of the source is tried first
+	port    Port
 	refused atomic.Pointer[meta.Link] // the record for which the log says that no listener fits
-
-	mu       sync.Mutex // guards the fields below
-	address  string
-	listener net.Listener // nil if the address is not bound
-	problem  string       // why it is not
-	side     plan.Side
-	period   context.Context // ends when the side changes
-	end      context.CancelFunc
-	open     int
 }
 
 // Run follows the link after each value of wake, until ctx ends.
 func (b *Bootstrap) Run(ctx context.Context, wake <-chan struct{}) {
 	for await(ctx, wake, b.apply(ctx)) {
 	}
-	b.mu.Lock()
-	b.unbind()
-	b.mu.Unlock()
-	b.work.Wait()
+	b.port.Close()
 }
 
 // apply binds the address and changes the side. It returns when to try again, or 0.
@@ -69,82 +52,27 @@ func (b *Bootstrap) apply(ctx context.Context) time.Duration {
 	if link != nil && !b.Broker.Metadata.Image().Restore.Waits(b.Link) { // a closed port makes clients try their next address
 		address = settings.ClientsOf(link.Configs).Address()
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if side := SideOf(link); side != b.side || address != b.address || b.period == nil {
-		if b.end != nil {
-			b.end()
-		}
-		b.side = side
-		b.period, b.end = context.WithCancel(ctx)
-	}
-	if address != b.address {
-		b.unbind()
-		b.address, b.problem = address, ""
-	}
-	if address == "" || b.listener != nil {
+	before := b.Status().Problem
+	err := b.port.Set(ctx, address, SideOf(link), b.pass)
+	if err == nil {
 		return 0
 	}
-	listener, err := descriptors.ListenForClients(address)
-	if err != nil {
-		if b.problem != err.Error() {
-			b.Broker.Logger.Warn("cannot offer the bootstrap address. hawser tries again", "link", link.Name, "error", err)
-		}
-		b.problem = err.Error()
-		return lookEvery
+	if before != err.Error() {
+		b.Broker.Logger.Warn("cannot offer the bootstrap address. hawser tries again", "link", link.Name, "error", err)
 	}
-	b.listener, b.problem = listener, ""
-	b.work.Go(func() { b.accept(ctx, listener) })
-	return 0
-}
-
-func (b *Bootstrap) unbind() {
-	if b.listener != nil {
-		_ = b.listener.Close() // accept ends
-		b.listener = nil
-	}
-}
-
-func (b *Bootstrap) accept(ctx context.Context, listener net.Listener) {
-	for {
-		conn, err := listener.Accept()
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err != nil:
-			await(ctx, nil, dialPause) // there are no file descriptors
-		case b.count(1) > ConnectionsMax:
-			b.count(-1)
-			conn.Close()
-		default:
-			b.work.Go(func() {
-				defer b.count(-1)
-				defer conn.Close()
-				b.pass(ctx, conn)
-			})
-		}
-	}
-}
-
-func (b *Bootstrap) count(n int) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.open += n
-	return b.open
+	return lookEvery
 }
 
 // pass connects a client to its cluster, until either closes the connection or the side changes.
 func (b *Bootstrap) pass(ctx context.Context, conn net.Conn) {
 	for deadline := time.Now().Add(waitMax); ctx.Err() == nil && time.Now().Before(deadline); {
-		b.mu.Lock()
-		side, period := b.side, b.period
-		b.mu.Unlock()
+		side, period := b.port.Side()
 		link := b.Broker.Metadata.Image().Links[b.Link]
 		if link == nil {
 			return
 		}
 		set := settings.ClientsOf(link.Configs)
-		if side == plan.SideHere && b.toListener(period, conn, link) || side == plan.SideSource && b.toSource(period, conn, set.Servers()) {
+		if side == plan.SideHere && b.toListener(period, conn, link) || side == plan.SideSource && b.port.Connect(period, conn, set.Servers()) {
 			return
 		}
 		await(period, nil, dialPause)
@@ -191,50 +119,8 @@ func (c Entrant) Close() error {
 	return c.Conn.Close()
 }
 
-func (b *Bootstrap) toSource(period context.Context, conn net.Conn, servers []string) (served bool) {
-	far := b.dial(period, servers)
-	if far == nil {
-		return false
-	}
-	ctx, closed := context.WithCancel(period)
-	defer closed()
-	for _, way := range [][2]net.Conn{{conn, far}, {far, conn}} {
-		b.work.Go(func() {
-			defer closed()
-			_, _ = io.Copy(way[0], way[1]) // the client connects again
-		})
-	}
-	<-ctx.Done()
-	far.Close()
-	return true
-}
-
-// dial returns a connection to any of the servers, or nil. Connections take turns, so that one broker that accepts them without responding does
-// not block all clients.
-func (b *Bootstrap) dial(ctx context.Context, servers []string) net.Conn {
-	first := int(b.turn.Add(1))
-	for i := range servers {
-		conn, err := (&net.Dialer{Timeout: dialMax}).DialContext(ctx, "tcp", servers[(first+i)%len(servers)])
-		if err == nil {
-			return conn
-		}
-	}
-	return nil
-}
-
-// Status describes the bootstrap address on one broker.
-type Status struct {
-	Listening   bool
-	Problem     string `json:",omitempty"` // why it is not
-	Connections int
-}
-
 // Status returns the state on this broker.
-func (b *Bootstrap) Status() Status {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return Status{b.listener != nil, b.problem, b.open}
-}
+func (b *Bootstrap) Status() Status { return b.port.Status() }
 
 // Site implements leaders.Site.
 func (b *Bootstrap) Site() (*local.Broker, kafka.TopicID) { return b.Broker, b.Link }
