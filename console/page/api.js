@@ -1,4 +1,5 @@
 // Requests to the REST API.
+import { byLink, live } from "./figures.js";
 import { state } from "./state.js";
 
 // RequestError is an error response. login reports that the request needs a user.
@@ -51,6 +52,18 @@ async function statusesOf(root, links, mirrors) {
   return all.filter(Boolean);
 }
 
+// addFailbacks gives stopped mirror topics their running failbacks.
+/** @param {string} root @param {import("./types.js").Mirror[]} mirrors */
+async function addFailbacks(root, mirrors) {
+  const stopped = [...byLink(mirrors.filter((m) => !live(m)))].slice(0, statusesMax);
+  await Promise.all(stopped.map(async ([link, topics]) => {
+    /** @type {any[]} */
+    const pushes = await ask(root + "/" + encodeURIComponent(link) + "/pushes").then((list) => list.data || [], () => /** @type {any[]} */ ([]));
+    const running = new Map(pushes.filter((p) => p.type === "FAILBACK" && !["COMPLETE", "CANCELED", "FAILED"].includes(p.state)).map((p) => [p.topic_name, p]));
+    for (const m of topics) m.failback = running.get(m.mirror_topic_name);
+  }));
+}
+
 // look reads all that the page about links shows.
 /** @returns {Promise<import("./types.js").Seen>} */
 export async function look() {
@@ -63,8 +76,9 @@ export async function look() {
   const [links, mirrors, parts, wide, trouble] = await Promise.all([ask(root), ask(root + "/-/mirrors"), happened(""), happened("&partitions=false"), healthy]);
   // A source that fails has an event for each partition. They must not push out the one of the link.
   const events = [...new Map([...parts, ...wide].map((e) => [e.sequence, e])).values()].sort((a, b) => a.sequence - b.sequence);
-  const statuses = statusesOf(root, links.data, mirrors.data);
+  const statuses = statusesOf(root, links.data, mirrors.data), failbacks = addFailbacks(root, mirrors.data);
   const detailed = await Promise.all(links.data.map((/** @type {import("./types.js").Link} */ l, /** @type {number} */ i) =>
     i < 20 ? ask(root + "/" + encodeURIComponent(l.link_name) + "?include_tasks=true").catch(() => l) : l));
+  await failbacks;
   return { cluster, root, links: detailed, statuses: await statuses, mirrors: mirrors.data, events, trouble };
 }

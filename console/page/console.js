@@ -2,6 +2,7 @@
 import { $, make } from "./dom.js";
 import { key } from "./figures.js";
 import { draw } from "./links.js";
+import { handOver, logOut, takeOver } from "./login.js";
 import { showPage } from "./pages.js";
 import { once, refresh } from "./refresh.js";
 import { give, restore } from "./run_command.js";
@@ -9,7 +10,7 @@ import { opened, state, unfolded } from "./state.js";
 import { statuses } from "./status.js";
 
 for (const s of statuses) {
-  const option = make("option", "", s.replaceAll("_", " ").toLowerCase());
+  const option = make("option", "", s === "STOPPED" ? "writable (stopped)" : s.replaceAll("_", " ").toLowerCase());
   option.value = s;
   $("status").append(option);
 }
@@ -53,5 +54,8 @@ addEventListener("hashchange", () => {
   showPage();
   scrollTo(0, 0);
 });
+$("logout").addEventListener("click", logOut);
+addEventListener("pagehide", handOver);
+takeOver();
 showPage();
 refresh();

@@ -8,7 +8,7 @@ import { button, card, field, focusTitle, message, select, table } from "./form.
 import { recoveryOptions } from "./recovery.js";
 import { actionLink } from "./standby.js";
 import { state } from "./state.js";
-import { badge, bothWays } from "./status.js";
+import { topicBadge, bothWays } from "./status.js";
 
 /** @typedef {import("./types.js").Outcome} Outcome */
 
@@ -184,7 +184,7 @@ async function run(result, link, action, would, topics) {
       const ready = mirrors.filter((/** @type {any} */ m) => action.ends.includes(m.mirror_status)).length;
       rows.replaceChildren(table("Progress", ["Topic", "Status", "#Lag"], topics.map((name) => {
         const m = mirrors.find((/** @type {any} */ one) => one.mirror_topic_name === name);
-        return [name, failed.has(name) ? make("span", "why", failed.get(name)) : m ? badge(m.mirror_status) : "unknown", m ? lagWords(totalLag(m)) : "unknown"];
+        return [name, failed.has(name) ? make("span", "why", failed.get(name)) : m ? topicBadge(m) : "unknown", m ? lagWords(totalLag(m)) : "unknown"];
       })));
       const words = count(ready) + " of " + several(topics.length, "topic") + " " + action.done + ".";
       if (ready + failed.size >= topics.length) {

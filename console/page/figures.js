@@ -37,7 +37,7 @@ export function byLink(mirrors) {
 export const live = (m) => m.mirror_status !== "STOPPED"; // what a stopped one lacked then is nothing that it is behind now
 
 // A lag is {records, unknown}: the records that are known to be missing, and whether there may be more.
-/** @param {import("./types.js").PartitionLag} l @returns {Lag} */
+/** @param {{lag: number, lag_at_least?: number}} l @returns {Lag} */
 export const lagOf = (l) => ({ records: Math.max(l.lag, l.lag_at_least || 0, 0), unknown: l.lag < 0 });
 
 /** @param {Lag[]} lags @returns {Lag} */

@@ -4,7 +4,7 @@ import { make } from "./dom.js";
 import { age, bytes, count, key, lagOf, lagWords, live, maxLag, seconds, since, totalLag } from "./figures.js";
 import { utc } from "./recovery.js";
 import { opened, state } from "./state.js";
-import { badge, bothWays, mood } from "./status.js";
+import { bothWays, mood, topicBadge } from "./status.js";
 import { nextStep } from "./steps.js";
 
 /** @param {import("./types.js").Mirror} m @param {string} said */
@@ -35,6 +35,13 @@ export function drawCommands(m) {
   return box;
 }
 
+// figuresOf returns the highest lag of a partition, the lag and the RPO. Those of a stopped mirror topic are from the past.
+/** @param {import("./types.js").Mirror} m */
+function figuresOf(m) {
+  if (live(m)) return [lagWords(maxLag(m)), lagWords(totalLag(m)), seconds(age(m))];
+  return ["–", !m.failback ? "–" : m.failback.lag < 0 ? "unknown" : count(m.failback.lag) + " to copy back", "–"];
+}
+
 // drawMirror draws a row, and one below it when it is opened. said is what the link's note says already: a thousand mirrors need not repeat it.
 /** @param {import("./types.js").Mirror} m @param {string} said */
 export function drawMirror(m, said) {
@@ -44,16 +51,17 @@ export function drawMirror(m, said) {
   toggle.dataset.mirror = key(m);
   toggle.dataset.id = "mirror " + key(m);
   toggle.setAttribute("aria-expanded", String(open));
-  const state = make("td", "", badge(m.mirror_status));
+  const state = make("td", "", topicBadge(m));
   if (m.mirror_topic_error !== "NO_ERROR" && m.mirror_topic_error !== "NOT_SET" && !(m.mirror_topic_error_message && said.includes(m.mirror_topic_error_message))) {
     state.append(make("span", "why", m.mirror_topic_error + (m.mirror_topic_error_message ? ": " + m.mirror_topic_error_message : "")));
   }
   const name = make("td", "name", toggle);
   if (m.source_topic_name !== m.mirror_topic_name) name.append(make("span", "quiet", "of " + m.source_topic_name));
   const row = make("tr", "", name, state, make("td", "n wide", since(m.state_time_ms)), make("td", "n wide", count(m.num_partitions)),
-    make("td", "n wide", lagWords(maxLag(m))), make("td", "n", lagWords(totalLag(m))), make("td", "n", seconds(age(m))));
+    ...figuresOf(m).map((text, i) => make("td", i === 0 ? "n wide" : "n", text)));
   if (!open) return [row];
   const cell = make("td", "", drawCommands(m), ...nextStep(m.mirror_topic_error, m.mirror_topic_error_message), drawParts(m, said + (m.mirror_topic_error_message || "")));
+  if (!live(m)) cell.append(make("p", "quiet", "RPO when mirroring stopped: " + seconds(age(m)) + "."));
   const kept = m.recovery_window;
   if (kept) cell.append(make("p", "quiet", "A failover can go back to " + utc(kept.earliest_ms) + "." + (kept.bytes === undefined ? "" : " The recovery window keeps about " + bytes(kept.bytes) + " for that.")));
   cell.colSpan = 7;

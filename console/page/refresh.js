@@ -26,7 +26,8 @@ export async function once() {
     recall(); // the next refresh shows it
     state.answered = Date.now();
     $("pulse").className = "pulse";
-    announce("pulse", "live");
+    announce("pulse", "page up to date");
+    $("logout").hidden = !state.login;
     $("login").hidden = true;
     $("trouble").hidden = state.seen.trouble === "";
     announce("trouble", state.seen.trouble);

@@ -1,5 +1,6 @@
 // The banners that say which cluster of a link is live, whether it has a standby, and what to do next.
 import { ask } from "./api.js";
+import { drawApplications } from "./applications.js";
 import { $, focused, make, refocus, save } from "./dom.js";
 import { count, long } from "./figures.js";
 import { button } from "./form.js";
@@ -83,6 +84,7 @@ function banner(s) {
   const node = make("article", "banner " + moodOf(s), make("h2", "", make("span", "of", "Link " + link), " ", stateWords(s)), make("p", "summary", s.summary));
   if (s.causes.length > 0) node.append(make("ul", "", ...s.causes.map((c) => make("li", "", (c.severity === "WARNING" ? "Warning: " : "") + c.message))));
   if (s.progress && moves(s)) node.append(drawProgress(s.progress));
+  if (s.applications && !state.planning) node.append(drawApplications(link, s.applications, drawStandby));
   if (s.next_command) node.append(make("p", "", "Next: ", make("code", "", s.next_command)));
   // Above a plan, another action would look like the way to start it.
   const actions = state.planning ? [] : [...new Set([...Object.hasOwn(actionNames, next) ? [next] : [], ...offered(s)])];

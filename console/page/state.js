@@ -20,5 +20,5 @@ export const state = {
   answered: 0, // when they came
   ahead: 0, // ms by which this machine's clock is ahead of the server's
   planning: false, // the page shows the plan of an action that has not been sent
-  login: "", // the Authorization header of this page's user; it is forgotten with the page
+  login: "", // the Authorization header of this page's user
 };

@@ -15,6 +15,18 @@ export function mood(state) {
 /** @param {string} state */
 export const badge = (state) => make("span", "badge " + mood(state), state.replaceAll("_", " ").toLowerCase());
 
+/** @param {import("./types.js").Mirror} m */
+export const writable = (m) => m.mirror_status === "STOPPED" && !["DRAINING", "HANDING_OVER", "OPENING", "FETCHING", "REPLACING"].includes(m.failback?.state);
+
+// topicBadge says what a topic does. Only the mirroring of a STOPPED one has stopped: it may serve production.
+/** @param {import("./types.js").Mirror} m */
+export function topicBadge(m) {
+  if (m.mirror_status !== "STOPPED") return badge(m.mirror_status);
+  const node = writable(m) ? make("span", "badge good", m.failback ? "writable, copying back" : "writable") : make("span", "badge wait", "read-only, returning");
+  node.title = "Mirror status: STOPPED";
+  return node;
+}
+
 // bothWays reports whether a link is bidirectional, so that its topics can be reversed and restored.
 /** @param {import("./types.js").Link | undefined} l */
 export const bothWays = (l) => Boolean(l && l.remote_cluster_id && !l.source_cluster_id && !l.destination_cluster_id);

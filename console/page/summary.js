@@ -1,8 +1,8 @@
 // The summary above the links.
 import { $, make } from "./dom.js";
-import { addLags, count, lagWords, live, seconds, totalLag, worstAge } from "./figures.js";
+import { addLags, count, lagOf, lagWords, live, seconds, totalLag, worstAge } from "./figures.js";
 import { leftSource, matters } from "./standby.js";
-import { mood } from "./status.js";
+import { mood, writable } from "./status.js";
 
 /** @param {string} number @param {string} words @param {boolean} [bad] */
 export function tile(number, words, bad) {
@@ -18,14 +18,29 @@ export function drawTiles(now) {
   drawVerdict(mirrors, failing, badLinks, worst, banners.length === now.links.length, exposed.length > 0);
   const troubles = new Set([...badLinks, ...exposed.map((s) => s.link_name)]).size + failing;
   document.title = (troubles > 0 ? "(" + count(troubles) + ") " : "") + "hawser";
+  const here = now.mirrors.filter(writable).length, returning = now.mirrors.filter((m) => m.failback);
+  drawRole(banners);
   $("tiles").hidden = now.links.length === 0;
   $("tiles").replaceChildren(
     tile(count(now.links.length), now.links.length === 1 ? badLinks.length ? "link, with errors" : "link" : badLinks.length ? "links, " + badLinks.length + " with errors" : "links", badLinks.length > 0),
-    tile(count(mirrors.length), mirrors.length === 1 ? "mirror topic" : "mirror topics"),
+    mirrors.length === 0 && here > 0 ? tile(count(here), here === 1 ? "topic accepts writes here" : "topics accept writes here") :
+      tile(count(mirrors.length), mirrors.length === 1 ? "mirror topic" : "mirror topics"),
     tile(count(failing), failing === 1 ? "mirror topic with errors" : "mirror topics with errors", failing > 0),
-    tile(lagWords(addLags(mirrors.map(totalLag))), "lag in records"),
+    returning.length > 0 ? tile(lagWords(addLags(returning.map((m) => lagOf(m.failback)))), "offsets to copy back") :
+      tile(mirrors.length ? lagWords(addLags(mirrors.map(totalLag))) : "–", "lag in records"),
     alone ? tile("no standby", "for the topics that accept writes here", true) :
       tile(mirrors.length ? seconds(worst) : "–", "highest RPO: data that a failover now could lose", mirrors.length > 0 && (worst === null || worst > 60000)));
+}
+
+// drawRole names this cluster by what it does for its links, on every page.
+/** @param {import("./types.js").LinkStatus[]} statuses */
+function drawRole(statuses) {
+  const role = (/** @type {string} */ words, /** @type {string} */ side) => {
+    const names = statuses.filter((s) => s.live === side).map((s) => s.link_name);
+    return names.length === 0 ? [] : [words + (names.length > 2 ? count(names.length) + " links" : names.join(" and "))];
+  };
+  $("role").textContent = [...role("live cluster for ", "HERE"), ...role("standby for ", "SOURCE")].join(", ");
+  $("role").hidden = $("role").textContent === "";
 }
 
 // drawVerdict says in a sentence whether there is something to do.

@@ -9,7 +9,7 @@ import { back, listed, number, root } from "./list.js";
 import { produceCard } from "./produce.js";
 import { recordsCard } from "./records.js";
 import { state } from "./state.js";
-import { badge } from "./status.js";
+import { topicBadge } from "./status.js";
 
 /** @typedef {import("./types.js").Partition} Partition */
 
@@ -18,7 +18,7 @@ export async function topicPage(box, name) {
   const at = root() + "/topics/" + encodeURIComponent(name);
   const [topic, parts, configs] = await Promise.all([ask(at), ask(at + "/partitions"), configsCard("Configs", at).catch((e) => card("Configs", make("p", "message bad", e.message)))]);
   const mirror = state.seen.mirrors.find((m) => m.mirror_topic_name === name && m.mirror_status !== "STOPPED");
-  const kind = make("p", "quiet", topic.is_internal ? "Internal topic" : mirror ? "Mirror topic of " + mirror.source_topic_name + " over link " + mirror.link_name + " " : "Regular topic", mirror ? badge(mirror.mirror_status) : null);
+  const kind = make("p", "quiet", topic.is_internal ? "Internal topic" : mirror ? "Mirror topic of " + mirror.source_topic_name + " over link " + mirror.link_name + " " : "Regular topic", mirror ? topicBadge(mirror) : null);
   const leader = (/** @type {Partition} */ p) => p.leader ? String(p.leader.related.split("/").pop()) : "none";
   const list = listed({ title: "Partitions", columns: ["Partition", "Leader", "#First offset", "#End offset", "#Size"], items: /** @type {Partition[]} */ (parts.data), name: (p) => String(p.partition_id),
     row: (p) => [String(p.partition_id), leader(p), number(p.start_offset), number(p.end_offset), p.size_bytes === undefined ? "unknown" : bytes(p.size_bytes)] });

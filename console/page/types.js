@@ -5,7 +5,10 @@
  *   rpo_ms?: number, records_lost?: number, error_message?: string, partition_state?: string}} PartitionLag
  * @typedef {{link_name: string, mirror_topic_name: string, source_topic_name: string, num_partitions: number, mirror_lags: PartitionLag[],
  *   recovery_window?: {earliest_ms: number, bytes?: number},
- *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number}} Mirror
+ *   mirror_status: string, mirror_topic_error: string, mirror_topic_error_message?: string, state_time_ms: number, failback?: Failback}} Mirror
+ * @typedef {{state: string, lag: number}} Failback
+ * @typedef {{arrived: number, left_behind: number, refused: number, missing: number, source_known: boolean, incomplete?: boolean,
+ *   data: {kind: string, name: string, place: string, detail?: string}[]}} Applications
  * @typedef {{error_code: string, error_message: string}} CodedError
  * @typedef {{task_name: string, state: string, errors: CodedError[]}} Task
  * @typedef {{link_name: string, link_state: string, link_error: string, link_error_message?: string, source_cluster_id: string | null,
@@ -22,7 +25,7 @@
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
  * @typedef {{link_name: string, state: string, live: string, summary: string, causes: {severity: string, message: string}[], has_standby?: boolean,
  *   next_action?: string, next_command?: string, topics_here?: number, topics_on_source?: number, protects?: boolean, has_admin?: boolean,
- *   switching?: boolean, progress?: SwitchProgress, failover_ms?: number, has_report?: boolean}} LinkStatus
+ *   switching?: boolean, progress?: SwitchProgress, failover_ms?: number, has_report?: boolean, applications?: Applications}} LinkStatus
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
  * @typedef {{mode?: string, done: boolean, summary: string, lines: {verb: string, text: string}[], warnings: string[], obstacles: Obstacle[],
  *   topics?: {topic_name: string, changes?: string[]}[], acls?: {verb: string, text: string}[], risks?: {code: string, names?: string[]}[]}} SwitchPlan

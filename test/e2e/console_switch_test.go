@@ -119,6 +119,7 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.sees("SOURCE DOWN")
 	person.sees("Next: hawser link failover prod")
 	person.seesGreen(false)
+	person.sees("standby for prod")
 	person.inspects("source-down")
 	person.tabsTo("page: Fail over: link prod")
 	person.refreshes()
@@ -144,6 +145,8 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.sees("Next: hawser link failback prod --prepare")
 	person.sees("no standby\n")
 	person.seesGreen(false)
+	person.sees("live cluster for prod")
+	person.sees("topics accept writes here")
 	person.inspects("failed-over")
 	person.clicks("Prepare the failback: link prod")
 	person.sees("Blocked. Nothing was changed")
@@ -155,6 +158,10 @@ func TestConsole_LeadsThroughADisaster(t *testing.T) {
 	person.sees("PREPARED")
 	person.seesGreen(true)
 	person.inspects("prepared")
+	person.clicks("Links")
+	person.sees("writable, copying back")
+	person.sees("offsets to copy back")
+	person.inspects("copying-back")
 
 	person.clicks("Fail back: link prod")
 	person.clicks("I have set these users and their passwords on the source: loyal")
@@ -299,4 +306,37 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	person.fills("Password", "writes")
 	person.clicks("Check what would happen")
 	person.sees("Fail back 2 topics")
+}
+
+func TestConsole_KeepsItsLoginInAReload(t *testing.T) {
+	t.Parallel()
+	target, err := url.Parse(StartHawser(t).HTTP)
+	fatal(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "secret" && strings.HasPrefix(r.URL.Path, "/kafka") {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		r.Header.Del("Authorization")
+		proxy.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	person := atPage(t, server.URL)
+	reloaded := func(text string) {
+		t.Helper()
+		eventually.Within(t, time.Minute, "a new page says "+text+", and has stored nothing", func() (is bool, err error) {
+			err = person.page.Eval(fmt.Sprintf(`!window.old && document.body.innerText.includes(%q) && !sessionStorage.length && !document.cookie`, text), &is)
+			return is, err
+		})
+	}
+	person.sees("not logged in")
+	person.fills("User", "admin")
+	person.fills("Password", "secret")
+	person.clicks("Log in")
+	person.sees("No cluster links yet")
+	fatal(t, person.page.Run(`window.old = true; setTimeout(() => location.reload())`))
+	reloaded("No cluster links yet")
+	person.clicks("Log out")
+	reloaded("not logged in")
 }

@@ -54,7 +54,7 @@ func TestConsole_ShowsMirrorsAndRunsCommands(t *testing.T) {
 		t.Errorf("over a link in one direction it offers to reverse a mirror: %s", before)
 	}
 	says(t, "asking", asked, "Fail over shown?", "Mirroring stops now, and the topic accepts writes.")
-	says(t, "after", after, "1 mirror topic ", "stopped", "active")
+	says(t, "after", after, "1 mirror topic ", "writable", "active")
 	h.WaitStatus("east", "shown", "STOPPED", time.Minute)
 	if m := h.Mirror("east", "other"); m.Status != "ACTIVE" {
 		t.Errorf("the other mirror is %s", m.Status)
@@ -78,7 +78,7 @@ func TestConsole_ReversesAndRestores(t *testing.T) {
 
 	// A person who is told no asks again; the page's is not that patient.
 	b.eventuallyOrder("both", "reverse-and-start-mirror?validate_only=true", "turned")
-	before, asked, _ := atConsole(t, b, "reverse-and-start", "turned", "stopped")
+	before, asked, _ := atConsole(t, b, "reverse-and-start", "turned", "writable")
 	says(t, "before", before, "bidirectional with "+a.Cluster, "Reverse and pause", "Restore a topic")
 	says(t, "asking", asked, "Reverse turned?", "Nothing is left to copy.", "The source topic becomes read-only now")
 	b.WaitStatus("both", "turned", "STOPPED", time.Minute)

@@ -37,7 +37,7 @@ func TestConsole_ShowsUnknownNumbersAsUnknown(t *testing.T) {
 		{"a part is known", []string{mirror("orders", "PAUSED", 0, `{"partition":0,"lag":-1,"lag_at_least":7,"last_source_fetch_offset":9}`), mirror("clicks", "ACTIVE", 0, `{"partition":0,"lag":5,"last_source_fetch_offset":9,"rpo_ms":100}`)},
 			[]string{"at least 12 lag in records", "p0: lag at least 7", "unknown highest RPO"}, nil},
 		{"what a failover lost", []string{mirror("orders", "STOPPED", 0, `{"partition":0,"lag":112,"last_source_fetch_offset":9,"source_end_offset":122,"rpo_ms":34000}`)},
-			[]string{"0 lag in records", "p0: lag 112 when it was stopped"}, nil},
+			[]string{"1 topic accepts writes here", "writable", "p0: lag 112 when it was stopped", "RPO when mirroring stopped: 34 s"}, []string{"0 lag in records"}},
 	} {
 		mux := http.NewServeMux()
 		mux.Handle("/console/", page.Handler())
