@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bufio"
 	"fmt"
 	"maps"
 	"os"
@@ -256,6 +257,55 @@ func (r *trips) writeTable() {
 func TestRunningClients_ThereAndBack(t *testing.T) {
 	t.Parallel()
 	newTrips(t, StartHawser(t), travelers(quickApps(t))).run(1)
+}
+
+// The producer writes nothing during the switch. The link does not know the addresses that clients have for the source.
+func TestRunningClients_AnIdleProducerReturnsToAnotherListener(t *testing.T) {
+	t.Parallel()
+	src, h, address := StartHawser(t), StartHawser(t), freeAddress(t)
+	kinds := quickApps(t)
+	for i := range kinds {
+		kinds[i].roles = []string{roleGroup, roleAssigned}
+	}
+	f := newFleet(t, kinds, noColumn, src.Kafka)
+	CreateTopic(t, Client(t, src.Kafka), "t", 1, 1, nil)
+	h.says(0, "link create dr --protect --source-bootstrap-server "+src.Kafka+quickLink+",client.bootstrap.listener="+address+
+		",client.bootstrap.servers="+NewProxy(t, src.Kafka).Addr())
+	h.sendsClients("dr", "SOURCE")
+	producer := pythonProgram(t, "idle.py", address, "t")
+	in, err := producer.StdinPipe()
+	fatal(t, err)
+	out, err := producer.StdoutPipe()
+	fatal(t, err)
+	fatal(t, producer.Start())
+	t.Cleanup(func() { producer.Process.Kill(); producer.Wait() })
+	results := bufio.NewScanner(out)
+	writes := func(value string) {
+		t.Helper()
+		fmt.Fprintln(in, value)
+		if !results.Scan() || results.Text() != "written" {
+			t.Fatalf("the producer has not written %q: %s", value, results.Text())
+		}
+	}
+	writes("before")
+	f.mirror(src.Kafka, h)
+	src.Kill()
+	h.waitSays("link status dr", "SOURCE DOWN")
+	h.says(0, "link failover dr --yes")
+	writes("during")
+	f.start(address, h.Kafka)
+	f.stopFeed()
+	src.Start()
+	h.waitSays("link failback dr --dry-run", "at the same offsets")
+	h.says(0, "link failback dr --yes")
+	h.sendsClients("dr", "SOURCE")
+	writes("after")
+	sameText(t, "[before during after]", fmt.Sprint(valuesOf(visible(t, src.Kafka, "t", 0))))
+	f.await(time.Now(), f.feed(src.Kafka), appPatience)
+	f.check(src.Kafka, nil)
+	if len(f.stuck) > 0 {
+		t.Errorf("these need a restart: %v", f.stuck)
+	}
 }
 
 // HAWSER_UPDATE=1 writes the table of clients. HAWSER_APPS="java exact" runs only some applications.
