@@ -200,9 +200,24 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 	})
 	maps.Copy(last, metricsOfTheWayBack(t))
 	maps.Copy(last, metricsOfRecovery(t))
+	last["hawser_link_applications"] = metricOfApplications(t)
 	checkPage(t, last)
 	checkDashboard(t, last)
 	checkAlerts(t, last)
+}
+
+func metricOfApplications(t *testing.T) (found family) {
+	t.Helper()
+	source, b, c := watched(t)
+	stop(t, source)
+	if _, err := c.FailOverLink(t.Context(), "east", api.FailoverRequest{Mode: api.Emergency}, restclient.Do); err != nil {
+		t.Fatal(err)
+	}
+	eventually.Within(t, time.Minute, "only the known places have a number", func() (bool, any) {
+		found = scrape(t, b)["hawser_link_applications"]
+		return len(found.samples) == 3, found
+	})
+	return found
 }
 
 // metricsOfTheWayBack returns the metrics that need moving clients, a check, a source with stranded records, or a failback.

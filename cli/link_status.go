@@ -87,6 +87,7 @@ func writeStatus(out io.Writer, status api.LinkStatus) {
 			fmt.Fprintln(out, causeLine(cause))
 		}
 	}
+	writeApplications(out, status.Applications)
 	if status.NextCommand != "" {
 		fmt.Fprintln(out, "Next:", clean(status.NextCommand))
 	}

@@ -425,6 +425,7 @@ func (r *switchRun) follow(ctx context.Context, enough func(api.LinkStatus) bool
 }
 
 func (r *switchRun) end(status api.LinkStatus, reached bool) error {
+	status.Applications = nil // they are still on their way
 	r.result.Status = &status
 	writeStatus(r.people(), status)
 	if !reached {

@@ -2634,6 +2634,31 @@ components:
         failover_ms: {type: integer, format: int64}
         failover_mode: {type: string, enum: [PLANNED, EMERGENCY]}
         has_report: {type: boolean}
+        applications: {$ref: '#/components/schemas/Applications'}
+    Applications:
+      type: object
+      description: Where the applications of a link are, during an outage and for 15 minutes after it.
+      additionalProperties: false
+      required: [arrived, left_behind, refused, missing, source_known, data]
+      properties:
+        arrived: {type: integer}
+        left_behind: {type: integer}
+        refused: {type: integer}
+        missing: {type: integer}
+        source_known: {type: boolean, description: False if the source has not listed its groups.}
+        incomplete: {type: boolean, description: A broker has not answered or has seen too many clients.}
+        data:
+          type: array
+          maxItems: 200
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, name, place]
+            properties:
+              kind: {type: string, enum: [GROUP, PRODUCER, CLIENT, TOPIC_PRODUCERS]}
+              name: {type: string}
+              place: {type: string, enum: [REFUSED, LEFT_BEHIND, MISSING, ARRIVED]}
+              detail: {type: string}
     AdminConfigs:
       type: array
       items: {$ref: '#/components/schemas/ConfigData'}

@@ -31,8 +31,9 @@ var (
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed into live topics since its start.")
 	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for links with the configs of --protect, or in an outage.", "link", "state")
-	metricFences = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state.", "link", "state")
-	metricLent   = desc("hawser_link_lent_connections",
+	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
+	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state.", "link", "state")
+	metricLent         = desc("hawser_link_lent_connections",
 		"Reverse connections of a link: waiting, or in_use.", "link", "use")
 	metricMirrors  = gaugeOfMany("hawser_mirror_state", "1 for the current status of a mirror topic.", "link", "topic", "state", "error")
 	metricObstacle = gaugeOfMany("hawser_mirror_transition_error",
@@ -71,7 +72,7 @@ type linkCollector struct{ links *link.Links }
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
-		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricProtected} {
+		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricProtected, metricApplications} {
 		out <- d
 	}
 }
@@ -95,6 +96,14 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	emitter(out, prometheus.CounterValue)(metricReplayed, float64(c.links.Replayed()))
 	for _, status := range c.links.OwnStatuses(context.Background()) {
 		gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		if apps := status.Applications; apps != nil {
+			gauge(metricApplications, float64(apps.Arrived), status.LinkName, "arrived")
+			gauge(metricApplications, float64(apps.Refused), status.LinkName, "refused")
+			gauge(metricApplications, float64(apps.Missing), status.LinkName, "missing")
+			if apps.SourceKnown {
+				gauge(metricApplications, float64(apps.LeftBehind), status.LinkName, "left_behind")
+			}
+		}
 	}
 	links, _, coordinated := c.links.Own()
 	fences := c.links.CountFences()

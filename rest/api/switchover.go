@@ -70,6 +70,8 @@ type LinkStatus struct {
 	FailoverMs   int64  `json:"failover_ms,omitempty"`
 	FailoverMode string `json:"failover_mode,omitempty"`
 	HasReport    bool   `json:"has_report"`
+
+	Applications *Applications `json:"applications,omitempty"`
 }
 
 // The severities of a cause.

@@ -14,7 +14,7 @@ const (
 	runningPage   = "../../docs/switch-clients.md"
 	runningBegins = "<!-- made by TestClients_KeepRunning -->\n"
 	runningEnds   = "<!-- end -->\n"
-	runningHead   = "| Client | Needs | Source killed, failover | Source silent, failover | Reversal | Failback to Kafka |\n|---|---|---|---|---|---|\n"
+	runningHead   = "| Client | Needs | Source killed, failover | Source silent, failover | Reversal | `mirror failback` |\n|---|---|---|---|---|---|\n"
 	allContinue   = "continues"
 	restartThese  = "restart: "
 )

@@ -63,8 +63,8 @@ func TestPlanReturn(t *testing.T) {
 
 func TestStreamsAtRisk(t *testing.T) {
 	groups := []string{"bank", "bank-eu", "plain"}
-	topics := []string{"bank-eu-daily-sums-changelog", "plain-input", "other-store-changelog", "-changelog"}
-	if got := StreamsAtRisk(time.Minute, groups, topics); fmt.Sprint(got) != "[bank-eu]" || StreamsAtRisk(time.Second, groups, topics) != nil {
+	topics := []string{"bank-eu-daily-sums-changelog", "plain-input", "other-store-changelog"}
+	if got := StreamsAtRisk(time.Minute, groups, topics); fmt.Sprint(got) != "[bank-eu the owner of other-store-changelog]" || StreamsAtRisk(time.Second, groups, topics) != nil {
 		t.Errorf("%q", got)
 	}
 }

@@ -57,7 +57,8 @@ func PlanReturn(f Facts) (r Return) {
 const longOutage = 30 * time.Second
 
 // StreamsAtRisk returns the Kafka Streams applications with state stores, if the source has been down for long. After a commit has timed out,
-// Streams 4.1 with exactly-once wipes its stores. If it then loses its membership while it restores them, it takes them for complete.
+// Streams 4.1 with exactly-once wipes its stores. If it then loses its membership while it restores them, it takes them for complete. A
+// changelog topic stands for an application whose group is unknown.
 func StreamsAtRisk(down time.Duration, groups, topics []string) (list []string) {
 	if down < longOutage {
 		return nil
@@ -78,6 +79,8 @@ func StreamsAtRisk(down time.Duration, groups, topics []string) (list []string) 
 		}
 		if end > 0 {
 			list = append(list, name[:end])
+		} else {
+			list = append(list, "the owner of "+topic)
 		}
 	}
 	slices.Sort(list)

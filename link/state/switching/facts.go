@@ -3,6 +3,7 @@ package switching
 import (
 	"time"
 
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -31,6 +32,8 @@ const (
 	PlanSchemas   Verb = "plan-schemas"   // SchemaLines
 	PlanAccess    Verb = "plan-access"    // Access
 	AskReaders    Verb = "ask-readers"    // Refused
+
+	AskApplications Verb = "ask-applications" // Running
 )
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
@@ -50,6 +53,7 @@ const (
 	ReplaceSource  Verb = "replace-source"
 	BeginFailbacks Verb = "begin-failbacks" // fills Assessed
 	KeepCopying    Verb = "keep-copying"    // topics accept writes, and are copied
+	ReleaseMembers Verb = "release-members" // they commit, and wait for the switch
 	HandOver       Verb = "hand-over"       // they become read-only
 	Abandon        Verb = "abandon"
 	CarryAccess    Verb = "carry-access" // fills Settled
@@ -107,6 +111,7 @@ type Facts struct {
 	Access       Access
 	Settled      bool // all brokers of the source have the carried ACLs
 	Undeleted    []TopicText
+	Running      apps.Facts
 }
 
 // NewFacts returns the facts at the beginning of a look.
@@ -136,6 +141,9 @@ type Observed struct {
 	Registry      Registry
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
+	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.
+	LastGroups []string
+	Census     *apps.Facts
 }
 
 func (o Observed) sourceIsDown() bool {

@@ -127,6 +127,7 @@ func (f *failback) plan() {
 	f.planUsers()
 	if !f.rq.Prepare {
 		f.Lines.add(Note{Kind: PausesFailback, Span: new(ReadOnlyMax)})
+		f.planApplications()
 	}
 	if replaced {
 		f.rec.Return = nil // its failbacks have written to the old cluster

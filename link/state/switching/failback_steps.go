@@ -36,7 +36,7 @@ func (d *stepping) copy() {
 	case len(topics) == 0 && !finish: // commands for single topics have returned them
 		d.store(StaysHere)
 	case !finish || d.needs(Action{Verb: Observe}) || slices.ContainsFunc(topics, lags):
-	case !d.awaits(Action{Verb: AskReaders}):
+	case !d.awaits(Action{Verb: AskReaders}) && !d.awaits(Action{Verb: ReleaseMembers}):
 		d.beginSwitch()
 	}
 }

@@ -316,11 +316,7 @@ func (f *failover) emergency() {
 	} else {
 		f.riskAll(api.RiskNoFence)
 	}
-	if f.Settings.MovesClients {
-		f.Lines.say(SendsClients)
-	} else {
-		f.Lines.say(RestartsAll)
-	}
+	f.planArrivals()
 	f.planMissing(f.LastMissing)
 }
 

@@ -240,6 +240,18 @@ const (
 	SchemasPending
 	SchemaSyncFails
 
+	// What a switch means for applications.
+
+	SendsClientsBack
+	RestartsAllOnSource
+	RestartsDirect
+	RestartsTransactional
+	RestartsOutdated
+	PositionsChange
+	ApplicationsUnknown
+	ClientsPinned
+	StreamsLoseState
+
 	// Kinds follows the last kind.
 	Kinds
 )

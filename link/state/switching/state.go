@@ -23,6 +23,7 @@ type Settings struct {
 	HasAdmin                           bool // it has stored credentials that may change the source
 	// HasAddress says that it offers a bootstrap address. MovesClients is also true if it only redirects clients.
 	HasAddress, MovesClients bool
+	PinsClients              bool // to one cluster, wherever the topics are
 	SyncsTransactions        bool
 	Gap                      int64
 	Quiet                    time.Duration // promote.quiet.ms

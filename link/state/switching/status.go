@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -75,6 +76,9 @@ func Judge(s State, w Wait, f *Facts) Status {
 	}
 	j.registries()
 	j.givenUp()
+	if f.Census != nil {
+		j.Applications = apps.Locate(*f.Census)
+	}
 	if j.Live != api.LiveSource {
 		j.describeFailover()
 	}

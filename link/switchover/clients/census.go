@@ -164,13 +164,14 @@ func (c *Census) list(ctx context.Context, img *meta.Image) (active []string, kn
 	}
 	mirrored := map[string]bool{}
 	for _, m := range stored.Mirrors(img, c.Link) {
-		mirrored[m.Rec.SourceTopic] = true
+		mirrored[m.Rec.SourceTopic] = !stored.LeftOut(img, m.Rec)
 	}
 	for name, g := range groups {
-		if g.Active && slices.ContainsFunc(g.Topics, func(topic string) bool { return mirrored[topic] }) {
+		if g.Active && !plan.ServiceGroup(name) && slices.ContainsFunc(g.Topics, func(topic string) bool { return mirrored[topic] }) {
 			active = append(active, printable(c.GroupPrefix()+name))
 		}
 	}
+	slices.Sort(active)
 	return active, true
 }
 
@@ -186,6 +187,13 @@ func describeAll(ctx context.Context, src GroupSource) (map[string]plan.TargetGr
 	others, err := src.OtherGroups(ctx)
 	maps.Copy(groups, others)
 	return groups, err
+}
+
+// LastOnSource returns the groups that had members on the source when that was last live, sorted.
+func (c *Census) LastOnSource() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.wereOnSource
 }
 
 // Facts returns the last facts without waiting. They are not known outside of an outage, or while applications are on their way.

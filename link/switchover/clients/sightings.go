@@ -155,7 +155,7 @@ func (s *Sightings) writes(img *meta.Image, link kafka.TopicID) (lastMs map[stri
 	written = map[string]bool{}
 	for _, m := range stored.Mirrors(img, link) {
 		entries := img.Partitions[m.Topic.ID]
-		if entries == nil {
+		if entries == nil || stored.LeftOut(img, m.Rec) {
 			continue
 		}
 		for n, entry := range entries.List {

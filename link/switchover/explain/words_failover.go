@@ -34,8 +34,8 @@ var failoverWords = map[sw.Kind]words{
 	sw.Restarts: {"Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with " +
 		"{{.Address}}. Running clients do not leave a Kafka that is alive"},
 	sw.RestartsOfTwo: {"Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them"},
-	sw.RestartsAll:   {"Restart", "all producers and consumers with the address of this cluster"},
-	sw.SendsClients:  {"Send", "the clients of the link's bootstrap address here. Some need a restart"},
+	sw.RestartsAll:   {"Restart", "all producers and consumers with the address of this cluster{{if .Names}}. These groups were active: {{.First 20}}{{end}}"},
+	sw.SendsClients:  {"Send", "the clients of the link's bootstrap address here. Restart those that the status then shows as missing or left behind"},
 	sw.OpensRegistry: {"Open", "the schema registry {{.Text}} for new schemas. Give applications its URL"},
 	sw.CannotFence: {"", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records " +
 		"stay there."},

@@ -38,6 +38,7 @@ func (r *Runner) observe(_ context.Context, job Job) error {
 		o.TransactionLog = clients.TransactionLogText
 	}
 	r.addCheck(s, o)
+	r.addApplications(o)
 	return nil
 }
 

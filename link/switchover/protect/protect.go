@@ -22,6 +22,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/clients"
 	"github.com/hawserio/hawser/link/switchover/failover"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/meta"
@@ -54,6 +55,7 @@ type Runner struct {
 	Tasks      *task.Tasks
 	Schemas    *schemas.Syncer
 	Checker    *readiness.Checker
+	Census     *clients.Census
 	Rewinder   *rewind.Rewinder
 	Sign       func(text []byte) (string, error) // nil: reports are not signed
 
@@ -198,6 +200,9 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.Abandon:        (*Runner).abandon,
 	switching.CarryAccess:    asAdmin((*Runner).carryAccess),
 	switching.CleanUp:        asAdmin((*Runner).cleanUp),
+
+	switching.AskApplications: (*Runner).askApplications,
+	switching.ReleaseMembers:  (*Runner).releaseMembers,
 }
 
 // Do implements World.
