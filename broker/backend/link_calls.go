@@ -79,6 +79,10 @@ func (c linkCall[T]) answer(ctx context.Context, asked linkAsked) (answer linkAn
 // ask has the coordinator of the link answer. For a link that does not exist, this broker says so.
 func (c linkCall[T]) ask(ctx context.Context, asked linkAsked) (T, error) {
 	if id, is := c.b.Metadata.Image().LinkIDs[asked.Link]; is && c.b.Router.View != nil {
+		if err := checkCoordinator(c.b.Metadata.Members(), c.b.Router.CoordinatorOf(id.String()), c.name, asked.Link); err != nil {
+			var none T
+			return none, err
+		}
 		return c.askFor(ctx, id, asked)
 	}
 	return c.here(ctx, asked)
