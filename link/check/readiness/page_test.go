@@ -1,0 +1,37 @@
+package readiness
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestThePageOfFindingsHasEveryCode(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	page := read("../../../docs/findings.md")
+	code := regexp.MustCompile(`(?:f\.add\([^"\n]*|\b[cC]ode\w*(?:, text)? *[:=]=? )"([A-Z]+(?:_[A-Z]+)+)"`)
+	files, _ := filepath.Glob("*.go")
+	n := 0
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		for _, found := range code.FindAllStringSubmatch(read(file), -1) {
+			n++
+			if !strings.Contains(page, "`"+found[1]+"`") {
+				t.Errorf("docs/findings.md lacks %s of %s", found[1], file)
+			}
+		}
+	}
+	if n < 60 {
+		t.Errorf("only %d codes were found", n)
+	}
+}
