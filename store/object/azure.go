@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/crc64nvme"
@@ -19,20 +20,30 @@ import (
 // azureVersion is the first version of the API whose listings can start at a key.
 const azureVersion = "2026-02-06"
 
+// olderAzureVersion is for servers that refuse it, such as Azure Stack Hub. It is the first one with CRC-64.
+const olderAzureVersion = "2019-02-02"
+
 // azure is a container of Azure Blob Storage.
 type azure struct {
 	webAPI
 	at     Location
-	server string // the URL of the account
+	server string      // the URL of the account
+	older  atomic.Bool // the server needs olderAzureVersion
 }
 
 func newAzure(at Location, transport *http.Transport) (*azure, error) {
-	server, authorize, err := at.azureAccess()
-	return &azure{at: at, server: server, webAPI: webAPI{transport: transport, explain: explainAzure, authorize: func(rq *http.Request) error {
-		rq.Header.Set("X-Ms-Version", azureVersion)
+	server, proof, err := at.azureAccess()
+	a := &azure{at: at, server: server, webAPI: webAPI{transport: transport, access: proof, explain: explainAzure}}
+	a.authorize = func(rq *http.Request) error {
+		version := azureVersion
+		if a.older.Load() {
+			version = olderAzureVersion
+		}
+		rq.Header.Set("X-Ms-Version", version)
 		rq.Header.Set("X-Ms-Date", time.Now().UTC().Format(http.TimeFormat))
-		return authorize(rq)
-	}}}, err
+		return proof.authorize(rq)
+	}
+	return a, err
 }
 
 func explainAzure(body []byte) (code, message string) {
@@ -50,6 +61,9 @@ func (a *azure) blob(name string) string {
 func (a *azure) check(ctx context.Context, prefix string) error {
 	err := classify(a.list(ctx, prefix, "", 1, func(Info) bool { return false }))
 	switch {
+	case !a.older.Load() && (refusalOf(err).code == "InvalidHeaderValue" || refusalOf(err).code == "InvalidQueryParameterValue"):
+		a.older.Store(true)
+		return a.check(ctx, prefix)
 	case refusalOf(err).code == "ContainerNotFound":
 		return fmt.Errorf("container %q does not exist at %s. Create it, or correct the URL", a.at.Bucket, a.server)
 	case errors.Is(err, ErrDenied):
@@ -125,6 +139,10 @@ type blobPage struct {
 
 func (a *azure) list(ctx context.Context, prefix, from string, n int, more func(Info) bool) error {
 	query := map[string]string{"restype": "container", "comp": "list", "prefix": prefix, "startFrom": from, "maxresults": strconv.Itoa(n)}
+	if a.older.Load() && from != "" { // the caller skips the keys before it, so take the largest pages
+		delete(query, "startFrom")
+		delete(query, "maxresults")
+	}
 	for {
 		body, err := a.call(ctx, request{method: http.MethodGet, url: a.container() + queryOf(query)})
 		if err != nil {

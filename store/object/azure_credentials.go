@@ -29,31 +29,31 @@ type azureAccount struct{ name, server, key, sas string }
 var azureAccountName = regexp.MustCompile(`^[a-z0-9]{3,24}$`)
 
 // azureAccess returns the URL of the account, and how requests prove who sends them: with a secret, or else with an identity.
-func (l Location) azureAccess() (server string, authorize func(*http.Request) error, err error) {
+func (l Location) azureAccess() (server string, _ access, err error) {
 	account, err := l.azureAccount()
 	if err != nil {
-		return "", nil, err
+		return "", access{}, err
 	}
 	server = cmp.Or(l.server(), account.server)
 	if (server == "" || account.key != "") && !azureAccountName.MatchString(account.name) {
-		return "", nil, errors.New("the storage account is missing or not valid. Add ?account=NAME to the URL, with 3 to 24 lowercase letters and digits")
+		return "", access{}, errors.New("the storage account is missing or not valid. Add ?account=NAME to the URL, with 3 to 24 lowercase letters and digits")
 	}
 	server = cmp.Or(server, "https://"+account.name+".blob.core.windows.net")
 	if account.key != "" || account.sas != "" {
-		return server, func(rq *http.Request) error {
+		return server, access{authorize: func(rq *http.Request) error {
 			current, err := l.azureAccount() // secrets in a file are rotated without a restart
 			if err != nil {
 				return err
 			}
 			return current.authorize(rq)
-		}, nil
+		}}, nil
 	}
 	if !strings.HasPrefix(server, "https://") {
-		return "", nil, errors.New("the credentials are missing, and an identity is used only with https. Set AZURE_STORAGE_KEY, or name a " +
+		return "", access{}, errors.New("the credentials are missing, and an identity is used only with https. Set AZURE_STORAGE_KEY, or name a " +
 			"credentials-file in the URL")
 	}
 	identity, err := l.azureIdentity()
-	return server, identity.authorize, err
+	return server, access{identity.authorize, identity.rejected}, err
 }
 
 // azureAccount reads the credentials-file, or the variables of Azure's command line.
@@ -104,7 +104,7 @@ func parseConnectionString(text string) azureAccount {
 func (a azureAccount) authorize(rq *http.Request) error {
 	if a.key == "" {
 		// Without api-version, the version of the SAS counts instead of the header, and an older one cannot start a listing at a key.
-		rq.URL.RawQuery = strings.TrimPrefix(rq.URL.RawQuery+"&api-version="+azureVersion+"&"+strings.Trim(a.sas, "? \r\n"), "&")
+		rq.URL.RawQuery = strings.TrimPrefix(rq.URL.RawQuery+"&api-version="+rq.Header.Get("X-Ms-Version")+"&"+strings.Trim(a.sas, "? \r\n"), "&")
 		return nil
 	}
 	key, err := base64.StdEncoding.DecodeString(a.key)
@@ -146,14 +146,21 @@ func (l Location) azureIdentity() (*bearer, error) {
 		return nil, err
 	}
 	// The discovery would ask the public cloud about AZURE_AUTHORITY_HOST, which a closed network cannot.
-	identity, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{DisableInstanceDiscovery: true,
-		ClientOptions: policy.ClientOptions{Transport: client}})
-	return &bearer{fetch: func(ctx context.Context) (string, time.Time, error) {
+	options := &azidentity.DefaultAzureCredentialOptions{DisableInstanceDiscovery: true, ClientOptions: policy.ClientOptions{Transport: client}}
+	identity, err := azidentity.NewDefaultAzureCredential(options)
+	tokens := &bearer{}
+	tokens.fetch = func(ctx context.Context) (string, time.Time, error) {
+		if tokens.revoked.Swap(false) { // the library would return the same token
+			if fresh, err := azidentity.NewDefaultAzureCredential(options); err == nil {
+				identity = fresh
+			}
+		}
 		token, err := identity.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{"https://storage.azure.com/.default"}})
 		if err != nil {
 			failed, asked := errors.AsType[*azidentity.AuthenticationFailedError](err)
 			return "", time.Time{}, tokenError(err, ctx.Err() != nil || asked && (failed.RawResponse == nil || passes(failed.RawResponse.StatusCode)))
 		}
 		return token.Token, token.ExpiresOn, nil
-	}}, err
+	}
+	return tokens, err
 }

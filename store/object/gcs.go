@@ -31,8 +31,8 @@ type gcs struct {
 
 func newGCS(at Location, transport *http.Transport) (*gcs, error) {
 	server, path := cmp.Or(at.server(), "https://storage.googleapis.com"), "/storage/v1/b/"+url.PathEscape(at.Bucket)+"/o"
-	authorize, err := at.googleAccess()
-	return &gcs{webAPI: webAPI{transport, authorize, explainGCS}, at: at, objects: server + path, uploads: server + "/upload" + path}, err
+	proof, err := at.googleAccess()
+	return &gcs{webAPI: webAPI{transport, proof, explainGCS}, at: at, objects: server + path, uploads: server + "/upload" + path}, err
 }
 
 func explainGCS(body []byte) (code, message string) {

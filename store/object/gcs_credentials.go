@@ -17,9 +17,9 @@ import (
 const googleScope = "https://www.googleapis.com/auth/devstorage.read_write"
 
 // googleAccess returns how requests prove who sends them. An endpoint without TLS is an emulator, and gets no token of the machine.
-func (l Location) googleAccess() (authorize func(*http.Request) error, err error) {
+func (l Location) googleAccess() (access, error) {
 	if l.Plain && l.Credentials == "" {
-		return func(*http.Request) error { return nil }, nil
+		return access{authorize: func(*http.Request) error { return nil }}, nil
 	}
 	client, err := issuerClient(l)
 	tokens := &bearer{fetch: func(ctx context.Context) (string, time.Time, error) {
@@ -34,7 +34,7 @@ func (l Location) googleAccess() (authorize func(*http.Request) error, err error
 		}
 		return token.AccessToken, token.Expiry, nil
 	}}
-	return tokens.authorize, err
+	return access{tokens.authorize, tokens.rejected}, err
 }
 
 // googleCredentials reads the credentials-file, or finds the application default credentials.

@@ -63,8 +63,14 @@ func readBody(body io.ReadCloser, size, n int64) (content []byte, err error) {
 // webAPI sends the requests of a cloud. It follows no redirects, and its errors have no queries, because both could reveal credentials.
 type webAPI struct {
 	transport http.RoundTripper
+	access
+	explain func(body []byte) (code, message string) // reads an error response
+}
+
+// access is how requests prove who sends them.
+type access struct {
 	authorize func(*http.Request) error
-	explain   func(body []byte) (code, message string) // reads an error response
+	rejected  func(*http.Request) // after the status 401. It can be nil
 }
 
 type request struct {
@@ -97,6 +103,9 @@ func (w webAPI) send(ctx context.Context, r request) (*http.Response, error) {
 	}
 	if rs.StatusCode/100 == 2 {
 		return rs, nil
+	}
+	if rs.StatusCode == http.StatusUnauthorized && w.rejected != nil {
+		w.rejected(rq)
 	}
 	body, _ := readBody(rs.Body, rs.ContentLength, refusalMost) // without it, the status is the reason
 	code, message := w.explain(body)

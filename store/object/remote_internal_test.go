@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -80,6 +81,24 @@ func TestTheURLAndTheEnvironmentNameTheAzureAccount(t *testing.T) {
 		}
 		if !strings.Contains(fmt.Sprint(server, err), c.want) {
 			t.Errorf("%+v: got %s, %v", c, server, err)
+		}
+	}
+}
+
+func TestARevokedTokenIsReplaced(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer new" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer server.Close()
+	later := time.Now().Add(time.Hour)
+	tokens := &bearer{fetch: func(context.Context) (string, time.Time, error) { return "new", later, nil }}
+	tokens.current.Store(&accessToken{text: "revoked", renew: later, until: later})
+	api := webAPI{server.Client().Transport, access{tokens.authorize, tokens.rejected}, explainGCS}
+	for attempt, works := range []bool{false, true} {
+		if _, err := api.call(t.Context(), request{method: http.MethodGet, url: server.URL}); (err == nil) != works {
+			t.Errorf("attempt %d: %v", attempt, err)
 		}
 	}
 }

@@ -212,3 +212,21 @@ func TestAHierarchicalNamespaceIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestAnOlderAzureGetsAnOlderVersion(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if max(r.Header.Get("X-Ms-Version"), r.FormValue("api-version")) > "2019-07-07" || r.Form.Has("startFrom") {
+			http.Error(w, "<Error><Code>InvalidHeaderValue</Code></Error>", http.StatusBadRequest)
+			return
+		}
+		const blob = "<Blob><Name>%s</Name><Properties><Last-Modified>Mon, 02 Jan 2006 15:04:05 GMT</Last-Modified></Properties></Blob>"
+		fmt.Fprintf(w, "<EnumerationResults><Blobs>"+blob+blob+"</Blobs></EnumerationResults>", "a", "m")
+	}))
+	defer server.Close()
+	bucket, err := storetest.Connect(t.Context(), "azblob://b?endpoint="+server.URL+"&credentials-file="+tempFile(t, "SharedAccessSignature=sv=1&sig=s\n"))
+	check(t, err)
+	if list, err := bucket.Page(t.Context(), "k", 5); err != nil || len(list) != 1 || list[0].Key != "m" {
+		t.Error(list, err)
+	}
+}

@@ -20,13 +20,15 @@ type bearer struct {
 	fetch    func(context.Context) (token string, until time.Time, err error)
 	fetching singleflight.Group
 	current  atomic.Pointer[accessToken]
+	// revoked tells fetch not to use a cache.
+	revoked atomic.Bool
 }
 
 // accessToken is the result of the last attempt to get a token, with the token before it if that has failed.
 type accessToken struct {
-	text         string
-	renew, until time.Time
-	err          error
+	text              string
+	got, renew, until time.Time
+	err               error
 }
 
 func (b *bearer) authorize(rq *http.Request) error {
@@ -49,11 +51,20 @@ func (b *bearer) authorize(rq *http.Request) error {
 	return nil
 }
 
+// rejected gives up the token of a request that the bucket has refused. One that is new stays for a second, to spare the issuer.
+func (b *bearer) rejected(rq *http.Request) {
+	token := b.current.Load()
+	if token != nil && rq.Header.Get("Authorization") == "Bearer "+token.text && time.Since(token.got) >= time.Second {
+		b.revoked.Store(true)
+		b.current.CompareAndSwap(token, nil)
+	}
+}
+
 func (b *bearer) renew() (any, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
 	text, until, err := b.fetch(ctx)
-	next := accessToken{text: text, until: until, err: err}
+	next := accessToken{text: text, got: time.Now(), until: until, err: err}
 	pause := time.Until(until) / 2
 	if old := b.current.Load(); err != nil && old != nil {
 		next.text, next.until, pause = old.text, old.until, min(refreshAgain, time.Until(old.until))
