@@ -4,7 +4,7 @@
 # In production, use an etcd with three members, a bucket that is not on the same machine, and one machine for each broker.
 x-broker: &broker
   image: hawser
-  build: {context: ../.., dockerfile: deploy/Dockerfile}
+  pull_policy: never
   network_mode: host
   restart: unless-stopped
   depends_on: [etcd, bucket]
@@ -12,6 +12,7 @@ x-broker: &broker
 services:
   broker1:
     <<: *broker
+    build: {context: ../.., dockerfile: deploy/Dockerfile} # only here, because parallel builds of one tag can fail
     command: [serve, --node-id, '1', --data, /var/lib/hawser, --kafka, '127.0.0.1:9092', --http, '127.0.0.1:8090',
       --set, 'hawser.metadata.endpoints=127.0.0.1:2379', --set, hawser.store.fast.acks.enable=true,
       --store, 's3://hawser/cluster?endpoint=http://127.0.0.1:7070']
@@ -32,7 +33,7 @@ services:
     volumes: ['etcd:/data']
     command: [etcd, --data-dir, /data, --listen-client-urls, 'http://127.0.0.1:2379', --advertise-client-urls, 'http://127.0.0.1:2379']
   bucket:
-    image: versity/versitygw:latest
+    image: versity/versitygw:v1.8.0
     network_mode: host
     restart: unless-stopped
     volumes: ['records:/data/hawser'] # the directory is the bucket
