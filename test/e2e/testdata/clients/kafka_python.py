@@ -1,7 +1,13 @@
 """kafka-python, driven as Client.java says."""
 import os
+import queue
 import select
 import sys
+import types
+from importlib.metadata import version
+
+if version("kafka-python").startswith("1."):  # its copy of six needs an import hook that Python 3.12 has removed
+    sys.modules["kafka.vendor.six.moves"] = types.SimpleNamespace(queue=queue, range=range)
 
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
