@@ -41,6 +41,10 @@ func (b *Broker) openArchive(ctx context.Context, cfg *object.Config) (object.Le
 	if err != nil {
 		return nil, err
 	}
+	if b.key.Relocked {
+		b.log.Warn("the store key has changed. That does not replace the secret.key in the data directories, which encrypts the passwords. " +
+			"If the old store key has leaked, see \"Passwords\" in docs/cluster-recovery.md")
+	}
 	w := archive.New(b.meta, b.meta.Ledger(), b.ownBucket(), lock, b.log)
 	first, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()

@@ -24,6 +24,8 @@ type KeyCopy struct {
 	Below      func(cluster string) object.Bucket
 	Passphrase string // can be empty
 	Forget     bool   // a copy that cannot be opened counts as missing
+	// Relocked is set once Save has replaced a copy that had another passphrase.
+	Relocked bool
 
 	lock *Lock
 }
@@ -82,6 +84,7 @@ func (k *KeyCopy) Save(cluster, key string) error {
 	defer cancel()
 	bucket := object.Retrying(k.Below(cluster))
 	if lock != nil {
+		k.Relocked = locked
 		return bucket.Put(ctx, lockedKey, []byte(lock.close(key)))
 	}
 	if have, err = k.get(cluster, plainKey); err == nil && have != key {
