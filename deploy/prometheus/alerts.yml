@@ -23,6 +23,13 @@ groups:
         annotations:
           summary: 'The live cluster of link {{ $labels.link }} has no usable standby'
           description: 'To see why, and the next command, run `hawser link status {{ $labels.link }}`.'
+      - alert: HawserStandbyRemoved
+        expr: max by (link) (max_over_time(hawser_link_protected[1d])) unless on (link) hawser_link_protected
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No broker reports the protection of link {{ $labels.link }} any more'
+          description: The link was deleted, its protection was turned off, or hawser is down. If that is intended, silence this alert. It ends after 1 day.
       - alert: HawserLinkNotReady
         expr: hawser_link_findings{severity="ERROR"} > 0
         for: 15m

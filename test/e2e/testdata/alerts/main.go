@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/rulefmt"
+	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 )
@@ -119,6 +121,9 @@ func rising(by float64) []float64 {
 	return values
 }
 
+// gone is the value with which Prometheus ends a series.
+var gone = math.Float64frombits(value.StaleNaN)
+
 func always(v float64) []float64 { return []float64{v} }
 
 // brief is v for a few steps and 0 before and after.
@@ -145,6 +150,8 @@ func buckets(slow float64) []series {
 }
 
 var cases = map[string]row{
+	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
+		append(one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...), one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...)...)},
 	"HawserLinkNotActive": {one("hawser_link_state", always(1), on("state", "FAILED", "error", "AUTHENTICATION_ERROR")...), one("hawser_link_state", brief(1), on("state", "UNAVAILABLE", "error", "")...)},
 	"HawserLinkTaskInError": {one("hawser_link_task_state", always(1), on("task", "AclSync", "state", "IN_ERROR")...),
 		one("hawser_link_task_state", always(1), on("task", "AclSync", "state", "NOT_CONFIGURED")...)},
