@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"kafka/batch", "kafka/wire", "rest/api", "config"},
 	{"link/schemas/merge", "link/state/mirror", "link/remote/protocol", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "cluster/placement"},
 	{"link/state/plan", "link/state/apps", "link/state/compare", "link/recovery/cut", "store/object/layout"},
-	{"event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
+	{"link/state/loss", "event", "trend", "rest/client", "auth/krb5conf", "auth/stores", "auth/userfiles", "schema"},
 	{"store"},
 	{"meta", "manifest"},
 	{"store/disk", "store/object", "manifest/live", "cluster"},
@@ -40,7 +40,7 @@ var layers = [][]string{
 	{"link/local", "link/remote/errcode", "link/state/switching", "link/remote/settings"},
 	{"link/local/leaders", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
-	{"link/switchover/outage"},
+	{"link/recovery/rescue", "link/recovery/guard", "link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},
 	{"link/schemas", "link/recovery/rewind", "link/switchover/clients", "link/switchover/forward", "link/switchover/push", "link/switchover/replay", "link/switchover/failover", "link/mirroring/recopy", "link/remote/reverseconn", "link/switchover/rolechange", "link/check/verify"},
 	{"link/remote/agent", "link/recovery/rehearsal", "link/mirroring/connection", "link/mirroring/progress", "link/mirroring/task"},
@@ -64,7 +64,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/apps", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/apps", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

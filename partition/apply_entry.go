@@ -90,6 +90,7 @@ func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 		}
 		cut = true
 		p.sourceStart.Store(0)
+		p.released.Store(0)
 	}
 	if n := len(entry.Jumps); n > 0 && entry.Jumps[n-1].Reset && p.log.StartOffset() < entry.Jumps[n-1].To {
 		if err := p.removeSnapshotsAbove(kafka.NoOffset); err != nil {

@@ -15,13 +15,49 @@ import (
 type Kept struct {
 	Start kafka.Offset // the log start follows the source up to here
 	Floor kafka.Offset // compaction and the mirror's own retention stay below it
+	// Guarded makes the log start wait for Release too (rule L2).
+	Guarded bool
 }
 
 func (p *Partition) kept() (Kept, bool) {
 	if p.owner.cfg.Kept == nil {
 		return Kept{}, false
 	}
-	return p.owner.cfg.Kept(p.id)
+	kept, is := p.owner.cfg.Kept(p.id)
+	if kept.Guarded {
+		kept.Start = min(kept.Start, p.Released())
+	}
+	return kept, is
+}
+
+// Released is the highest offset that Release was given since the partition was opened or truncated, or 0.
+func (p *Partition) Released() kafka.Offset { return kafka.Offset(p.released.Load()) }
+
+// Release lets a guarded mirror delete the records below an offset, as far as its source has deleted them.
+func (p *Partition) Release(ctx context.Context, generation int64, below kafka.Offset) error {
+	if err := p.lockTransition(ctx); err != nil {
+		return err
+	}
+	defer p.unlockTransition()
+	if p.checkMirrorGeneration(generation) != nil || p.unapplied.Load() || p.Err() != nil {
+		return ErrStale
+	}
+	p.released.Store(int64(max(p.Released(), min(below, p.SourceStart()))))
+	return p.followLate()
+}
+
+// BytesBetween estimates the size of the records from one offset to another, exclusive.
+func (p *Partition) BytesBetween(from, to kafka.Offset) (bytes int64) {
+	if p.Err() != nil || from >= to {
+		return 0
+	}
+	from = max(from, p.log.StartOffset())
+	for _, s := range p.log.Segments() {
+		if offsets := min(s.Next, to) - max(s.Base, from); offsets > 0 {
+			bytes += int64(float64(s.Bytes) * float64(offsets) / float64(s.Next-s.Base))
+		}
+	}
+	return bytes
 }
 
 // SourceStart is the highest log start that FollowLogStart was given since the partition was opened or truncated, or 0.
@@ -45,20 +81,11 @@ func (p *Partition) KeptBytes() (bytes int64) {
 	if !is || p.Err() != nil {
 		return 0
 	}
-	start, deleted, floor := p.log.StartOffset(), p.SourceStart(), kafka.Offset(math.MaxInt64)
+	deleted := p.SourceStart()
 	if p.Compacts() {
-		floor = max(kept.Floor, deleted, start)
+		bytes = p.BytesBetween(max(kept.Floor, deleted), math.MaxInt64)
 	}
-	if deleted <= start && !p.Compacts() {
-		return 0
-	}
-	for _, s := range p.log.Segments() {
-		if s.Next > s.Base {
-			offsets := max(min(s.Next, deleted)-max(s.Base, start), 0) + max(s.Next-max(s.Base, floor), 0)
-			bytes += int64(float64(s.Bytes) * float64(offsets) / float64(s.Next-s.Base))
-		}
-	}
-	return bytes
+	return bytes + p.BytesBetween(p.log.StartOffset(), deleted)
 }
 
 // snapshotsInWindow is how many producer snapshots a mirror with a window keeps. Without one below it, a truncation reads the whole log.

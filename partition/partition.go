@@ -45,6 +45,7 @@ type Partition struct {
 
 	inherited   atomic.Pointer[Inherited] // nil except in a clone
 	sourceStart atomic.Int64              // see SourceStart
+	released    atomic.Int64              // see Released
 
 	// cleaning is held while the log is compacted.
 	cleaning sync.Mutex

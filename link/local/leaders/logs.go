@@ -166,6 +166,17 @@ func CopyTails(ctx context.Context, b *local.Broker, topic *meta.Topic, to kafka
 	return err
 }
 
+// CopyOwnTail is CopyTails for one partition that this broker leads. end is exclusive.
+func CopyOwnTail(ctx context.Context, b *local.Broker, id kafka.PartitionID, to kafka.TopicID, first, end kafka.Offset) error {
+	into := kafka.PartitionID{Topic: to, Partition: id.Partition}
+	if b.Cluster != nil && b.Partitions.Mirror(into) == nil {
+		if err := b.Cluster.PlaceBeside(ctx, to, id.Topic); err != nil {
+			return err
+		}
+	}
+	return whileMoving(ctx, b, func() error { return b.Partitions.CopyTail(ctx, id, into, first, end) })
+}
+
 type copyOf struct {
 	Topic, Copy kafka.TopicID
 	Partitions  int32

@@ -101,7 +101,11 @@ func (f *Partitions) onEvent(e fetcher.Event) {
 		sink.Emit(event.RecordsLost{Link: f.name, Topic: topic, Partition: p, Offset: e.From, Records: int64(e.To - e.From)})
 		f.findings.addLost(map[kafka.TopicPartition]int64{e.Mirror: int64(e.To - e.From)})
 	case fetcher.Truncated:
-		sink.Emit(event.MirrorTruncated{Link: f.name, Topic: topic, Partition: p, Offset: e.To, Epoch: e.Epoch, Records: int64(e.From - e.To)})
+		sink.Emit(event.MirrorTruncated{Link: f.name, Topic: topic, Partition: p, Offset: e.To, Epoch: e.Epoch, Records: int64(e.From - e.To),
+			Quarantine: e.Quarantine})
+		if !e.Saved && !kafka.IsInternal(topic) {
+			f.truncations.unsaved.Add(int64(e.From - e.To))
+		}
 		f.truncations.add(e.Mirror, e.To)
 	}
 	f.link.Wake()

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/mirroring/rpo"
+	"github.com/hawserio/hawser/link/recovery/rescue"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -81,6 +82,7 @@ type assignment struct {
 	source kafka.TopicPartition
 	id     kafka.TopicID
 	target fetcher.Target
+	saver  rescue.Partition
 }
 
 // New makes the partitions of a link. Open begins to fetch them.
@@ -187,7 +189,7 @@ func (f *Partitions) Assign(img *meta.Image, mirrors []stored.Mirror) {
 	f.mu.Unlock()
 	list := make([]fetcher.Assignment, 0, len(want))
 	for tp, a := range want {
-		list = append(list, fetcher.Assignment{Source: a.source, SourceID: a.id, Mirror: tp, Target: a.target})
+		list = append(list, fetcher.Assignment{Source: a.source, SourceID: a.id, Mirror: tp, Target: a.target, Saver: a.saver})
 	}
 	pool.Assign(list)
 }
@@ -216,6 +218,7 @@ func (f *Partitions) wanted(img *meta.Image, m stored.Mirror, want map[kafka.Top
 			source: kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p},
 			id:     m.Rec.SourceTopicID,
 			target: part,
+			saver:  rescue.Partition{Broker: f.broker, ID: kafka.PartitionID{Topic: m.Topic.ID, Partition: p}},
 		}
 	}
 }

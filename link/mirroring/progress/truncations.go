@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -17,6 +18,8 @@ import (
 // truncations is where mirror partitions were truncated. Committed offsets above that point are not valid any more: the records that they
 // follow are gone, and consumers would skip others once the mirror partition has grown again.
 type truncations struct {
+	unsaved atomic.Int64 // see Unsaved
+
 	mu   sync.Mutex
 	list map[kafka.TopicPartition]kafka.Offset // guarded by mu: those that committed offsets are not lowered to yet
 }
@@ -36,6 +39,9 @@ func (t *truncations) take() map[kafka.TopicPartition]kafka.Offset {
 	clear(t.list)
 	return list
 }
+
+// Unsaved counts the offsets that this broker has removed without a copy since its start, because the source had lost them.
+func (f *Partitions) Unsaved() int64 { return f.truncations.unsaved.Load() }
 
 // Truncated is called when the records of a partition from an offset on are removed or unknown.
 func (f *Partitions) Truncated(partition kafka.TopicPartition, end kafka.Offset) {

@@ -7,6 +7,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -32,6 +33,9 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 	bounds := Bounds{}
 	for topic, parts := range states {
 		for p, s := range parts {
+			if stored.Halted(img.Mirrors[topic], p, s.Generation) {
+				continue
+			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
 				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation}

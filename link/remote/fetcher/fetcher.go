@@ -116,6 +116,14 @@ type Target interface {
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 }
 
+// Saver keeps the records of a mirror partition that its source has lost. Package rescue implements it.
+type Saver interface {
+	// Saves reports whether Save must succeed before a truncation.
+	Saves() bool
+	// Save returns the topic that has the records from an offset on, durably. It is empty if none had to be saved. Save can be repeated.
+	Save(ctx context.Context, generation int64, from kafka.Offset) (quarantine string, err error)
+}
+
 // Config has the limits of a pool, from the configs of the link.
 type Config struct {
 	Fetchers     int           // num.cluster.link.fetchers: connections per source broker
@@ -136,6 +144,7 @@ type Assignment struct {
 	SourceID kafka.TopicID // topic id that the mirror has stored; zero for none
 	Mirror   kafka.TopicPartition
 	Target   Target
+	Saver    Saver // nil for none
 }
 
 // Status is the state of one mirror partition.
@@ -184,4 +193,7 @@ type Event struct {
 	From   kafka.Offset
 	To     kafka.Offset
 	Epoch  kafka.LeaderEpoch // for a truncation: the leader epoch of the source that caused it
+	// Saved says that a truncation has asked the Saver first, and Quarantine is its answer.
+	Saved      bool
+	Quarantine string
 }

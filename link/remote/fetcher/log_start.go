@@ -33,6 +33,13 @@ func (s *logStart) begin(of *part) {
 	s.confirmed.Store(-1)
 }
 
+// forget drops what is known of the source after a truncation. A source that has lost its log starts lower than before.
+func (s *logStart) forget() {
+	s.source = -1
+	s.followed = -1
+	s.confirmed.Store(-1)
+}
+
 // follow moves the log start of the mirror to that of the source, at most to the mirror's high watermark. It tries again after the high
 // watermark has moved. It reports whether the partition can be fetched.
 func (s *logStart) follow(o partition.Offsets, cfg *Config) bool {

@@ -114,6 +114,7 @@ func (q *part) gather() (plan.Histories, error) {
 		return f, err
 	}
 	f.SourceEpoch = leader.Epoch
+	f.Saves = q.Saver != nil && q.Saver.Saves()
 	o := q.Target.Offsets()
 	f.TruncatedUnder, f.TruncatedTo = q.cutUnder, q.cutTo
 	f.Generation, f.MirrorStart, f.MirrorEnd, f.Open = o.Generation, o.LogStart, o.LogEnd, o.LastStable < o.LogEnd
@@ -181,6 +182,10 @@ func (q *part) jump(f plan.Histories, v plan.Aligned) {
 
 // truncate removes records that the source lost (rule E2).
 func (q *part) truncate(f plan.Histories, v plan.Aligned) {
+	quarantine, may := q.save(f, v)
+	if !may {
+		return
+	}
 	var kept kafka.Offset
 	err := q.target(func() (err error) {
 		kept, err = q.Target.TruncateMirror(q.ctx, f.Generation, v.To, v.Why.Error())
@@ -191,9 +196,28 @@ func (q *part) truncate(f plan.Histories, v plan.Aligned) {
 	}
 	q.unproven.Store(true)
 	q.last.known, q.short = false, 0
+	q.start.forget()
 	q.cutUnder, q.cutTo = f.SourceEpoch, v.To
-	q.pool.emit(Event{Mirror: q.Mirror, Kind: Truncated, From: f.MirrorEnd, To: kept, Epoch: f.SourceEpoch, Err: v.Why})
+	q.pool.emit(Event{Mirror: q.Mirror, Kind: Truncated, From: f.MirrorEnd, To: kept, Epoch: f.SourceEpoch, Err: v.Why, Saved: f.Saves,
+		Quarantine: quarantine})
 	q.noteSuccess()
+}
+
+// save reports whether the partition may be truncated (rule L1). It only reads the partition, so a failover does not wait for it.
+func (q *part) save(f plan.Histories, v plan.Aligned) (quarantine string, may bool) {
+	if !f.Saves {
+		return "", true
+	}
+	quarantine, err := q.Saver.Save(q.ctx, f.Generation, v.To)
+	if err == nil {
+		return quarantine, true
+	}
+	q.unproven.Store(true)
+	q.wait(stuckWait)
+	if !errors.Is(err, partition.ErrStale) {
+		q.show(plan.Halted, fmt.Errorf("%w. The partition keeps these records, and mirrors no new ones, because they cannot be saved: %w", v.Why, err))
+	}
+	return "", false
 }
 
 // showDifference shows a difference that cannot be repaired, immediately or when it is seen for the second time.

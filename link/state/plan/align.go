@@ -45,6 +45,8 @@ type Histories struct {
 	Forgotten    bool         // the source has no epoch as old as the last one of the mirror
 	// Compacted: compaction may have removed records from the topic. Then the last batch does not prove anything about earlier ones.
 	Compacted bool
+	// Saves: the mirror is the standby of its source, and saves what a truncation removes.
+	Saves bool
 	// Untold: the source does not report where its epochs end. Shared is then MirrorEnd, because nothing better is known.
 	Untold bool
 	// TruncatedUnder is the leader epoch of the source at the last truncation of the mirror, and TruncatedTo its offset.
@@ -78,7 +80,11 @@ func (h Histories) diverged() Aligned {
 			Why: fmt.Errorf("source partition %s has a different batch than the mirror just below offset %d, where its leader epochs say that "+
 				"both are equal. The topic seems to have been deleted and created again", h.Source, h.Shared)}
 	}
-	return Aligned{Course: Truncate, To: max(h.Shared, h.MirrorStart),
+	to := max(h.Shared, h.MirrorStart)
+	if h.Saves {
+		to = h.Shared // a source with an empty disk begins at 0 again, which is below the log start of most mirrors
+	}
+	return Aligned{Course: Truncate, To: to,
 		Why: fmt.Errorf("source partition %s lost its newest records. In leader epoch %d, its log diverges from the mirror (epoch %d, end %d) at "+
 			"offset %d", h.Source, h.SourceEpoch, h.MirrorEpoch, h.MirrorEnd, h.Shared)}
 }

@@ -22,6 +22,7 @@ const (
 	EpochWentBack     Fault = "NON_MONOTONIC_SOURCE_EPOCH"
 	AppendEpochBack   Fault = "NON_MONOTONIC_LOG_APPEND_EPOCH"
 	Truncated         Fault = "UNEXPECTED_TRUNCATION"
+	Halted            Fault = "LOST_RECORDS_NOT_SAVED"
 	OldFormat         Fault = "UNSUPPORTED_MESSAGE_FORMAT"
 	CorruptBatch      Fault = "CORRUPT_BATCH"
 	OverlappingBatch  Fault = "OVERLAPPING_BATCH"
@@ -60,6 +61,7 @@ var faultRules = map[Fault]faultRule{
 	EpochWentBack:     {metadataSettle, codeEpochBack},
 	AppendEpochBack:   {notAtAll, codeAppendEpochBack},
 	Truncated:         {notAtAll, codeTruncated},
+	Halted:            {noLimit, codeTruncated},
 	OldFormat:         {notAtAll, codeOldFormat},
 	CorruptBatch:      {noLimit, codeCorrupt},
 	OverlappingBatch:  {retryTimeout, codeOverlap},

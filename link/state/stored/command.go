@@ -144,6 +144,8 @@ func FailedBack(from *meta.Mirror, p *meta.Push, nowMs int64) *meta.Mirror {
 	if plan.Method(p.Method).Writes() || slices.ContainsFunc(p.Parts, readAgain) {
 		rec.Window = nil
 	}
+	rec.Halted = nil
+	rec.Spared = nil // what the source still lacks is found again, and gets its full time
 	rec.SourceTopicID = p.Target.ID
 	ClearError(&rec)
 	return &rec

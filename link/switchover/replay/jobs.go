@@ -43,6 +43,8 @@ type span struct {
 	shared, mirrored kafka.Offset
 	// aborted adds the transactions that were open at from, which the failover has aborted here.
 	aborted bool
+	// rescued says that the source has kept the records below mirrored, but may have lost the ends of their transactions.
+	rescued bool
 	// untilPush ends the span at the first batch of a failback. With needsPush, it is empty without one.
 	untilPush, needsPush bool
 }
@@ -71,7 +73,7 @@ func planJobs(img *meta.Image, cmd Command) (jobs []*job) {
 		earlier[rec.Topic][rec.Partition] = append(earlier[rec.Topic][rec.Partition], *rec)
 	}
 	seen := map[[2]string]bool{}
-	for _, name := range names {
+	for _, name := range withRescued(img, cmd, names) {
 		j := &job{Outcome: Outcome{Topic: name}}
 		if err := j.plan(img, cmd, name); err != nil {
 			j.fail(err)
@@ -211,6 +213,9 @@ func (j *job) planQuarantine(img *meta.Image, name string) error {
 	j.origin = j.quarantine.ID
 	if j.quarantine.Partitions > j.topic.Partitions {
 		return fmt.Errorf("the quarantine topic has %d partitions, but the topic only %d. Add the others first", j.quarantine.Partitions, j.topic.Partitions)
+	}
+	if j.planRescue() {
+		return nil
 	}
 	var stops []kafka.Offset // both kinds can begin with records that the topic has kept
 	if m := j.mirror; m != nil && m.Rewind != nil && m.Rewind.Quarantine == name {

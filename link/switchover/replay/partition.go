@@ -199,7 +199,7 @@ func (p *partitionRun) lacks(b batch.Batch, record batch.Record) (bool, error) {
 	}
 	compacted := plan.Compacts(p.job.topic.Configs["cleanup.policy"])
 	switch {
-	case p.aborted && !b.IsTransactional():
+	case (p.aborted || p.rescued && record.Offset < p.mirrored) && !b.IsTransactional():
 		return false, nil
 	case record.Offset < p.mirrored && (record.Offset < p.own.Start || compacted && !b.IsTransactional()):
 		return false, nil // it was mirrored, and has been removed here since

@@ -1,0 +1,43 @@
+package stored
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/meta"
+)
+
+// Unreplayed returns the tails that the quarantine topic of a rescue still has, and that no replay has written to the live topic.
+func Unreplayed(img *meta.Image, rec *meta.Mirror, r meta.Rescue) []meta.Tail {
+	topic := img.TopicByName(r.Quarantine)
+	if topic == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(r.Tails), func(t meta.Tail) bool {
+		key := meta.Replay{Topic: rec.Topic, Partition: t.Partition, Origin: topic.ID}
+		replay := img.Replays[key.ID()]
+		return !t.Saved || replay != nil && replay.Done.Next >= t.End
+	})
+}
+
+// TailOf returns the tail of a partition.
+func TailOf(tails []meta.Tail, partition int32) (tail meta.Tail, is bool) {
+	i := slices.IndexFunc(tails, func(t meta.Tail) bool { return t.Partition == partition })
+	if i < 0 {
+		return tail, false
+	}
+	return tails[i], true
+}
+
+// WithoutTail returns a copy of tails without that of a partition.
+func WithoutTail(tails []meta.Tail, partition int32) []meta.Tail {
+	return slices.DeleteFunc(slices.Clone(tails), func(t meta.Tail) bool { return t.Partition == partition })
+}
+
+// Halted reports whether a mirror partition keeps records that its source has lost. The same offsets name other records there.
+func Halted(rec *meta.Mirror, partition int32, generation int64) bool {
+	if rec == nil {
+		return false
+	}
+	tail, is := TailOf(rec.Halted, partition)
+	return is && tail.Generation == generation
+}

@@ -1,0 +1,58 @@
+package replay
+
+import (
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// withRescued adds the quarantine topics with records that the sources of a command's topics have lost. A topic that has not failed over has
+// nothing else to replay.
+func withRescued(img *meta.Image, cmd Command, names []string) (all []string) {
+	if len(cmd.Topics) == 0 {
+		for _, m := range stored.Mirrors(img, img.LinkIDs[cmd.Link]) {
+			all = append(all, rescued(img, m.Rec)...)
+		}
+		return append(all, names...)
+	}
+	for _, name := range names {
+		rec := img.Mirrors[img.TopicIDs[name]]
+		found := rescued(img, rec)
+		all = append(all, found...)
+		if len(found) == 0 || rec.State == mirror.Stopped.String() || returned(img, rec) != nil {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+func rescued(img *meta.Image, rec *meta.Mirror) (names []string) {
+	if rec == nil {
+		return nil
+	}
+	for _, r := range rec.Rescues {
+		if img.TopicByName(r.Quarantine) != nil {
+			names = append(names, r.Quarantine)
+		}
+	}
+	return names
+}
+
+// planRescue reports whether the origin is the quarantine topic of a rescue. A tail that is still being copied is left to a later command.
+func (j *job) planRescue() bool {
+	if j.mirror == nil {
+		return false
+	}
+	for _, r := range j.mirror.Rescues {
+		if r.Quarantine != j.Origin {
+			continue
+		}
+		for _, tail := range r.Tails {
+			if tail.Saved {
+				j.spans = append(j.spans, span{partition: tail.Partition, to: noEnd, shared: noEnd, mirrored: tail.Cut, rescued: true})
+			}
+		}
+		return true
+	}
+	return false
+}
