@@ -19,7 +19,7 @@ func (a *app) link() *cobra.Command {
 	return a.group("link", "Manage cluster links",
 		a.linkCreate(), a.linkStatus(), a.linkFailover(), a.linkFailback(), a.linkReport(),
 		a.linkList(), a.linkDescribe(), a.linkCheck(), a.linkSwitch(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
-		a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync(),
+		a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync(), a.linkFollow(),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),
 		a.group("task", "Show the tasks of a link", a.linkTaskList()))
 }

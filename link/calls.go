@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/progress"
+	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/recovery/window"
@@ -31,6 +32,7 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, func(kafka.TopicID) (*clients.Courses, error) { return &ls.courses, nil }, clients.GuestsCall, clients.ReleaseCall)
 	leaders.Serve(table, func(kafka.TopicID) (*clients.Sightings, error) { return &ls.sightings, nil }, clients.SeenCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)
+	leaders.Serve(table, partOf(ls, func(r *runner) *guard.Guard { return r.guard }), guard.Methods()...)
 	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil },
 		slices.Concat(rewind.Methods(), rehearsal.Methods(), replay.Methods())...)
 	return table

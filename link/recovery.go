@@ -231,7 +231,11 @@ func (r *runner) recoveryHere(img *meta.Image, link *meta.Link) readiness.Recove
 			here.Transactional = append(here.Transactional, m.Topic.Name)
 		}
 		for _, w := range r.tasks.WaitingConfigs(m.Topic.ID) {
-			here.Waiting = append(here.Waiting, readiness.WaitingConfig{Topic: m.Topic.Name, Name: w.Name, Value: w.Value, Until: w.Since.Add(set.Window)})
+			until := w.Since.Add(set.Window)
+			if s := m.Rec.Spared; s != nil && s.Configs[w.Name] == w.Value {
+				until = time.UnixMilli(s.UntilMs)
+			}
+			here.Waiting = append(here.Waiting, readiness.WaitingConfig{Topic: m.Topic.Name, Name: w.Name, Value: w.Value, Until: until})
 		}
 	}
 	if set.Transactions {

@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/recopy"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/fetcher"
@@ -62,6 +63,7 @@ type runner struct {
 	whole      *protect.Runner  // the failover and failback of the whole link
 	rewinder   *rewind.Rewinder // the recovery window, and failovers that use it
 	hidden     *transactionSync
+	guard      *guard.Guard // keeps what the source loses
 	promotions failover.Promotions
 	deletions  *recopy.Deletions // used by loop alone
 
@@ -100,6 +102,8 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()
 	r.rewinder, r.hidden = r.newRewinder(), &transactionSync{runner: r, failed: map[string]string{}}
+	r.guard = guard.New(ls.broker, guardedLink{r}, rec.ID, rec.Name)
+	r.tasks.GuardWith(r.guard)
 	r.outages = r.newOutages()
 	r.stops = failover.Stops{Broker: ls.broker, Link: procedures, Name: rec.Name, ID: rec.ID, Rewind: r.rewindAndRecord}
 	r.promotions = failover.Promotions{Broker: ls.broker, Link: procedures, Name: rec.Name}
@@ -150,7 +154,7 @@ func (r *runner) start(ctx context.Context, coordinates bool) {
 func (r *runner) coordinate() {
 	list := []func(context.Context){r.tasks.Run, r.promoteLoop, r.roles.Run, r.pushes.Run, r.stranded.Run, r.checker.Run}
 	list = append(list, r.moving.decide, r.moving.ids.Run, r.moving.census.Run, r.moving.census.WatchSource)
-	list = append(list, r.keepWindow, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
+	list = append(list, r.keepWindow, r.guard.Run, r.hidden.run, rehearsal.Leases{Broker: r.ls.broker, Link: r.id}.Run)
 	list = append(list, r.outages.Run, r.whole.Run, r.whole.RunChecks)
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {

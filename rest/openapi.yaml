@@ -787,6 +787,23 @@ paths:
           description: The ACLs of this cluster that the next sync changes
           content: {application/json: {schema: {$ref: '#/components/schemas/ResumedSync'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/source:follow:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: followSource
+      summary: hawser only. Delete what a protecting link keeps although its source has lost or deleted it
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/FollowRequest'}}}
+      responses:
+        '200':
+          description: What was given up, or would be
+          content: {application/json: {schema: {$ref: '#/components/schemas/FollowPlan'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/fences:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -2720,6 +2737,19 @@ components:
         properties:
           code: {type: string}
           names: {type: array, items: {type: string}, description: 'Without names, it applies to all topics'}
+    FollowRequest:
+      type: object
+      properties:
+        topics: {type: array, minItems: 1, items: {type: string}, description: They also skip their recovery window. The default is all that the status names}
+        plan_id: {type: string, description: The id of a dry run. The command fails if the damage has changed since}
+    FollowPlan:
+      type: object
+      additionalProperties: false
+      required: [id, lines, topics]
+      properties:
+        id: {type: string}
+        lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
+        topics: {type: array, items: {type: string}}
     PlanLine:
       type: object
       additionalProperties: false

@@ -11,6 +11,7 @@ import (
 // Outages is the outages of all links.
 type Outages interface {
 	ResumeSync(ctx context.Context, link string, validateOnly bool) ([]plan.ACLChange, error)
+	FollowSource(ctx context.Context, link string, rq api.FollowRequest, validateOnly bool) (api.FollowPlan, error)
 }
 
 func resumeSync(c *call) error {
@@ -31,4 +32,25 @@ func resumeSync(c *call) error {
 		}
 	}
 	return c.json(http.StatusOK, out)
+}
+
+// followSource needs no permission for single topics: ALTER on the cluster can grant each of them.
+func followSource(c *call) error {
+	var rq api.FollowRequest
+	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	validateOnly, err := c.validateOnly()
+	if err != nil {
+		return err
+	}
+	if rq.Topics != nil && len(rq.Topics) == 0 {
+		return badRequest("The field 'topics' is empty. Name topics, or leave it out to give up all that the status names.")
+	}
+	p, err := c.Links.FollowSource(c.r.Context(), c.linkName(), rq, validateOnly)
+	c.audited.topics = p.Topics[:min(len(p.Topics), auditedMax)]
+	if err != nil {
+		return err
+	}
+	return c.json(http.StatusOK, p)
 }

@@ -126,6 +126,7 @@ var routes = []route{
 	{"POST", atRehearsal + "/reads", alterCluster, aboutLink, ofRehearsal(readForRehearsal)},
 	{"POST", atRehearsal + "/report", alterCluster, aboutLink, ofRehearsal(endRehearsal)},
 	{"POST", atLink + "/sync:resume", alterCluster, aboutLink, resumeSync},
+	{"POST", atLink + "/source:follow", alterCluster, aboutLink, followSource},
 	{"GET", atLink + "/fences", describeCluster, aboutLink, listFences},
 	{"POST", atLink + "/fences:create", alterCluster, aboutLink, fenceCommand(false)},
 	{"POST", atLink + "/fences:delete", alterCluster, aboutLink, fenceCommand(true)},

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // linkTime bounds a command to a link of another broker. It may connect to the other cluster. A broker that dies meanwhile ends it earlier.
@@ -37,6 +38,7 @@ type linkAsked struct {
 	Trial        *push.TrialCommand `json:",omitempty"`
 	Protect      *protect.Request   `json:",omitempty"`
 	Switch       *protect.Command   `json:",omitempty"`
+	Follow       *api.FollowRequest `json:",omitempty"`
 	Refresh      bool               `json:",omitempty"`
 	Principal    string             `json:",omitempty"`
 	Request      *protocol.Request  `json:",omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 func resumeSyncCall(b *Backend) linkCall[[]plan.ACLChange] {
@@ -15,4 +16,17 @@ func resumeSyncCall(b *Backend) linkCall[[]plan.ACLChange] {
 // ResumeSync implements rest.Outages.
 func (l *Links) ResumeSync(ctx context.Context, name string, validateOnly bool) ([]plan.ACLChange, error) {
 	return resumeSyncCall(l.b).ask(ctx, linkAsked{Link: name, ValidateOnly: validateOnly})
+}
+
+func followCall(b *Backend) linkCall[api.FollowPlan] {
+	return linkCall[api.FollowPlan]{b, "links.follow-source", true, func(ctx context.Context, a linkAsked) (api.FollowPlan, error) {
+		return b.Links.FollowSource(ctx, a.Link, *a.Follow, a.ValidateOnly)
+	}}
+}
+
+// FollowSource implements rest.Outages.
+func (l *Links) FollowSource(ctx context.Context, name string, rq api.FollowRequest, validateOnly bool) (api.FollowPlan, error) {
+	ctx, cancel := context.WithTimeout(ctx, switchTime)
+	defer cancel()
+	return followCall(l.b).ask(ctx, linkAsked{Link: name, Follow: &rq, ValidateOnly: validateOnly})
 }

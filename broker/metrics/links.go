@@ -72,7 +72,7 @@ type linkCollector struct{ links *link.Links }
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
-		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricProtected, metricApplications} {
+		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricTruncated, metricProtected, metricApplications} {
 		out <- d
 	}
 }
@@ -105,6 +105,7 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 	}
+	c.collectDamage(out)
 	links, _, coordinated := c.links.Own()
 	fences := c.links.CountFences()
 	for _, info := range links {

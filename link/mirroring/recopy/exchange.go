@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -80,12 +81,21 @@ func (c *Runner) facts(m stored.Mirror, one pair) plan.CopyFacts {
 	found, is := c.compared[one.copied]
 	f.Copied = s.Fault == plan.NoFault && !s.LastContact.IsZero()
 	// A copy that is longer than its source has records that the source has lost. It is truncated first.
-	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd
+	f.CaughtUp = s.Compared && one.copy.Offsets().LogEnd == s.SourceEnd && !c.lacksKept(m, one)
 	f.Full = s.Fault == plan.TargetFull
 	f.Diverged = s.Fault == plan.Truncated || s.Fault == plan.EpochWentBack || s.Fault == plan.AppendEpochBack
 	f.CopyEnd, f.MirrorEnd = one.copy.Offsets().HighWatermark, one.mirror.Offsets().HighWatermark
 	f.Compared, f.Different = is || one.damaged, found.different != ""
 	return f
+}
+
+// lacksKept reports whether the mirror has records that its source has lost or deleted, and that were not given up yet (rule L2).
+func (c *Runner) lacksKept(m stored.Mirror, one pair) bool {
+	p, is := one.mirror.(*partition.Partition)
+	if !is || one.damaged || !window.Guarded(c.broker.Metadata.Image(), m.Topic.ID) {
+		return false
+	}
+	return m.Rec.Spared != nil || len(m.Rec.Halted) > 0 || p.SourceStart() > max(p.Offsets().LogStart, p.Released())
 }
 
 // compare reads the offsets that the copy and the mirror share. Compaction explains records that only one has. A record that differs means

@@ -21,6 +21,8 @@ type ACLs struct {
 	FromHere    func(ctx context.Context) (func(plan.ACL) bool, error)
 	TopicPrefix func() string
 	GroupPrefix func() string
+	// Review returns the changes to make instead of these; nil for the same.
+	Review func(context.Context, plan.ACLFacts, []plan.ACLChange) ([]plan.ACLChange, error)
 }
 
 // Run syncs once. It writes nothing if there are no differences. Before it deletes an ACL, it requests the ACLs of the source again, if
@@ -81,7 +83,10 @@ func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]
 	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) }
 	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
 	changes, problems := plan.SyncACLs(facts)
-	return changes, problems, nil
+	if a.Review != nil {
+		changes, err = a.Review(ctx, facts, changes)
+	}
+	return changes, problems, err
 }
 
 func (a *ACLs) fromHere(ctx context.Context) (func(plan.ACL) bool, error) {

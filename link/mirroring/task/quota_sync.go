@@ -28,6 +28,9 @@ type quotaSource interface {
 func (t *Tasks) syncQuotas(ctx context.Context) Result {
 	changes, err := t.PendingQuotas(ctx)
 	if err == nil {
+		changes, err = t.reviewQuotas(ctx, changes)
+	}
+	if err == nil {
 		err = t.changeQuotas(ctx, changes)
 	}
 	if err != nil {

@@ -57,6 +57,7 @@ type Tasks struct {
 	topics  Topics
 	roles   func() Roles
 	schemas *schemas.Syncer
+	guard   Guard         // nil for none
 	id      kafka.TopicID // the link's
 	name    string        // the link's
 

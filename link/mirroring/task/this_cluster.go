@@ -28,7 +28,7 @@ func taskMirror(m stored.Mirror) Mirror {
 func (l thisCluster) Mirrors() []Mirror {
 	var list []Mirror
 	for _, m := range stored.Mirrors(l.broker.Metadata.Image(), l.id) {
-		if m.State.Follows() {
+		if m.State.Follows() && (l.guard == nil || !l.guard.Deleted(m.Topic.ID)) {
 			list = append(list, taskMirror(m))
 		}
 	}
@@ -93,7 +93,11 @@ func (l thisCluster) ACLs() (copied, others []plan.ACL) {
 }
 
 func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) error {
-	for chunk := range slices.Chunk(changes, stored.BatchMax-1) {
+	keeps, atOnce := l.keepsRemoved(ctx, changes), stored.BatchMax-1
+	if keeps || len(l.broker.Metadata.Image().RemovedACLs) > 0 {
+		atOnce /= 2 // two operations each
+	}
+	for chunk := range slices.Chunk(changes, atOnce) {
 		var removed []plan.ACL
 		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			removed = nil
@@ -107,8 +111,14 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) e
 				switch {
 				case c.Remove && now != nil && now.Link == l.id:
 					out, removed = append(out, meta.DeleteACL(a)), append(removed, c.ACL)
+					if keeps {
+						out = append(out, meta.PutRemovedACL(meta.RemovedACL{ACL: *a, AtMs: l.broker.Now().UnixMilli()}))
+					}
 				case !c.Remove && now == nil:
 					out = append(out, meta.PutACL(a))
+					if img.RemovedACLs[a.Key()] != nil {
+						out = append(out, meta.DeleteRemovedACL(a))
+					}
 				}
 			}
 			return out, nil

@@ -23,13 +23,15 @@ type waitingConfigs struct {
 	byTopic map[kafka.TopicID][]WaitingConfig // guarded by mu
 }
 
-// delay removes the changes from set that must still wait. present returns the value that a config has now.
-func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[string]string, now time.Time, window time.Duration) {
+// delay removes the changes from set that must still wait. present returns the value that a config has now. held reports whether one
+// waits also after the window.
+func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[string]string, now time.Time, window time.Duration,
+	held func(name string) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var list []WaitingConfig
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if window == 0 || !plan.DeletesMore(name, present(name), set[name]) {
+		if window == 0 && !held(name) || !plan.DeletesMore(name, present(name), set[name]) {
 			continue
 		}
 		one := WaitingConfig{name, set[name], now}
@@ -39,7 +41,7 @@ func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[st
 			}
 		}
 		list = append(list, one)
-		if now.Sub(one.Since) < window {
+		if now.Sub(one.Since) < window || held(name) {
 			delete(set, name)
 		}
 	}
@@ -66,6 +68,8 @@ func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
 		present = values(m.Configs).Text
 	}
 	if link := t.broker.Metadata.Image().Links[t.id]; link != nil {
-		t.waiting.delay(m, present, set, t.broker.Now(), settings.Window(link))
+		t.waiting.delay(m, present, set, t.broker.Now(), settings.Window(link), func(name string) bool {
+			return t.guard != nil && t.guard.Holds(m.ID, name, set[name])
+		})
 	}
 }

@@ -1,12 +1,15 @@
 package window
 
 import (
+	"math"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // Guarded reports whether a topic keeps what its source loses (rule L1). A restore saves by itself what it removes.
@@ -18,4 +21,17 @@ func Guarded(img *meta.Image, id kafka.TopicID) bool {
 	state := stored.NewMirror(rec, topic).State
 	ofApplication := !kafka.IsInternal(topic.Name) && !plan.ServiceTopic(rec.SourceTopic)
 	return ofApplication && state.Live() && state != mirror.PendingRestore
+}
+
+// guard returns the limits of a guarded partition from those of its window. What was released after a wait does not wait for the window again.
+func guard(img *meta.Image, id kafka.PartitionID, kept partition.Kept) partition.Kept {
+	rec := img.Mirrors[id.Topic]
+	if settings.Window(img.Links[rec.Link]) == 0 {
+		kept = partition.Kept{Start: math.MaxInt64, Floor: math.MaxInt64}
+	}
+	if entries := img.Partitions[id.Topic]; entries != nil && int(id.Partition) < len(entries.List) {
+		kept.Start = max(kept.Start, meta.MarkedOffset(rec.Released, id.Partition, entries.List[id.Partition].Truncations))
+	}
+	kept.Guarded = true
+	return kept
 }

@@ -70,6 +70,9 @@ func Kept(img *meta.Image, id kafka.PartitionID, now func() time.Time) (kept par
 	if plant.On("cleaner-ignores-floor") {
 		kept.Floor = math.MaxInt64
 	}
+	if Guarded(img, id.Topic) {
+		return guard(img, id, kept), true
+	}
 	return kept, settings.Window(link) > 0
 }
 

@@ -22,7 +22,7 @@ var (
 	reads = []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata, kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch, kmsg.FindCoordinator,
 		kmsg.OffsetFetch, kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.DescribeConfigs, kmsg.DescribeACLs,
 		kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeLogDirs, kmsg.DescribeCluster, kmsg.DescribeProducers,
-		kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.StreamsGroupDescribe, kmsg.ListConfigResources,
+		kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.StreamsGroupDescribe, kmsg.ListConfigResources, kmsg.DescribeQuorum,
 		kmsg.Key(protocol.Hello), kmsg.Key(protocol.DescribeMirrors), kmsg.Key(protocol.Chain), kmsg.Key(protocol.DescribeACLs),
 		kmsg.Key(protocol.DescribeAncestors)}
 	// writes are those of failbacks, fences and forwarding.

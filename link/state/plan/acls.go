@@ -48,6 +48,9 @@ type ACLFacts struct {
 	Others      []ACL          // all other entries of this cluster
 	TopicPrefix string         // prefix of the link
 	GroupPrefix string         // the same if the link also prefixes groups, otherwise ""
+	// Orphans are the mirror topics whose source is gone. Removed has the entries that the link has deleted shortly before.
+	Orphans []string
+	Removed []ACL
 }
 
 // ACLChange creates or deletes an entry.
@@ -79,6 +82,9 @@ func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 			continue
 		}
 		want[here] = true
+	}
+	for _, a := range f.lastDenies(want) {
+		want[a] = true
 	}
 	have := map[ACL]bool{}
 	for _, a := range f.Others {

@@ -39,7 +39,7 @@ func ofService(name string, prefixes []string) bool {
 	return !strings.HasPrefix(name, ksqlPrefix) && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// MayChange returns an error for a ServiceTopic.
+// MayChange returns an error for a ServiceTopic (rule L4).
 func MayChange(topic string) error {
 	if ServiceTopic(topic) {
 		return kafka.Errorf(kafka.PolicyViolation, "Topic '%s' belongs to the other cluster itself, so hawser does not change it there. Leave it out.", topic)

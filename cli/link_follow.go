@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hawserio/hawser/rest/api"
+)
+
+func (a *app) linkFollow() *cobra.Command {
+	var rq api.FollowRequest
+	var dryRun, yes bool
+	cmd := &cobra.Command{Use: "follow <link>", Short: "Delete what the source has lost or deleted, without waiting", Args: exactArgs("<link>"),
+		Long: "Delete the records, topics and ACLs that a protecting link keeps although its source has lost or deleted them.\n" +
+			"This can delete their last copy. The command shows its plan and asks first. To keep them, fail over or replay them instead.",
+		Example: "  hawser link follow from-prod --dry-run\n  hawser link follow from-prod --topics customers --yes"}
+	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "follow only for these `topics`, and skip their recovery window too (default: all that the status names)")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, link := cmd.Context(), args[0]
+		c, err := a.client(ctx)
+		if err = cmp.Or(checkNotEmpty(cmd, "topics"), err); err != nil {
+			return err
+		}
+		p, err := c.FollowSource(ctx, link, rq, mode(dryRun || !yes))
+		if err == nil && !dryRun && !yes && len(p.Lines) > 0 {
+			if err := a.confirmFollow(ctx, link, p); err != nil {
+				return err
+			}
+			rq.PlanID = p.ID
+			p, err = c.FollowSource(ctx, link, rq, mode(false))
+		}
+		switch {
+		case err != nil:
+			return err
+		case a.format != "human":
+			return a.printData(p)
+		case len(p.Lines) == 0:
+			return a.say("%sLink %q has nothing to give up.", dryRunMark(dryRun), link)
+		case rq.PlanID == "":
+			writeFollowPlan(a.out, p)
+		}
+		return a.say("%sLink %q %s its source.", dryRunMark(dryRun), link, would(dryRun, "follows", "would follow"))
+	}
+	return cmd
+}
+
+func writeFollowPlan(out io.Writer, p api.FollowPlan) {
+	for _, line := range p.Lines {
+		fmt.Fprintf(out, "  %-9s %s\n", clean(line.Verb), clean(line.Text))
+	}
+}
+
+func (a *app) confirmFollow(ctx context.Context, link string, p api.FollowPlan) error {
+	writeFollowPlan(a.err, p)
+	if !isTerminal(a.in()) {
+		return errors.New("nothing was deleted. To confirm this plan, add --yes")
+	}
+	fmt.Fprint(a.err, "To confirm, type the name of the link: ")
+	var answer string
+	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
+	if answer != link {
+		return errors.New("nothing was deleted")
+	}
+	return nil
+}

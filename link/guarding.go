@@ -1,0 +1,92 @@
+package link
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/guard"
+	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// FollowSource deletes what a link keeps although its source has lost or deleted it.
+func (ls *Links) FollowSource(ctx context.Context, name string, rq api.FollowRequest, validateOnly bool) (api.FollowPlan, error) {
+	_, rec, err := ls.named(name)
+	if err != nil {
+		return api.FollowPlan{}, err
+	}
+	r := ls.runner(rec.ID)
+	if r == nil {
+		return api.FollowPlan{}, notRunning(name)
+	}
+	p, err := r.guard.Follow(ctx, rq, validateOnly)
+	switch {
+	case errors.As(err, new(guard.Refusal)):
+		return p, badRequest("%v", err)
+	case err != nil:
+		return p, internal("follow the source", err)
+	case !validateOnly:
+		r.tasks.Poke()
+	}
+	return p, nil
+}
+
+// Damage is what this broker knows about the damage of a link's source.
+type Damage struct {
+	// Unsaved counts the records that this broker has truncated without a copy since its start.
+	Unsaved int64
+	// Watches says that the link protects its source, and that this broker coordinates it. Only then there are Findings.
+	Watches  bool
+	Findings []loss.Finding
+}
+
+// OwnDamage returns that of each link, by name.
+func (ls *Links) OwnDamage() map[string]Damage {
+	all := map[string]Damage{}
+	for id, rec := range ls.env.Metadata.Image().Links {
+		r := ls.runner(id)
+		if r == nil {
+			continue
+		}
+		_, here := ls.coordinator(id)
+		d := Damage{Unsaved: r.partitions.Unsaved(), Watches: here && settings.Protecting(rec)}
+		if d.Watches {
+			d.Findings = r.guard.Findings()
+		}
+		all[rec.Name] = d
+	}
+	return all
+}
+
+// guardedLink implements guard.Link.
+type guardedLink struct{ *runner }
+
+func (l guardedLink) Settings() settings.Settings { return l.remote.Settings() }
+
+func (l guardedLink) Watched() guard.Source {
+	src, err := l.remote.KnownSource()
+	if watched, is := src.(guard.Source); is && err == nil && l.remote.Reachable() && !l.Settings().Paused {
+		return watched
+	}
+	return nil
+}
+
+func (l guardedLink) Status(m stored.Mirror, partition int32) fetcher.Status {
+	return l.partitions.Status(m, partition)
+}
+
+func (l guardedLink) Waiting(topic kafka.TopicID) (configs map[string]string) {
+	for _, w := range l.tasks.WaitingConfigs(topic) {
+		if configs == nil {
+			configs = map[string]string{}
+		}
+		configs[w.Name] = w.Value
+	}
+	return configs
+}
+
+func (l guardedLink) SyncAccess(ctx context.Context) error { return l.tasks.SyncACLs(ctx) }

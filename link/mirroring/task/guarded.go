@@ -1,0 +1,98 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Guard keeps the tasks from copying the damage of a source. guard.Guard implements it.
+type Guard interface {
+	Holds(topic kafka.TopicID, config, value string) bool
+	Deleted(topic kafka.TopicID) bool
+	Orphans() []string
+	MayRemove(ctx context.Context) (bool, error)
+	NoteHeld(list []plan.ACL)
+}
+
+// GuardWith must be called before Run.
+func (t *Tasks) GuardWith(g Guard) {
+	t.guard = g
+	t.acls.Review = t.reviewACLs
+}
+
+func (t *Tasks) protecting() bool {
+	link := t.broker.Metadata.Image().Links[t.id]
+	return link != nil && settings.Protecting(link)
+}
+
+// reviewACLs implements ACLs.Review (rule L3).
+func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []plan.ACLChange) ([]plan.ACLChange, error) {
+	for _, r := range t.broker.Metadata.Image().RemovedACLs {
+		if r.ACL.Link == t.id && t.broker.Now().Sub(time.UnixMilli(r.AtMs)) < loss.Together { // tools delete the ACLs of a topic first
+			facts.Removed = append(facts.Removed, stored.PlanACL(&r.ACL))
+		}
+	}
+	keepDenies := func() {
+		facts.Orphans = t.guard.Orphans()
+		if len(facts.Orphans) > 0 {
+			changes, _ = plan.SyncACLs(facts) // the problems are the same
+		}
+	}
+	keepDenies()
+	protecting := t.protecting()
+	if !slices.ContainsFunc(changes, func(c plan.ACLChange) bool { return c.Remove && (protecting || c.ACL.Denies()) }) {
+		t.guard.NoteHeld(nil)
+		return changes, nil
+	}
+	may, err := t.guard.MayRemove(ctx)
+	if err != nil {
+		return nil, err
+	}
+	keepDenies()
+	var held []plan.ACL
+	changes = slices.DeleteFunc(changes, func(c plan.ACLChange) bool {
+		if !may && c.Remove {
+			held = append(held, c.ACL)
+		}
+		return !may && (c.Remove || !c.ACL.Denies()) // an older state can have ALLOWs that were revoked since
+	})
+	t.guard.NoteHeld(held)
+	return changes, nil
+}
+
+// keepsRemoved reports whether the link keeps the ACLs that these changes remove. A revocation does not wait for the end of an upgrade.
+func (t *Tasks) keepsRemoved(ctx context.Context, changes []plan.ACLChange) bool {
+	return plan.Removes(changes) && t.protecting() && (t.broker.Require == nil || t.broker.Require(ctx, meta.LastCopies) == nil)
+}
+
+// reviewQuotas drops the changes of quota sync while the source may have lost its quotas.
+func (t *Tasks) reviewQuotas(ctx context.Context, changes plan.Quotas) (plan.Quotas, error) {
+	for _, limits := range changes {
+		if len(limits) == 0 && t.guard != nil && t.protecting() {
+			if may, err := t.guard.MayRemove(ctx); !may {
+				return nil, err
+			}
+			break
+		}
+	}
+	return changes, nil
+}
+
+// SyncACLs runs ACL sync once, if it is on.
+func (t *Tasks) SyncACLs(ctx context.Context) error {
+	if !t.aclConditions().Runs() {
+		return nil
+	}
+	var res Result
+	err := t.runners.acls.Exclusive(ctx, func(ctx context.Context) { res = t.acls.Run(ctx) })
+	return cmp.Or(err, res.Err)
+}

@@ -1,0 +1,189 @@
+package guard
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
+)
+
+// This file has what each broker does for the partitions that it leads.
+
+// partitionsAtOnce are searched or shortened at the same time. Each can wait for a disk or a bucket.
+const partitionsAtOnce = 32
+
+// Methods lists the calls of this package.
+func Methods() []leaders.Method[*Guard] {
+	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery}
+}
+
+func (g *Guard) workers() *errgroup.Group {
+	var all errgroup.Group
+	all.SetLimit(partitionsAtOnce)
+	if g.Broker.InOrder {
+		all.SetLimit(1)
+	}
+	return &all
+}
+
+// waiting has the configs that delete more, by topic.
+type waiting = map[kafka.TopicID]map[string]string
+
+// surveyed is a partition as its leader has found it.
+type surveyed struct {
+	loss.Early
+	Usable     bool // the other fields mean something
+	Generation int64
+	Stable     kafka.Offset // last stable offset
+	Start      meta.Mark    // the log start of the source
+	Kept       int64        // offsets below Start, also those that only the recovery window keeps
+	Follows    bool         // the source has its last batch
+}
+
+// sweepCall follows the ordinary deletions of all topics but these, and returns the topics that have others. Its cost for an idle partition is
+// small, and it stores nothing.
+var sweepCall = leaders.Call[*Guard, map[kafka.TopicID]bool, []kafka.TopicID]{Name: "guard.sweep",
+	Here: func(ctx context.Context, g *Guard, skipped map[kafka.TopicID]bool) ([]kafka.TopicID, error) {
+		var mu sync.Mutex // guards early
+		early := map[kafka.TopicID]bool{}
+		all := g.workers()
+		for _, m := range g.mirrors(g.Broker.Metadata.Image()) {
+			for n := int32(0); n < m.Topic.Partitions && !skipped[m.Topic.ID]; n++ {
+				p, is := g.Broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: n}).(*partition.Partition)
+				if !is || p.SourceStart() <= p.Released() {
+					continue
+				}
+				all.Go(func() error {
+					if s := g.survey(ctx, m, n, p, nil); s.Deleted > s.From {
+						mu.Lock()
+						defer mu.Unlock()
+						early[m.Topic.ID] = true
+					}
+					return nil
+				})
+			}
+		}
+		err := all.Wait()
+		return slices.Collect(maps.Keys(early)), err
+	}}
+
+var surveyQuery = leaders.Query[*Guard, waiting, surveyed]{Name: "guard.survey",
+	Here: func(ctx context.Context, g *Guard, led []leaders.Led, configs waiting) ([]surveyed, error) {
+		list := make([]surveyed, len(led))
+		return list, g.each(led, func(i int, m stored.Mirror, p *partition.Partition) error {
+			list[i] = g.survey(ctx, m, led[i].ID.Partition, p, configs[m.Topic.ID])
+			return nil
+		})
+	}}
+
+// releaseQuery follows the deletions that a survey has found.
+var releaseQuery = leaders.Query[*Guard, leaders.Parts[surveyed], leaders.None]{Name: "guard.release",
+	Here: func(ctx context.Context, g *Guard, led []leaders.Led, found leaders.Parts[surveyed]) ([]leaders.None, error) {
+		return make([]leaders.None, len(led)), g.each(led, func(i int, m stored.Mirror, p *partition.Partition) error {
+			s := found[m.Topic.ID][led[i].ID.Partition]
+			if err := p.Release(ctx, s.Generation, s.Start.Offset); !errors.Is(err, partition.ErrStale) {
+				return err
+			}
+			return nil
+		})
+	}}
+
+// comparedQuery tells whether the source is known to have the last batch of each partition.
+var comparedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.compared",
+	Here: func(_ context.Context, g *Guard, led []leaders.Led, _ leaders.None) ([]bool, error) {
+		list := make([]bool, len(led))
+		return list, g.each(led, func(i int, m stored.Mirror, _ *partition.Partition) error {
+			status := g.Link.Status(m, led[i].ID.Partition)
+			list[i] = status.Compared && !status.Silent || status.Fault == plan.SourceDenied
+			return nil
+		})
+	}}
+
+// each calls do for the partitions that work, several at a time.
+func (g *Guard) each(led []leaders.Led, do func(i int, m stored.Mirror, p *partition.Partition) error) error {
+	img := g.Broker.Metadata.Image()
+	all := g.workers()
+	for i, l := range led {
+		rec, topic := img.Mirrors[l.ID.Topic], img.Topics[l.ID.Topic]
+		if p, err := l.Log(); err == nil && rec != nil && topic != nil {
+			all.Go(func() error { return do(i, stored.NewMirror(rec, topic), p) })
+		}
+	}
+	return all.Wait()
+}
+
+// retention returns that of a topic with some changed configs.
+func (g *Guard) retention(topic *meta.Topic, changed map[string]string) loss.Retention {
+	present := func(name string) string { return topic.Configs[name] }
+	if g.Broker.TopicConfigs != nil {
+		present = g.Broker.TopicConfigs(topic.Configs).Text
+	}
+	return loss.RetentionOf(func(name string) string {
+		if value, is := changed[name]; is {
+			return value
+		}
+		return present(name)
+	})
+}
+
+// survey follows the deletions that the retention of the topic explains or that were released, and describes the others. A partition that
+// cannot be read reports that itself, and deletes nothing.
+func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partition.Partition, changed map[string]string) surveyed {
+	entry, at, status := p.Entry(), p.Offsets(), g.Link.Status(m, n)
+	if p.Err() != nil || at.Role != meta.RoleMirror || at.Generation != entry.Generation {
+		return surveyed{}
+	}
+	log := loss.Log{Start: at.LogStart, End: at.LogEnd, Bytes: p.BytesBetween(at.LogStart, at.LogEnd), Deleted: p.SourceStart(), SourceEnd: status.SourceEnd}
+	if spared := m.Rec.Spared; spared != nil { // after a restart, the partition does not know it yet
+		log.Deleted = max(log.Deleted, meta.MarkedOffset(spared.Starts, n, entry.Truncations))
+	}
+	now, next := g.retention(m.Topic, nil), g.retention(m.Topic, changed)
+	young, err := firstYoung(p, at, now, g.Broker.Now().Add(loss.Skew))
+	if err != nil {
+		return surveyed{}
+	}
+	suspect := len(changed) > 0 || m.Rec.Spared != nil
+	free := max(now.Explains(log, young, suspect), p.Released(), meta.MarkedOffset(m.Rec.Released, n, entry.Truncations))
+	if err := p.Release(ctx, at.Generation, min(free, log.Deleted)); err != nil {
+		return surveyed{}
+	}
+	s := surveyed{Usable: true, Stable: at.LastStable, Generation: at.Generation, Start: meta.Mark{Offset: log.Deleted, Truncations: entry.Truncations},
+		Follows: status.Compared && status.SourceEnd >= at.LogEnd}
+	s.End = log.End
+	s.From = min(free, log.End)
+	s.Deleted = min(max(log.Deleted, s.From), log.End)
+	s.Due = s.Deleted
+	s.Bytes = p.BytesBetween(s.From, s.Deleted)
+	s.Kept = max(int64(min(log.Deleted, log.End)-p.Offsets().LogStart), 0)
+	if next != now {
+		if young, err = firstYoung(p, at, next, g.Broker.Now()); err != nil {
+			return surveyed{}
+		}
+		s.Due = min(max(next.Expired(log, young), s.Deleted), log.End)
+	}
+	return s
+}
+
+// firstYoung returns the first offset whose record is within retention.ms, or is not synced yet.
+func firstYoung(p *partition.Partition, at partition.Offsets, r loss.Retention, now time.Time) (kafka.Offset, error) {
+	if !r.Deletes || r.Ms < 0 || r.Ms >= now.UnixMilli() {
+		return at.LogStart, nil
+	}
+	found, err := p.OffsetForTime(now.UnixMilli()-r.Ms, kafka.ReadUncommitted)
+	if found.Offset == kafka.NoOffset {
+		return at.HighWatermark, err
+	}
+	return found.Offset, err
+}

@@ -1,0 +1,52 @@
+package loss
+
+import (
+	"maps"
+	"slices"
+)
+
+// Total adds up findings. Its Until is the earliest one, and its lists are sorted.
+type Total struct {
+	Finding
+	Count                           int
+	Topics, Quarantines, Principals []string
+}
+
+// Sum adds up the findings of one kind and severity.
+func Sum(list []Finding, kind Kind, severe bool) Total {
+	return SumAll(slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return f.Kind != kind || f.Severe != severe }))
+}
+
+// SumAll adds up findings.
+func SumAll(list []Finding) (t Total) {
+	t.Count = len(list)
+	t.Configs = map[string]string{}
+	for _, f := range list {
+		t.Kind = f.Kind
+		t.Severe = t.Severe || f.Severe
+		t.Crowded = t.Crowded || f.Crowded
+		t.Partitions += f.Partitions
+		t.Bytes += f.Bytes
+		if t.Records == Unknown || f.Records == Unknown {
+			t.Records = Unknown
+		} else {
+			t.Records += f.Records
+		}
+		if t.Until.IsZero() || !f.Until.IsZero() && f.Until.Before(t.Until) {
+			t.Until = f.Until
+		}
+		maps.Copy(t.Configs, f.Configs)
+		t.Topics = append(t.Topics, f.Topic)
+		t.Quarantines = append(t.Quarantines, f.Quarantine)
+		t.Groups = append(t.Groups, f.Groups...)
+		t.ACLs = append(t.ACLs, f.ACLs...)
+	}
+	for _, a := range t.ACLs {
+		t.Principals = append(t.Principals, a.Principal)
+	}
+	for _, names := range []*[]string{&t.Topics, &t.Quarantines, &t.Groups, &t.Principals} {
+		slices.Sort(*names)
+		*names = slices.DeleteFunc(slices.Compact(*names), func(name string) bool { return name == "" })
+	}
+	return t
+}
