@@ -17,7 +17,7 @@ groups:
           summary: 'Task {{ $labels.task }} of link {{ $labels.link }} is in error'
           description: 'To see the errors, run `hawser link task list {{ $labels.link }}`.'
       - alert: HawserNoStandby
-        expr: min by (link) (hawser_link_protected) == 0
+        expr: min by (link) (hawser_link_protected{state!="SOURCE_DAMAGED"}) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -30,6 +30,32 @@ groups:
         annotations:
           summary: 'No broker reports the protection of link {{ $labels.link }} any more'
           description: The link was deleted, its protection was turned off, or hawser is down. If that is intended, silence this alert. It ends after 1 day.
+      - alert: HawserSourceDamaged
+        expr: sum by (link) (hawser_link_source_damage{severity="ERROR", code!~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The source of link {{ $labels.link }} has lost records, topics or ACLs, which only hawser has now'
+          description: 'To see what, and for how long, run `hawser link status {{ $labels.link }}`.'
+      - alert: HawserSourcePartlyDown
+        expr: sum by (link) (hawser_link_source_damage{severity="ERROR", code=~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The source of link {{ $labels.link }} has partitions that refuse writes, or no controller'
+          description: 'To see which, run `hawser link status {{ $labels.link }}`.'
+      - alert: HawserDeletionWaits
+        expr: sum by (link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Link {{ $labels.link }} keeps something that its source has deleted'
+          description: 'If the deletion was meant, run `hawser link follow {{ $labels.link }}`.'
+      - alert: HawserMirrorTruncated
+        expr: sum by (link) (increase(hawser_link_truncated_records_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The source of link {{ $labels.link }} has lost records, and hawser has removed its copy of them too'
+          description: The broker log names the partitions. A link with protection.enable=true saves such records.
       - alert: HawserLinkNotReady
         expr: hawser_link_findings{severity="ERROR"} > 0
         for: 15m
@@ -39,14 +65,15 @@ groups:
           description: 'To see them, run `hawser link check {{ $labels.link }}`.'
   - name: hawser-mirrors
     rules:
+      # For a topic that was deleted on the source, a protecting link has HawserDeletionWaits or HawserSourceDamaged instead of these two.
       - alert: HawserMirrorFailed
-        expr: hawser_mirror_state{state="FAILED"} == 1
+        expr: hawser_mirror_state{state="FAILED"} == 1 unless on (link, topic) (hawser_mirror_state{error="SOURCE_TOPIC_MAY_BE_DELETED"} and on (link) hawser_link_source_damage)
         labels: {severity: critical}
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} has failed: {{ $labels.error }}'
           description: 'To see the reason and the solution, run `hawser mirror describe {{ $labels.topic }}`.'
       - alert: HawserMirrorRPOTooHigh
-        expr: max by (link, topic) (hawser_mirror_rpo_seconds) > 60
+        expr: max by (link, topic) (hawser_mirror_rpo_seconds) > 60 unless on (link, topic) (hawser_mirror_state{error="SOURCE_TOPIC_MAY_BE_DELETED"} and on (link) hawser_link_source_damage)
         for: 2m
         labels: {severity: critical}
         annotations:

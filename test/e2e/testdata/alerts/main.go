@@ -57,6 +57,9 @@ func check(file string) error {
 					return fmt.Errorf("%s: fired is %v, want %v, over %v", rule.Alert, fired, want, sets)
 				}
 			}
+			if fired, err := fires(engine, rule, append(one("up", always(1)), deletedTopic...)); err != nil || fired != (rule.Alert == "HawserDeletionWaits") {
+				return fmt.Errorf("%s: fired is %v for a deleted topic: %v", rule.Alert, fired, err)
+			}
 			fmt.Printf("%s fires, and is silent\n", rule.Alert)
 		}
 	}
@@ -149,9 +152,23 @@ func buckets(slow float64) []series {
 	return []series{le("0.25", 100-slow), le("1", 100), le("+Inf", 100)}
 }
 
+func damage(values []float64, code, severity string) []series {
+	return one("hawser_link_source_damage", values, on("code", code, "severity", severity)...)
+}
+
+// deletedTopic is what a protecting link shows after an unused topic was deleted on its source.
+var deletedTopic = slices.Concat(damage(always(1), "SOURCE_TOPIC_DELETED", "WARNING"),
+	one("hawser_mirror_state", always(1), on("topic", "unused", "state", "FAILED", "error", "SOURCE_TOPIC_MAY_BE_DELETED")...),
+	one("hawser_mirror_rpo_seconds", rising(15), on("topic", "unused", "partition", "0")...))
+
 var cases = map[string]row{
 	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
 		append(one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...), one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...)...)},
+	"HawserSourceDamaged":    {damage(brief(1), "SOURCE_LOST_RECORDS", "ERROR"), damage(brief(1), "SOURCE_NO_LEADER", "ERROR")},
+	"HawserSourcePartlyDown": {damage(always(1), "SOURCE_NO_LEADER", "ERROR"), damage(brief(1), "SOURCE_NO_LEADER", "ERROR")},
+	"HawserDeletionWaits":    {deletedTopic, damage(always(1), "SOURCE_NO_LEADER", "WARNING")},
+	"HawserMirrorTruncated":  {one("hawser_link_truncated_records_total", rising(1), link...), one("hawser_link_truncated_records_total", always(7), link...)},
+
 	"HawserLinkNotActive": {one("hawser_link_state", always(1), on("state", "FAILED", "error", "AUTHENTICATION_ERROR")...), one("hawser_link_state", brief(1), on("state", "UNAVAILABLE", "error", "")...)},
 	"HawserLinkTaskInError": {one("hawser_link_task_state", always(1), on("task", "AclSync", "state", "IN_ERROR")...),
 		one("hawser_link_task_state", always(1), on("task", "AclSync", "state", "NOT_CONFIGURED")...)},
