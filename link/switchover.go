@@ -20,7 +20,7 @@ import (
 func (r *runner) newSwitchover() *protect.Runner {
 	return (&protect.Runner{Broker: r.ls.broker, ID: r.id, Name: r.name, Remote: r.remote, Mirrors: linkMirrors{r}, Partitions: r.partitions,
 		Promotions: &failover.Promotions{Broker: r.ls.broker, Link: r.procedures(), Name: r.name}, Pushes: r.pushes, Tasks: r.tasks,
-		Schemas: r.schemas, Checker: r.checker, Census: r.moving.census, Rewinder: r.rewinder, Sign: r.ls.env.Sign}).Init()
+		Schemas: r.schemas, Checker: r.checker, Census: r.moving.census, Rewinder: r.rewinder, Guard: r.guard, Sign: r.ls.env.Sign}).Init()
 }
 
 // whole returns the part of a link that treats it as a whole.

@@ -33,6 +33,7 @@ func TestOnlyAChangeOfTheLiveSideMovesALink(t *testing.T) {
 		{api.Protected, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
 		{api.NotProtected, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
 		{api.SourceDown, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
+		{api.SourceDamaged, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
 		{api.FailingOver, api.LiveSource, [3]string{"!", "!", "!"}, [3]string{"record", "wait", "wait"}},
 		{api.FailedOver, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
 		{api.Prepared, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},

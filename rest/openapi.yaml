@@ -2616,7 +2616,7 @@ components:
         kind: {type: string, enum: [KafkaLinkStatus]}
         metadata: {$ref: '#/components/schemas/Metadata'}
         link_name: {type: string}
-        state: {type: string, enum: [PROTECTED, NOT_PROTECTED, SOURCE_DOWN, FAILING_OVER, FAILED_OVER, PREPARED, RETURNING, SPLIT]}
+        state: {type: string, enum: [PROTECTED, NOT_PROTECTED, SOURCE_DOWN, SOURCE_DAMAGED, FAILING_OVER, FAILED_OVER, PREPARED, RETURNING, SPLIT]}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
         summary: {type: string}

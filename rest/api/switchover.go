@@ -2,19 +2,20 @@ package api
 
 // The states of a link as a whole.
 const (
-	Protected    = "PROTECTED"     // the live cluster has a usable standby
-	NotProtected = "NOT_PROTECTED" // applications would miss something after a failover
-	SourceDown   = "SOURCE_DOWN"
-	FailingOver  = "FAILING_OVER"
-	FailedOver   = "FAILED_OVER" // this cluster is live, and has no standby
-	Prepared     = "PREPARED"    // this cluster is live, and the former source keeps up with it
-	Returning    = "RETURNING"
-	Split        = "SPLIT" // some topics accept writes here, and others on the source
+	Protected     = "PROTECTED"     // the live cluster has a usable standby
+	NotProtected  = "NOT_PROTECTED" // applications would miss something after a failover
+	SourceDown    = "SOURCE_DOWN"
+	SourceDamaged = "SOURCE_DAMAGED" // it answers, but has lost something, or works only in part
+	FailingOver   = "FAILING_OVER"
+	FailedOver    = "FAILED_OVER" // this cluster is live, and has no standby
+	Prepared      = "PREPARED"    // this cluster is live, and the former source keeps up with it
+	Returning     = "RETURNING"
+	Split         = "SPLIT" // some topics accept writes here, and others on the source
 )
 
 // SwitchStates lists them.
 func SwitchStates() []string {
-	return []string{Protected, NotProtected, SourceDown, FailingOver, FailedOver, Prepared, Returning, Split}
+	return []string{Protected, NotProtected, SourceDown, SourceDamaged, FailingOver, FailedOver, Prepared, Returning, Split}
 }
 
 // The clusters that can be live.
@@ -165,8 +166,9 @@ type FailbackRequest struct {
 
 // The codes of risks.
 const (
-	RiskLoss          = "LOSS"     // records stay behind, or go to a quarantine topic
-	RiskNoFence       = "NO_FENCE" // both clusters can accept writes
+	RiskLoss          = "LOSS"         // records stay behind, or go to a quarantine topic
+	RiskNoFence       = "NO_FENCE"     // both clusters can accept writes
+	RiskRestoreACLs   = "RESTORE_ACLS" // Names has their principals
 	RiskTorn          = "TORN_TRANSACTIONS"
 	RiskPresentState  = "PRESENT_STATE" // topics cannot go back in time
 	RiskDeleteTopic   = "DELETE_TOPIC"  // on the source

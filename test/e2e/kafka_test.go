@@ -56,6 +56,7 @@ type kafkaNode struct {
 type KafkaOptions struct {
 	Brokers    int
 	Libs       string   // folder of jars; "" for the newest version's
+	Quorum     bool     // each broker is a controller too, so that any one can stop
 	ZooKeeper  bool     // Libs has a version that needs it
 	Java       []string // options of the brokers' JVMs
 	Properties []string // lines added to each broker's server.properties
@@ -106,7 +107,7 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 		return nil, fmt.Errorf("HAWSER_KAFKA_LIBS is not set: run these tests with make e2e, or eval scripts/tools first")
 	}
 	k := &Kafka{ID: randomClusterID(), libs: options.Libs, java: options.Java, dir: dir}
-	ports, err := freePorts(2*options.Brokers + 1)
+	ports, err := freePorts(3 * options.Brokers)
 	if err != nil {
 		return nil, err
 	}
@@ -115,13 +116,17 @@ func startKafka(dir string, options KafkaOptions) (*Kafka, error) {
 			return nil, err
 		}
 	}
+	controllers := []int{ports[0]}
+	if options.Quorum {
+		controllers = append(controllers, ports[2*options.Brokers+1:]...)
+	}
 	for i := range options.Brokers {
 		node := &kafkaNode{id: i + 1, port: ports[i+1]}
 		if options.Guarded != nil {
 			node.guarded = ports[options.Brokers+1+i]
 		}
 		node.properties = filepath.Join(dir, fmt.Sprintf("server-%d.properties", node.id))
-		if err := os.WriteFile(node.properties, []byte(k.properties(node, ports[0], options)), 0o644); err != nil {
+		if err := os.WriteFile(node.properties, []byte(k.properties(node, controllers, options)), 0o644); err != nil {
 			return nil, err
 		}
 		k.nodes = append(k.nodes, node)
@@ -152,21 +157,25 @@ func (k *Kafka) format() error {
 	return formats.Wait()
 }
 
-func (k *Kafka) properties(node *kafkaNode, controllerPort int, options KafkaOptions) string {
+func (k *Kafka) properties(node *kafkaNode, controllers []int, options KafkaOptions) string {
 	var b strings.Builder
 	roles, listeners := "broker", fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", node.port)
 	advertised := listeners
-	if node.id == 1 && k.zooKeeper == nil {
+	if node.id <= len(controllers) && k.zooKeeper == nil {
 		roles = "broker,controller"
-		listeners += fmt.Sprintf(",CONTROLLER://127.0.0.1:%d", controllerPort)
+		listeners += fmt.Sprintf(",CONTROLLER://127.0.0.1:%d", controllers[node.id-1])
 	}
 	if node.guarded > 0 {
 		listeners += "," + fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", node.guarded)
 		advertised += "," + fmt.Sprintf("SASL_PLAINTEXT://127.0.0.1:%d", node.guarded)
 		b.WriteString(guard(options.Guarded))
 	}
+	var voters []string
+	for i, port := range controllers {
+		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i+1, port))
+	}
 	replicas := min(3, options.Brokers)
-	fmt.Fprintf(&b, "process.roles=%s\nnode.id=%d\ncontroller.quorum.voters=1@127.0.0.1:%d\n", roles, node.id, controllerPort)
+	fmt.Fprintf(&b, "process.roles=%s\nnode.id=%d\ncontroller.quorum.voters=%s\n", roles, node.id, strings.Join(voters, ","))
 	fmt.Fprintf(&b, "listeners=%s\nadvertised.listeners=%s\n", listeners, advertised)
 	fmt.Fprintf(&b, "controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT\n")
 	fmt.Fprintf(&b, "log.dirs=%s\n", filepath.Join(k.dir, fmt.Sprintf("data-%d", node.id)))

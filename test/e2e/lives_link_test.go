@@ -55,7 +55,11 @@ func (l *life) crashInSwitch() {
 	})
 }
 
-var nextFailback = regexp.MustCompile(`(?m)^Next: hawser link failback dr (--.*)`)
+var (
+	nextFailback  = regexp.MustCompile(`(?m)^Next: hawser link failback dr (--.*)`)
+	recreateFlag  = regexp.MustCompile(`--recreate=[\w.,-]+`)
+	translateFlag = regexp.MustCompile(`--translate-offsets=\S+`)
+)
 
 // askLinkFailback gives the command once. After a refusal, it follows the advice for the next attempt.
 func (l *life) askLinkFailback(more string) bool {
@@ -67,16 +71,19 @@ func (l *life) askLinkFailback(more string) bool {
 	l.trip.accepted = l.trip.accepted || strings.Contains(l.trip.linkFlags, "--accept-difference")
 	out, ok := l.try("link failback dr %s %s %s", confirmed, l.trip.linkFlags, more)
 	// No shell removes the quotes.
+	recreate := strings.TrimRight(recreateFlag.FindString(strings.ReplaceAll(out, "'", "")), ".,")
 	switch next := nextFailback.FindStringSubmatch(strings.ReplaceAll(out, "'", "")); {
 	case ok:
 	case strings.Contains(out, "Cancel it first"):
 		l.cancelFailback()
 	case next != nil && !sameWords(next[1], l.trip.linkFlags+" "+strings.ReplaceAll(more, "--no-wait", "")):
 		l.trip.linkFlags = strings.ReplaceAll(next[1], "--prepare", "")
-		if !strings.Contains(l.trip.told, "--translate-offsets=") && l.chance(3) {
-			l.trip.linkFlags = strings.ReplaceAll(l.trip.linkFlags, "--recreate=", "--translate-offsets=")
-			l.trip.told += l.trip.linkFlags
+		if recreate != "" && !strings.Contains(l.trip.linkFlags, "--recreate=") && !l.chance(3) {
+			l.trip.linkFlags = strings.ReplaceAll(l.trip.linkFlags, "--translate-offsets=", "--recreate=")
 		}
+		l.trip.told += l.trip.linkFlags
+	case recreate != "" && !strings.Contains(l.trip.linkFlags, recreate): // it deletes data, so it is never the next command
+		l.trip.linkFlags = translateFlag.ReplaceAllString(l.trip.linkFlags, "") + " " + recreate
 	case strings.Contains(out, "--accept-difference") && !strings.Contains(l.trip.linkFlags, "--accept-difference"):
 		l.trip.linkFlags += " --accept-difference"
 	}

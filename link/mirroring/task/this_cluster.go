@@ -101,7 +101,8 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) e
 		var removed []plan.ACL
 		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			removed = nil
-			if img.Links[l.id] == nil || !outage.FollowsSource(img, l.id) {
+			restoring := keeps && stored.StepOf(img, l.id) == plan.StepPromoting // a failover puts removed ACLs into effect
+			if img.Links[l.id] == nil || !outage.FollowsSource(img, l.id) || restoring {
 				return nil, nil
 			}
 			out := []meta.Change{meta.KeepLink(l.id)}

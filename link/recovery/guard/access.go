@@ -124,7 +124,10 @@ func (g *Guard) Restorable(asOfMs int64) (list []plan.ACL) {
 	if link == nil {
 		return nil
 	}
-	mirrors := g.mirrors(img)
+	mirrors := slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
+		stopsNow := stored.StepOf(img, g.ID).Fences() && m.Rec.StateMs >= img.Switchovers[g.ID].FailoverMs
+		return !m.State.Steady() && !stopsNow || plan.ServiceTopic(m.Rec.SourceTopic)
+	})
 	for _, f := range g.judgeRemovals(img, link, loss.JudgeGone(g.goneOf(mirrors), len(mirrors))) {
 		if f.Severe {
 			list = append(list, f.ACLs...)

@@ -26,7 +26,7 @@ const partitionsAtOnce = 32
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Guard] {
-	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery}
+	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery, divergedQuery}
 }
 
 func (g *Guard) workers() *errgroup.Group {

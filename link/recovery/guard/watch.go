@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -56,7 +57,7 @@ func (g *Guard) watchTopics(ctx context.Context) time.Duration {
 	if g.protecting(img) == nil {
 		return lookLeast
 	}
-	if err := g.Look(ctx); err != nil {
+	if err := cmp.Or(g.Look(ctx), g.renewHidden(ctx)); err != nil {
 		g.Broker.Logger.Debug("cannot read the condition of the source", "link", g.Name, "error", err)
 	}
 	var pause time.Duration
@@ -99,6 +100,9 @@ func (g *Guard) Look(ctx context.Context) error {
 		return err
 	}
 	g.noteOutages(mirrors, found)
+	if step := stored.StepOf(g.Broker.Metadata.Image(), g.ID); step == plan.StepPromoting || step == plan.StepStopping {
+		return nil // the failover must restore the ACLs of its plan, although its topics stop
+	}
 	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return !isGone(m, found) })
 	if found, err = conditions(ctx, src, mirrors); err != nil { // a broker that is starting knows too few topics
 		return err

@@ -20,6 +20,7 @@ const (
 	MirrorAgain  Remedy = "MIRROR_AGAIN" // and keep the source as it is
 	Protect      Remedy = "PROTECT"
 	Fence        Remedy = "FENCE"
+	Follow       Remedy = "FOLLOW"
 	Unfence      Remedy = "UNFENCE"
 	ResumeLink   Remedy = "RESUME_LINK"
 	ResumeTopics Remedy = "RESUME_TOPICS"

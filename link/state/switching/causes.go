@@ -42,9 +42,10 @@ func (j *judging) mirrorTopics() {
 	if len(j.Errors) > 0 {
 		return
 	}
-	j.problems(&j.Errors, onSource)
+	undamaged := j.undamaged()
+	j.problems(&j.Errors, undamaged)
 	j.Errors.about(Behind, names(j.topics, func(t Topic) bool {
-		return onSource(t) && j.Seen[t.Name].Problem == "" && j.Seen[t.Name].behind(RPOMax)
+		return undamaged(t) && j.Seen[t.Name].Problem == "" && j.Seen[t.Name].behind(RPOMax)
 	}))
 	if len(j.Errors) > 0 {
 		j.suggest(obstacle.ListMirrors)

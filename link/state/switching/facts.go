@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -24,6 +25,7 @@ const (
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
 	AskEnds       Verb = "ask-ends"       // Ends
 	PlanCut       Verb = "plan-cut"       // Cut
+	AskRestorable Verb = "ask-restorable" // Restorable
 	AskOther      Verb = "ask-other"      // MirroredThere
 	PlanRestore   Verb = "plan-restore"   // Restores
 	Identify      Verb = "identify"       // Cluster, NoAuthorizer
@@ -47,6 +49,7 @@ const (
 	StopDrained    Verb = "stop-drained"  // without a gap
 	StopTopics     Verb = "stop"
 	StopAtCut      Verb = "stop-at-cut"
+	RestoreACLs    Verb = "restore-acls"
 	PromoteTopics  Verb = "promote"
 	ReverseTopics  Verb = "reverse"
 	RestoreTopics  Verb = "restore"
@@ -99,6 +102,7 @@ type Facts struct {
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
+	Restorable      []plan.ACL // that the source has removed
 
 	MirroredThere map[string]bool  // topics that another hawser mirrors from this one; nil if unknown
 	Restores      map[string]int64 // topics that can be restored from it, with the records that only this cluster has
@@ -139,6 +143,7 @@ type Observed struct {
 	FenceProblems map[string]string // by source topic
 	ChangedUsers  []string          // have other passwords since the failover
 	Registry      Registry
+	Damage        []loss.Finding
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
 	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.
@@ -154,8 +159,10 @@ func (o Observed) sourceAnswers() bool { return o.Health == mirror.LinkActive &&
 
 // rpo returns the highest RPO of the topics that mirror the source. It is nil if one is unknown, or if there are none.
 func (o Observed) rpo(topics []Topic) (most *time.Duration) {
+	deleted := loss.Sum(o.Damage, loss.TopicDeleted, false).Topics
 	for _, t := range those(topics, Topic.mirrors) {
 		switch one := o.Seen[t.Name].RPO; {
+		case has(deleted, t.Name): // it gets no records any more
 		case one == nil:
 			return nil
 		case most == nil || *one > *most:

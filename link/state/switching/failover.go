@@ -98,6 +98,7 @@ func (f *failover) begin(inOutage bool) {
 		f.emergency()
 	}
 	f.Lines.about(KeepsMirroring, union(f.agreed.Leave, names(f.LeftOut, every)))
+	f.planKept()
 	f.planRegistry()
 	f.planFindings()
 }

@@ -106,7 +106,7 @@ func cuttable(t Topic, asOfMs int64) bool {
 
 // arrive ends a failover once all topics accept writes.
 func (d *stepping) arrive() {
-	if !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.mirrors() || stored.FailingBack(d.Image, t.Topic.ID) }) {
+	if !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.mirrors() || stored.FailingBack(d.Image, t.Topic.ID) }) && !d.awaitsACLs() {
 		d.store(Opened)
 	}
 }

@@ -252,6 +252,24 @@ const (
 	ClientsPinned
 	StreamsLoseState
 
+	// A source that answers, but is damaged.
+
+	IsDamaged
+	LostRecords
+	HaltedPartitions
+	ReplacedTopics
+	DeletedTopics
+	DeletedRecords
+	RemovedACLs
+	ACLSyncWaits
+	LacksLeaders
+	LacksReplicas
+	LacksController
+	KeepsDeleted
+	KeepsLost
+	KeepsACLs
+	RestoresACLs
+
 	// Kinds follows the last kind.
 	Kinds
 )

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
@@ -19,6 +20,7 @@ type Note struct {
 	Text, Code string
 	Each       []TopicText
 	Cause      *Note
+	Damage     loss.Total
 	// Remedies has only what removes the cause of the note, with the least harmful one first.
 	Remedies []obstacle.Remedy
 }

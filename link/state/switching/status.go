@@ -74,6 +74,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	default:
 		j.standingBy()
 	}
+	j.judgeDamage()
 	j.registries()
 	j.givenUp()
 	if f.Census != nil {

@@ -42,6 +42,7 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.ResumeLink:   {"hawser link update LINK --config cluster.link.paused=false", "To resume it, run '%'."},
 	obstacle.ResumeTopics: {"hawser mirror resume ARGUMENTS", "To resume them, run '%'."},
 	obstacle.NoSchemaSync: {"hawser link update LINK --config schema.sync.enable=false", "To fail back without them, run '%'."},
+	obstacle.Follow:       {"hawser link follow LINK", "To delete here what the source no longer has, run '%'."},
 	obstacle.Fence:        {"hawser link fence LINK", "To try a fence with the stored credentials, run '%'."},
 	// Its --accept-difference is for the parts of transactions that the failover has removed, and for deletions that the window has delayed.
 	obstacle.MirrorAgain: {"hawser mirror failback --pattern '.*' --link=LINK --discard-writes --accept-difference --wait",

@@ -105,18 +105,19 @@ func (c *comparison) addTo(e *switching.Ends) {
 	replaced := !id.IsZero() && !c.log.TopicID.IsZero() && id != c.log.TopicID
 	// With an ID, the source has listed the topic, and only one of its brokers does not know the partition.
 	deleted := kafka.CodeOf(c.log.Err) == kafka.UnknownTopicOrPartition && c.log.TopicID.IsZero() && c.partition == 0
+	_, halted := stored.TailOf(c.mirror.Rec.Halted, c.partition)
 	switch {
 	case replaced || deleted:
 		e.Gone = true
 	case c.lacksLog() || c.lacksHigh() && c.high.Err != nil:
 		e.Unreadable = append(e.Unreadable, c.partition)
 		e.Why = cmp.Or(c.log.Err, c.high.Err).Error()
-	case c.log.Offset < c.here:
+	case c.log.Offset < c.here || halted:
 		e.Shorter = append(e.Shorter, c.partition)
 	case c.lacksHigh():
 		e.Hidden = append(e.Hidden, c.partition)
 	}
-	if c.high.Err == nil && c.high.Offset > c.here {
+	if c.high.Err == nil && c.high.Offset > c.here && !halted {
 		e.Behind = append(e.Behind, c.partition)
 	}
 }

@@ -111,3 +111,8 @@ func (r *Runner) planCut(ctx context.Context, job Job) error {
 func (r *Runner) changeStates(ctx context.Context, job Job) error {
 	return r.Mirrors.ChangeStates(ctx, job)
 }
+
+func (r *Runner) askRestorable(_ context.Context, job Job) error {
+	job.Facts.Restorable = r.Guard.Restorable(job.AsOfMs)
+	return nil
+}

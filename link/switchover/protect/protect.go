@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas"
@@ -56,6 +57,7 @@ type Runner struct {
 	Schemas    *schemas.Syncer
 	Checker    *readiness.Checker
 	Census     *clients.Census
+	Guard      *guard.Guard
 	Rewinder   *rewind.Rewinder
 	Sign       func(text []byte) (string, error) // nil: reports are not signed
 
@@ -180,6 +182,8 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.SyncBefore:     (*Runner).syncBefore,
 	switching.SyncLast:       (*Runner).syncLast,
 	switching.PlanCut:        (*Runner).planCut,
+	switching.AskRestorable:  (*Runner).askRestorable,
+	switching.RestoreACLs:    func(r *Runner, ctx context.Context, job Job) error { return r.Guard.RestoreACLs(ctx, job.AsOfMs) },
 	switching.StopDrained:    (*Runner).changeStates,
 	switching.StopTopics:     (*Runner).changeStates,
 	switching.StopAtCut:      (*Runner).changeStates,

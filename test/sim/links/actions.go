@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -230,6 +231,13 @@ func (w *world) observe(f *sw.Facts) {
 		if p := w.img.FailbackOf(t.id); stored.Running(p) {
 			seen.Stage = stored.StageOf(p)
 			seen.KeepsUp = seen.Stage == plan.Copying && w.answers()
+		}
+		if t.is["emptied"] && w.state(t).Live() {
+			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsDeleted, Severe: true, Topic: t.name, Partitions: 1, Records: 5000, Bytes: 1 << 20,
+				Until: w.now.Add(72 * time.Hour), Groups: []string{"billing"}})
+		}
+		if t.is["shortened"] {
+			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsLost, Severe: true, Topic: t.name, Partitions: 1, Records: 70, Quarantine: t.name + ".lost"})
 		}
 		f.Seen[t.name] = seen
 	}

@@ -170,6 +170,9 @@ func (term *terminal) imitate(args []string) {
 			continue
 		}
 		switch args[1] {
+		case "follow":
+			t.is["emptied"] = false
+			t.is["shortened"] = false
 		case "fence":
 			term.setFence(t, plan.FencePending)
 		case "unfence":

@@ -1,6 +1,7 @@
 package stubtest
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,7 +75,7 @@ func (c *connection) open(req *kmsg.FetchRequest, noSessions bool) bool {
 	defer cluster.mu.Unlock()
 	for _, t := range req.ForgottenTopics {
 		for _, p := range t.Partitions {
-			c.forget(cluster.nameOf(t.Topic, t.TopicID), p)
+			c.forget(t.Topic, t.TopicID, p)
 		}
 	}
 	positions := c.positions()
@@ -120,13 +121,11 @@ func (c *connection) positions() map[sessionKey]int {
 	return at
 }
 
-func (c *connection) forget(topic string, partition int32) {
-	for i := range c.parts {
-		if c.parts[i].topic == topic && c.parts[i].want.Partition == partition {
-			c.parts = append(c.parts[:i], c.parts[i+1:]...)
-			return
-		}
-	}
+// forget goes by the id if the request has one, so that it also finds a deleted topic.
+func (c *connection) forget(topic string, id kafka.TopicID, partition int32) {
+	c.parts = slices.DeleteFunc(c.parts, func(p sessionPart) bool {
+		return p.want.Partition == partition && p.id == id && (topic == "" || p.topic == topic)
+	})
 }
 
 // collect fills a response, and reports whether it must be sent immediately. It needs the lock of the cluster.

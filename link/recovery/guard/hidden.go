@@ -1,0 +1,40 @@
+package guard
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/partition"
+)
+
+// divergedQuery tells whether the source has another history of each partition.
+var divergedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.diverged",
+	Here: func(_ context.Context, g *Guard, led []leaders.Led, _ leaders.None) ([]bool, error) {
+		list := make([]bool, len(led))
+		return list, g.each(led, func(i int, m stored.Mirror, _ *partition.Partition) error {
+			list[i] = slices.Contains([]plan.Fault{plan.TopicIDChanged, plan.Truncated, plan.EpochWentBack}, g.Link.Status(m, led[i].ID.Partition).Fault)
+			return nil
+		})
+	}}
+
+// renewHidden deletes the copies of internal topics that the source has lost, so that transaction sync mirrors the new ones. That waits until
+// the damage is settled, because a failover needs the old copies.
+func (g *Guard) renewHidden(ctx context.Context) error {
+	hidden := stored.WithHidden(g.Broker.Metadata.Image(), g.ID, nil)
+	found, err := divergedQuery.Ask(ctx, g, leaders.Of(hidden...), leaders.None{})
+	if err != nil {
+		return err
+	}
+	hidden = slices.DeleteFunc(hidden, func(m stored.Mirror) bool { return found.Every(m.Topic, func(diverged bool) bool { return !diverged }) })
+	if len(hidden) == 0 {
+		return nil
+	}
+	if may, err := g.MayRemove(ctx); !may || loss.Damaged(g.Findings()) || stored.StepOf(g.Broker.Metadata.Image(), g.ID).Open() {
+		return err
+	}
+	return g.Broker.DeleteTopic(ctx, hidden[0].Topic.ID)
+}
