@@ -234,7 +234,7 @@ func (l *Log) publish(g *segment, st state, bytes int64, now time.Time) {
 		l.newEpoch = true
 	}
 	if !l.newNames && !l.stale && !l.newEpoch { // those need a sync of their own
-		l.late.add(change, l.end)
+		l.pending.add(change, l.end)
 	}
 	l.unsynced += bytes
 	l.changed = true

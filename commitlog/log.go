@@ -77,13 +77,12 @@ type Log struct {
 	changed  bool  // something was written since Open, so Close has work to do
 	failed   error // an earlier write or sync failed, and the log is read-only
 	closed   bool
-	late     lateAppends
+	pending  pendingAppends // emptied whenever end is set back
 
 	opened openList
 
 	// cached is how many of the newest bytes stay in the page cache after they are synced. 0 means all.
-	cached  atomic.Int64
-	awaited atomic.Bool // see SetAwaited
+	cached atomic.Int64
 
 	// Only the writer uses these.
 	scratch   index

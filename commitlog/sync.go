@@ -32,10 +32,14 @@ func (l *Log) Sync() (kafka.Offset, error) {
 // file less while a request waits. It writes the mark itself in two cases: if the last mark is too far behind, and if this is the
 // first mark that requires a checkpoint, because without it a lost checkpoint would not be noticed. owed reports that Mark has
 // something to write.
-func (l *Log) SyncBytes() (synced kafka.Offset, owed bool, err error) {
+func (l *Log) SyncBytes() (synced kafka.Offset, owed bool, err error) { return l.SyncAwaited(nil) }
+
+// SyncAwaited is SyncBytes for appends that clients wait for, unless progress is nil. Only these use the room of a store.Quick. progress gets
+// the SyncedEnd whenever that rises before the sync ends.
+func (l *Log) SyncAwaited(progress func(synced kafka.Offset)) (synced kafka.Offset, owed bool, err error) {
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
-	synced, segs, err := l.syncBytes()
+	synced, segs, err := l.syncBytes(progress)
 	if err == nil && segs != nil {
 		l.owe(segs)
 		if m := l.owed; m != nil && (m.unmarked(l.marked.tail) >= l.markEvery() || m.needsCheckpoint() && !l.marked.needsCheckpoint()) {
@@ -116,7 +120,6 @@ func (l *Log) snapshot() (snapshot, error) {
 	slices.Reverse(s.dirty) // oldest first
 	if !s.idle() {
 		l.newNames, l.stale, l.newEpoch = false, false, false
-		l.late = lateAppends{collects: true}
 	}
 	return s, nil
 }
@@ -124,7 +127,7 @@ func (l *Log) snapshot() (snapshot, error) {
 // syncLocked implements Sync. It needs syncMu. The order matters: first bytes, then file names, then the checkpoint that describes
 // them, then the mark, which must never be ahead of the truth.
 func (l *Log) syncLocked() (kafka.Offset, error) {
-	synced, segs, err := l.syncBytes()
+	synced, segs, err := l.syncBytes(nil)
 	if err != nil {
 		return synced, err
 	}
@@ -135,7 +138,7 @@ func (l *Log) syncLocked() (kafka.Offset, error) {
 }
 
 // syncBytes is syncLocked without the mark. segs are the segments that it saw, or nil if there was nothing to do.
-func (l *Log) syncBytes() (end kafka.Offset, segs []*segment, err error) {
+func (l *Log) syncBytes(progress func(kafka.Offset)) (end kafka.Offset, segs []*segment, err error) {
 	s, err := l.snapshot()
 	if err != nil || s.idle() {
 		return s.synced, nil, err
@@ -163,29 +166,19 @@ func (l *Log) syncBytes() (end kafka.Offset, segs []*segment, err error) {
 		}
 		s.newEpoch = false
 	}
-	if err := l.settleAppends(); err != nil {
+	if err := l.settleAppends(s, progress); err != nil {
 		return s.synced, nil, err
 	}
 	_, settled := l.changes()
 	l.mu.Lock()
 	l.newEpoch = l.newEpoch || s.newEpoch
-	l.synced = max(l.synced, s.end, l.late.take(settled))
+	l.synced = max(l.synced, s.end, l.pending.take(settled))
 	l.unsynced -= s.unsynced
 	synced := l.synced
 	l.mu.Unlock()
 	l.uncache(s.segs)
 	return synced, s.segs, nil
 }
-
-func (l *Log) settleAppends() error {
-	if dir, is := l.dir.(store.Quick); is && l.awaited.Load() {
-		return dir.SettleQuickly()
-	}
-	return l.dir.Settle()
-}
-
-// SetAwaited says whether a client waits for the next syncs. Only those use the room of a store.Quick.
-func (l *Log) SetAwaited(awaited bool) { l.awaited.Store(awaited) }
 
 // uncacheAgain is how many bytes before its start position an uncache begins. The system keeps a block that reaches over the end of
 // the released range, and blocks can have this size.

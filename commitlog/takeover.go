@@ -27,6 +27,7 @@ func (l *Log) TakeOver(next *Log) error {
 	l.segs, l.start, l.end, l.synced = next.segs, next.start, next.end, next.synced
 	l.epochs, l.cleaned, l.unsynced = next.epochs, next.cleaned, next.unsynced
 	l.newNames, l.stale, l.newEpoch, l.changed, l.failed = next.newNames, next.stale, next.newEpoch, next.changed, nil
+	l.pending = next.pending
 	l.writeback = next.writeback
 	next.segs, next.closed = nil, true
 	l.mu.Unlock()

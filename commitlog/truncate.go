@@ -78,6 +78,7 @@ func (l *Log) empty(offset kafka.Offset, epochs []kafka.EpochStart) error {
 	gone := l.segs
 	l.segs, l.epochs = nil, epochs
 	l.start, l.end, l.synced = offset, offset, offset
+	l.pending = nil
 	l.unsynced, l.newNames, l.stale, l.changed = 0, false, false, true
 	l.mu.Unlock()
 	if err := l.remove(gone); err != nil {
@@ -146,6 +147,7 @@ func (l *Log) truncate(offset kafka.Offset) error {
 	}
 	l.mu.Lock()
 	l.segs, l.epochs, l.end, l.synced = kept, c.epochs, end, end
+	l.pending = nil
 	l.unsynced, l.newNames, l.stale, l.changed = 0, false, false, true
 	l.mu.Unlock()
 	if err := l.truncateFiles(segs[i:], at); err != nil {

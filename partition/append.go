@@ -43,7 +43,7 @@ func (p *Partition) Append(ctx context.Context, bs batch.Batches, confirm func(k
 		p.owner.syncer.release(int64(len(b)))
 		return result, err
 	}
-	p.owner.syncer.appended(p, len(b), atOnce)
+	p.syncForClient(len(b))
 	result.LogAppendTime = in.logAppendTime
 	return result, nil
 }
@@ -369,7 +369,7 @@ func (p *Partition) AppendMarker(ctx context.Context, id kafka.ProducerID, epoch
 		p.owner.syncer.release(size)
 		return result, err
 	}
-	p.owner.syncer.appended(p, size, atOnce)
+	p.syncForClient(size)
 	return result, nil
 }
 

@@ -299,12 +299,24 @@ func (s *syncer) close() {
 	s.timer.Stop()
 }
 
-// syncLog makes appended batches durable. The mark is written now or soon.
-func (p *Partition) syncLog() (kafka.Offset, error) {
-	if p.owner.markWriter.delay <= 0 {
-		return p.log.Sync()
+// syncForClient syncs n appended bytes at once. A bucket begins with them while an earlier sync still waits for its upload.
+func (p *Partition) syncForClient(n int) {
+	if !p.owner.cfg.Unsafe {
+		p.log.Expedite()
 	}
-	synced, owed, err := p.log.SyncBytes()
+	p.owner.syncer.appended(p, n, atOnce)
+}
+
+// syncLog makes appended batches durable. The mark is written now or soon.
+func (p *Partition) syncLog(how need) (kafka.Offset, error) {
+	var progress func(kafka.Offset)
+	if how == atOnce {
+		progress = p.showSynced
+	}
+	synced, owed, err := p.log.SyncAwaited(progress)
+	if owed && p.owner.markWriter.delay <= 0 {
+		return synced, p.log.Mark()
+	}
 	if owed {
 		p.owner.markWriter.owe(p)
 	}
@@ -321,22 +333,26 @@ func (p *Partition) syncAs(how need) {
 	if p.Err() != nil {
 		return
 	}
-	p.log.SetAwaited(how == atOnce)
-	defer p.log.SetAwaited(false)
 	begun := time.Now()
 	synced, err := p.log.EndOffset(), error(nil)
 	if !plant.On("sync-skipped") {
-		synced, err = p.syncLog()
+		synced, err = p.syncLog(how)
 	}
 	p.owner.syncTimes.Observe(time.Since(begun))
 	if err != nil {
 		p.fail(p.diskError("sync the log", err))
 		return
 	}
+	p.showSynced(synced)
+	p.saveSnapshotIfDue()
+}
+
+// showSynced moves the high watermark after the log has become durable up to an exclusive end. It needs syncing.
+func (p *Partition) showSynced(synced kafka.Offset) {
 	m := &p.visible
 	m.mu.Lock()
 	m.synced = max(synced, m.synced)
-	err = m.move()
+	err := m.move()
 	// During a transition, its own entry may publish them.
 	gated := len(m.gates) > 0 && !m.frozen
 	m.mu.Unlock()
@@ -344,5 +360,4 @@ func (p *Partition) syncAs(how need) {
 	if gated {
 		p.owner.reconciler.add(p)
 	}
-	p.saveSnapshotIfDue()
 }

@@ -107,8 +107,11 @@ type Numbered interface {
 
 // Quick is a Dir with a faster place for changes, which has little room and holds them until Settle would return.
 type Quick interface {
-	// SettleQuickly is Settle for changes that a client waits for.
-	SettleQuickly() error
+	// Expedite begins to make the changes so far durable, because a client waits for them. It does not wait.
+	Expedite()
+	// SettleQuickly is Settle for such changes. While it waits, it tells progress, unless that is nil, up to which number changes are
+	// durable (see Numbered).
+	SettleQuickly(progress func(durable uint64)) error
 }
 
 // Near is a File that can keep a few bytes at its end where they can be read without delay.

@@ -62,7 +62,7 @@ func TestFlushesShareMemoryButNoBytes(t *testing.T) {
 				at, got := file.Size(), make([]byte, len(part))
 				failed := file.Append(part)
 				_, err := file.ReadAt(got, at)
-				if err = errors.Join(failed, err, dir.(store.Quick).SettleQuickly()); err != nil || !bytes.Equal(got, part) {
+				if err = errors.Join(failed, err, dir.(store.Quick).SettleQuickly(nil)); err != nil || !bytes.Equal(got, part) {
 					t.Errorf("partition %d has other bytes at %d: %v", p, at, err)
 				}
 			}

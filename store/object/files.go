@@ -32,8 +32,9 @@ type Log interface {
 	Ahead(extents []layout.Extent)
 	// Settle waits until all changes to a directory are durable.
 	Settle(id kafka.PartitionID) error
-	// SettleQuickly is the same for store.Quick.
-	SettleQuickly(id kafka.PartitionID) error
+	// Expedite and SettleQuickly are store.Quick for a directory.
+	Expedite(id kafka.PartitionID)
+	SettleQuickly(id kafka.PartitionID, progress func(durable uint64)) error
 	// ChangesIn is store.Numbered for a directory.
 	ChangesIn(id kafka.PartitionID) (last, durable uint64)
 }
@@ -144,7 +145,10 @@ func (s *Files) SetAside(id kafka.PartitionID) (where string, err error) {
 	return where, nil
 }
 
-var _ store.Distant = (*fileDir)(nil)
+var (
+	_ store.Distant = (*fileDir)(nil)
+	_ store.Quick   = (*fileDir)(nil)
+)
 
 // fileDir is a directory.
 type fileDir struct {
@@ -162,7 +166,12 @@ func (d *fileDir) RereadMax() int64 { return rereadMax }
 func (d *fileDir) Changes() (last, durable uint64) { return d.log.ChangesIn(d.id) }
 
 // SettleQuickly implements store.Quick.
-func (d *fileDir) SettleQuickly() error { return d.log.SettleQuickly(d.id) }
+func (d *fileDir) SettleQuickly(progress func(uint64)) error {
+	return d.log.SettleQuickly(d.id, progress)
+}
+
+// Expedite implements store.Quick.
+func (d *fileDir) Expedite() { d.log.Expedite(d.id) }
 
 func (d *fileDir) Settle() error { return d.log.Settle(d.id) }
 

@@ -221,8 +221,8 @@ func (s *Store) committed(f *flush, ref layout.Ref) {
 	s.moved.Broadcast()
 	if s.noting.queues != nil {
 		s.noting.queues.Committed(f.n, f.last)
-		s.noting.wake()
 	}
+	s.noting.wake()
 	s.spares.give(f.outgrown)
 	if !f.hedged {
 		s.spares.give(f.body)

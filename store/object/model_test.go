@@ -261,7 +261,7 @@ func (m *model) write(n *node, p int) {
 	if m.rng.IntN(2) == 0 {
 		settle, quickly := dir.Settle, m.fast && m.rng.IntN(4) > 0
 		if quickly {
-			settle = dir.(store.Quick).SettleQuickly
+			settle = func() error { return dir.(store.Quick).SettleQuickly(nil) }
 		}
 		err := settle()
 		m.logf("broker %d settles partition %d with %q: %v", n.id, p, after, err)

@@ -67,24 +67,40 @@ func (s *Store) ChangesIn(id kafka.PartitionID) (last, durable uint64) {
 	return s.last, s.durable(id)
 }
 
-// SettleQuickly is Settle, but also returns when a note has the changes.
-func (s *Store) SettleQuickly(id kafka.PartitionID) error {
+// Expedite implements Log.
+func (s *Store) Expedite(id kafka.PartitionID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	want := s.changed[id]
-	if s.noting.queues == nil {
-		return s.await(want)
-	}
-	if s.durable(id) < want {
-		s.noting.queues.Await(id, want)
+	s.expedite(id)
+}
+
+// expedite asks for the flush and the note with the last change of a directory, and returns its number. The caller must hold mu.
+func (s *Store) expedite(id kafka.PartitionID) (change uint64) {
+	change = s.changed[id]
+	s.awaitFlush(change) // also with a note, the upload keeps its pace
+	if s.noting.queues != nil && s.noting.queues.Await(id, change) {
 		s.noting.work.Broadcast()
 	}
-	for s.durable(id) < want {
-		if s.failed != nil {
+	return change
+}
+
+// SettleQuickly is Settle, but also returns when a note has the changes.
+func (s *Store) SettleQuickly(id kafka.PartitionID, progress func(durable uint64)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	want := s.expedite(id)
+	for told := uint64(0); s.durable(id) < want; {
+		switch {
+		case s.failed != nil:
 			return s.failed
+		case progress != nil && s.durable(id) > told:
+			told = s.durable(id)
+			s.mu.Unlock()
+			progress(told)
+			s.mu.Lock()
+		default:
+			s.step(s.noting.durable)
 		}
-		s.awaitFlush(want) // the upload keeps its pace
-		s.step(s.noting.durable)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func TestANoteAcrossTwoFlushesAddsOnlyWhatTheCommittedOneLacks(t *testing.T) {
 	check(t, f.Append([]byte("first;")))
 	st.CloseFlush()
 	check(t, f.Append([]byte("second;")))
-	check(t, dir.(store.Quick).SettleQuickly())
+	check(t, dir.(store.Quick).SettleQuickly(nil))
 	st.CommitFlush()
 	st.Kill()
 	_, dir = open(2)

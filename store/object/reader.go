@@ -69,7 +69,10 @@ func (r *Reader) Do(*layout.Entry, []byte, func(*layout.Tree) error) error { ret
 func (r *Reader) Settle(kafka.PartitionID) error { return nil }
 
 // SettleQuickly does nothing.
-func (r *Reader) SettleQuickly(kafka.PartitionID) error { return nil }
+func (r *Reader) SettleQuickly(kafka.PartitionID, func(uint64)) error { return nil }
+
+// Expedite does nothing.
+func (r *Reader) Expedite(kafka.PartitionID) {}
 
 // ChangesIn implements Log. A reader makes none.
 func (r *Reader) ChangesIn(kafka.PartitionID) (last, durable uint64) { return 0, 0 }

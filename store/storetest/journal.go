@@ -156,7 +156,10 @@ func (l *journalLog) Settle(id kafka.PartitionID) error {
 }
 
 // SettleQuickly implements object.Log.
-func (l *journalLog) SettleQuickly(id kafka.PartitionID) error { return l.Settle(id) }
+func (l *journalLog) SettleQuickly(id kafka.PartitionID, _ func(uint64)) error { return l.Settle(id) }
+
+// Expedite implements object.Log. Only Settle makes changes durable here.
+func (l *journalLog) Expedite(kafka.PartitionID) {}
 
 // ChangesIn implements object.Log.
 func (l *journalLog) ChangesIn(kafka.PartitionID) (last, durable uint64) {

@@ -84,11 +84,15 @@ func (qs *Queues) Durable(id kafka.PartitionID) uint64 {
 	return qs.done
 }
 
-// Await asks for a note with the changes of a directory up to a number.
-func (qs *Queues) Await(id kafka.PartitionID, upTo uint64) {
-	if q := qs.queues[id]; q != nil && !q.awaited && len(q.changes) > 0 && q.changes[0].Number <= upTo {
-		q.awaited, qs.awaited = true, append(qs.awaited, q)
+// Await asks for a note with the changes of a directory up to a number. It reports whether that is news.
+func (qs *Queues) Await(id kafka.PartitionID, upTo uint64) bool {
+	q := qs.queues[id]
+	if q == nil || q.awaited || len(q.changes) == 0 || q.changes[0].Number > upTo {
+		return false
 	}
+	q.awaited = true
+	qs.awaited = append(qs.awaited, q)
+	return true
 }
 
 // Take returns the next note of small or of large queues, or nil. If only the budget is missing, wait says for how long.
