@@ -59,6 +59,9 @@ func (b *Broker) openArchive(ctx context.Context, cfg *object.Config) (object.Le
 	// A recovery keeps each flush that it finds, so the records that a flush follows from must be in the bucket before it.
 	cfg.BeforeFlush = w.Current
 	cfg.FastAcks, cfg.Owns = b.fastAcks(), b.claim.holder.Holds
+	if cfg.Fast, err = b.fastBuckets(); err != nil {
+		return nil, err
+	}
 	cfg.LedgerTroubles = func() []string { return slices.Concat(b.claim.holder.Troubles(), w.Troubles()) }
 	return w.Ledger(), nil
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/hawserio/hawser/meta"
@@ -14,6 +15,18 @@ func (b *Broker) fastAcks() bool { return b.values.Bool("hawser.store.fast.acks.
 // fastAcksMax is how many bytes per second the cluster acknowledges from etcd at most.
 func (b *Broker) fastAcksMax() int64 {
 	return b.meta.NotesMax(b.values.Int("hawser.store.fast.acks.bytes.per.second"))
+}
+
+// fastBucketConfig names the bucket for fast acknowledgements above etcd's budget.
+const fastBucketConfig = "hawser.store.fast.acks.url"
+
+// fastBuckets checks only the form of the URL, because a fast bucket that is down must not keep the broker from starting.
+func (b *Broker) fastBuckets() (object.FastBuckets, error) {
+	fast := object.FastBuckets{Cluster: b.ClusterID(), URL: b.values.Text(fastBucketConfig), Store: b.values.Text("hawser.store.url")}
+	if _, err := object.ParseLocation(fast.URL); fast.URL != "" && err != nil {
+		return fast, fmt.Errorf("%s: %w", fastBucketConfig, err)
+	}
+	return fast, nil
 }
 
 // etcdHistory is how much history an external etcd keeps.

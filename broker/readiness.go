@@ -22,6 +22,7 @@ func (b *Broker) forChecks() readiness.Broker {
 		SlowAcks:         b.bucket != nil && !b.fastAcks(),
 		FlushInterval:    b.values.Millis("hawser.store.flush.interval.ms"),
 		FastAcksMax:      b.fastAcksMax,
+		FastBucket:       b.values.Text(fastBucketConfig) != "",
 		GroupValues:      b.groupValues,
 		Configs:          b.standbyConfigs,
 		StoreConfigs:     b.takeOver,

@@ -46,6 +46,7 @@ func commandSettings(settings map[string]string, stderr io.Writer) (config.Value
 // recoveryConfigOf connects to the bucket that the settings of a broker name.
 func recoveryConfigOf(ctx context.Context, values config.Values, needsEtcd bool, log *slog.Logger) (run recovery.Config, err error) {
 	run.Logger = log
+	run.FastURL = values.Text(fastBucketConfig)
 	if run.Etcd, err = commandEtcd(values, "", run.Logger); err != nil {
 		return run, err
 	}

@@ -197,7 +197,7 @@ func (c *crashRun) sync() {
 		return
 	case 1:
 		c.doing += " sync without mark"
-		end, _, err := c.log.SyncBytes()
+		end, _, err := c.log.SyncBytes(nil)
 		c.must(end, err)
 	default:
 		c.doing += " sync"

@@ -43,7 +43,7 @@ func (l *Log) Expedite() {
 	}
 }
 
-// settleAppends waits until the work of a sync is durable. progress is as for SyncAwaited.
+// settleAppends waits until the work of a sync is durable. progress is as for SyncBytes.
 func (l *Log) settleAppends(s snapshot, progress func(kafka.Offset)) error {
 	dir, quick := l.dir.(store.Quick)
 	switch {

@@ -134,7 +134,7 @@ func TestDelayedMarkCoversSyncedBytes(t *testing.T) {
 		f, st := inMemory(t)
 		f.open(commitlog.Config{SegmentBytes: 1 << 20, IndexInterval: 300})
 		f.fill(20, 1)
-		end, owed, err := f.log.SyncBytes()
+		end, owed, err := f.log.SyncBytes(nil)
 		f.ok(err)
 		if end != 60 || f.log.SyncedEnd() != 60 || !owed {
 			t.Fatalf("synced to %d, owed %t", end, owed)
@@ -164,7 +164,7 @@ func TestLargeSyncWritesTheMark(t *testing.T) {
 	f.open(commitlog.Config{})
 	for i, want := range []bool{true, true, true, false, true, true, true, false} {
 		f.append(build(t, kafka.Offset(i), 1, 1, now.UnixMilli(), 1<<20))
-		if _, owed, err := f.log.SyncBytes(); err != nil || owed != want {
+		if _, owed, err := f.log.SyncBytes(nil); err != nil || owed != want {
 			t.Errorf("after %d MiB the mark is owed: %t, %v", i+1, owed, err)
 		}
 	}
@@ -180,7 +180,7 @@ func TestFirstMarkAfterACheckpointIsNotDelayed(t *testing.T) {
 			f.ok(f.log.Reset(at))
 		}
 		f.append(build(t, at, 1, 1, now.UnixMilli(), 100))
-		if _, owed, err := f.log.SyncBytes(); err != nil || owed != want {
+		if _, owed, err := f.log.SyncBytes(nil); err != nil || owed != want {
 			t.Errorf("with the batch at %d the mark is owed: %t, %v", at, owed, err)
 		}
 		at++
@@ -538,7 +538,7 @@ func TestSyncBeforeTheFirstBatchOfASegment(t *testing.T) {
 	f.sync()
 	st.Hook(func(op storetest.Op) error {
 		if op.Kind == "append" && strings.HasSuffix(op.Name, ".log") {
-			_, _, err := f.log.SyncBytes()
+			_, _, err := f.log.SyncBytes(nil)
 			f.ok(err)
 		}
 		return nil

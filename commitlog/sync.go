@@ -32,11 +32,10 @@ func (l *Log) Sync() (kafka.Offset, error) {
 // file less while a request waits. It writes the mark itself in two cases: if the last mark is too far behind, and if this is the
 // first mark that requires a checkpoint, because without it a lost checkpoint would not be noticed. owed reports that Mark has
 // something to write.
-func (l *Log) SyncBytes() (synced kafka.Offset, owed bool, err error) { return l.SyncAwaited(nil) }
-
-// SyncAwaited is SyncBytes for appends that clients wait for, unless progress is nil. Only these use the room of a store.Quick. progress gets
-// the SyncedEnd whenever that rises before the sync ends.
-func (l *Log) SyncAwaited(progress func(synced kafka.Offset)) (synced kafka.Offset, owed bool, err error) {
+//
+// progress is nil unless clients wait for the appends. Only such syncs use the room of a store.Quick. It gets the SyncedEnd whenever that
+// rises before the sync ends.
+func (l *Log) SyncBytes(progress func(synced kafka.Offset)) (synced kafka.Offset, owed bool, err error) {
 	l.syncMu.Lock()
 	defer l.syncMu.Unlock()
 	synced, segs, err := l.syncBytes(progress)

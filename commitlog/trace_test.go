@@ -41,7 +41,7 @@ func TestTraces(t *testing.T) {
 		"mark_later": func(r *tracer) {
 			r.log.Configure(commitlog.Config{})
 			bytes := func() {
-				_, _, err := r.log.SyncBytes()
+				_, _, err := r.log.SyncBytes(nil)
 				r.ok(err)
 			}
 			r.step("append and sync a new log's bytes", func() { r.fill(1, 1); bytes() })

@@ -296,7 +296,10 @@ func checkOverrides(text string) error {
 // fastAcksFit rejects fast acknowledgements that would have no effect, or would fill etcd.
 func fastAcksFit(v Values) (key, fault string) {
 	const enable = "hawser.store.fast.acks.enable"
+	const url = "hawser.store.fast.acks.url"
 	switch {
+	case !v.Bool(enable) && v.Text(url) != "":
+		return url, url + " has no effect without " + enable + "=true. Set that, or remove the URL"
 	case !v.Bool(enable):
 	case v.Text("hawser.store.url") == "" || len(v.List("hawser.metadata.endpoints")) == 0:
 		return enable, enable + " needs a bucket and an external etcd. Set hawser.store.url and hawser.metadata.endpoints, or remove it"

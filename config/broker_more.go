@@ -274,11 +274,14 @@ func storeKeys() []Key {
 		{Name: "hawser.backup.url", Type: String, Unset: true, Fixed: true,
 			Doc: "Bucket and prefix for scheduled backups, in the form of hawser.store.url. Not for a broker with only a bucket."},
 		Key{Name: "hawser.store.fast.acks.bytes.per.second", Type: Long, Default: "12582912", Fixed: true,
-			Doc: "Bytes per second that all brokers together acknowledge from etcd. Further records wait for the bucket. At most a hundredth of " +
+			Doc: "Bytes per second that all brokers together acknowledge from etcd. Further records are acknowledged from a bucket. At most a hundredth of " +
 				"etcd's quota is used. Set the same value on all brokers."}.with(atLeast(64 << 10)),
 		{Name: "hawser.store.fast.acks.enable", Type: Bool, Default: "false", Fixed: true,
 			Doc: "Acknowledges small writes as soon as the external etcd has them, instead of waiting for the bucket. etcd then holds encrypted " +
 				"records for a moment, and hawser compacts it every 5 s, so do not share it with other programs."},
+		{Name: "hawser.store.fast.acks.url", Type: String, Unset: true, Fixed: true,
+			Doc: "A faster bucket for the acknowledgements above hawser.store.fast.acks.bytes.per.second, in the form of hawser.store.url. It holds " +
+				"records for a minute. All brokers must reach it, and it must not fail together with this broker. Unset: hawser.store.url."},
 		Key{Name: "hawser.store.flush.bytes", Type: Long, Default: "8388608", Fixed: true,
 			Doc: "Uploads new records to the bucket at once when they reach this size, in bytes."}.with(between(64<<10, 256<<20)),
 		Key{Name: "hawser.store.flush.interval.ms", Type: Long, Default: "250", Fixed: true,

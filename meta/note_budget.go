@@ -41,10 +41,14 @@ var StopReasons = map[string]string{
 	StoppedForEtcd:       "etcd does not respond in time",
 }
 
+// NoteObjects is needed for notes in buckets. An older broker could not take over from their writer, and would delete them.
+var NoteObjects = Feature{4, "fast acknowledgements through a bucket"}
+
 // NoteWriter is a store that writes notes.
 type NoteWriter interface {
 	SetNoteRate(bytesPerSecond int64)
 	NoteDemand() (spent int64, more bool)
+	AllowNoteObjects()
 }
 
 // NoteBudget gives this broker its part of the bytes per second that all brokers together may write as notes.
@@ -52,6 +56,7 @@ type NoteBudget struct {
 	m       *Meta
 	total   int64
 	allowed bool // all brokers know notes
+	objects bool // all brokers know notes in buckets
 	rate    atomic.Int64
 	stopped atomic.Value
 }
@@ -127,6 +132,12 @@ func (b *NoteBudget) share(ctx context.Context, w NoteWriter) (rate int64, stopp
 	want := max(spent+spent/2, total/leastDemand)
 	if more {
 		want = total
+	}
+	if more && !b.objects { // not earlier, because an upgrade can be undone until then
+		b.objects = b.m.Require(ctx, NoteObjects) == nil
+	}
+	if b.objects {
+		w.AllowNoteObjects()
 	}
 	demands, own, err := b.m.exchangeDemand(ctx, want)
 	if err != nil {

@@ -313,7 +313,7 @@ func (p *Partition) syncLog(how need) (kafka.Offset, error) {
 	if how == atOnce {
 		progress = p.showSynced
 	}
-	synced, owed, err := p.log.SyncAwaited(progress)
+	synced, owed, err := p.log.SyncBytes(progress)
 	if owed && p.owner.markWriter.delay <= 0 {
 		return synced, p.log.Mark()
 	}

@@ -15,14 +15,16 @@ type fastAcksCollector struct {
 
 var (
 	metricFastBytes   = desc("hawser_fast_acks_bytes_total", "Bytes that were written to etcd to acknowledge them.")
-	metricFastFailed  = desc("hawser_fast_acks_failed_total", "Writes to etcd that failed, so that their records waited for the bucket.")
+	metricFastObjects = desc("hawser_fast_acks_bucket_bytes_total", "Bytes above etcd's budget that were written to a bucket to acknowledge them.")
+	metricFastBucket  = desc("hawser_fast_acks_bucket_failing", "1 while the bucket of hawser.store.fast.acks.url fails.")
+	metricFastFailed  = desc("hawser_fast_acks_failed_total", "Writes that failed, so that their records waited for the regular upload.")
 	metricFastBudget  = desc("hawser_fast_acks_budget_bytes_per_second", "This broker's part of the cluster's budget.")
 	metricFastStopped = desc("hawser_fast_acks_stopped", "1 for the reason why all records wait for the bucket.", "reason")
 )
 
 // Describe implements prometheus.Collector.
 func (c fastAcksCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{metricFastBytes, metricFastFailed, metricFastBudget, metricFastStopped} {
+	for _, d := range []*prometheus.Desc{metricFastBytes, metricFastObjects, metricFastBucket, metricFastFailed, metricFastBudget, metricFastStopped} {
 		out <- d
 	}
 }
@@ -34,6 +36,12 @@ func (c fastAcksCollector) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(metricFastBytes, prometheus.CounterValue, float64(now.NotedBytes))
 	out <- prometheus.MustNewConstMetric(metricFastFailed, prometheus.CounterValue, float64(now.FailedNotes))
 	out <- prometheus.MustNewConstMetric(metricFastBudget, prometheus.GaugeValue, float64(rate))
+	out <- prometheus.MustNewConstMetric(metricFastObjects, prometheus.CounterValue, float64(now.NoteObjectBytes))
+	failing := 0.0
+	if now.FastBucketFails {
+		failing = 1
+	}
+	out <- prometheus.MustNewConstMetric(metricFastBucket, prometheus.GaugeValue, failing)
 	for reason := range meta.StopReasons {
 		value := 0.0
 		if reason == stopped {

@@ -157,6 +157,14 @@ func (r repository) create(ctx context.Context, cfg Config, etcd *meta.Transfer)
 // copyState copies what the journals need, and adds it to the backup.
 func (r repository) copyState(ctx context.Context, cfg Config, source object.Bucket, refs layout.References, b *archive.Backup) error {
 	b.Objects, b.Journals = map[string]int64{}, layout.References{Position: refs.Position, Streams: map[string]layout.Committed{}}
+	fast := object.FastBuckets{Cluster: r.cluster, URL: cfg.FastURL}
+	for stream, at := range refs.Streams { // first, because the objects of notes are deleted soon
+		var err error
+		if at.Notes, err = fast.ReadNotes(ctx, source, at.Notes, at.Last()); err != nil {
+			return err
+		}
+		refs.Streams[stream] = at
+	}
 	for _, stream := range refs.Names() {
 		journal, err := object.Rebuild(ctx, source, stream, refs.Streams[stream], true)
 		if err = errors.Join(err, journal.Why); err == nil {

@@ -34,6 +34,7 @@ type Store struct {
 // Config has the arguments of a recovery.
 type Config struct {
 	Store   Store
+	FastURL string // tried for the notes that their own URL does not reach
 	DataDir string // of a broker without a bucket, in the place of Store and Etcd
 	Cluster string // "" if the store has only one
 	// Etcd has the endpoints and the process that registers. Its Dir is not used.
@@ -177,8 +178,8 @@ func readPlan(ctx context.Context, bucket object.Bucket, rest remains, acceptLos
 		}
 		if journal.Lost > 0 && len(at.Notes) > 0 {
 			p.Lost = append(p.Lost, fmt.Sprintf("the records of broker %s in etcd, which follow those uploads", stream))
-		} else {
-			p.notes[stream] = at.Notes
+		} else if p.notes[stream], err = rest.fast.ReadNotes(ctx, bucket, at.Notes, journal.Last); err != nil {
+			p.Lost = append(p.Lost, fmt.Sprintf("records that broker %s acknowledged after its last upload (%v)", stream, err))
 		}
 	}
 	if len(refs.Alive) > 0 {

@@ -15,6 +15,7 @@ import (
 type remains struct {
 	incarnation string
 	ledger      layout.References // with the notes
+	fast        object.FastBuckets
 	unread      error
 }
 
@@ -31,7 +32,7 @@ func readRemains(ctx context.Context, cfg Config, etcd *meta.Transfer, cluster, 
 		return remains{unread: err}
 	}
 	contents, err := meta.ContentsOf(records)
-	return remains{contents.Incarnation, ledger, err}
+	return remains{contents.Incarnation, ledger, object.FastBuckets{Cluster: cluster, URL: cfg.FastURL}, err}
 }
 
 // continues reports whether etcd knows more of a journal than the bucket's copy of the ledger. It can also be any older copy of etcd, whose notes

@@ -27,19 +27,32 @@ type Info struct {
 	Modified time.Time
 }
 
-// Bucket has the operations that hawser uses. Keys are never reused for other content, and no object is empty.
-type Bucket interface {
+// NoteBucket has the operations on single objects, which are all that a note needs. Keys are never reused for other content, and no object
+// is empty.
+type NoteBucket interface {
 	// Put stores an object. The caller owns body again afterwards, also after an error.
 	Put(ctx context.Context, key string, body []byte) error
 	// Get reads n bytes, starting at from, or fewer if the object ends before. It returns ErrNoObject if there is no such object. The
 	// caller owns the result.
 	Get(ctx context.Context, key string, from, n int64) ([]byte, error)
+	// Delete deletes objects. Missing objects are not an error.
+	Delete(ctx context.Context, keys ...string) error
+}
+
+// Bucket has the operations that hawser uses.
+type Bucket interface {
+	NoteBucket
 	// List lists the objects whose keys start with prefix and are greater than after, sorted by key.
 	List(ctx context.Context, prefix, after string) ([]Info, error)
 	// Page lists the first objects whose keys are greater than after. Fewer than most means that there are no more.
 	Page(ctx context.Context, after string, most int) ([]Info, error)
-	// Delete deletes objects. Missing objects are not an error.
-	Delete(ctx context.Context, keys ...string) error
+}
+
+// FastBucket is a bucket only for notes. Some of the fastest ones cannot sort their listings.
+type FastBucket interface {
+	NoteBucket
+	// Scan lists up to so many objects whose keys start with prefix, in any order.
+	Scan(ctx context.Context, prefix string, most int) ([]Info, error)
 }
 
 // Ledger stores which objects belong to the journals. An object that was uploaded but not committed is ignored.

@@ -99,7 +99,7 @@ func (c *checker) readOnce(ctx context.Context, id blockID, size int64) ([]byte,
 }
 
 // getExactly reads a part of an object that must be there.
-func getExactly(ctx context.Context, bucket Bucket, key string, from, n int64) ([]byte, error) {
+func getExactly(ctx context.Context, bucket NoteBucket, key string, from, n int64) ([]byte, error) {
 	content, err := bucket.Get(ctx, key, from, n)
 	switch {
 	case errors.Is(err, ErrNoObject):

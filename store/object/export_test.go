@@ -17,6 +17,10 @@ func OpenSteps(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger, ra
 		if s.WriteNote() {
 			return
 		}
+		if upload := s.TakeNote(); upload != nil {
+			upload()
+			return
+		}
 		if len(s.queue) == 0 {
 			s.CloseFlush()
 		}
@@ -34,8 +38,23 @@ func (s *Store) WriteNote() (written bool) {
 			written, _ = s.writeNote(small)
 		}
 	}
-	return written
+	return written || s.cfg.FastAcks && s.writeNames()
 }
+
+// TakeNote makes a note for a bucket and returns its upload, or nil if none is due.
+func (s *Store) TakeNote() (upload func()) {
+	if !s.cfg.FastAcks {
+		return nil
+	}
+	n, body := s.takeNote(nil)
+	if n == nil {
+		return nil
+	}
+	return func() { s.uploadNote(s.notePlace(), n, body) }
+}
+
+// ProbeFastBucket lets notes go to the fast bucket if it works.
+func (s *Store) ProbeFastBucket(ctx context.Context) { s.reportFastBucket(ctx, s.probeFastBucket(ctx)) }
 
 // CloseFlush uploads the changes.
 func (s *Store) CloseFlush() {
@@ -75,11 +94,13 @@ func (s *Store) Merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 // Delete deletes the objects that have been unused for long enough.
 func (s *Store) Delete(ctx context.Context) error {
 	s.forgetUnused()
-	return s.deleteWaiting(ctx)
+	return errors.Join(s.deleteWaiting(ctx), s.deleteNotes(ctx))
 }
 
 // Sweep looks for objects that no journal needs.
-func (s *Store) Sweep(ctx context.Context) error { return s.sweep(ctx) }
+func (s *Store) Sweep(ctx context.Context) error {
+	return errors.Join(s.sweep(ctx), s.sweepFastBucket(ctx))
+}
 
 // Block makes all others wait, as a change does, until unblock is called.
 func (s *Store) Block() (unblock func()) {

@@ -76,24 +76,7 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 		due++
 	}
 	s.upkeep.mu.Unlock()
-	// Each object counts alone. If a few requests fail, a long list would never succeed as a whole. Not all services can delete many
-	// objects in one request.
-	deleted := make([]bool, len(keys))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(s.cfg.atOnce)
-	for i, key := range keys {
-		g.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(ctx, timeFor(0))
-			defer cancel()
-			err := s.bucket.Delete(ctx, key)
-			deleted[i] = err == nil
-			return err
-		})
-	}
-	err := g.Wait()
+	deleted, err := s.deleteEach(ctx, len(keys), func(ctx context.Context, i int) error { return s.bucket.Delete(ctx, keys[i]) })
 	s.upkeep.mu.Lock()
 	defer s.upkeep.mu.Unlock()
 	first := len(keys) // those that are left move up to the later ones
@@ -105,6 +88,27 @@ func (s *Store) deleteWaiting(ctx context.Context) error {
 	}
 	s.upkeep.waiting = s.upkeep.waiting[first:]
 	return err
+}
+
+// deleteEach deletes n objects in parallel, up to the first error. Each object counts alone. If a few requests fail, a long list would never
+// succeed as a whole. Not all services can delete many objects in one request.
+func (s *Store) deleteEach(ctx context.Context, n int, remove func(ctx context.Context, i int) error) (deleted []bool, _ error) {
+	deleted = make([]bool, n)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(s.cfg.atOnce)
+	for i := range n {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(ctx, timeFor(0))
+			defer cancel()
+			err := remove(ctx, i)
+			deleted[i] = err == nil
+			return err
+		})
+	}
+	return deleted, g.Wait()
 }
 
 func (s *Store) keepDeleting(ctx context.Context) {

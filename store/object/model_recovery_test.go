@@ -39,6 +39,9 @@ func (m *model) checkBackup() {
 	ctx, source, backup := m.Context(), m.cloud.Copy(), storetest.NewCloud()
 	for _, n := range m.brokers {
 		at, err := source.Seal(ctx, n.stream(), math.MaxInt64) // only to read the notes too
+		if err == nil {
+			at.Notes, err = m.fastBuckets().ReadNotes(ctx, source, at.Notes, at.Last())
+		}
 		var journal object.Rebuilt
 		if err == nil {
 			journal, err = object.Rebuild(ctx, source, n.stream(), at, true)

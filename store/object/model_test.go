@@ -43,10 +43,12 @@ type model struct {
 	// uploaded are those after a loss of etcd: the last one that was settled in the bucket, and all later ones.
 	uploaded [modelPartitions][]string
 	fast     bool // some changes are acknowledged from notes
-	acting   *node
-	killIn   int            // requests until the acting broker is killed
-	seen     map[string]int // event counts over all seeds
-	log      []string
+	// fastBucket is set if most notes are above the budget. Broker 0 has no setting for it, and uses the bucket of the store.
+	fastBucket *storetest.Cloud
+	acting     *node
+	killIn     int            // requests until the acting broker is killed
+	seen       map[string]int // event counts over all seeds
+	log        []string
 	// backup is an earlier state of etcd. settled counts the changes that each broker has settled since.
 	backup  *storetest.Cloud
 	settled [modelBrokers]int
@@ -68,6 +70,7 @@ type node struct {
 	life       layout.Life
 	registered bool
 	serves     map[int]bool // partitions that it writes to
+	uploads    []func()     // of notes, which later ones overtake
 	adopting   bool
 	busy       bool // with something during which others act
 }
@@ -95,12 +98,16 @@ func (m *model) fail(format string, args ...any) {
 
 // fault decides about a request of the acting broker.
 func (m *model) fault(op, key string) (fault storetest.Fault) {
+	if op == "get" && strings.HasPrefix(key, layout.NotePrefix) {
+		return storetest.NoFault // these are read in parallel, in an order that no seed determines
+	}
 	defer func() {
 		m.count("late commit", op == "append" && fault == storetest.Late)
 		m.count("repeated commit", op == "append" && fault == storetest.AnswerLost)
 		m.count("late note", op == "note" && fault == storetest.Late)
 		m.count("uploaded notes", op == "finish")
 		m.count("merged", op == "put" && strings.HasPrefix(key, "run/"))
+		m.count("note in a bucket", op == "put" && strings.HasPrefix(key, layout.NotePrefix))
 		m.count("deleted", op == "delete")
 	}()
 	if (op == "references" || op == "list") && m.acting != nil && !m.acting.busy && m.rng.IntN(2) == 0 {
@@ -126,7 +133,11 @@ func (m *model) fault(op, key string) (fault storetest.Fault) {
 
 func (m *model) config(stream string, life layout.Life) object.Config {
 	return object.Config{Stream: stream, Life: life, Interval: time.Millisecond, CacheDir: m.TempDir(), DeleteDelay: deleteDelay,
-		FastAcks: m.fast}
+		FastAcks: m.fast, Fast: m.fastBuckets()}
+}
+
+func (m *model) fastBuckets() object.FastBuckets {
+	return object.FastBuckets{Connect: func(string) (object.FastBucket, error) { return m.fastBucket, nil }}
 }
 
 func (m *model) name() string { m.names++; return fmt.Sprintf("%06d", m.names) }
@@ -134,7 +145,11 @@ func (m *model) name() string { m.names++; return fmt.Sprintf("%06d", m.names) }
 // start begins a new life of a broker that is not registered.
 func (m *model) start(n *node) {
 	n.life, n.registered, n.serves = layout.Life(m.tick()), true, map[int]bool{}
-	st, err := object.OpenSteps(m.Context(), m.config(n.stream(), n.life), m.cloud, archive.Copied(m.cloud, m.cloud), m.name)
+	cfg := m.config(n.stream(), n.life)
+	if m.fastBucket != nil && n.id > 0 {
+		cfg.Fast.URL = "fast"
+	}
+	st, err := object.OpenSteps(m.Context(), cfg, m.cloud, archive.Copied(m.cloud, m.cloud), m.name)
 	m.logf("broker %d begins life %d: %v", n.id, n.life, err)
 	if err != nil {
 		n.st, n.registered = nil, false
@@ -143,6 +158,30 @@ func (m *model) start(n *node) {
 	n.st = st
 	if m.fast {
 		st.SetNoteRate(1 << 20)
+	}
+	if m.fastBucket != nil {
+		st.SetNoteRate(100)
+		st.AllowNoteObjects()
+		st.ProbeFastBucket(m.Context())
+	}
+}
+
+// overlap makes a change too large for the budget. It may start a note and leave it on its way, and may finish an earlier one.
+func (m *model) overlap(n *node, dir store.Dir) {
+	if m.rng.IntN(4) > 0 {
+		_ = errors.Join(dir.WriteAtomic("padding", make([]byte, 20<<10)), dir.Remove("padding")) // a failed store fails the next step too
+	}
+	if m.rng.IntN(3) == 0 {
+		dir.(store.Quick).Expedite()
+		n.st.WriteNote()
+		if upload := n.st.TakeNote(); upload != nil {
+			n.uploads = append(n.uploads, upload)
+		}
+	}
+	if len(n.uploads) > 0 && m.rng.IntN(3) == 0 {
+		i := m.rng.IntN(len(n.uploads))
+		n.uploads[i]()
+		n.uploads = slices.Delete(n.uploads, i, i+1)
 	}
 }
 
@@ -257,6 +296,9 @@ func (m *model) write(n *node, p int) {
 	}
 	if mine {
 		m.states[p], m.uploaded[p] = append(m.states[p], after), append(m.uploaded[p], after)
+	}
+	if m.fastBucket != nil {
+		m.overlap(n, dir)
 	}
 	if m.rng.IntN(2) == 0 {
 		settle, quickly := dir.Settle, m.fast && m.rng.IntN(4) > 0
@@ -550,6 +592,9 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 7)), cloud: storetest.NewCloud(), seen: seen, fast: seed%2 == 0}
 		m.count("runs", true)
+		if seed%4 == 2 {
+			m.fastBucket = storetest.NewCloud()
+		}
 		for i := range m.brokers {
 			m.brokers[i] = &node{id: i}
 			m.start(m.brokers[i])
@@ -560,7 +605,7 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 			m.states[p], m.uploaded[p] = []string{""}, []string{""}
 			n.serves[p] = true
 		}
-		m.cloud.SetFault(m.fault)
+		m.setFault(m.fault)
 		for i := range steps {
 			m.step(true)
 			if i%20 == 0 {
@@ -575,9 +620,16 @@ func runModel(t *testing.T, seed uint64, steps int, seen map[string]int) {
 	})
 }
 
+func (m *model) setFault(fault func(op, key string) storetest.Fault) {
+	m.cloud.SetFault(fault)
+	if m.fastBucket != nil {
+		m.fastBucket.SetFault(fault)
+	}
+}
+
 // finish lets the cluster rest. What nobody needs must then be deleted.
 func (m *model) finish() {
-	m.cloud.SetFault(nil)
+	m.setFault(nil)
 	for _, n := range m.brokers {
 		if n.usable() {
 			n.st.Kill()
@@ -596,6 +648,9 @@ func (m *model) finish() {
 	m.checkAll()
 	for _, n := range m.brokers {
 		n.st.Kill()
+	}
+	if m.fastBucket != nil && count(m.fastBucket, "")+count(m.cloud, layout.NotePrefix) > 0 {
+		m.fail("notes are left: %v, %v", m.fastBucket.Keys(), m.cloud.Keys())
 	}
 	if keys := m.cloud.Keys(); len(keys)-count(m.cloud, "journals/") > 6*modelBrokers+3*modelPartitions {
 		m.fail("%d objects are left: %v", len(keys), keys)
@@ -616,7 +671,7 @@ func TestSeveralJournals(t *testing.T) {
 		return // few were asked for
 	}
 	for _, what := range []string{"adopted", "adopted too late", "lost the race for an entry", "retired", "superseded late", "refused a restored etcd",
-		"late commit", "repeated commit", "merged", "deleted", "recovered an unconfirmed flush", "late note", "uploaded notes"} {
+		"late commit", "repeated commit", "merged", "deleted", "recovered an unconfirmed flush", "late note", "uploaded notes", "note in a bucket"} {
 		if seen[what] == 0 {
 			t.Errorf("in %d runs never: %s", seeds, what)
 		}

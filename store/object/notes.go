@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
 	"github.com/hawserio/hawser/store/object/layout"
@@ -27,14 +28,21 @@ type noting struct {
 	queues  *layout.Queues // nil if they are off
 	work    *sync.Cond     // there may be a note to write
 	durable *sync.Cond     // a note or a flush is durable, or the store has failed
-	bytes   atomic.Int64
-	failed  atomic.Int64
+	names   *sync.Cond     // there may be names to write
+	// objects has a value if there may be a note to upload.
+	objects chan struct{}
+	// uploaded are the objects of notes whose flushes may not be committed, and replaced the others, oldest first.
+	uploaded, replaced []noteObject
+
+	bytes, objectBytes atomic.Int64 // written to the ledger, and to buckets
+	failed             atomic.Int64
 }
 
 // wake is called when a flush is committed, and when the store has failed.
 func (n *noting) wake() {
 	n.work.Broadcast()
 	n.durable.Broadcast()
+	n.names.Signal()
 }
 
 // SetNoteRate sets the bytes per second that notes may have. With 0, as at first, all changes wait for the bucket.
@@ -130,12 +138,13 @@ func (s *Store) writeNotes(small bool) {
 // writeNote writes a note if one is due. The caller must hold mu, which is released meanwhile.
 func (s *Store) writeNote(small bool) (written bool, wait time.Duration) {
 	n, wait := s.noting.queues.Take(small, time.Now())
+	wakeup.Send(s.noting.objects) // for the queues that are left
 	if n == nil {
 		return false, wait
 	}
-	encoded := n.Encode() // a commit gives the memory of its records to another flush
+	encoded := n.Encode(nil) // a commit gives the memory of its records to another flush
 	s.mu.Unlock()
-	stored := s.send(n, encoded)
+	stored := s.send(n.Flush, n.Number, encoded)
 	s.mu.Lock()
 	s.noting.queues.Written(n, stored)
 	s.noting.wake()
@@ -143,13 +152,13 @@ func (s *Store) writeNote(small bool) (written bool, wait time.Duration) {
 }
 
 // send reports whether a note is durable. It is not if another etcd can own the bucket by now.
-func (s *Store) send(n *layout.Note, encoded []byte) (stored bool) {
+func (s *Store) send(flush, number uint64, encoded []byte) (stored bool) {
 	if !s.cfg.Owns() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(s.life, noteTimeout)
 	defer cancel()
-	switch err := s.ledger.Note(ctx, s.writer, n.Flush, n.Number, encoded); {
+	switch err := s.ledger.Note(ctx, s.writer, flush, number, encoded); {
 	case errors.Is(err, store.ErrSuperseded):
 		s.fail(err)
 		return false
@@ -158,7 +167,7 @@ func (s *Store) send(n *layout.Note, encoded []byte) (stored bool) {
 		s.cfg.Logger.Debug("cannot write a note. Its records wait for the bucket", "error", err)
 		return plant.On("failed-note-counts")
 	}
-	s.noting.bytes.Add(n.Bytes)
+	s.noting.bytes.Add(int64(len(encoded)))
 	return s.cfg.Owns()
 }
 
@@ -197,6 +206,10 @@ func (s *Store) readEnded(ctx context.Context, stream string, at *Committed) (*l
 	if err != nil || len(at.Notes) == 0 || plant.On("takeover-skips-notes") {
 		return tree, err
 	}
+	if at.Notes, err = s.cfg.Fast.ReadNotes(ctx, s.bucket, at.Notes, at.Last()); err != nil {
+		return nil, fmt.Errorf("%w. The partitions of node %s wait for them. If they are lost for good, stop all brokers and run "+
+			"'hawser recover --accept-loss'", err, stream)
+	}
 	key := layout.RunKey(s.cfg.Life, s.cfg.name())
 	object := tree.NextObject
 	ref, err := putLastFlush(ctx, s.put, key, tree, *at)
@@ -216,7 +229,7 @@ func (s *Store) readEnded(ctx context.Context, stream string, at *Committed) (*l
 	return tree, nil
 }
 
-// AddNotes uploads the notes of the journal into a bucket, and adds them to the tree.
+// AddNotes uploads the notes of the journal into a bucket, and adds them to the tree. They must come from ReadNotes.
 func (r *Rebuilt) AddNotes(ctx context.Context, bucket Bucket, at Committed) error {
 	if len(at.Notes) == 0 || plant.On("backup-skips-notes") {
 		return nil

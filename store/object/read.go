@@ -105,8 +105,8 @@ func (s *Store) readTree(ctx context.Context, at Committed) (*layout.Tree, error
 // entriesAttempts limits the reads of one flush.
 const entriesAttempts = 5
 
-// readEntries reads the entries of a flush. It repeats a failed read, because a journal needs hundreds of them to succeed.
-func readEntries(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
+// readEntries reads the entries of a flush, or a note. It repeats a failed read, because a journal needs hundreds of them to succeed.
+func readEntries(ctx context.Context, bucket NoteBucket, ref layout.Ref) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		entries, err := readPart(ctx, bucket, ref)
 		if err == nil || errors.Is(err, ErrNoObject) || attempt == entriesAttempts {
@@ -119,7 +119,7 @@ func readEntries(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, er
 }
 
 // readPart reads a part of an object.
-func readPart(ctx context.Context, bucket Bucket, ref layout.Ref) ([]byte, error) {
+func readPart(ctx context.Context, bucket NoteBucket, ref layout.Ref) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience*timeFor(int(ref.Len)))
 	defer cancel()
 	part, err := getExactly(ctx, bucket, ref.Key, ref.At, ref.Len)

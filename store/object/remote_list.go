@@ -47,6 +47,21 @@ func (r *Remote) Page(ctx context.Context, after string, most int) ([]Info, erro
 	return r.list(ctx, "", after, most)
 }
 
+// Scan implements FastBucket.
+func (r *Remote) Scan(ctx context.Context, prefix string, most int) (list []Info, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	err := r.service.list(ctx, r.prefix+prefix, "", pageKeys, func(o Info) bool {
+		o.Key = strings.TrimPrefix(o.Key, r.prefix)
+		list = append(list, o)
+		return len(list) < most
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list objects: %w", classify(err))
+	}
+	return list, nil
+}
+
 // list gives each response its own time limit, so a listing can have millions of objects.
 func (r *Remote) list(ctx context.Context, prefix, after string, most int) (list []Info, err error) {
 	for {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 // crcLeast is the size from which an upload is protected by CRC-32C, if the server checks it. MD5 takes much more CPU time on both sides.
@@ -18,6 +19,10 @@ const (
 )
 
 func (s *s3) put(ctx context.Context, name string, body *loan) error {
+	if s3utils.IsS3ExpressBucket(s.at.Bucket) { // it checks CRC-32C, but not MD5
+		_, err := s.putWithCRC(ctx, name, body)
+		return err
+	}
 	support := s.crc.Load()
 	if body.size() < crcLeast || support == crcUnsupported {
 		return s.putWithMD5(ctx, name, body)

@@ -118,6 +118,9 @@ func (s *Store) scrubOnce(ctx context.Context, requested bool) error {
 // scrub reads each block once. It begins anywhere, so that a broker that restarts often still gets to all objects.
 func (s *Store) scrub(ctx context.Context, requested bool, update func(func(*Scrub))) error {
 	journals := s.repairJournals(ctx)
+	if requested { // a note is replaced before a scrub could read it, so only its bucket is checked
+		journals = errors.Join(journals, s.probeFastBucket(ctx))
+	}
 	var used map[string]int64
 	s.View(func(t *layout.Tree) { used = t.Used() })
 	keys := slices.Sorted(maps.Keys(used))

@@ -37,6 +37,8 @@ type Config struct {
 	BeforeFlush func(context.Context) error
 	// FastAcks lets SettleQuickly return when the ledger has a note with the changes. SetNoteRate must follow.
 	FastAcks bool
+	// Fast has the buckets for notes beside that of the store.
+	Fast FastBuckets
 	// Owns reports whether no other ledger can own the bucket now. It can be nil.
 	Owns func() bool
 	// DeleteDelay is how long an unused object is kept, so that current readers do not fail: 10 min.
@@ -132,6 +134,7 @@ type Store struct {
 	upkeep            upkeep
 	repairs           repairs
 	scrubbing         scrubbing
+	fast              fastBucket
 	uploads, uploaded atomic.Int64 // objects, and their bytes
 	usual             atomic.Int64 // the usual time to upload records, in nanoseconds
 	hurried           atomic.Int32 // callers of Hurry that are not done
@@ -198,6 +201,8 @@ func Open(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger) (*Store
 	}
 	s.Files, s.scrubbing.asked = NewFiles(s), make(chan struct{}, 1)
 	s.moved, s.noting.work, s.noting.durable = sync.NewCond(&s.mu), sync.NewCond(&s.mu), sync.NewCond(&s.mu)
+	s.noting.names = sync.NewCond(&s.mu)
+	s.noting.objects = make(chan struct{}, 1)
 	if cfg.FastAcks {
 		s.noting.queues = layout.NewQueues()
 	}
@@ -233,6 +238,14 @@ func (s *Store) start() {
 	s.stopUpkeep = func() { stop(); loops.Wait() }
 	for _, loop := range []func(context.Context){s.keepUp, s.keepSorting, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
 		loops.Go(func() { loop(keeping) })
+	}
+	if s.cfg.FastAcks {
+		s.work.Go(s.uploadNotes)
+		s.work.Go(s.nameNotes)
+		loops.Go(func() { s.keepDeletingNotes(keeping) })
+	}
+	if s.cfg.Fast.URL != "" {
+		loops.Go(func() { s.keepFastBucket(keeping) })
 	}
 }
 

@@ -200,6 +200,13 @@ func (c *Cloud) Page(ctx context.Context, after string, most int) ([]object.Info
 	return list[:min(len(list), most)], err
 }
 
+// Scan implements object.FastBucket.
+func (c *Cloud) Scan(ctx context.Context, prefix string, most int) ([]object.Info, error) {
+	list, err := c.List(ctx, prefix, "")
+	slices.Reverse(list) // nobody may rely on the order
+	return list[:min(len(list), most)], err
+}
+
 // Delete implements object.Bucket.
 func (c *Cloud) Delete(ctx context.Context, keys ...string) error {
 	return c.do(ctx, "delete", "", func() error {

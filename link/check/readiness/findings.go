@@ -58,9 +58,10 @@ type Broker struct {
 	OneDisk                          bool              // records are not in a bucket
 	SlowAcks                         bool              // producers wait for the bucket
 	FlushInterval                    time.Duration
-	FastAcksMax                      func() int64 // the bytes per second of the cluster
 	// ReservedUsers returns the names that an import leaves out. nil for none.
 	ReservedUsers func() map[string]bool
+	FastAcksMax   func() int64 // the bytes per second of the cluster through etcd
+	FastBucket    bool         // takes the fast acknowledgements above that
 	// GroupValues returns what applies to a group with these configs, by the defaults and limits of the broker. nil if those are unknown.
 	GroupValues func(set map[string]string) config.Values
 	// Configs is nil if they are unknown. StoreConfigs adds to those that were taken over.

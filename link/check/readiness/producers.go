@@ -16,6 +16,9 @@ const (
 	defaultBatch = 16 << 10
 	// largestBatch is a batch.size that fits Kafka's default limits.
 	largestBatch = 1_000_000
+	// An acknowledgement above etcd's budget takes about so long: the wait for the next upload, a PUT of 5 or 40 ms, and a write to etcd.
+	fastBucketAck = 15 * time.Millisecond
+	bucketAck     = 60 * time.Millisecond
 	// busiestFor is how long the busiest traffic counts, so that a check at night knows the day.
 	busiestFor = 24 * time.Hour
 )
@@ -68,7 +71,7 @@ func (f *findings) producers(here Here, there There) {
 	for topic, partitions := range there.Traffic {
 		var worst fetcher.Traffic
 		for _, p := range partitions {
-			waits := here.SlowAcks || exceeded || p.BatchBytes > layout.NoteMax
+			waits := here.waitsForFlush(p.BatchBytes) || exceeded
 			if waits && float64(p.BytesPerSecond) > here.bucketRate(p.BatchBytes) && p.BytesPerSecond > worst.BytesPerSecond {
 				worst = p
 			}
@@ -79,13 +82,15 @@ func (f *findings) producers(here Here, there There) {
 		fix := "give its producers " + here.largeBatches()
 		if float64(worst.BytesPerSecond) > here.bucketRate(largestBatch) {
 			fix += ", and add partitions or lower hawser.store.flush.interval.ms"
+		} else if !here.waitsForFlush(worst.BatchBytes) && !here.FastBucket {
+			fix += ", or set hawser.store.fast.acks.url"
 		}
 		f.add(Warning, "PRODUCERS_SLOWED", topic, fix, "A partition gets %.2f MB/s in batches of %d bytes. Here, a single producer would wait for "+
 			"the bucket, and reach about %.2f MB/s.", float64(worst.BytesPerSecond)/1e6, worst.BatchBytes, here.bucketRate(worst.BatchBytes)/1e6)
 	}
 }
 
-// ceiling adds a finding if fast acknowledgements cannot take all small batches.
+// ceiling reports whether etcd cannot take all small batches, and adds a finding if no fast bucket takes the others.
 func (f *findings) ceiling(here Here, traffic Traffic) (exceeded bool) {
 	var sum, most int64
 	var top string
@@ -99,15 +104,28 @@ func (f *findings) ceiling(here Here, traffic Traffic) (exceeded bool) {
 	if here.FastAcksMax == nil || sum <= here.FastAcksMax() {
 		return false
 	}
-	f.add(Warning, "FAST_ACKS_EXCEEDED", "", "give the busiest producers "+here.largeBatches()+", or raise hawser.store.fast.acks.bytes.per.second "+
-		"and the quota of etcd: see docs/cluster.md", "Producers write %.1f MB/s in small batches, %.1f MB/s of them to '%s'. Fast acknowledgements "+
-		"end at %.1f MB/s. The other records would wait for the bucket.", float64(sum)/1e6, float64(most)/1e6, top, float64(here.FastAcksMax())/1e6)
+	if !here.FastBucket {
+		f.add(Warning, "FAST_ACKS_EXCEEDED", "", "set hawser.store.fast.acks.url, or give the busiest producers "+here.largeBatches()+
+			": see docs/cluster.md", "Producers write %.1f MB/s in small batches, %.1f MB/s of them to '%s'. etcd acknowledges up to %.1f MB/s. "+
+			"The other records would wait about %d ms for the bucket, and need many more requests to it.",
+			float64(sum)/1e6, float64(most)/1e6, top, float64(here.FastAcksMax())/1e6, bucketAck.Milliseconds())
+	}
 	return true
 }
 
-// bucketRate is the bytes per second of one producer and partition without fast acknowledgements. A producer that waits fills its batches.
+func (b Broker) waitsForFlush(batchBytes int64) bool {
+	return b.SlowAcks || batchBytes > layout.NoteMax
+}
+
+// bucketRate is the bytes per second of one producer and partition that etcd does not acknowledge. A producer that waits fills its batches.
 func (b Broker) bucketRate(batchBytes int64) float64 {
-	return float64(inFlight*max(batchBytes, defaultBatch)) / b.FlushInterval.Seconds()
+	wait := bucketAck
+	if b.waitsForFlush(batchBytes) {
+		wait = b.FlushInterval
+	} else if b.FastBucket {
+		wait = fastBucketAck
+	}
+	return float64(inFlight*max(batchBytes, defaultBatch)) / wait.Seconds()
 }
 
 func (b Broker) largeBatches() string {

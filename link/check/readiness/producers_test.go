@@ -15,6 +15,8 @@ func partitionsWith(n int, rate, batch int64) []fetcher.Traffic {
 
 func TestProducersThatABucketWouldSlowDown(t *testing.T) {
 	fast := Broker{FlushInterval: 250 * time.Millisecond, FastAcksMax: func() int64 { return 12e6 }}
+	faster := fast
+	faster.FastBucket = true
 	slow := Broker{FlushInterval: fast.FlushInterval, SlowAcks: true}
 	for name, c := range map[string]struct {
 		broker     Broker
@@ -23,7 +25,9 @@ func TestProducersThatABucketWouldSlowDown(t *testing.T) {
 	}{
 		"on a disk":               {Broker{OneDisk: true}, partitionsWith(20, 1e6, 16e3), ""},
 		"below the ceiling":       {fast, partitionsWith(11, 1e6, 16e3), ""},
-		"above it":                {fast, partitionsWith(13, 1e6, 16e3), "FAST_ACKS_EXCEEDED PRODUCERS_SLOWED"},
+		"above it":                {fast, partitionsWith(7, 2e6, 16e3), "FAST_ACKS_EXCEEDED PRODUCERS_SLOWED"},
+		"with a fast bucket":      {faster, partitionsWith(70, 2e6, 16e3), ""},
+		"too much even for that":  {faster, partitionsWith(2, 8e6, 16e3), "PRODUCERS_SLOWED"},
 		"above it, spread thinly": {fast, partitionsWith(130, 1e5, 500), "FAST_ACKS_EXCEEDED"},
 		"large batches":           {fast, partitionsWith(10, 1e7, 9e5), ""},
 		"one very busy partition": {fast, partitionsWith(1, 3e7, 6e5), "PRODUCERS_SLOWED"},

@@ -21,11 +21,11 @@ func FuzzNote(f *testing.F) {
 		b.step()
 	}
 	for _, entry := range b.flush.Entries {
-		f.Add((&Note{Number: 1, changes: []Change{{Flush: 1, Entry: entry, Data: []byte("data")}}}).Encode())
+		f.Add((&Note{Number: 1, changes: []Change{{Flush: 1, Entry: entry, Data: []byte("data")}}}).Encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if note, err := decodeNote(raw); err == nil {
-			if again, err := decodeNote(note.Encode()); err != nil || !bytes.Equal(again.Encode(), note.Encode()) {
+			if again, err := decodeNote(note.Encode(nil)); err != nil || !bytes.Equal(again.Encode(nil), note.Encode(nil)) {
 				t.Errorf("a note that was read cannot be read again: %v", err)
 			}
 		}

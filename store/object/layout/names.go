@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/hawserio/hawser/internal/plant"
 )
 
 // Writer is one life of a journal. Nobody else writes to the journal meanwhile.
@@ -140,7 +142,8 @@ func Continue(at Committed, ended bool, listed []Ref) (flushes []Ref, confirmed 
 func Unneeded(objects []string, refs References, used map[string]bool) []string {
 	var list []string
 	for _, key := range objects {
-		if life := LifeOf(key); life > 0 && !refs.Alive[life] && !used[key] {
+		needed := used[key] || refs.mayName(key) && !plant.On("sweep-takes-named-notes")
+		if life := LifeOf(key); life > 0 && !refs.Alive[life] && !needed {
 			list = append(list, key)
 		}
 	}

@@ -31,12 +31,29 @@ type Note struct {
 	Flush   uint64 // the last flush that it has changes of
 	Bytes   int64
 	changes []Change
-	queues  []*queue
+	parts   []notePart
+	follows []*Note // had earlier changes of its directories, and had not ended when it was made
+	stage   noteStage
+	name    NoteName // of its object, once that is uploaded
 }
 
-// Encode returns the note as it is stored.
-func (n *Note) Encode() []byte {
-	b := appendNumbers(make([]byte, 0, n.Bytes+32), noteVersion, int64(n.Number), int64(len(n.changes)))
+// notePart is a queue, and its last change in a note.
+type notePart struct {
+	queue *queue
+	last  uint64
+}
+
+type noteStage int8
+
+const (
+	noteUnderway noteStage = iota
+	noteStored
+	noteFailed
+)
+
+// Encode appends the note to b, as it is stored.
+func (n *Note) Encode(b []byte) []byte {
+	b = appendNumbers(slices.Grow(b, int(n.Bytes)+32), noteVersion, int64(n.Number), int64(len(n.changes)))
 	for i := range n.changes {
 		c := &n.changes[i]
 		b = c.Entry.encode(binary.AppendUvarint(b, c.Flush))
@@ -61,7 +78,7 @@ func decodeNote(b []byte) (Note, error) {
 }
 
 // LastFlush turns the notes of an ended life into the flush that follows its committed ones, and returns that with its data. The flush gets
-// the given number for its object.
+// the given number for its object. Names must have been replaced with the notes in their objects.
 func LastFlush(at Committed, object ObjectID) (f *Flush, data []byte, err error) {
 	notes := make([]Note, len(at.Notes))
 	for i, b := range at.Notes {

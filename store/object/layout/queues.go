@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 const (
-	// NoteMax limits a note, in bytes. A directory with more new bytes waits for the bucket.
+	// NoteMax limits a note in the ledger, in bytes. A larger change waits for its flush.
 	NoteMax = 512 << 10
 	// smallQueue is the size up to which queues have notes of their own, so that they never wait behind large ones.
 	smallQueue = 8 << 10
@@ -17,31 +18,49 @@ const (
 	notedMax = 32 << 20
 )
 
-// queue has the changes of one directory that neither a note nor a committed flush has. It is in one unfinished note at most, and a note takes
-// all of it. So the stored changes of a directory never have a gap, and notes need no order among themselves.
+// queue has the changes of one directory that neither a note nor a committed flush has. A note takes all of it, and gets into the ledger
+// only after or with the notes before it. So the stored changes of a directory never have a gap.
 type queue struct {
 	changes []Change
 	bytes   int64
 	// The next note must wait until a committed flush has this change, because no note has it.
 	after        uint64
-	noted, taken uint64 // the last change in a finished note, and in any note
+	noted, taken uint64 // the last change in a stored note, and in any note
 	awaited      bool
-	writing      bool
+	writing      *Note // its last note, until that has ended
 }
+
+func (q *queue) isSmall() bool { return q.bytes <= smallQueue }
 
 // Queues decides which changes of a journal go into notes.
 type Queues struct {
 	queues  map[kafka.PartitionID]*queue
 	awaited []*queue // oldest first
-	done    uint64   // the last change in a committed flush
+	flushed uint64   // the last committed flush
+	done    uint64   // its last change
 	notes   uint64
-	stored  map[uint64]int64 // bytes of notes, by the flush that replaces them
+	stored  bytesByFlush // in the ledger
 	budget  budget
+	objects noteObjects
+}
+
+// bytesByFlush has the sizes of notes, by the flush that replaces them.
+type bytesByFlush map[uint64]int64
+
+func (b bytesByFlush) sum() (sum int64) {
+	for _, bytes := range b {
+		sum += bytes
+	}
+	return sum
+}
+
+func (b bytesByFlush) forget(upTo uint64) {
+	maps.DeleteFunc(b, func(flush uint64, _ int64) bool { return flush <= upTo })
 }
 
 // NewQueues returns queues that make no notes until SetRate.
 func NewQueues() *Queues {
-	return &Queues{queues: map[kafka.PartitionID]*queue{}, stored: map[uint64]int64{}}
+	return &Queues{queues: map[kafka.PartitionID]*queue{}, stored: bytesByFlush{}, objects: noteObjects{stored: bytesByFlush{}, until: map[bool]time.Time{}}}
 }
 
 func (qs *Queues) queue(id kafka.PartitionID) *queue {
@@ -70,7 +89,7 @@ func (qs *Queues) Add(c Change) {
 	default:
 		q := qs.queue(c.Entry.Dir)
 		q.changes, q.bytes = append(q.changes, c), q.bytes+c.size()
-		if q.bytes > NoteMax {
+		if c.size() > NoteMax || q.bytes > qs.queueMax() {
 			q.skip(c.Number)
 		}
 	}
@@ -95,60 +114,88 @@ func (qs *Queues) Await(id kafka.PartitionID, upTo uint64) bool {
 	return true
 }
 
-// Take returns the next note of small or of large queues, or nil. If only the budget is missing, wait says for how long.
+// Take returns the next note for the ledger, of small or of large queues, or nil. If only the budget is missing, wait says for how long.
 func (qs *Queues) Take(small bool, now time.Time) (n *Note, wait time.Duration) {
-	room := int64(notedMax)
-	for _, bytes := range qs.stored {
-		room -= bytes
+	if until := qs.objects.until[small]; now.Before(until) {
+		return nil, until.Sub(now)
 	}
-	next := Note{}
-	qs.awaited = slices.DeleteFunc(qs.awaited, func(q *queue) bool {
-		q.awaited = len(q.changes) > 0
-		if !q.awaited {
-			return true
-		}
-		if q.writing || q.after > qs.done || q.bytes <= smallQueue != small || next.Bytes+q.bytes > min(room, NoteMax) || wait > 0 {
+	n = qs.collect(min(notedMax-qs.stored.sum(), NoteMax), func(q *queue) bool {
+		if q.writing != nil || q.isSmall() != small || wait > 0 {
 			return false
 		}
 		wait = qs.budget.spend(q.bytes, small, now)
-		if wait > 0 {
-			return false
-		}
-		last := q.changes[len(q.changes)-1]
-		next.changes, next.queues = append(next.changes, q.changes...), append(next.queues, q)
-		next.Bytes, next.Flush = next.Bytes+q.bytes, max(next.Flush, last.Flush)
-		q.changes, q.bytes, q.taken, q.writing, q.awaited = nil, 0, last.Number, true, false
-		return true
+		return wait == 0
 	})
-	if len(next.queues) == 0 {
+	if wait > 0 && qs.usesObjects() {
+		qs.objects.until[small] = now.Add(min(max(wait, divertLeast), divertMost))
+	}
+	if n == nil {
 		return nil, wait
 	}
-	qs.notes++
-	next.Number = qs.notes
-	qs.stored[next.Flush] += next.Bytes
-	return &next, 0
+	qs.stored[n.Flush] += n.Bytes
+	return n, 0
 }
 
-// Written ends a note. One that may not have been stored is not sent again: its directories wait for the bucket.
-func (qs *Queues) Written(n *Note, stored bool) {
-	for _, q := range n.queues {
-		q.writing = false
-		if stored {
-			q.noted = q.taken
-		} else if !plant.On("note-after-a-gap") {
-			q.after = max(q.after, q.taken)
+// collect makes a note of at most so many bytes from the awaited queues that it accepts, or returns nil.
+func (qs *Queues) collect(most int64, accepts func(*queue) bool) *Note {
+	n := &Note{}
+	qs.awaited = slices.DeleteFunc(qs.awaited, func(q *queue) bool {
+		if len(q.changes) > 0 && q.after <= qs.done && n.Bytes+q.bytes <= most && accepts(q) {
+			n.take(q)
 		}
+		q.awaited = len(q.changes) > 0
+		return !q.awaited
+	})
+	if len(n.parts) == 0 {
+		return nil
+	}
+	qs.notes++
+	n.Number = qs.notes
+	return n
+}
+
+// take moves the changes of a queue into the note.
+func (n *Note) take(q *queue) {
+	last := q.changes[len(q.changes)-1]
+	n.changes = append(n.changes, q.changes...)
+	n.parts = append(n.parts, notePart{q, last.Number})
+	n.Bytes += q.bytes
+	n.Flush = max(n.Flush, last.Flush)
+	if q.writing != nil && !slices.Contains(n.follows, q.writing) {
+		n.follows = append(n.follows, q.writing)
+	}
+	q.changes = nil
+	q.bytes = 0
+	q.taken = last.Number
+	q.writing = n
+}
+
+// Written ends a note. One that may not have been stored is not sent again: its directories wait for their flush.
+func (qs *Queues) Written(n *Note, stored bool) {
+	for _, part := range n.parts {
+		q := part.queue
+		if q.writing == n {
+			q.writing = nil
+		}
+		if stored {
+			q.noted = max(q.noted, part.last)
+		} else if !plant.On("note-after-a-gap") {
+			q.after = max(q.after, part.last)
+		}
+	}
+	n.follows = nil // otherwise, a busy directory would keep all its notes in memory
+	n.stage = noteFailed
+	if stored {
+		n.stage = noteStored
 	}
 }
 
 // Committed forgets what a committed flush has. done is its last change.
 func (qs *Queues) Committed(flush, done uint64) {
 	qs.done = done
-	for n := range qs.stored {
-		if n <= flush {
-			delete(qs.stored, n)
-		}
-	}
+	qs.flushed = flush
+	qs.stored.forget(flush)
+	qs.objects.stored.forget(flush)
 	for id, q := range qs.queues {
 		q.changes = slices.DeleteFunc(q.changes, func(c Change) bool {
 			if c.Number <= done {
@@ -156,7 +203,10 @@ func (qs *Queues) Committed(flush, done uint64) {
 			}
 			return c.Number <= done
 		})
-		if len(q.changes) == 0 && !q.writing && max(q.after, q.taken) <= done {
+		if q.taken <= done {
+			q.writing = nil // a note that hangs must not hold up the next one
+		}
+		if len(q.changes) == 0 && max(q.after, q.taken) <= done {
 			delete(qs.queues, id)
 		}
 	}

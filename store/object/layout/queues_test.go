@@ -102,7 +102,7 @@ func TestADamagedNoteIsRefused(t *testing.T) {
 	b := newQueuesBed(1 << 20)
 	b.write(0, 100)
 	n, _ := b.Take(true, b.now)
-	whole := n.Encode()
+	whole := n.Encode(nil)
 	for size := range len(whole) + 1 {
 		_, data, err := LastFlush(Committed{Notes: [][]byte{whole[:size]}}, 1)
 		if (err == nil) != (size == len(whole)) || err == nil && len(data) != 100 {

@@ -2,6 +2,7 @@ package brokers
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -26,7 +27,7 @@ func (r remote) Put(ctx context.Context, key string, body []byte) error {
 
 func (r remote) Get(ctx context.Context, key string, from, n int64) ([]byte, error) {
 	get := func() ([]byte, error) { return r.Cloud.Get(r.p.ctx, key, from, n) }
-	if strings.HasPrefix(key, "wal/") {
+	if strings.HasPrefix(key, "wal/") || strings.HasPrefix(key, layout.NotePrefix) {
 		return get() // these are read in parallel, in an order that no seed determines
 	}
 	return ask(ctx, r.p, "get", get)
@@ -42,6 +43,34 @@ func (r remote) Begin(ctx context.Context, w layout.Writer, image layout.Ref, be
 
 func (r remote) Append(ctx context.Context, w layout.Writer, n uint64, flush layout.Ref) error {
 	return tell(ctx, r.p, "append", func() error { return r.Cloud.Append(r.p.ctx, w, n, flush) })
+}
+
+func (r remote) Note(ctx context.Context, w layout.Writer, flush, n uint64, note []byte) error {
+	op := fmt.Sprint("note of ", len(note)) // two can begin at the same time
+	return tell(ctx, r.p, op, func() error { return r.Cloud.Note(r.p.ctx, w, flush, n, note) })
+}
+
+func (r remote) Finish(ctx context.Context, by layout.Writer, stream string, sealed object.Committed, flush layout.Ref) (layout.Ref, error) {
+	return ask(ctx, r.p, "finish", func() (layout.Ref, error) {
+		r.p.note("%v uploads the notes of journal %s", r.p, stream)
+		return r.Cloud.Finish(r.p.ctx, by, stream, sealed, flush)
+	})
+}
+
+// fastBuckets gives broker 1 and 2 a fast bucket, which is down for a part of the storm.
+func (p *process) fastBuckets() object.FastBuckets {
+	fast := object.FastBuckets{Connect: func(string) (object.FastBucket, error) { return remote{p.fast, p}, nil }}
+	if p.fast != nil && p.node < 3 {
+		fast.URL = "fast"
+	}
+	return fast
+}
+
+func (w *world) fastBucketFault(string, string) storetest.Fault {
+	if w.storming() && time.Since(w.begun)%(30*time.Second) > 22*time.Second {
+		return storetest.Refused
+	}
+	return storetest.NoFault
 }
 
 func (r remote) Checkpoint(ctx context.Context, w layout.Writer, n uint64, image layout.Ref) error {

@@ -16,6 +16,9 @@ import (
 
 const logName = "records"
 
+// paddingBytes makes a write large enough to use up the budget of etcd.
+const paddingBytes = 9 << 10
+
 // openLog is an open partition.
 type openLog struct {
 	dir     store.Dir
@@ -77,7 +80,7 @@ func (p *process) produce() {
 	dice := p.dice(p.life, "producer")
 	for n := 0; backoff.Sleep(p.alive, upTo(dice, 2*time.Second)) && p.runs(dice); n++ {
 		p.mu.Lock()
-		for _, id := range p.records.partitions() {
+		for i, id := range p.records.partitions() {
 			log := p.open[id]
 			if log == nil {
 				continue
@@ -91,13 +94,25 @@ func (p *process) produce() {
 			records := log.records
 			p.tasks.Go(func() {
 				time.Sleep(time.Nanosecond) // until all partitions have their records
-				if log.dir.Settle() == nil {
+				if p.settle(log.dir, i) == nil {
 					p.locked(func() { p.checkAcked(id, records) })
 				}
 			})
 		}
 		p.mu.Unlock()
 	}
+}
+
+// settle waits until the records of the i-th partition are durable.
+func (p *process) settle(dir store.Dir, i int) error {
+	if p.fast == nil {
+		return dir.Settle()
+	}
+	time.Sleep(time.Duration(i) * 11 * time.Nanosecond) // otherwise, a race would decide which partitions share a note
+	if err := errors.Join(dir.WriteAtomic("padding", make([]byte, paddingBytes)), dir.Remove("padding")); err != nil {
+		return err
+	}
+	return dir.(store.Quick).SettleQuickly(nil)
 }
 
 // append keeps the file in the journal's entries. The tests of store/object cover merges and the deletion of objects.

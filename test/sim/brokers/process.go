@@ -90,9 +90,14 @@ func (p *process) serve() (err error) {
 	to, cache := remote{p.cloud, p}, filepath.Join(p.dir, fmt.Sprint(p.life))
 	// The odd nanoseconds keep these timers apart from all others.
 	p.store, err = object.Open(p.alive, object.Config{Stream: fmt.Sprint(p.node), Life: layout.Life(p.life), CacheDir: cache,
-		Interval: 250*time.Millisecond + 137, UpkeepInterval: 3*time.Second + 1009, ImageFlushes: 16}, to, to)
+		Interval: 250*time.Millisecond + 137, UpkeepInterval: 3*time.Second + 1009, ImageFlushes: 16,
+		FastAcks: p.fast != nil, Fast: p.fastBuckets()}, to, to)
 	if err != nil {
 		return err
+	}
+	if p.fast != nil {
+		p.store.SetNoteRate(paddingBytes / 4)
+		p.store.AllowNoteObjects()
 	}
 	_ = os.RemoveAll(cache) // the cache then uses memory, which is faster
 	mover := moves.New(moves.Env{View: &cluster.Several{ID: p.node, Source: p}, Life: p.life, Metadata: p, Partitions: p, Journal: journal{p.store},

@@ -31,7 +31,8 @@ type world struct {
 	nodes   int32
 	weather weather
 	cloud   *storetest.Cloud
-	ctx     context.Context // ends with the run
+	fast    *storetest.Cloud // the fast bucket. In runs without fast acknowledgements, it is nil
+	ctx     context.Context  // ends with the run
 	tasks   sync.WaitGroup
 
 	mu sync.Mutex // guards the following fields and those of all processes; never held while time passes
@@ -55,6 +56,10 @@ func Run(seed uint64, dir string) Result {
 	ctx, end := context.WithCancel(context.Background())
 	w := &world{seed: seed, dir: dir, begun: time.Now(), nodes: 2 + int32(seed%2), cloud: storetest.NewCloud(), ctx: ctx, etcd: newEtcd(),
 		latest: map[int32]*process{}, acked: map[kafka.PartitionID]string{}, ackedAt: map[kafka.PartitionID]time.Time{}}
+	if seed%5 == 4 {
+		w.fast = storetest.NewCloud()
+		w.fast.SetFault(w.fastBucketFault)
+	}
 	dice := w.dice("operator")
 	w.weather = drawWeather(dice)
 	for node := range w.nodes {

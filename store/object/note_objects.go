@@ -1,0 +1,175 @@
+package object
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/internal/wakeup"
+	"github.com/hawserio/hawser/store/object/layout"
+)
+
+const (
+	// fastNotePace is the time between two notes in a fast bucket, and notePace that in the bucket of the store, where a request costs more and
+	// takes longer anyway. A note that is half full is followed at once.
+	fastNotePace = 4 * time.Millisecond
+	notePace     = 15 * time.Millisecond
+	// noteDelay is how long the object of a note outlasts its flush, for a backup that has just read its name.
+	noteDelay = time.Minute
+	// replacedMost limits the notes that wait for their deletion. The others stay until this life has ended.
+	replacedMost = 250_000
+)
+
+// noteObject is the object of a note, which may exist.
+type noteObject struct {
+	bucket   NoteBucket
+	key      string
+	flush    uint64
+	replaced time.Time
+}
+
+// AllowNoteObjects lets notes above the rate go to a bucket. All brokers must be able to read them.
+func (s *Store) AllowNoteObjects() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noting.queues.AllowObjects()
+	s.noting.work.Broadcast()
+}
+
+// uploadNotes starts the uploads of notes until the store's life ends.
+func (s *Store) uploadNotes() {
+	rooms := make(chan []byte, uploadsAtOnce)
+	for range uploadsAtOnce {
+		rooms <- nil
+	}
+	for {
+		select {
+		case <-s.noting.objects:
+		case <-s.life.Done():
+			return
+		}
+		n, body := s.takeNote(<-rooms)
+		if n == nil {
+			rooms <- body
+			continue
+		}
+		to := s.notePlace()
+		s.work.Go(func() {
+			s.uploadNote(to, n, body)
+			rooms <- body
+		})
+		if len(body) < layout.NoteObjectMax/2 {
+			backoff.Sleep(s.life, to.pace)
+		}
+		wakeup.Send(s.noting.objects)
+	}
+}
+
+// takeNote encodes the next note for a bucket into room, if one is due.
+func (s *Store) takeNote(room []byte) (*layout.Note, []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.noting.queues.TakeObject(time.Now())
+	if n == nil {
+		return nil, room
+	}
+	return n, n.Encode(room[:0])
+}
+
+// uploadNote makes one attempt. The flush has the same changes, and is repeated.
+func (s *Store) uploadNote(to notePlace, n *layout.Note, body []byte) {
+	size := int64(len(body))
+	ref := layout.Ref{Key: layout.NoteKey(to.prefix, s.cfg.Life, s.cfg.random()), Size: size, Len: size, CRC: crc32.Checksum(body, castagnoli)}
+	ctx, cancel := context.WithTimeout(s.life, noteTimeout)
+	defer cancel()
+	err := to.bucket.Put(ctx, ref.Key, body)
+	if err != nil && to.url != "" {
+		s.reportFastBucket(s.life, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noting.uploaded = append(s.noting.uploaded, noteObject{bucket: to.bucket, key: ref.Key, flush: n.Flush})
+	if err == nil {
+		s.noting.objectBytes.Add(size)
+		n.Uploaded(to.url, ref)
+	} else {
+		s.noting.failed.Add(1)
+		s.noting.queues.Written(n, false)
+	}
+	s.noting.names.Signal()
+}
+
+// nameNotes writes the names of uploaded notes until the store's life ends.
+func (s *Store) nameNotes() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.failed == nil {
+		if written := s.writeNames(); !written {
+			s.noting.names.Wait()
+		}
+	}
+}
+
+// writeNames makes uploaded notes count, if there are any. The caller must hold mu, which is released meanwhile.
+func (s *Store) writeNames() (written bool) {
+	notes := s.noting.queues.TakeNames()
+	if len(notes) == 0 {
+		return false
+	}
+	names, flush := layout.EncodeNames(notes)
+	s.mu.Unlock()
+	stored := s.send(flush, notes[0].Number, names)
+	s.mu.Lock()
+	for _, n := range notes {
+		s.noting.queues.Written(n, stored)
+	}
+	s.noting.wake()
+	return true
+}
+
+func (s *Store) keepDeletingNotes(ctx context.Context) {
+	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
+		if err := s.deleteNotes(ctx); err != nil {
+			s.cfg.Logger.Debug("cannot delete notes. hawser tries again", "error", err)
+		}
+	}
+}
+
+// deleteNotes deletes the objects of notes whose flushes were committed a while ago.
+func (s *Store) deleteNotes(ctx context.Context) error {
+	due := s.dueNotes()
+	deleted, err := s.deleteEach(ctx, len(due), func(ctx context.Context, i int) error { return due[i].bucket.Delete(ctx, due[i].key) })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, o := range due {
+		if !deleted[i] {
+			s.noting.uploaded = append(s.noting.uploaded, o) // it waits again, so that it does not hold up those in the other bucket
+		}
+	}
+	return err
+}
+
+// dueNotes takes the objects that can be deleted now.
+func (s *Store) dueNotes() []noteObject {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := &s.noting
+	n.uploaded = slices.DeleteFunc(n.uploaded, func(o noteObject) bool {
+		replaced := o.flush <= s.sure || plant.On("note-deleted-before-flush")
+		if replaced && len(n.replaced) < replacedMost {
+			o.replaced = time.Now()
+			n.replaced = append(n.replaced, o)
+		}
+		return replaced
+	})
+	count := 0
+	for count < min(len(n.replaced), deleteMost) && time.Since(n.replaced[count].replaced) >= min(noteDelay, s.cfg.DeleteDelay) {
+		count++
+	}
+	due := n.replaced[:count]
+	n.replaced = n.replaced[count:]
+	return due
+}
