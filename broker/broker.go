@@ -379,6 +379,9 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Events:         b.events,
 	}), b.store, b.meta)
 	b.onClose(b.owner.Close)
+	if b.bucket != nil {
+		b.background(b.owner.KeepResting)
+	}
 	b.topics = topics.New(b.topicsEnv())
 	open := b.topics.OpenAll
 	if b.life() != 0 {

@@ -71,16 +71,17 @@ func (b *Broker) openBucket(ctx context.Context) error {
 		return err
 	}
 	cfg := object.Config{
-		Stream:     fmt.Sprint(b.cfg.NodeID),
-		Life:       layout.Life(b.meta.Life()),
-		Interval:   b.values.Millis("hawser.store.flush.interval.ms"),
-		Bytes:      b.values.Int("hawser.store.flush.bytes"),
-		CacheDir:   filepath.Join(b.cfg.Dir, "cache"),
-		CacheMax:   b.values.Int("hawser.store.cache.bytes"),
-		EraseEvery: b.values.Millis("hawser.store.erase.interval.ms"),
-		ScrubEvery: b.values.Millis("hawser.store.scrub.interval.ms"),
-		ScrubRate:  b.values.Int("hawser.store.scrub.bytes.per.second"),
-		Logger:     b.log,
+		Stream:      fmt.Sprint(b.cfg.NodeID),
+		Life:        layout.Life(b.meta.Life()),
+		Interval:    b.values.Millis("hawser.store.flush.interval.ms"),
+		Bytes:       b.values.Int("hawser.store.flush.bytes"),
+		MergeMemory: b.values.Int("hawser.store.merge.memory.bytes"),
+		CacheDir:    filepath.Join(b.cfg.Dir, "cache"),
+		CacheMax:    b.values.Int("hawser.store.cache.bytes"),
+		EraseEvery:  b.values.Millis("hawser.store.erase.interval.ms"),
+		ScrubEvery:  b.values.Millis("hawser.store.scrub.interval.ms"),
+		ScrubRate:   b.values.Int("hawser.store.scrub.bytes.per.second"),
+		Logger:      b.log,
 	}
 	ledger, err := b.openArchive(ctx, &cfg)
 	if err != nil {

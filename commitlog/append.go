@@ -179,6 +179,7 @@ func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config, now time.Time)
 	epoch := l.lastEpoch()
 	l.newEpochs = l.newEpochs[:0]
 	rest := []byte(bs)
+	var last batch.Batch
 	for len(rest) > 0 {
 		b, after, err := batch.Split(rest)
 		if err != nil {
@@ -187,18 +188,19 @@ func (l *Log) appendRun(g *segment, bs batch.Batches, cfg Config, now time.Time)
 		if !st.room(b, cfg, st.created) { // the age was checked before the first
 			break
 		}
-		st.add(b, int64(len(b)), cfg.IndexInterval, x)
+		st.add(b, int64(len(b)), l.spacing(), x)
 		if b.LeaderEpoch() > epoch {
 			epoch = b.LeaderEpoch()
 			l.newEpochs = append(l.newEpochs, kafka.EpochStart{Epoch: epoch, Start: b.BaseOffset()})
 		}
+		last = b
 		rest = after
 	}
 	run := bs[:len(bs)-len(rest)]
 	if err := l.appendTo(g.file.File, run); err != nil {
 		return nil, err
 	}
-	l.publish(g, st, int64(len(run)), now)
+	l.publish(g, st, last, int64(len(run)), now)
 	if st.size-l.writeback >= writebackEvery {
 		g.file.StartWriteback(l.writeback, st.size)
 		l.writeback = st.size
@@ -215,19 +217,23 @@ func (l *Log) appendTo(file store.File, run []byte) error {
 }
 
 // publish shows the written batches to readers.
-func (l *Log) publish(g *segment, st state, bytes int64, now time.Time) {
+func (l *Log) publish(g *segment, st state, last batch.Batch, bytes int64, now time.Time) {
 	change, _ := l.changes()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g.mu.Lock()
 	g.idx.offsets = append(g.idx.offsets, l.scratch.offsets...)
 	g.idx.times = append(g.idx.times, l.scratch.times...)
+	g.idx.addRecent(g.state, l.spacing())
 	g.mu.Unlock()
 	if g.size == 0 {
 		l.noteNew(g) // again, because a sync since its creation has left the empty segment out of the checkpoint
 	}
 	g.state, g.appended = st, now.UnixMilli()
 	l.end = st.next
+	if l.distant {
+		g.lastHeader = append(g.lastHeader[:0], last[:batch.HeaderSize]...)
+	}
 	for _, e := range l.newEpochs {
 		e.Start = max(e.Start, l.start)
 		l.epochs = append(l.epochs, e)

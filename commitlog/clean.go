@@ -147,7 +147,7 @@ func (r *Rewrite) write(b batch.Batch) error {
 	if !r.st.fits(b) || r.st.size+size > maxPosition || b.BaseOffset() < r.st.next {
 		return fmt.Errorf("batch at offset %d does not fit the segment %s", b.BaseOffset(), logName(r.st.base))
 	}
-	r.st.add(b, size, r.log.cfg.Load().IndexInterval, r.idx)
+	r.st.add(b, size, r.log.spacing(), r.idx)
 	r.Written += size
 	r.buf = append(r.buf, b...)
 	if len(r.buf) < cleanBuffer {

@@ -50,6 +50,14 @@ func (l *Log) syncForClose() error {
 	if _, err := l.syncLocked(); err != nil {
 		return err
 	}
+	if err := l.describeAll(); err != nil {
+		return err
+	}
+	return l.dir.Settle()
+}
+
+// describeAll completes the index files and the checkpoint of a log that is synced. It needs syncMu, and no append may run.
+func (l *Log) describeAll() error {
 	l.mu.RLock()
 	segs := l.segs
 	g := l.active()
@@ -68,9 +76,9 @@ func (l *Log) syncForClose() error {
 				}
 			}
 		}
+		if err := l.writeLastHeader(g); err != nil {
+			return err
+		}
 	}
-	if err := l.writeCheckpoint(l.snapshotOf(segs)); err != nil {
-		return err
-	}
-	return l.dir.Settle()
+	return l.writeCheckpoint(l.snapshotOf(segs))
 }

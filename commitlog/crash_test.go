@@ -140,6 +140,9 @@ func (c *crashRun) run(steps int) {
 		c.doing = fmt.Sprintf("step %d", step)
 		c.step()
 		c.allowed = []outcome{c.model.outcome()}
+		if header, all := c.log.LastHeader(), c.model.batches; header != nil && string(header) != string(all[len(all)-1][:batch.HeaderSize]) {
+			c.Fatal(c.doing, "the last header is that of another batch")
+		}
 	}
 }
 
@@ -194,6 +197,10 @@ func (c *crashRun) sync() {
 	case 0:
 		c.doing += " mark"
 		c.must(0, c.log.Mark())
+		if _, distant := c.log.Dir().(store.Distant); distant {
+			_, err := c.log.Rest()
+			c.must(0, err)
+		}
 		return
 	case 1:
 		c.doing += " sync without mark"

@@ -35,6 +35,7 @@ type timeEntry struct {
 type index struct {
 	offsets []offsetEntry
 	times   []timeEntry
+	recent  []offsetEntry // have the first offsets of the latest appends, and are not stored
 }
 
 // indexSums has the number of entries in the index files and their CRC-32C.
@@ -180,7 +181,10 @@ func appendEntries(dir store.Dir, name string, at int64, entries []byte, sure du
 // positionOf returns where to start looking for the batch with this offset: the beginning of a batch at most one index interval and
 // one batch before it.
 func (v *view) positionOf(offset kafka.Offset) int64 {
-	entries := v.offsets
+	return max(v.positionIn(v.offsets, offset), v.positionIn(v.recent, offset))
+}
+
+func (v *view) positionIn(entries []offsetEntry, offset kafka.Offset) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return v.base+kafka.Offset(entries[i].last) > offset })
 	if i == 0 {
 		return 0

@@ -49,8 +49,9 @@ func (c Config) withDefaults() Config {
 // Log is the log of one partition. Only one caller at a time may use Append, Truncate, Reset and other methods that write. Readers
 // can run beside them.
 type Log struct {
-	dir store.Dir // changed by TakeOver, under syncMu, mu and the writer's lock together
-	cfg atomic.Pointer[Config]
+	dir     store.Dir // changed by TakeOver, under syncMu, mu and the writer's lock together
+	cfg     atomic.Pointer[Config]
+	distant bool // dir is a store.Distant
 
 	// syncMu is held by everything that makes data durable or changes the set of files: Sync, SetStart, Truncate, Reset, Close. It
 	// is taken before mu.

@@ -76,7 +76,7 @@ func (m Mending) Do(cfg Config) error {
 	if ck.tail != nil && ck.tail.resume.base < m.base { // none of its bytes was synced
 		return errors.Join((&Log{dir: m.dir}).removeSegment(m.base), m.dir.Settle())
 	}
-	st, err := m.rewrite(ck, cfg.IndexInterval)
+	st, err := m.rewrite(ck, spacing{least: cfg.IndexInterval})
 	if err != nil {
 		return fmt.Errorf("rewrite segment %s: %w", logName(m.base), err)
 	}
@@ -102,7 +102,7 @@ func (m Mending) Do(cfg Config) error {
 }
 
 // rewrite writes the new segment under its temporary name. It adds the epochs that the checkpoint lacks.
-func (m Mending) rewrite(ck *checkpoint, interval int64) (st state, err error) {
+func (m Mending) rewrite(ck *checkpoint, interval spacing) (st state, err error) {
 	old, err := m.dir.Open(logName(m.base))
 	if err != nil {
 		return st, err

@@ -16,7 +16,7 @@ import (
 // is followed by a valid batch is also corruption, unless it has blocks of zeros, which were never written. A segment after one that
 // is not completely synced was not synced itself, and is removed together with a torn end below it.
 func Open(dir store.Dir, cfg Config) (*Log, Recovery, error) {
-	o := opening{Log: &Log{dir: dir}, recovery: Recovery{FormerEnd: kafka.NoOffset}}
+	o := opening{Log: &Log{dir: dir, distant: isDistant(dir)}, recovery: Recovery{FormerEnd: kafka.NoOffset}}
 	o.Configure(cfg)
 	if err := o.run(); err != nil {
 		o.closeFiles()
@@ -93,6 +93,7 @@ func (o *opening) run() error {
 	if err := o.finish(); err != nil {
 		return err
 	}
+	o.readLastHeader()
 	return o.readCleaned()
 }
 

@@ -147,7 +147,7 @@ func (o *opening) resumeFrom(g *segment) {
 // nil at the end of the file.
 func (o *opening) walk(g *segment, f store.File, size int64) (good int64, err error) {
 	s := scanner{file: f, pos: g.size, end: size, chunk: walkChunk}
-	interval := o.cfg.Load().IndexInterval
+	interval := o.spacing()
 	epoch := kafka.NoEpoch
 	for {
 		at := s.pos

@@ -93,7 +93,7 @@ func (e *readError) Unwrap() error { return e.err }
 
 // rescan rebuilds the state and index of a segment from the batches in its first st.size bytes.
 func (l *Log) rescan(f store.File, st state) (state, *index, error) {
-	again, x, interval := newState(st.base, st.created), &index{}, l.cfg.Load().IndexInterval
+	again, x, interval := newState(st.base, st.created), &index{}, l.spacing()
 	s := scanner{file: f, end: st.size, chunk: walkChunk, heads: true}
 	for {
 		b, size, err := s.next()

@@ -40,13 +40,13 @@ func newState(base kafka.Offset, created int64) state {
 }
 
 // add adds the next batch, which has size bytes even if b is only its header. It adds an entry to x if one is due. The rule and the
-// entries are the same as in Kafka (LogSegment.append).
-func (s *state) add(b batch.Batch, size, interval int64, x *index) {
+// entries are the same as in Kafka (LogSegment.append), unless the spacing grows.
+func (s *state) add(b batch.Batch, size int64, interval spacing, x *index) {
 	last := b.LastOffset()
 	if t := b.MaxTimestamp(); t > s.maxTime {
 		s.maxTime, s.maxTimeOffset = t, last
 	}
-	if s.sinceEntry > interval {
+	if s.sinceEntry > interval.at(s.size) {
 		x.offsets = append(x.offsets, offsetEntry{uint32(last - s.base), uint32(s.size)})
 		s.addTime(x)
 		s.sinceEntry = 0
@@ -72,10 +72,11 @@ type segment struct {
 	base kafka.Offset
 	dir  store.Dir // a log that took over another one has files in another directory
 
-	state            // guarded by Log.mu
-	appended   int64 // Unix ms of the last append since the log was opened, 0 if none; guarded by Log.mu
-	syncedSize int64 // bytes that survive a crash; guarded by Log.syncMu
-	uncached   int64 // bytes that KeepCached has processed; guarded by Log.syncMu
+	state             // guarded by Log.mu
+	appended   int64  // Unix ms of the last append since the log was opened, 0 if none; guarded by Log.mu
+	lastHeader []byte // of its last batch in a bucket, nil if unknown; guarded by Log.mu
+	syncedSize int64  // bytes that survive a crash; guarded by Log.syncMu
+	uncached   int64  // bytes that KeepCached has processed; guarded by Log.syncMu
 
 	sealed  atomic.Bool // accepts no more batches
 	durable atomic.Bool // log and index files are also synced, so it can be closed and opened again
@@ -187,6 +188,7 @@ type view struct {
 	state
 	offsets []offsetEntry
 	times   []timeEntry
+	recent  []offsetEntry
 }
 
 // view opens a segment at the state st, which the caller copied under Log.mu. The caller must release view.file.
@@ -202,7 +204,7 @@ func (l *Log) view(g *segment, st state) (view, error) {
 		g.mu.Unlock()
 		return view{}, err
 	}
-	v := view{file: f, state: st, offsets: g.idx.offsets, times: g.idx.times}
+	v := view{file: f, state: st, offsets: g.idx.offsets, times: g.idx.times, recent: g.idx.recent}
 	g.mu.Unlock()
 	l.opened.touch(g)
 	return v, nil

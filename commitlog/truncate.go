@@ -177,7 +177,7 @@ func (l *Log) truncationPoint(segs []*segment, offset kafka.Offset) (i int, at s
 	at = newState(g.base, g.created)
 	s := scanner{file: f, end: g.size, chunk: walkChunk, heads: true}
 	x = &index{}
-	for interval := l.cfg.Load().IndexInterval; ; {
+	for interval := l.spacing(); ; {
 		b, n, err := s.next()
 		if errors.Is(err, io.EOF) {
 			return i, at, x, nil

@@ -295,6 +295,9 @@ func storeKeys() []Key {
 		{Name: "hawser.schema.registry.basic.auth.user.info", Type: Password, Unset: true, Fixed: true, Doc: "USER:PASSWORD for the schema registry."},
 		{Name: "hawser.schema.registry.ssl.truststore.location", Type: String, Unset: true, Fixed: true,
 			Doc: "PEM file with the CA certificates of the schema registry. Unset: the system's CA certificates."},
+		Key{Name: "hawser.store.merge.memory.bytes", Type: Long, Default: "268435456", Fixed: true,
+			Doc: "Memory in bytes for the large objects that a broker makes of small ones. Each 64 MiB allow one more at the same time. Below " +
+				"64 MiB, the objects get smaller, so the index gets larger."}.with(atLeast(8 << 20)),
 		{Name: "hawser.store.passphrase", Type: Password, Unset: true, Fixed: true, Doc: "Text to use instead of the content of hawser.store.key.file."},
 		Key{Name: "hawser.store.scrub.bytes.per.second", Type: Long, Default: "4194304", Fixed: true,
 			Doc: "Speed at which a broker reads its objects in the background to find damage. 'hawser scrub' reads at full speed."}.with(atLeast(64 << 10)),

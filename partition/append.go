@@ -310,6 +310,8 @@ func (p *Partition) write(bs batch.Batches) error {
 	case err == nil:
 		p.virtualEnd = 0
 		p.unsaved += int64(len(bs))
+		p.rest.owed = true
+		p.rest.written = true
 		return nil
 	case errors.Is(err, store.ErrFailed):
 		failed := p.diskError("append to the log", err)

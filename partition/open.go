@@ -141,6 +141,7 @@ func (p *Partition) open() error {
 		return p.lostError("open the log", err)
 	}
 	p.log = log
+	p.rest.owed = !recovery.Clean
 	p.snapshotDue = p.snapshotAfter(0)
 	if recovery.TornBytes > 0 || len(recovery.RebuiltFiles) > 0 {
 		p.owner.cfg.Events.Emit(event.RecoveryFound{

@@ -31,7 +31,7 @@ func delayedCloud(put time.Duration) *storetest.Cloud {
 // meanWait keeps so many batches of 16 KB in flight to one partition, on a fake clock. etcd has no budget to speak of.
 func meanWait(t *testing.T, cfg object.Config, inFlight int) (mean time.Duration, stats object.Stats) {
 	const each = 60
-	bubble.Test(t, func(t *testing.T) {
+	bubble.Alone(t, func(t *testing.T) {
 		cloud := delayedCloud(40 * time.Millisecond)
 		cfg.Stream, cfg.Life, cfg.CacheDir = "1", 1, t.TempDir()
 		cfg.Fast.Connect = func(string) (object.FastBucket, error) { return delayedCloud(5 * time.Millisecond), nil }

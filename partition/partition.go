@@ -71,6 +71,7 @@ type Partition struct {
 	sentBack map[kafka.ProducerID]int32
 	// unsaved is the number of bytes appended since the last snapshot.
 	unsaved int64
+	rest    restState
 	// snapshotDue is the number of these bytes at which the next snapshot is written.
 	snapshotDue int64
 	// at is the id under which the store has the log. replacement is the log of a copy, set while it may be about to replace log. Guarded
@@ -198,6 +199,9 @@ func (p *Partition) LastBatch() (batch.Batch, error) {
 	end := p.log.EndOffset()
 	if end == p.log.StartOffset() {
 		return nil, nil
+	}
+	if header := p.log.LastHeader(); header != nil {
+		return header, nil
 	}
 	return p.HeaderAt(end - 1)
 }

@@ -1,12 +1,14 @@
 package partition
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
@@ -27,6 +29,7 @@ func TestTakeoverReadsLittle(t *testing.T) {
 		{"busy", 4, 120, 500_000, 24 << 20},
 		{"small batches", 4, 200, 50_000, 12 << 20},
 		{"many", 1000, 10, 500, 40 << 20},
+		{"quiet", 100, 10, 5000, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := storetest.NewCloud()
@@ -52,6 +55,15 @@ func TestTakeoverReadsLittle(t *testing.T) {
 				})
 			}
 			producers.Wait()
+			if c.name == "quiet" {
+				eventually.True(t, "all partitions rest", func() bool {
+					b.restQuiet()
+					return !slices.ContainsFunc(b.all(nil), func(p *Partition) bool { return p.rest.owed })
+				})
+				for _, p := range b.all(nil) {
+					b.must(p.log.Settle())
+				}
+			}
 			next := open("2", 2)
 			var requests atomic.Int64
 			cloud.SetFault(func(string, string) storetest.Fault {
@@ -72,6 +84,9 @@ func TestTakeoverReadsLittle(t *testing.T) {
 			b.store = next
 			b.open()
 			cloud.SetFault(nil)
+			if last, err := b.p(0).LastBatch(); err != nil || last.BaseSequence() != int32(c.batches-1) || len(b.p(0).Producers()) != 1 {
+				t.Fatalf("the last batch is %v, and the producers are %v: %v", last, b.p(0).Producers(), err)
+			}
 			stats := next.Stats()
 			t.Logf("adopted in %v, served in %v; %d requests, %.1f MiB read", adopted, time.Since(begun), requests.Load(), float64(stats.ReadBytes)/(1<<20))
 			if stats.ReadBytes > c.most {

@@ -118,7 +118,7 @@ func (c Config) Limit(sortAbove, sweepMost int64) Config {
 }
 
 // Sort sorts all objects that are scattered.
-func (s *Store) Sort(ctx context.Context) error {
+func (s *Store) Sort(ctx context.Context, to layout.Level) error {
 	s.cfg.sortAbove = 0
-	return s.sort(ctx)
+	return s.sort(ctx, to)
 }

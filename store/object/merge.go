@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,33 +13,89 @@ import (
 	"github.com/hawserio/hawser/store/object/layout"
 )
 
-// merge copies the used bytes of many objects into one. pick selects the objects.
-func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.ObjectID) error {
-	if _, durable := s.Changes(); durable < s.upkeep.merged {
-		return nil // kept does not have the last merge yet, so the same objects would be copied again
+// runPlan describes an object that a merge or a sort will write.
+type runPlan struct {
+	level   layout.Level
+	moves   []layout.Move
+	size    int64 // 0 if there is nothing to write
+	sources map[layout.ObjectID]layout.Object
+}
+
+func (s *Store) planRun(level layout.Level, plan func(*layout.Tree) ([]layout.Move, int64)) runPlan {
+	s.lockKept()
+	defer s.keptMu.Unlock()
+	r := runPlan{level: level, sources: map[layout.ObjectID]layout.Object{}}
+	r.moves, r.size = plan(s.kept)
+	for _, m := range r.moves {
+		r.sources[m.From] = *s.kept.Object(m.From)
 	}
-	written, err := s.writeRun(ctx, layout.RunKey, func(t *layout.Tree) ([]layout.Move, int64) {
+	return r
+}
+
+func (s *Store) planMerge(pick func(*layout.Tree) []layout.ObjectID) runPlan {
+	return s.planRun(0, func(t *layout.Tree) ([]layout.Move, int64) {
 		if picked := pick(t); picked != nil {
 			return t.Copies(picked, 0)
 		}
 		return nil, 0
 	})
+}
+
+// merge copies the used bytes of many objects into one. pick selects the objects.
+func (s *Store) merge(ctx context.Context, pick func(*layout.Tree) []layout.ObjectID) error {
+	if _, durable := s.Changes(); durable < s.upkeep.merged {
+		return nil // kept does not have the last merge yet, so the same objects would be copied again
+	}
+	written, err := s.writeRuns(ctx, 1, func() runPlan { return s.planMerge(pick) })
 	if written {
 		s.upkeep.merged, _ = s.Changes()
 	}
 	return err
 }
 
-func (s *Store) keepSorting(ctx context.Context) {
+// mergesInRound limits the merges that wait for one commit.
+const mergesInRound = 64
+
+// keepMerging pauses after each round, so objects that cannot be replaced yet are not copied without end.
+func (s *Store) keepMerging(ctx context.Context) {
 	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
-		s.report(ctx, "sort objects", s.sort(ctx))
+		s.report(ctx, "merge objects", s.mergeRound(ctx))
+	}
+}
+
+// mergeRound writes the merges that are due, and those that become due meanwhile.
+func (s *Store) mergeRound(ctx context.Context) error {
+	var reserved []layout.ObjectID
+	defer func() {
+		s.lockKept()
+		defer s.keptMu.Unlock()
+		s.kept.Reserve(reserved, false)
+	}()
+	written, err := s.writeRuns(ctx, mergesInRound, func() runPlan {
+		return s.planMerge(func(t *layout.Tree) []layout.ObjectID {
+			picked := t.PlanMerge()
+			t.Reserve(picked, true)
+			reserved = append(reserved, picked...)
+			return picked
+		})
+	})
+	if !written {
+		return err
+	}
+	return cmp.Or(err, s.commitAll(ctx)) // the next plan must see the new places
+}
+
+// keepSorting runs once for each level, because a second sort takes as long as dozens of first ones.
+func (s *Store) keepSorting(ctx context.Context, to layout.Level) {
+	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
+		s.report(ctx, fmt.Sprintf("sort objects (level %d)", to), s.sort(ctx, to))
 	}
 }
 
 // sort rewrites objects that have parts of many files, if the tree has too many such parts.
-func (s *Store) sort(ctx context.Context) (err error) {
+func (s *Store) sort(ctx context.Context, to layout.Level) error {
 	s.lockKept()
-	plan := s.kept.PlanSort(s.cfg.sortAbove)
+	plan := s.kept.PlanSort(to, s.cfg.sortAbove)
 	s.keptMu.Unlock()
 	if plan == nil {
 		return nil
@@ -47,36 +105,53 @@ func (s *Store) sort(ctx context.Context) (err error) {
 		defer s.keptMu.Unlock()
 		s.kept.EndSort(plan)
 	}()
-	for more := true; more && err == nil; {
-		more, err = s.writeRun(ctx, layout.SortedKey, func(t *layout.Tree) ([]layout.Move, int64) { return t.NextRun(plan) })
-	}
+	_, err := s.writeRuns(ctx, math.MaxInt, func() runPlan {
+		return s.planRun(to, func(t *layout.Tree) ([]layout.Move, int64) { return t.NextRun(plan) })
+	})
 	return cmp.Or(err, s.commitAll(ctx)) // the next plan must see the new places
 }
 
-// writeRun uploads the object that plan describes, if any, and makes the files use it.
-func (s *Store) writeRun(ctx context.Context, name func(layout.Life, string) string, plan func(*layout.Tree) ([]layout.Move, int64)) (bool, error) {
-	s.lockKept()
-	moves, size := plan(s.kept)
-	sources := map[layout.ObjectID]layout.Object{}
-	for _, m := range moves {
-		sources[m.From] = *s.kept.Object(m.From)
+// writeRuns writes the objects that next plans, until it has no more, or one fails. It writes as many at once as Config.MergeMemory allows.
+func (s *Store) writeRuns(ctx context.Context, most int, next func() runPlan) (written bool, _ error) {
+	var some atomic.Bool
+	g, running := errgroup.WithContext(ctx)
+	g.SetLimit(min(uploadsAtOnce, s.cfg.atOnce))
+	for range most {
+		r := next()
+		if r.size == 0 {
+			break
+		}
+		memory := min(r.size, s.cfg.MergeMemory) // a single extent or object can be larger
+		if err := s.mergeMemory.Acquire(running, memory); err != nil {
+			break
+		}
+		g.Go(func() error {
+			defer s.mergeMemory.Release(memory)
+			err := s.writeRun(ctx, r)
+			if err == nil {
+				some.Store(true)
+			}
+			return err
+		})
 	}
-	s.keptMu.Unlock()
-	if size == 0 {
-		return false, nil
+	err := cmp.Or(g.Wait(), ctx.Err())
+	return some.Load(), err
+}
+
+// writeRun uploads an object, and makes the files use it.
+func (s *Store) writeRun(ctx context.Context, r runPlan) error {
+	body := make([]byte, r.size, r.size+layout.FooterBytes(r.size))
+	if err := s.gather(ctx, r.sources, r.moves, body); err != nil {
+		return fmt.Errorf("read what is to be merged: %w", err)
 	}
-	body := make([]byte, size, size+layout.FooterBytes(size))
-	if err := s.gather(ctx, sources, moves, body); err != nil {
-		return false, fmt.Errorf("read what is to be merged: %w", err)
-	}
-	key := name(s.cfg.Life, s.cfg.name())
-	body = layout.AppendFooter(key, body, size)
+	key := r.level.Key(s.cfg.Life, s.cfg.name())
+	body = layout.AppendFooter(key, body, r.size)
 	if err := s.put(ctx, key, body); err != nil {
 		s.upkeep.drop(key) // it may exist
-		return false, err
+		return err
 	}
-	layout.SortMoves(moves)
-	return true, s.recordMoves(key, int64(len(body)), moves)
+	layout.SortMoves(r.moves)
+	return s.recordMoves(key, int64(len(body)), r.moves)
 }
 
 // gather copies the bytes of moves into body. It reads each block once and checks it, because the copy replaces the originals.
@@ -93,7 +168,7 @@ func (s *Store) gather(ctx context.Context, sources map[layout.ObjectID]layout.O
 		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce))
+	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce, 1+int(s.cfg.MergeMemory/(8*blockBytes))))
 	for _, id := range blocks {
 		g.Go(func() error {
 			if ctx.Err() != nil {

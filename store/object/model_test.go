@@ -473,7 +473,7 @@ func (m *model) upkeep(n *node) {
 	case 0:
 		err = n.st.WriteImage(ctx)
 	case 1:
-		err = n.st.Sort(ctx)
+		err = n.st.Sort(ctx, 1+layout.Level(m.now%2))
 	case 2:
 		err = n.st.Merge(ctx, func(t *layout.Tree) (some []layout.ObjectID) {
 			for id := layout.ObjectID(1); id < t.NextObject; id++ {

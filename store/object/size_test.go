@@ -96,9 +96,9 @@ func syntheticTree(t *testing.T, ids []kafka.PartitionID, bytes int64) *layout.T
 		if run%64 != 63 {
 			continue
 		}
-		for plan := tree.PlanSort(layout.SortAbove); plan != nil; plan = tree.PlanSort(layout.SortAbove) {
+		for plan := tree.PlanSort(1, layout.SortAbove); plan != nil; plan = tree.PlanSort(1, layout.SortAbove) {
 			for moves, size := tree.NextRun(plan); size > 0; moves, size = tree.NextRun(plan) {
-				to := add(layout.SortedKey, size)
+				to := add(layout.Level(1).Key, size)
 				for i := range moves {
 					moves[i].To = to
 				}

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/store"
@@ -27,8 +29,10 @@ type Config struct {
 	Interval time.Duration // the minimum time between two flushes: 250 ms
 	Bytes    int64         // a larger flush is uploaded immediately: 8 MiB
 	Memory   int64         // writes wait if more bytes than this are not uploaded yet: 128 MiB
-	CacheDir string
-	CacheMax int64 // the maximum size of the cache in bytes: 10 GiB
+	// MergeMemory limits the bytes of the objects that merges and sorts write at the same time: 256 MiB.
+	MergeMemory int64
+	CacheDir    string
+	CacheMax    int64 // the maximum size of the cache in bytes: 10 GiB
 	// CacheRoom returns how many more bytes the cache may use on its disk, which can be negative. If it is nil, the cache may fill the disk.
 	CacheRoom func() int64
 	// LedgerTroubles lists requests of the ledger that currently fail. It can be nil.
@@ -70,6 +74,7 @@ func (c Config) withDefaults() Config {
 	c.Interval = orElse(c.Interval, 250*time.Millisecond)
 	c.Bytes = orElse(c.Bytes, 8<<20)
 	c.Memory = max(orElse(c.Memory, 128<<20), 2*c.Bytes)
+	c.MergeMemory = orElse(c.MergeMemory, 4*layout.RunBytes)
 	c.CacheMax = orElse(c.CacheMax, 10<<30)
 	c.DeleteDelay = orElse(c.DeleteDelay, 10*time.Minute)
 	c.ImageFlushes = orElse(c.ImageFlushes, 512)
@@ -132,6 +137,7 @@ type Store struct {
 	wake              chan struct{} // holds a value when the current flush may be due
 	queue             chan *flush   // closed flushes, in order
 	upkeep            upkeep
+	mergeMemory       *semaphore.Weighted
 	repairs           repairs
 	scrubbing         scrubbing
 	fast              fastBucket
@@ -197,7 +203,7 @@ func Open(ctx context.Context, cfg Config, bucket Bucket, ledger Ledger) (*Store
 		cfg: cfg, writer: layout.Writer{Stream: cfg.Stream, Life: cfg.Life}, pace: layout.Pace{Interval: cfg.Interval, Bytes: cfg.Bytes, Rest: restTime}, bucket: bucket, ledger: ledger,
 		slots: make(chan struct{}, uploadsAtOnce), wake: make(chan struct{}, 1), queue: make(chan *flush, uploadsAtOnce),
 		bodies: map[layout.ObjectID]*flush{}, changed: map[kafka.PartitionID]uint64{},
-		handed: map[kafka.PartitionID]string{},
+		handed: map[kafka.PartitionID]string{}, mergeMemory: semaphore.NewWeighted(cfg.MergeMemory),
 	}
 	s.Files, s.scrubbing.asked = NewFiles(s), make(chan struct{}, 1)
 	s.moved, s.noting.work, s.noting.durable = sync.NewCond(&s.mu), sync.NewCond(&s.mu), sync.NewCond(&s.mu)
@@ -236,8 +242,11 @@ func (s *Store) start() {
 	keeping, stop := context.WithCancel(s.life)
 	var loops sync.WaitGroup
 	s.stopUpkeep = func() { stop(); loops.Wait() }
-	for _, loop := range []func(context.Context){s.keepUp, s.keepSorting, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
+	for _, loop := range []func(context.Context){s.keepUp, s.keepMerging, s.keepDeleting, s.keepSweeping, s.keepRepairing, s.keepScrubbing} {
 		loops.Go(func() { loop(keeping) })
+	}
+	for below := range layout.LastLevel {
+		loops.Go(func() { s.keepSorting(keeping, below+1) })
 	}
 	if s.cfg.FastAcks {
 		s.work.Go(s.uploadNotes)
@@ -270,6 +279,8 @@ func (s *Store) load(ctx context.Context) error {
 	if s.kept, err = layout.DecodeTree(image); err != nil {
 		return err
 	}
+	s.kept.ShareBytes(s.live)
+	s.kept.RunLimit = min(layout.RunBytes, s.cfg.MergeMemory)
 	ref, err := s.putImage(ctx, 0, image)
 	if err != nil {
 		return err

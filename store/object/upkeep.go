@@ -53,7 +53,7 @@ func (u *upkeep) drop(keys ...string) {
 	}
 }
 
-// keepUp writes images, merges small objects and forgets unused ones.
+// keepUp writes images, erases deleted records and forgets unused objects.
 func (s *Store) keepUp(ctx context.Context) {
 	ticker := time.NewTicker(s.cfg.UpkeepInterval)
 	defer ticker.Stop()
@@ -73,7 +73,6 @@ func (s *Store) keepUp(ctx context.Context) {
 			}
 			s.report(ctx, "write an image of the store", err)
 		}
-		s.report(ctx, "merge objects", s.merge(ctx, (*layout.Tree).PlanMerge))
 		s.report(ctx, "erase deleted records", s.erase(ctx, &erased))
 		s.forgetUnused()
 		s.dropSpares()

@@ -69,7 +69,8 @@ func TestBacklog(t *testing.T) {
 // garbage has doubled the heap.
 func limitedRun(t *testing.T, source *kafkaBroker, what copied) result {
 	t.Setenv("GOGC", "10")
-	return bucketRun(t, hawserBinary(t), source, what, "hawser.link.memory.bytes=16777216", "hawser.unsynced.max.bytes=16777216", "hawser.sync.bytes=8388608")
+	return bucketRun(t, hawserBinary(t), source, what, "hawser.link.memory.bytes=16777216", "hawser.unsynced.max.bytes=16777216", "hawser.sync.bytes=8388608",
+		"hawser.store.merge.memory.bytes=16777216")
 }
 
 // backlogCloud starts an empty bucket, with the delays of a cloud if HAWSER_BENCH_SLOW_BUCKET is set.

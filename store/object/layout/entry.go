@@ -46,6 +46,7 @@ type Entry struct {
 	Inline   []byte
 	Moves    []Move // sorted by Node
 	Listings []Listing
+	tail     []byte // of the file after an OpNear, so that all trees that apply the entry share it. This is not stored
 }
 
 // Listing is a directory with its files.

@@ -27,6 +27,6 @@ func (t *Tree) PlanErase(list []ObjectID) (now, later []ObjectID) {
 	if len(list) == 0 {
 		return nil, nil
 	}
-	n := max(len(t.oldest(list)), 1)
+	n := len(t.oldest(list))
 	return list[:n], list[n:]
 }

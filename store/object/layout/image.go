@@ -141,6 +141,17 @@ func (r *reader) files() map[string]*Node {
 	return files
 }
 
+// ShareBytes lets a copy of a tree use the same memory for keys and small files, which never change.
+func (t *Tree) ShareBytes(original *Tree) {
+	for id, n := range t.nodes {
+		n.Inline = original.nodes[id].Inline
+		n.Tail = original.nodes[id].Tail
+	}
+	for id, o := range t.objects {
+		o.Key = original.objects[id].Key
+	}
+}
+
 // Replay makes the changes of a flush that was committed as ref.
 func (t *Tree) Replay(f *Flush, ref Ref) error {
 	t.AddObject(f.Object, ref.Key, ref.Size)

@@ -25,8 +25,8 @@ func (t *Tree) PlanMerge() []ObjectID {
 	var sparseLive int64
 	for id, o := range t.objects {
 		switch {
-		case o.Live == 0 || o.Size == 0 || o.damaged || o.sorting || o.readsWell():
-		case o.Live < RunBytes/2 && o.Size < RunBytes:
+		case o.Live == 0 || o.Size == 0 || o.damaged || o.reserved || o.readsWell():
+		case o.Live < t.RunLimit/2 && o.Size < t.RunLimit:
 			class := 0
 			for size := o.Live; size > 256<<10; size /= 8 {
 				class++
@@ -38,15 +38,24 @@ func (t *Tree) PlanMerge() []ObjectID {
 	}
 	for class := range 4 {
 		list := classes[class]
-		if len(list) < mergeAtOnce && t.live(list) < RunBytes {
+		if len(list) < mergeAtOnce && t.live(list) < t.RunLimit {
 			continue
 		}
 		return t.oldest(list)
 	}
-	if sparseLive >= RunBytes/2 {
+	if sparseLive >= t.RunLimit/2 {
 		return t.oldest(sparse)
 	}
 	return nil
+}
+
+// Reserve keeps objects out of other plans, or ends that.
+func (t *Tree) Reserve(objects []ObjectID, reserved bool) {
+	for _, id := range objects {
+		if o := t.objects[id]; o != nil {
+			o.reserved = reserved
+		}
+	}
 }
 
 // readsWell reports whether a merge would gain too little to upload the bytes a second time.
@@ -68,8 +77,8 @@ func (t *Tree) oldest(list []ObjectID) []ObjectID {
 	var sum int64
 	for i, id := range list {
 		sum += t.objects[id].Live
-		if sum > RunBytes || i >= mergeMost {
-			return list[:i]
+		if sum > t.RunLimit || i >= mergeMost {
+			return list[:max(i, 1)]
 		}
 	}
 	return list

@@ -17,17 +17,34 @@ const (
 	// A sort takes sortPerDir bytes for each directory, and at least sortLeast.
 	sortPerDir = 16 << 20
 	sortLeast  = 2 << 30
-	// sortedPrefix begins the name of a run that a sort has written. Such a run is never sorted again, whichever journal has it.
-	sortedPrefix = "sorted-"
 )
 
-// SortedKey names an object that a sort has written.
-func SortedKey(life Life, random string) string { return RunKey(life, sortedPrefix+random) }
+// Level is how often the bytes of an object were sorted. With thousands of partitions, the first sort has only a few batches of each, so a
+// second one joins the results of many.
+type Level int
+
+// LastLevel is never sorted again.
+const LastLevel Level = 2
+
+// levelPrefixes begin the names of runs, so that every journal knows their level. Versions with only one sort leave both kinds alone.
+var levelPrefixes = [LastLevel + 1]string{"", "sorted-", "sorted-again-"}
+
+// Key names a run of this level.
+func (l Level) Key(life Life, random string) string { return RunKey(life, levelPrefixes[l]+random) }
+
+func (o *Object) level() Level {
+	name := o.Key[strings.LastIndexByte(o.Key, '/')+1:]
+	level := LastLevel
+	for !strings.HasPrefix(name, levelPrefixes[level]) {
+		level--
+	}
+	return level
+}
 
 func (o *Object) weight() int64 { return o.extents + objectWeight }
 
 func (o *Object) isScattered() bool {
-	return o.Live > 0 && o.Size > 0 && !o.damaged && o.Live/o.weight() < denseBytes && !strings.Contains(o.Key, "/"+sortedPrefix)
+	return o.Live > 0 && o.Size > 0 && !o.damaged && !o.reserved && o.Live/o.weight() < denseBytes
 }
 
 // Sort is a plan to copy the used bytes of some objects into runs, in the order of their files.
@@ -36,13 +53,14 @@ type Sort struct {
 	moves   []Move // that are left
 }
 
-// PlanSort returns nil unless the scattered objects weigh more than the budget. It takes the newest ones, because retention deletes the others
-// first. Merges leave them alone until EndSort.
-func (t *Tree) PlanSort(budget int64) *Sort {
+// PlanSort returns nil unless the scattered objects of the level below to weigh more than the budget, or twice that for a second sort. It
+// takes the newest ones, because retention deletes the others first. Merges leave them alone until EndSort.
+func (t *Tree) PlanSort(to Level, budget int64) *Sort {
+	budget *= int64(to)
 	var scattered []ObjectID
 	var weight int64
 	for id, o := range t.objects {
-		if o.isScattered() {
+		if o.isScattered() && o.level() == to-1 {
 			scattered, weight = append(scattered, id), weight+o.weight()
 		}
 	}
@@ -53,7 +71,7 @@ func (t *Tree) PlanSort(budget int64) *Sort {
 	s, bytes := new(Sort), max(sortLeast, sortPerDir*int64(len(t.dirs)))
 	for _, id := range slices.Backward(scattered) {
 		o := t.objects[id]
-		s.objects, o.sorting = append(s.objects, id), true
+		s.objects, o.reserved = append(s.objects, id), true
 		bytes, budget = bytes-o.Live, budget-o.weight()
 		if bytes <= 0 || budget <= 0 {
 			break
@@ -65,7 +83,7 @@ func (t *Tree) PlanSort(budget int64) *Sort {
 
 // NextRun returns the copies for the next object of a sort, and its size, which is 0 at the end. It leaves out files and objects that are gone.
 func (t *Tree) NextRun(s *Sort) (moves []Move, size int64) {
-	for ; len(s.moves) > 0 && (size == 0 || size+s.moves[0].Len <= RunBytes); s.moves = s.moves[1:] {
+	for ; len(s.moves) > 0 && (size == 0 || size+s.moves[0].Len <= t.RunLimit); s.moves = s.moves[1:] {
 		m := s.moves[0]
 		if o := t.objects[m.From]; o != nil && o.Live > 0 && !o.damaged && t.nodes[m.Node] != nil {
 			m.ToAt = size
@@ -76,10 +94,4 @@ func (t *Tree) NextRun(s *Sort) (moves []Move, size int64) {
 }
 
 // EndSort lets merges take what a sort has left.
-func (t *Tree) EndSort(s *Sort) {
-	for _, id := range s.objects {
-		if o := t.objects[id]; o != nil {
-			o.sorting = false
-		}
-	}
-}
+func (t *Tree) EndSort(s *Sort) { t.Reserve(s.objects, false) }

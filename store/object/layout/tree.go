@@ -4,6 +4,7 @@
 package layout
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -82,13 +83,13 @@ func (n *Node) Find(from, to int64) []Extent {
 
 // Object is an object that holds bytes of files.
 type Object struct {
-	Key     string
-	Size    int64 // in bytes; 0 while it is being written
-	Live    int64 // bytes of it that files consist of; shared bytes count for each file
-	long    int64 // the part of Live that is in extents of at least LongExtent
-	extents int64 // that lie in it
-	damaged bool  // it cannot be merged. This is not stored
-	sorting bool  // a sort is about to replace it. This is not stored
+	Key      string
+	Size     int64 // in bytes; 0 while it is being written
+	Live     int64 // bytes of it that files consist of; shared bytes count for each file
+	long     int64 // the part of Live that is in extents of at least LongExtent
+	extents  int64 // that lie in it
+	damaged  bool  // it cannot be merged. This is not stored
+	reserved bool  // a merge or a sort is about to replace it. This is not stored
 	// Shared says that another journal may refer to the object, too. It is not stored: a later life takes every object for shared.
 	Shared bool
 }
@@ -103,13 +104,15 @@ type Tree struct {
 	// NextNode and NextObject are the next free numbers.
 	NextNode   NodeID
 	NextObject ObjectID
+	// RunLimit is the size of the objects that merges and sorts plan, in bytes. It is not stored.
+	RunLimit int64
 }
 
 // NewTree is an empty tree.
 func NewTree() *Tree {
 	return &Tree{
 		dirs: map[kafka.PartitionID]map[string]*Node{}, aside: map[string]map[string]*Node{},
-		nodes: map[NodeID]*Node{}, objects: map[ObjectID]*Object{}, NextNode: 1, NextObject: 1,
+		nodes: map[NodeID]*Node{}, objects: map[ObjectID]*Object{}, NextNode: 1, NextObject: 1, RunLimit: RunBytes,
 	}
 }
 
@@ -228,7 +231,10 @@ func (t *Tree) Apply(e *Entry, object ObjectID) error {
 // extend adds what an entry says to a file.
 func (t *Tree) extend(n *Node, e *Entry, object ObjectID) {
 	if e.Op == OpNear {
-		n.Tail = append(n.Tail[:len(n.Tail):len(n.Tail)], e.Inline...) // readers may have the old one
+		if len(e.tail) != len(n.Tail)+len(e.Inline) || !bytes.HasPrefix(e.tail, n.Tail) {
+			e.tail = slices.Concat(n.Tail, e.Inline) // readers may have the old one
+		}
+		n.Tail = e.tail
 		return
 	}
 	if e.Op == OpSpill {
@@ -349,8 +355,16 @@ func join(list []Extent, e Extent) []Extent {
 			return list
 		}
 	}
+	if len(list) == cap(list) {
+		list = withRoom(list)
+	}
 	return append(list, e)
 }
+
+// withRoom copies a list, with room for a few more extents. append would double it, and extents take most of a tree's memory.
+func withRoom(list []Extent) []Extent { return append(make([]Extent, 0, roomFor(len(list))), list...) }
+
+func roomFor(extents int) int { return extents + extents/4 + 1 }
 
 // prefix makes a new file of the first bytes of another.
 func (t *Tree) prefix(dir map[string]*Node, e *Entry) error {
@@ -395,8 +409,12 @@ func (t *Tree) moveNode(n *Node, moves []Move) {
 	// A file can have many thousands of extents, and the whole store waits.
 	byPlace := func(a, b Move) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.At, b.At)) }
 	moves = slices.SortedFunc(slices.Values(moves), byPlace)
-	moved := make([]Extent, 0, len(n.Extents))
-	for _, x := range n.Extents {
+	first := slices.IndexFunc(n.Extents, func(x Extent) bool { return moves[0].From <= x.Object && x.Object <= moves[len(moves)-1].From })
+	if first < 0 {
+		return
+	}
+	moved := n.Extents[:first] // in place, because the list only gets shorter
+	for _, x := range n.Extents[first:] {
 		i, found := slices.BinarySearchFunc(moves, Move{From: x.Object, At: x.At}, byPlace)
 		if !found {
 			i = max(i-1, 0)
@@ -407,6 +425,9 @@ func (t *Tree) moveNode(n *Node, moves []Move) {
 			t.count(x, 1)
 		}
 		moved = t.joinCounted(moved, x)
+	}
+	if cap(moved) > roomFor(len(moved))+8 {
+		moved = withRoom(moved)
 	}
 	n.Extents = moved
 }
