@@ -208,6 +208,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not acknowledge from etcd ({{ $labels.reason }})'
           description: Producers wait for the bucket, so those with default settings are much slower. The broker's log says what to do.
+      - alert: HawserFastBucketFailing
+        expr: hawser_fast_acks_bucket_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use its fast bucket'
+          description: Acknowledgements above etcd's budget take longer and cost more. The broker's log has the error.
       - alert: HawserRestoreUnconfirmed
         expr: hawser_restore_unconfirmed > 0
         for: 15m

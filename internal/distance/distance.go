@@ -30,6 +30,7 @@ type Line struct {
 	conns    atomic.Int64 // open now
 	most     atomic.Int64 // open at once
 	trips    atomic.Int64
+	bytes    atomic.Int64
 
 	mu     sync.Mutex // guards open
 	open   map[net.Conn]bool
@@ -74,6 +75,9 @@ func (l *Line) Most() int { return int(l.most.Load()) }
 
 // Trips is how often a client has sent something after it had got a response, on all connections together.
 func (l *Line) Trips() int { return int(l.trips.Load()) }
+
+// Bytes is how many bytes it has carried, in both directions.
+func (l *Line) Bytes() int64 { return l.bytes.Load() }
 
 // Open is how many connections are open.
 func (l *Line) Open() int { return int(l.conns.Load()) }
@@ -179,6 +183,7 @@ func (l *Line) carry(to, from net.Conn, leaves, arrives func()) {
 		trip := time.Duration(l.trip.Load())
 		if n > 0 && !(l.drops.Load() && n > fullSize) {
 			leaves()
+			l.bytes.Add(int64(n))
 			now := time.Now()
 			if now.Sub(last) > trip+idle {
 				window = segment

@@ -16,7 +16,7 @@ const (
 	// fastNotePace is the time between two notes in a fast bucket, and notePace that in the bucket of the store, where a request costs more and
 	// takes longer anyway. A note that is half full is followed at once.
 	fastNotePace = 4 * time.Millisecond
-	notePace     = 15 * time.Millisecond
+	notePace     = 10 * time.Millisecond
 	// noteDelay is how long the object of a note outlasts its flush, for a backup that has just read its name.
 	noteDelay = time.Minute
 	// replacedMost limits the notes that wait for their deletion. The others stay until this life has ended.

@@ -41,6 +41,7 @@ type place struct {
 	within  []string // the command that runs it there, empty for none
 	dialer  func(ctx context.Context, network, address string) (net.Conn, error)
 	line    *distance.Line // through which clients reach it; nil for none
+	more    string         // further lines of its properties
 }
 
 // here has buffers that do not hold up a reader on the same machine.
@@ -83,7 +84,7 @@ auto.create.topics.enable=false
 log.segment.delete.delay.ms=1000
 socket.send.buffer.bytes=%[5]d
 socket.receive.buffer.bytes=%[5]d
-`, ports[0], ports[1], filepath.Join(dir, "data"), at.host, at.buffers, advertised)
+`, ports[0], ports[1], filepath.Join(dir, "data"), at.host, at.buffers, advertised) + at.more
 	properties := filepath.Join(dir, "server.properties")
 	if err := os.WriteFile(properties, []byte(text), 0o644); err != nil {
 		t.Fatal(err)

@@ -27,24 +27,29 @@ const fastAcks = "hawser.store.fast.acks.enable=true"
 
 // slowed puts a proxy before the bucket that takes 40 ms for a PUT and 25 ms for other requests, as a cloud does. It counts the uploads of records.
 func (c *cloud) slowed(t *testing.T) *atomic.Int64 {
-	uploads, to := new(atomic.Int64), &url.URL{Scheme: "http", Host: c.s3}
-	proxy := &httputil.ReverseProxy{Transport: &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true},
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(to)
-			r.Out.Host = r.In.Host // it is signed
-			delay := 25 * time.Millisecond
-			if r.In.Method == http.MethodPut {
-				delay = 40 * time.Millisecond
-			}
-			if r.In.Method == http.MethodPut && strings.Contains(r.In.URL.Path, "/wal/") {
-				uploads.Add(1)
-			}
-			time.Sleep(delay)
-		}}
-	server := httptest.NewServer(proxy)
-	t.Cleanup(server.Close)
-	c.s3 = server.Listener.Addr().String()
+	uploads := new(atomic.Int64)
+	c.s3 = delayed(t, c.s3, func(r *http.Request) time.Duration {
+		if r.Method != http.MethodPut {
+			return 25 * time.Millisecond
+		}
+		if strings.Contains(r.URL.Path, "/wal/") {
+			uploads.Add(1)
+		}
+		return 40 * time.Millisecond
+	})
 	return uploads
+}
+
+// delayed returns the address of a proxy that holds up the requests to an S3 server.
+func delayed(t *testing.T, s3 string, delay func(*http.Request) time.Duration) string {
+	server := httptest.NewServer(&httputil.ReverseProxy{Transport: &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true},
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(&url.URL{Scheme: "http", Host: s3})
+			r.Out.Host = r.In.Host // it is signed
+			time.Sleep(delay(r.In))
+		}})
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
 }
 
 // TestDefaults measures Java clients with default settings on three brokers: of Kafka, of hawser with fast acknowledgements, and without them.

@@ -76,7 +76,7 @@ func (h *hawser) profile(t *testing.T, file string) {
 		t.Error(err)
 		return
 	}
-	rs, err := http.Get(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", at.Host, profileFor))
+	rs, err := http.Get(fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", at.Host, envInt(t, "HAWSER_BENCH_PROFILE_SECONDS", profileFor)))
 	if err != nil {
 		t.Error(err)
 		return

@@ -29,6 +29,7 @@ type chaos struct {
 	brokers []*Hawser
 	etcd    []*process
 	bucket  *Proxy
+	fast    *Proxy  // before the fast bucket of the first broker
 	all     *Hawser // the first broker, with the Kafka addresses of all
 }
 
@@ -66,11 +67,20 @@ func startChaos(t *testing.T, server *bucketServer, brokers int, seed uint64) *c
 	t.Helper()
 	addresses, etcd := startEtcds(t, 3)
 	c := &chaos{T: t, rng: rand.New(rand.NewPCG(seed, 1)), etcd: etcd, bucket: NewProxy(t, strings.TrimPrefix(server.URL, "http://"))}
+	c.fast = NewProxy(t, strings.TrimPrefix(server.URL, "http://"))
 	for id := range brokers {
-		c.brokers = append(c.brokers, newHawser(t, nil, "--node-id", fmt.Sprint(id+1), "--set", "hawser.metadata.endpoints="+addresses,
-			"--set", fmt.Sprint("hawser.store.fast.acks.enable=", id != 2), // brokers without them must read notes too
-			"--set", "hawser.store.flush.interval.ms=20", "--set", "offsets.topic.num.partitions=6", "--set", "transaction.state.log.num.partitions=6",
-			"--store", server.behind("http://"+c.bucket.Addr()).store("chaos")))
+		args := []string{"--node-id", fmt.Sprint(id + 1), "--set", "hawser.metadata.endpoints=" + addresses,
+			"--set", "offsets.topic.num.partitions=6", "--set", "transaction.state.log.num.partitions=6",
+			"--store", server.behind("http://" + c.bucket.Addr()).store("chaos")}
+		if id == 2 { // brokers without fast acknowledgements must read notes too
+			args = append(args, "--set", "hawser.store.flush.interval.ms=20")
+		} else {
+			args = append(args, "--set", fastAcks, "--set", leastBudget, "--set", "hawser.store.flush.interval.ms=100")
+		}
+		if id == 0 {
+			args = append(args, "--set", fastBucket+server.behind("http://"+c.fast.Addr()).store("fast"))
+		}
+		c.brokers = append(c.brokers, newHawser(t, nil, args...))
 	}
 	var bootstrap []string
 	for _, h := range c.brokers {
@@ -128,7 +138,7 @@ func (c *chaos) seconds(least, most int) time.Duration {
 }
 
 // faultsPerRound is the number of cases in fail. Kills and moves count twice.
-const faultsPerRound = 11
+const faultsPerRound = 13
 
 // nextFault deals each fault once in a round. A round begins with a kill, so that the shortest run has one.
 func (c *chaos) nextFault() int {
@@ -182,6 +192,20 @@ func (c *chaos) fail() (what string) {
 	case 8:
 		say("member %d of etcd is killed, and started after %v", member, d)
 		c.restartEtcd(member, d)
+	case 9:
+		say("the fast bucket loses its responses for %v", d)
+		c.fast.Swallow()
+		backoff.Sleep(c.Context(), d)
+		c.fast.Mend()
+		c.fast.Cut()
+	case 10:
+		d = c.seconds(10, 16)
+		say("broker 1 is killed, and its fast bucket refuses connections for %v", d)
+		c.brokers[0].Kill()
+		c.fast.Refuse()
+		backoff.Sleep(c.Context(), d)
+		c.fast.Allow()
+		c.brokers[0].Start()
 	default:
 		say("partitions move")
 		c.move()
@@ -204,6 +228,8 @@ func survivesChaos(t *testing.T, bucket *bucketServer, seconds, faults int) {
 	pace := max(4*time.Millisecond, length/200_000) // the checks need the whole history in memory
 	load, links := startChaosLoad(t, c.all.Kafka, seed, pace), startChaosLinks(c, source, pace)
 	readers := startReaders(t, c.all)
+	defer useUpBudget(t, c.all)()
+	awaitBucketAcks(t, c.brokers[0])
 	for begun := time.Now(); (faults > 0 || time.Since(begun) < length) && !t.Failed(); faults-- {
 		what := c.fail()
 		before := load.counts()

@@ -21,7 +21,7 @@ import (
 // binary of an earlier version, the cluster starts with that.
 func TestCluster_RollingUpgrade(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3)
+	c := newCluster(t, 3, "--set", fastAcks, "--set", leastBudget)
 	if os.Getenv("HAWSER_OLD_BIN") != "" {
 		for _, h := range c.brokers {
 			h.wrap = []string{"sh", "-c", `exec "$HAWSER_OLD_BIN" "$@"`}
@@ -33,6 +33,7 @@ func TestCluster_RollingUpgrade(t *testing.T) {
 	CreateTopic(t, client, "events", partitions, 3, nil)
 	CreateTopic(t, client, "pairs", 2, 3, nil)
 	events, watchers, apps := startEvents(t, c.all, partitions), startReaders(t, c.all), startApplications(t, c.all)
+	defer useUpBudget(t, c.all)()
 	apps.more()
 	for _, h := range c.brokers {
 		h.Stop()
@@ -42,6 +43,7 @@ func TestCluster_RollingUpgrade(t *testing.T) {
 		c.leads(1, 2, 3)
 		apps.more()
 	}
+	awaitBucketAcks(t, c.brokers[0])
 	apps.stop()
 	watchers.stop()
 	sent := events.stop()

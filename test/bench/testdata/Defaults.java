@@ -10,6 +10,7 @@ import org.apache.kafka.common.serialization.*;
 
 /**
  * Defaults BOOTSTRAP RUNS: what applications with default settings get. It prints lines of "figure|name|value" for each run after the first.
+ * Defaults BOOTSTRAP RUNS TOPIC: the same, but only the records per second to this topic.
  * Defaults BOOTSTRAP: prints the nanoseconds of each send().get() for 30 minutes, or until it is killed.
  */
 public class Defaults {
@@ -139,6 +140,9 @@ public class Defaults {
       eachSend();
       return;
     }
-    for (int run = 0; run <= Integer.parseInt(args[1]); run++, warm = true) run();
+    for (int run = 0; run <= Integer.parseInt(args[1]); run++, warm = true) {
+      if (args.length > 2) rate("records/s", args[2]);
+      else run();
+    }
   }
 }

@@ -193,6 +193,7 @@ var cases = map[string]row{
 	"HawserMovesStuck":              {one("hawser_cluster_partitions_moving", always(3)), one("hawser_cluster_partitions_moving", brief(3))},
 	"HawserRecordsLost":             {one("hawser_store_damaged_objects", always(1)), one("hawser_store_damaged_objects", always(0))},
 	"HawserEtcdNotCompacted":        {one("hawser_etcd_compaction_denied", always(1)), one("hawser_etcd_compaction_denied", brief(1))},
+	"HawserFastBucketFailing":       {one("hawser_fast_acks_bucket_failing", always(1)), one("hawser_fast_acks_bucket_failing", brief(1))},
 	"HawserFastAcksStopped":         {one("hawser_fast_acks_stopped", always(1)), one("hawser_fast_acks_stopped", brief(1))},
 	"HawserRestoreUnconfirmed":      {one("hawser_restore_unconfirmed", always(1)), one("hawser_restore_unconfirmed", brief(1))},
 	"HawserBackupFailing":           {one("hawser_backup_failing", always(1)), one("hawser_backup_failing", brief(1))},
