@@ -117,7 +117,8 @@ func linkTaskKeys() []Key {
 		{Name: "consumer.offset.sync.enable", Type: Bool, Default: "false",
 			Doc: "Syncs committed offsets from the source. If you turn this off, the filters are cleared and the synced offsets are kept."},
 		Key{Name: "consumer.offset.sync.ms", Type: Int, Default: "30000",
-			Doc: "Interval in ms between syncs of committed offsets."}.with(atLeast(100)),
+			Doc: "Interval in ms between syncs of all committed offsets. A link that reads __consumer_offsets, and finds more than 250 " +
+				"offsets in sync, waits up to 30 s longer."}.with(atLeast(100)),
 		{Name: "mirror.recopy.enable", Type: Bool, Default: "true",
 			Doc: "Copies a compacted topic again if its mirror was behind the source for longer than delete.retention.ms, because the mirror may have " +
 				"missed deletions. If this is off, or if the disk has not enough space, the mirror only shows DELETIONS_MAY_BE_MISSING."},
@@ -137,7 +138,8 @@ func linkTaskKeys() []Key {
 				"schemas) are skipped. With retention.ms and retention.bytes in the list, a mirror topic keeps all records that its source keeps, and " +
 				"deletes only records below the log start of the source. If one of them is not in the list, the mirror topic uses its own value."},
 		Key{Name: "topic.config.sync.ms", Type: Int, Default: "5000",
-			Doc: "Interval in ms between syncs of topic configs."}.with(atLeast(100)),
+			Doc: "Interval in ms between syncs of topic configs. Unless this is set, a link with more than 100 mirror topics reads their " +
+				"configs in turn, each about once a minute."}.with(atLeast(100)),
 	}
 }
 

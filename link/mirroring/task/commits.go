@@ -108,6 +108,8 @@ func (t *Tasks) watch(ctx context.Context, found *committed) error {
 			}
 		}
 	}()
+	t.rest.watch.Store(time.Now().UnixNano())
+	defer t.rest.watch.Store(0)
 	if err := src.WatchCommits(ctx, found.add); ctx.Err() == nil {
 		return err
 	}

@@ -69,6 +69,7 @@ type Tasks struct {
 	runners       runners
 	last          lastSyncs
 	first         firstSyncs
+	rest          offsetsRest
 	waiting       waitingConfigs
 	listed        atomic.Pointer[[]string] // the topics of the source, as auto-mirroring has last seen them
 
@@ -91,7 +92,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := func() (Source, error) { return link.KnownSource() }
-	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs}
+	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, InTurn: t.configsInTurn}
 	t.offsets = &Offsets{
 		Source: src, Here: here,
 		Matches: func() func(string) bool { return link.Settings().Offsets.Filters.MatchLocal },
@@ -124,7 +125,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 	}
 	t.runners = runners{
 		configs:    t.runner(TopicConfigsSync, t.configConditions, t.configs.Run),
-		offsets:    t.runner(ConsumerOffsetSync, t.offsetConditions, t.syncOffsets),
+		offsets:    t.runner(ConsumerOffsetSync, t.offsetConditions, t.syncOffsetsIfDue),
 		autoCreate: t.runner(AutoCreateMirror, t.createConditions, create.Run),
 		acls:       t.runner(ACLSync, t.aclConditions, t.acls.Run),
 		quotas:     t.runner(QuotaSync, t.quotaConditions, t.syncQuotas),

@@ -21,6 +21,10 @@ type Configs struct {
 	Include func() []string // topic.config.sync.include
 	// Delay removes the changes from set that must wait; nil for none.
 	Delay func(m Mirror, set map[string]string)
+	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
+	InTurn func() bool
+
+	turns configTurns
 }
 
 // TopicResult is the result of a run for one mirror topic.
@@ -30,9 +34,11 @@ type TopicResult struct {
 	Partitions int32 // of the source; 0 if unknown
 }
 
-// Run syncs all mirror topics once.
+// Run syncs the mirror topics whose turn it is. On a small link, these are all.
 func (c *Configs) Run(ctx context.Context) Result {
-	byTopic, err := c.Sync(ctx, c.Here.Mirrors())
+	due := c.due(ctx, c.Here.Mirrors())
+	byTopic, err := c.Sync(ctx, due)
+	c.turns.note(due, byTopic)
 	if err != nil {
 		return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}
 	}
@@ -101,27 +107,37 @@ func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	if len(mirrors) == 0 {
 		return results, sets, nil
 	}
-	names := make([]string, len(mirrors))
-	for i, m := range mirrors {
-		names[i] = m.Source
-	}
-	topics, err := src.Topics(ctx, names)
+	found, err := topicsOfMirrors(ctx, src, mirrors)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the topics of the source cluster: %w", err)
 	}
-	configs, err := src.TopicConfigs(ctx, names)
+	configs, err := syncedConfigs(ctx, src, sourcesOf(mirrors), c.Include())
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the topic configs of the source cluster: %w", err)
-	}
-	found := make(map[string]source.Topic, len(topics))
-	for _, t := range topics {
-		found[t.Name] = t
 	}
 	include := c.Include()
 	for _, m := range mirrors {
 		results[m.Topic], sets[m.Topic] = c.compare(m, found[m.Source], configs[m.Source], include)
 	}
 	return results, sets, nil
+}
+
+func sourcesOf(mirrors []Mirror) []string {
+	names := make([]string, len(mirrors))
+	for i, m := range mirrors {
+		names[i] = m.Source
+	}
+	return names
+}
+
+// topicsOfMirrors returns their source topics by name.
+func topicsOfMirrors(ctx context.Context, src Source, mirrors []Mirror) (map[string]source.Topic, error) {
+	topics, err := src.Topics(ctx, sourcesOf(mirrors))
+	found := make(map[string]source.Topic, len(topics))
+	for _, t := range topics {
+		found[t.Name] = t
+	}
+	return found, err
 }
 
 // compare compares one mirror topic with its source, and returns the configs to set.

@@ -15,7 +15,15 @@ const (
 	patience = 5
 	// missingWait is the longest wait between lookups of a topic that is missing or has another id.
 	missingWait = 2 * time.Second
+	// manyTopics is the number of topics above which the periodic lookup uses a Listing.
+	manyTopics = 100
 )
+
+// Listing is a Source that shares the responses to requests for all topics.
+type Listing interface {
+	// RecentLeaders returns the leaders of a topic without a request, if such a response has had them within this time.
+	RecentLeaders(topic string, within time.Duration) (Leaders, bool)
+}
 
 // findLeaders looks up leaders: for partitions without a loop as soon as they are due, and for all partitions every
 // metadata.max.age.ms.
@@ -89,7 +97,14 @@ func (p *Pool) lookUp(due map[string][]*part, all bool) {
 	}
 	slots := make(chan struct{}, leadersAtOnce)
 	var wg sync.WaitGroup
+	listing, shares := p.src.(Listing)
 	for topic, held := range topics {
+		if shares && len(topics) > manyTopics && len(due[topic]) == 0 {
+			leaders, listed := listing.RecentLeaders(topic, p.cfg.Load().MetadataAge*2/3)
+			if listed && sameLeaders(held, leaders) {
+				continue
+			}
+		}
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
@@ -103,6 +118,13 @@ func (p *Pool) lookUp(due map[string][]*part, all bool) {
 		})
 	}
 	wg.Wait()
+}
+
+func sameLeaders(held []*part, leaders Leaders) bool {
+	return !slices.ContainsFunc(held, func(q *part) bool {
+		known := q.leader.Load()
+		return known == nil || int(q.Source.Partition) >= len(leaders.List) || *known != leaders.List[q.Source.Partition]
+	})
 }
 
 // hintAll tells the owners of partitions that their leader has changed.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -49,10 +50,14 @@ func readACLs(resp kmsg.Response, err error) ([]plan.ACL, error) {
 			})
 		}
 	}
-	slices.SortFunc(list, func(a, b plan.ACL) int { return strings.Compare(text(a), text(b)) })
+	slices.SortFunc(list, compareACLs)
 	return list, nil
 }
 
-func text(a plan.ACL) string {
-	return strings.Join([]string{a.ResourceType, a.Resource, a.PatternType, a.Principal, a.Host, a.Operation, a.Permission}, "\x00")
+func compareACLs(a, b plan.ACL) int {
+	if order := cmp.Or(strings.Compare(a.ResourceType, b.ResourceType), strings.Compare(a.Resource, b.Resource)); order != 0 {
+		return order
+	}
+	return cmp.Or(strings.Compare(a.PatternType, b.PatternType), strings.Compare(a.Principal, b.Principal), strings.Compare(a.Host, b.Host),
+		strings.Compare(a.Operation, b.Operation), strings.Compare(a.Permission, b.Permission))
 }

@@ -85,6 +85,7 @@ type Cluster struct {
 	last    string                 // address of the last response to a request for any broker
 	brokers map[int32]string       // advertised addresses in the last metadata
 	topics  map[string]cachedTopic
+	listing listing
 	kinds   map[string]string // the protocol types of the listed groups
 	lookup  *lookup           // metadata request that collects topics
 	denied  error             // last failed authentication, and the time of the next try

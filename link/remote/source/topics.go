@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -13,6 +15,9 @@ import (
 
 // configsAsked is the maximum number of topics in one DescribeConfigs request.
 const configsAsked = 250
+
+// chunksAtOnce is how many requests for a long list of topics share a round trip.
+const chunksAtOnce = 8
 
 // Topic is a source topic.
 type Topic struct {
@@ -29,24 +34,45 @@ func (c *Cluster) Topics(ctx context.Context, names []string) ([]Topic, error) {
 	if names != nil && len(names) == 0 {
 		return nil, nil
 	}
-	var list []Topic
 	if names == nil {
-		return c.addTopics(ctx, list, nil)
+		return c.listTopics(ctx)
 	}
-	for some := range slices.Chunk(names, topicsAsked) {
-		var err error
-		if list, err = c.addTopics(ctx, list, some); err != nil {
+	list, err := inChunks(ctx, names, topicsAsked, func(ctx context.Context, some []string) ([]Topic, error) {
+		answer, err := c.metadata(ctx, some)
+		if err != nil {
 			return nil, err
 		}
-	}
-	return list, nil
+		return readTopics(answer), nil
+	})
+	slices.SortFunc(list, byName)
+	return list, err
 }
 
-func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) ([]Topic, error) {
-	answer, err := c.metadata(ctx, names)
-	if err != nil {
+// inChunks asks for so many names in each request, and sends several requests at once.
+func inChunks[T any](ctx context.Context, names []string, each int, ask func(context.Context, []string) ([]T, error)) ([]T, error) {
+	chunks := slices.Collect(slices.Chunk(names, each))
+	found := make([][]T, len(chunks))
+	var g errgroup.Group // a canceled request would close the connection that it shares with others
+	g.SetLimit(chunksAtOnce)
+	var failed atomic.Bool
+	for i := 0; i < len(chunks) && !failed.Load(); i++ {
+		g.Go(func() (err error) {
+			if found[i], err = ask(ctx, chunks[i]); err != nil {
+				failed.Store(true)
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
 		return nil, err
 	}
+	return slices.Concat(found...), nil
+}
+
+func byName(a, b Topic) int { return strings.Compare(a.Name, b.Name) }
+
+// readTopics sorts them by name.
+func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 	for _, t := range answer.Topics {
 		if t.Topic == nil {
 			continue
@@ -60,8 +86,8 @@ func (c *Cluster) addTopics(ctx context.Context, list []Topic, names []string) (
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})
 	}
-	slices.SortFunc(list, func(a, b Topic) int { return strings.Compare(a.Name, b.Name) })
-	return list, nil
+	slices.SortFunc(list, byName)
+	return list
 }
 
 // TopicConfigs has the effective configs of a topic or group, or the error.
@@ -73,15 +99,24 @@ type TopicConfigs struct {
 
 // TopicConfigs returns the effective configs of topics. Each topic can have its own error.
 func (c *Cluster) TopicConfigs(ctx context.Context, names []string) (map[string]TopicConfigs, error) {
-	all := make(map[string]TopicConfigs, len(names))
-	for some := range slices.Chunk(names, configsAsked) {
-		resp, err := c.askAny(ctx, func() kmsg.Request { return describeTopicConfigs(some) })
+	return c.SomeTopicConfigs(ctx, names, nil)
+}
+
+// SomeTopicConfigs is TopicConfigs for the named configs, or for all with nil.
+func (c *Cluster) SomeTopicConfigs(ctx context.Context, names, configs []string) (map[string]TopicConfigs, error) {
+	resources, err := inChunks(ctx, names, configsAsked, func(ctx context.Context, some []string) ([]kmsg.DescribeConfigsResponseResource, error) {
+		resp, err := c.askAny(ctx, func() kmsg.Request { return describeConfigs(kmsg.ConfigResourceTypeTopic, some, configs...) })
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
-			all[r.ResourceName] = readConfigs(r)
-		}
+		return resp.(*kmsg.DescribeConfigsResponse).Resources, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]TopicConfigs, len(names))
+	for _, r := range resources {
+		all[r.ResourceName] = readConfigs(r)
 	}
 	for _, name := range names {
 		if _, ok := all[name]; !ok {
@@ -95,11 +130,12 @@ func describeTopicConfigs(topics []string) kmsg.Request {
 	return describeConfigs(kmsg.ConfigResourceTypeTopic, topics)
 }
 
-func describeConfigs(kind kmsg.ConfigResourceType, names []string) kmsg.Request {
+func describeConfigs(kind kmsg.ConfigResourceType, names []string, configs ...string) kmsg.Request {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range names {
 		resource := kmsg.NewDescribeConfigsRequestResource()
 		resource.ResourceType, resource.ResourceName = kind, name
+		resource.ConfigNames = configs
 		req.Resources = append(req.Resources, resource)
 	}
 	return req

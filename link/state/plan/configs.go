@@ -51,6 +51,9 @@ func Synced(include []string) []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
+// SourceConfigs returns the configs of a source topic that Reconfigure reads.
+func SourceConfigs(include []string) []string { return append(Synced(include), timestampDifference) }
+
 // FollowsLogStart reports whether the log start of a mirror follows its source. If retention configs are not synced, the mirror has its own
 // retention, and keeps records that the source deletes.
 func FollowsLogStart(include []string) bool {

@@ -1,0 +1,60 @@
+package source
+
+import (
+	"context"
+	"time"
+
+	"github.com/hawserio/hawser/link/remote/fetcher"
+)
+
+// listing is the last response with all topics. A link that creates mirror topics asks for it every few seconds anyway, so its other periodic
+// looks for changes can share it. Whoever acts on a change asks again.
+type listing struct {
+	at      time.Time // of the request
+	topics  map[string]Topic
+	leaders map[string]cachedTopic
+}
+
+func (c *Cluster) listTopics(ctx context.Context) ([]Topic, error) {
+	at := time.Now()
+	answer, err := c.metadata(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	list := readTopics(answer)
+	next := listing{at, make(map[string]Topic, len(list)), make(map[string]cachedTopic, len(list))}
+	for _, t := range list {
+		next.topics[t.Name] = t
+	}
+	for i := range answer.Topics {
+		if t := &answer.Topics[i]; t.Topic != nil {
+			next.leaders[*t.Topic] = readLeaders(t, at)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listing = next
+	return list, nil
+}
+
+func (c *Cluster) recentListing(within time.Duration) listing {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.listing.at) > within {
+		return listing{}
+	}
+	return c.listing
+}
+
+// RecentTopics returns all topics by name, if they were listed within this time, and otherwise nil. Do not change the result.
+func (c *Cluster) RecentTopics(within time.Duration) map[string]Topic {
+	return c.recentListing(within).topics
+}
+
+// RecentLeaders implements fetcher.Listing.
+func (c *Cluster) RecentLeaders(topic string, within time.Duration) (fetcher.Leaders, bool) {
+	known, is := c.recentListing(within).leaders[topic]
+	return known.leaders, is && known.err == nil
+}
+
+var _ fetcher.Listing = (*Cluster)(nil)
