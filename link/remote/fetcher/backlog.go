@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -104,6 +105,7 @@ func density(f *Fetched) float64 {
 func (p *Pool) newBacklog(q *part, f *Fetched, roundTrip time.Duration, rate float64) *backlog {
 	leader, c := *q.leader.Load(), f.parse()
 	b := &backlog{pool: p, q: q}
+	at := slot{broker: leader.Broker, limited: q.isLimited(p.cfg.Load())}
 	ctx, cancel := context.WithCancelCause(q.ctx)
 	b.cancel = cancel
 	b.stream = &stream{
@@ -117,11 +119,14 @@ func (p *Pool) newBacklog(q *part, f *Fetched, roundTrip time.Duration, rate flo
 			if q.hint.Load() != nil {
 				return fmt.Errorf("the leader of source partition %s moved", q.Source)
 			}
+			if !at.limited && q.isLimited(p.cfg.Load()) {
+				return fmt.Errorf("the limit for backlogs applies to source partition %s now", q.Source)
+			}
 			return nil
 		},
 	}
 	for b.stream.lanes == nil {
-		l := p.lanesTo(leader.Broker, roundTrip, rate)
+		l := p.lanesTo(at, roundTrip, rate)
 		if l == nil {
 			cancel(nil)
 			return nil
@@ -136,19 +141,29 @@ func (p *Pool) newBacklog(q *part, f *Fetched, roundTrip time.Duration, rate flo
 }
 
 // lanesTo returns the lanes to a broker, or nil after the pool is closed.
-func (p *Pool) lanesTo(broker int32, roundTrip time.Duration, rate float64) *lanes {
+func (p *Pool) lanesTo(at slot, roundTrip time.Duration, rate float64) *lanes {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil
 	}
-	l := p.lanes[broker]
+	l := p.lanes[at]
 	if l == nil {
-		l = newLanes(p.src, broker, roundTrip, rate, p.cfg.Load().MemoryMax)
-		l.share, l.paced = p.share, p.paced
-		l.pace = func(ctx context.Context, expected int) (int, error) { return p.pace.wait(ctx, p.rateMax, expected) }
-		l.paid = func(answers []Fetched, reserved int) { p.pace.paid(p.rateMax(), answers, reserved) }
-		p.lanes[broker] = l
+		l = newLanes(p.src, at.broker, roundTrip, rate, p.cfg.Load().MemoryMax)
+		l.share = p.share
+		l.paced = func(bytes int) int { return p.paced(at, bytes) }
+		l.pace = func(ctx context.Context, expected int) (int, error) {
+			if err := p.awaitBacklog(ctx, at, expected); err != nil {
+				return 0, err
+			}
+			_, err := p.pace.wait(ctx, p.rateMax, expected)
+			return expected, err
+		}
+		l.paid = func(answers []Fetched, reserved int) {
+			p.payBacklog(at, answers, reserved)
+			p.pace.paid(p.rateMax(), answers, reserved)
+		}
+		p.lanes[at] = l
 		p.spread()
 	}
 	return l
@@ -164,10 +179,8 @@ func (p *Pool) spread() {
 func (p *Pool) forgetLanes(l *lanes) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lanes[l.broker] == l {
-		delete(p.lanes, l.broker)
-		p.spread()
-	}
+	maps.DeleteFunc(p.lanes, func(_ slot, known *lanes) bool { return known == l })
+	p.spread()
 }
 
 // tidyLanes closes connections that have had nothing to read for this time, or all of them.

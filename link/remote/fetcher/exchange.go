@@ -109,7 +109,11 @@ func (l *loop) build(now time.Time) *exchange {
 func (l *loop) ask(x *exchange) {
 	expected := l.last
 	if !l.answered && !l.at.preferred { // it may have a backlog
-		expected = l.pool.paced(x.limit)
+		expected = l.pool.paced(l.at, x.limit)
+	}
+	x.err = l.pool.awaitBacklog(l.pool.ctx, l.at, expected)
+	if x.err != nil {
+		return
 	}
 	reserved, err := l.awaitRate(expected)
 	x.err = err
@@ -117,7 +121,7 @@ func (l *loop) ask(x *exchange) {
 		return
 	}
 	cfg := l.pool.cfg.Load()
-	ask := Ask{MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: l.pool.paced(x.limit), Memory: x.memory}
+	ask := Ask{MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: l.pool.paced(l.at, x.limit), Memory: x.memory}
 	if l.at.preferred {
 		ask.MaxWait, ask.MinBytes = min(ask.MaxWait, preferredPoll), 1
 	}
@@ -138,6 +142,7 @@ func (l *loop) ask(x *exchange) {
 		l.last, l.answered = bytesOf(x.answers), x.err == nil
 	}
 	l.pay(cfg.RateMax, x.answers, reserved)
+	l.pool.payBacklog(l.at, x.answers, expected)
 	x.elapsed = time.Since(begun)
 	if x.err != nil {
 		x.err = fmt.Errorf("fetch from source broker %d: %w", l.at.broker, x.err)

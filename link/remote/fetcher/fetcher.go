@@ -132,6 +132,7 @@ type Config struct {
 	PartitionMax int           // replica.fetch.max.bytes
 	ResponseMax  int           // replica.fetch.response.max.bytes
 	RateMax      int64         // link.max.bytes.per.second, for all connections together; no limit if 0 or less
+	BacklogMax   int64         // link.backlog.max.bytes.per.second; no limit if 0 or less
 	MemoryMax    int64         // bytes of responses in memory, for all sessions of the pool together
 	Backoff      time.Duration // replica.fetch.backoff.ms
 	MetadataAge  time.Duration // metadata.max.age.ms
@@ -162,6 +163,7 @@ type Status struct {
 	LostRecords  int64
 	FetchedBytes int64
 	Traffic      Traffic `json:",omitzero"`
+	Backlog      Backlog `json:",omitzero"`
 	// OffsetRate is the growth of the source's end per second, rather too high than too low. It is 0 only if it is unknown.
 	OffsetRate float32 `json:",omitempty"`
 	// CaughtUp is the last time at which the mirror had all records of the source, synced; zero for unknown (rule X3). Behind is when the oldest

@@ -70,9 +70,11 @@ const paceLook = 250 * time.Millisecond
 func (p *Pool) rateMax() int64 { return p.cfg.Load().RateMax }
 
 // paced limits the size of one fetch, so that a debt is paid in about a second.
-func (p *Pool) paced(bytes int) int {
-	if rate := p.rateMax(); rate > 0 {
-		return int(min(int64(bytes), max(rate, paceLeast)))
+func (p *Pool) paced(at slot, bytes int) int {
+	for _, rate := range [...]int64{p.rateMax(), p.backlogRate(at)} {
+		if rate > 0 {
+			bytes = int(min(int64(bytes), max(rate, paceLeast)))
+		}
 	}
 	return bytes
 }

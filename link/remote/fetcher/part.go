@@ -29,7 +29,9 @@ type part struct {
 
 	gone atomic.Bool // the partition was dropped, and Target is not called any more; set under work
 
-	preferred atomic.Bool // producers wait for its records
+	preferred  atomic.Bool // producers wait for its records
+	backlogged atomic.Bool // it is too far behind to be preferred; written by the owner
+	cold       atomic.Bool // it has a backlog in the sense of Config.BacklogMax; written by the owner
 
 	report report
 	start  logStart
@@ -53,7 +55,7 @@ type part struct {
 	suspect   suspicion         // the last fault that was seen only once
 	odd       oddEpoch          // the last suspicious epoch
 
-	backlogged bool // it is too far behind to be preferred
+	caughtUp bool // it has been near the end of its source since it was assigned
 }
 
 // silence is how long a response can take beyond its long poll before the lag counts as unknown.

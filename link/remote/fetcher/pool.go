@@ -43,6 +43,7 @@ type Pool struct {
 	times  event.Histogram
 
 	preferredPace pace // of the preferred loops alone
+	backlogs      backlogLimit
 
 	refining atomic.Int64 // appends whose epochs are being refined beside the loops
 	changes  atomic.Int64 // rises after a partition got a loop or a hint, or was dropped, and after Reconfigure
@@ -50,9 +51,9 @@ type Pool struct {
 	mu     sync.Mutex // guards the following fields; never held while waiting
 	parts  map[kafka.TopicPartition]*part
 	loops  map[slot]*loop
-	lost   []*part          // partitions without a loop, for findLeaders
-	spare  int64            // bytes of MemoryMax that no loop uses; negative after a Reconfigure until the loops shrink
-	lanes  map[int32]*lanes // by source broker
+	lost   []*part         // partitions without a loop, for findLeaders
+	spare  int64           // bytes of MemoryMax that no loop uses; negative after a Reconfigure until the loops shrink
+	lanes  map[slot]*lanes // by source broker, with and without the limit for backlogs
 	closed bool
 }
 
@@ -61,6 +62,7 @@ type slot struct {
 	broker    int32
 	n         int
 	preferred bool
+	limited   bool // its partitions have a backlog, and the link limits the rate of those
 }
 
 // New returns a pool without partitions, and starts nothing. events is called from one goroutine, in order.
@@ -74,7 +76,7 @@ func New(src Source, cfg Config, events func(Event)) *Pool {
 		wake:   make(chan struct{}, 1),
 		parts:  make(map[kafka.TopicPartition]*part),
 		loops:  make(map[slot]*loop),
-		lanes:  make(map[int32]*lanes),
+		lanes:  make(map[slot]*lanes),
 	}
 	cfg = cfg.withDefaults()
 	p.cfg.Store(&cfg)

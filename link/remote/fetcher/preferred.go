@@ -40,7 +40,11 @@ func (p *Pool) Prefer(mirror kafka.TopicPartition) {
 
 // slot returns the connection that must fetch the partition.
 func (q *part) slot(cfg *Config) slot {
-	return slot{broker: q.leader.Load().Broker, n: slotOf(q.Source, cfg.Fetchers), preferred: q.preferred.Load() && !q.backlogged}
+	return slot{broker: q.leader.Load().Broker, n: slotOf(q.Source, cfg.Fetchers), preferred: q.isPreferred(), limited: q.isLimited(cfg)}
+}
+
+func (q *part) isPreferred() bool {
+	return q.preferred.Load() && !q.backlogged.Load()
 }
 
 // awaitRate waits until link.max.bytes.per.second allows a fetch. Preferred loops wait only for each other.

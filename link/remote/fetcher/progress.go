@@ -19,7 +19,11 @@ func (p *Pool) watch(now time.Time) {
 		parts = append(parts, q)
 	}
 	p.mu.Unlock()
+	waiting := p.watchBacklogs(parts, now)
 	for _, q := range parts {
+		if waiting[q] {
+			continue
+		}
 		if err := q.standstill(now); err != nil {
 			q.show(plan.NoProgress, err)
 		}

@@ -52,9 +52,11 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 	}
 	s.Silent = time.Since(heard) > patience
 	if s.SourceEnd >= 0 {
-		synced := mirror.Offsets().HighWatermark
+		at := mirror.Offsets()
+		synced := at.HighWatermark
 		s.LagRecords = max(0, int64(s.SourceEnd-synced))
 		r.mu.Lock()
+		s.Backlog = r.meter.backlog(s, at, time.Now())
 		r.fresh.applied(synced, r.knownUntil())
 		s.CaughtUp, s.Behind = r.fresh.caught, r.fresh.behind(synced)
 		r.mu.Unlock()

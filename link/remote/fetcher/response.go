@@ -51,6 +51,9 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 		Offset: o.LogEnd, LastEpoch: kafka.NoEpoch, CurrentEpoch: leader.Epoch,
 		MaxBytes: max(q.share.limit(l.frame.partitionMax(cfg, len(l.parts))), q.maxBytes),
 	}
+	if l.at.limited && len(l.parts) > backlogShares {
+		w.MaxBytes = max(min(w.MaxBytes, backlogShare), q.maxBytes)
+	}
 	if q.unproven.Load() {
 		last, err := q.Target.LastBatch()
 		if err != nil {
@@ -108,6 +111,9 @@ func (q *part) handleResponse(f *Fetched) verdict {
 	q.noteResponse(f)
 	if f.Diverging {
 		return q.needsRepair(plan.DoubtHistories)
+	}
+	if q.asked.unproven || len(f.Batches) == 0 {
+		q.guessBehind(f.HighWatermark)
 	}
 	if q.asked.unproven {
 		return q.checkAlignment(f)
@@ -233,7 +239,8 @@ func (q *part) append(f *Fetched, c parsed) bool {
 		return false
 	}
 	behind := c.behind(f.HighWatermark)
-	q.backlogged = behind >= backlogBegins || q.backlogged && behind >= backlogEnds
+	q.backlogged.Store(behind >= backlogBegins || q.backlogged.Load() && behind >= backlogEnds)
+	q.noteBehind(behind)
 	put := func(bs batch.Batches) error {
 		return q.target(func() error {
 			return q.Target.AppendMirrored(q.ctx, partition.Mirrored{Generation: q.asked.generation, FetchedAt: q.asked.offset, Batches: bs,
