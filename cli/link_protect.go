@@ -125,5 +125,9 @@ func protectedConfigs(given map[string]string, rq api.ProtectRequest) []api.Conf
 	if rq.OnlyAdmin {
 		return nil
 	}
-	return configData(config.Protection(given, rq.Keep, config.Protectable{ACLs: true, Quotas: true, Transactions: true}))
+	set := config.Protection(given, rq.Keep, config.Protectable{ACLs: true, Quotas: true, Transactions: true})
+	if config.LacksRateLimit(given) {
+		set[config.BacklogLimit] = config.ConsiderateBacklog
+	}
+	return configData(set)
 }

@@ -88,9 +88,20 @@ func writeStatus(out io.Writer, status api.LinkStatus) {
 		}
 	}
 	writeApplications(out, status.Applications)
+	if status.Backlog != nil {
+		fmt.Fprintln(out, backlogLine(*status.Backlog))
+	}
 	if status.NextCommand != "" {
 		fmt.Fprintln(out, "Next:", clean(status.NextCommand))
 	}
+}
+
+func backlogLine(b api.Backlog) string {
+	line := fmt.Sprintf("  Copying: about %s to go, at %s/s", sizeText(b.Bytes), sizeText(b.BytesPerSecond))
+	if b.LeftMs == nil {
+		return line + ". That is not faster than the source grows."
+	}
+	return fmt.Sprintf("%s, for about %v.", line, max(time.Duration(*b.LeftMs)*time.Millisecond, time.Second).Round(time.Second))
 }
 
 func causeLine(cause api.Cause) string {

@@ -153,6 +153,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 		return // the end offset of an offline partition is unknown
 	}
 	l.CaughtUp, l.Behind, l.Traffic = s.CaughtUp, s.Behind, s.Traffic
+	l.Backlog = s.Backlog
 	l.AtLeast, l.Unmirrored = max(s.LagRecords, 0), s.Unmirrored
 	if s.SourceEnd >= 0 && !s.Silent && s.LagRecords >= 0 {
 		l.Records = s.LagRecords

@@ -2648,6 +2648,15 @@ components:
             topics_done: {type: integer}
             lag: {type: integer, format: int64, nullable: true}
             left_ms: {type: integer, format: int64, nullable: true}
+        backlog:
+          type: object
+          description: An estimate of what the mirror topics that are behind still have to copy
+          additionalProperties: false
+          required: [bytes, bytes_per_second, left_ms]
+          properties:
+            bytes: {type: integer, format: int64}
+            bytes_per_second: {type: integer, format: int64}
+            left_ms: {type: integer, format: int64, nullable: true, description: Null unless the copy is faster than the producers}
         failover_ms: {type: integer, format: int64}
         failover_mode: {type: string, enum: [PLANNED, EMERGENCY]}
         has_report: {type: boolean}

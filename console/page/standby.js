@@ -2,7 +2,7 @@
 import { ask } from "./api.js";
 import { drawApplications } from "./applications.js";
 import { $, focused, make, refocus, save } from "./dom.js";
-import { count, long } from "./figures.js";
+import { bytes, count, long, rate } from "./figures.js";
 import { button } from "./form.js";
 import { state } from "./state.js";
 
@@ -63,6 +63,12 @@ function drawProgress(p) {
   return make("p", "progress", bar, words.join(", "));
 }
 
+/** @param {import("./types.js").Backlog} b */
+function drawBacklog(b) {
+  const end = b.left_ms === null ? ". That is not faster than the source grows." : ", for about " + long(b.left_ms) + ".";
+  return make("p", "", "Copying: about " + bytes(b.bytes) + " to go, at " + rate(b.bytes_per_second) + end);
+}
+
 /** @param {string} link */
 function reportButton(link) {
   const node = button("Download the outage report", async () => {
@@ -85,6 +91,7 @@ function banner(s) {
   if (s.causes.length > 0) node.append(make("ul", "", ...s.causes.map((c) => make("li", "", (c.severity === "WARNING" ? "Warning: " : "") + c.message))));
   if (s.progress && moves(s)) node.append(drawProgress(s.progress));
   if (s.applications && !state.planning) node.append(drawApplications(link, s.applications, drawStandby));
+  if (s.backlog) node.append(drawBacklog(s.backlog));
   if (s.next_command) node.append(make("p", "", "Next: ", make("code", "", s.next_command)));
   // Above a plan, another action would look like the way to start it.
   const actions = state.planning ? [] : [...new Set([...Object.hasOwn(actionNames, next) ? [next] : [], ...offered(s)])];

@@ -61,6 +61,8 @@ type LinkStatus struct {
 	TopicsHere     int    `json:"topics_here"`
 	TopicsOnSource int    `json:"topics_on_source"`
 	RPOMs          *int64 `json:"rpo_ms"` // the highest of the mirror topics; nil if unknown
+	// Backlog is set while mirror topics are behind, as in the first copy, and its size is known.
+	Backlog *Backlog `json:"backlog,omitempty"`
 	// Protects says that the link has the configs of a standby for its whole source. HasAdmin says that it has credentials for a failback.
 	Protects bool `json:"protects"`
 	HasAdmin bool `json:"has_admin"`

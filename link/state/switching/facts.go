@@ -181,6 +181,8 @@ type Seen struct {
 	RPO      *time.Duration
 	Stranded int64 // records that only the source has; 0 also if that is unknown
 
+	Backlog Backlog
+
 	// Of its failback, if one is running or has failed in this outage:
 	Stage   plan.Stage
 	KeepsUp bool

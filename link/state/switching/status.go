@@ -134,6 +134,7 @@ func (j *judging) standingBy() {
 	}
 	j.connection()
 	j.mirrorTopics()
+	j.backlog()
 	j.leftovers()
 	if j.Registry.Problem != "" {
 		j.registries()

@@ -49,6 +49,9 @@ func Size(bytes int64) string {
 	if bytes < 1<<30 {
 		return fmt.Sprintf("%.4g MiB", float64(bytes)/(1<<20))
 	}
+	if bytes >= 1<<40 {
+		return fmt.Sprintf("%.4g TiB", float64(bytes)/(1<<40))
+	}
 	return fmt.Sprintf("%.4g GiB", float64(bytes)/(1<<30))
 }
 

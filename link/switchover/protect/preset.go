@@ -92,6 +92,7 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 		changes = append(changes, settings.Change{Name: name, Value: new(set[name])})
 		done.Configs = append(done.Configs, api.ConfigData{Name: name, Value: new(set[name])})
 	}
+	r.spareSource(ctx, src, link, set, rq.ValidateOnly, done)
 	if err := r.Mirrors.AlterConfigs(ctx, changes, rq.ValidateOnly); err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func newGrowingTree(t *testing.T, partitions int, budget int64) *growingTree {
 		g.logs = append(g.logs, file("log", 0))
 		g.indexes = append(g.indexes, file("index", TailMax/2), file("timeindex", TailMax/2))
 		for range 3 {
-			file("snapshot", 1700)
+			file("snapshot", 1250) // 64 fingerprints and a producer
 			file("state", 150)
 		}
 	}
@@ -149,21 +149,23 @@ func heapMB() int {
 func TestAnIndexOfTenThousandPartitions(t *testing.T) {
 	tier.Bench(t)
 	for _, batch := range []int64{16 << 10, 4 << 10} {
-		before := heapMB()
-		g := newGrowingTree(t, 10_000, SortAbove)
-		g.grow(batch, 6.7e12, tier.Size("HAWSER_FIRST_SORTS", 3, 3))
-		g.IndexKeys()
-		image := g.Encode()
-		imageMB := len(image) / 1e6
-		kept, err := DecodeTree(image)
-		if err != nil {
-			t.Fatal(err)
-		}
-		kept.ShareBytes(g.Tree)
-		need := 2 * (heapMB() - before)
-		t.Logf("batches of %d bytes: %d extents in %d objects, an image of %d MB, %d MB of memory", batch, g.extents(), kept.Objects(), imageMB, need)
-		if need > 500 {
-			t.Errorf("want at most 500 MB")
-		}
+		t.Run(fmt.Sprint(batch), func(t *testing.T) {
+			before := heapMB()
+			g := newGrowingTree(t, 10_000, SortAbove)
+			g.grow(batch, 6.7e12, tier.Size("HAWSER_FIRST_SORTS", 3, 3))
+			g.IndexKeys()
+			image := g.Encode()
+			imageMB := len(image) / 1e6
+			kept, err := DecodeTree(image)
+			if err != nil {
+				t.Fatal(err)
+			}
+			kept.ShareBytes(g.Tree)
+			need := 2 * (heapMB() - before)
+			t.Logf("batches of %d bytes: %d extents in %d objects, an image of %d MB, %d MB of memory", batch, g.extents(), kept.Objects(), imageMB, need)
+			if need > 500 {
+				t.Errorf("want at most 500 MB")
+			}
+		})
 	}
 }
