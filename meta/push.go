@@ -12,6 +12,9 @@ var Pushes = Feature{2, "failback, push and offset gaps"}
 // Replacements is needed for the last stages of a failback.
 var Replacements = Feature{3, "failbacks that keep the positions of consumers"}
 
+// Repairs is needed for failbacks that keep the transactions of their source, append what it has lost, and save what they overwrite.
+var Repairs = Feature{4, "failbacks that repair their source"}
+
 // Push copies a topic of this cluster into the other cluster of a link, which is its target. In a failback, the target is the former source,
 // and the topic mirrors it again afterwards. The record stays when the push has ended, so that a later one recognizes what was written.
 type Push struct {
@@ -88,6 +91,12 @@ type PushMerge struct {
 	Translated []PushCommit `json:"translated,omitempty"`
 	// Fill is set if the push uses up offsets with fillers that the target's cleaner removes.
 	Fill *PushFill `json:"fill,omitempty"`
+	// Passes has, by partition, offsets at which only the source has records, some of them in transactions. Groups continue after them (rule F13).
+	Passes []OffsetRange `json:"passes,omitempty"`
+	// Read says how many offsets of the unmirrored records some groups had read on the source.
+	Read map[string]int64 `json:"read,omitempty"`
+	// Overwritten is the quarantine topic with the unmirrored records whose keys get the values of this cluster.
+	Overwritten string `json:"overwritten,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).
@@ -188,9 +197,6 @@ func PutPush(p *Push) Change { return Change{key: idKey(kindPush, p.ID()), value
 
 // DeletePush removes the record of a push.
 func DeletePush(p *Push) Change { return Change{key: idKey(kindPush, p.ID())} }
-
-// KeepPush is KeepLink for a push.
-func KeepPush(p *Push) Change { return Change{key: idKey(kindPush, p.ID()), keep: true} }
 
 // FailbackOf returns the failback of a topic, or nil. It may have ended.
 func (img *Image) FailbackOf(topic kafka.TopicID) *Push {

@@ -56,9 +56,13 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 		produce(t, w.mirror, texts(topic, "live", 0, 1)...)
 	}
 	w.h.waitSays("link check east", "RECORDS_STRANDED")
-	w.h.says(0, "mirror replay --link east --dry-run", "Would replay 3 records of 2 topics", "head-0", "tail-0", "skipped: the topic is compacted")
+	commit(t, w.source, name, gap, 2)
+	w.h.says(0, "mirror replay --link east --dry-run", "Would replay 1 record ", "(2 records): skipped: the records were written in transactions",
+		"skipped: the topic is compacted", "get those again: '"+name+"' 1")
+	w.h.says(0, "mirror replay --dry-run "+torn, "head-0", "tail-0")
 	wantValues(t, w.h.Kafka, gap, "mirrored-0 live-0")
-	w.h.says(0, "mirror replay --link east", "Replayed 3 records of 2 topics")
+	w.h.says(0, "mirror replay --link east", "Replayed 1 record ")
+	w.h.says(0, "mirror replay "+torn, "Replayed 2 records")
 	w.restart()
 	w.h.waitSays("mirror replay --link east", "Replayed 0 records")
 	wantValues(t, w.h.Kafka, torn, "mirrored-0 between-0 live-0 head-0 tail-0")

@@ -28,7 +28,7 @@ var (
 	// writes are those of failbacks, fences and forwarding.
 	writes = []kmsg.Key{kmsg.Produce, kmsg.WriteTxnMarkers, kmsg.OffsetCommit, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions,
 		kmsg.DeleteRecords, kmsg.IncrementalAlterConfigs, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterShareGroupOffsets, kmsg.AlterClientQuotas,
-		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat}
+		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat, kmsg.LeaveGroup}
 )
 
 // inspectedMax is the largest request that is decoded, in bytes. A Fetch of 200,000 partitions fits.

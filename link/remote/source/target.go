@@ -55,6 +55,8 @@ type Target interface {
 	DescribeGroups(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
 	// Commit commits offsets for a group without members. ids has the IDs of their topics.
 	Commit(ctx context.Context, group string, offsets []plan.Commit, ids map[string]kafka.TopicID) error
+	// RemoveMembers ends the sessions of the members of classic groups. Those that still run join again.
+	RemoveMembers(ctx context.Context, groups []string) error
 	// OtherGroups describes all share groups and streams groups.
 	OtherGroups(ctx context.Context) (map[string]plan.TargetGroup, error)
 	GroupSupport(ctx context.Context) (plan.GroupSupport, error)

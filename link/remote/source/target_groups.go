@@ -152,3 +152,25 @@ func (c *Cluster) Commit(ctx context.Context, group string, offsets []plan.Commi
 	}
 	return err
 }
+
+// RemoveMembers implements Target. Only in classic groups does the client choose its session timeout, which can be half an hour.
+func (c *Cluster) RemoveMembers(ctx context.Context, groups []string) error {
+	described, err := c.askGroups(ctx, groups)
+	if err != nil {
+		return err
+	}
+	return inParts(described, 1, func(one []kmsg.DescribeGroupsResponseGroup) error {
+		rq := &kmsg.LeaveGroupRequest{Group: one[0].Group}
+		for _, m := range one[0].Members {
+			rq.Members = append(rq.Members, kmsg.LeaveGroupRequestMember{MemberID: m.MemberID, InstanceID: m.InstanceID, Reason: new("failback by hawser")})
+		}
+		if len(rq.Members) == 0 {
+			return nil
+		}
+		resp, err := change[*kmsg.LeaveGroupResponse](ctx, c, rq)
+		if err != nil {
+			return err
+		}
+		return refusal(resp.ErrorCode, nil, "remove the members of group '"+rq.Group+"'", kafka.UnknownMemberID)
+	})
+}

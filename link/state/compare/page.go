@@ -138,3 +138,12 @@ func (r Range) Records(b batch.Batch, found func(batch.Record)) error {
 	}
 	return nil
 }
+
+// Detached returns a record that does not keep its whole batch in memory.
+func Detached(r batch.Record) batch.Record {
+	r.Key, r.Value, r.Headers = slices.Clone(r.Key), slices.Clone(r.Value), slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i] = batch.Header{Key: slices.Clone(h.Key), Value: slices.Clone(h.Value)}
+	}
+	return r
+}

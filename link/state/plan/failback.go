@@ -26,7 +26,11 @@ type Survey struct {
 	Diverged  string
 	Committed kafka.Offset // NoOffset for none
 	Checked   kafka.Offset // where that comparison began
-	Tail      kafka.Offset // the target's first record from Stop on that this cluster does not have; NoOffset for none
+	// Lost is how many offsets below Stop the target has lost. It lacks them, or an earlier failback has written them again.
+	Lost kafka.Offset
+	// Quiet is an offset from which this cluster has no record up to Own. It is 0 unless the target has unmirrored transactions.
+	Quiet kafka.Offset
+	Tail  kafka.Offset // the target's first record from Stop on that this cluster does not have; NoOffset for none
 
 	// The target has this cluster's records below Local, at its offsets below Same. Matched says that an earlier push wrote some of them.
 	Local, Same kafka.Offset
@@ -60,6 +64,10 @@ type PushFacts struct {
 	Removed                    []bool
 	// Follows says that neither was a recovery, so the topic may return to what the source has.
 	Follows bool
+	// Rescued says that the link has kept records because their deletion looked like a mistake. That is a recovery in any case.
+	Rescued bool
+	// Whole says that all topics of the link return together, so their state and groups can follow this cluster (rule F13).
+	Whole bool
 	// LiveWins asks for the values of this cluster for the keys of unmirrored records. Widens says that the target has fewer partitions.
 	LiveWins, Widens bool
 	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
@@ -99,13 +107,12 @@ func (p *PushPlan) UseFillers(parts []Survey) {
 // PlanPush decides how a topic gets to the target, and where each partition begins.
 func PlanPush(f PushFacts) PushPlan {
 	p := PushPlan{Method: cmp.Or(f.Asked, SameOffsets)}
-	repairs := f.LiveWins && f.Unmirrored().Keys > 0
-	if f.Failback && f.Asked == "" && !f.Prepare && !repairs && !slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Written }) {
+	if f.Failback && f.Asked == "" && !f.Prepare && !f.ChangesSource() {
 		p.Method = MirrorAgain
 	}
 	p.Obstacle = f.refusal(p.Method)
 	if p.Obstacle.Blocks() {
-		p.Obstacle.Remedies = slices.DeleteFunc(p.Obstacle.Remedies, func(r obstacle.Remedy) bool { return !f.helps(r) })
+		p.Obstacle.Remedies = slices.DeleteFunc(p.Obstacle.Remedies, func(r obstacle.Remedy) bool { return !f.helps(r, p.Method, p.Obstacle.Code) })
 		return p
 	}
 	for n, s := range f.Parts {
@@ -123,7 +130,7 @@ func PlanPush(f PushFacts) PushPlan {
 		case p.Method == Recreate, p.Method == SameOffsets && !f.Failback && !f.KeepsPolicy:
 			p.Fillers += int64(max(s.Start-part.Target, 0))
 		case p.Method == SameOffsets:
-			markers = int64(max(max(s.Start, min(s.Own, s.End))-s.Target.End, 0))
+			markers = int64(max(max(s.Start, min(s.Own, s.End))-max(s.Target.End, s.Stop), 0))
 		}
 		p.Markers += markers
 		if p.Method == Recreate {
@@ -136,13 +143,39 @@ func PlanPush(f PushFacts) PushPlan {
 	return p
 }
 
-// MayLackTombstones reports whether compaction may have removed deletions that the source does not know.
-func (f PushFacts) MayLackTombstones() bool {
-	return f.TombstonesExpired && slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.CleanedTo > s.Own })
+// ChangesSource reports whether the source needs something from this cluster, or has another state than the applications had here.
+func (f PushFacts) ChangesSource() bool {
+	return f.LiveWins && f.Unmirrored().Keys > 0 || slices.ContainsFunc(f.Parts, func(s Survey) bool {
+		return s.Written || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
+	})
 }
 
-// helps reports whether the method of a remedy would be accepted, at least after a wait. It is true for other remedies.
-func (f PushFacts) helps(r obstacle.Remedy) bool {
+// intact returns the offset below which the target still has the mirrored batches.
+func (s Survey) intact() kafka.Offset { return min(s.Stop-s.Lost, s.Target.End) }
+
+// Passes returns the offsets that a group skips if it has read all mirrored records of a partition. They have transactions that only the source
+// has, which their applications write again. to is 0 if there are none.
+func (s Survey) Passes() (from, to kafka.Offset) {
+	to = min(s.Same, s.Own)
+	if len(s.Unmirrored.Producers) == 0 || s.Quiet >= to {
+		return 0, 0
+	}
+	return s.Quiet, to
+}
+
+// MayLackTombstones reports whether compaction may have removed deletions that the source does not know.
+func (f PushFacts) MayLackTombstones() bool {
+	return f.TombstonesExpired && slices.ContainsFunc(f.Parts, func(s Survey) bool {
+		return s.CleanedTo > s.Own || s.Target.End < min(s.Stop, s.CleanedTo)
+	})
+}
+
+// helps reports whether a remedy removes the obstacle of a method. Another method must be accepted, at least after a wait.
+func (f PushFacts) helps(r obstacle.Remedy, method Method, code obstacle.Code) bool {
+	if r == obstacle.AcceptDifference {
+		f.AcceptDifference = true
+		return f.refusal(method).Code != code
+	}
 	method, is := map[obstacle.Remedy]Method{obstacle.TranslateOffsets: TranslateOffsets, obstacle.DiscardWrites: DiscardWrites}[r]
 	if !is {
 		return true
@@ -185,7 +218,7 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 		case why == "" || method == TranslateOffsets:
 		case f.Failback:
 			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot return at the same offsets. In partition %d, %s.", f.Topic, n, why).
-				With(obstacle.TranslateOffsets, obstacle.Recreate, obstacle.DiscardWrites)
+				With(obstacle.AcceptDifference, obstacle.TranslateOffsets, obstacle.Recreate, obstacle.DiscardWrites)
 		default:
 			return obstacle.New(obstacle.OffsetsDiffer, "Topic '%s' cannot be pushed at the same offsets. In partition %d, %s. Delete the topic on "+
 				"the target to keep them.", f.Topic, n, why).With(obstacle.TranslateOffsets)
@@ -199,11 +232,11 @@ func (f PushFacts) difference(method Method, s Survey) string {
 	switch {
 	case !f.Known && s.Target.End > 0:
 		return fmt.Sprintf("the target has used the offsets below %d already", s.Target.End)
-	case s.Target.End < s.Stop:
-		return fmt.Sprintf("the source ends at offset %d, but was mirrored up to offset %d", s.Target.End, s.Stop)
+	case s.Target.End < min(s.Stop, s.Start) && s.Diverged == "":
+		return fmt.Sprintf("the source ends at offset %d, and this cluster no longer has the records before offset %d", s.Target.End, s.Start)
 	case s.Diverged != "":
 		return s.Diverged
-	case s.Committed != kafka.NoOffset && !plant.On("committed-transaction-unseen"):
+	case s.Committed != kafka.NoOffset && !f.Whole && !f.AcceptDifference && !plant.On("committed-transaction-unseen"):
 		return fmt.Sprintf("the source has committed a transaction that the failover aborted. Its first record is at offset %d", s.Committed)
 	case method == MirrorAgain || s.Conflict == "":
 		return ""
@@ -219,7 +252,7 @@ func (f PushFacts) part(method Method, n int, s Survey) PushPart {
 	shared := f.Known && s.Diverged == "" && s.Target.End >= s.Stop // the histories are the same up to Stop
 	cut := kafka.NoOffset
 	if shared {
-		cut = s.Stop
+		cut = s.intact()
 	}
 	switch method {
 	case Recreate:
@@ -233,7 +266,11 @@ func (f PushFacts) part(method Method, n int, s Survey) PushPart {
 		}
 		return PushPart{Kept: s.Stop, Floor: s.Stop, Cut: cut}
 	case SameOffsets:
-		return PushPart{From: s.Local, Base: s.Same, Cut: cut, Local: s.Local, Target: s.Same}
+		floor := s.intact()
+		if s.Committed != kafka.NoOffset {
+			floor = min(floor, s.Committed)
+		}
+		return PushPart{Kept: s.Stop, Floor: floor, From: s.Local, Base: s.Same, Cut: cut, Local: s.Local, Target: s.Same}
 	}
 	first := max(s.Local, s.Start)
 	part := PushPart{Kept: s.Stop, Floor: s.Stop, From: first, Base: s.Target.End, Cut: cut, Local: first, Target: s.Target.End}

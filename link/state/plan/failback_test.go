@@ -34,7 +34,7 @@ func TestPlanPushRefusesWhatWouldGiveAnOffsetTwoMeanings(t *testing.T) {
 		"TRANSLATE_OFFSETS": func(f *PushFacts, s *Survey) { f.Asked, s.Conflict = TranslateOffsets, "x"; ends(s, 120) },
 		"left no gap":       func(_ *PushFacts, s *Survey) { s.Conflict = "x"; ends(s, 120) },
 		"outgrown the gap":  func(_ *PushFacts, s *Survey) { s.Own, s.Conflict = 110, "x"; ends(s, 120) },
-		"ends at offset 90": func(_ *PushFacts, s *Survey) { ends(s, 90) },
+		"ends at offset 90": func(_ *PushFacts, s *Survey) { s.Start = 95; ends(s, 90) },
 		"committed a":       func(_ *PushFacts, s *Survey) { s.Committed = 98 },
 		"open transaction":  func(_ *PushFacts, s *Survey) { s.Target.Stable = 98 },
 		"was deleted":       func(f *PushFacts, _ *Survey) { f.Known = false },
@@ -51,7 +51,11 @@ func TestPlanPushRefusesWhatWouldGiveAnOffsetTwoMeanings(t *testing.T) {
 			t.Errorf("want %q: %+v", want, p)
 		}
 		for _, remedy := range PlanPush(f).Obstacle.Remedies {
-			f.Asked = Method(remedy)
+			f := f
+			f.AcceptDifference = remedy == obstacle.AcceptDifference
+			if !f.AcceptDifference {
+				f.Asked = Method(remedy)
+			}
 			if left := PlanPush(f).Obstacle; remedy != obstacle.Wait && left.Blocks() {
 				t.Errorf("%s does not help against %q: %s", remedy, want, left.Reason)
 			}

@@ -80,7 +80,7 @@ type OffsetStates struct {
 	Separate bool
 	// Live says that records of this cluster go to the source, so its applications have worked here.
 	Live bool
-	// Own says that the source loses what its groups have produced since, so they must read that input again.
+	// Own says that the source gets the state of this cluster, so its groups must continue where that state has them.
 	Own bool
 }
 
@@ -107,7 +107,7 @@ func MergeOffset(s OffsetStates) OffsetVerdict {
 		return Keep
 	case s.Here < s.There && (s.Own || s.Here < s.Then || moved && s.Live):
 		return CarryBack
-	case s.Here > s.There && moved:
+	case s.Here > s.There && (moved || s.Own):
 		return Carry
 	}
 	return Keep

@@ -89,7 +89,8 @@ type PushPart struct {
 	// Up to Kept, a group's offset means the same on both clusters. NoOffset: none does.
 	Kept kafka.Offset
 	// Floor is the target's offset for a group above Kept that has read none of the records that this push writes. With DiscardWrites, it is
-	// below Kept if the target has committed a transaction that this cluster has aborted.
+	// below Kept if the target has committed a transaction that this cluster has aborted. With SameOffsets, it is below Kept if the
+	// bytes or the visible records of both clusters differ from there on.
 	Floor kafka.Offset
 	// From is the first offset that the push writes, and Base is where it lands.
 	From, Base kafka.Offset

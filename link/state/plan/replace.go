@@ -28,6 +28,9 @@ func (p PushPart) Same(method Method) kafka.Offset {
 func PlanReplacement(method Method, part PushPart, f Returned) (_ PushPart, to kafka.Offset) {
 	if method == SameOffsets {
 		part.Cut = f.Stop // rule T2 does not apply, because the newer values stay
+		if part.Floor < part.Kept {
+			part.Cut = min(part.Floor, f.Stop)
+		}
 	}
 	if method == MirrorAgain && f.NoRecords {
 		part.Kept = f.End // the markers of the failover hide no record of the source

@@ -26,7 +26,7 @@ func TestPlanReplacement(t *testing.T) {
 	} {
 		f := Returned{Start: 10, Stop: 100, End: 150, Source: Bounds{Start: 10, High: 160}}
 		c.change(&f)
-		part, to := PlanReplacement(c.method, PushPart{Cut: c.cut, Kept: 100, Local: 150}, f)
+		part, to := PlanReplacement(c.method, PushPart{Cut: c.cut, Kept: 100, Floor: 100, Local: 150}, f)
 		if got := [3]kafka.Offset{part.Cut, to, part.Same(c.method)}; got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}

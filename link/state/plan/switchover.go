@@ -40,7 +40,11 @@ type Found struct {
 	NeedsMethod, Passing bool
 	// Unmirrored is how many offsets only the source has used for records, at most. Offsets is how many get copied.
 	Unmirrored, Offsets int64
-	Keys, Configs       int // that get the values of this cluster
+	// Transactional is how many of the unmirrored records stay, and were written in transactions. Lost is how many of the copied offsets the source
+	// had before.
+	Transactional, Lost int64
+	Expired             []string // groups whose members are removed on the source
+	Keys, Configs       int      // that get the values of this cluster
 	Widens, Fillers     bool
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed

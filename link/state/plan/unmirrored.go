@@ -12,12 +12,13 @@ import (
 
 // Unmirrored describes the committed records of a partition that only the source has.
 type Unmirrored struct {
-	Records   int64              `json:",omitempty"` // at most
-	Producers []kafka.ProducerID `json:",omitempty"` // of transactions
-	Keys      int                `json:",omitempty"` // different ones, in a compacted topic
-	SomeKeys  []string           `json:",omitempty"` // quoted
-	Schemas   []int64            `json:",omitempty"` // IDs that a schema registry has assigned
-	Partial   bool               `json:",omitempty"` // there were too many records to read
+	Records       int64              `json:",omitempty"` // at most
+	Producers     []kafka.ProducerID `json:",omitempty"` // of transactions
+	Transactional int64              `json:",omitempty"` // records in those, as far as they were read
+	Keys          int                `json:",omitempty"` // different ones, in a compacted topic
+	SomeKeys      []string           `json:",omitempty"` // quoted
+	Schemas       []int64            `json:",omitempty"` // IDs that a schema registry has assigned
+	Partial       bool               `json:",omitempty"` // there were too many records to read
 	// Appended says that a failback with translated offsets has written some of them.
 	Appended bool `json:",omitempty"`
 }
@@ -39,6 +40,7 @@ func (f PushFacts) Unmirrored() (all Unmirrored) {
 		u := s.Unmirrored
 		all.Producers, all.SomeKeys = append(all.Producers, u.Producers...), append(all.SomeKeys, u.SomeKeys...)
 		all.Records += u.Records
+		all.Transactional += u.Transactional
 		all.Schemas, all.Keys = append(all.Schemas, u.Schemas...), all.Keys+u.Keys
 		all.Partial, all.Appended = all.Partial || u.Partial, all.Appended || u.Appended
 	}

@@ -29,15 +29,15 @@ func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 	if plant.On("failback-undoes-recovery") {
 		return none
 	}
-	if f.AcceptDifference || f.Follows || !f.Known {
+	if f.AcceptDifference || !f.Known {
 		return none
 	}
 	for n, s := range f.Parts {
 		var why string
 		switch {
-		case n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
+		case !f.Follows && n < len(f.Removed) && f.Removed[n] && s.Target.End > s.Stop:
 			why = fmt.Sprintf("the failover has removed the records from offset %d on, but the source has not", s.Stop)
-		case f.Windowed && s.Recovered:
+		case s.Recovered && (f.Rescued || f.Windowed && !f.Follows):
 			why = fmt.Sprintf("the source has deleted the records from offset %d to %d, which this cluster has kept", s.Start,
 				min(s.Target.Start, s.Stop)-1)
 		default:

@@ -60,7 +60,8 @@ func Decided(rec *meta.Push) bool {
 	return Running(rec) || StageOf(rec) == plan.Complete || rec.Target.Deleted
 }
 
-// DropsTransactions reports whether a failback removes committed transactions from the source.
+// DropsTransactions reports whether a failback removes committed transactions from the source, or overwrites the state that they wrote.
 func DropsTransactions(rec *meta.Push) bool {
-	return MethodOf(rec) == plan.Recreate && len(rec.Merged().Producers) > 0
+	m := rec.Merged()
+	return len(m.Producers) > 0 && (MethodOf(rec) == plan.Recreate || m.Contested && m.OwnOffsets)
 }

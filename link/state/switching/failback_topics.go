@@ -148,8 +148,10 @@ func (f *failback) planTopics() {
 	f.risk(api.RiskDeleteTopic, line(Recreates, recreated, nil))
 	f.risk(api.RiskOtherOffsets, line(Appends, appended, nil))
 	line(ChangesTopics, func(a Assessment) bool { return a.Configs > 0 || a.Widens && a.Method != plan.Recreate }, nil)
+	line(AppendsLost, func(a Assessment) bool { return a.Lost > 0 }, func(a Assessment) int64 { return a.Lost })
 	line(KeepsUnmirrored, func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != plan.Recreate }, func(a Assessment) int64 { return a.Unmirrored })
 	f.risk(api.RiskOverwriteKeys, line(Repairs, func(a Assessment) bool { return a.Keys > 0 }, func(a Assessment) int64 { return int64(a.Keys) }))
+	line(KeepsTransactions, func(a Assessment) bool { return a.Transactional > 0 }, func(a Assessment) int64 { return a.Transactional })
 	if *fill.Span >= time.Second {
 		f.Lines.add(fill)
 	}
@@ -165,12 +167,14 @@ func (f *failback) planTopics() {
 }
 
 func (f *failback) planGroups(begun []Assessment) {
-	var committed, streams, configured []string
+	var committed, streams, configured, expired []string
 	for _, a := range begun {
 		committed = append(committed, a.Groups...)
 		streams = union(streams, a.Streams)
 		configured = union(configured, a.Configured)
+		expired = append(expired, a.Expired...)
 	}
+	f.Lines.about(RemovesMembers, union(expired, nil))
 	f.Lines.about(Commits, union(committed, nil))
 	f.Lines.about(CreatesStreams, streams)
 	if f.TransactionLog != "" {

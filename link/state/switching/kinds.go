@@ -71,7 +71,10 @@ const (
 	Recreates
 	Appends
 	ChangesTopics
+	AppendsLost
 	KeepsUnmirrored
+	KeepsTransactions
+	RemovesMembers
 	Repairs
 	Fills
 	Cleans

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,6 +29,7 @@ type groupView struct {
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
 	droppedMs int64                        // see lastDrop
+	changed   bool                         // see changesSource
 
 	cluster     string                             // the ID of the target
 	listed      []string                           // its groups that commit offsets, if they were listed
@@ -44,6 +46,7 @@ type groupView struct {
 func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.Target, topics []*Topic, members bool) (v groupView, err error) {
 	v = groupView{img: img, set: r.Settings(), own: map[*Topic][]meta.PushCommit{}, described: map[string]plan.TargetGroup{}}
 	v.droppedMs = lastDrop(img, r.ID)
+	v.changed = v.changesSource(r.ID)
 	if link := img.Links[r.ID]; link != nil {
 		v.cluster = link.RemoteClusterID
 	}
@@ -162,7 +165,7 @@ type GroupPlan struct {
 	moves                                             []string // one example for each group that moves
 	back, left, shareNames, passed, inUse, expired    []string // groups for the warnings
 	noShares, otherKind, classic, repeating, unplaced []string // the same
-	unseen                                            []string // the same
+	unseen, doubled                                   []string // the same
 	repeated                                          int64    // finished records that the groups in repeating get again
 	notes                                             []string // more warnings
 }
@@ -210,23 +213,34 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			p.left = append(p.left, c.Group)
 		case verdict != plan.Keep:
 			c.Group = key.group
+			if rereads && !s.Separate {
+				c.Offset = p.pass(t, c)
+			}
 			p.carried = append(p.carried, c)
 			delete(there, key)
-			if verdict == plan.CarryBack {
+			if verdict == plan.CarryBack && min(c.Offset, max(s.Here, t.passed(c.Partition).To)) < s.There {
 				p.back = append(p.back, c.Group)
 			}
-			if s.Here != s.There && moved != c.Group {
+			if s.Here != s.There && c.Offset != s.There && moved != c.Group {
 				moved, p.moves = c.Group, append(p.moves, moveText(c, s.There, t.method()))
 			}
 		}
 	}
 	for _, c := range theirs {
 		_, stays := there[groupPartition{c.Group, c.Partition}]
-		// Above Base, the group would skip appended records. It can be there if the source has lost its last records.
-		beyond := t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(c.Partition) < len(t.Parts) &&
-			c.Offset > t.Parts[c.Partition].Base
+		// Above end, the group would skip appended records. It can be there if the source has lost its last records.
+		part := stored.PartOf(t.Push, c.Partition)
+		end := part.Base
+		if t.method() == plan.SameOffsets {
+			end = max(end, part.Kept)
+		}
+		// Its first commit on the partition was not mirrored, so the state of this cluster lacks what it has read there.
+		if name := v.set.Offsets.GroupPrefix + c.Group; rereads && own[name] && !v.separate(t, name) && part.Tail != kafka.NoOffset {
+			end = max(part.Tail, t.passed(c.Partition).To)
+		}
+		beyond := t.Failback && t.method().Writes() && t.method() != plan.Recreate && int(c.Partition) < len(t.Parts) && c.Offset > end
 		if beyond {
-			c.Offset = t.Parts[c.Partition].Base
+			c.Offset = end
 		}
 		expired := t.method().Writes() && c.Offset < t.startThere(c.Partition)
 		if expired {
@@ -241,10 +255,10 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 	return p
 }
 
-// rereads reports whether the source loses what its groups have produced since the stop.
+// rereads reports whether all synced groups get the offsets of this cluster, also those that have not moved here (rules F7 and F13).
 func (v groupView) rereads(t *Topic) bool {
 	m := v.img.Mirrors[t.Topic]
-	return t.Merged().OwnOffsets || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+	return t.Merged().OwnOffsets || t.Whole != nil && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
 }
 
 // startThere returns the log start of the source in a failback. Below it, auto.offset.reset would decide, and its default skips the pushed records.
@@ -323,6 +337,8 @@ func (p *GroupPlan) Warnings() (list []string) {
 	say(p.shareNames, "The offsets of the groups %s are not committed, because share groups have these names on the other cluster. Those continue "+
 		"where they stopped there.")
 	say(p.passed, "The groups %s continue after the records that only the other cluster has, so they do not read those.")
+	say(p.doubled, "The groups %s are still before transactions that only the source has. They read those, and again what their applications "+
+		"have repeated. To avoid that, let them catch up here first.")
 	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up here before the failback "+
 		"finishes, or have it create the source's topic again.")
 	say(p.inUse, "The offsets of the groups %s were not committed on the other cluster, because they have members there, or the principal may not "+

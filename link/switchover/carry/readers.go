@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -15,18 +17,21 @@ import (
 type Blockers struct {
 	*GroupPlan
 	reading, active []string
-	Hidden          []string // the principal may not describe them
-	Unreadable      bool     // the offsets of some hidden groups are hidden too. Of the others, only some topics are
+	// Expired has those of both that have gone on here. A source that returns keeps their members until their sessions time out.
+	Expired    []string
+	Hidden     []string // the principal may not describe them
+	Unreadable bool     // the offsets of some hidden groups are hidden too. Of the others, only some topics are
 }
 
 // Problem says why the failback of a topic must wait. It is empty if it need not.
 func (b Blockers) Problem(topic string) string {
+	const expire = " If none runs, wait for their session timeout."
 	switch {
 	case len(b.reading) > 0:
-		return fmt.Sprintf("Topic '%s' is being read on the source by the groups %s. Stop their consumers there.", topic, brief.Quoted(b.reading))
+		return fmt.Sprintf("Topic '%s' is being read on the source by the groups %s. Stop their consumers there."+expire, topic, brief.Quoted(b.reading))
 	case len(b.active) > 0:
 		return fmt.Sprintf("The groups %s have members on the source, so their offsets for topic '%s' cannot be committed there. Stop their "+
-			"consumers there.", brief.Quoted(b.active), topic)
+			"consumers there."+expire, brief.Quoted(b.active), topic)
 	}
 	return ""
 }
@@ -68,5 +73,39 @@ func (r Groups) Preview(ctx context.Context, img *meta.Image, target source.Targ
 			}
 		}
 	}
+	r.findExpired(ctx, v, topics, found)
 	return found, nil
+}
+
+// Waits reports whether only expired members are in the way.
+func (b Blockers) Waits() bool { return len(b.Expired) > 0 && len(b.Expired) == len(b.groups()) }
+
+func (b Blockers) groups() []string { return distinct(slices.Concat(b.reading, b.active)) }
+
+// findExpired finds the blocking groups of a whole link that have members on this cluster, or have read on here.
+func (r Groups) findExpired(ctx context.Context, v groupView, topics []*Topic, found []Blockers) {
+	prefix := v.set.Offsets.GroupPrefix
+	var names []string
+	arrived := map[string]bool{}
+	for i, t := range topics {
+		for _, group := range found[i].groups() {
+			names = append(names, prefix+group)
+		}
+		stop := outage.AtStop(v.img, v.img.Mirrors[t.Topic])
+		for _, c := range v.own[t] {
+			arrived[c.Group] = arrived[c.Group] || stop != nil && c.Offset != offsetIn(stop.Groups[c.Group], c.Partition)
+		}
+	}
+	if r.Broker.Streams == nil {
+		names = nil
+	}
+	used, _ := leaders.InUse(ctx, r.Broker, distinct(names)) // without an answer, they block
+	for _, name := range used {
+		arrived[name] = true
+	}
+	for i, t := range topics {
+		found[i].Expired = slices.DeleteFunc(found[i].groups(), func(group string) bool {
+			return t.Whole == nil || !arrived[prefix+group] || v.separate(t, prefix+group)
+		})
+	}
 }

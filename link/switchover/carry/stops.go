@@ -88,3 +88,37 @@ func (p *GroupPlan) noteInput(here meta.PushCommit, s plan.OffsetStates) {
 		p.Behind = append(p.Behind, here)
 	}
 }
+
+// changesSource reports whether the failback of a whole link writes anything. That can begin long after its command.
+func (v groupView) changesSource(link kafka.TopicID) bool {
+	for _, rec := range v.img.Pushes {
+		if rec.Link != link || rec.Whole == nil || !stored.Running(rec) {
+			continue
+		}
+		for p, part := range rec.Parts {
+			stop, gapEnd := v.stopOf(&Topic{Push: rec}, int32(p))
+			if part.Local > max(stop, gapEnd) || rec.Merged().OwnOffsets || rec.Merged().Contested {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (t *Topic) passed(partition int32) (none meta.OffsetRange) {
+	if list := t.Merged().Passes; int(partition) < len(list) {
+		return list[partition]
+	}
+	return none
+}
+
+// pass returns the offset after the transactions that only the source has, if a group has read all records before them. Otherwise, it would read
+// results that are written again.
+func (p *GroupPlan) pass(t *Topic, c meta.PushCommit) kafka.Offset {
+	one := t.passed(c.Partition)
+	if c.Offset < one.From {
+		p.doubled = append(p.doubled, c.Group)
+		return c.Offset
+	}
+	return max(c.Offset, one.To)
+}

@@ -17,8 +17,12 @@ var failbackWords = map[sw.Kind]words{
 	sw.KeepsUnmirrored: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip " +
 		"them"},
 	sw.Repairs: {"Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what " +
-		"producers have written there since"},
-	sw.Fills: {"Fill", "up to {{.Number `unused offset`}}, such as those of the gap, with transaction markers. That takes about {{.Duration}}"},
+		"producers have written there since. Quarantine topics keep it for a replay"},
+	sw.AppendsLost: {"Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}"},
+	sw.KeepsTransactions: {"Keep", "about {{.Number `record`}} of transactions that only the source has committed, in {{.Count `topic`}}: {{.List}}. " +
+		"If applications have repeated them, a reader of the whole history sees duplicates"},
+	sw.RemovesMembers: {"Remove", "the old members of {{.Count `group`}} on the source: {{.List}}. If they join again, the failback waits until they stop"},
+	sw.Fills:          {"Fill", "up to {{.Number `unused offset`}}, such as those of the gap, with transaction markers. That takes about {{.Duration}}"},
 	sw.Cleans: {"Clean", "{{.Count `topic`}} of the fillers that use up their holes: {{.List}}. For that, hawser turns on compaction and new " +
 		"segments, and keeps consumers out if it can lock"},
 	sw.Commits:        {"Commit", "the offsets of {{.Count `group`}}: {{.List}}"},

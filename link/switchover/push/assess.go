@@ -109,6 +109,8 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	if m, link := img.Mirrors[a.topic.ID], img.Links[rec.Link]; rec.Failback && m != nil && link != nil {
 		a.facts.Windowed, a.facts.AcceptDifference = m.Rewind != nil || settings.Window(link) > 0, rec.AcceptDifference
 		a.facts.Follows = keepsSourceState(rec, m)
+		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
+		a.facts.Whole = rec.Whole != nil
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
 			a.facts.Removed = append(a.facts.Removed, m.Rewind.Parts[p].To < m.Rewind.Parts[p].End)
 		}
@@ -153,9 +155,9 @@ func (a *assessment) chooseSides() {
 	rewind, recreates := a.img.Mirrors[a.topic.ID].Rewind, a.plan.Method == plan.Recreate
 	m := a.rec.Merge
 	m.Producers, m.Contested = a.facts.Unmirrored().Producers, a.contested()
-	m.OwnConfigs = !a.facts.Known || rewind != nil && rewind.AsOfMs != 0 ||
+	m.OwnConfigs = !a.facts.Known || a.facts.Rescued || rewind != nil && rewind.AsOfMs != 0 ||
 		a.facts.Windowed && recreates && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered })
-	m.OwnOffsets = rewind != nil && recreates
+	m.OwnOffsets = rewind != nil && recreates || m.LiveWins && m.Contested && len(m.Producers) > 0
 }
 
 // applyTo puts the plan into the record of the push.
@@ -171,6 +173,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 			m.Producers = a.facts.Unmirrored().Producers
 		}
 		a.applyFill(m)
+		m.Passes = a.passes()
 		m.Starts = nil
 		if rec.Failback && !a.creates() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Start > 0 }) {
 			for _, s := range a.facts.Parts {

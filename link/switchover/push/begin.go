@@ -217,7 +217,10 @@ func (e *execution) checkGroups(ctx context.Context, target source.Target, list 
 			out.warn(fmt.Sprintf("The principal may not describe the groups %s on the source. Make sure that they do not read the topic there.",
 				brief.Quoted(b.Hidden)))
 		}
-		if why := b.Problem(jobs[i].Target.Name); why != "" {
+		if b.Waits() {
+			out.Found.Expired = b.Expired
+			out.Changes = append(out.Changes, "Remove the old members of the groups "+brief.Quoted(b.Expired)+". If they join again, wait until they stop.")
+		} else if why := b.Problem(jobs[i].Target.Name); why != "" {
 			out.refuse(obstacle.New(obstacle.GroupsInUse, "%s", why).With(obstacle.Wait))
 			out.Found.Passing = true
 		}

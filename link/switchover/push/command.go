@@ -261,6 +261,8 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 // continueAfter takes over what earlier runs have written to the target, and what they have saved of a topic that they deleted.
 func (a *assessment) continueAfter(old *meta.Push) {
 	rec, parts := a.rec, old.Parts
+	rec.Merge.Read = old.Merged().Read // that run may have moved the groups
+	rec.Merge.Overwritten = old.Merged().Overwritten
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}

@@ -109,8 +109,9 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 		}
 		stage := stored.StageOf(rec)
 		info := Info{Link: link.Name, Topic: topic.Name, TargetTopic: rec.Target.Name, Failback: rec.Failback, Stage: stage, Method: stored.MethodOf(rec),
-			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0, Quarantine: rec.Quarantine,
-			Error: plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
+			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0,
+			Quarantine: cmp.Or(rec.Quarantine, rec.Merged().Overwritten),
+			Error:      plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
 		if !stage.HoldsCommits() && stage != plan.Complete {
 			info.TimeLeft = plan.TimeUnknown
 		}

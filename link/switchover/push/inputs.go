@@ -13,9 +13,11 @@ import (
 // A transaction can commit the offsets of its input. If a failback removes its records, those offsets must not stay, or the application never
 // writes the records again. The source's log does not say which groups belong to a transaction, so all of them go back (rule F7).
 
-// rereadInputs does for the failbacks of one command what lastDrop does for later ones.
+// rereadInputs does for the failbacks of one command what lastDrop does for later ones. In a whole link, any change of the source counts.
 func rereadInputs(list []candidate) {
-	if slices.ContainsFunc(list, func(c candidate) bool { return stored.DropsTransactions(c.rec) }) {
+	if slices.ContainsFunc(list, func(c candidate) bool {
+		return stored.DropsTransactions(c.rec) || c.facts.Whole && c.facts.ChangesSource()
+	}) {
 		for _, c := range list {
 			c.rec.Merge.OwnOffsets = true
 		}
@@ -40,6 +42,6 @@ func (e *execution) skippedInputs(a *assessment) (none obstacle.Obstacle) {
 		return none
 	}
 	return obstacle.New(obstacle.TearsTransactions, "Topic '%s' has unmirrored transactions, and other topics have returned with the group offsets of the source. An "+
-		"exactly-once application would not write the removed records again. Fail back with another method, or first set its group back on the "+
+		"exactly-once application would not write the removed or overwritten records again. Fail back with another method, or first set its group back on the "+
 		"source: %s.", a.topic.Name, brief.List(list, carry.BehindMax)).With(obstacle.AcceptDifference)
 }

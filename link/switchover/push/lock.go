@@ -13,6 +13,10 @@ import (
 
 // lock keeps other writers out.
 func (r *Runner) lock(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs, err := r.awaitMembers(ctx, target, jobs)
+	if err != nil {
+		return err
+	}
 	if done, err := r.applyLocks(ctx, target, jobs); !done {
 		return err
 	}

@@ -92,6 +92,10 @@ func (a *assessment) summarize(f *plan.Found, include []string) {
 			f.Offsets += int64(max(s.End-max(a.plan.Parts[p].Local, s.Start)-gap, 0))
 		}
 	}
+	f.Lost = a.lost()
+	if a.plan.Method != plan.Recreate {
+		f.Transactional = a.facts.Unmirrored().Transactional
+	}
 	if a.contested() {
 		f.Keys = a.facts.Unmirrored().Keys
 	}

@@ -65,7 +65,7 @@ func (r *Runner) check(ctx context.Context, target source.Target, jobs []*job) e
 		}
 		r.failed(ctx, j, failure)
 	}
-	return r.advance(ctx, others, plan.Preparing, func(j *job, rec *meta.Push) { found[j].applyTo(rec) })
+	return r.endCheck(ctx, target, others, found)
 }
 
 // reassess assesses stored pushes. Those that are missing in the result have got their error.
@@ -203,6 +203,9 @@ func (r *Runner) prepare(ctx context.Context, target source.Target, jobs []*job)
 	}
 	configured, err := r.configure(ctx, target, jobs, changes)
 	if err != nil {
+		return err
+	}
+	if configured, err = r.saveOverwritten(ctx, configured); err != nil {
 		return err
 	}
 	if configured, err = r.admitFillers(ctx, target, configured, found); err != nil {

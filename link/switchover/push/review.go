@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
-	"github.com/hawserio/hawser/link/switchover/writer"
 )
 
 // review says what a new push would change on the other cluster, and whether it may.
@@ -111,6 +110,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 			"cluster, also on the other topics that have not returned yet.")
 	}
 	describeKeys(a, out)
+	describeSource(a, out)
 	carried, notes := carry.Configs(a.img, a.rec, a.topic, a.target.Configs, v.include)
 	if !a.plan.Method.Writes() {
 		v.describeUndo(a, out, len(carried) > 0)
@@ -223,25 +223,4 @@ func (v review) describeMarkers(a *assessment, out *Outcome) {
 			"copy takes at least %v, and catches up only with fewer than %.0f transactions per second in a partition.",
 			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), 0.5/v.roundTrip.Seconds()), obstacle.RunAgent, obstacle.TranslateOffsets)
 	}
-}
-
-// describeKeys names the keys that have two histories.
-func describeKeys(a *assessment, out *Outcome) {
-	u := a.facts.Unmirrored()
-	if u.Keys == 0 || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
-		return
-	}
-	keys := fmt.Sprintf("%d keys (%s)", u.Keys, strings.Join(u.SomeKeys[:min(len(u.SomeKeys), writer.KeysShown)], ", "))
-	if u.Keys == 1 {
-		keys = "1 key (" + u.SomeKeys[0] + ")"
-	}
-	if u.Partial {
-		keys = "more than " + keys
-	}
-	if a.facts.LiveWins {
-		out.Changes = append(out.Changes, "At the end, write this cluster's value, or a tombstone, for "+keys+".")
-		return
-	}
-	out.warn("Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
-		"the key was written here since.", obstacle.LiveWins)
 }

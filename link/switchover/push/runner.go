@@ -90,6 +90,8 @@ type live struct {
 	pace    plan.Pace
 
 	seen, finishes bool // by a step: the push, and its Finish
+	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.
+	evicted, unread bool
 
 	notBefore    time.Time // of its next step
 	settledAt    time.Time // when its changes of the target were first seen on all brokers

@@ -91,14 +91,13 @@ func (e *execution) decideTogether(img *meta.Image, begun []*assessment, outcome
 // It reports whether all topics can return.
 func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes []Outcome) bool {
 	var list []plan.Returning
-	drops := false
 	for i, a := range begun {
 		if a.err == nil {
 			a.summarize(&theirs[i].Found, e.link.Settings().Configs.Include)
 		}
 		r := returning(a.topic, a.rec)
 		r.Refused = r.Drops || theirs[i].Found.NeedsMethod
-		list, drops = append(list, r), drops || r.Drops && len(r.Producers) > 0
+		list = append(list, r)
 	}
 	tied := plan.RefuseTogether(list, false)
 	for i, a := range begun {
@@ -107,8 +106,6 @@ func (e *execution) decideWhole(begun []*assessment, theirs []*Outcome, outcomes
 			theirs[i].refuse(obstacle.New(obstacle.TearsTransactions, "Topic '%s' shares unmirrored transactions with topic '%s'.", a.topic.Name, other).
 				With(obstacle.AcceptDifference, obstacle.Recreate))
 		}
-		// Otherwise, a group would continue behind transactions that the source has lost.
-		a.rec.Merge.OwnOffsets = a.rec.Merge.OwnOffsets || drops
 	}
 	return !slices.ContainsFunc(outcomes, func(out Outcome) bool { return out.Code != 0 })
 }

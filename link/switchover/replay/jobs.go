@@ -32,6 +32,7 @@ type job struct {
 	offsetsOf *kafka.TopicID
 	refusal   string // why its records are only counted
 	spans     []span
+	held      []Part                  // were only counted, because of their transactions
 	earlier   map[int32][]meta.Replay // the topic's, of all origins
 }
 
@@ -45,6 +46,8 @@ type span struct {
 	aborted bool
 	// rescued says that the source has kept the records below mirrored, but may have lost the ends of their transactions.
 	rescued bool
+	// undecided takes below mirrored only the transactions that were open there. The topic has them too by now, so it cannot tell.
+	undecided bool
 	// untilPush ends the span at the first batch of a failback. With needsPush, it is empty without one.
 	untilPush, needsPush bool
 }
@@ -144,7 +147,8 @@ func (j *job) checkState(img *meta.Image, cmd Command) error {
 	case j.link == "":
 		return nil
 	case stored.Running(failback) && (stored.StageOf(failback).ReadOnly() || failback.Method == string(plan.Recreate) ||
-		!plan.Method(failback.Method).Writes() || j.Origin != "" && (j.Origin == failback.Staging || j.Origin == failback.Quarantine)):
+		!plan.Method(failback.Method).Writes() || j.Origin != "" && (j.Origin == failback.Staging || j.Origin == failback.Quarantine ||
+		j.Origin == failback.Merged().Overwritten)):
 		return errors.New("a failback of the topic is running. Replay when it is complete")
 	}
 	if state := stored.NewMirror(j.mirror, nil).State; state != mirror.Stopped && state != mirror.Active && state != mirror.Paused {
@@ -164,7 +168,8 @@ func (j *job) planStopped(img *meta.Image) {
 	}
 }
 
-// planReturned finds the records that groups have stepped over. In a partition to which the failback has written nothing, they read them anyway.
+// planReturned finds the records that groups have stepped over. In a partition to which the failback has written nothing, they read them anyway,
+// unless it has moved them.
 func (j *job) planReturned(img *meta.Image, cmd Command) error {
 	failback := returned(img, j.mirror)
 	switch {
@@ -175,21 +180,32 @@ func (j *job) planReturned(img *meta.Image, cmd Command) error {
 		j.skipRecovered(cmd)
 		return err
 	}
-	j.origin, j.offsetsOf = j.mirror.SourceTopicID, &j.mirror.SourceTopicID
+	j.origin = j.mirror.SourceTopicID
+	if saved := img.TopicByName(failback.Merged().Overwritten); saved != nil {
+		j.Origin = saved.Name
+		j.quarantine = saved
+		j.origin = saved.ID
+	}
+	j.planTails(failback)
+	j.skipRecovered(cmd)
+	return nil
+}
+
+// planTails adds the records that the source has kept through a failback.
+func (j *job) planTails(failback *meta.Push) {
+	j.offsetsOf = &j.mirror.SourceTopicID
+	merge := failback.Merged()
 	for p, part := range failback.Parts {
 		if part.Tail == kafka.NoOffset {
 			continue
 		}
-		from := part.Tail
-		if failback.Method == string(plan.TranslateOffsets) && part.Tail < part.Kept {
-			from = part.Kept
-			j.warn("Partition %d: the failover has aborted a transaction that the source has committed. Its records below offset %d can no "+
-				"longer be told from mirrored ones, and are not replayed.", p, from)
+		s := span{partition: int32(p), from: part.Tail, to: part.Target, mirrored: part.Kept, undecided: true, untilPush: true}
+		s.needsPush = p >= len(merge.Passes) || merge.Passes[p].To == 0
+		if merge.Contested && s.needsPush {
+			s.to++ // the first value that the failback has written again
 		}
-		j.spans = append(j.spans, span{partition: int32(p), from: from, to: part.Target, untilPush: true, needsPush: true})
+		j.spans = append(j.spans, s)
 	}
-	j.skipRecovered(cmd)
-	return nil
 }
 
 // skipRecovered leaves out what an operator has removed with --as-of or --at-offset. The source's later records are often as bad.
@@ -215,6 +231,10 @@ func (j *job) planQuarantine(img *meta.Image, name string) error {
 		return fmt.Errorf("the quarantine topic has %d partitions, but the topic only %d. Add the others first", j.quarantine.Partitions, j.topic.Partitions)
 	}
 	if j.planRescue() {
+		return nil
+	}
+	if p := img.FailbackOf(j.topic.ID); p != nil && p.Merged().Overwritten == name {
+		j.planTails(p)
 		return nil
 	}
 	var stops []kafka.Offset // both kinds can begin with records that the topic has kept

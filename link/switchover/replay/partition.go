@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
-	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -26,7 +23,9 @@ type partitionRun struct {
 	own          *twin   // the same
 	writer
 
+	open     compare.Open // at the offset mirrored, in a span that is undecided
 	found    Part
+	held     Part
 	warnings []string
 }
 
@@ -105,6 +104,9 @@ func (p *partitionRun) work() (err error) {
 	if err != nil || first >= p.to {
 		return err
 	}
+	if err := p.findOpen(); err != nil {
+		return err
+	}
 	next, err := p.resume(first)
 	if err != nil {
 		return err
@@ -126,6 +128,9 @@ func (p *partitionRun) work() (err error) {
 		next = max(next, p.to)
 	} else if !errors.Is(err, errTime) {
 		return err
+	}
+	if p.held.Records > 0 {
+		return p.end(p.held.From)
 	}
 	if failed := p.end(next); failed != nil {
 		return failed
@@ -178,12 +183,15 @@ func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
 	records, err := recordsOf(b)
 	for _, record := range records {
 		lacks := record.Offset >= from && record.Offset < p.to
+		if p.undecided && record.Offset < p.mirrored {
+			lacks = lacks && p.open.Has(b)
+		}
 		if lacks && record.Offset < p.shared {
 			if lacks, err = p.lacks(b, record); err != nil {
 				return err
 			}
 		}
-		if lacks {
+		if lacks && !p.holds(b, record) {
 			if err := p.take(b, record); err != nil {
 				return err
 			}
@@ -247,34 +255,4 @@ func (p *partitionRun) hasBatch(last meta.Fingerprint) (has bool, _ error) {
 
 func fingerprint(b batch.Batch) meta.Fingerprint {
 	return meta.Fingerprint{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()}
-}
-
-// readTwice names what gets replayed records a second time in another way.
-func (r *run) readTwice(ctx context.Context, j *job) (warnings []string) {
-	if slices.ContainsFunc(j.Parts, func(p Part) bool { return p.Transactional > 0 }) {
-		warnings = append(warnings, "Some records were written in transactions. If an application derives them from another topic, as Kafka "+
-			"Streams does, it writes them again. Replay only its input then.")
-	}
-	if !j.OnSource || j.quarantine != nil {
-		return warnings
-	}
-	commits, _ := leaders.Committed(ctx, r.Broker, j.Topic) // the warning is only a help
-	behind := map[string]bool{}
-	for group, offsets := range commits {
-		for _, c := range offsets {
-			if slices.ContainsFunc(j.Parts, func(p Part) bool { return p.Partition == c.TopicPartition.Partition && c.Offset < p.To }) {
-				behind[group] = true
-			}
-		}
-	}
-	shares, _ := leaders.Shares(ctx, r.Broker, j.Topic)
-	if len(shares) > 0 {
-		warnings = append(warnings, "A failback gives the share groups "+brief.Quoted(slices.Collect(maps.Keys(shares)))+" these records at their "+
-			"old offsets, so they get them twice.")
-	}
-	if len(behind) > 0 {
-		warnings = append(warnings, "The groups "+brief.Quoted(slices.Collect(maps.Keys(behind)))+" have not passed these records on the source, and "+
-			"read them twice.")
-	}
-	return warnings
 }

@@ -122,6 +122,7 @@ func (r *Replayer) Run(ctx context.Context, cmd Command) ([]Outcome, error) {
 		}
 	}
 	_ = g.Wait() // each job has its own error
+	run.tellRead(ctx, jobs)
 	var list []Outcome
 	for _, j := range jobs {
 		run.finish(ctx, j)
@@ -200,6 +201,9 @@ func (r *run) replaySpan(ctx context.Context, j *job, s span) {
 	if p.found.Records > 0 {
 		j.Parts = append(j.Parts, p.found)
 	}
+	if p.held.Records > 0 {
+		j.held = append(j.held, p.held)
+	}
 	j.Warnings = append(j.Warnings, p.warnings...)
 	if errors.Is(err, errTime) {
 		j.More = true
@@ -220,6 +224,7 @@ func (r *run) lists(record batch.Record) bool {
 }
 
 func (r *run) finish(ctx context.Context, j *job) {
+	j.noteHeld()
 	slices.SortFunc(j.Parts, func(a, b Part) int { return cmp.Compare(a.Partition, b.Partition) })
 	slices.Sort(j.Warnings)
 	switch n := j.Records(); {

@@ -216,7 +216,7 @@ func TestWhatIsPlanned(t *testing.T) {
 		"from 10 aborted is compacted": func(img *meta.Image) { img.Topics[id].Configs = map[string]string{"cleanup.policy": "compact,delete"} },
 		"failback of the topic":        failback(plan.SameOffsets, plan.Draining, meta.PushPart{}),
 		"from 11":                      failback(plan.SameOffsets, plan.Complete, meta.PushPart{Tail: 11, Target: 99}),
-		"from 10 no longer be told":    failback(plan.TranslateOffsets, plan.Complete, meta.PushPart{Tail: 8, Kept: 10, Target: 20}),
+		"from 8":                       failback(plan.TranslateOffsets, plan.Complete, meta.PushPart{Tail: 8, Kept: 10, Target: 20}),
 		"":                             failback(plan.MirrorAgain, plan.Complete, meta.PushPart{Tail: kafka.NoOffset}),
 	} {
 		img := &meta.Image{Links: map[kafka.TopicID]*meta.Link{link.ID: link}, LinkIDs: map[string]kafka.TopicID{"l": link.ID},

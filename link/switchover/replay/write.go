@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -171,22 +172,13 @@ func (p *partitionRun) take(of batch.Batch, record batch.Record) error {
 		}
 	}
 	if p.lists(record) {
-		p.found.Listed = append(p.found.Listed, detached(record))
+		p.found.Listed = append(p.found.Listed, compare.Detached(record))
 	}
 	if of.IsTransactional() {
 		p.transactional++
 	}
 	p.records, p.size, p.codec, p.last = append(p.records, record), p.size+sizeOf(record), of.Codec(), fingerprint(of)
 	return nil
-}
-
-// detached returns a record that does not keep its whole batch in memory.
-func detached(r batch.Record) batch.Record {
-	r.Key, r.Value, r.Headers = slices.Clone(r.Key), slices.Clone(r.Value), slices.Clone(r.Headers)
-	for i, h := range r.Headers {
-		r.Headers[i] = batch.Header{Key: slices.Clone(h.Key), Value: slices.Clone(h.Value)}
-	}
-	return r
 }
 
 func (p *partitionRun) flush() error {

@@ -39,6 +39,7 @@ type liveValues struct {
 	// searched and written are the next offsets of the two readings. seen is that of the source's records after the pushed ones.
 	searched, written, seen kafka.Offset
 	done                    bool
+	restamp                 bool // the source refuses old timestamps
 }
 
 // writeLiveValues works for a round.
@@ -78,7 +79,9 @@ func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step
 	if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
 		return false, err
 	}
-	if err := r.writeValues(v, part); err != nil || len(v.last) > 0 && v.written < part.From {
+	err = r.writeValues(v, part)
+	v.restamp = v.restamp || kafka.CodeOf(err) == kafka.InvalidTimestamp
+	if err != nil || len(v.last) > 0 && v.written < part.From {
 		return false, err
 	}
 	v.last, v.done = nil, true
@@ -145,27 +148,41 @@ func (r *round) writeValues(v *liveValues, part plan.PushPart) error {
 	if len(v.last) == 0 {
 		return nil
 	}
+	now := r.leader.Broker.Now().UnixMilli()
 	var records []batch.Record
 	for _, key := range slices.Sorted(maps.Keys(v.last)) {
 		if v.last[key] == kafka.NoOffset {
-			records = append(records, batch.Record{Key: []byte(key)})
+			records = append(records, batch.Record{Key: []byte(key), Timestamp: now})
 		}
 	}
 	if err := r.appendRecords(records, batch.CodecNone); err != nil {
 		return err
 	}
 	rest := ours(r.ctx, r.log, v.written, part.From) // later records have followed those of the source
+	var j joined                                     // each old batch costs a round trip
+	flush := func() error {
+		full := j
+		j = joined{}
+		return r.appendRecords(full.records, full.codec)
+	}
 	next, err := r.readOn(rest, func(b batch.Batch) error {
-		records = records[:0]
 		err := rest.Records(b, func(record batch.Record) {
 			if at, is := v.last[string(record.Key)]; is && at == record.Offset {
-				records = append(records, record)
+				if v.restamp {
+					record.Timestamp = now
+				}
+				j.records = append(j.records, compare.Detached(record))
+				j.bytes += sizeOf(record)
+				j.codec = b.Codec()
 			}
 		})
-		return cmp.Or(err, r.appendRecords(records, b.Codec()))
+		if err != nil || j.bytes < pageBytes/2 {
+			return err
+		}
+		return flush()
 	})
 	if err == nil {
-		err = r.drain(0)
+		err = cmp.Or(flush(), r.drain(0))
 	}
 	if err == nil {
 		v.written = next
@@ -173,13 +190,13 @@ func (r *round) writeValues(v *liveValues, part plan.PushPart) error {
 	return err
 }
 
-// appendRecords appends records with the present time.
+// appendRecords keeps the timestamps of the records, because Kafka Streams restores them as state.
 func (r *round) appendRecords(records []batch.Record, codec batch.Codec) error {
 	if len(records) == 0 {
 		return nil
 	}
 	for i := range records {
-		records[i].Offset, records[i].Timestamp = kafka.Offset(i), r.leader.Broker.Now().UnixMilli()
+		records[i].Offset = kafka.Offset(i)
 	}
 	b, err := batch.Build(batch.Spec{Codec: codec, ProducerID: kafka.NoProducerID, ProducerEpoch: -1, BaseSequence: -1}, records)
 	if err != nil {

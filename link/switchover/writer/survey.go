@@ -112,7 +112,7 @@ func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err err
 	if s.Keyed {
 		s.remote = &keeping{Partition: s.remote}
 	}
-	return s.readUnmirrored()
+	return cmp.Or(s.readUnmirrored(), s.findQuiet())
 }
 
 // keeping counts all fetched bytes as memory in use, because their keys are kept.
@@ -211,7 +211,9 @@ func (s *surveyor) checkBelow() error {
 		return errcode.Local(err)
 	}
 	shared, to := max(f.Start, f.Target.Start), min(f.Stop, f.Target.Stable)
-	f.Checked = max(min(aborted-1, f.Stop-checkedBelow), shared)
+	f.Checked = max(min(aborted-1, to-checkedBelow), shared)
+	last := &noting{Partition: s.remote, at: to - 1}
+	s.remote = last
 	below := func(from kafka.Offset) (compare.Agreement, error) {
 		v := s.both(min(from, to), to)
 		v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
@@ -233,7 +235,11 @@ func (s *surveyor) checkBelow() error {
 		f.Diverged = fmt.Sprintf("%s at offset %d, which was mirrored", d.Why, d.Offset)
 	}
 	f.Local, f.Same = found.Ours, found.Theirs
-	return err
+	s.remote = last.Partition
+	if err != nil || f.Diverged != "" {
+		return err
+	}
+	return cmp.Or(s.findLost(last.header), s.findCommitted(shared, to))
 }
 
 // checkAbove finds out how much of the target's log after the gap is a copy of this cluster's.

@@ -52,12 +52,16 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 			return false, nil
 		}
 		u.bytes += len(b)
-		u.Records += min(int64(b.Count()), int64(min(b.NextOffset(), r.To)-from))
+		n := min(int64(b.Count()), int64(min(b.NextOffset(), r.To)-from))
+		u.Records += n
 		if u.first == kafka.NoOffset {
 			u.first = from
 		}
 		if b.IsTransactional() && len(u.Producers) < producersMax && !slices.Contains(u.Producers, b.ProducerID()) {
 			u.Producers = append(u.Producers, b.ProducerID())
+		}
+		if b.IsTransactional() {
+			u.Transactional += n
 		}
 		if !u.keyed {
 			return true, nil

@@ -206,6 +206,7 @@ func (w *world) checkMirror(n int, method plan.Method, theirs []record, quaranti
 		w.checkHas("hawser", values(w.visible(log, 0)), w.acked[n])
 	}
 	if method == plan.SameOffsets || method == plan.MirrorAgain {
+		w.checkHas("Kafka", values(theirs), w.mirrored[n])
 		// A group that has passed an offset here never reads a record that appears there.
 		w.checkHas("the former log of hawser", values(w.mirrored[n]), slices.DeleteFunc(slices.Clone(theirs), func(r record) bool {
 			return r.offset >= w.stops[n]

@@ -18,6 +18,8 @@ type stock struct {
 	commits map[string]map[kafka.TopicPartition]plan.Commit     // by group
 	others  map[string]plan.TargetGroup                         // share groups and streams groups
 	shares  map[string]map[kafka.TopicPartition]ranges.Snapshot // of those share groups
+	// members has the groups that have a member on all topics, and whether that still runs.
+	members map[string]bool
 	// refused has configs as name=value that a policy refuses. With hidden, hawser may not describe any topic.
 	refused           []string
 	hidden, noMarkers bool
@@ -223,4 +225,15 @@ func (k *stock) checkConfigs(changes map[string]*string) error {
 		}
 	}
 	return nil
+}
+
+// lose removes the last batches, as a power cut does. It keeps at most n, and no part of a transaction without its marker.
+func (l *stockLog) lose(n int) {
+	if l.batches[n].IsControl() {
+		n--
+	}
+	l.end = l.batches[n].BaseOffset()
+	l.batches = l.batches[:n]
+	l.aborted = slices.DeleteFunc(l.aborted, func(a abortedRange) bool { return a.marker >= l.end })
+	clear(l.producers)
 }

@@ -43,6 +43,7 @@ type process struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	owner   *partition.Owner
+	broker  *local.Broker
 	runner  *push.Runner
 	outages *outage.Keeper
 	// crashIn counts down before and after each write of metadata. 0: no crash is planned.
@@ -67,6 +68,7 @@ func (w *world) start() {
 		Connect: func(logins.Login) (source.Target, error) { return target{w, p}, nil }}, p, "link")
 	p.outages = &outage.Keeper{Broker: broker, Link: linkID, Require: func(context.Context) error { return nil },
 		Answers: func(context.Context) bool { return false }, Resumed: func() {}}
+	p.broker = broker
 	w.process = p
 	for _, name := range slices.Sorted(maps.Keys(p.Image().TopicIDs)) {
 		w.must(p.open(p.ctx, p.Image().TopicIDs[name]))

@@ -89,7 +89,11 @@ func (w *world) setUpFailover() {
 		if isolated {
 			w.endOnKafka(l, interrupted, *w.anyEnd())
 		}
-		for w.chance(4) {
+		if w.seed%5 == 4 && !isolated && len(l.batches) > 0 {
+			l.lose(w.random.IntN(len(l.batches)))
+			w.log("partition %d of Kafka has lost its records from offset %d on", n, l.end)
+		}
+		for l.end >= w.stops[n] && w.chance(4) {
 			w.writeToKafka(n, w.newProducer(), w.anyEnd())
 		}
 		w.original = append(w.original, w.readKafka(n))

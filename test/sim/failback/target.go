@@ -207,12 +207,25 @@ func (t target) GroupOffsets(_ context.Context, groups, topics []string) (map[st
 }
 
 func (t target) DescribeGroups(context.Context, []string) (map[string]plan.TargetGroup, error) {
-	return nil, t.ask("describe groups", func() error { return nil })
+	found := map[string]plan.TargetGroup{}
+	for group := range t.kafka.members {
+		found[group] = plan.TargetGroup{Active: true, Topics: slices.Sorted(maps.Keys(t.kafka.topics))}
+	}
+	return found, t.ask("describe groups", func() error { return nil })
+}
+
+func (t target) RemoveMembers(_ context.Context, groups []string) error {
+	return t.change("remove members", func() {
+		maps.DeleteFunc(t.kafka.members, func(group string, runs bool) bool { return !runs && slices.Contains(groups, group) })
+	})
 }
 
 func (t target) Commit(_ context.Context, group string, offsets []plan.Commit, _ map[string]kafka.TopicID) error {
 	if t.kafka.others[group].Share {
 		return kafka.GroupIDNotFound
+	}
+	if _, is := t.kafka.members[group]; is {
+		return kafka.UnknownMemberID
 	}
 	return t.change("commit offsets of "+group, func() {
 		if t.kafka.commits[group] == nil {

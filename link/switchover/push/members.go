@@ -1,0 +1,52 @@
+package push
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+)
+
+// rejoinTime is how long a consumer that still runs needs to join its group again: two heartbeats.
+const rejoinTime = 10 * time.Second
+
+// awaitMembers returns the jobs that may lock their topic. A failback of a whole link is accepted although groups that have gone on here still have
+// members on the source. It removes those once, and waits if they come back: they would process the pushed records a second time.
+func (r *Runner) awaitMembers(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	waits := func(j *job) bool { return j.Whole != nil && !j.live.unread }
+	waiting := where(jobs, waits)
+	if len(waiting) == 0 {
+		return jobs, nil
+	}
+	found, err := r.groups.Preview(ctx, r.broker.Metadata.Image(), target, r.carried(waiting))
+	if err != nil {
+		return nil, err
+	}
+	var expired []string
+	for i, j := range waiting {
+		switch why := found[i].Problem(j.Target.Name); {
+		case why == "":
+			j.live.unread = true
+		case found[i].Waits() && !j.live.evicted:
+			expired = withNew(expired, found[i].Expired)
+			j.live.evicted = true
+			j.live.notBefore = r.broker.Now().Add(rejoinTime)
+		default:
+			r.failed(ctx, j, errcode.New(mirror.ConsumerGroupInUse, why))
+		}
+	}
+	if len(expired) > 0 {
+		if err := leaders.Change(ctx, r.broker, func() error { return target.RemoveMembers(ctx, expired) }); err != nil {
+			r.broker.Logger.Warn("cannot remove old members on the source, so the failback waits until they expire", "link", r.name, "error", err)
+		}
+		if r.broker.Audit != nil {
+			r.broker.Audit(event.AuditEntry{Verb: "failback-remove-members", Link: r.name, Groups: expired})
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(jobs), waits), nil
+}

@@ -1,0 +1,182 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
+)
+
+// State and groups follow this cluster, and what only the source has stays where it is (rule F13).
+
+// passes returns meta.PushMerge.Passes.
+func (a *assessment) passes() []meta.OffsetRange {
+	if !a.facts.Whole || a.plan.Method != plan.SameOffsets || len(a.facts.Unmirrored().Producers) == 0 {
+		return nil
+	}
+	list := make([]meta.OffsetRange, len(a.facts.Parts))
+	for p, s := range a.facts.Parts {
+		list[p].From, list[p].To = s.Passes()
+	}
+	return list
+}
+
+// unmirrored returns where the source has records of its own, with their markers, by partition. It is nil if it keeps none.
+func (a *assessment) unmirrored() []meta.OffsetRange {
+	const markers = 64 // without a gap, they have the offsets of this cluster's markers
+	if !a.rec.Failback || !a.facts.Known || !slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Tail != kafka.NoOffset }) {
+		return nil
+	}
+	list := make([]meta.OffsetRange, len(a.facts.Parts))
+	for p, s := range a.facts.Parts {
+		switch {
+		case s.Tail == kafka.NoOffset:
+			list[p] = meta.OffsetRange{From: s.Stop, To: s.Stop}
+		case a.plan.Method == plan.SameOffsets:
+			list[p] = meta.OffsetRange{From: s.Tail, To: min(s.Target.End, max(s.Own, s.Stop+markers))}
+		default:
+			list[p] = meta.OffsetRange{From: s.Tail, To: s.Target.End}
+		}
+	}
+	return list
+}
+
+// repairs reports whether the replacement must begin before the stop point, which older brokers would not do.
+func (a *assessment) repairs() bool {
+	return a.plan.Method == plan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Floor < part.Kept })
+}
+
+// endCheck stores the plans of pushes that keep the target's topic, with what a replay needs later.
+func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) error {
+	keeping := where(jobs, func(j *job) bool { return found[j].unmirrored() != nil })
+	var tooOld error
+	if r.broker.Require != nil && (len(keeping) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return found[j].repairs() })) {
+		tooOld = r.broker.Require(ctx, meta.Repairs)
+	}
+	if tooOld != nil && kafka.CodeOf(tooOld) != kafka.InvalidRequest {
+		return errcode.Local(tooOld)
+	}
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
+		if tooOld != nil && found[j].repairs() {
+			return false, errcode.Invalid(*kafka.MessageOf(tooOld))
+		}
+		return true, nil
+	})
+	groups, _ := carry.ReadSourceGroups(ctx, target, targetNames(keeping)) // they are only for a message
+	return r.advance(ctx, jobs, plan.Preparing, func(j *job, rec *meta.Push) {
+		found[j].applyTo(rec)
+		ranges := found[j].unmirrored()
+		rec.ChangeMerge(func(m *meta.PushMerge) {
+			if !m.LiveWins {
+				m.Overwritten = ""
+			}
+			if tooOld != nil || ranges == nil {
+				if m.Passes != nil || m.LiveWins && tooOld != nil {
+					rec.Warnings = withNew(rec.Warnings, []string{withoutRepairs})
+				}
+				m.Passes = nil
+				return
+			}
+			if m.Read == nil {
+				m.Read = readBy(groups.Commits[j.Target.Name], ranges)
+			}
+			if m.LiveWins {
+				rec.Ranges = ranges
+				m.Overwritten = cmp.Or(m.Overwritten, quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs))
+			}
+		})
+	})
+}
+
+const withoutRepairs = "This cluster has older brokers. So overwritten values are not saved, and groups can read unmirrored transactions twice."
+
+// readBy returns meta.PushMerge.Read.
+func readBy(commits []meta.PushCommit, unmirrored []meta.OffsetRange) (read map[string]int64) {
+	const groupsMax = 50
+	for _, c := range commits {
+		if _, is := read[c.Group]; int(c.Partition) < len(unmirrored) && (is || len(read) < groupsMax) {
+			one := unmirrored[c.Partition]
+			read = with(read, c.Group, read[c.Group]+int64(max(min(c.Offset, one.To)-one.From, 0)))
+		}
+	}
+	return read
+}
+
+// saveOverwritten copies unmirrored records to a quarantine topic before their keys get other values. The source's cleaner removes them then. It
+// returns the jobs that have nothing more to save.
+func (r *Runner) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, error) {
+	saves := func(j *job) bool { return j.Ranges != nil && j.Merged().Overwritten != "" }
+	saving := where(jobs, saves)
+	done, errs := make([]bool, len(saving)), make([]error, len(saving))
+	const atOnce = 4 // each has the memory of its own waves
+	leaders.AtOnce(r.broker, len(saving), atOnce, func(i int) { done[i], errs[i] = r.fetchInto(ctx, saving[i], saving[i].Merge.Overwritten) })
+	saved := r.filter(ctx, saving, func(j *job) (bool, error) {
+		i := slices.Index(saving, j)
+		return done[i], errs[i]
+	})
+	err := r.advance(ctx, saved, "", func(_ *job, rec *meta.Push) { rec.Ranges = nil })
+	return slices.DeleteFunc(slices.Clone(jobs), saves), err
+}
+
+// describeSource says what becomes of the records that the source has lost, deleted or committed alone. The plan of a whole link has their sums.
+func describeSource(a *assessment, out *Outcome) {
+	if a.plan.Method == plan.Recreate {
+		return
+	}
+	if a.facts.Rescued && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered }) {
+		out.warn("The source does not get back the records that it has deleted. This cluster keeps them for protection.hold.ms.", obstacle.Recreate)
+	}
+	if a.plan.Method != plan.SameOffsets {
+		return
+	}
+	if n := a.lost(); n > 0 {
+		out.Changes = append(out.Changes, fmt.Sprintf("Append the %d mirrored offsets that the source has lost.", n))
+	}
+	if !a.facts.Whole && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Committed != kafka.NoOffset }) {
+		out.warn("The source keeps a transaction that the failover has aborted. If its application has repeated it, a reader of the whole topic gets both.")
+	}
+}
+
+// lost returns how many mirrored offsets the source gets back at the end of its partitions.
+func (a *assessment) lost() (n int64) {
+	for _, s := range a.facts.Parts {
+		if a.facts.Known && a.plan.Method == plan.SameOffsets {
+			n += int64(max(s.Stop-s.Target.End, 0))
+		}
+	}
+	return n
+}
+
+// describeKeys names the keys that have two histories.
+func describeKeys(a *assessment, out *Outcome) {
+	u := a.facts.Unmirrored()
+	if u.Keys == 0 || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
+		return
+	}
+	keys := fmt.Sprintf("%d keys (%s)", u.Keys, strings.Join(u.SomeKeys[:min(len(u.SomeKeys), writer.KeysShown)], ", "))
+	if u.Keys == 1 {
+		keys = "1 key (" + u.SomeKeys[0] + ")"
+	}
+	if u.Partial {
+		keys = "more than " + keys
+	}
+	if a.facts.LiveWins {
+		out.Changes = append(out.Changes, "At the end, write this cluster's value, or a tombstone, for "+keys+". First save their "+
+			"unmirrored records in a quarantine topic.")
+		return
+	}
+	out.warn("Unmirrored records of the source set or delete "+keys+". They replace the values of this cluster, unless "+
+		"the key was written here since.", obstacle.LiveWins)
+}
