@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -40,9 +41,14 @@ func (a *app) mirrorFailback() *cobra.Command {
 	configFlags(cmd, &configs, &files)
 	flags.Lookup("config").Usage = "client properties `file` or key=value with credentials that may write to the source. Without it, those of the " +
 		"link are used."
+	var admin []string
+	flags.BoolVarP(&force, "yes", "y", false, "the same as --force")
+	flags.StringArrayVar(&admin, "admin-config", nil, "the same as --config `file`")
+	flags.Bool("no-wait", false, "return when the command is stored, which is the default")
+	cmd.MarkFlagsMutuallyExclusive("wait", "no-wait")
 	cmd.MarkFlagsMutuallyExclusive("translate-offsets", "recreate", "discard-writes", "cancel")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readLinkConfigs(a.err, files, configs)
+		set, err := readLinkConfigs(a.err, files, append(configs, admin...))
 		if err != nil {
 			return err
 		}
@@ -68,7 +74,8 @@ func (a *app) mirrorFailback() *cobra.Command {
 // connectionConfigs returns the configs of a client file that say how to connect, and names the others.
 func (a *app) connectionConfigs(set map[string]string) map[string]string {
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if name != "bootstrap.servers" && name != "security.protocol" && !strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(name, "ssl.") {
+		if name != "bootstrap.servers" && name != "security.protocol" && name != config.LoginPrincipal &&
+			!strings.HasPrefix(name, "sasl.") && !strings.HasPrefix(name, "ssl.") {
 			fmt.Fprintf(a.err, "Note: %s is left out, because it is not a config of the connection.\n", clean(name))
 			delete(set, name)
 		}

@@ -36,7 +36,7 @@ func (r *pushRun) bind(cmd *cobra.Command, waitHelp string) {
 func (r *pushRun) bindLock(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.request.NoLock, "no-lock", false, "do not keep other writers out with ACLs. One foreign record ends the copy.")
 	cmd.Flags().StringVar(&r.request.Principal, "principal", "", "`name` of the credentials on the other cluster, such as User:admin. The lock "+
-		"needs it with client certificates and OAuth.")
+		"needs it if that cluster does not tell it.")
 }
 
 // run sends the command. findLink is asked if --link is missing.

@@ -70,6 +70,9 @@ func linkIdentityKeys() []Key {
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +
 				"BIDIRECTIONAL: it can have both. PUSH: it writes its topics into the other cluster, which can be Kafka 2.8 or later."}.
 			with(oneOf(ModeDestination, ModeSource, ModeBidirectional, ModePush)),
+		{Name: LoginPrincipal, Type: String, Unset: true, Check: checkLoginPrincipal, Allowed: "a type and a name, such as User:hawser",
+			Doc: "Principal of the link's login on the other cluster, for fences and locks. Set it if `hawser link check` asks for it, or if it differs " +
+				"from the user name. In a file with admin credentials, it is the principal of those."},
 		{Name: "push.fillers.enable", Type: Bool, Default: "true",
 			Doc: "Lets a push or failback copy a compacted topic that it creates with fillers, which the other cluster's cleaner removes. Turn it " +
 				"off if that cluster does not remove them."},

@@ -203,3 +203,13 @@ func checkLinkFiles(text string) error {
 	}
 	return nil
 }
+
+// LoginPrincipal is the config that names the principal of a link's login, or of the credentials that it is stored with.
+const LoginPrincipal = "login.principal"
+
+func checkLoginPrincipal(value string) error {
+	if kind, name, _ := strings.Cut(value, ":"); kind == "" || name == "" || name == "*" {
+		return errors.New("it must name one principal with its type, such as User:hawser")
+	}
+	return nil
+}

@@ -47,6 +47,9 @@ func (ls *Links) TryFailback(ctx context.Context, link string, cmd push.TrialCom
 }
 
 func (r *runner) checkedFailback(link *meta.Link) readiness.Failback {
+	own, _ := settings.Principal(link, nil)
+	admin, _ := settings.Principal(link, settings.Admin(link))
 	return readiness.Failback{Planned: settings.ModeOf(link.Configs) == protocol.Destination, HasAdmin: settings.Admin(link) != nil,
+		Unnamed: own == "", AdminUnnamed: admin == "",
 		ByAgents: settings.ConnectionOf(link.Configs) == protocol.Inbound, HasAgent: r.remote.HasAgent(), Trials: r.checker.Saved.Trials()}
 }

@@ -157,7 +157,7 @@ func TestAgent_FromTheFirstRecordToTheFailback(t *testing.T) {
 
 	h.says(0, "mirror failover --wait agents")
 	writeEveryKind(t, h.Kafka, topic, "during", 2)
-	const failback = "mirror failback agents --wait --principal User:agents-admin"
+	const failback = "mirror failback agents --wait"
 	h.says(1, failback, "--allow-writes")
 	h.says(1, failback+" --config "+loginFile(t, "agents-admin"), "cannot use other credentials")
 	h.says(0, "link fence east", "PENDING", "--allow-writes")

@@ -22,6 +22,8 @@ const busyMost = 0.5
 type Failback struct {
 	Planned  bool // the way back is a failback, and not a restore
 	HasAdmin bool // it has credentials of its own
+	// Unnamed says that the configs do not tell the principal of the link, and AdminUnnamed the same for the credentials of a failback.
+	Unnamed, AdminUnnamed bool
 	// ByAgents says that the link opens no connections, and HasAgent that an agent allows writes.
 	ByAgents, HasAgent bool
 	Trials             Trials
@@ -121,6 +123,7 @@ func (f *findings) failback(here Here, there There) {
 		return
 	}
 	f.trials(here)
+	f.principals(here, there)
 	const services = "plan another way back: see docs/distance.md"
 	switch w := there.Writes; {
 	case w != nil && w.NoRecords != "":
@@ -149,6 +152,21 @@ func (f *findings) adminLogin(here Here, there There) {
 	if here.Failback.HasAdmin && there.AdminProblem != "" {
 		f.add(Error, "ADMIN_LOGIN_FAILS", "", here.update("--admin-config", "FILE"), "The stored admin credentials do not work on the source: %s. "+
 			"A failover could not fence it, so both clusters would accept writes.", strings.TrimSuffix(there.AdminProblem, "."))
+	}
+}
+
+// principals asks for the names that fences and locks need, unless the source tells them.
+func (f *findings) principals(here Here, there There) {
+	if there.Open || there.Writes == nil || there.Writes.TellsPrincipal {
+		return
+	}
+	if here.Failback.Unnamed {
+		f.add(Warning, "PRINCIPAL_UNKNOWN", "link", here.update("--config", "login.principal=User:NAME"),
+			"Hawser cannot tell the principal of the link's login on the source. A fence and the lock of a failback can need it.")
+	}
+	if here.Failback.HasAdmin && here.Failback.AdminUnnamed {
+		f.add(Warning, "PRINCIPAL_UNKNOWN", "admin", "add login.principal=User:NAME to their file, and run "+here.update("--admin-config", "FILE"),
+			"Hawser cannot tell the principal of the admin credentials on the source. The lock of a failback needs it.")
 	}
 }
 

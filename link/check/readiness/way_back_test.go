@@ -28,12 +28,14 @@ func TestTheWayBack(t *testing.T) {
 		"everybody writes": {func(_ *Here, s *There) {
 			s.ACLs = []plan.ACL{{ResourceType: "TOPIC", Resource: "ord", PatternType: "PREFIXED", Principal: "User:*", Operation: "WRITE", Permission: "ALLOW"}}
 		}, same, "--no-lock for topics", "NO_FAILBACK_LOCK"},
-		"many commits":    {func(_ *Here, s *There) { commits(s, 6) }, same, "an agent", "FAILBACK_TOO_SLOW"},
-		"with an agent":   {func(h *Here, s *There) { h.Failback.HasAgent = true; commits(s, 99) }, same, "", ""},
-		"reading agents":  {func(h *Here, _ *There) { h.Failback.ByAgents = true }, same, "--allow-writes", ""},
-		"a failed trial":  {func(h *Here, _ *There) { h.Failback.Trials.Last = &api.FailbackTrial{Method: api.NoFailback} }, same, "", "FAILBACK_TRIAL_FAILED"},
-		"a running trial": {func(h *Here, _ *There) { h.Failback.Trials.Unfinished = &Scratch{Began: h.Now} }, same, "", ""},
-		"an ended trial":  {func(h *Here, _ *There) { h.Failback.Trials.Unfinished = &Scratch{Began: h.Now.Add(-time.Hour)} }, same, "", "FAILBACK_TRIAL_LEFT"},
+		"a certificate":        {func(h *Here, _ *There) { h.Failback.Unnamed = true }, same, "", "PRINCIPAL_UNKNOWN"},
+		"one that Kafka names": {func(h *Here, s *There) { h.Failback.Unnamed, s.Writes.TellsPrincipal = true, true }, same, "", ""},
+		"many commits":         {func(_ *Here, s *There) { commits(s, 6) }, same, "an agent", "FAILBACK_TOO_SLOW"},
+		"with an agent":        {func(h *Here, s *There) { h.Failback.HasAgent = true; commits(s, 99) }, same, "", ""},
+		"reading agents":       {func(h *Here, _ *There) { h.Failback.ByAgents = true }, same, "--allow-writes", ""},
+		"a failed trial":       {func(h *Here, _ *There) { h.Failback.Trials.Last = &api.FailbackTrial{Method: api.NoFailback} }, same, "", "FAILBACK_TRIAL_FAILED"},
+		"a running trial":      {func(h *Here, _ *There) { h.Failback.Trials.Unfinished = &Scratch{Began: h.Now} }, same, "", ""},
+		"an ended trial":       {func(h *Here, _ *There) { h.Failback.Trials.Unfinished = &Scratch{Began: h.Now.Add(-time.Hour)} }, same, "", "FAILBACK_TRIAL_LEFT"},
 	} {
 		here, there := ready()
 		there.Writes = &source.Writes{RoundTrip: 50 * time.Millisecond}

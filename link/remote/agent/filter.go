@@ -28,7 +28,8 @@ var (
 	// writes are those of failbacks, fences and forwarding.
 	writes = []kmsg.Key{kmsg.Produce, kmsg.WriteTxnMarkers, kmsg.OffsetCommit, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions,
 		kmsg.DeleteRecords, kmsg.IncrementalAlterConfigs, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterShareGroupOffsets, kmsg.AlterClientQuotas,
-		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat, kmsg.LeaveGroup}
+		kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ReadShareGroupStateSummary, kmsg.WriteShareGroupState, kmsg.StreamsGroupHeartbeat, kmsg.LeaveGroup,
+		kmsg.CreateDelegationToken}
 )
 
 // inspectedMax is the largest request that is decoded, in bytes. A Fetch of 200,000 partitions fits.
@@ -55,7 +56,7 @@ func pass(ctx context.Context, to io.Writer, from io.Reader, relay func(ctx cont
 			}
 		case size < sizeAndKey || !slices.Contains(reads, key) && !(allowWrites && slices.Contains(writes, key)):
 			return fmt.Errorf("%w: API key %d (%s). Failbacks, fences and forwarding need --allow-writes", errRefused, key, key.Name())
-		case key == kmsg.Metadata, key == kmsg.Fetch:
+		case key == kmsg.Metadata, key == kmsg.Fetch, key == kmsg.CreateDelegationToken:
 			err = passInspected(out, in, size)
 		default:
 			_, err = io.CopyN(out, in, 4+size)
@@ -121,6 +122,10 @@ func passInspected(out io.Writer, in io.Reader, size int64) error {
 	case *kmsg.MetadataRequest:
 		if len(rq.Topics) > 0 && (rq.Version < 4 || rq.AllowAutoTopicCreation) {
 			return fmt.Errorf("%w: it could create topics", errRefused)
+		}
+	case *kmsg.CreateDelegationTokenRequest:
+		if !source.IsPrincipalProbe(rq) {
+			return fmt.Errorf("%w: it could create a token", errRefused)
 		}
 	case *kmsg.FetchRequest:
 		if rq.ReplicaID >= 0 || rq.ReplicaState.ID >= 0 {

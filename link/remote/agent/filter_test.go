@@ -28,13 +28,16 @@ func TestOnlyRequestsOfLinksPass(t *testing.T) {
 		frame           []byte
 		passes, written bool // without and with the flag
 	}{
-		"fetch":             {framed(kmsg.NewPtrFetchRequest(), 16), true, true},
-		"versions":          {framed(kmsg.NewPtrApiVersionsRequest(), 0), true, true},
-		"offsets":           {framed(kmsg.NewPtrListOffsetsRequest(), 7), true, true},
-		"metadata":          {framed(&kmsg.MetadataRequest{Topics: topics}, 12), true, true},
-		"produce":           {framed(kmsg.NewPtrProduceRequest(), 9), false, true},
-		"ACLs":              {framed(kmsg.NewPtrCreateACLsRequest(), 2), false, true},
-		"passwords":         {framed(kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), 0), false, false},
+		"fetch":     {framed(kmsg.NewPtrFetchRequest(), 16), true, true},
+		"versions":  {framed(kmsg.NewPtrApiVersionsRequest(), 0), true, true},
+		"offsets":   {framed(kmsg.NewPtrListOffsetsRequest(), 7), true, true},
+		"metadata":  {framed(&kmsg.MetadataRequest{Topics: topics}, 12), true, true},
+		"produce":   {framed(kmsg.NewPtrProduceRequest(), 9), false, true},
+		"ACLs":      {framed(kmsg.NewPtrCreateACLsRequest(), 2), false, true},
+		"passwords": {framed(kmsg.NewPtrAlterUserSCRAMCredentialsRequest(), 0), false, false},
+		"a token":   {framed(kmsg.NewPtrCreateDelegationTokenRequest(), 2), false, false},
+		"its principal": {framed(&kmsg.CreateDelegationTokenRequest{MaxLifetimeMillis: 1,
+			Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "hawser.probe"}}}, 2), false, true},
 		"another login":     {framed(kmsg.NewPtrSASLHandshakeRequest(), 1), false, false},
 		"creating metadata": {framed(&kmsg.MetadataRequest{Topics: topics, AllowAutoTopicCreation: true}, 12), false, false},
 		"old metadata":      {framed(&kmsg.MetadataRequest{Topics: topics}, 3), false, false},

@@ -2,9 +2,11 @@
 package logins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -89,4 +91,25 @@ func Forget(ctx context.Context, b *local.Broker, id kafka.TopicID, name string)
 	if err != nil && ctx.Err() == nil {
 		b.Logger.Warn("cannot remove the credentials of a failback yet", "link", name, "error", err)
 	}
+}
+
+// Principal returns the name of some credentials on the other cluster, or "" if it is unknown. Without configs, they are the link's. It asks that
+// cluster unless the configs are sure.
+func (connect Connect) Principal(ctx context.Context, link *meta.Link, configs map[string]string) string {
+	const askMax = 10 * time.Second
+	name, sure := settings.Principal(link, configs)
+	if sure {
+		return name
+	}
+	target, err := connect(Login{Configs: configs})
+	if err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	told, err := target.Principal(ctx)
+	if err != nil {
+		return "" // a wrong name would make a lock keep hawser itself out
+	}
+	return cmp.Or(told, name)
 }

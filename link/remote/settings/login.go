@@ -53,7 +53,7 @@ func isCredential(name string) bool {
 // CheckLogin returns an error if configs cannot be the credentials of a command.
 func CheckLogin(link *meta.Link, configs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if !isOfConnection(name) {
+		if !isOfConnection(name) && name != config.LoginPrincipal {
 			return fmt.Errorf("%s is not a config of the connection. Use only bootstrap.servers, bootstrap.address.map, security.protocol, sasl.* and ssl.*", name)
 		}
 	}
@@ -74,11 +74,12 @@ func CheckLogin(link *meta.Link, configs map[string]string) error {
 func ForLogin(link *meta.Link, name string, configs map[string]string) (map[string]string, error) {
 	if name != "" {
 		if err := json.Unmarshal([]byte(link.Secrets[name].Reveal()), &configs); err != nil {
-			return nil, fmt.Errorf("the credentials of the command are lost. Run it again with --config")
+			return nil, fmt.Errorf("the credentials of the command are lost. Run it again with them")
 		}
 	}
 	set := All(link)
 	if slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isCredential) {
+		delete(set, config.LoginPrincipal)
 		// The mechanism and what describes the source may be the same, but no part of the link's identity may mix with the command's.
 		maps.DeleteFunc(set, func(name, _ string) bool {
 			return isCredential(name) && name != "sasl.mechanism" && name != "sasl.aws.region" && !strings.HasPrefix(name, "sasl.kerberos.")
@@ -100,15 +101,21 @@ func WithLogin(link *meta.Link, name string, configs map[string]string) (*meta.L
 	return &next, nil
 }
 
-// Principal returns the name under which the other cluster knows the link's user, or that of other credentials. It is "" if that is unknown.
-func Principal(link *meta.Link, configs map[string]string) string {
-	if link == nil || ConnectionOf(link.Configs) == config.Inbound { // the other side logs in
-		return ""
+// Principal returns the name under which the other cluster knows the link's user, or that of other credentials, as far as the configs tell. It is
+// "" if they do not. sure is false then, and where brokers often have rules that change the name.
+func Principal(link *meta.Link, configs map[string]string) (name string, sure bool) {
+	if link == nil {
+		return "", false
 	}
 	set, _ := ForLogin(link, "", configs) // only stored credentials can be lost
-	security, err := readSecurity(reader{v: config.Link.Values(set)})
-	if err != nil {
-		return ""
+	if name := set[config.LoginPrincipal]; name != "" {
+		return name, true
 	}
-	return security.Principal()
+	security, err := readSecurity(reader{v: config.Link.Values(set)})
+	if err != nil || ConnectionOf(link.Configs) == config.Inbound { // the other side logs in
+		return "", false
+	}
+	name = security.Principal()
+	kerberos := strings.HasPrefix(strings.ToUpper(security.Protocol), "SASL") && strings.EqualFold(security.Mechanism, "GSSAPI")
+	return name, name != "" && !kerberos
 }

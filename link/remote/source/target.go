@@ -30,6 +30,8 @@ type Target interface {
 	Copies(ctx context.Context, topic string) ([]fetcher.Leaders, error)
 	// Denied lists the operations on the cluster that the principal may not perform, as far as the cluster tells.
 	Denied(ctx context.Context) ([]string, error)
+	// Principal returns the name under which the cluster knows these credentials, or "" if it does not tell.
+	Principal(ctx context.Context) (string, error)
 	// ProducerExpiration is producer.id.expiration.ms, or Kafka's default if the principal may not read it.
 	ProducerExpiration(ctx context.Context) time.Duration
 	CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) error

@@ -14,7 +14,9 @@ type Writes struct {
 	NoRecords, NoMarkers string
 	// AlterMarks says that ALTER on the cluster suffices for transaction markers.
 	AlterMarks bool
-	RoundTrip  time.Duration
+	// TellsPrincipal says that it has the request with which hawser asks for its own principal.
+	TellsPrincipal bool
+	RoundTrip      time.Duration
 }
 
 // Writes only reads.
@@ -46,8 +48,9 @@ func writesOf(offered []kmsg.ApiVersionsResponseApiKey) Writes {
 	}
 	const produceOf38 = 11 // the same release of Kafka has changed the permission
 	return Writes{
-		NoRecords: lacks(kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.DescribeProducers),
-		NoMarkers: lacks(kmsg.WriteTxnMarkers, kmsg.DeleteRecords),
+		TellsPrincipal: tellsPrincipal(offered),
+		NoRecords:      lacks(kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.DescribeProducers),
+		NoMarkers:      lacks(kmsg.WriteTxnMarkers, kmsg.DeleteRecords),
 		AlterMarks: slices.ContainsFunc(offered, func(k kmsg.ApiVersionsResponseApiKey) bool {
 			return k.ApiKey == kmsg.Produce.Int16() && k.MaxVersion >= produceOf38
 		}),

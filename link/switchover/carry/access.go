@@ -56,14 +56,21 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	if len(login) == 0 {
 		login = settings.Admin(link)
 	}
+	rebuilt = rebuilt || c.wasRestored(img)
 	found.Unrecorded = then == nil && len(img.ACLs)+len(img.Scrams) > 0
 	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt,
-		Spared: []string{settings.Principal(link, nil), settings.Principal(link, login)}}
+		Spared: c.spared(ctx, img, login)}
+	others := c.others(img)
 	quotas := plan.QuotaStates{Here: plan.Quotas{}, Copied: map[plan.QuotaEntity]bool{}, Factor: set.Quotas.Factor, Rebuilt: rebuilt, Then: plan.Quotas{}}
 	for _, one := range img.ACLs {
-		acls.Here[stored.PlanACL(one)] = !one.Link.IsZero()
+		if !others.haveACL(one) {
+			acls.Here[stored.PlanACL(one)] = !one.Link.IsZero()
+		}
 	}
 	for entity, q := range img.Quotas {
+		if others.haveQuota(q) {
+			continue
+		}
 		quotas.Here[plan.QuotaEntity(entity)], quotas.Copied[plan.QuotaEntity(entity)] = q.Values, !q.Link.IsZero()
 		if then == nil && !q.Link.IsZero() { // each of the others may be new
 			quotas.Then[plan.QuotaEntity(entity)] = q.Values
@@ -72,10 +79,16 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	if then != nil {
 		acls.Then = map[plan.ACL]bool{}
 		for _, one := range then.ACLs {
-			acls.Then[stored.PlanACL(&one)] = !one.Link.IsZero()
+			if !others.haveACL(&one) {
+				acls.Then[stored.PlanACL(&one)] = !one.Link.IsZero()
+			}
 		}
 		for _, q := range then.Quotas {
-			quotas.Then[plan.QuotaEntity(q.Entity)] = q.Values
+			if others.haveQuota(&q) {
+				delete(quotas.Here, plan.QuotaEntity(q.Entity))
+			} else {
+				quotas.Then[plan.QuotaEntity(q.Entity)] = q.Values
+			}
 		}
 	}
 	there, err := a.ACLs(ctx)
@@ -100,6 +113,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {
 		return found, err
 	}
+	quotas.Rebuilt = quotas.Rebuilt || len(quotas.There) == 0 && len(quotas.Then) > 1
 	found.Quotas, found.ownQuotas = plan.CarryQuotas(quotas)
 	return found, nil
 }

@@ -20,6 +20,8 @@ type Link struct {
 	ID       kafka.TopicID
 	Name     string
 	Settings func() settings.Settings
+	// Principal returns the name of some credentials on the other cluster, or of the link's for nil. Only Access.Compare needs it.
+	Principal func(ctx context.Context, configs map[string]string) string
 }
 
 // Groups carries the positions, kinds and configs of groups.

@@ -167,7 +167,10 @@ func allowFences(img *meta.Image, fences []*meta.Fence) error {
 
 // fenceable returns a pending fence for each topic whose producers belong on this cluster.
 func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
-	reader := settings.Principal(img.Links[k.Link], nil)
+	reader, sure := settings.Principal(img.Links[k.Link], nil)
+	if !sure {
+		reader = "" // readerOf asks the source, which may be down now
+	}
 	for _, m := range stored.Mirrors(img, k.Link) {
 		if plan.ServiceTopic(m.Rec.SourceTopic) {
 			continue
@@ -213,6 +216,10 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 		return err
 	}
 	index := plan.IndexACLs(existing)
+	var reader string
+	if err == nil {
+		reader = k.readerOf(ctx, fences, index)
+	}
 	for i, f := range fences {
 		info := &list[i]
 		info.Problem = (plan.Problem{})
@@ -222,6 +229,7 @@ func (k *Keeper) preview(ctx context.Context, cmd Command, fences []*meta.Fence,
 			continue
 		}
 		existing := index.Of(f.Name)
+		f.Reader = cmp.Or(f.Reader, reader)
 		more, whyNot := plan.Fence(existing, f.Name, f.Reader)
 		if whyNot != "" {
 			return obstacle.New(obstacle.CannotFence, "Topic '%s' cannot be fenced: %s.", info.Topic, whyNot).With(obstacle.NamePrincipal).Err()

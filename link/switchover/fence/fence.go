@@ -171,12 +171,14 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 		return err
 	}
 	index := plan.IndexACLs(existing)
+	reader := k.readerOf(ctx, list, index)
 	has, removed := plan.ACLSet(existing, true), map[string]bool{}
 	list, err = k.storeFences(ctx, list, func(f *meta.Fence) bool {
 		lasting := index.Of(f.Name)
 		if p := img.FailbackOf(f.Topic); p != nil {
 			lasting = plan.WithoutACLs(lasting, plan.WithoutACLs(stored.PlanACLs(p.Target.Lock), aclsOf(f))) // a canceled failback is about to remove its lock
 		}
+		f.Reader = cmp.Or(f.Reader, reader)
 		more, whyNot := plan.Fence(lasting, f.Name, f.Reader)
 		if whyNot != "" {
 			problems[f.Name] = plan.Problem{Code: string(mirror.InvalidRequest), Text: whyNot}
@@ -207,6 +209,14 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 		return true
 	})
 	return err
+}
+
+// readerOf returns the link's principal if a fence lacks it, and needs it because its topic has no ACL.
+func (k *Keeper) readerOf(ctx context.Context, list []*meta.Fence, acls plan.ACLIndex) string {
+	if !slices.ContainsFunc(list, func(f *meta.Fence) bool { return f.Reader == "" && len(acls.Of(f.Name)) == 0 }) {
+		return ""
+	}
+	return k.Connect.Principal(ctx, k.Broker.Metadata.Image().Links[k.Link], nil)
 }
 
 // fenceNotes is what the keeper has noticed about a fence.

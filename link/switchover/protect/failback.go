@@ -95,7 +95,7 @@ func (r *Runner) planSchemas(ctx context.Context, job Job) (err error) {
 }
 
 func (r *Runner) access() carry.Access {
-	return carry.Access{Broker: r.Broker, ID: r.ID, Name: r.Name, Settings: r.Remote.Settings}
+	return carry.Access{Broker: r.Broker, ID: r.ID, Name: r.Name, Settings: r.Remote.Settings, Principal: r.Pushes.Principal}
 }
 
 func (r *Runner) planAccess(ctx context.Context, job Job, a admin) error {

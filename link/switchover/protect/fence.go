@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -39,7 +38,7 @@ func (r *Runner) askFence(ctx context.Context, job Job, a admin) error {
 	if err != nil || f.NoAuthorizer || f.Denied || !job.Patient {
 		return err
 	}
-	reader := cmp.Or(job.Principal, settings.Principal(job.State.Link, nil))
+	reader := cmp.Or(job.Principal, r.Pushes.Principal(ctx, nil))
 	index := plan.IndexACLs(acls)
 	for _, m := range job.mirrors() {
 		name := m.Rec.SourceTopic

@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -23,11 +22,6 @@ import (
 )
 
 // The checks of a command that begins pushes or failbacks. They change nothing on the other cluster, so a dry run has all of them.
-
-// principal is the name of the command's credentials on the other cluster, or empty.
-func (e *execution) principal() string {
-	return cmp.Or(e.cmd.Principal, settings.Principal(e.broker.Metadata.Image().Links[e.id], e.login.Configs))
-}
 
 // begin assesses new pushes, and prepares the records of those that can begin.
 func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*Outcome) error {
@@ -113,10 +107,9 @@ func accepted(list []candidate) []candidate {
 // assessNew uses the link's own credentials for topics that a fence has closed to everybody else.
 func (e *execution) assessNew(ctx context.Context, target source.Target, list []*assessment) error {
 	var open, closed []*assessment
-	principal := e.principal()
 	for _, a := range list {
-		a.rec.Principal = principal
-		if fence.Closes(fence.Of(e.broker.Metadata.Image(), a.rec), principal) {
+		a.rec.Principal = e.principal
+		if fence.Closes(fence.Of(e.broker.Metadata.Image(), a.rec), e.principal) {
 			closed = append(closed, a)
 		} else {
 			open = append(open, a)

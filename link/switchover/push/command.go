@@ -66,8 +66,9 @@ type Whole struct {
 // execution is a command that is being carried out.
 type execution struct {
 	*Runner
-	cmd   Command
-	login logins.Login
+	cmd       Command
+	login     logins.Login
+	principal string // of those credentials on the other cluster; empty if unknown
 	// changes decides about the record of each topic that accepts the command, once more when it is stored.
 	changes map[*Outcome]func(*meta.Image) (*meta.Push, error)
 }
@@ -76,6 +77,10 @@ type execution struct {
 func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	e := &execution{Runner: r, cmd: cmd, changes: map[*Outcome]func(*meta.Image) (*meta.Push, error){}}
 	e.login = logins.Choose(r.broker, r.id, cmd.Configs)
+	e.principal = cmd.Principal
+	if e.principal == "" && (cmd.Verb == Failback || cmd.Verb == Create || cmd.Verb == Complete) { // the others must not wait for that cluster
+		e.principal = r.Principal(ctx, e.login.Configs)
+	}
 	outcomes := make([]Outcome, len(cmd.Topics))
 	img, err := e.adopt(ctx)
 	if added := e.newMirrors(img); err == nil && len(added) > 0 {
@@ -165,7 +170,7 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 	rec, stage, kind := *old, stored.StageOf(old), kindOf(old.Failback)
 	replaces := e.login.Replaces(old.Login) || e.login.Name != "" && e.cmd.Whole != nil
 	if replaces && !stage.Ended() { // a password can change in any stage
-		rec.Login, rec.Principal = e.login.Name, cmp.Or(e.principal(), rec.Principal)
+		rec.Login, rec.Principal = e.login.Name, cmp.Or(e.principal, rec.Principal)
 	}
 	rec.Principal = cmp.Or(e.cmd.Principal, rec.Principal)
 	if e.cmd.Verb == Abandon && slices.Contains([]plan.Stage{plan.Opening, plan.Fetching, plan.Replacing}, stage) {

@@ -26,3 +26,8 @@ func (r *Runner) Fence(ctx context.Context, cmd fence.Command) ([]fence.Info, er
 	defer r.Wake()
 	return r.fences.Command(ctx, img, cmd, e.login)
 }
+
+// Principal is logins.Connect.Principal for the link.
+func (r *Runner) Principal(ctx context.Context, configs map[string]string) string {
+	return r.leader.Connect.Principal(ctx, r.broker.Metadata.Image().Links[r.id], configs)
+}

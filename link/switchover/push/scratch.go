@@ -68,7 +68,7 @@ func (r *Runner) Trial(ctx context.Context, cmd TrialCommand) (out TrialOutcome,
 	}
 	s := &scratch{Runner: r, target: target, saved: readiness.Saved{Metadata: r.broker.Metadata, Link: r.id},
 		left: readiness.Scratch{Topic: r.probeTopic(), Began: r.broker.Now()}}
-	s.result = api.FailbackTrial{AtMs: s.left.Began.UnixMilli(), Principal: cmp.Or(cmd.Principal, settings.Principal(link, cmd.Configs)), Method: api.NoFailback}
+	s.result = api.FailbackTrial{AtMs: s.left.Began.UnixMilli(), Principal: cmp.Or(cmd.Principal, r.Principal(ctx, cmd.Configs)), Method: api.NoFailback}
 	if earlier := s.saved.Trials().Unfinished; earlier != nil {
 		s.left.ACLs = earlier.ACLs
 	}

@@ -2,9 +2,11 @@ package failback
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
@@ -41,5 +43,19 @@ func TestManyFencesShareTheirRoundTrips(t *testing.T) {
 	}
 	if trips[1000] != trips[10] {
 		t.Errorf("round trips by the number of topics: %v", trips)
+	}
+}
+
+func TestTheLinkKnowsItsPrincipal(t *testing.T) {
+	for named, want := range map[string]string{"": "User:hawser", "User:named": "User:named"} {
+		play(t, nil, "a=1", func(w *world) {
+			maps.Copy(w.img.Links[linkID].Configs, map[string]string{"connection.mode": "INBOUND", config.LoginPrincipal: named})
+			w.kafka.acls, w.command.Principal = nil, ""
+			_, err := w.process.runner.Fence(w.process.ctx, fence.Command{})
+			w.must(err)
+			w.idle()
+			w.does(prepared, plan.Copying)
+			w.same(want+" "+want, w.img.Fences[meta.FenceID(linkID, w.name)].Reader, w.push().Principal)
+		})
 	}
 }

@@ -68,6 +68,10 @@ func (t target) Describe(_ context.Context, topics []string) (map[string]plan.Ta
 	})
 }
 
+func (t target) Principal(context.Context) (string, error) {
+	return "User:hawser", t.ask("refuse a token", func() error { return nil })
+}
+
 func (t target) Denied(context.Context) ([]string, error) {
 	t.travel()
 	return nil, nil

@@ -1,0 +1,60 @@
+package carry
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// others finds what belongs to the links of other clusters. A failback must not give that to its own source.
+type others struct {
+	img   *meta.Image
+	links map[kafka.TopicID]bool
+}
+
+func (c Access) others(img *meta.Image) others {
+	o := others{img, map[kafka.TopicID]bool{}}
+	for id, link := range img.Links {
+		o.links[id] = link.RemoteClusterID != img.Links[c.ID].RemoteClusterID
+	}
+	return o
+}
+
+// haveACL reports whether such a link has copied an entry, then or now, or mirrors the topic that it was created for.
+func (o others) haveACL(a *meta.ACL) bool {
+	if now := o.img.ACLs[a.Key()]; o.links[a.Link] || now != nil && o.links[now.Link] {
+		return true
+	}
+	m := o.img.Mirrors[o.img.TopicIDs[a.Resource]]
+	return a.Link.IsZero() && a.ResourceType == "TOPIC" && a.PatternType == "LITERAL" && m != nil && o.links[m.Link]
+}
+
+func (o others) haveQuota(q *meta.Quota) bool {
+	now := o.img.Quotas[q.Entity]
+	return o.links[q.Link] || now != nil && o.links[now.Link]
+}
+
+// spared lists the principals that hawser itself uses on the source, also those that commands have named.
+func (c Access) spared(ctx context.Context, img *meta.Image, login map[string]string) []string {
+	list := []string{c.Principal(ctx, nil)}
+	if len(login) > 0 {
+		list = append(list, c.Principal(ctx, login))
+	}
+	for _, rec := range stored.PushesOver(img, c.ID) {
+		if s := img.Switchovers[c.ID]; s != nil && rec.SinceMs >= s.FailoverMs {
+			list = append(list, rec.Principal)
+		}
+	}
+	if s := img.Switchovers[c.ID]; s != nil && s.Terms != nil {
+		list = append(list, s.Terms.Principal)
+	}
+	return distinct(list)
+}
+
+// wasRestored reports whether the source had lost records before the failover. ACL sync has then removed nothing that the source lacked.
+func (c Access) wasRestored(img *meta.Image) bool {
+	return slices.ContainsFunc(stored.Mirrors(img, c.ID), func(m stored.Mirror) bool { return len(m.Rec.Halted)+len(m.Rec.Rescues) > 0 })
+}
