@@ -33,7 +33,7 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&recreate, "recreate", false, "save the source's own records in a quarantine topic, delete its topic, and create it again with "+
 		"the offsets of this cluster")
 	flags.BoolVar(&discard, "discard-writes", false, "move the records that were written here to a quarantine topic, and mirror again")
-	flags.BoolVar(&r.request.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, tears a transaction that "+
+	flags.BoolVar(&r.request.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, keeps or tears a transaction that "+
 		"only the source has, or adds partitions with --discard-writes")
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")

@@ -46,6 +46,9 @@ func (img *Image) With(changes []Change) (*Image, error) {
 			next.AccessPages[id] = v
 		case *History:
 			next.Histories[id] = v
+		case *Replay:
+			next.Replays = maps.Clone(next.Replays)
+			next.Replays[id] = v
 		case *Switchover:
 			next.Switchovers[id] = v
 		case nil:

@@ -13,6 +13,7 @@ type ACLStates struct {
 	// Rebuilt says that the source has lost its ACLs. Spared has the principals that hawser itself uses there.
 	Rebuilt bool
 	Spared  []string
+	Erased  map[ACL]bool // on a source that has lost only these
 }
 
 // CarriedACLs is what a failback does to the ACLs of the source.
@@ -37,7 +38,7 @@ func CarryACLs(s ACLStates) (c CarriedACLs) {
 		}
 		switch {
 		case s.There[a]:
-		case granted, copied && s.Rebuilt:
+		case granted, copied && (s.Rebuilt || s.Erased[a]):
 			c.Changes = append(c.Changes, ACLChange{a, false})
 		case copied:
 			c.Lost = append(c.Lost, a)

@@ -108,6 +108,10 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		acls.Match, acls.Rebuilt = func(plan.ACL) bool { return true }, false
 	}
 	found.ACLs = plan.CarryACLs(acls)
+	if len(found.ACLs.Lost) > 0 && found.NoACLs == "" {
+		acls.Erased = erased(found.ACLs.Lost, acls)
+		found.ACLs = plan.CarryACLs(acls)
+	}
 	if !set.Quotas.Enabled {
 		found.NoQuotas, quotas.There, quotas.Rebuilt = "the link does not sync quotas", quotas.Then, false
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {
@@ -231,7 +235,7 @@ func (c Access) Users(ctx context.Context, a Admin, rebuilt bool) (u Users) {
 		synced[one.Principal] = synced[one.Principal] || one.Link == c.ID
 	}
 	for key, s := range img.Scrams {
-		lost := rebuilt && (s.Origin != "" || synced["User:"+key.User])
+		lost := rebuilt && !s.Disabled && (s.Origin != "" || synced["User:"+key.User])
 		if err == nil && there[key.User] == nil && (lost || slices.Contains(u.Changed, key.User)) {
 			u.Lacking = append(u.Lacking, key.User)
 		}

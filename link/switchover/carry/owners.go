@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -57,4 +59,25 @@ func (c Access) spared(ctx context.Context, img *meta.Image, login map[string]st
 // wasRestored reports whether the source had lost records before the failover. ACL sync has then removed nothing that the source lacked.
 func (c Access) wasRestored(img *meta.Image) bool {
 	return slices.ContainsFunc(stored.Mirrors(img, c.ID), func(m stored.Mirror) bool { return len(m.Rec.Halted)+len(m.Rec.Rescues) > 0 })
+}
+
+// erased returns those of the ACLs that the source lacks whose removal looks like an accident. The others were revoked (rule L3).
+func erased(lacking []plan.ACL, s plan.ACLStates) map[plan.ACL]bool {
+	var removed []loss.Removal
+	var left []plan.ACL
+	for _, a := range lacking {
+		removed = append(removed, loss.Removal{ACL: a})
+	}
+	for a, there := range s.There {
+		copied, here := s.Here[a]
+		if there && (copied || !here) { // what the failback grants must not change the verdict
+			left = append(left, a)
+		}
+	}
+	for _, f := range loss.JudgeRemovals(removed, left, 0) {
+		if f.Severe {
+			return plan.ACLSet(f.ACLs, true)
+		}
+	}
+	return nil
 }

@@ -40,9 +40,10 @@ const transactionsHeld = "the records were written in transactions. An exactly-o
 	"such input, name the topic"
 
 // holds counts a record that the replay of a whole link leaves out: that of a transaction, and all later ones, so that they keep their order.
+// No application writes again what the source has lost while it was live.
 func (p *partitionRun) holds(b batch.Batch, record batch.Record) bool {
 	if p.held.Records == 0 {
-		if len(p.Topics) > 0 || p.job.refusal != "" || !b.IsTransactional() || record.Offset < p.again {
+		if len(p.Topics) > 0 || p.rescued || p.job.refusal != "" || !b.IsTransactional() || record.Offset < p.again {
 			return false
 		}
 		p.held = Part{Partition: p.partition, From: record.Offset}

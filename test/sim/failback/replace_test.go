@@ -122,7 +122,7 @@ func TestRecordsStayThatTheSourceDeletesWhileTheyAreStaged(t *testing.T) {
 
 func TestTheMirrorTopicGetsBackWhatOnlyHawserHasDeleted(t *testing.T) {
 	eachOutage(t, "", func(w *world) {
-		_, err := w.part(w.id, 0).DeleteRecords(w.stops[0])
+		_, err := w.part(w.id, 0).DeleteRecords(min(w.stops[0], w.first().end))
 		w.must(err)
 		w.reachFetching()
 		want := w.readKafka(0)

@@ -1,0 +1,75 @@
+package carry
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+type records struct {
+	local.Metadata
+	img *meta.Image
+}
+
+func (r records) Image() *meta.Image { return r.img }
+
+type kafkaWith struct {
+	Admin
+	acls []plan.ACL
+}
+
+func (k kafkaWith) ACLs(context.Context) ([]plan.ACL, error)  { return k.acls, nil }
+func (kafkaWith) Quotas(context.Context) (plan.Quotas, error) { return plan.Quotas{}, nil }
+
+func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
+	own, other := kafka.TopicID{1}, kafka.TopicID{2}
+	empty, err := meta.NewMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	img := empty.Image()
+	var synced []plan.ACL
+	for link, users := range map[kafka.TopicID][]string{own: {"link", "app"}, other: {"tester"}} {
+		img.Links[link] = &meta.Link{ID: link, RemoteClusterID: link.String()}
+		entity := meta.QuotaEntity{User: users[0]}
+		img.Quotas[entity] = &meta.Quota{Entity: entity, Link: link, Values: map[string]float64{"producer_byte_rate": 1}}
+		for _, user := range users {
+			for _, operation := range []string{"READ", "WRITE"} {
+				a := plan.ACL{ResourceType: "TOPIC", Resource: "*", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
+					Permission: "ALLOW"}
+				img.ACLs[stored.MetaACL(a, link).Key()] = stored.MetaACL(a, link)
+				if link == own {
+					synced = append(synced, a)
+				}
+			}
+		}
+	}
+	set, err := settings.Read("link", map[string]string{"bootstrap.servers": "kafka.invalid:9092", "acl.sync.enable": "true", "quota.sync.enable": "true",
+		"acl.filters": `{"aclFilters":[{"resourceFilter":{"resourceType":"any","patternType":"any"},"accessFilter":{"operation":"any","permissionType":"any"}}]}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	access := Access{Broker: &local.Broker{Metadata: records{img: img}}, ID: own, Settings: func() settings.Settings { return set },
+		Principal: func(context.Context, map[string]string) string { return "User:link" }}
+	for name, c := range map[string]struct {
+		left, granted, quotas int
+		rebuilt               bool
+	}{
+		"one was revoked":            {left: 3},
+		"the application lost all":   {left: 2, granted: 2},
+		"the source was built again": {granted: 4, quotas: 1, rebuilt: true},
+	} {
+		found, err := access.Compare(t.Context(), kafkaWith{acls: synced[:c.left]}, c.rebuilt, nil)
+		if err != nil || len(found.ACLs.Changes) != c.granted || len(found.Quotas) != c.quotas || strings.Contains(fmt.Sprint(found), "tester") {
+			t.Errorf("%s: %+v, %v", name, found, err)
+		}
+	}
+}
