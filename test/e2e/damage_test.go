@@ -78,6 +78,33 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	h.says(1, "link follow prod --yes", "has begun a failover")
 }
 
+// A canary that hawser does not know writes and reads as a super user, during a whole round trip.
+func TestDamage_UnknownServiceDoesNotBlock(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	h, _ := startSecured(t)
+	there, here := producerFor(t, source.Kafka), producerFor(t, h.Kafka)
+	for _, topic := range []string{"orders", "idle", "__pulse"} {
+		CreateTopic(t, there, topic, 1, 1, nil)
+	}
+	canary, err := kgo.NewClient(kgo.SeedBrokers(source.Kafka), kgo.ConsumerGroup("pulse"), kgo.ConsumeTopics("__pulse"), kgo.AutoCommitInterval(time.Second))
+	fatal(t, err)
+	t.Cleanup(canary.Close)
+	go func() {
+		for backoff.Sleep(t.Context(), 100*time.Millisecond) {
+			canary.Produce(t.Context(), &kgo.Record{Topic: "__pulse"}, nil)
+			canary.PollFetches(t.Context())
+		}
+	}()
+	h.says(0, "link create prod --protect --source-bootstrap-server "+source.Kafka+quickLink)
+	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors 3 topics")
+	h.says(0, "link failover prod --yes", "FAILED OVER")
+	produce(t, here, texts("orders", "during", 0, 5)...)
+	h.says(0, "link failback prod --yes --prepare --principal User:ANONYMOUS", "mirrored as it is")
+	h.says(0, "link failback prod --yes --principal User:ANONYMOUS")
+	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors 3 topics")
+}
+
 // watchForDamage fails the test if the link counts its source as damaged at any time before the returned function is called.
 func watchForDamage(t *testing.T, h *Hawser) (stop func()) {
 	c, err := rest.New(h.HTTP, rest.Options{})

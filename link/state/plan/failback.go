@@ -68,6 +68,8 @@ type PushFacts struct {
 	Rescued bool
 	// Whole says that all topics of the link return together, so their state and groups can follow this cluster (rule F13).
 	Whole bool
+	// StoppedMs is the time of the failover.
+	StoppedMs int64
 	// LiveWins asks for the values of this cluster for the keys of unmirrored records. Widens says that the target has fewer partitions.
 	LiveWins, Widens bool
 	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
@@ -107,7 +109,8 @@ func (p *PushPlan) UseFillers(parts []Survey) {
 // PlanPush decides how a topic gets to the target, and where each partition begins.
 func PlanPush(f PushFacts) PushPlan {
 	p := PushPlan{Method: cmp.Or(f.Asked, SameOffsets)}
-	if f.Failback && f.Asked == "" && !f.Prepare && !f.ChangesSource() {
+	if f.Failback && f.Asked == "" && (!f.Prepare && !f.ChangesSource() || f.stayedOnSource()) {
+		f.LiveWins = false
 		p.Method = MirrorAgain
 	}
 	p.Obstacle = f.refusal(p.Method)
@@ -147,6 +150,19 @@ func PlanPush(f PushFacts) PushPlan {
 func (f PushFacts) ChangesSource() bool {
 	return f.LiveWins && f.Unmirrored().Keys > 0 || slices.ContainsFunc(f.Parts, func(s Survey) bool {
 		return s.Written || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
+	})
+}
+
+// stayedOnSource reports whether the only writer of a topic has gone on there since the failover of the whole link. It may be a part of that
+// cluster, which no lock stops (rule L4). Transactions and keys may be the state of an application, which must follow this cluster.
+func (f PushFacts) stayedOnSource() bool {
+	u := f.Unmirrored()
+	f.LiveWins = !MayBeService(f.Topic)
+	if !f.Whole || !f.Known || !f.Follows || f.Rescued || f.Widens || f.ChangesSource() || len(u.Producers)+len(u.Schemas) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(f.Parts, func(s Survey) bool {
+		return s.Unmirrored.NewestMs > f.StoppedMs || s.Unmirrored.Records > 0 && s.Conflict != ""
 	})
 }
 

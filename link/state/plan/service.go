@@ -32,6 +32,9 @@ func ServiceTopic(name string) bool {
 	return slices.Contains(serviceTopics, name) || ofService(name, serviceTopicPrefixes)
 }
 
+// MayBeService reports whether a name looks like that of a ServiceTopic. It counts only together with a writer that a fence has not stopped.
+func MayBeService(name string) bool { return strings.HasPrefix(name, "__") }
+
 // ServiceGroup is ServiceTopic for groups. A switch neither waits for such a group nor sets its offsets.
 func ServiceGroup(name string) bool { return ofService(name, serviceGroupPrefixes) }
 

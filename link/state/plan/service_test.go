@@ -25,3 +25,24 @@ func TestServiceTopicsAreMirroredOnlyByName(t *testing.T) {
 		t.Error("the canary's group belongs to the cluster, and that of ksqlDB to an application")
 	}
 }
+
+func TestATopicThatStayedOnTheSourceMirrorsAgain(t *testing.T) {
+	for _, c := range []struct {
+		topic   string
+		found   Unmirrored
+		written bool
+		want    Method
+	}{
+		{"canary", Unmirrored{NewestMs: 2000}, false, MirrorAgain},
+		{"__canary_state", Unmirrored{NewestMs: 2000, Keys: 1, Partial: true}, false, MirrorAgain},
+		{"stopped-in-time", Unmirrored{NewestMs: 999}, false, SameOffsets},
+		{"changelog", Unmirrored{NewestMs: 2000, Keys: 1}, false, SameOffsets},
+		{"written-on-both", Unmirrored{NewestMs: 2000}, true, SameOffsets},
+	} {
+		p := PlanPush(PushFacts{Topic: c.topic, Failback: true, Prepare: true, Exists: true, Known: true, Follows: true, Whole: true, LiveWins: true,
+			StoppedMs: 1000, Parts: []Survey{{End: 5, Stop: 5, Own: 100, Written: c.written, Committed: -1, Target: Bounds{End: 9}, Unmirrored: c.found}}})
+		if p.Method != c.want || p.Obstacle.Blocks() {
+			t.Errorf("%s returns with %s, want %s. %s", c.topic, p.Method, c.want, p.Obstacle.Reason)
+		}
+	}
+}

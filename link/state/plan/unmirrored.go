@@ -19,6 +19,7 @@ type Unmirrored struct {
 	SomeKeys      []string           `json:",omitempty"` // quoted
 	Schemas       []int64            `json:",omitempty"` // IDs that a schema registry has assigned
 	Partial       bool               `json:",omitempty"` // there were too many records to read
+	NewestMs      int64              `json:",omitempty"` // the largest timestamp that was read
 	// Appended says that a failback with translated offsets has written some of them.
 	Appended bool `json:",omitempty"`
 }

@@ -58,6 +58,8 @@ func (d *stepping) awaitsFailbacks() bool {
 	for _, name := range a.returning() {
 		switch p := d.failbackOf(name); {
 		case stored.Running(p) && (issued || stored.StageOf(p).ReadOnly()):
+		case stored.StageOf(p) == plan.PushFailed && stored.MethodOf(p) == plan.MirrorAgain: // it has got its first records here
+			todo = append(todo, name)
 		case !stored.Running(p) && p != nil && p.StageMs > options.AtMs && stored.StageOf(p) != plan.Complete:
 			ended = append(ended, name)
 		default:

@@ -43,7 +43,7 @@ func wentOnAlone(list []Assessment) (topics []string) {
 		if !a.Assessed || a.Written {
 			return nil
 		}
-		if a.Known && a.Unmirrored > 0 {
+		if a.Known && a.Unmirrored > 0 && !plan.MayBeService(a.Topic) {
 			topics = append(topics, a.Topic)
 		}
 		disturbs = disturbs || a.NeedsMethod || a.Keys > 0 || a.Passing

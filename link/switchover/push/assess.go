@@ -111,6 +111,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Follows = keepsSourceState(rec, m)
 		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
 		a.facts.Whole = rec.Whole != nil
+		a.facts.StoppedMs = m.StateMs
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
 			a.facts.Removed = append(a.facts.Removed, m.Rewind.Parts[p].To < m.Rewind.Parts[p].End)
 		}

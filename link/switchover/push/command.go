@@ -314,7 +314,7 @@ func (e *execution) newRecord(a *assessment, out *Outcome) func(*meta.Image) (*m
 	rec.Stage, rec.Earlier, rec.Warnings = string(a.plan.Method.First()), a.earlier, out.Warnings
 	if !a.plan.Method.Writes() { // the others are checked again when the target is locked
 		a.applyTo(&rec)
-		rec.Finish = true
+		rec.Finish = rec.Whole == nil
 	}
 	return func(img *meta.Image) (*meta.Push, error) {
 		if old := img.Pushes[rec.ID()]; img.Topics[rec.Topic] == nil || old != nil && !stored.StageOf(old).Ended() {

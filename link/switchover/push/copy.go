@@ -62,7 +62,32 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 		j.live.failingSince = time.Time{}
 		storeProgress(j, rec)
 	})
-	return cmp.Or(err, r.fill(ctx, target, writing))
+	return cmp.Or(err, r.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
+}
+
+// unwrittenPeriod is long, because each look reads the records that only the source has. The switch looks once more.
+const unwrittenPeriod = 30 * time.Second
+
+// watchUnwritten ends the waiting failbacks that copy nothing, if their topics get records here. The link then begins others.
+func (r *Runner) watchUnwritten(ctx context.Context, target source.Target, jobs []*job) error {
+	now := r.broker.Now()
+	jobs = where(jobs, func(j *job) bool {
+		return !j.method().Writes() && !j.Finish && now.Sub(j.live.syncedAt) >= unwrittenPeriod
+	})
+	if len(jobs) == 0 {
+		return nil
+	}
+	found, err := r.reassess(ctx, target, jobs)
+	for j := range found {
+		j.live.syncedAt = now
+		r.show(j, plan.Problem{})
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, j := range jobs {
+		j.live.keepsUp = found[j] != nil
+	}
+	return err
 }
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.

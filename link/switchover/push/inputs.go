@@ -16,7 +16,7 @@ import (
 // rereadInputs does for the failbacks of one command what lastDrop does for later ones. In a whole link, any change of the source counts.
 func rereadInputs(list []candidate) {
 	if slices.ContainsFunc(list, func(c candidate) bool {
-		return stored.DropsTransactions(c.rec) || c.facts.Whole && c.facts.ChangesSource()
+		return stored.DropsTransactions(c.rec) || c.facts.Whole && c.plan.Method.Writes() && c.facts.ChangesSource()
 	}) {
 		for _, c := range list {
 			c.rec.Merge.OwnOffsets = true

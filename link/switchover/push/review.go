@@ -128,11 +128,15 @@ func (v review) describe(a *assessment, out *Outcome) {
 func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 	if differing := plan.CarriedConfigs(a.target.Configs, a.topic.Configs, v.include); len(differing) > 0 {
 		text := "The source's configs replace those that differ here" + listed(": ", differing) + "."
-		if changed && a.plan.Method == plan.MirrorAgain {
+		if changed && a.plan.Method == plan.MirrorAgain && !a.facts.Whole {
 			out.warn(text, obstacle.Prepare)
 		} else {
 			out.warn(text)
 		}
+	}
+	if a.facts.Whole {
+		out.warn("Only the source has got records since the failover. So the topic is not locked there, and is mirrored as it is.")
+		return
 	}
 	pastGap := func(s plan.Survey) bool { return s.Own > s.Stop && s.End >= s.Own && s.End > s.Target.End }
 	if a.plan.Method == plan.MirrorAgain && slices.ContainsFunc(a.facts.Parts, pastGap) { // feature level 2 did not only reserve a gap

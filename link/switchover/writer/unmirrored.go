@@ -53,6 +53,7 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 		}
 		u.bytes += len(b)
 		n := min(int64(b.Count()), int64(min(b.NextOffset(), r.To)-from))
+		u.NewestMs = max(u.NewestMs, b.MaxTimestamp())
 		u.Records += n
 		if u.first == kafka.NoOffset {
 			u.first = from
