@@ -58,7 +58,7 @@ func (ls *Links) Status(ctx context.Context, name string, refresh bool) (api.Lin
 func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 	img := ls.env.Metadata.Image()
 	for id, rec := range img.Links {
-		if _, here := ls.coordinator(id); here && (settings.Protects(rec) || stored.StepOf(img, id).Open()) {
+		if _, here := ls.coordinator(id); here && (settings.Protecting(rec) || stored.StepOf(img, id).Open()) {
 			whole, _, err := ls.whole(rec.Name)
 			if err != nil {
 				continue

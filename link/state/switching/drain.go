@@ -53,6 +53,13 @@ func (d *stepping) fence() {
 		d.within = left
 	}
 	d.drain(terms)
+	// Each drain waits a moment. Advice to accept a loss would only tempt the operator.
+	if usual := min(d.Settings.Quiet+graceMax, terms.Pause()/4); d.since(terms.DrainMs) < usual {
+		d.Memory.Wait.Remedies = nil
+		if d.Memory.Wait.Kind == StillWritten && closed {
+			d.Memory.Wait.Kind = RecordsLeft
+		}
+	}
 	if closed && left <= 0 && d.Change == nil && !plant.On("fence-without-limit") {
 		d.action = nil
 		d.giveUp(d.lastCause(), terms)
@@ -182,7 +189,7 @@ func (d *stepping) drain(terms meta.Terms) {
 	}
 	for _, kind := range []Kind{TopicGone, EndsUnknown, StillWritten, RecordsLeft, TransactionOpen} {
 		if list := lacking[kind]; len(list) > 0 {
-			d.wait(Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why}, obstacle.Leave, obstacle.AcceptLoss)
+			d.waitInDrain(Note{Kind: kind, Names: list, Text: d.Ends[list[0]].Why})
 			return
 		}
 	}
@@ -200,10 +207,17 @@ func (d *stepping) drain(terms meta.Terms) {
 	case terms.Damaged && late:
 		d.drained(DrainedInPart)
 	case len(refused) > 0:
-		d.wait(aboutEach(Quoted, refused), obstacle.Leave, obstacle.AcceptLoss)
+		d.waitInDrain(aboutEach(Quoted, refused))
 	default:
 		d.awaits(last)
 	}
+}
+
+func (d *stepping) waitInDrain(n Note) {
+	if len(n.Names) < len(d.Topics) {
+		n.Remedies = []obstacle.Remedy{obstacle.Leave}
+	}
+	d.wait(n, obstacle.AcceptLoss)
 }
 
 // lacks says what this cluster does not have of a topic yet, and whether the plan allows to open the topic without that.

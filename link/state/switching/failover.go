@@ -223,8 +223,12 @@ func (f *failover) planLosses() {
 	f.Lines.about(OpensUnstoppable, unstoppable)
 	if f.agreed.Damaged {
 		f.Lines.add(Note{Kind: OpensDamaged, Names: damaged, N: partitions})
-		f.checkRPO(f.rpo(those(f.moving, func(t Topic) bool { return has(damaged, t.Name) })))
 		f.planCut()
+		rpo := f.rpo(those(f.moving, func(t Topic) bool { return has(damaged, t.Name) }))
+		if slices.ContainsFunc(damaged, func(name string) bool { return len(f.Ends[name].Hidden) > 0 }) {
+			rpo = nil // it is measured at the high watermark
+		}
+		f.checkRPO(rpo)
 	}
 	f.risk(api.RiskLoss, slices.Sorted(maps.Keys(lossy)))
 	switch {

@@ -75,7 +75,7 @@ func Typed(link string, r obstacle.Remedy, n sw.Note) string {
 		twice = (2 * *n.Span).String()
 	}
 	text := linkRemedies[r].typed
-	if verb, flags, is := strings.Cut(text, " LINK"); is && strings.HasPrefix(verb, "hawser link") {
+	if verb, flags, is := strings.Cut(text, " LINK"); is && strings.HasPrefix(verb, "hawser link") && strings.HasPrefix(link, "-") {
 		return shellword.Command(verb, link, strings.Fields(flags)...)
 	}
 	return strings.NewReplacer("LINK", shellword.Quote(link), "NAMES", shellword.Quote(strings.Join(names, ",")), "ARGUMENTS", strings.Join(names, " "),

@@ -13,7 +13,7 @@ var stepWords = map[sw.Kind]words{
 	sw.EndsUnknown:  {"", "The source cannot give the last records of {{.List}}. {{.Sentence}}"},
 	sw.StillWritten: {"", "The source has not been quiet for promote.quiet.ms in {{.List}}. Stop the producers of these topics. A fence does not " +
 		"stop super users."},
-	sw.RecordsLeft:       {"", "The last records of {{.List}} are not mirrored yet."},
+	sw.RecordsLeft:       {"", "Hawser waits for the last records of {{.List}}."},
 	sw.TransactionOpen:   {"", "A transaction is open on the source in {{.List}}. It ends when its producer stops, or at its timeout."},
 	sw.SyncTooSlow:       {"", "One sync of all groups and configs takes more than half of the pause of {{.Duration}}."},
 	sw.TookTooLong:       {"", "The last records and group offsets were not copied within {{.Duration}}."},

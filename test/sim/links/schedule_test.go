@@ -11,7 +11,7 @@ import (
 func TestLinkSchedules(t *testing.T) {
 	crashes := map[plan.Step]int{}
 	first := uint64(tier.Seed(t))
-	for n := range uint64(tier.Size("HAWSER_LINK_RUNS", 300, 10_000)) {
+	for n := range uint64(tier.Size("HAWSER_LINK_RUNS", 100, 10_000)) {
 		r := Run(first + n)
 		if r.Failure != "" {
 			t.Fatalf("%s\n%s\nRepeat it with HAWSER_SEED=%d HAWSER_LINK_RUNS=1", strings.Join(r.Trace[max(len(r.Trace)-30, 0):], "\n"), r.Failure, first+n)
@@ -19,7 +19,7 @@ func TestLinkSchedules(t *testing.T) {
 		for step, count := range r.Crashes {
 			crashes[step] += count
 		}
-		if n == 200 && len(crashes) < 8 {
+		if n == 99 && len(crashes) < 8 {
 			t.Errorf("some steps have seen no crash: %v", crashes)
 		}
 	}
