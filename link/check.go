@@ -116,7 +116,8 @@ func (r *runner) knownHere() readiness.Here {
 		return stored.GroupConfigs(img, link.RemoteClusterID, plan.GroupName(set.Offsets.GroupPrefix, group), there)
 	}
 	registries := settings.SchemasOf(link)
-	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != ""}
+	here.Registries = readiness.Registries{Syncs: registries.Enabled, HasTarget: registries.Target.URL != "",
+		Spared: stored.StaysOnSource(img, r.id, config.SchemasTopic), Differences: r.schemas.Differences()}
 	here.Clients = r.checkedClients(img, link)
 	here.Protecting = settings.Protecting(link)
 	here.Shared = servesOthers(img, link)

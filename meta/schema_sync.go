@@ -11,7 +11,12 @@ type SchemaSync struct {
 	Returns bool `json:"returns,omitempty"`
 	// Borrowed has the subjects that may be in the mode IMPORT because of the link.
 	Borrowed []BorrowedSubject `json:"borrowed,omitempty"`
+	// Topics has the source topics in which the source registry keeps its schemas, if the link mirrors them.
+	Topics []string `json:"topics,omitempty"`
 }
+
+// RegistryTopics is needed for SchemaSync.Topics.
+var RegistryTopics = Feature{4, "leaving out the topic of a schema registry"}
 
 // BorrowedSubject is a subject whose mode must be restored.
 type BorrowedSubject struct {

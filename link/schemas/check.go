@@ -31,9 +31,11 @@ func (s *Syncer) Check(ctx context.Context) readiness.SchemaSample {
 	r := s.newRun()
 	defer r.close()
 	mirrors := slices.DeleteFunc(stored.Mirrors(s.Broker.Metadata.Image(), s.Link), func(m stored.Mirror) bool { return !m.State.Live() })
-	if r.target.URL == "" && slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return m.Rec.SourceTopic == config.SchemasTopic }) {
+	hasSchemas := func(m stored.Mirror) bool { return m.Rec.SourceTopic == config.SchemasTopic }
+	if r.target.URL == "" && (slices.ContainsFunc(mirrors, hasSchemas) || len(s.registryTopics(ctx, mirrors)) > 0) {
 		return readiness.SchemaSample{} // a registry will read them there
 	}
+	r.awaitTopics(ctx, mirrors)
 	seen, err := s.sample(ctx, mirrors)
 	found := readiness.SchemaSample{Unresolved: map[string][]string{}}
 	if err != nil && r.target.URL != "" {
@@ -149,7 +151,12 @@ func (r *registry) resolves(ctx context.Context, one merge.Sighting, contexts []
 		return r.has(ctx, "/schemas/guids/"+one.GUID)
 	}
 	for _, prefix := range contexts {
-		if has, err := r.has(ctx, fmt.Sprint("/schemas/ids/", one.ID), sr.Subject(prefix)); has || err != nil {
+		path := fmt.Sprint("/schemas/ids/", one.ID)
+		has, err := r.has(ctx, path, sr.Subject(prefix))
+		if !has && err == nil && prefix != "" {
+			has, _ = r.has(ctx, contextRoute(prefix)+path) // not every registry has that route
+		}
+		if has || err != nil {
 			return has, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
@@ -66,12 +67,12 @@ func (r *run) planReturn(ctx context.Context, here, there merge.Catalog) ([]merg
 	return steps, err
 }
 
-// planLevels returns none while some topics have stayed on the source, whose levels may then be newer.
-func (r *run) planLevels(ctx context.Context, here merge.Catalog) ([]levelChange, error) {
+// returningConfigs has none while some topics have stayed on the source, whose configs may then be newer.
+func (r *run) returningConfigs(here merge.Catalog, steps []merge.Step) configQueue {
 	if !r.state.Alone {
-		return nil, nil
+		return configQueue{filled: true}
 	}
-	return compareLevels(ctx, r.target, r.source, append(merge.Contexts(here.Highest()), here.Subjects()...), false)
+	return allConfigs(here, steps)
 }
 
 // giveBack writes to the source registry, and reports whether that has outdated there.
@@ -84,20 +85,18 @@ func (r *run) giveBack(ctx context.Context, here, there merge.Catalog) (wrote bo
 	if err := w.write(ctx, steps); err != nil || w.missing > 0 {
 		return true, err
 	}
-	if !r.memory.levelsReturned {
-		changes, err := r.planLevels(ctx, here)
-		if err == nil {
-			err = r.setLevels(ctx, r.source, changes, "return")
-		}
-		if err != nil && (r.state.Phase == merge.Closing || ctx.Err() != nil) {
-			return true, err
-		}
-		if err != nil { // records do not need them, and the phase CLOSING tries again
-			r.failures = append(r.failures, err)
-		}
-		r.memory.levelsReturned = true
-	}
 	r.noteReturned(here, there)
+	q := &r.memory.configs
+	if !q.filled {
+		*q = r.returningConfigs(here, steps)
+	}
+	err = r.compareConfigs(ctx, q, r.target, r.source, func(changes []configChange) error { return r.setConfigs(ctx, r.source, changes, "return") })
+	if err != nil && (r.state.Phase == merge.Closing || ctx.Err() != nil) {
+		return true, err
+	}
+	if err != nil { // records do not need them
+		r.failures = append(r.failures, err)
+	}
 	return len(steps) > 0, nil
 }
 
@@ -122,15 +121,22 @@ func (s *Syncer) Preview(ctx context.Context) ([]api.PlanLine, error) {
 	if err != nil {
 		return nil, err
 	}
-	levels, err := r.planLevels(ctx, here)
-	lines := describe(r.source.URL, steps, levels)
-	if err != nil { // a failback does not wait for them
-		lines = append(lines, api.PlanLine{Verb: "Set", Text: fmt.Sprintf("the compatibility levels that differ in %s. They are unknown now: %v", r.source.URL, err)})
+	q := r.returningConfigs(here, steps)
+	var configs []configChange
+	err = r.compareConfigs(ctx, &q, r.target, r.source, func(changes []configChange) error {
+		configs = append(configs, changes...)
+		return nil
+	})
+	lines := describe(r.source.URL, steps, configs)
+	if err := cmp.Or(append(r.failures, err)...); err != nil { // a failback does not wait for them
+		lines = append(lines, api.PlanLine{Verb: "Set", Text: fmt.Sprintf("the configs that differ in %s. They are unknown now: %v", r.source.URL, err)})
+	} else if len(q.names) > 0 {
+		lines = append(lines, api.PlanLine{Verb: "Set", Text: "the other configs that differ in " + r.source.URL + ". The failback compares the rest"})
 	}
 	return lines, nil
 }
 
-func describe(url string, steps []merge.Step, levels []levelChange) (lines []api.PlanLine) {
+func describe(url string, steps []merge.Step, configs []configChange) (lines []api.PlanLine) {
 	var registered, reserved, deleted, set []string
 	for _, s := range steps {
 		switch {
@@ -144,8 +150,12 @@ func describe(url string, steps []merge.Step, levels []levelChange) (lines []api
 			deleted = append(deleted, s.String())
 		}
 	}
-	for _, c := range levels {
-		set = append(set, fmt.Sprintf("%.20s for %.200s", c.level, cmp.Or(c.subject, "the registry")))
+	for _, c := range configs {
+		names := c.want.Beyond(c.has)
+		if at := slices.Index(names, merge.Level); at >= 0 {
+			names[at] = fmt.Sprint(c.want[merge.Level])
+		}
+		set = append(set, fmt.Sprintf("%.100s for %.200s", strings.Join(names, " and "), cmp.Or(c.subject, "the registry")))
 	}
 	add := func(verb, format, noun string, names []string) {
 		if len(names) > 0 {
@@ -155,6 +165,6 @@ func describe(url string, steps []merge.Step, levels []levelChange) (lines []api
 	add("Register", "%[1]s in %[3]s, before the records: %[2]s. Each subject has the mode IMPORT for a moment", "schema version", registered)
 	add("Reserve", "IDs in %[3]s, with %[1]s: %[2]s", "soft-deleted subject", reserved)
 	add("Delete", "%[1]s in %[3]s softly: %[2]s", "schema version", deleted)
-	add("Set", "%[1]s in %[3]s: %[2]s", "compatibility level", set)
+	add("Set", "%[1]s in %[3]s: %[2]s", "config", set)
 	return lines
 }

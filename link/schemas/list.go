@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -98,11 +99,19 @@ func (r *registry) collect(ctx context.Context, contexts []string, read func(*li
 
 // compareLists reads /schemas with and without the deleted versions, because only newer registries say which those are.
 func (l *listing) compareLists(ctx context.Context, prefix string) error {
-	first, err := l.pages(ctx, prefix, true)
+	route := ""
+	first, err := l.pages(ctx, route, prefix, true)
+	if err == nil && prefix != "" && len(first) == 0 { // AxonOps lists a context only below its own route
+		if below, failed := l.pages(ctx, contextRoute(prefix), prefix, true); failureOf(failed).reason != mirror.SchemaRefused && !unsupported(failed) {
+			route = contextRoute(prefix)
+			first = below
+			err = failed
+		}
+	}
 	if err != nil {
 		return err
 	}
-	second, err := l.pages(ctx, prefix, false)
+	second, err := l.pages(ctx, route, prefix, false)
 	if err != nil {
 		return err
 	}
@@ -129,18 +138,28 @@ func (l *listing) compareLists(ctx context.Context, prefix string) error {
 }
 
 // pages returns the ID of each version. It reads until a page has nothing new, because a registry may shorten pages or ignore the offset.
-func (l *listing) pages(ctx context.Context, prefix string, deleted bool) (map[merge.Place]int, error) {
-	params, seen := []sr.Param{sr.SubjectPrefix(prefix), sr.Limit(pageSize)}, map[merge.Place]int{}
+func (l *listing) pages(ctx context.Context, route, prefix string, deleted bool) (map[merge.Place]int, error) {
+	params := []sr.Param{sr.Limit(pageSize), sr.RawParams(url.Values{"aliases": {"true"}})}
+	seen := map[merge.Place]int{}
+	if route == "" {
+		params = append(params, sr.SubjectPrefix(prefix))
+	}
 	if deleted {
 		params = append(params, sr.ShowDeleted)
 	}
 	for offset := 0; ; {
 		var page []merge.Version
-		if err := l.do(ctx, http.MethodGet, "/schemas", nil, &page, append(params, sr.Offset(offset))...); err != nil {
+		if err := l.do(ctx, http.MethodGet, route+"/schemas", nil, &page, append(params, sr.Offset(offset))...); err != nil {
 			return nil, err
 		}
 		before := len(seen)
 		for _, v := range page {
+			if v.Subject == "" && v.Number == 0 { // as in Apicurio 3
+				return nil, &failure{reason: mirror.RegistryUnsuitable, status: http.StatusNotImplemented, text: "its list of schemas has no subjects"}
+			}
+			if route != "" {
+				v.Subject = merge.InContext(prefix, v.Subject)
+			}
 			v.Subject = strings.TrimPrefix(v.Subject, ":.:")
 			seen[v.Place()] = v.ID
 			if err := l.add(prefix, v, deleted); err != nil {
@@ -211,7 +230,10 @@ func (l *listing) add(prefix string, v merge.Version, deleted bool) error {
 }
 
 func sizeOf(v merge.Version) int {
-	size := len(v.Subject) + len(v.Type) + len(v.Text) + len(v.Metadata) + len(v.RuleSet)
+	size := len(v.Subject) + len(v.Type) + len(v.Text) + len(v.Metadata) + len(v.RuleSet) + len(v.GUID)
+	for _, alias := range v.Aliases {
+		size += len(alias) + 16
+	}
 	for _, r := range v.References {
 		size += len(r.Name) + len(r.Subject) + 40
 	}

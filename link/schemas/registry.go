@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,17 +67,18 @@ func unsupported(err error) bool {
 // registry sends requests to a schema registry.
 type registry struct {
 	settings.Registry
+	session   *session
 	client    *sr.Client
 	transport *http.Transport
 	// unusable is the result of each request if the configs do not work. The other registry must not suffer from that.
 	unusable error
 }
 
-// connect sends no request. checkFiles refuses the files that links may not use.
-func connect(set settings.Registry, checkFiles func(map[string]string) error) *registry {
-	r := &registry{Registry: set, transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: parallel,
+// connect sends no request.
+func (s *Syncer) connect(set settings.Registry) *registry {
+	r := &registry{Registry: set, session: s.sessionOf(set), transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: parallel,
 		DialContext: (&net.Dialer{Timeout: connectMax}).DialContext, TLSHandshakeTimeout: connectMax, IdleConnTimeout: time.Minute}}
-	err := checkFiles(map[string]string{"ssl.keystore.location": set.KeyStore.Location, "ssl.truststore.location": set.TrustStore.Location})
+	err := s.CheckFiles(map[string]string{"ssl.keystore.location": set.KeyStore.Location, "ssl.truststore.location": set.TrustStore.Location})
 	if err == nil {
 		err = r.configure()
 	}
@@ -100,7 +100,7 @@ func (r *registry) configure() error {
 		return err
 	}
 	// A redirect would turn a POST into a GET, and could lead to a server that nobody has configured.
-	options := []sr.ClientOpt{sr.URLs(r.URL), sr.UserAgent("hawser"), sr.HTTPClient(&http.Client{Transport: &limited{next: r.transport},
+	options := []sr.ClientOpt{sr.URLs(r.URL), sr.UserAgent("hawser"), sr.HTTPClient(&http.Client{Transport: &limited{next: r},
 		Timeout: requestMax, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }})}
 	if user, password, is := strings.Cut(r.UserInfo, ":"); is {
 		options = append(options, sr.BasicAuth(user, password))
@@ -114,8 +114,23 @@ func (r *registry) configure() error {
 
 func (r *registry) close() { r.transport.CloseIdleConnections() }
 
-// do sends one request. The typed methods of sr fail for a whole list if one entry has a newer kind of rule or mode.
+// do sends a request in its turn. It repeats one that the registry has refused for its rate, or once for its token.
 func (r *registry) do(ctx context.Context, method, path string, body, into any, params ...sr.Param) error {
+	for try := 0; ; try++ {
+		if err := r.session.awaitTurn(ctx, method); err != nil {
+			return err
+		}
+		err := r.send(ctx, method, path, body, into, params...)
+		status := failureOf(err).status
+		again := status == http.StatusTooManyRequests && try < retriesMax || status == http.StatusUnauthorized && r.Issuer != "" && try == 0
+		if !again {
+			return err
+		}
+	}
+}
+
+// send sends one request. The typed methods of sr fail for a whole list if one entry has a newer kind of rule or mode.
+func (r *registry) send(ctx context.Context, method, path string, body, into any, params ...sr.Param) error {
 	if r.unusable != nil {
 		return r.unusable
 	}
@@ -129,6 +144,9 @@ func (r *registry) do(ctx context.Context, method, path string, body, into any, 
 	}
 	if err == nil {
 		return nil
+	}
+	if own, is := errors.AsType[*failure](err); is {
+		return own
 	}
 	refused, is := errors.AsType[*sr.ResponseError](err)
 	if !is {
@@ -144,9 +162,9 @@ func (r *registry) do(ctx context.Context, method, path string, body, into any, 
 	}
 	switch {
 	case f.status == http.StatusUnauthorized:
-		f.text += ". Check " + r.Key("basic.auth.user.info")
+		f.text += ". Check " + r.LoginKey()
 	case f.status == http.StatusForbidden:
-		f.reason, f.text = mirror.SchemaRefused, f.text+". Grant the permission to the user in "+r.Key("basic.auth.user.info")
+		f.reason, f.text = mirror.SchemaRefused, f.text+". Grant the permission to the user in "+r.LoginKey()
 	case f.status < http.StatusBadRequest:
 		f.text += ". Set " + r.Key("url") + " to the address that it redirects to"
 	case f.status < http.StatusInternalServerError && f.status != http.StatusRequestTimeout && f.status != http.StatusTooManyRequests:
@@ -212,26 +230,22 @@ func (r *registry) restoreMode(ctx context.Context, subject, before string) erro
 	return r.setMode(ctx, subject, before)
 }
 
-// level returns the compatibility level that a subject or a context has of its own, or "".
-func (r *registry) level(ctx context.Context, subject string) (string, error) {
-	var answer struct{ CompatibilityLevel, Compatibility string }
-	err := r.do(ctx, http.MethodGet, pathOf("/config", subject), nil, &answer)
-	return cmp.Or(answer.CompatibilityLevel, answer.Compatibility), ignoreNotFound(err)
+// asRequest removes the fields that only responses have. Some registries refuse them.
+func asRequest(v merge.Version) merge.Version {
+	v.Subject = ""
+	v.GUID = ""
+	v.Aliases = nil
+	return v
 }
 
-func (r *registry) setLevel(ctx context.Context, subject, level string) error {
-	if level == "" {
-		return ignoreNotFound(r.do(ctx, http.MethodDelete, pathOf("/config", subject), nil, nil))
-	}
-	return r.do(ctx, http.MethodPut, pathOf("/config", subject), map[string]string{"compatibility": level}, nil)
-}
+// contextRoute begins the paths of a context, for registries that do not take it as a parameter.
+func contextRoute(prefix string) string { return pathOf("/contexts", strings.Trim(prefix, ":")) }
 
 // register returns the ID that the registry says the version has.
 func (r *registry) register(ctx context.Context, v merge.Version) (int, error) {
 	var answer struct{ ID int }
 	path := versionsPath(v.Subject)
-	v.Subject = ""
-	err := r.do(ctx, http.MethodPost, path, v, &answer)
+	err := r.do(ctx, http.MethodPost, path, asRequest(v), &answer)
 	return answer.ID, err
 }
 
@@ -243,8 +257,8 @@ func (r *registry) has(ctx context.Context, path string, params ...sr.Param) (bo
 
 // sameText asks the registry whether another text is one of its schemas.
 func (r *registry) sameText(ctx context.Context, own merge.Version, text string) (bool, error) {
-	asked := own
-	asked.Subject, asked.Number, asked.ID, asked.Text = "", 0, 0, text
+	asked := asRequest(own)
+	asked.Number, asked.ID, asked.Text = 0, 0, text
 	for _, normalize := range []sr.Param{{}, sr.Normalize} {
 		var answer struct{ ID int }
 		err := r.do(ctx, http.MethodPost, pathOf("/subjects", own.Subject), asked, &answer, sr.ShowDeleted, normalize)

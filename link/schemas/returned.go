@@ -48,7 +48,7 @@ func (r *run) syncAndAnswer(ctx context.Context) error {
 
 // answerReturned lists the target for each new question of Returned, until ctx ends. It runs beside a run, which may be waiting for the source.
 func (r *run) answerReturned(ctx context.Context, asked <-chan struct{}) {
-	target := connect(r.set.Target, r.CheckFiles)
+	target := r.connect(r.set.Target)
 	defer target.close()
 	for {
 		r.mu.Lock()

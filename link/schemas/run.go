@@ -31,7 +31,7 @@ type run struct {
 func (s *Syncer) newRun() *run {
 	at := s.Broker.Now()
 	now := s.look(s.Broker.Metadata.Image())
-	return &run{Syncer: s, situation: now, at: at, source: connect(now.set.Source, s.CheckFiles), target: connect(now.set.Target, s.CheckFiles)}
+	return &run{Syncer: s, situation: now, at: at, source: s.connect(now.set.Source), target: s.connect(now.set.Target)}
 }
 
 func (r *run) close() {
@@ -95,6 +95,9 @@ func (r *run) readSource(ctx context.Context) (merge.Catalog, error) {
 	if err != nil {
 		return c, err
 	}
+	if err := r.noteTopics(ctx, c); err != nil {
+		r.failures = append(r.failures, err)
+	}
 	return c, r.store(ctx, func(rec *meta.SchemaSync) { rec.Highest = c.Highest() })
 }
 
@@ -143,7 +146,7 @@ func (r *run) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.followLevels(ctx, from, steps)
+	return r.followConfigs(ctx, from, to, steps)
 }
 
 // lock gives all contexts of the target the mode IMPORT.
@@ -199,7 +202,9 @@ func (r *run) copyToTarget(ctx context.Context, from, to merge.Catalog, flow mer
 	}
 	w := &writer{run: r, from: r.source, to: r.target, importing: importing, verb: "sync"}
 	steps := merge.Steps(from, to, flow, ids)
-	err = w.write(ctx, steps)
+	if err = w.write(ctx, steps); err == nil {
+		err = r.verify(ctx, from, to, steps)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.info.Missing = new(w.missing + len(found))
@@ -328,8 +333,9 @@ func (r *run) becomeStandby(ctx context.Context) error {
 	}
 	if r.state.Returns {
 		here, err := r.read(ctx, r.target)
+		var wrote bool
 		if err == nil {
-			_, err = r.giveBack(ctx, here, there)
+			wrote, err = r.giveBack(ctx, here, there)
 		}
 		// The failback has waited for the schemas of its records. What the source refuses of the rest must not end the protection.
 		if err != nil && !slices.Contains([]mirror.Reason{mirror.SchemaIDConflict, mirror.SchemaRefused, mirror.RegistryUnsuitable}, failureOf(err).reason) {
@@ -337,6 +343,12 @@ func (r *run) becomeStandby(ctx context.Context) error {
 		}
 		if err := errors.Join(append(r.failures, err)...); err != nil {
 			r.Broker.Logger.Warn("the source registry has not taken the last changes of the target", "link", r.Name, "error", err)
+		}
+		if err == nil && len(r.memory.configs.names) > 0 { // the next runs return more configs. New schemas do not wait for that
+			if !wrote {
+				_, err = r.copyToTarget(ctx, there, here, merge.Add, importing)
+			}
+			return err
 		}
 	}
 	return r.enter(ctx, merge.State{})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/schemas/merge"
@@ -51,19 +52,24 @@ type reader interface {
 
 var _ reader = (*partition.Partition)(nil)
 
-// sampleAt ignores errors. The check reports a partition that cannot be read in another way.
 func sampleAt(log reader, from kafka.Offset) []merge.Sighting {
+	var s merge.Sample
+	readSome(log, from, s.Add)
+	return s.Sightings()
+}
+
+// readSome ignores errors. The check reports a partition that cannot be read in another way.
+func readSome(log reader, from kafka.Offset, add func(batch.Record)) {
 	answer, err := log.Read(partition.Read{From: from, MaxBytes: readBytes, AtLeastOne: true, Isolation: kafka.ReadUncommitted,
 		CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch})
 	if err != nil {
-		return nil
+		return
 	}
 	defer answer.Slice.Close()
 	if answer.Slice.Length == 0 {
-		return nil
+		return
 	}
 	batches, _ := answer.Slice.Bytes()
-	var s merge.Sample
 	n := 0
 	for b, err := range batches.All() {
 		if err != nil || n >= recordsMax {
@@ -77,12 +83,11 @@ func sampleAt(log reader, from kafka.Offset) []merge.Sighting {
 				break
 			}
 			if record.Offset >= from {
-				s.Add(record)
+				add(record)
 				n++
 			}
 		}
 	}
-	return s.Sightings()
 }
 
 func compareSightings(a, b merge.Sighting) int {

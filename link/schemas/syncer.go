@@ -13,6 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -62,17 +63,21 @@ type Syncer struct {
 	asked               chan struct{}     // of the present run
 	atSource            fingerprints      // nil unless a run of this failback has returned all schemas, and none has failed since
 	verdicts            map[[32]byte]bool // whether two texts are one schema, by their hash
+
+	sessions    map[string]*session    // by side
+	otherTopics map[kafka.TopicID]bool // that no registry writes. The map is replaced, and not changed
+
+	differingVersions, differingConfigs []readiness.SchemaDifference
 }
 
 // memory is what runs pass on, while the configs stay the same.
 type memory struct {
-	set            settings.Schemas
-	state          merge.State
-	refused        map[refusalKey]refusal
-	unsuitable     map[string]refusal // registries that have ignored an ID, by side
-	lastLevel      string             // the subject whose compatibility level was compared last
-	triedSource    bool               // in this phase OPENING
-	levelsReturned bool               // in this failback
+	set         settings.Schemas
+	state       merge.State
+	refused     map[refusalKey]refusal
+	unsuitable  map[string]refusal // registries that have ignored an ID, by side
+	configs     configQueue
+	triedSource bool // in this phase OPENING
 }
 
 // Info is what the metrics show.
@@ -123,6 +128,9 @@ func (s *Syncer) look(img *meta.Image) situation {
 	step := stored.StepOf(img, s.Link)
 	topics := merge.Topics{Here: step == plan.StepPromoting || step == plan.StepStopping, Left: now.left, FailingBack: step.Returns()}
 	for _, m := range stored.Mirrors(img, s.Link) {
+		if stored.StaysOnSource(img, s.Link, m.Rec.SourceTopic) {
+			continue
+		}
 		here := m.State == mirror.Stopping || m.State == mirror.Stopped
 		topics.Here, topics.Following = topics.Here || here, topics.Following || !here
 		topics.FailingBack = topics.FailingBack || NeedsSchemas(img.FailbackOf(m.Topic.ID))
@@ -213,7 +221,8 @@ func (s *Syncer) forget(now situation) {
 		*m = memory{set: now.set, refused: map[refusalKey]refusal{}, unsuitable: map[string]refusal{}}
 	}
 	if m.state.Phase != now.state.Phase || m.state.Returns != now.state.Returns {
-		m.triedSource, m.levelsReturned = false, false
+		m.triedSource = false
+		m.configs = configQueue{}
 		clear(m.refused)
 	}
 	m.state = now.state

@@ -499,7 +499,7 @@ func largeWorld(tb testing.TB) *world {
 func TestAnIdleSyncNeedsNoRequestForEachSchema(t *testing.T) {
 	w := largeWorld(t)
 	w.equal(w.Run(t.Context()), "[]")
-	for s, want := range map[*schematest.Server]int{w.source: 74, w.target: 77} {
+	for s, want := range map[*schematest.Server]int{w.source: 48, w.target: 51} {
 		all, writes := s.Requests()
 		w.equal(fmt.Sprint(all, writes), fmt.Sprint(want, " []"))
 	}

@@ -221,7 +221,8 @@ func (w *writer) importVersion(ctx context.Context, s merge.Step) (bool, error) 
 		w.missing--
 	case id == s.ID:
 	case isCopy(s):
-		return false, fail(mirror.SchemaRefused, "the %s registry has answered with ID %d. Delete that version permanently there", w.to.Side, id)
+		return false, fail(mirror.SchemaRefused, "the %s registry has answered with ID %d. It may be unable to give one schema two IDs. "+
+			"Do not delete an ID that records use. Their consumers must use the %s registry until those records have expired", w.to.Side, id, w.from.Side)
 	default:
 		return false, w.giveUp(ctx, s, id)
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 // Entry is a version of a subject in a Server.
@@ -24,6 +25,9 @@ type Entry struct {
 	Schema     string          `json:"schema"`
 	References []Reference     `json:"references,omitempty"`
 	RuleSet    json.RawMessage `json:"ruleSet,omitempty"`
+	Metadata   json.RawMessage `json:"metadata,omitempty"`
+	GUID       string          `json:"guid,omitempty"`
+	Aliases    []string        `json:"aliases,omitempty"`
 	Deleted    bool            `json:"-"`
 }
 
@@ -41,8 +45,16 @@ type Quirks struct {
 	NoListing  bool // it lacks /schemas and /contexts
 	FixedModes bool // it shows modes, but cannot change them, as Karapace before its mode IMPORT
 	// Karapace shows the registry's mode for a subject without one, has no READONLY, reads + in a path as a space, refuses a version that is
-	// taken, and has no pages. Its /schemas has the deleted versions only without deleted=true.
+	// taken, and has no pages. Its /schemas has the deleted versions only without deleted=true. It refuses all settings but the level.
 	Karapace bool
+	NoRules  bool // it drops rules and answers 200, as Confluent's Community edition
+	BareList bool // its /schemas has no subjects, versions and IDs, as that of Apicurio 3.2
+	// AxonOps drops metadata, and shows a context only below /contexts/NAME.
+	AxonOps bool
+	// Reads and Writes limit the requests in a second, as in Confluent Cloud. 0 means no limit.
+	Reads, Writes int
+	// Token accepts a login other than UserInfo.
+	Token func(*http.Request) bool
 }
 
 // Server is a mock of a writable schema registry. It has the modes, contexts, references, deletions and pages of Confluent's documented API, and
@@ -55,11 +67,15 @@ type Server struct {
 	subjects map[string][]*Entry // each sorted by version
 	highest  map[string]int      // by context
 	modes    map[string]string
-	levels   map[string]string
+	configs  map[string]map[string]any
+	second   int64
+	used     map[bool]int // in that second, by whether they read
 	hook     func(*http.Request) int
 	requests int
 	writes   []string
 }
+
+const level = "compatibilityLevel"
 
 // refusal is the error_code of a response. Its first three digits are the HTTP status.
 type refusal struct {
@@ -70,7 +86,7 @@ type refusal struct {
 // NewServer returns a registry that nothing serves yet. It requires the login UserInfo.
 func NewServer(quirks Quirks) *Server {
 	return &Server{quirks: quirks, subjects: map[string][]*Entry{}, highest: map[string]int{}, modes: map[string]string{"": "READWRITE"},
-		levels: map[string]string{"": "BACKWARD"}}
+		configs: map[string]map[string]any{"": {level: "BACKWARD"}}}
 }
 
 // StartServer runs a registry until the test ends.
@@ -102,6 +118,10 @@ func (s *Server) Handler() http.Handler {
 	if !s.quirks.NoListing {
 		routes["GET /schemas"], routes["GET /contexts"] = s.listSchemas, s.listContexts
 	}
+	if s.quirks.AxonOps {
+		routes["GET /contexts/{context}/schemas"] = s.listSchemas
+		routes["GET /contexts/{context}/schemas/ids/{id}"] = s.byID
+	}
 	mux := http.NewServeMux()
 	for pattern, route := range routes {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, rq *http.Request) {
@@ -112,6 +132,9 @@ func (s *Server) Handler() http.Handler {
 			answer := s.answer(rq, route)
 			if r, is := answer.(refusal); is {
 				status, _ := strconv.Atoi(strconv.Itoa(r.Code)[:3])
+				if status == http.StatusTooManyRequests {
+					w.Header().Set("Retry-After", "1")
+				}
 				w.WriteHeader(status)
 			}
 			_ = json.NewEncoder(w).Encode(answer) // the client reports a short response
@@ -130,15 +153,31 @@ func (s *Server) answer(rq *http.Request, route func(*http.Request) any) any {
 			return refusal{status, http.StatusText(status)}
 		}
 	}
-	if user, password, _ := rq.BasicAuth(); user+":"+password != UserInfo {
+	if user, password, _ := rq.BasicAuth(); user+":"+password != UserInfo && (s.quirks.Token == nil || !s.quirks.Token(rq)) {
 		return refusal{401, "Unauthorized"}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.overLimit(rq.Method == http.MethodGet) {
+		return refusal{42901, "Too many requests."}
+	}
 	if rq.Method != http.MethodGet && rq.Pattern != "POST /subjects/{subject}" {
 		s.writes = append(s.writes, rq.Method+" "+rq.URL.Path)
 	}
 	return route(rq)
+}
+
+func (s *Server) overLimit(reads bool) bool {
+	if now := time.Now().Unix(); now != s.second {
+		s.second = now
+		s.used = map[bool]int{}
+	}
+	s.used[reads]++
+	limit := s.quirks.Writes
+	if reads {
+		limit = s.quirks.Reads
+	}
+	return limit > 0 && s.used[reads] > limit
 }
 
 // Intercept calls hook before each request. It may block, and refuses the request with an HTTP status other than 0. nil removes it.
@@ -183,7 +222,13 @@ func (s *Server) Modes() map[string]string {
 func (s *Server) Levels() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return maps.Clone(s.levels)
+	levels := map[string]string{}
+	for subject, config := range s.configs {
+		if text, is := config[level].(string); is {
+			levels[subject] = text
+		}
+	}
+	return levels
 }
 
 // Call sends a request with JSON as a client does, and returns the status and the body of the response.
@@ -228,6 +273,11 @@ func (s *Server) entries(test func(*Entry) bool) []Entry {
 // listed returns the versions that the parameters of a list select.
 func (s *Server) listed(rq *http.Request) []Entry {
 	prefix, deleted := rq.URL.Query().Get("subjectPrefix"), flag(rq, "deleted")
+	if name := rq.PathValue("context"); name != "" {
+		prefix = ":" + name + ":" + prefix
+	} else if s.quirks.AxonOps && contextOf(prefix) != "" {
+		return []Entry{}
+	}
 	return s.entries(func(e *Entry) bool {
 		return (deleted || !e.Deleted) && contextOf(e.Subject) == contextOf(prefix) && strings.HasPrefix(e.Subject, prefix)
 	})
@@ -242,7 +292,22 @@ func (s *Server) listSchemas(rq *http.Request) any {
 	limit, _ := strconv.Atoi(rq.URL.Query().Get("limit"))
 	list := s.listed(rq)
 	list = list[min(offset, len(list)):]
-	return list[:min(len(list), cmp.Or(limit, pageMax), pageMax)]
+	list = list[:min(len(list), cmp.Or(limit, pageMax), pageMax)]
+	aliases := map[any][]string{}
+	for name, config := range s.configs {
+		aliases[config["alias"]] = append(aliases[config["alias"]], name)
+	}
+	for i, e := range list {
+		switch {
+		case s.quirks.BareList:
+			list[i] = Entry{Type: e.Type, Schema: e.Schema, References: e.References}
+		case s.quirks.AxonOps:
+			list[i].Subject = strings.TrimPrefix(e.Subject, contextOf(e.Subject))
+		case flag(rq, "aliases"):
+			list[i].Aliases = aliases[e.Subject]
+		}
+	}
+	return list
 }
 
 func (s *Server) listContexts(*http.Request) any {
@@ -297,6 +362,9 @@ func (s *Server) version(rq *http.Request) any {
 func (s *Server) byID(rq *http.Request) any {
 	id, _ := strconv.Atoi(rq.PathValue("id"))
 	prefix := contextOf(rq.URL.Query().Get("subject"))
+	if s.quirks.AxonOps {
+		prefix = contextOf(":" + rq.PathValue("context") + ":")
+	}
 	if found := s.entries(func(e *Entry) bool { return e.ID == id && contextOf(e.Subject) == prefix }); len(found) > 0 {
 		return map[string]any{"schema": found[0].Schema, "schemaType": cmp.Or(found[0].Type, "AVRO"), "references": append([]Reference{}, found[0].References...)}
 	}
@@ -338,10 +406,16 @@ func refersTo(user, e *Entry) bool {
 
 func (s *Server) register(rq *http.Request) any {
 	e := &Entry{}
-	if json.NewDecoder(rq.Body).Decode(e) != nil || e.Schema == "" {
+	if json.NewDecoder(rq.Body).Decode(e) != nil || e.Schema == "" || e.GUID != "" || e.Aliases != nil {
 		return refusal{42201, "Invalid schema."}
 	}
 	e.Subject = rq.PathValue("subject")
+	if s.quirks.NoRules {
+		e.RuleSet = nil
+	}
+	if s.quirks.AxonOps {
+		e.Metadata = nil
+	}
 	switch mode := s.modeOf(e.Subject); {
 	case s.quirks.IgnoresIDs:
 		e.ID, e.Version = 0, 0
@@ -407,7 +481,7 @@ func (s *Server) delete(rq *http.Request) any {
 	s.subjects[subject] = slices.DeleteFunc(s.subjects[subject], func(e *Entry) bool { return permanent && slices.Contains(list, e) })
 	if !s.quirks.Karapace && !slices.ContainsFunc(s.subjects[subject], func(e *Entry) bool { return !e.Deleted }) {
 		delete(s.modes, subject)
-		delete(s.levels, subject)
+		delete(s.configs, subject)
 	}
 	return len(list)
 }
@@ -428,32 +502,58 @@ func (s *Server) mode(rq *http.Request) any {
 	if s.quirks.Karapace && rq.Method != http.MethodPut && s.modes[subject] == "" && len(s.subjects[subject]) > 0 {
 		return map[string]string{"mode": s.modes[""]}
 	}
-	return setting(rq, s.modes, body.Mode, "mode", 40409)
+	if rq.Method == http.MethodPut {
+		s.modes[subject] = body.Mode
+	}
+	mode := s.modes[subject]
+	if mode == "" {
+		return refusal{40409, "The subject has no mode of its own."}
+	}
+	if rq.Method == http.MethodDelete && subject != "" {
+		delete(s.modes, subject)
+	}
+	return map[string]string{"mode": mode}
 }
 
 func (s *Server) config(rq *http.Request) any {
-	var body struct{ Compatibility string }
-	if rq.Method != http.MethodGet && s.modeOf(rq.PathValue("subject")) == "READONLY" {
+	subject := rq.PathValue("subject")
+	config := s.configs[subject]
+	switch {
+	case rq.Method != http.MethodGet && s.modeOf(subject) == "READONLY":
 		return refusal{42205, "The subject is in read-only mode."}
+	case rq.Method == http.MethodPut:
+		return s.putConfig(rq)
+	case config == nil:
+		return refusal{40408, "The subject has no config of its own."}
+	case rq.Method == http.MethodDelete && subject == "":
+		s.configs[""] = map[string]any{level: "BACKWARD"}
+	case rq.Method == http.MethodDelete:
+		delete(s.configs, subject)
 	}
-	if rq.Method == http.MethodPut && (json.NewDecoder(rq.Body).Decode(&body) != nil ||
-		!slices.Contains([]string{"NONE", "BACKWARD", "FORWARD", "FULL"}, strings.TrimSuffix(body.Compatibility, "_TRANSITIVE"))) {
-		return refusal{42203, "Invalid compatibility level."}
-	}
-	return setting(rq, s.levels, body.Compatibility, "compatibilityLevel", 40408)
+	return config
 }
 
-func setting(rq *http.Request, values map[string]string, value, field string, notSet int) any {
-	subject := rq.PathValue("subject")
-	if rq.Method == http.MethodPut {
-		values[subject] = value
+// putConfig keeps the settings that the request lacks.
+func (s *Server) putConfig(rq *http.Request) any {
+	var body map[string]any
+	if json.NewDecoder(rq.Body).Decode(&body) != nil {
+		return refusal{400, "The body is not JSON."}
 	}
-	if values[subject] == "" {
-		return refusal{notSet, "The subject has no setting of its own."}
+	config := map[string]any{}
+	maps.Copy(config, s.configs[rq.PathValue("subject")])
+	for name, value := range body {
+		switch {
+		case name == "compatibility":
+			if !slices.Contains([]string{"NONE", "BACKWARD", "FORWARD", "FULL"}, strings.TrimSuffix(fmt.Sprint(value), "_TRANSITIVE")) {
+				return refusal{42203, "Invalid compatibility level."}
+			}
+			config[level] = value
+		case s.quirks.Karapace:
+			return refusal{422, "Unrecognized field: " + name}
+		case !s.quirks.NoRules || !strings.HasSuffix(name, "RuleSet"):
+			config[name] = value
+		}
 	}
-	answer := map[string]string{field: values[subject]}
-	if rq.Method == http.MethodDelete && subject != "" {
-		delete(values, subject)
-	}
-	return answer
+	s.configs[rq.PathValue("subject")] = config
+	return body
 }

@@ -241,3 +241,24 @@ func TestSchemas_TheCheckARehearsalAndOneTopic(t *testing.T) {
 	h.says(0, "link delete east --with-live-mirrors --force", "Check the modes of both registries")
 	r.waitModes(r.target, "map[:READWRITE]")
 }
+
+// With schema sync, the failback writes to the source registry, which needs its topic for that. Without it, the topic itself returns.
+func TestSchemas_TheTopicOfTheSourceRegistry(t *testing.T) {
+	t.Parallel()
+	a, _ := startSecured(t)
+	h, _ := startSecured(t)
+	r := startRegistries(t)
+	r.source.Put(schematest.Entry{Subject: "synced", Version: 1, ID: 1, Schema: `"int"`})
+	source := producerFor(t, a.Kafka)
+	for _, name := range []string{"synced", "other"} {
+		CreateTopic(t, source, name, 1, 1, map[string]string{"cleanup.policy": "compact"})
+		produce(t, source, &kgo.Record{Topic: name, Key: []byte(`{"keytype":"SCHEMA","subject":"` + name + `","version":1,"magic":1}`), Value: []byte("{}")})
+	}
+	h.says(0, "link create prod --protect --source-bootstrap-server "+a.Kafka+quickLink+r.flags())
+	h.waitSays("link failover prod --dry-run", "1 topic on the source, without a fence")
+	h.says(0, "link failover prod --yes", "FAILED OVER")
+	if acls := a.says(0, "acl list", "other"); strings.Contains(acls, "synced") {
+		t.Errorf("the registry's topic is fenced: %s", acls)
+	}
+	h.waitSays("link failback prod --dry-run", "denied its topic 'other' serves")
+}

@@ -9,7 +9,36 @@ import (
 )
 
 // Registries says which schema registries a link knows.
-type Registries struct{ Syncs, HasTarget bool }
+type Registries struct {
+	Syncs, HasTarget bool
+	// Spared says that the topic _schemas is known to be the source registry's, so that it does not switch.
+	Spared      bool
+	Differences []SchemaDifference
+}
+
+// SchemaDifference is a part of a subject that one registry has dropped or changed.
+type SchemaDifference struct {
+	Subject, What string
+	Minor         bool // it matters only for records with GUIDs, which the sample finds
+}
+
+func (f *findings) schemaCopies(here Here) {
+	named := map[string]int{}
+	for _, d := range here.Registries.Differences {
+		if at, is := named[d.Subject]; is {
+			(*f)[at].Severity = Error
+			(*f)[at].Text += " They also differ in " + d.What + "."
+			continue
+		}
+		named[d.Subject] = len(*f)
+		const fix = "use a target registry that keeps this (docs/schemas.md), or acknowledge it"
+		if d.Minor {
+			f.add(Warning, "SCHEMA_COPY_DIFFERS", d.Subject, fix, "The registries differ in %s, so records with it in a header cannot be decoded.", d.What)
+		} else {
+			f.add(Error, "SCHEMA_COPY_DIFFERS", d.Subject, fix, "The registries differ in %s. Producers could fail, or skip a rule such as encryption.", d.What)
+		}
+	}
+}
 
 // SchemaSample is what some records of each mirror topic have shown.
 type SchemaSample struct {
@@ -18,7 +47,10 @@ type SchemaSample struct {
 }
 
 func (f *findings) schemas(here Here, there There) {
-	if m, is := here.Mirrors[config.SchemasTopic]; is && !m.OtherLink && here.Registries.Syncs {
+	if here.Registries.Syncs {
+		f.schemaCopies(here)
+	}
+	if m, is := here.Mirrors[config.SchemasTopic]; is && !m.OtherLink && here.Registries.Syncs && !here.Registries.Spared {
 		f.add(Error, "SCHEMAS_COPIED_TWICE", m.Topic, "exclude it from --auto-mirror, and run "+shellword.Command("hawser topic delete", m.Topic),
 			"The link syncs schemas, and also mirrors their topic. A failback would lock it, so the source registry could not take new schemas.")
 	}

@@ -28,6 +28,20 @@ type Registry struct {
 	URL                  string // empty if there is none
 	UserInfo, Token      string
 	KeyStore, TrustStore stores.Store
+
+	Issuer, ClientID, ClientSecret, Scope string // of OAuth
+	Cluster, Pool                         string // of Confluent Cloud
+}
+
+// LoginKey returns the config that says who the link is there.
+func (r Registry) LoginKey() string {
+	switch {
+	case r.Issuer != "":
+		return r.Key("bearer.auth.client.id")
+	case r.Token != "":
+		return r.Key("bearer.auth.token")
+	}
+	return r.Key("basic.auth.user.info")
 }
 
 // Key returns the name of one of its configs.
@@ -46,7 +60,9 @@ func readRegistry(v config.Values, side string) Registry {
 	r := reader{v, Registry{Side: side}.Key("")}
 	keys, trusted := readStores(r)
 	return Registry{Side: side, URL: strings.TrimRight(strings.TrimSpace(r.text("url")), "/"), UserInfo: r.text("basic.auth.user.info"),
-		Token: r.text("bearer.auth.token"), KeyStore: keys, TrustStore: trusted}
+		Token: r.text("bearer.auth.token"), KeyStore: keys, TrustStore: trusted,
+		Issuer: r.text("bearer.auth.issuer.endpoint.url"), ClientID: r.text("bearer.auth.client.id"), ClientSecret: r.text("bearer.auth.client.secret"),
+		Scope: r.text("bearer.auth.scope"), Cluster: r.text("bearer.auth.logical.cluster"), Pool: r.text("bearer.auth.identity.pool.id")}
 }
 
 func checkSchemas(set map[string]string) error {
@@ -86,6 +102,11 @@ func (r Registry) check() error {
 		return fmt.Errorf("%s cannot have a user or a query. Put the login into %s", r.Key("url"), r.Key("basic.auth.user.info"))
 	case r.UserInfo != "" && r.Token != "":
 		return fmt.Errorf("set only one of %s and %s", r.Key("basic.auth.user.info"), r.Key("bearer.auth.token"))
+	case r.Issuer != "" && r.UserInfo+r.Token != "":
+		return fmt.Errorf("with %s, remove %s and %s", r.Key("bearer.auth.issuer.endpoint.url"), r.Key("basic.auth.user.info"), r.Key("bearer.auth.token"))
+	case (r.Issuer == "") != (r.ClientID == "") || (r.Issuer == "") != (r.ClientSecret == ""):
+		return fmt.Errorf("OAuth needs all of %s, %s and %s", r.Key("bearer.auth.issuer.endpoint.url"), r.Key("bearer.auth.client.id"),
+			r.Key("bearer.auth.client.secret"))
 	case r.UserInfo != "" && !strings.Contains(r.UserInfo, ":"):
 		return fmt.Errorf("%s must be USER:PASSWORD", r.Key("basic.auth.user.info"))
 	}

@@ -82,6 +82,8 @@ func (r Registry) risk(from Registry) string {
 	before, _ := url.Parse(from.URL)
 	after, err := url.Parse(r.URL)
 	switch {
+	case r.Issuer != from.Issuer:
+		return "for a new address"
 	case err != nil || r.URL == "":
 		return ""
 	case before == nil || !strings.EqualFold(before.Host, after.Host):
@@ -106,7 +108,8 @@ func checkSecretsStay(before, after map[string]string, given func(name string) b
 	need(to.risk(routeOf(before)), to.secrets...)
 	for _, side := range []string{"source", "target"} {
 		r := readRegistry(config.Link.Values(after), side)
-		need(r.risk(readRegistry(config.Link.Values(before), side)), r.Key("basic.auth.user.info"), r.Key("bearer.auth.token"))
+		need(r.risk(readRegistry(config.Link.Values(before), side)), r.Key("basic.auth.user.info"), r.Key("bearer.auth.token"),
+			r.Key("bearer.auth.client.secret"))
 	}
 	return errors.Join(faults...)
 }

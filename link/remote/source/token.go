@@ -194,11 +194,20 @@ func (o OAuth) fetcher(options map[string]string) (func(context.Context) (string
 	if err != nil {
 		return nil, err
 	}
+	return o.granter(secured), nil
+}
+
+// Tokens returns a function that gets tokens with the client secret for another service, and keeps each until it must be renewed.
+func (o OAuth) Tokens(secured *tls.Config) func(context.Context) (string, error) {
+	return newTokens(o.granter(secured), time.Now).get
+}
+
+func (o OAuth) granter(secured *tls.Config) func(context.Context) (string, time.Time, error) {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: secured}
 	client := &http.Client{Timeout: tokenTimeout, Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // send the secret only to the configured address
 	}}
-	return func(ctx context.Context) (string, time.Time, error) { return o.grant(ctx, client) }, nil
+	return func(ctx context.Context) (string, time.Time, error) { return o.grant(ctx, client) }
 }
 
 // endpointTLS reads the stores for the token endpoint. As in Kafka, they are options of the login module.

@@ -23,6 +23,10 @@ type Version struct {
 	Metadata json.RawMessage `json:"metadata,omitempty"`
 	RuleSet  json.RawMessage `json:"ruleSet,omitempty"`
 	Deleted  bool            `json:"-"` // softly
+
+	// The registry assigns these. Aliases are other names of the subject.
+	GUID    string   `json:"guid,omitempty"`
+	Aliases []string `json:"aliases,omitempty"`
 }
 
 // Reference names a version that a schema imports.
@@ -57,10 +61,15 @@ func (v Version) String() string {
 
 // target returns the place of one of its references. Without a context, that is in the context of v.
 func (v Version) target(r Reference) Place {
-	if strings.HasPrefix(r.Subject, ":.") {
-		return Place{strings.TrimPrefix(r.Subject, ":.:"), r.Version}
+	return Place{InContext(ContextOf(v.Subject), r.Subject), r.Version}
+}
+
+// InContext gives a subject this context, unless it names its own.
+func InContext(context, subject string) string {
+	if strings.HasPrefix(subject, ":.") {
+		return strings.TrimPrefix(subject, ":.:")
 	}
-	return Place{ContextOf(v.Subject) + r.Subject, r.Version}
+	return context + subject
 }
 
 // ContextOf returns the prefix of a subject that names its context, such as ":.test:". It is empty for the default context.
@@ -107,6 +116,18 @@ func (c Catalog) Subjects() []string {
 		_, live := latest(c.subjects[name])
 		return !live || IsReserved(name)
 	})
+}
+
+// Aliases lists the other names of subjects, sorted.
+func (c Catalog) Aliases() (names []string) {
+	for subject, versions := range c.subjects {
+		last, _ := latest(versions)
+		for _, alias := range last.Aliases {
+			names = append(names, InContext(ContextOf(subject), alias))
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Uses reports whether users have schemas in a context.

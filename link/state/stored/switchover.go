@@ -28,7 +28,7 @@ func SideOf(img *meta.Image, rec *meta.Mirror) plan.Side {
 
 // LeftOut reports whether a topic does not switch with its link: it belongs to the source cluster itself, or the failover has left it there.
 func LeftOut(img *meta.Image, rec *meta.Mirror) bool {
-	if plan.ServiceTopic(rec.SourceTopic) {
+	if StaysOnSource(img, rec.Link, rec.SourceTopic) {
 		return true
 	}
 	s := img.Switchovers[rec.Link]

@@ -172,7 +172,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		reader = "" // readerOf asks the source, which may be down now
 	}
 	for _, m := range stored.Mirrors(img, k.Link) {
-		if plan.ServiceTopic(m.Rec.SourceTopic) {
+		if stored.StaysOnSource(img, m.Rec.Link, m.Rec.SourceTopic) {
 			continue
 		}
 		// A topic that forwards writes to its source until it stops.

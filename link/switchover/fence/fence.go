@@ -94,7 +94,7 @@ func lifts(img *meta.Image, f *meta.Fence) bool {
 			return true
 		}
 	}
-	return stateOf(f) == plan.FenceLifting || plan.ServiceTopic(f.Name) // an earlier version has fenced those
+	return stateOf(f) == plan.FenceLifting || stored.StaysOnSource(img, f.Link, f.Name) // an earlier version has fenced those
 }
 
 // Step makes the ACLs of the source match the stored fences, and says how long to rest.

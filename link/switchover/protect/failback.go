@@ -91,6 +91,7 @@ func (r *Runner) askReaders(ctx context.Context, job Job) error {
 
 func (r *Runner) planSchemas(ctx context.Context, job Job) (err error) {
 	job.Facts.SchemaLines, err = r.Schemas.Preview(ctx)
+	job.Facts.SchemaLines = append(job.Facts.SchemaLines, r.Schemas.Restarts(ctx)...)
 	return err
 }
 
