@@ -56,7 +56,7 @@ func (b *bearer) rejected(rq *http.Request) {
 	token := b.current.Load()
 	if token != nil && rq.Header.Get("Authorization") == "Bearer "+token.text && time.Since(token.got) >= time.Second {
 		b.revoked.Store(true)
-		b.current.CompareAndSwap(token, nil)
+		b.current.CompareAndSwap(token, &accessToken{text: token.text}) // it has expired
 	}
 }
 
