@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -126,6 +127,25 @@ func TestQuotasThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 		a.rounds(func(s *fakeSource) int { return s.quotaReads })
 		if a.rateOf("u") != 0 {
 			t.Error("a has taken its own quota back from b")
+		}
+	})
+}
+
+func TestTooManyQuotasAreReported(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r, rates := newRig(t), map[string]float64{}
+		for n := range 10_001 {
+			rates[fmt.Sprint(n)] = 1
+		}
+		r.hasRates(rates)
+		r.link("l", settings.KeyQuotaSync, "true")
+		_, rec, _ := r.links.named("l")
+		r.eventually("the check knows the limit", func() bool {
+			running := r.links.runner(rec.ID)
+			return running != nil && strings.Contains(running.knownHere().TaskErrors[task.QuotaSync], "at most 10000")
+		})
+		if n := len(r.meta.Image().Quotas); n > 0 {
+			t.Errorf("%d quotas were copied", n)
 		}
 	})
 }

@@ -51,8 +51,10 @@ type Checker struct {
 	Here   func() Here
 	// Schemas samples the records of the mirror topics; nil for none.
 	Schemas func(context.Context) SchemaSample
-	Saved   Saved
-	Logger  *slog.Logger
+	// Limits tries the parts of a failover that depend on the size of the source; nil for none.
+	Limits func(context.Context, Here) Limits
+	Saved  Saved
+	Logger *slog.Logger
 	// Settings returns check.interval.ms and check.acknowledged.
 	Settings func() (every time.Duration, acknowledged []string)
 	// TryAdmin returns an error unless the stored admin credentials could fence the source.
@@ -115,6 +117,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 		there.Schemas = c.Schemas(ctx)
 	}
 	c.followLimits(ctx, here, there)
+	if c.Limits != nil {
+		there.Limits = c.Limits(ctx, here)
+	}
 	there.Traffic = c.busiest.with(here)
 	c.mu.Lock()
 	c.there, c.read = there, here.Now

@@ -129,6 +129,8 @@ type Here struct {
 
 // There is what the source has.
 type There struct {
+	Limits Limits
+
 	Topics   []string            // without internal ones
 	Groups   map[string][]string // the topics of each group's offsets
 	Shares   map[string]ShareGroup
@@ -217,6 +219,7 @@ func find(here Here, there There) (f findings) {
 	f.clients(here)
 	f.forwarding(here, there)
 	f.recovery(here)
+	f.limits(there.Limits)
 	f.disk(here, there)
 	f.producers(here, there)
 	f.failback(here, there)

@@ -44,9 +44,6 @@ const (
 // names learns that it does not exist.
 const probeName = "hawser.probe.none"
 
-// probesMax limits the topic names of ACLs that a check asks for.
-const probesMax = 10_000
-
 func read(ctx context.Context, src Source, here Here) (There, error) {
 	there := There{Groups: map[string][]string{}, Unread: map[string]string{}}
 	topics, err := src.Topics(ctx, nil)
@@ -115,7 +112,7 @@ func seesAllTopics(ctx context.Context, src Source, there There) error {
 	asked := map[string]string{probeName: ""}
 	for _, a := range there.ACLs {
 		switch {
-		case a.ResourceType != "TOPIC" || kafka.CheckTopicName(a.Resource) != nil || kafka.IsInternal(a.Resource) || len(asked) > probesMax:
+		case a.ResourceType != "TOPIC" || kafka.CheckTopicName(a.Resource) != nil || kafka.IsInternal(a.Resource):
 		case plan.ServiceTopic(a.Resource):
 		case a.PatternType != "PREFIXED":
 			asked[a.Resource] = a.Resource

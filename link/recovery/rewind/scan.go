@@ -28,7 +28,7 @@ const entriesMax = 500_000
 // plainMax limits a decompressed batch of an internal topic, in bytes.
 const plainMax = 64 << 20
 
-var errTooMany = fmt.Errorf("one broker has more than %d recent records of transactions", entriesMax)
+var errTooMany = kafka.Errorf(kafka.PolicyViolation, "one broker has more than %d recent records of transactions", entriesMax)
 
 // span is a range of offsets. To is exclusive.
 type span struct{ From, To kafka.Offset }
