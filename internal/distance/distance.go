@@ -61,6 +61,13 @@ func (l *Line) Addr() string { return l.listener.Addr().String() }
 // To sends new connections to another target.
 func (l *Line) To(target string) { l.mu.Lock(); l.target = target; l.mu.Unlock() }
 
+// Target is where new connections go.
+func (l *Line) Target() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.target
+}
+
 // Set changes the line, also for connections that are open.
 func (l *Line) Set(roundTrip time.Duration, window int) {
 	l.trip.Store(int64(roundTrip))
@@ -116,10 +123,7 @@ func (l *Line) accept() {
 }
 
 func (l *Line) serve(near net.Conn) {
-	l.mu.Lock()
-	target := l.target
-	l.mu.Unlock()
-	far, err := l.dial(context.Background(), "tcp", target)
+	far, err := l.dial(context.Background(), "tcp", l.Target())
 	if err != nil {
 		near.Close()
 		return
