@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,36 +62,47 @@ func (a *app) runApply(ctx context.Context, f applyFlags) error {
 	if err != nil {
 		return err
 	}
-	have, err := live.Read(ctx, c, want)
+	plan, err := live.Review(ctx, c, want, f.prune)
 	if err != nil {
 		return err
 	}
-	plan, err := manifest.Compare(want, have)
-	if err != nil {
-		return fmt.Errorf("nothing was changed:\n%w", err)
-	}
-	steps := plan.Steps
-	if f.prune {
-		plan = plan.Pruning()
-		steps = slices.Concat(plan.Steps, plan.Extra)
-	}
-	if err := check(ctx, c, steps); err != nil {
+	steps := plan.All()
+	if err := a.showPlan(plan.Plan, steps, plan.Prunes); err != nil {
 		return err
 	}
-	if err := a.showPlan(plan, steps, f.prune); err != nil || len(steps) == 0 {
-		return err
+	var held error
+	if len(plan.Held) > 0 {
+		held = fmt.Errorf("these links stay where they are. That blocks no other change:\n%w", plan.Held)
 	}
 	if f.dryRun {
-		a.differs = f.exitCode
-		return nil
+		a.differs = f.exitCode && len(steps) > 0 && held == nil
+		return held
+	}
+	if len(steps) == 0 {
+		a.requireMarks(ctx, c, want, plan.Have, true)
+		return held
 	}
 	if err := a.agree(ctx, f, steps); err != nil {
 		return err
 	}
-	if err := a.carryOut(ctx, c, plan, f.prune); err != nil || !f.wait {
+	a.requireMarks(ctx, c, want, plan.Have, true) // before the wait for a move, which can be interrupted
+	err = a.carryOut(ctx, c, plan.Plan, plan.Prunes)
+	a.requireMarks(ctx, c, want, plan.Have, false)
+	if err := errors.Join(err, held); err != nil || !f.wait {
 		return err
 	}
 	return a.settle(ctx, c, want)
+}
+
+// requireMarks calls live.RequireMark for the links that existed before, or for the new ones.
+func (a *app) requireMarks(ctx context.Context, c *client.Client, want manifest.Manifest, have manifest.Cluster, existing bool) {
+	for _, l := range want.Links {
+		if state, exists := have.Links[l.Name]; exists == existing {
+			if err := live.RequireMark(ctx, c, l, &state); err != nil {
+				fmt.Fprintln(a.err, "Warning:", clean(err.Error()))
+			}
+		}
+	}
 }
 
 // readManifest reads the file and all files that it refers to.
@@ -167,24 +179,6 @@ func lookup(provider, name string) (string, error) {
 	return value, nil
 }
 
-// check validates each step on the cluster first, so that nothing is changed if one of them is wrong.
-func check(ctx context.Context, c *client.Client, steps []manifest.Step) error {
-	var faults manifest.Faults
-	for _, step := range steps {
-		err := live.Run(ctx, c, step, client.ValidateOnly)
-		if gone := new(client.Unreachable); errors.As(err, &gone) {
-			return err
-		}
-		if err != nil {
-			faults = append(faults, fmt.Sprintf("%s: %v", step, err))
-		}
-	}
-	if len(faults) > 0 {
-		return fmt.Errorf("the cluster rejected these changes, and nothing was changed:\n%w", faults)
-	}
-	return nil
-}
-
 // agree asks the user for confirmation. Scripts must use --yes.
 func (a *app) agree(ctx context.Context, f applyFlags, steps []manifest.Step) error {
 	if f.yes {
@@ -216,10 +210,7 @@ func (a *app) carryOut(ctx context.Context, c *client.Client, plan manifest.Plan
 	failed, done := 0, 0
 	run := func(steps []manifest.Step) {
 		for _, step := range steps {
-			if step.Switches() {
-				fmt.Fprintf(a.err, "Waiting for the %s of link %s. It continues if you interrupt this command.\n", step.Action, clean(step.Name))
-			}
-			if err := live.Complete(ctx, c, step); err != nil {
+			if err := a.takeStep(ctx, c, step); err != nil {
 				failed++
 				fmt.Fprintf(a.err, "Failed to %s: %s\n", clean(step.String()), a.explain(err))
 				continue
@@ -237,6 +228,26 @@ func (a *app) carryOut(ctx context.Context, c *client.Client, plan manifest.Plan
 	return a.say("Applied %d changes.", done)
 }
 
+// takeStep carries out a step. New configs of a link can change its failover or failback, so that is planned and shown again.
+func (a *app) takeStep(ctx context.Context, c *client.Client, step manifest.Step) error {
+	if step.Switches() && step.AfterConfigs {
+		again, err := live.Preview(ctx, c, step)
+		if err != nil {
+			return err
+		}
+		for _, line := range live.PlanLines(again.Shown) {
+			if !slices.Contains(live.PlanLines(step.Shown), line) {
+				fmt.Fprintln(a.err, clean(line))
+			}
+		}
+		step.Shown = cmp.Or(step.Shown, again.Shown) // the plan that the user has confirmed stays binding
+	}
+	if step.Switches() {
+		fmt.Fprintf(a.err, "Waiting for the %s of link %s. It continues if you interrupt this command.\n", step.Action, clean(step.Name))
+	}
+	return live.Complete(ctx, c, step)
+}
+
 // settle waits until the cluster matches the manifest. Some changes of mirror topics take time, and may need another command.
 func (a *app) settle(ctx context.Context, c *client.Client, want manifest.Manifest) error {
 	told := ""
@@ -249,6 +260,10 @@ func (a *app) settle(ctx context.Context, c *client.Client, want manifest.Manife
 		if err != nil {
 			return err
 		}
+		if len(plan.Held) > 0 {
+			return plan.Held
+		}
+		plan.Steps = slices.DeleteFunc(plan.Steps, func(s manifest.Step) bool { return s.Optional }) // they were tried once
 		if len(plan.Steps) == 0 {
 			return a.say("The cluster matches the file.")
 		}

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/manifest"
+	"github.com/hawserio/hawser/manifest/live"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // planData is a plan in JSON or YAML.
@@ -12,14 +14,16 @@ type planData struct {
 	Steps []stepData `json:"steps"`
 	Kept  []stepData `json:"kept"` // what --prune would delete or reset
 	Notes []string   `json:"notes"`
+	Held  []string   `json:"held,omitempty"` // why links keep their live side
 }
 
 type stepData struct {
-	Action  string       `json:"action"`
-	Kind    string       `json:"kind"`
-	Name    string       `json:"name"`
-	Changes []changeData `json:"changes"`
-	Note    string       `json:"note,omitempty"`
+	Action  string          `json:"action"`
+	Kind    string          `json:"kind"`
+	Name    string          `json:"name"`
+	Changes []changeData    `json:"changes"`
+	Note    string          `json:"note,omitempty"`
+	Plan    *api.SwitchPlan `json:"plan,omitempty"` // of the failover or failback of a link
 }
 
 type changeData struct {
@@ -32,7 +36,7 @@ type changeData struct {
 func stepsData(steps []manifest.Step) []stepData {
 	list := []stepData{}
 	for _, step := range steps {
-		one := stepData{string(step.Action), string(step.Kind), step.Name, []changeData{}, step.Note}
+		one := stepData{string(step.Action), string(step.Kind), step.Name, []changeData{}, step.Note, step.Shown}
 		for _, c := range step.Changes {
 			change := changeData{Name: c.Name, Secret: c.Secret}
 			if !c.Secret && step.Action != manifest.CreateIt {
@@ -55,12 +59,12 @@ func (a *app) showPlan(plan manifest.Plan, steps []manifest.Step, prune bool) er
 		kept = plan.Extra
 	}
 	if a.format != "human" {
-		return a.printData(planData{stepsData(steps), stepsData(kept), append([]string{}, plan.Notes...)})
+		return a.printData(planData{stepsData(steps), stepsData(kept), append([]string{}, plan.Notes...), plan.Held})
 	}
 	for _, step := range steps {
 		a.showStep(step)
 	}
-	if len(steps) == 0 {
+	if len(steps) == 0 && len(plan.Held) == 0 {
 		fmt.Fprintln(a.out, "No differences.")
 	}
 	for _, note := range plan.Notes {
@@ -93,6 +97,9 @@ func (a *app) showStep(step manifest.Step) {
 		default:
 			fmt.Fprintf(a.out, "    %s: %s -> %s\n", clean(c.Name), orElse(from, "(not set)"), to)
 		}
+	}
+	for _, line := range live.PlanLines(step.Shown) {
+		fmt.Fprintf(a.out, "    %s\n", clean(line))
 	}
 }
 

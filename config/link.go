@@ -81,6 +81,8 @@ func linkIdentityKeys() []Key {
 		Key{Name: "live.applied.ms", Type: Long, Unset: true,
 			Doc: "Unix time in ms of the failover that `hawser apply`, Terraform or the operator may fail back. They set it when they apply " +
 				"`live: here`. Do not set it yourself."}.with(atLeast(0)),
+		{Name: "live.from.required", Type: Bool, Unset: true,
+			Doc: "Lets only files with `live_from` move the link. `hawser apply`, Terraform and the operator set it when they apply such a file."},
 		{Name: "local.listener", Type: String, Unset: true,
 			Doc: "No effect. Accepted for compatibility with tools that set it together with local.* credentials. Use local.listener.name."},
 		{Name: "local.listener.name", Type: String, Unset: true,

@@ -31,6 +31,7 @@ func (m Manifest) check() error {
 			faults.add("link %d has no name. Add name", i+1)
 		}
 		oneOf(&faults, fmt.Sprintf("link %q", l.Name), "live", l.Live, Source, Here)
+		faults.err(l.checkMark())
 		unique(links, "links", l.Name)
 	}
 	for i, mirror := range m.Mirrors {

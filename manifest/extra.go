@@ -38,7 +38,7 @@ func (p *Plan) extraMirrors(want Manifest, have Cluster) {
 	}
 	wanted := named(want.Mirrors, func(m Mirror) string { return m.Topic })
 	for _, t := range want.Topics {
-		wanted[t.Name] = wanted[t.Name] || reversed(want, have, t.Name)
+		wanted[t.Name] = wanted[t.Name] || followsLink(want, have, t.Name)
 	}
 	automatic := automaticLinks(want, have)
 	kept := map[string]int{}
@@ -77,6 +77,14 @@ func (p *Plan) extraLinks(want Manifest, have Cluster) {
 	})
 	for _, name := range sorted(have.Links) {
 		if wanted[name] {
+			continue
+		}
+		if err := CheckLinkDeletion(name, have.Links[name]); err != nil {
+			p.Unprunable.err(err)
+			continue
+		}
+		if have.Links[name].HasOnlyCopies() && have.Links[name].Status.Protects {
+			p.Notes = append(p.Notes, fmt.Sprintf("Link %q is not deleted while it is failed over, because a failback needs it.", name))
 			continue
 		}
 		left := map[string]MirrorState{}

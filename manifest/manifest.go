@@ -32,11 +32,16 @@ type Topic struct {
 
 // Link is a link to another cluster.
 type Link struct {
-	Name      string  `yaml:"name"`
-	ClusterID string  `yaml:"cluster_id,omitempty"` // expected id of the other cluster; empty accepts any
-	Live      Side    `yaml:"live,omitempty"`       // empty: not managed
-	Configs   Configs `yaml:"configs,omitempty"`
+	Name      string `yaml:"name"`
+	ClusterID string `yaml:"cluster_id,omitempty"` // expected id of the other cluster; empty accepts any
+	Live      Side   `yaml:"live,omitempty"`       // empty: not managed
+	// LiveFrom is the mark that the link had when Live was chosen. Only its present mark lets Live move it.
+	LiveFrom string `yaml:"live_from,omitempty"`
+	// AllowUnfenced lets Live fail over from a source that cannot be fenced.
+	AllowUnfenced bool    `yaml:"allow_unfenced,omitempty"`
+	Configs       Configs `yaml:"configs,omitempty"`
 
+	held   bool            // its move is blocked, and left out of the plan
 	hidden map[string]bool // configs whose value came from a reference, and is not shown
 }
 

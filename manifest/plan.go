@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,10 @@ type Plan struct {
 	// Extra has steps that delete or reset what is not in the manifest. They are only done if the user asks for it.
 	Extra []Step
 	Notes []string // why some extra objects are kept
+	// Held says why links keep their live side. That does not block the other steps.
+	Held Faults
+	// Unprunable says why the extra steps must not be done.
+	Unprunable Faults
 }
 
 // Compare plans the steps from a cluster to a manifest. Its error is Faults, which lists everything that is impossible and what to
@@ -23,7 +28,7 @@ func Compare(want Manifest, have Cluster) (Plan, error) {
 	var plan Plan
 	var faults Faults
 	plan.topics(want, have, &faults)
-	plan.links(want, have, &faults)
+	want = plan.links(want, have, &faults)
 	plan.mirrors(want, have, &faults)
 	plan.acls(want, have)
 	plan.quotas(want, have)
@@ -37,7 +42,7 @@ func Compare(want Manifest, have Cluster) (Plan, error) {
 // tries each change first, and a new address may only work without the old security.protocol.
 func (p Plan) Pruning() Plan {
 	changesLink := func(s Step) bool { return s.Action == ChangeIt && s.Kind == KindLink }
-	joined := Plan{Steps: slices.Clone(p.Steps), Notes: p.Notes}
+	joined := Plan{Steps: slices.Clone(p.Steps), Notes: p.Notes, Held: p.Held, Unprunable: p.Unprunable}
 	for _, extra := range p.Extra {
 		i := slices.IndexFunc(joined.Steps, func(s Step) bool { return changesLink(s) && s.Name == extra.Name })
 		if changesLink(extra) && i >= 0 {
@@ -73,9 +78,12 @@ func (p *Plan) reset(step Step, changes []Change) {
 }
 
 func (p *Plan) topics(want Manifest, have Cluster, faults *Faults) {
+	following := 0
 	for _, t := range want.Topics {
 		if m, is := have.Mirrors[t.Name]; is && m.Status != statusStopped {
-			if !reversed(want, have, t.Name) {
+			if followsLink(want, have, t.Name) {
+				following++
+			} else {
 				faults.add("%q is a mirror topic of link %q, not a regular topic. List it under mirrors; with the status stopped it becomes a "+
 					"regular topic", t.Name, m.Link)
 			}
@@ -88,17 +96,27 @@ func (p *Plan) topics(want Manifest, have Cluster, faults *Faults) {
 			p.reset(Step{Kind: KindTopic, Name: t.Name, Topic: t}, leftovers(t.Configs, now.Configs))
 		}
 	}
+	if following > 0 {
+		p.Notes = append(p.Notes, fmt.Sprintf("%d topics are not compared, because they are mirror topics while the other cluster is live.", following))
+	}
 }
 
-func (p *Plan) links(want Manifest, have Cluster, faults *Faults) {
+// links returns the manifest without the moves that are held.
+func (p *Plan) links(want Manifest, have Cluster, faults *Faults) Manifest {
 	for _, l := range want.Links {
 		now := lookup(have.Links, l.Name)
 		steps, err := PlanLink(l, now)
+		if errors.As(err, new(Held)) {
+			p.Held.err(err)
+			want = want.Holding(l.Name)
+			err = nil
+		}
 		p.add(steps, err, faults)
 		if now != nil {
 			p.reset(Step{Kind: KindLink, Name: l.Name, Link: l}, leftovers(l.Configs, now.Configs))
 		}
 	}
+	return want
 }
 
 func (p *Plan) mirrors(want Manifest, have Cluster, faults *Faults) {
@@ -115,6 +133,11 @@ func (p *Plan) mirrors(want Manifest, have Cluster, faults *Faults) {
 		if _, exists := have.Links[m.Link]; len(steps) > 0 && !exists && !listed[m.Link] {
 			faults.add("mirror topic %q needs link %q, which does not exist. Correct the link, or list it under links", m.Topic, m.Link)
 			continue
+		}
+		// The source may have deleted the topic since the manifest was exported.
+		mayBeGone := now != nil && now.Status == statusFailed || now == nil && have.Links[m.Link].isStandby()
+		if len(steps) > 0 && mayBeGone && m.Status == "" {
+			steps[0].Optional = steps[0].Action == ResumeIt || steps[0].Action == CreateIt
 		}
 		p.add(steps, err, faults)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/hawserio/hawser/internal/shellword"
 )
 
 // filters are the configs that a cluster removes when their feature is disabled.
@@ -12,18 +14,26 @@ var filters = map[string]string{
 	"consumer.offset.group.filters": "consumer.offset.sync.enable",
 }
 
-// PlanLink plans the steps for a link. have is nil if the cluster does not have the link.
+// PlanLink plans the steps for a link. have is nil if the cluster does not have the link. If the error is Held, the steps are still valid.
 func PlanLink(want Link, have *LinkState) ([]Step, error) {
-	if _, set := want.Configs[AppliedConfig]; set {
-		return nil, refuse("link %q has the config %s, which follows its field live. Remove the config", want.Name, AppliedConfig)
+	for name := range want.Configs {
+		if OwnConfig(name) {
+			return nil, refuse("link %q has the config %s, which follows its field live. Remove the config", want.Name, name)
+		}
 	}
-	moves, err := planLive(want, have)
-	if err != nil {
+	if err := want.checkMark(); err != nil {
 		return nil, err
 	}
 	steps, err := planLinkConfigs(want, have)
 	if err != nil {
 		return nil, err
+	}
+	moves, err := planLive(want, have)
+	switch {
+	case err != nil && have == nil:
+		return nil, err
+	case err != nil:
+		return steps, Held{err}
 	}
 	for i := range moves {
 		moves[i].AfterConfigs = len(steps) > 0
@@ -90,6 +100,15 @@ func clearedBy(changes []Change) map[string]bool {
 }
 
 func (l Link) hides(name string) bool { return l.hidden[name] || SecretLinkConfig(name) }
+
+// CheckLinkDeletion refuses to delete a standby with mirror topics. They would accept writes while their source does too.
+func CheckLinkDeletion(name string, have LinkState) error {
+	if have.Status == nil || !have.Status.Protects || have.Status.TopicsOnSource == 0 {
+		return nil
+	}
+	return refuse("link %q protects its source, so it is not deleted: both clusters would accept writes. Keep it, or first run 'hawser link "+
+		"failover %[2]s' or 'hawser link delete %[2]s'", name, shellword.Quote(name))
+}
 
 // PlanLinkDeletion plans how a link is deleted without losing a mirror topic: each one that is not stopped fails over first, and
 // stays as a regular topic.

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -31,6 +32,24 @@ type Switching string
 // Error implements error.
 func (s Switching) Error() string { return string(s) }
 
+// Held says why the live side of a link stays as it is. The other steps of the plan can be taken.
+type Held struct{ Reason error }
+
+// Error implements error.
+func (h Held) Error() string { return h.Reason.Error() }
+
+// Unwrap returns the reason.
+func (h Held) Unwrap() error { return h.Reason }
+
+// Holding returns the manifest without the move of a link.
+func (m Manifest) Holding(link string) Manifest {
+	m.Links = slices.Clone(m.Links)
+	for i, l := range m.Links {
+		m.Links[i].held = l.held || l.Name == link
+	}
+	return m
+}
+
 func (s LinkState) appliedHere() bool { return s.Configs[AppliedConfig].Value != "" }
 
 // knowsFailover reports whether Here was applied during the present failover.
@@ -38,8 +57,11 @@ func (s LinkState) knowsFailover() bool {
 	return s.appliedHere() && s.Configs[AppliedConfig].Value == strconv.FormatInt(s.Status.FailoverMs, 10)
 }
 
-// Applied returns the side that was last applied to a link.
+// Applied returns the side that was last applied to a link. A mark needs no such memory, so it is the live side then.
 func (s LinkState) Applied() Side {
+	if s.Marked() && s.Status != nil && !s.bidirectional() {
+		return Side(strings.ToLower(s.Status.Live))
+	}
 	if s.appliedHere() && (s.Status == nil || s.Status.Live != api.LiveHere || s.knowsFailover()) {
 		return Here
 	}
@@ -48,6 +70,34 @@ func (s LinkState) Applied() Side {
 
 // Moves reports whether a link fails over or back now. A failback that is only prepared does not count.
 func Moves(s api.LinkStatus) bool { return s.State == api.FailingOver || s.State == api.Returning }
+
+// copies reports whether a failback copies while this cluster stays live. That can last for days.
+func copies(s api.LinkStatus) bool {
+	return s.State == api.Returning && s.Live == api.LiveHere && s.Progress != nil && s.Progress.Step == "COPYING"
+}
+
+// leaves reports whether the live side of a link changes now.
+func leaves(s api.LinkStatus) bool { return Moves(s) && !copies(s) }
+
+// startsLive reports whether this cluster has all topics of a bidirectional link.
+func (s LinkState) startsLive() bool {
+	return s.bidirectional() && s.Status.TopicsOnSource == 0 && s.Status.Live != api.LiveBoth
+}
+
+// onSource reports whether the source is live. The status of a bidirectional link says so only when that has its first mirror topic.
+func (s LinkState) onSource() bool {
+	return !Moves(*s.Status) && (s.Status.Live == api.LiveSource || s.bidirectional() && s.Status.TopicsHere == 0 && s.Status.FailoverMs == 0)
+}
+
+// isStandby reports whether a link protects its source, or has failed over as a whole before.
+func (s LinkState) isStandby() bool {
+	return s.Status != nil && (s.Status.Protects || s.Status.HasReport)
+}
+
+// HasOnlyCopies reports whether topics of this cluster may have records of an outage that the source of a link lacks.
+func (s LinkState) HasOnlyCopies() bool {
+	return s.FailedOver() && (!s.bidirectional() || !s.Status.HasStandby)
+}
 
 // FailedOver reports whether a link has left its source as a whole. Its mirror topics then follow the link, and not their own entries.
 func (s LinkState) FailedOver() bool {
@@ -65,12 +115,20 @@ func liveStep(action Action, want Link, from Side, note string) []Step {
 		Changes: []Change{{Name: "live", From: string(from), To: string(want.Live)}}}}
 }
 
+func failoverStep(want Link) []Step {
+	return liveStep(FailoverIt, want, Source, "planned: this cluster copies the last records, and then accepts writes")
+}
+
+func failbackStep(want Link) []Step {
+	return liveStep(FailbackIt, want, Here, "all changes are written to the source, and the topics become read-only here")
+}
+
 const nothingMoves = "no topic is changed"
 
 // planLive plans the step to the live side of a link. have is nil for a new link.
 func planLive(want Link, have *LinkState) ([]Step, error) {
 	switch {
-	case want.Live == "", have == nil && want.Live == Source:
+	case want.Live == "", want.held, have == nil && want.Live == Source:
 		return nil, nil
 	case have == nil && bidirectional(want.Configs["link.mode"]):
 		return liveStep(RecordIt, want, "", nothingMoves), nil
@@ -78,6 +136,8 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 		return nil, refuse("link %q does not exist, so it cannot fail over. Create it with live set to source first", want.Name)
 	case have.Status == nil:
 		return nil, refuse("the cluster does not say which side of link %q is live. Upgrade its brokers, or remove live", want.Name)
+	case want.LiveFrom != "" || have.Marked():
+		return planMarked(want, *have)
 	case want.Live == Here:
 		return planHere(want, *have)
 	}
@@ -86,11 +146,11 @@ func planLive(want Link, have *LinkState) ([]Step, error) {
 
 func planHere(want Link, have LinkState) ([]Step, error) {
 	s := *have.Status
-	startsLive := have.bidirectional() && s.TopicsOnSource == 0 && s.Live != api.LiveBoth
+	startsLive := have.startsLive()
 	switch {
-	case Moves(s) && have.appliedHere():
+	case leaves(s) && have.appliedHere():
 		return nil, switching(s)
-	case Moves(s), s.Live == api.LiveHere && !have.knowsFailover(), startsLive && !have.appliedHere():
+	case leaves(s), s.Live == api.LiveHere && !have.knowsFailover(), startsLive && !have.appliedHere():
 		return liveStep(RecordIt, want, Source, nothingMoves), nil
 	case s.Live == api.LiveHere, startsLive:
 		return nil, nil
@@ -98,13 +158,12 @@ func planHere(want Link, have LinkState) ([]Step, error) {
 		return nil, refuse("live of link %q is here, but its source accepts writes: the link was failed back, or its failover was canceled. "+
 			"Set live to source and apply that. To fail over again, then change it to here", want.Name)
 	}
-	return liveStep(FailoverIt, want, Source, "planned, without loss: the source stops accepting writes, and this cluster accepts them"), nil
+	return failoverStep(want), nil
 }
 
 func planSource(want Link, have LinkState) ([]Step, error) {
 	s := *have.Status
-	// A bidirectional link counts as live here until it has its first mirror topic.
-	onSource := !Moves(s) && (s.Live == api.LiveSource || have.bidirectional() && s.TopicsHere == 0 && s.FailoverMs == 0)
+	onSource := have.onSource()
 	switch {
 	case s.Live == api.LiveSource && onSource && have.appliedHere():
 		return liveStep(RecordIt, want, Here, nothingMoves), nil
@@ -115,7 +174,7 @@ func planSource(want Link, have LinkState) ([]Step, error) {
 	case have.bidirectional() && have.appliedHere():
 		return liveStep(RecordIt, want, Here, "the other cluster takes the topics when its own link has live set to here"), nil
 	case have.knowsFailover():
-		return liveStep(FailbackIt, want, Here, "all changes are written to the source, and the topics become read-only here"), nil
+		return failbackStep(want), nil
 	case s.State == api.Returning:
 		return nil, switching(s)
 	case have.bidirectional():
@@ -155,16 +214,20 @@ func failedOverLinks(want Manifest, have Cluster) map[string]bool {
 		}
 	}
 	for _, l := range want.Links {
-		if l.Live == Here {
+		if l.Live == Here && !l.held {
 			links[l.Name] = true
 		}
 	}
 	return links
 }
 
-// reversed reports whether a topic that a manifest lists as regular is a mirror topic only because the other cluster is live.
-func reversed(want Manifest, have Cluster, topic string) bool {
+// followsLink reports whether a topic that a manifest lists as regular is a mirror topic only because the other cluster is live, as after
+// a failback.
+func followsLink(want Manifest, have Cluster, topic string) bool {
 	m, is := have.Mirrors[topic]
+	if is && have.Links[m.Link].isStandby() {
+		return true
+	}
 	for _, l := range want.Links {
 		if is && l.Name == m.Link {
 			return l.Live != "" && have.Links[l.Name].bidirectional()

@@ -2,6 +2,7 @@ package manifest_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -67,6 +68,9 @@ func compare(t *testing.T, text string, have manifest.Cluster) (string, error) {
 		return "", err
 	}
 	plan, err := manifest.Compare(m, have)
+	if err == nil && len(plan.Held) > 0 {
+		err = plan.Held
+	}
 	return actions(append(plan.Steps, plan.Extra...), nil), err
 }
 
@@ -122,6 +126,7 @@ func TestTheLiveSideOfABidirectionalLink(t *testing.T) {
 func TestMistakesAboutTheLiveSide(t *testing.T) {
 	have := manifest.Cluster{Links: map[string]manifest.LinkState{"old": {}}}
 	for text, says := range map[string]string{
+		"links: [{name: l, live_from: today}]":              "Use the value that",
 		"links: [{name: l, live: kafka}]":                   "Use source, here",
 		"links: [{name: l, live: [here]}]":                  "should be a text",
 		"links: [{name: l, live: here}]":                    "Create it with live set to source",
@@ -130,6 +135,34 @@ func TestMistakesAboutTheLiveSide(t *testing.T) {
 	} {
 		if _, err := compare(t, text, have); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestOnlyThePresentMarkMovesALink(t *testing.T) {
+	for _, row := range []struct {
+		state, live, step string
+		source, here      [2]string // with the present mark, and with an old one or none
+	}{
+		{api.Protected, api.LiveSource, "", [2]string{"", ""}, [2]string{"failover", "!"}},
+		{api.FailingOver, api.LiveSource, "FENCING", [2]string{"!", "!"}, [2]string{"!", "!"}},
+		{api.FailedOver, api.LiveHere, "", [2]string{"failback", "!"}, [2]string{"", ""}},
+		{api.Returning, api.LiveHere, "COPYING", [2]string{"failback", "!"}, [2]string{"", ""}},
+		{api.Prepared, api.LiveHere, "COPYING", [2]string{"failback", "!"}, [2]string{"", ""}},
+		{api.Returning, api.LiveHere, "SWITCHING", [2]string{"!", "!"}, [2]string{"!", "!"}},
+		{api.Split, api.LiveBoth, "", [2]string{"failback", "!"}, [2]string{"failover", "!"}},
+	} {
+		for i, mark := range []string{"here-9", "here-8", ""} {
+			have := linkIn(row.state, row.live, "DESTINATION", "")
+			have.Status.LiveFrom = "here-9"
+			have.Status.Progress = &api.SwitchProgress{Step: row.step}
+			have.Configs[manifest.MarkedConfig] = manifest.Config{Value: fmt.Sprint(mark == "")}
+			for side, want := range map[manifest.Side]string{manifest.Source: row.source[min(i, 1)], manifest.Here: row.here[min(i, 1)]} {
+				steps, err := manifest.PlanLink(manifest.Link{Name: "l", Live: side, LiveFrom: mark, Configs: manifest.Configs{"a": "b"}}, &have)
+				if len(steps) == 0 || actions(steps[1:], err) != want || err != nil && !errors.As(err, new(manifest.Held)) {
+					t.Errorf("%s %s, live %s from %q: planned %v and %v, want the config and %q", row.state, row.step, side, mark, steps, err, want)
+				}
+			}
 		}
 	}
 }

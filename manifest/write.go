@@ -22,7 +22,11 @@ func Export(have Cluster) Manifest {
 	}
 	for _, name := range sorted(have.Links) {
 		l := have.Links[name]
-		m.Links = append(m.Links, Link{Name: name, ClusterID: l.ClusterID, Live: exportLive(l), Configs: exportConfigs(l.Configs)})
+		out := Link{Name: name, ClusterID: l.ClusterID, Live: exportLive(l), Configs: exportConfigs(l.Configs)}
+		if out.Live != "" {
+			out.LiveFrom = l.Status.LiveFrom
+		}
+		m.Links = append(m.Links, out)
 	}
 	for _, topic := range sorted(have.Mirrors) {
 		mirror := have.Mirrors[topic]
@@ -47,10 +51,10 @@ func Export(have Cluster) Manifest {
 // exportLive is the live side of a link that is a standby or has failed over. Other links are exported without one.
 func exportLive(l LinkState) Side {
 	switch {
-	case l.Status == nil || Moves(*l.Status):
+	case l.Status == nil || leaves(*l.Status):
 	case l.Status.Live == api.LiveHere && l.FailedOver():
 		return Here
-	case l.Status.Live == api.LiveSource && l.Status.Protects:
+	case l.Status.Live == api.LiveSource && (l.Status.Protects || l.Marked()):
 		return Source
 	}
 	return ""

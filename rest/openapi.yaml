@@ -2660,6 +2660,7 @@ components:
         failover_ms: {type: integer, format: int64}
         failover_mode: {type: string, enum: [PLANNED, EMERGENCY]}
         has_report: {type: boolean}
+        live_from: {type: string, description: Changes with each step of a switch. A file needs it to move the link.}
         applications: {$ref: '#/components/schemas/Applications'}
     Applications:
       type: object

@@ -29,6 +29,9 @@ func (s side) plan(text string) (manifest.Plan, error) {
 		return manifest.Plan{}, err
 	}
 	plan, err := manifest.Compare(m, have)
+	if err == nil && len(plan.Held) > 0 {
+		err = plan.Held
+	}
 	for _, step := range plan.Steps {
 		if err == nil {
 			err = live.Run(s.t.Context(), s.Client, step, client.ValidateOnly)

@@ -23,9 +23,14 @@ type side struct {
 
 func start(t *testing.T) side {
 	t.Helper()
-	b, err := broker.Start(t.Context(), broker.Config{Dir: t.TempDir(), HTTP: "127.0.0.1:0", NodeID: 1, Settings: map[string]string{
-		"listeners": "PLAINTEXT://127.0.0.1:0", "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-		"super.users": "User:ANONYMOUS"}})
+	return startWith(t, map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users": "User:ANONYMOUS"})
+}
+
+func startWith(t *testing.T, settings map[string]string) side {
+	t.Helper()
+	settings["listeners"] = "PLAINTEXT://127.0.0.1:0"
+	b, err := broker.Start(t.Context(), broker.Config{Dir: t.TempDir(), HTTP: "127.0.0.1:0", NodeID: 1, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,8 +62,8 @@ func (s side) apply(text string) []string {
 			s.t.Fatal(err)
 		}
 		plan, err := manifest.Compare(m, have)
-		if err != nil {
-			s.t.Fatal(err)
+		if err != nil || len(plan.Held) > 0 {
+			s.t.Fatal(err, plan.Held)
 		}
 		if len(plan.Steps) == 0 {
 			return first

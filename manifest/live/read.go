@@ -149,8 +149,7 @@ func linkState(ctx context.Context, c *client.Client, l api.Link) (manifest.Link
 		return state, err
 	}
 	for _, cfg := range configs {
-		// AppliedConfig is not the user's, so it is never exported, imported or pruned.
-		state.Configs[cfg.Name] = config(cfg.Value, !cfg.IsDefault && cfg.Name != manifest.AppliedConfig, cfg.IsReadOnly, cfg.IsSensitive)
+		state.Configs[cfg.Name] = config(cfg.Value, !cfg.IsDefault && !manifest.OwnConfig(cfg.Name), cfg.IsReadOnly, cfg.IsSensitive)
 	}
 	// A cluster stores link.prefix under its other name. It is not Set, so that an export has the prefix once.
 	prefix := state.Configs["cluster.link.prefix"]

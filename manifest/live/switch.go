@@ -1,13 +1,17 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/manifest"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
@@ -16,13 +20,19 @@ import (
 // Status reads which side of a link is live. It returns nil if the cluster cannot tell: an older version, or a link that only hands out topics.
 func Status(ctx context.Context, c *client.Client, link string) (*api.LinkStatus, error) {
 	s, err := c.LinkStatus(ctx, link, false)
-	if client.NotFound(err) || refusedAsWrong(err) {
+	if client.NotFound(err) || refusedAsWrong(err) || oldCoordinator(err) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the status of link %q: %w", link, err)
 	}
 	return &s, nil
+}
+
+// oldCoordinator reports that the broker which coordinates a link does not know its status, as during an upgrade. Only the text tells that
+// from a broker that has failed, whose link may be failed over.
+func oldCoordinator(err error) bool {
+	return errors.As(err, new(*client.Error)) && strings.Contains(err.Error(), "does not know") && strings.Contains(err.Error(), "Upgrade it")
 }
 
 // FailedOver reports whether a link has left its source as a whole.
@@ -48,12 +58,16 @@ func (b *Blocked) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// Switch sends the failover or failback of a step, and returns what the cluster plans. With obstacles, the error is *Blocked.
-func Switch(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) (plan api.SwitchPlan, err error) {
+// send sends the failover or failback of a step, and returns what the cluster plans. With obstacles, the error is *Blocked.
+func send(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) (plan api.SwitchPlan, err error) {
+	var confirmed []api.Risk
+	if mode == client.Do {
+		confirmed = step.Shown.Risks
+	}
 	if step.Action == manifest.FailoverIt {
-		plan, err = c.FailOverLink(ctx, step.Name, api.FailoverRequest{Mode: api.Planned}, mode)
+		plan, err = c.FailOverLink(ctx, step.Name, api.FailoverRequest{Mode: api.Planned, Confirmed: confirmed}, mode)
 	} else {
-		plan, err = c.FailBackLink(ctx, step.Name, api.FailbackRequest{}, mode)
+		plan, err = c.FailBackLink(ctx, step.Name, api.FailbackRequest{Confirmed: confirmed}, mode)
 	}
 	if err == nil && len(plan.Obstacles) > 0 {
 		err = &Blocked{plan}
@@ -61,17 +75,106 @@ func Switch(ctx context.Context, c *client.Client, step manifest.Step, mode clie
 	return plan, err
 }
 
+// Preview returns a failover or failback with what the cluster plans for it. The error is *Blocked if the cluster or the manifest forbid it.
+func Preview(ctx context.Context, c *client.Client, step manifest.Step) (manifest.Step, error) {
+	plan, err := send(ctx, c, step, client.ValidateOnly)
+	if err != nil {
+		return step, err
+	}
+	step.Shown = &plan
+	if step.Action != manifest.FailoverIt {
+		return step, nil
+	}
+	for _, risk := range plan.Risks {
+		why, err := forbids(ctx, c, step.Link, risk)
+		if err != nil {
+			return step, err
+		}
+		if why != "" {
+			text := strings.Join(slices.Concat(plan.Warnings, []string{why}), "\n")
+			return step, &Blocked{api.SwitchPlan{Obstacles: []api.Obstacle{{Code: risk.Code, Message: text}}}}
+		}
+	}
+	return step, nil
+}
+
+// forbids returns why a manifest does not accept a risk of a failover, or "". Nobody may be there to read its plan.
+func forbids(ctx context.Context, c *client.Client, want manifest.Link, risk api.Risk) (string, error) {
+	link := shellword.Quote(want.Name)
+	switch {
+	case risk.Code == api.RiskNoFence && want.LiveFrom != "" && !want.AllowUnfenced: // older manifests cannot allow it, and keep working
+		return "Without a fence, both clusters would accept writes. If it needs credentials, run 'hawser link update " + link +
+			" --admin-config FILE'. Or stop the producers of the source, and set allow_unfenced to true.", nil
+	case risk.Code == api.RiskLoss:
+		mirrors, err := MirrorsOf(ctx, c, want.Name)
+		// A topic whose mirroring has failed gets no more records, however long the link waits.
+		losing := slices.DeleteFunc(slices.Clone(risk.Names), func(topic string) bool { return mirrors[topic].Status == "FAILED" })
+		if len(losing) == 0 && len(risk.Names) > 0 {
+			return "", err
+		}
+		return "The failover could lose records of " + cmp.Or(brief.Quoted(losing), "all topics") + ". Only a command accepts that: run " +
+			"'hawser link failover " + link + "'.", err
+	}
+	return "", nil
+}
+
+// PlanLines returns a plan as lines of text, or none for nil.
+func PlanLines(plan *api.SwitchPlan) []string {
+	if plan == nil {
+		return nil
+	}
+	lines := []string{plan.Summary}
+	for _, line := range plan.Lines {
+		lines = append(lines, line.Verb+" "+line.Text)
+	}
+	for _, warning := range plan.Warnings {
+		lines = append(lines, "Warning: "+warning)
+	}
+	return lines
+}
+
 // runLive begins to move a link, and then stores that the side was applied. In the other order, a crash would lose the change.
-func runLive(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
-	if step.Switches() && (mode == client.Do || !step.AfterConfigs) {
-		if _, err := Switch(ctx, c, step, mode); err != nil {
+func runLive(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) (err error) {
+	if step.Switches() && step.Shown == nil && (mode == client.Do || !step.AfterConfigs) {
+		step, err = Preview(ctx, c, step)
+	}
+	if err != nil || mode == client.ValidateOnly {
+		return err
+	}
+	if step.Switches() {
+		if err := checkMark(ctx, c, step.Link); err != nil {
+			return err
+		}
+		if _, err := send(ctx, c, step, mode); err != nil {
 			return err
 		}
 	}
-	if mode == client.ValidateOnly {
+	return record(ctx, c, step.Link)
+}
+
+// checkMark compares the mark once more, because a plan can wait long for its confirmation.
+func checkMark(ctx context.Context, c *client.Client, want manifest.Link) error {
+	if want.LiveFrom == "" {
 		return nil
 	}
-	return record(ctx, c, step.Link)
+	s, err := c.LinkStatus(ctx, want.Name, false)
+	if err == nil && s.LiveFrom != want.LiveFrom {
+		return manifest.Outdated(want, s)
+	}
+	return err
+}
+
+// RequireMark lets a link remember that it has seen a manifest with a mark. That is no step of a plan, because an export must not differ from
+// its cluster. have is nil for a link that was just created. An error is only worth a warning.
+func RequireMark(ctx context.Context, c *client.Client, want manifest.Link, have *manifest.LinkState) error {
+	if want.LiveFrom == "" || have != nil && have.Marked() {
+		return nil
+	}
+	changes := manifest.Alterations([]manifest.Change{{Name: manifest.MarkedConfig, To: "true"}})
+	if err := c.AlterLinkConfigs(ctx, want.Name, changes, client.Do); err != nil && !client.NotFound(err) {
+		return fmt.Errorf("files without live_from can still move link %q: %w", want.Name, err)
+	}
+	return nil
 }
 
 func record(ctx context.Context, c *client.Client, want manifest.Link) error {

@@ -105,13 +105,13 @@ func TestThreeBrokers(t *testing.T) {
 	k.settled(t, "main")
 	k.kubectl(t, `apiVersion: hawser.io/v1alpha1
 kind: ClusterLink
-metadata: {name: from-prod}
+metadata: {name: prod}
 spec: {hawser: main, config: {bootstrap.servers: '`+source.Kafka+`'}}
 ---
 apiVersion: hawser.io/v1alpha1
 kind: MirrorTopic
 metadata: {name: orders}
-spec: {link: from-prod}
+spec: {link: prod}
 `, "apply", "-f", "-")
 	k.until(t, "mirrortopic/orders", "{.status.status}", "ACTIVE")
 	k.until(t, "poddisruptionbudgets.policy/main", "{.status.disruptionsAllowed}/{.status.expectedPods}", "1/3")

@@ -32,6 +32,7 @@ func (k *kubernetes) documented(t *testing.T, begin string, more ...string) stri
 	cmd := exec.Command("sh", "-c", strings.ReplaceAll(all[i], namespace, k.namespace)+" "+strings.Join(more, " "))
 	cmd.Dir = "../.."
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+k.kubeconfig, "KUBECACHEDIR="+k.kubeconfig+".cache", "PATH="+k.bin+":"+os.Getenv("PATH"))
+	cmd.Env = append(cmd.Env, k.env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v: %s", all[i], err, out)

@@ -36,6 +36,7 @@ const namespace = "streaming"
 
 // kubernetes is a namespace of a real API server with a controller manager.
 type kubernetes struct {
+	env []string // for the commands of the docs
 	client.Client
 	namespace  string
 	config     *rest.Config

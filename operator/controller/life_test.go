@@ -66,8 +66,8 @@ func TestFromYAMLToAMirror(t *testing.T) {
 	// The source is gone, and the link is deleted: the mirror topic fails over first.
 	dr.until("one", "consume", "orders", "--from-beginning", "--exit-at-end")
 	source.Kill()
-	k.kubectl(t, "", "delete", "clusterlink", "from-prod", "--timeout=180s")
-	if got := dr.hawser("", "link", "list"); strings.Contains(got, "from-prod") {
+	k.kubectl(t, "", "delete", "clusterlink", "prod", "--timeout=180s")
+	if got := dr.hawser("", "link", "list"); strings.Contains(got, "prod") {
 		t.Errorf("the link is still there: %s", got)
 	}
 	dr.hawser("two\n", "produce", "orders")

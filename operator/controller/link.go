@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,8 @@ func (r *linkReconciler) cluster(ctx context.Context, l *v1alpha1.ClusterLink) (
 
 // wanted is the link as package manifest knows it, with its secrets.
 func (r *linkReconciler) wanted(ctx context.Context, l *v1alpha1.ClusterLink) (manifest.Link, error) {
-	want := manifest.Link{Name: linkName(l), ClusterID: l.Spec.ClusterID, Live: manifest.Side(strings.ToLower(l.Spec.Live)), Configs: manifest.Configs{}}
+	want := manifest.Link{Name: linkName(l), ClusterID: l.Spec.ClusterID, Live: manifest.Side(strings.ToLower(l.Spec.Live)),
+		LiveFrom: l.Spec.LiveFrom, AllowUnfenced: l.Spec.AllowUnfenced, Configs: manifest.Configs{}}
 	if l.Spec.ConfigSecret != "" {
 		secret, err := r.secret(ctx, l.Namespace, l.Spec.ConfigSecret)
 		if err != nil {
@@ -108,13 +110,11 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 	}
 	if have != nil && have.Status != nil {
 		l.Status.Protection = have.Status.State
+		l.Status.LiveFrom = have.Status.LiveFrom
 	}
-	steps, err := manifest.PlanLink(want, have)
-	if switching := manifest.Switching(""); errors.As(err, &switching) {
-		return switching.Error(), nil
-	}
-	if err != nil {
-		return "", err
+	steps, held := manifest.PlanLink(want, have)
+	if held != nil && !errors.As(held, new(manifest.Held)) {
+		return "", held
 	}
 	var removed []manifest.Change
 	for _, name := range l.Status.Configs {
@@ -126,15 +126,14 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 		steps = append(steps, manifest.Step{Action: manifest.ChangeIt, Kind: manifest.KindLink, Name: want.Name, Changes: removed})
 	}
 	for _, step := range steps {
-		err := live.Run(ctx, c, step, rest.Do)
-		if blocked := new(live.Blocked); errors.As(err, &blocked) {
-			return "", problemf("Blocked", "%s: %v", step, err)
+		if step.Switches() {
+			continue // it comes last, so that it blocks nothing else
 		}
-		if err != nil {
+		if err := live.Run(ctx, c, step, rest.Do); err != nil {
 			return "", fmt.Errorf("%s: %w", step, err)
 		}
 		r.say(l, reasons[step.Action], "%s", done(step))
-		if step.Switches() || step.Action == manifest.RecordIt {
+		if step.Action == manifest.RecordIt {
 			working = "the cluster is working on: " + step.String()
 		}
 	}
@@ -142,7 +141,43 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 	if port := bootstrapPort(l); port != 0 {
 		l.Status.BootstrapServers = hostPort(clientsService(l.Spec.Hawser)+"."+l.Namespace+".svc", port)
 	}
-	return working, r.see(ctx, c, l)
+	if err := live.RequireMark(ctx, c, want, have); err != nil {
+		r.warn(l, "NotMarked", fieldNames.Replace(err.Error()))
+	}
+	if i := slices.IndexFunc(steps, manifest.Step.Switches); i >= 0 {
+		working = "the cluster is working on: " + steps[i].String()
+		held = r.move(ctx, c, l, steps[i])
+	}
+	err = r.see(ctx, c, l)
+	switch {
+	case errors.As(held, new(manifest.Switching)):
+		return held.Error(), nil
+	case errors.As(held, new(manifest.Impossible)):
+		return "", manifest.Impossible(fieldNames.Replace(held.Error()))
+	}
+	return working, cmp.Or(held, err)
+}
+
+// fieldNames gives the fields of a manifest their names in a ClusterLink.
+var fieldNames = strings.NewReplacer("live_from", "liveFrom", "allow_unfenced", "allowUnfenced")
+
+// move begins a failover or failback, and records the warnings of its plan as events.
+func (r *linkReconciler) move(ctx context.Context, c *rest.Client, l *v1alpha1.ClusterLink, step manifest.Step) error {
+	step, err := live.Preview(ctx, c, step)
+	if err == nil {
+		err = live.Run(ctx, c, step, rest.Do)
+	}
+	if errors.As(err, new(*live.Blocked)) {
+		return problemf("Blocked", "%s: %s", step, fieldNames.Replace(err.Error()))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", step, err)
+	}
+	r.say(l, reasons[step.Action], "%s", done(step))
+	for i, text := range step.Shown.Warnings {
+		r.warn(l, fmt.Sprint("PlanWarning", i+1), text) // Kubernetes joins events with the same reason
+	}
+	return nil
 }
 
 // see reads the state of the link.
@@ -188,6 +223,13 @@ func (r *linkReconciler) remove(ctx context.Context, l *v1alpha1.ClusterLink) (w
 	states, err := live.MirrorsOf(ctx, c, name)
 	if rest.NotFound(err) {
 		return "", nil // the operator asks for no cluster id, so this is about the link
+	}
+	if err != nil {
+		return "", err
+	}
+	have, err := live.Link(ctx, c, manifest.Link{Name: name})
+	if err == nil && have != nil {
+		err = manifest.CheckLinkDeletion(name, *have)
 	}
 	if err != nil {
 		return "", err

@@ -9,7 +9,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/hawserio/hawser/manifest"
+	"github.com/hawserio/hawser/manifest/live"
 	"github.com/hawserio/hawser/manifest/livetest"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // TestTheLiveSideAndTheBootstrapAddress moves a link with its field live. A disaster in between is no drift.
@@ -26,13 +29,13 @@ func TestTheLiveSideAndTheBootstrapAddress(t *testing.T) {
 	k.kubectl(t, hawserYAML("standby", "hawser:1")+fmt.Sprintf(`---
 apiVersion: hawser.io/v1alpha1
 kind: ClusterLink
-metadata: {name: from-prod}
+metadata: {name: prod}
 spec: {hawser: standby, live: Source, config: {bootstrap.servers: '%s', client.bootstrap.listener: '%s', promote.quiet.ms: '0'}}
 ---
 apiVersion: hawser.io/v1alpha1
 kind: MirrorTopic
 metadata: {name: orders}
-spec: {link: from-prod}
+spec: {link: prod}
 `, source.Kafka, address), "apply", "-f", "-")
 	o, _ := k.process(t, 1<<30)
 	hawsers, links, mirrors := o.Reconcilers()
@@ -45,12 +48,10 @@ spec: {link: from-prod}
 	}
 	until := func(resource, path, want string) {
 		t.Helper()
-		k.until(t, resource, path, want, run(links, "from-prod"), run(mirrors, "orders"))
+		k.until(t, resource, path, want, run(links, "prod"), run(mirrors, "orders"))
 	}
-	const link, orders, protection = "clusterlink/from-prod", "mirrortopic/orders", "{.status.protection}" + isReady
-	failOver := func() {
-		k.documented(t, `kubectl patch -n streaming clusterlink from-prod --type=merge -p '{"spec":{"live":"Here"`)
-	}
+	const link, orders, protection = "clusterlink/prod", "mirrortopic/orders", "{.status.protection}" + isReady
+	failOver := func() { k.patch(t, link, `{"live":"Here"}`) }
 	until(orders, "{.status.status}"+isReady, "ACTIVETrue")
 
 	_, port, err := net.SplitHostPort(address)
@@ -68,7 +69,7 @@ spec: {link: from-prod}
 	failOver()
 	until(link, says, "Blocked") // it would lose records
 	k.patch(t, link, `{"live":"Source"}`)
-	here.Hawser("link", "failover", "from-prod", "--yes")
+	here.Hawser("link", "failover", "prod", "--yes")
 	here.Produce("orders", "during the outage")
 	source.Restart()
 	until(link, says, "Set live to here")
@@ -76,13 +77,24 @@ spec: {link: from-prod}
 	failOver()
 	until(link, protection, "FAILED_OVERTrue")
 
-	k.documented(t, `kubectl patch -n streaming clusterlink from-prod --type=merge -p '{"spec":{"live":"Source"`)
+	k.env = []string{"MARK=" + k.get(t, link, "{.status.liveFrom}")}
+	k.documented(t, `kubectl patch -n streaming clusterlink prod --type=merge -p '{"spec":{"live":"Source"`)
 	until(link, protection, "PROTECTEDTrue")
 	if got := source.Hawser("consume", "orders", "--from-beginning", "--exit-at-end"); !strings.Contains(got, "during the outage") {
 		t.Errorf("after the failback, the source has %q", got)
 	}
-	failOver()
+	k.env = []string{"MARK=" + k.get(t, link, "{.status.liveFrom}")}
+	k.documented(t, `kubectl patch -n streaming clusterlink prod --type=merge -p '{"spec":{"live":"Here"`)
 	until(link, protection, "FAILED_OVERTrue")
+
+	// An old resource moves nothing, and blocks nothing else.
+	k.patch(t, link, `{"live":"Source","liveFrom":null,"config":{"promote.quiet.ms":"1"}}`)
+	until(link, says, "liveFrom is missing")
+	have, err := live.Link(t.Context(), here.Client(), manifest.Link{Name: "prod"})
+	must(t, err)
+	if have.Status.State != api.FailedOver || have.Configs["promote.quiet.ms"].Value != "1" {
+		t.Errorf("the link is %s, with %+v", have.Status.State, have.Configs["promote.quiet.ms"])
+	}
 
 	k.patch(t, link, `{"config":{"client.bootstrap.listener":null}}`)
 	k.until(t, "services/standby-clients", "", "gone", run(hawsers, "standby"))

@@ -151,6 +151,9 @@ func (r *mirrorReconciler) remove(ctx context.Context, c *rest.Client, m *v1alph
 		return "", err // a topic of this name that the link has not mirrored belongs to somebody else
 	}
 	if m.Spec.DeletionPolicy == "Delete" {
+		if err := live.CheckTopicDeletion(ctx, c, want.Topic); err != nil {
+			return "", err
+		}
 		if err := live.DeleteTopic(ctx, c, want.Topic); err != nil {
 			return "", err
 		}

@@ -183,6 +183,11 @@ func (o *Operator) say(about runtime.Object, reason, format string, args ...any)
 	o.Recorder.Eventf(about, nil, corev1.EventTypeNormal, reason, reason, "%s", fmt.Sprintf(format, args...))
 }
 
+// warn records a warning. Kubernetes rejects events with long texts.
+func (o *Operator) warn(about runtime.Object, reason, text string) {
+	o.Recorder.Eventf(about, nil, corev1.EventTypeWarning, reason, reason, "%.1000s", text)
+}
+
 // outcome ends a reconciliation. What people have to correct is in the condition and in an event, and is looked at again after a while;
 // other errors are tried again sooner, with waits that grow to the same time.
 func (o *Operator) outcome(about runtime.Object, err error, working string) (ctrl.Result, error) {

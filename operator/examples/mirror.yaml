@@ -10,14 +10,14 @@ spec:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: from-prod
+  name: prod
 stringData:
   sasl.jaas.config: org.apache.kafka.common.security.plain.PlainLoginModule required username="link" password="change-me";
 ---
 apiVersion: hawser.io/v1alpha1
 kind: ClusterLink
 metadata:
-  name: from-prod
+  name: prod
 spec:
   hawser: dr
   config:
@@ -26,11 +26,11 @@ spec:
     sasl.mechanism: PLAIN
     consumer.offset.sync.enable: "true"
     consumer.offset.group.filters: '{"groupFilters": [{"name": "*", "patternType": "LITERAL", "filterType": "INCLUDE"}]}'
-  configSecret: from-prod
+  configSecret: prod
 ---
 apiVersion: hawser.io/v1alpha1
 kind: MirrorTopic
 metadata:
   name: orders
 spec:
-  link: from-prod
+  link: prod

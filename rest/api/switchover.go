@@ -73,6 +73,8 @@ type LinkStatus struct {
 	FailoverMs   int64  `json:"failover_ms,omitempty"`
 	FailoverMode string `json:"failover_mode,omitempty"`
 	HasReport    bool   `json:"has_report"`
+	// LiveFrom changes with each step of a switch. A file needs it to move the link.
+	LiveFrom string `json:"live_from,omitempty"`
 
 	Applications *Applications `json:"applications,omitempty"`
 }

@@ -30,13 +30,13 @@ type attribute interface {
 }
 
 // ids are the ids of `terraform import`.
-var ids = map[string]string{"hawser_link": "from-prod", "hawser_mirror_topic": "from-prod/orders", "hawser_topic": "orders",
+var ids = map[string]string{"hawser_link": "prod", "hawser_mirror_topic": "prod/orders", "hawser_topic": "orders",
 	"hawser_acl": "'User:billing|TOPIC|orders'"}
 
 // examples are resources as users write them.
 var examples = map[string]string{
 	"hawser": "provider \"hawser\" {\n  url  = \"http://broker-1:8090\"\n  user = \"admin\" # the password is in HAWSER_REST_PASSWORD\n}",
-	"hawser_link": "resource \"hawser_link\" \"prod\" {\n  name    = \"from-prod\"\n  configs = { \"bootstrap.servers\" = \"broker-1.example:9094\", \"security.protocol\" = \"SASL_SSL\", " +
+	"hawser_link": "resource \"hawser_link\" \"prod\" {\n  name    = \"prod\"\n  configs = { \"bootstrap.servers\" = \"broker-1.example:9094\", \"security.protocol\" = \"SASL_SSL\", " +
 		"\"sasl.mechanism\" = \"PLAIN\" }\n  secrets = { \"sasl.jaas.config\" = var.jaas }\n}",
 	"hawser_mirror_topic": "resource \"hawser_mirror_topic\" \"orders\" {\n  topic = \"orders\"\n  link  = hawser_link.prod.name\n}",
 	"hawser_topic":        "resource \"hawser_topic\" \"orders\" {\n  name       = \"orders\"\n  partitions = 12\n  configs    = { \"retention.ms\" = \"604800000\" }\n}",

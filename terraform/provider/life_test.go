@@ -23,7 +23,7 @@ resource "hawser_topic" "local" {
   configs = { "retention.ms" = "` + retention + `" }
 }
 resource "hawser_link" "prod" {
-  name = "from-prod"
+  name = "prod"
   configs = { "bootstrap.servers" = "` + source.Kafka + `", "consumer.offset.sync.ms" = "1000" }
   secrets = { "ssl.truststore.password" = "` + password + `" }
 }
@@ -72,8 +72,8 @@ output "partitions" { value = data.hawser_mirror_topic.orders.partitions }
 	w.apply(config("paused", "2000", "second-secret"))
 	w.apply(config("active", "2000", "second-secret"))
 
-	for address, id := range map[string]string{"hawser_topic.local": "local", "hawser_link.prod": "from-prod",
-		"hawser_mirror_topic.orders": "from-prod/orders", "hawser_acl.billing": "User:billing|TOPIC|orders"} {
+	for address, id := range map[string]string{"hawser_topic.local": "local", "hawser_link.prod": "prod",
+		"hawser_mirror_topic.orders": "prod/orders", "hawser_acl.billing": "User:billing|TOPIC|orders"} {
 		w.must("state", "rm", address)
 		w.must("import", address, id)
 	}

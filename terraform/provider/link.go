@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,8 @@ type linkModel struct {
 	Name              types.String `tfsdk:"name"`
 	ClusterID         types.String `tfsdk:"cluster_id"`
 	Live              types.String `tfsdk:"live"`
+	LiveFrom          types.String `tfsdk:"live_from"`
+	AllowUnfenced     types.Bool   `tfsdk:"allow_unfenced"`
 	Configs           types.Map    `tfsdk:"configs"`
 	Secrets           types.Map    `tfsdk:"secrets"`
 	SecretsRevision   types.Int64  `tfsdk:"secrets_revision"`
@@ -53,7 +56,12 @@ func (r *linkResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown(), stringplanmodifier.RequiresReplaceIfConfigured()}},
 			"live": schema.StringAttribute{Optional: true,
 				MarkdownDescription: "The cluster that applications use: `source` or `here`. A change to `here` is a planned failover without loss, and " +
-					"a change back is the failback. If a command has moved the link, a plan fails until this says the same."},
+					"a change back is the failback. If a command has moved the link, an apply fails for this resource until this says the same."},
+			"live_from": schema.StringAttribute{Optional: true,
+				MarkdownDescription: "The mark that `hawser export` shows for the link when you change `live`. Each switch changes the mark, so an " +
+					"older configuration cannot move the link. Once it was applied, the link moves only with it."},
+			"allow_unfenced": schema.BoolAttribute{Optional: true,
+				MarkdownDescription: "With `live_from`: fail over also if the source cannot be fenced. Both clusters then accept writes."},
 			"configs": schema.MapAttribute{Optional: true, ElementType: types.StringType,
 				MarkdownDescription: "Configs of the link, such as `bootstrap.servers`. Other configs of the link are left alone. Put secrets into `secrets`."},
 			"secrets": schema.MapAttribute{Optional: true, Sensitive: true, WriteOnly: true, ElementType: types.StringType,
@@ -80,7 +88,7 @@ func (r *linkResource) ValidateConfig(ctx context.Context, req resource.Validate
 // wanted is what the manifest package compares, with the secrets of the configuration.
 func (m linkModel) wanted(ctx context.Context, secrets types.Map, diags *diag.Diagnostics) manifest.Link {
 	l := manifest.Link{Name: m.Name.ValueString(), ClusterID: m.ClusterID.ValueString(), Live: manifest.Side(m.Live.ValueString()),
-		Configs: configsOf(ctx, m.Configs, diags)}
+		LiveFrom: m.LiveFrom.ValueString(), AllowUnfenced: m.AllowUnfenced.ValueBool(), Configs: configsOf(ctx, m.Configs, diags)}
 	for name, value := range configsOf(ctx, secrets, diags) {
 		l.Configs[name] = value
 	}
@@ -120,6 +128,12 @@ func (r *linkResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	resp.Diagnostics.Append(resp.Plan.SetAttribute(ctx, path.Root("secrets_revision"), revision)...)
 	if state.ClusterID.ValueString() == want.ClusterID && len(resp.RequiresReplace) == 0 {
 		steps, err := manifest.PlanLink(want, have)
+		if errors.As(err, new(manifest.Held)) {
+			warnHeld(&resp.Diagnostics, want.Name, err)
+			// Without a difference, Terraform would not call Update, and the apply would succeed.
+			resp.Diagnostics.Append(resp.Plan.SetAttribute(ctx, path.Root("secrets_revision"), types.Int64Unknown())...)
+			return
+		}
 		failed(&resp.Diagnostics, "change the link "+want.Name, err)
 		r.preview(ctx, steps, &resp.Diagnostics)
 	}
@@ -131,21 +145,17 @@ func (r *linkResource) preview(ctx context.Context, steps []manifest.Step, diags
 		if !step.Switches() {
 			continue
 		}
-		lines := []string{"It is " + map[manifest.Side]string{manifest.Here: "failed over", manifest.Source: "failed back"}[step.Link.Live] + ": " + step.Note + "."}
-		if !step.AfterConfigs {
-			plan, err := live.Switch(ctx, r.c, step, client.ValidateOnly)
-			if err != nil {
-				failed(diags, "change the live side of the link "+step.Name, err)
-				return
-			}
-			lines = []string{plan.Summary}
-			for _, line := range plan.Lines {
-				lines = append(lines, line.Verb+" "+line.Text)
-			}
-			lines = append(lines, plan.Warnings...)
+		if step, err := live.Preview(ctx, r.c, step); err != nil {
+			warnHeld(diags, step.Name, fmt.Errorf("%w\nThe apply tries the %s again", err, step.Action))
+		} else {
+			diags.AddWarning("Applications of the link "+step.Name+" change their cluster", strings.Join(live.PlanLines(step.Shown), "\n"))
 		}
-		diags.AddWarning("Applications of the link "+step.Name+" change their cluster", strings.Join(lines, "\n"))
 	}
+}
+
+// warnHeld says in a plan that a link cannot move. An error would block all other resources too.
+func warnHeld(diags *diag.Diagnostics, link string, why error) {
+	diags.AddWarning("The link "+link+" cannot change its live side now", why.Error())
 }
 
 // nextRevision is secrets_revision after an apply. It is the only difference that a plan has if a secret changes.
@@ -180,7 +190,7 @@ func (r *linkResource) Create(ctx context.Context, req resource.CreateRequest, r
 		err = fmt.Errorf("it exists. To manage it with Terraform, run: terraform import hawser_link.NAME %s", want.Name)
 	}
 	if err == nil {
-		err = r.run(ctx, want, nil, nil)
+		err = r.run(ctx, want, nil, nil, &resp.Diagnostics)
 	}
 	failed(&resp.Diagnostics, "create the link "+want.Name, err)
 	if err != nil {
@@ -190,11 +200,13 @@ func (r *linkResource) Create(ctx context.Context, req resource.CreateRequest, r
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
 }
 
-// run takes the steps to a link. removed are the configs that go back to their defaults.
-func (r *linkResource) run(ctx context.Context, want manifest.Link, have *manifest.LinkState, removed []manifest.Change) error {
-	steps, err := manifest.PlanLink(want, have)
-	if err != nil {
-		return err
+// run takes the steps to a link. removed are the configs that go back to their defaults. If only the move fails, the error is
+// manifest.Held.
+func (r *linkResource) run(ctx context.Context, want manifest.Link, have *manifest.LinkState, removed []manifest.Change,
+	diags *diag.Diagnostics) error {
+	steps, held := manifest.PlanLink(want, have)
+	if held != nil && !errors.As(held, new(manifest.Held)) {
+		return held
 	}
 	if len(removed) > 0 {
 		reset := manifest.Step{Action: manifest.ChangeIt, Kind: manifest.KindLink, Name: want.Name, Link: want, Changes: removed}
@@ -204,9 +216,33 @@ func (r *linkResource) run(ctx context.Context, want manifest.Link, have *manife
 	ctx, cancel := context.WithTimeout(ctx, switchWait)
 	defer cancel()
 	for _, step := range steps {
+		if step.Switches() {
+			continue
+		}
 		if err := live.Complete(ctx, r.c, step); err != nil {
 			return err
 		}
+	}
+	if err := live.RequireMark(ctx, r.c, want, have); err != nil {
+		diags.AddWarning("The link "+want.Name+" does not require live_from yet", err.Error())
+	}
+	if i := slices.IndexFunc(steps, manifest.Step.Switches); i >= 0 {
+		return r.move(ctx, steps[i], diags)
+	}
+	return held
+}
+
+// move fails a link over or back. It shows the warnings again, because the cluster has planned again.
+func (r *linkResource) move(ctx context.Context, step manifest.Step, diags *diag.Diagnostics) error {
+	step, err := live.Preview(ctx, r.c, step)
+	if err == nil {
+		if warnings := step.Shown.Warnings; len(warnings) > 0 {
+			diags.AddWarning(fmt.Sprintf("The %s of the link %s has warnings", step.Action, step.Name), strings.Join(warnings, "\n"))
+		}
+		err = live.Complete(ctx, r.c, step)
+	}
+	if err != nil {
+		return manifest.Held{Reason: err}
 	}
 	return nil
 }
@@ -270,11 +306,21 @@ func (r *linkResource) Update(ctx context.Context, req resource.UpdateRequest, r
 	}
 	have, err := live.Link(ctx, r.c, want)
 	if err == nil {
-		err = r.run(ctx, want, have, removed)
+		err = r.run(ctx, want, have, removed, &resp.Diagnostics)
 	}
-	failed(&resp.Diagnostics, "change the link "+want.Name, err)
-	if err != nil {
+	switch {
+	case errors.As(err, new(manifest.Held)): // the configs were changed
+		failed(&resp.Diagnostics, "change the live side of the link "+want.Name, err)
+		plan.Live = state.Live
+	case err != nil:
+		failed(&resp.Diagnostics, "change the link "+want.Name, err)
 		return
+	}
+	if plan.SecretsRevision.IsUnknown() {
+		plan.SecretsRevision = state.SecretsRevision
+		if have != nil {
+			plan.SecretsRevision = nextRevision(ctx, state.SecretsRevision, config.Secrets, have.Configs, &resp.Diagnostics)
+		}
 	}
 	r.store(ctx, &plan, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)

@@ -16,11 +16,13 @@ func TestTheLiveSide(t *testing.T) {
 	acls := []string{"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS"}
 	source, here := livetest.Start(t, acls...), livetest.Start(t)
 	source.Hawser("topic", "create", "orders")
+	mark, topics := "", ""
 	config := func(side string) string {
-		return provider("", here) + `
+		return provider("", here) + topics + `
 resource "hawser_link" "prod" {
-  name = "from-prod"
+  name = "prod"
   live = "` + side + `"
+  ` + mark + `
   configs = { "bootstrap.servers" = "` + source.Kafka + `", "promote.quiet.ms" = "0" }
 }
 resource "hawser_mirror_topic" "orders" {
@@ -41,25 +43,42 @@ resource "hawser_mirror_topic" "orders" {
 
 	source.Kill()
 	refused("here", "Cannot change the live side") // it would lose records
-	here.Hawser("link", "failover", "from-prod", "--yes")
+	here.Hawser("link", "failover", "prod", "--yes")
 	here.Produce("orders", "during the outage")
+	const created = "\nresource \"hawser_topic\" \"new\" { name = \"new\" }\n"
+	topics = created
 	refused("source", "Set live to here")
+	here.Hawser("topic", "describe", "new") // the move has blocked nothing else
+	topics = ""
+	refused("here", "Cannot delete the topic new")
+	topics = created
 	w.apply(config("here"))
 
 	source.Restart()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	w.write(config("source"))
-	livetest.Until(ctx, t, "the link has found its source", func() bool { code, _ := w.tofu("plan"); return code == 0 })
+	livetest.Until(ctx, t, "the link has found its source", func() bool {
+		_, out := w.tofu("plan")
+		return strings.Contains(out, "change their cluster")
+	})
 	w.apply(config("source"))
 	if got := source.Hawser("consume", "orders", "--from-beginning", "--exit-at-end"); !strings.Contains(got, "during the outage") {
 		t.Errorf("after the failback, the source has %q", got)
 	}
 
+	before, err := here.Client().LinkStatus(ctx, "prod", false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mark = `live_from = "` + before.LiveFrom + `"`
 	if out := w.apply(config("here")); !strings.Contains(out, "change their cluster") {
 		t.Errorf("the plan does not warn: %s", out)
 	}
-	if s, err := here.Client().LinkStatus(ctx, "from-prod", false); err != nil || s.Live != api.LiveHere || s.FailoverMode != api.Planned {
+	refused("source", "is not moved to source")
+	mark = ""
+	refused("source", "is not moved to source")
+	if s, err := here.Client().LinkStatus(ctx, "prod", false); err != nil || s.Live != api.LiveHere || s.FailoverMode != api.Planned {
 		t.Errorf("the status is %+v, %v", s, err)
 	}
 }

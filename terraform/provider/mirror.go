@@ -125,6 +125,13 @@ func (m mirrorModel) wanted() manifest.Mirror {
 
 // ModifyPlan says before an apply what cannot be done, and what is lost.
 func (r *mirrorResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	var onDestroy types.String
+	if !req.State.Raw.IsNull() {
+		resp.Diagnostics.Append(req.State.GetAttribute(ctx, path.Root("on_destroy"), &onDestroy)...)
+	}
+	if onDestroy.ValueString() == deleteTopic {
+		r.checkDeletion(ctx, req, "topic", &resp.Diagnostics)
+	}
 	if req.Plan.Raw.IsNull() || r.c == nil {
 		return
 	}
@@ -295,7 +302,7 @@ func (r *mirrorResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	switch state.OnDestroy.ValueString() {
 	case keepTopic:
 	case deleteTopic:
-		failed(&resp.Diagnostics, "delete the topic "+topic, live.DeleteTopic(ctx, r.c, topic))
+		failed(&resp.Diagnostics, "delete the topic "+topic, r.deleteTopic(ctx, topic))
 	case failoverTopic:
 		if active {
 			state.Status, state.StopWith = types.StringValue("stopped"), types.StringValue(failoverTopic)
@@ -314,7 +321,7 @@ func (r *mirrorResource) Delete(ctx context.Context, req resource.DeleteRequest,
 func (r *mirrorResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	link, topic, ok := strings.Cut(req.ID, "/")
 	if !ok || link == "" || topic == "" {
-		resp.Diagnostics.AddError(fmt.Sprintf("%q does not name a mirror topic", req.ID), "Use the id LINK/TOPIC, such as from-prod/orders.")
+		resp.Diagnostics.AddError(fmt.Sprintf("%q does not name a mirror topic", req.ID), "Use the id LINK/TOPIC, such as prod/orders.")
 		return
 	}
 	resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("link"), link)...)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
@@ -52,6 +53,7 @@ func (r *topicResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 
 // ModifyPlan says before an apply what the cluster would refuse.
 func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	r.checkDeletion(ctx, req, "name", &resp.Diagnostics)
 	if req.Plan.Raw.IsNull() || req.State.Raw.IsNull() || r.c == nil || len(resp.RequiresReplace) > 0 {
 		return
 	}
@@ -66,6 +68,29 @@ func (r *topicResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanR
 		_, err = manifest.PlanTopic(want, have)
 	}
 	failed(&resp.Diagnostics, "change the topic "+want.Name, err)
+}
+
+// checkDeletion refuses a plan that destroys or renames a topic during an outage. attribute has the name of the topic.
+func (r *cluster) checkDeletion(ctx context.Context, req resource.ModifyPlanRequest, attribute string, diags *diag.Diagnostics) {
+	if req.State.Raw.IsNull() || r.c == nil {
+		return
+	}
+	var before, after types.String
+	diags.Append(req.State.GetAttribute(ctx, path.Root(attribute), &before)...)
+	if !req.Plan.Raw.IsNull() {
+		diags.Append(req.Plan.GetAttribute(ctx, path.Root(attribute), &after)...)
+	}
+	if !before.Equal(after) {
+		failed(diags, "delete the topic "+before.ValueString(), live.CheckTopicDeletion(ctx, r.c, before.ValueString()))
+	}
+}
+
+// deleteTopic checks again, because a saved plan can be older than the failover.
+func (r *cluster) deleteTopic(ctx context.Context, name string) error {
+	if err := live.CheckTopicDeletion(ctx, r.c, name); err != nil {
+		return err
+	}
+	return live.DeleteTopic(ctx, r.c, name)
 }
 
 func (m topicModel) wanted(configs manifest.Configs) manifest.Topic {
@@ -176,7 +201,7 @@ func (r *topicResource) Delete(ctx context.Context, req resource.DeleteRequest, 
 		return
 	}
 	name := state.Name.ValueString()
-	failed(&resp.Diagnostics, "delete the topic "+name, live.DeleteTopic(ctx, r.c, name))
+	failed(&resp.Diagnostics, "delete the topic "+name, r.deleteTopic(ctx, name))
 }
 
 // ImportState implements resource.ResourceWithImportState. The id is the topic's name.

@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
@@ -273,5 +274,7 @@ func (l *Loop) Status(ctx context.Context) (api.LinkStatus, error) {
 	for _, action := range switching.StatusNeeds(s) {
 		_ = l.do(ctx, Job{Action: action, State: s, Facts: facts}) // the status says what is unknown
 	}
-	return explain.Status(switching.Judge(s, l.remembered().Wait, facts)), nil
+	status := explain.Status(switching.Judge(s, l.remembered().Wait, facts))
+	status.LiveFrom = stored.LiveMark(s.Image, s.Link, status.Live)
+	return status, nil
 }

@@ -35,10 +35,17 @@ type ClusterLinkSpec struct {
 	// +optional
 	ClusterID string `json:"clusterID,omitempty"`
 	// Live is the cluster that applications use. A change to Here is a planned failover without loss, and a change back is the failback.
-	// If a command has moved the link, the operator changes nothing until this says the same.
+	// If a command has moved the link, the resource is not ready until this says the same.
 	// +kubebuilder:validation:Enum=Source;Here
 	// +optional
 	Live string `json:"live,omitempty"`
+	// LiveFrom is the value of status.liveFrom when you change live. Each switch changes that, so an older resource cannot move the link.
+	// Once it was set, the link moves only with it.
+	// +optional
+	LiveFrom string `json:"liveFrom,omitempty"`
+	// AllowUnfenced lets a link with liveFrom fail over from a source that cannot be fenced. Both clusters then accept writes.
+	// +optional
+	AllowUnfenced bool `json:"allowUnfenced,omitempty"`
 	// ExposeBootstrap adds the port of client.bootstrap.listener to the Services that are reachable from outside of Kubernetes. Everybody
 	// who reaches it can connect to the source.
 	// +optional
@@ -62,6 +69,9 @@ type ClusterLinkStatus struct {
 	// Protection is the state that hawser link status shows, such as PROTECTED or FAILED_OVER.
 	// +optional
 	Protection string `json:"protection,omitempty"`
+	// LiveFrom is the value that spec.liveFrom needs for the next move.
+	// +optional
+	LiveFrom string `json:"liveFrom,omitempty"`
 	// BootstrapServers is where Kafka clients in this Kubernetes cluster connect to reach the live cluster.
 	// +optional
 	BootstrapServers string `json:"bootstrapServers,omitempty"`

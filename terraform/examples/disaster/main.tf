@@ -17,7 +17,7 @@ provider "hawser" {
 }
 
 resource "hawser_link" "prod" {
-  name = "from-prod"
+  name = "prod"
   configs = {
     "bootstrap.servers"             = var.source_bootstrap
     "consumer.offset.sync.enable"   = "true"

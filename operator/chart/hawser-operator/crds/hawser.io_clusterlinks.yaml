@@ -65,6 +65,10 @@ spec:
           spec:
             description: ClusterLinkSpec is the desired link.
             properties:
+              allowUnfenced:
+                description: AllowUnfenced lets a link with liveFrom fail over from
+                  a source that cannot be fenced. Both clusters then accept writes.
+                type: boolean
               clusterID:
                 description: 'ClusterID is the expected id of the other cluster. Default:
                   the cluster that answers first.'
@@ -94,10 +98,15 @@ spec:
               live:
                 description: |-
                   Live is the cluster that applications use. A change to Here is a planned failover without loss, and a change back is the failback.
-                  If a command has moved the link, the operator changes nothing until this says the same.
+                  If a command has moved the link, the resource is not ready until this says the same.
                 enum:
                 - Source
                 - Here
+                type: string
+              liveFrom:
+                description: |-
+                  LiveFrom is the value of status.liveFrom when you change live. Each switch changes that, so an older resource cannot move the link.
+                  Once it was set, the link moves only with it.
                 type: string
               name:
                 description: 'Name of the link on the Hawser. Default: the name of
@@ -184,6 +193,10 @@ spec:
                 items:
                   type: string
                 type: array
+              liveFrom:
+                description: LiveFrom is the value that spec.liveFrom needs for the
+                  next move.
+                type: string
               mirrorTopics:
                 description: MirrorTopics is the number of mirror topics that are
                   not stopped.
