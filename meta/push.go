@@ -59,10 +59,25 @@ type Push struct {
 	Merge *PushMerge `json:"merge,omitempty"`
 	// Whole is set if the failback belongs to the switchover of its link.
 	Whole *PushWhole `json:"whole,omitempty"`
+	// Standby is set if it has begun as such a failback, with feature level 4.
+	Standby PushStandby `json:"standby,omitzero"`
 
 	Error     string   `json:"error,omitempty"` // why the push has failed: an error code
 	ErrorText string   `json:"error_text,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
+}
+
+// Standbys is needed for PushStandby and Switchover.ReleasedMs.
+var Standbys = Feature{4, "failbacks that make their source a standby"}
+
+// PushStandby is what a failback knows of a source that must be able to take over without this cluster.
+type PushStandby struct {
+	// Undo is the topic on the source that says how to unlock it (rule F15). The failbacks that run together share it.
+	Undo string `json:"undo"`
+	// Purges says that the source's log start follows that of this cluster, although the failback has not created the topic.
+	Purges bool `json:"purges,omitempty"`
+	// Repaired says that the keys of unmirrored records have got the values of this cluster inside the gap.
+	Repaired bool `json:"repaired,omitempty"`
 }
 
 // PushMerge is what a push knows about the changes that both clusters have made since they were the same.

@@ -32,6 +32,8 @@ type Switchover struct {
 	ForgetAdmin bool `json:"forget_admin,omitempty"`
 	// Rebuilt says that a failback has found the source without any of its old topics. What it lacks was then lost, and not removed on purpose.
 	Rebuilt bool `json:"rebuilt,omitempty"`
+	// ReleasedMs is when this cluster found that 'hawser link release' has made the source live, in Unix ms; 0 if it has not.
+	ReleasedMs int64 `json:"released_ms,omitempty"`
 
 	// Terms is nil for an emergency failover without options, and for all failovers of feature level 3.
 	Terms *Terms `json:"terms,omitempty"`

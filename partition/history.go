@@ -99,17 +99,31 @@ func (o *Owner) CopyTail(ctx context.Context, from, to kafka.PartitionID, first,
 		if next >= end {
 			return copied.WaitSynced(ctx, at.LogEnd)
 		}
-		bytes, err := p.piece(next)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
+		some, err := o.copyPiece(ctx, p, copied, next, at)
+		if err != nil {
 			return err
 		}
-		if len(bytes) == 0 { // a gap up to the end
+		if !some { // a gap up to the end
 			return copied.WaitSynced(ctx, at.LogEnd)
 		}
-		if err := copied.AppendMirrored(ctx, Mirrored{Generation: at.Generation, FetchedAt: at.LogEnd, Batches: bytes}); err != nil {
-			return err
-		}
 	}
+}
+
+// piecesAtOnce limits the memory of all copies. So any number of them can run, and wait for the same sync.
+const piecesAtOnce = 4
+
+func (o *Owner) copyPiece(ctx context.Context, from, to *Partition, next kafka.Offset, at Offsets) (some bool, _ error) {
+	select {
+	case o.pieces <- struct{}{}:
+		defer func() { <-o.pieces }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	bytes, err := from.piece(next)
+	if err = cmp.Or(err, ctx.Err()); err != nil || len(bytes) == 0 {
+		return false, err
+	}
+	return true, to.AppendMirrored(ctx, Mirrored{Generation: at.Generation, FetchedAt: at.LogEnd, Batches: bytes})
 }
 
 // piece reads some batches from the offset on.

@@ -98,6 +98,7 @@ type Owner struct {
 	syncTimes  event.Histogram
 	reconciler *reconciler
 	decoding   chan struct{} // has a value for each compressed batch that is being checked
+	pieces     chan struct{} // has one for each piece that CopyTail has in memory
 
 	mu         sync.RWMutex // guards partitions and closed
 	partitions map[kafka.PartitionID]*Partition
@@ -139,6 +140,7 @@ func NewOwner(cfg Config, st store.Store, stream Stream) *Owner {
 	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg), markWriter: newMarkWriter(cfg.MarkDelay),
 		partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
 		sizes: map[kafka.TopicID]int{}}
+	o.pieces = make(chan struct{}, piecesAtOnce)
 	o.decoding = make(chan struct{}, max(4, 2*runtime.GOMAXPROCS(0)))
 	o.reconciler = newReconciler(o)
 	return o

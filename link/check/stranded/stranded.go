@@ -146,7 +146,7 @@ func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, e
 
 func (s *Search) take(page compare.Page) {
 	for _, b := range page.Batches {
-		if b.ProducerID() != plan.PushProducer {
+		if !plan.Pushed(b) {
 			s.Next, s.Found = max(s.Next, b.BaseOffset()), true
 			return
 		}

@@ -128,7 +128,7 @@ func TailBytes(ctx context.Context, b *local.Broker, topic *meta.Topic, cuts []m
 
 const (
 	// copiesAtOnce is how many partitions a broker copies to a quarantine topic at once: they share syncs.
-	copiesAtOnce = 4
+	copiesAtOnce = 64
 	// copyTime limits one attempt in a cluster. The next one continues where it has ended.
 	copyTime = 5 * time.Minute
 )

@@ -274,7 +274,7 @@ func (q *part) appended(all batch.Batches, last batch.Batch) {
 // hasProduced reports whether a producer of the source has written one of the batches.
 func hasProduced(all batch.Batches) bool {
 	for b, err := range all.All() {
-		if err == nil && !b.IsControl() && b.ProducerID() != plan.PushProducer {
+		if err == nil && !b.IsControl() && !plan.Pushed(b) {
 			return true
 		}
 	}

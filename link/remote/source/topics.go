@@ -82,7 +82,7 @@ func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 			ID:         kafka.TopicID(t.TopicID),
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
-			Internal:   t.IsInternal || strings.HasPrefix(orEmpty(t.Topic), plan.ScratchPrefix),
+			Internal:   t.IsInternal || plan.Temporary(*t.Topic),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})
 	}

@@ -32,7 +32,7 @@ type Visible struct {
 	Accept func(kind Mismatch, at kafka.Offset) bool
 	// Keys gets those records instead of Accept, in a compacted topic. It may be nil.
 	Keys *Keys
-	// Enough ends the comparison early. It is called after each read. nil: never.
+	// Enough ends the comparison early. It is called between the pages of Theirs, so that none is read twice. nil: never.
 	Enough func() bool
 }
 
@@ -131,7 +131,8 @@ func (v Visible) Run() (Agreement, error) {
 			return Agreement{}, err
 		}
 		w.place()
-		if read && w.found.Theirs > v.Theirs.From && v.Enough != nil && v.Enough() {
+		betweenPages := w.theirs.empty() && (read || w.theirs.next < w.theirs.To)
+		if betweenPages && w.found.Theirs > v.Theirs.From && v.Enough != nil && v.Enough() {
 			break
 		}
 	}

@@ -27,7 +27,7 @@ const ScratchPrefix = "hawser.probe."
 // internalName reports whether no filter can match a topic.
 func internalName(name string) bool {
 	ofConfluent := ServiceTopic(name) && strings.HasPrefix(strings.TrimLeft(name, "_"), "confluent")
-	ofHawser := strings.HasPrefix(name, "hawser.cut.") || strings.HasPrefix(name, ScratchPrefix)
+	ofHawser := strings.HasPrefix(name, "hawser.cut.") || Temporary(name)
 	return ofConfluent || ofHawser || kafka.IsInternal(name) || name == "__cluster_metadata"
 }
 

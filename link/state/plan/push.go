@@ -135,6 +135,8 @@ const (
 	// PushProducer is the producer ID of all writers of all pushes. So the sequence number makes an append conditional: of all batches that are
 	// ever sent for one position, one lands (rule F1). Kafka counts its own IDs up from 0.
 	PushProducer kafka.ProducerID = 1 << 62
+	// RepairProducer writes the values of this cluster into a gap. They are neither copies at their offsets nor records of the source.
+	RepairProducer = PushProducer - 1
 	// markerAttempts is how many attempts at one offset exclude each other. MarkersAtOnce markers share a producer ID: together, they use all
 	// positive producer epochs.
 	markerAttempts = 32
@@ -147,7 +149,7 @@ const (
 // another hawser assigns random ones to its producers.
 func Pushed(b batch.Batch) bool {
 	id := b.ProducerID()
-	return id == PushProducer || b.IsControl() && id > PushProducer && id <= PushProducer+MarkerRanges<<40
+	return id == PushProducer || id == RepairProducer || b.IsControl() && id > PushProducer && id <= PushProducer+MarkerRanges<<40
 }
 
 // Marker is a transaction marker that uses up one offset of the target.

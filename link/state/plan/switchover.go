@@ -45,6 +45,7 @@ type Found struct {
 	Transactional, Lost int64
 	Expired             []string // groups whose members are removed on the source
 	Keys, Configs       int      // that get the values of this cluster
+	Purges              bool     // as in meta.PushStandby
 	Widens, Fillers     bool
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed

@@ -85,3 +85,12 @@ func Discarded(p *meta.Push, nowMs int64) *meta.Push {
 	next.Target.Lock, next.Target.Changed, next.Target.Deleted = nil, nil, false
 	return &next
 }
+
+// Released reports whether the source of a link was made live without this cluster (rule F15).
+func Released(img *meta.Image, link kafka.TopicID) bool {
+	return StepOf(img, link).Open() && img.Switchovers[link].ReleasedMs != 0
+}
+
+// StandsBy reports whether the source of a failback can delete and compact records while it is written to. Translated offsets are found by
+// counting records, so they need all.
+func StandsBy(p *meta.Push) bool { return p.Standby.Undo != "" && MethodOf(p).KeepsOffsets() }
