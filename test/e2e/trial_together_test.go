@@ -61,7 +61,7 @@ func TestTrial_WithOtherFeatures(t *testing.T) {
 	t.Parallel()
 	k := NewKafka(t, KafkaOptions{Brokers: 1})
 	for name, test := range map[string]func(*testing.T, *Kafka){"alarm": falseAlarm, "prefix": linkWithPrefix, "earlier": failbackOfARecovery,
-		"replay": replayAfterFailback, "rehearsal": failoverDuringRehearsal} {
+		"replay": replayAfterFailback, "rehearsal": failoverDuringRehearsal, "members": oldMembers} {
 		t.Run(name, func(t *testing.T) { test(t, k) })
 	}
 }
@@ -152,4 +152,20 @@ func failoverDuringRehearsal(t *testing.T, k *Kafka) {
 	p.says(0, "link failback east --yes --timeout 2m", "PROTECTED")
 	p.sourceHas(p.orders, "[before-0 before-1 here-0]")
 	d.finish(p.Hawser)
+}
+
+// A static member does not leave its group, so Kafka keeps it for its session timeout.
+func oldMembers(t *testing.T, k *Kafka) {
+	p := newProtected(t, k, "")
+	member, err := kgo.NewClient(kgo.SeedBrokers(p.source), kgo.ConsumerGroup(p.orders), kgo.ConsumeTopics(p.orders), kgo.InstanceID("old"),
+		kgo.SessionTimeout(20*time.Minute), kgo.DisableAutoCommit())
+	fatal(t, err)
+	fatal(t, member.PollFetches(testContext(t)).Err())
+	member.Close()
+	p.says(0, "link failover east --yes --accept-loss", "FAILED OVER")
+	produce(t, p.here, texts(p.orders, "here", 0, 1)...)
+	p.says(1, "link failback east --dry-run", "is being read on the source")
+	commit(t, p.here, p.orders, p.orders, 2)
+	p.says(0, "link failback east --yes --timeout 2m", "the old members of 1 group")
+	waitCommitted(t, p.there, p.orders, p.orders, 2)
 }

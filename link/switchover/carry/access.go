@@ -58,8 +58,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	}
 	rebuilt = rebuilt || c.wasRestored(img)
 	found.Unrecorded = then == nil && len(img.ACLs)+len(img.Scrams) > 0
-	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt,
-		Spared: c.spared(ctx, img, login)}
+	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt}
 	others := c.others(img)
 	quotas := plan.QuotaStates{Here: plan.Quotas{}, Copied: map[plan.QuotaEntity]bool{}, Factor: set.Quotas.Factor, Rebuilt: rebuilt, Then: plan.Quotas{}}
 	for _, one := range img.ACLs {
@@ -110,8 +109,11 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	found.ACLs = plan.CarryACLs(acls)
 	if len(found.ACLs.Lost) > 0 && found.NoACLs == "" {
 		acls.Erased = erased(found.ACLs.Lost, acls)
-		found.ACLs = plan.CarryACLs(acls)
 	}
+	if plan.Removes(found.ACLs.Changes) { // it can take round trips, while topics are read-only
+		acls.Spared = c.spared(ctx, img, login)
+	}
+	found.ACLs = plan.CarryACLs(acls)
 	if !set.Quotas.Enabled {
 		found.NoQuotas, quotas.There, quotas.Rebuilt = "the link does not sync quotas", quotas.Then, false
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -56,9 +57,16 @@ func (c Access) spared(ctx context.Context, img *meta.Image, login map[string]st
 	return distinct(list)
 }
 
-// wasRestored reports whether the source had lost records before the failover. ACL sync has then removed nothing that the source lacked.
+// wasRestored reports whether the source had lost records shortly before the failover, which nobody has replayed or given up. ACL sync has then
+// removed nothing that the source lacked.
 func (c Access) wasRestored(img *meta.Image) bool {
-	return slices.ContainsFunc(stored.Mirrors(img, c.ID), func(m stored.Mirror) bool { return len(m.Rec.Halted)+len(m.Rec.Rescues) > 0 })
+	holdMs := settings.HoldOf(img.Links[c.ID]).Time.Milliseconds()
+	return slices.ContainsFunc(stored.Mirrors(img, c.ID), func(m stored.Mirror) bool {
+		halted := slices.ContainsFunc(m.Rec.Halted, func(t meta.Tail) bool { return !t.GivenUp })
+		return !m.State.Live() && (halted || slices.ContainsFunc(m.Rec.Rescues, func(r meta.Rescue) bool {
+			return r.AtMs > m.Rec.StateMs-holdMs && len(stored.Unreplayed(img, m.Rec, r)) > 0
+		}))
+	})
 }
 
 // erased returns those of the ACLs that the source lacks whose removal looks like an accident. The others were revoked (rule L3).

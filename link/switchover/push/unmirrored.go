@@ -135,7 +135,8 @@ func describeSource(a *assessment, out *Outcome) {
 	if a.plan.Method == plan.Recreate {
 		return
 	}
-	if a.facts.Rescued && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered }) {
+	spared := a.rec.Failback && a.img.Mirrors[a.topic.ID].Spared != nil
+	if spared && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered }) {
 		out.warn("The source does not get back the records that it has deleted. This cluster keeps them for protection.hold.ms.", obstacle.Recreate)
 	}
 	if a.plan.Method != plan.SameOffsets {

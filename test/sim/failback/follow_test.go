@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/check/stranded"
@@ -18,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // returnsWhole fails all topics back as their link does, and returns what the command says.
@@ -233,4 +236,24 @@ func TestExpiredMembersDoNotBlockALink(t *testing.T) {
 			w.same(fmt.Sprint(runs, true), len(w.readKafka(0)) == 1, w.kafka.lets(application, w.name))
 		})
 	}
+}
+
+func TestAKeyIsRepairedWhoseAbortedRecordWasCleanedAway(t *testing.T) {
+	counted(t, func(w *world, in func(string, func())) {
+		in("state", func() {
+			w.first().lose(5) // only the transaction that was open stays
+			compacting := partitionConfig
+			compacting.Retain = retain.Policy{Compact: true, MaxLagMs: math.MaxInt64}
+			w.process.owner.Configure(w.id, compacting)
+			for range 3 { // the last pass removes the marker too
+				time.Sleep(2 * time.Hour)
+				w.here("other=live")
+				_, err := w.part(w.id, 0).Compact(w.process.ctx, time.Now(), partition.Compaction{KeyBytes: 1 << 20})
+				w.must(err)
+			}
+			w.same("map[count:1 other:live]", w.table())
+			w.returnsWhole(plan.Complete)
+			w.same("[1 3 mirrored live live 1] map[count:1 other:live]", values(w.readKafka(0)), w.table())
+		})
+	})
 }
