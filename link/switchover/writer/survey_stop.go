@@ -33,7 +33,7 @@ func (n *noting) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batc
 	return read, aborted, err
 }
 
-// findLost finds the mirrored batches that the source no longer has. last is its last batch below the stop point, or nil.
+// findLost finds the mirrored batches that the source no longer has (rule F14). last is its last batch below the stop point, or nil.
 func (s *surveyor) findLost(last batch.Batch) error {
 	f := &s.found
 	f.Lost = max(f.Stop-f.Target.End, 0)
