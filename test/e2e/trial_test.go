@@ -330,9 +330,17 @@ func (r *trial) kafkaReturns() {
 }
 
 var (
-	suggestedFailback = regexp.MustCompile(`(?m)^Next: (hawser link failback .*)$`)
-	namedUsers        = regexp.MustCompile(`the source lacks the changes of \d+ users?: (.*?)\. `)
+	offeredFlag = regexp.MustCompile(`add( --(?:recreate|new-cluster-id|passwords-set)\S*)[,.]\s`)
+	namedUsers  = regexp.MustCompile(`the source lacks the changes of \d+ users?: (.*?)\. `)
 )
+
+// offeredFlags returns those remedies of a blocked plan that keep all offsets.
+func offeredFlags(out string) (flags string) {
+	for _, found := range offeredFlag.FindAllStringSubmatch(out, -1) {
+		flags += strings.ReplaceAll(found[1], "'", "")
+	}
+	return flags
+}
 
 // failBack does only what the commands say. In the first cycle, applications work on hawser during the copy.
 func (r *trial) failBack() {
@@ -353,8 +361,8 @@ func (r *trial) failBack() {
 			scramUser(r.t, kadm.NewClient(r.kafka), user, r.passwords[user])
 		}
 	}
-	if next := suggestedFailback.FindStringSubmatch(out); code != 0 && next != nil {
-		r.must(next[1] + unattended)
+	if offers := offeredFlags(out); code != 0 && offers != "" {
+		r.must(line + offers + unattended)
 	} else if code != 0 {
 		r.t.Fatal("the command has failed, and suggests no other")
 	}

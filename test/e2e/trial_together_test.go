@@ -112,7 +112,7 @@ func failbackOfARecovery(t *testing.T, k *Kafka) {
 	p.says(1, "link status east", "FAILED OVER")
 	p.says(0, "link failover east --yes", "all topics already")
 	produce(t, p.here, texts(p.orders, "here", 0, 1)...)
-	p.follow(p.says(1, "link failback east --yes", "--recreate"), " --yes --timeout 2m")
+	p.says(0, "link failback east --yes --timeout 2m"+offeredFlags(p.says(1, "link failback east --yes", "--recreate")))
 	p.sourceHas(p.orders, "[before-0 before-1 here-0]")
 	p.sourceHas(p.prices, "[1]")
 	p.says(0, "link report east", "Transactions: unknown")
