@@ -177,6 +177,11 @@ func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
 	}
 	outcomes, err := w.ls.Command(ctx, w.name, cmd)
 	for _, out := range outcomes {
+		for _, warning := range out.Warnings {
+			if warning.Code == string(mirror.TransactionsMayTear) {
+				job.Facts.Cut.Unproven = append(job.Facts.Cut.Unproven, warning.Text)
+			}
+		}
 		if out.Code != 0 && !out.Already {
 			job.Refuse(out.Topic, out.Text)
 		} else if job.Verb == switching.PlanRestore {

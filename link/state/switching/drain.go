@@ -170,16 +170,15 @@ func (d *stepping) drain(terms meta.Terms) {
 	grace := min(graceMax, terms.Pause()/4)
 	late := d.since(terms.DrainMs) >= grace
 	event := Drained
-	var complete, synced []string
+	var complete, incomplete []string
 	lacking := map[Kind][]string{}
 	for _, t := range those(d.Topics, Topic.mirrors) {
 		switch kind, allowed := d.lacks(t, terms); {
 		case kind == None:
 			complete = append(complete, t.Name)
-			synced = append(synced, t.Name)
 		case allowed && kind == TopicGone:
 		case allowed && late:
-			synced = append(synced, t.Name)
+			incomplete = append(incomplete, t.Name)
 			if terms.Damaged {
 				event = DrainedInPart
 			}
@@ -193,14 +192,14 @@ func (d *stepping) drain(terms meta.Terms) {
 			return
 		}
 	}
-	last := Action{Verb: SyncLast, Topics: synced}
+	last := Action{Verb: SyncLast, Topics: complete, Incomplete: incomplete}
 	if terms.Damaged { // a dead coordinator must not use up the whole limit
 		last.Within = grace
 	}
 	if d.needs(last) {
 		return
 	}
-	refused := those(d.Refused[SyncLast], func(one TopicText) bool { return has(complete, one.Topic) })
+	refused := d.Refused[SyncLast]
 	switch {
 	case !d.failed(SyncLast) && len(refused) == 0:
 		d.drained(event)

@@ -67,6 +67,8 @@ const (
 type Action struct {
 	Verb   Verb
 	Topics []string
+	// Incomplete has more topics for SyncLast, which may open without their last records.
+	Incomplete []string
 	// Within limits its time; 0 for the usual limit.
 	Within time.Duration
 	// Patient makes AskEnds wait out an election, and AskFence test the controller.
@@ -236,6 +238,7 @@ type Cut struct {
 	Offsets  int64
 	AsOfMs   int64    // of the checkpoint
 	Unproven []string // why transactions may still be torn
+	Torn     bool     // some stay torn, to spare healthy topics
 }
 
 // Assessment is what a failback would do to one topic.

@@ -160,6 +160,9 @@ func (f *failover) planFence() {
 	case !rec.Fence:
 	case f.needs(Action{Verb: AskFence, Topics: names(f.moving, every), Principal: f.agreed.Principal, Patient: true}):
 		return
+	case slices.Contains([]mirror.Reason{mirror.Timeout, mirror.SourceUnreachable}, mirror.Reason(f.Results[AskFence].Code)):
+		f.block(Note{Kind: FenceUnknown, Text: f.Results[AskFence].Text}, obstacle.Wait, obstacle.NoFence) // a silence must not cost the fence
+		return
 	case f.failed(AskFence):
 		f.next.Unfenced = &Note{Kind: FenceLoginFails, Text: f.Results[AskFence].Text}
 	case f.Fencing.NoAuthorizer:
@@ -210,6 +213,10 @@ func (f *failover) planLosses() {
 			damaged = append(damaged, t.Name)
 			partitions += int64(len(broken))
 		}
+	}
+	// The mode promises a switch without loss to a client that confirms no risks.
+	if lost := union(damaged, unstoppable); len(lost) > 0 && f.rq.Mode == api.Planned && f.rq.Confirmed == nil && !f.cmd.ValidateOnly {
+		f.block(Note{Kind: NotWithoutLoss, Names: lost}, obstacle.AcceptLoss)
 	}
 	f.agreed.Lossy = lossy
 	f.agreed.Damaged = len(damaged) > 0
@@ -394,6 +401,9 @@ func (f *failover) planCut() {
 func (f *failover) keepWhole() {
 	f.Report.Transactions = api.TransactionsWhole
 	f.Lines.add(Note{Kind: KeepsWhole, N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
+	if f.Cut.Torn {
+		f.riskAll(api.RiskTorn)
+	}
 	if len(f.Cut.Unproven) > 0 {
 		f.Report.Transactions = api.TransactionsUnproven
 		f.Warnings.add(Note{Kind: Unproven, Text: strings.Join(f.Cut.Unproven, " ")})

@@ -2,6 +2,7 @@ package switching
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -34,7 +35,7 @@ func (d *stepping) promote() {
 		}
 		steady = those(steady, in(mirror.Failed))
 	}
-	sealed := func(t Topic) bool {
+	sealed := func(t Topic) bool { // rule S3
 		return t.Fence != nil && plan.FenceState(t.Fence.State) == plan.Fenced && d.Record.Terms != nil && !terms.MayLoseAny(t.Name)
 	}
 	if d.awaitsFor(StopDrained, names(steady, sealed)) || d.awaitsFor(StopTopics, names(steady, not(sealed))) {
@@ -66,6 +67,11 @@ func (d *stepping) stop() {
 			d.store(Amended).Warnings = []Note{{Kind: TornAfterAll, Text: why}}
 			return
 		}
+	}
+	if len(d.Cut.Unproven) > 0 && d.Record.Consistent { // the cut was planned again, and the report must have what it did
+		d.Record.Consistent = false
+		d.store(Amended).Warnings = []Note{{Kind: Unproven, Text: strings.Join(d.Cut.Unproven, " ")}}
+		return
 	}
 	// A failover that removes records stops its other topics itself, also after a crash.
 	rewinding := slices.ContainsFunc(d.Topics, func(t Topic) bool { return stored.Rewinding(t.Rec) && !t.Rec.Rewind.Done })

@@ -135,6 +135,8 @@ const (
 	NoTopics
 	NoTopicsOfTwo
 	NoPlannedFailover
+	NotWithoutLoss
+	FenceUnknown
 	NoAnswer
 	OtherSilent
 	CannotCompare

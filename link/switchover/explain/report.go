@@ -66,6 +66,9 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 		}
 	case len(c.Warnings) > 0 && r.Failover != nil:
 		r.Failover.Transactions = api.TransactionsMayTear
+		if c.Warnings[0].Kind == sw.Unproven {
+			r.Failover.Transactions = api.TransactionsUnproven
+		}
 		r.Failover.Warnings = with(r.Failover.Warnings, messages(link, c.Warnings...))
 	default:
 		return r.rec

@@ -15,6 +15,8 @@ var obstacleWords = map[sw.Kind]words{
 	sw.NoTopics:           {"NO_TOPICS", "The link has no mirror topics."},
 	sw.NoTopicsOfTwo:      {"NO_TOPICS", "The link has no mirror topics here. Run the command on the cluster that is to become live."},
 	sw.NoPlannedFailover:  {"SOURCE_DOWN", "The source does not answer, so a switch without loss is not possible: {{.Sentence}}"},
+	sw.NotWithoutLoss:     {"TOPIC_REFUSED", "The source may not give the last records of {{.List}}, so a switch without loss is not possible."},
+	sw.FenceUnknown:       {"NOT_COMPARED", "The source has not said whether it can be fenced: {{.Sentence}}"},
 	sw.NoAnswer:           {"SOURCE_DOWN", "The source does not answer: {{.Sentence}}"},
 	sw.OtherSilent:        {"SOURCE_DOWN", "The other cluster does not answer: {{.Sentence}}"},
 	sw.CannotCompare:      {"NOT_COMPARED", "The source cannot be compared with this cluster: {{.Sentence}}"},

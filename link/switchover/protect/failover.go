@@ -69,18 +69,15 @@ func (r *Runner) syncBefore(ctx context.Context, job Job) error {
 	return ctx.Err()
 }
 
-// syncLast makes the checks of a promotion. Those skip the groups of a topic that has not caught up, which the plan may allow.
+// syncLast makes the checks of a promotion. Topics that cannot catch up get only their configs and groups.
 func (r *Runner) syncLast(ctx context.Context, job Job) error {
-	var incomplete []stored.Mirror
 	for _, p := range r.Promotions.Examine(ctx, job.mirrors()) {
 		if list := plan.PromoteObstacles(p.Facts); len(list) > 0 {
 			job.Refuse(p.Mirror.Topic.Name, list[0].Text)
 		}
-		if terms := job.State.Record.Terms; !p.Facts.OffsetsDone && terms != nil && (terms.Damaged || terms.MayLoseAny(p.Mirror.Topic.Name)) {
-			incomplete = append(incomplete, p.Mirror)
-		}
 	}
-	r.Tasks.LastSync(ctx, incomplete) // its problems would not keep those topics closed
+	job.Topics = job.Incomplete
+	r.Tasks.LastSync(ctx, job.mirrors()) // its problems would not keep those topics closed
 	return ctx.Err()
 }
 
@@ -99,7 +96,7 @@ func (r *Runner) planCut(ctx context.Context, job Job) error {
 	if err != nil {
 		return errors.New(rewind.Reason(err))
 	}
-	job.Facts.Cut = switching.Cut{AsOfMs: p.AsOfMs, Unproven: p.Unproven}
+	job.Facts.Cut = switching.Cut{AsOfMs: p.AsOfMs, Unproven: p.Unproven, Torn: len(p.Torn) > 0}
 	for _, t := range p.Topics {
 		for _, part := range t.Parts {
 			job.Facts.Cut.Offsets += int64(max(part.End-part.To, 0))

@@ -6,7 +6,19 @@ import (
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/protect"
+	"github.com/hawserio/hawser/rest/api"
 )
+
+// A script for version 0.4 confirms no risks, and relies on the mode.
+func TestTheModePlannedAloneLosesNothing(t *testing.T) {
+	w := newWorld("orders")
+	w.topic("orders").is["offline"] = true
+	p, err := w.leader.Command(t.Context(), protect.Command{Failover: &api.FailoverRequest{Mode: api.Planned}})
+	if err != nil || len(p.Obstacles) == 0 || w.step().Open() {
+		t.Fatalf("got %+v, %v", p, err)
+	}
+}
 
 func TestLinkSchedules(t *testing.T) {
 	crashes := map[plan.Step]int{}
