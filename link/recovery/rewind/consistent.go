@@ -90,7 +90,7 @@ func tornText(decided cut.Cut) string {
 		names = append(names, fmt.Sprintf("%s (%d in %s)", t.ID, t.Transactions, some(t.Topics)))
 	}
 	return fmt.Sprintf("The last transactions of these IDs stay as they were mirrored, and can be incomplete: %s. Removing them would take %d "+
-		"offsets from partitions that have kept working.", some(names), decided.Spared)
+		"offsets from partitions that have kept working. Applications can process their input twice, or not at all.", some(names), decided.Spared)
 }
 
 // aheadMs returns cut.Log.AheadMs. It compares two times of this cluster, so the clocks of the source cannot make a partition look healthy.
