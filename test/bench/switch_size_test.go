@@ -57,7 +57,7 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 	names := fillForFailover(t, k.client, topics)
 	commitForAll(t, k.client, names, 0)
 
-	h := startHawser(t, "", authorizer, "super.users=User:ANONYMOUS")
+	h := startHawser(t, "", authorizer, "super.users=User:ANONYMOUS", profilesOn)
 	url, _, _ := strings.Cut(h.cluster, "/kafka/")
 	run := func(command string) string {
 		out, _ := exec.CommandContext(t.Context(), hawserBinary(t), append(strings.Fields(command), "--url", url)...).CombinedOutput()
@@ -72,6 +72,7 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 
 	// One writer for the topic that is fenced first, and one for the topic that opens last.
 	var lastThere, firstHere time.Time
+	var cpu float64
 	var writers sync.WaitGroup
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer writers.Wait()
@@ -86,12 +87,15 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 		for writes(toKafka, names[0]) {
 			lastThere = time.Now()
 		}
+		defer h.profileAfter(t, 0, "pause")()
+		fenced := cpuSeconds(t, h.pid())
 		for ctx.Err() == nil && !writes(toHawser, names[topics-1]) {
 		}
 		firstHere = time.Now()
+		cpu = cpuSeconds(t, h.pid()) - fenced
 	})
 	commitForAll(t, k.client, names, 1)
-	begun, before, cpu := time.Now(), line.Trips(), cpuSeconds(t, h.pid())
+	begun, before := time.Now(), line.Trips()
 	out := run("link failover prod --yes")
 	trips = line.Trips() - before
 	if !strings.Contains(out, "FAILED OVER") {
@@ -99,8 +103,8 @@ func plannedFailover(t *testing.T, topics int) (pause time.Duration, trips int) 
 	}
 	writers.Wait()
 	pause = firstHere.Sub(lastThere)
-	fmt.Printf("%s%d topics: writes blocked for %.1f s, command %.1f s, %d round trips, %.1f CPU seconds, load %.1f\n", out, topics, pause.Seconds(),
-		time.Since(begun).Seconds(), trips, cpuSeconds(t, h.pid())-cpu, load())
+	fmt.Printf("%s%d topics: writes blocked for %.1f s, command %.1f s, %d round trips, %.1f CPU seconds in the pause, load %.1f\n", out, topics, pause.Seconds(),
+		time.Since(begun).Seconds(), trips, cpu, load())
 
 	want, _ := landed(ctx, k.client, names[0], 1)
 	if got, err := landed(ctx, h.client, names[0], 1); got != want || err != nil {
