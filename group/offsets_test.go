@@ -57,7 +57,7 @@ func TestClampedOffsetsSurviveARestart(t *testing.T) {
 	b.commit(t, "low", tp("t", 0), 80, nil)
 	b.commit(t, "high", tp("t", 0), 95, nil)
 	b.commit(t, "high", tp("t", 1), 95, nil)
-	lowered, err := b.Clamp(t.Context(), "t", []kafka.Offset{90, 100})
+	lowered, err := b.ClampMany()(t.Context(), "t", []kafka.Offset{90, 100})
 	if lowered != 1 || err != nil {
 		t.Fatalf("clamp: %d, %v", lowered, err)
 	}
@@ -428,7 +428,7 @@ func TestClampLowersOffsetsInOpenTransactions(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		b := newBroker(t, "t")
 		b.txnCommit(t, "g", 77, tp("t", 0), 140)
-		if n, err := b.Clamp(t.Context(), "t", []kafka.Offset{100}); n != 1 || err != nil {
+		if n, err := b.ClampMany()(t.Context(), "t", []kafka.Offset{100}); n != 1 || err != nil {
 			t.Fatalf("clamp: %d, %v", n, err)
 		}
 		if restart {

@@ -102,7 +102,43 @@ func (c *Coordinator) Clamp(ctx context.Context, topic string, ends []kafka.Offs
 	if code := c.table.Listable(); code != kafka.None {
 		return 0, code
 	}
+	return c.clampGroups(ctx, c.table.All(), topic, ends)
+}
+
+// ClampMany returns a Clamp for many topics, which looks through all groups only once. It misses groups that first commit on a topic after
+// this call.
+func (c *Coordinator) ClampMany() func(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error) {
+	if c.table.Listable() != kafka.None {
+		return c.Clamp
+	}
+	byTopic := map[string][]*group{}
 	for _, g := range c.table.All() {
+		add := func(topic string) {
+			if list := byTopic[topic]; len(list) == 0 || list[len(list)-1] != g {
+				byTopic[topic] = append(list, g)
+			}
+		}
+		g.Lock()
+		for topic := range g.offsets {
+			add(topic)
+		}
+		for _, held := range g.pending {
+			for tp := range held {
+				add(tp.Topic)
+			}
+		}
+		g.Unlock()
+	}
+	return func(ctx context.Context, topic string, ends []kafka.Offset) (int, error) {
+		if code := c.table.Listable(); code != kafka.None {
+			return 0, code
+		}
+		return c.clampGroups(ctx, byTopic[topic], topic, ends)
+	}
+}
+
+func (c *Coordinator) clampGroups(ctx context.Context, groups []*group, topic string, ends []kafka.Offset) (lowered int, err error) {
+	for _, g := range groups {
 		n, err := c.clampGroup(ctx, g, topic, ends)
 		if err != nil {
 			return lowered, fmt.Errorf("clamp the offsets of group %q on topic %q: %w", g.ID, topic, err)

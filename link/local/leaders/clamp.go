@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/group"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -63,8 +64,18 @@ const (
 	clampsPerCall = 1024
 )
 
+// manyClamper keeps the work of a failover from growing with topics times groups.
+type manyClamper interface {
+	ClampMany() func(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
+}
+
+var _ manyClamper = (*group.Coordinator)(nil)
+
 var clampManyCall = onCoordinators("groups.clamp-many", kafka.ConsumerOffsetsTopic,
 	func(ctx context.Context, b *local.Broker, list []clamp) ([]int, error) {
+		if groups, is := b.Groups.(manyClamper); is {
+			return clampEach(ctx, b, list, groups.ClampMany())
+		}
 		return clampEach(ctx, b, list, b.Groups.Clamp)
 	})
 
@@ -93,8 +104,9 @@ type Clamping struct {
 // ClampAll is Clamp for many topics, with few requests to other brokers. If a request fails, its topics are tried one by one. So a topic does not
 // delay the others, and brokers of older versions can take part.
 func ClampAll(ctx context.Context, b *local.Broker, list []*Clamping) {
+	_, many := b.Groups.(manyClamper)
 	for some := range slices.Chunk(list, clampsPerCall) {
-		if len(some) > 1 && b.Cluster != nil && clampTogether(ctx, b, some) {
+		if len(some) > 1 && (b.Cluster != nil || many) && clampTogether(ctx, b, some) {
 			clampShares(ctx, b, some)
 			continue
 		}
