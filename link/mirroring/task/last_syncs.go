@@ -17,6 +17,18 @@ import (
 // must stay far below this one, or its topics would never open.
 const checkMax = 3 * time.Minute
 
+// yieldMax is how long periodic syncs make room for the last one. A drain that takes longer may end in an emergency, which needs their results.
+const yieldMax = 15 * time.Second
+
+// lastSyncComes reports whether a planned failover has just closed the source.
+func (t *Tasks) lastSyncComes() bool {
+	s := t.broker.Metadata.Image().Switchovers[t.id]
+	if s == nil || plan.Step(s.Step) != plan.StepFencing || s.Terms == nil || s.Terms.Damaged {
+		return false
+	}
+	return t.broker.Now().Sub(time.UnixMilli(s.Terms.DrainMs)).Abs() < yieldMax
+}
+
 // LastSync syncs the configs and the groups of mirror topics once, as their promotion will. It returns what would block that, by topic. Its
 // round trips do not grow with the topics or groups.
 func (t *Tasks) LastSync(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID][]plan.Problem {

@@ -16,6 +16,7 @@ type Conditions struct {
 	Missing string        // a config that must be set before the task can run; "" for none
 	Blocked string        // a state that prevents runs, such as LINK_PAUSED; "" for none
 	Period  time.Duration // between two runs
+	Yields  bool          // a run is left out, because it would delay a last sync
 }
 
 // Runs reports whether the task runs.
@@ -66,7 +67,7 @@ func (r *Runner) Exclusive(ctx context.Context, fn func(context.Context)) error 
 func (r *Runner) Loop(ctx context.Context) {
 	for ctx.Err() == nil {
 		now := r.conditions()
-		if now.Runs() {
+		if now.Runs() && !now.Yields {
 			// The only possible error is the end of ctx.
 			_ = r.Exclusive(ctx, r.once)
 		}

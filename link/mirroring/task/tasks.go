@@ -221,12 +221,12 @@ func (t *Tasks) blockedOrFailedOver() string {
 func (t *Tasks) followsSource() bool { return outage.FollowsSource(t.broker.Metadata.Image(), t.id) }
 
 func (t *Tasks) configConditions() Conditions {
-	return Conditions{Enabled: true, Blocked: t.blocked(), Period: t.link.Settings().Configs.Period}
+	return Conditions{Enabled: true, Blocked: t.blocked(), Period: t.link.Settings().Configs.Period, Yields: t.lastSyncComes()}
 }
 
 func (t *Tasks) offsetConditions() Conditions {
 	set := t.link.Settings().Offsets
-	return Conditions{Enabled: set.Enabled, Blocked: t.blocked(), Period: set.Period,
+	return Conditions{Enabled: set.Enabled, Blocked: t.blocked(), Period: set.Period, Yields: t.lastSyncComes(),
 		Missing: missing(set.Filters.Empty(), settings.KeyOffsetSync, settings.KeyGroupFilters)}
 }
 

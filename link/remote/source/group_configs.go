@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -79,22 +78,7 @@ func (c *Cluster) AllGroupConfigs(ctx context.Context, groups []string, matches 
 
 // GroupConfigs implements Target.
 func (c *Cluster) GroupConfigs(ctx context.Context, groups []string) (map[string]TopicConfigs, error) {
-	all := make(map[string]TopicConfigs, len(groups))
-	for some := range slices.Chunk(groups, configsAsked) {
-		resp, err := c.askAny(ctx, func() kmsg.Request { return describeConfigs(kmsg.ConfigResourceTypeGroupConfig, some) })
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range resp.(*kmsg.DescribeConfigsResponse).Resources {
-			all[r.ResourceName] = readConfigs(r)
-		}
-	}
-	for _, name := range groups {
-		if _, ok := all[name]; !ok {
-			all[name] = TopicConfigs{Err: kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include group '%s'", name)}
-		}
-	}
-	return all, nil
+	return c.configsOf(ctx, kmsg.ConfigResourceTypeGroupConfig, groups, nil)
 }
 
 // ConfigureGroups implements Target.

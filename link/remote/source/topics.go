@@ -104,8 +104,12 @@ func (c *Cluster) TopicConfigs(ctx context.Context, names []string) (map[string]
 
 // SomeTopicConfigs is TopicConfigs for the named configs, or for all with nil.
 func (c *Cluster) SomeTopicConfigs(ctx context.Context, names, configs []string) (map[string]TopicConfigs, error) {
+	return c.configsOf(ctx, kmsg.ConfigResourceTypeTopic, names, configs)
+}
+
+func (c *Cluster) configsOf(ctx context.Context, kind kmsg.ConfigResourceType, names, configs []string) (map[string]TopicConfigs, error) {
 	resources, err := inChunks(ctx, names, configsAsked, func(ctx context.Context, some []string) ([]kmsg.DescribeConfigsResponseResource, error) {
-		resp, err := c.askAny(ctx, func() kmsg.Request { return describeConfigs(kmsg.ConfigResourceTypeTopic, some, configs...) })
+		resp, err := c.askAny(ctx, func() kmsg.Request { return describeConfigs(kind, some, configs...) })
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +124,8 @@ func (c *Cluster) SomeTopicConfigs(ctx context.Context, names, configs []string)
 	}
 	for _, name := range names {
 		if _, ok := all[name]; !ok {
-			all[name] = TopicConfigs{Err: kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include topic '%s'", name)}
+			all[name] = TopicConfigs{Err: kafka.Errorf(kafka.UnknownServerError, "the response of the source does not include %s '%s'",
+				resourceNoun(kind), name)}
 		}
 	}
 	return all, nil
