@@ -32,9 +32,9 @@ type thrifty interface {
 
 var _ thrifty = (*source.Cluster)(nil)
 
-func syncedConfigs(ctx context.Context, src Source, names, include []string) (map[string]source.TopicConfigs, error) {
+func someConfigs(ctx context.Context, src Source, names, configs []string) (map[string]source.TopicConfigs, error) {
 	if saving, is := src.(thrifty); is {
-		return saving.SomeTopicConfigs(ctx, names, plan.SourceConfigs(include))
+		return saving.SomeTopicConfigs(ctx, names, configs)
 	}
 	return src.TopicConfigs(ctx, names)
 }
@@ -62,7 +62,25 @@ func (c *Configs) due(ctx context.Context, mirrors []Mirror) []Mirror {
 		c.turns = configTurns{include: include, equal: map[kafka.TopicID]int{}}
 		return mirrors
 	}
+	c.checkCompacted(ctx, mirrors)
 	return c.turns.next(mirrors, c.sourceTopics(ctx, mirrors))
+}
+
+// checkCompacted makes the compacted topics due whose source has another policy now. Until their turn, the cleaner would remove records that
+// the source keeps.
+func (c *Configs) checkCompacted(ctx context.Context, mirrors []Mirror) {
+	const policy = "cleanup.policy"
+	compacted := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool { return !plan.Compacts(m.Configs[policy]) })
+	src, err := c.Source()
+	if err != nil || len(compacted) == 0 {
+		return
+	}
+	found, _ := someConfigs(ctx, src, sourcesOf(compacted), []string{policy}) // after an error, all are due
+	for _, m := range compacted {
+		if found[m.Source].Values[policy] != m.Configs[policy] {
+			delete(c.turns.equal, m.ID)
+		}
+	}
 }
 
 // sourceTopics returns none after an error. All topics are then due, and their sync reports it.

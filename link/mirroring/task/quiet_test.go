@@ -37,6 +37,9 @@ func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
 	reads("a minute", 12, 600)
 	include = []string{"retention.ms"}
 	reads("other synced configs", 1, 600)
+	h.mirrors[597].Configs = map[string]string{"cleanup.policy": "compact"}
+	reads("a source topic is no longer compacted", 1, 51)
+	h.mirrors[597].Configs = nil
 	s.topics[598].Partitions = 2
 	s.topics[599].ID = kafka.NewTopicID()
 	if res := reads("more partitions, and another ID", 1, 51); res.Changed != 1 || len(res.Problems) != 1 {
