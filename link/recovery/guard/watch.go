@@ -57,7 +57,7 @@ func (g *Guard) watchTopics(ctx context.Context) time.Duration {
 	if g.protecting(img) == nil {
 		return lookLeast
 	}
-	if err := cmp.Or(g.Look(ctx), g.renewHidden(ctx)); err != nil {
+	if err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.renewHidden(ctx)); err != nil {
 		g.Broker.Logger.Debug("cannot read the condition of the source", "link", g.Name, "error", err)
 	}
 	var pause time.Duration

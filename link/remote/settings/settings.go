@@ -290,7 +290,7 @@ func readFetch(r reader, include []string) fetcher.Config {
 		PartitionMax: int(r.number("replica.fetch.max.bytes", 5<<20)),
 		ResponseMax:  int(r.number("replica.fetch.response.max.bytes", 10<<20)),
 		RateMax:      r.number("link.max.bytes.per.second", -1),
-		BacklogMax:   r.number(config.BacklogLimit, -1),
+		BacklogMax:   r.number("link.backlog.max.bytes.per.second", -1),
 		Backoff:      r.millis("replica.fetch.backoff.ms", time.Second),
 		MetadataAge:  r.millis("metadata.max.age.ms", 10*time.Second),
 		KeepHoles:    !plan.FollowsLogStart(include),
