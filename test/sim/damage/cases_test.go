@@ -16,6 +16,12 @@ import (
 
 const saved = meta.QuarantinePrefix
 
+func TestMain(m *testing.M) {
+	// The shared encoder makes a channel at its first use, which must not belong to a bubble.
+	_, _ = batch.Compress(batch.CodecZstd, []byte("first"))
+	m.Run()
+}
+
 func simulate(t *testing.T, test func(w *world, k *cluster), configs ...string) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 0, configs...)
