@@ -106,11 +106,12 @@ func (g *Guard) release(ctx context.Context, m stored.Mirror, starts []meta.Mark
 	return err
 }
 
-// dropHolds ends the waits of a link that no longer protects its source. Its partitions follow by themselves.
+// dropHolds ends the waits of a link that no longer protects its source. Its partitions follow by themselves. A failback still needs the
+// records of stopped topics.
 func (g *Guard) dropHolds(ctx context.Context) error {
 	var ids []kafka.TopicID
 	for id, rec := range g.Broker.Metadata.Image().Mirrors {
-		if rec.Link == g.ID && (rec.Spared != nil || len(rec.Halted) > 0) {
+		if rec.Link == g.ID && (rec.Spared != nil || len(rec.Halted) > 0) && stored.NewMirror(rec, nil).State.Steady() {
 			ids = append(ids, id)
 		}
 	}
