@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -115,6 +116,7 @@ func (c *Coordinator) releaseConsumer(ctx context.Context, g *group, from Client
 		return resp
 	}
 	g.beginRelease(rq.MemberID)
+	g.consumer.Heard(rq.MemberID, time.Now())
 	resp.MemberID = &rq.MemberID
 	resp.MemberEpoch = m.Epoch
 	resp.HeartbeatIntervalMillis = releaseIntervalMs

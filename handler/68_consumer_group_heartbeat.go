@@ -18,8 +18,7 @@ func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroup
 		return resp, nil
 	}
 	if c.course.Leaving && rq.MemberEpoch == rebalance.EpochJoin {
-		c.pause(ctx, dismissedPause)
-		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: int16(kafka.CoordinatorLoadInProgress)}, nil
+		return c.holdConsumer(ctx), nil
 	}
 	return c.Groups.ConsumerGroupHeartbeat(ctx, c.from, rq), nil
 }

@@ -67,6 +67,7 @@ type conn struct {
 	searched  [coordinatorShare]search // by kind of coordinator
 	refused   time.Time                // of the first request that belonged to another cluster
 	course    clients.Course           // of the last request
+	served    bool                     // while a link sent its client to this cluster
 	entered   bool                     // the link of its bootstrap address knows the client
 	returning returningProducer
 	sighted   map[kmsg.Key]time.Time

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/clients"
 )
 
-// This file has the part of JoinGroup and SyncGroup for members that a link is about to send to its other cluster.
+// This file has the part of the group APIs for members that a link is about to send to its other cluster.
 
 const (
 	// joinHoldMax limits how long such a member waits for one response. Sarama reads for 30 s, and gives up after a few errors.
@@ -58,6 +58,9 @@ func (c *call) holdJoin(ctx context.Context, rq *kmsg.JoinGroupRequest) *kmsg.Jo
 	if resp := c.Groups.ReleaseClassic(ctx, rq); resp != nil {
 		return resp
 	}
+	if c.dropsCoordinator() {
+		return joinElsewhere(rq)
+	}
 	ctx, cancel := c.untilCourse(ctx, func(now clients.Course) bool { return !now.Leaving })
 	defer cancel()
 	defer c.waiting()()
@@ -67,6 +70,19 @@ func (c *call) holdJoin(ctx context.Context, rq *kmsg.JoinGroupRequest) *kmsg.Jo
 	case <-time.After(min(patience/2, joinHoldMax)):
 	}
 	return joinElsewhere(rq)
+}
+
+// dropsCoordinator reports whether a member waits for the switch without a coordinator. librdkafka keeps the address of its coordinator for as
+// long as the broker ID stays the same, unless a commit or a search fails. A member without partitions commits nothing.
+func (c *call) dropsCoordinator() bool { return c.course.Leaving && c.from.Librdkafka }
+
+// holdConsumer answers a member of the consumer protocol that wants to join during a switch.
+func (c *call) holdConsumer(ctx context.Context) *kmsg.ConsumerGroupHeartbeatResponse {
+	if c.dropsCoordinator() {
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: int16(kafka.NotCoordinator)}
+	}
+	c.pause(ctx, dismissedPause)
+	return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: int16(kafka.CoordinatorLoadInProgress)}
 }
 
 func joinElsewhere(rq *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {

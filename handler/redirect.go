@@ -99,6 +99,7 @@ func (c *call) findCourse() {
 func (c *call) handle(ctx context.Context, row *api, rq kmsg.Request) (kmsg.Response, error) {
 	c.findCourse()
 	if !c.away {
+		c.conn.served = c.conn.served || !c.course.Link.IsZero()
 		return row.handle(ctx, c, rq)
 	}
 	switch rq := rq.(type) {
@@ -187,6 +188,9 @@ func (c *call) remoteMetadata(ctx context.Context, rq *kmsg.MetadataRequest) (km
 		}
 		c.hideLowerEpochs(&t)
 		resp.Topics = append(resp.Topics, t)
+	}
+	if c.conn.served && c.course.OneWay && c.software().DropsUnlistedBrokers() {
+		clients.AsSignpost(resp) // for the members that have missed the switch; see dropsCoordinator
 	}
 	return resp, nil
 }

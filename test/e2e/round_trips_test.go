@@ -44,9 +44,7 @@ type trips struct {
 // travelers leaves out the transactional producers that the plan of a failback names.
 func travelers(kinds []appKind) []appKind {
 	for i, kind := range kinds {
-		if kind.name != "librdkafka" {
-			kinds[i].roles = slices.DeleteFunc(slices.Clone(kind.roles), func(role string) bool { return role == roleTransactions })
-		}
+		kinds[i].roles = slices.DeleteFunc(slices.Clone(kind.roles), func(role string) bool { return role == roleTransactions })
 	}
 	return kinds
 }
@@ -180,8 +178,8 @@ func (r *trips) checkLedgers() {
 	}
 	for _, a := range r.apps {
 		for _, role := range a.roles {
-			if role == roleProducer || role == roleTransactions {
-				r.checkAcknowledged(a, role)
+			if role == roleProducer {
+				r.checkAcknowledged(a)
 				continue
 			}
 			eventually.Within(r.t, time.Minute, a.name+", "+role+": has read each mirrored record", func() (bool, any) {
@@ -200,9 +198,9 @@ func (r *trips) checkLedgers() {
 }
 
 // checkAcknowledged allows one kind of duplicate: Kafka has stored a batch, and died before it was mirrored or acknowledged.
-func (r *trips) checkAcknowledged(a *runningApp, role string) {
-	topic := a.name + map[string]string{roleProducer: "-out", roleTransactions: "-txn"}[role]
-	acknowledged := a.doneBy(role)
+func (r *trips) checkAcknowledged(a *runningApp) {
+	topic := a.name + "-out"
+	acknowledged := a.doneBy(roleProducer)
 	eventually.Within(r.t, time.Minute, "Kafka has each acknowledged record of "+topic, func() (bool, any) {
 		lacking := maps.Clone(acknowledged)
 		for p := range int32(2) {

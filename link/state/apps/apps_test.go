@@ -52,7 +52,7 @@ func TestPlanReturn(t *testing.T) {
 		wrote("direct", 0, now),
 		guest("java", "", Software{"apache-kafka-java", "2.4.0"}),
 		guest("java", "pay", Software{"apache-kafka-java", "4.1.0"}),
-		guest("node", "ship", Software{"confluent-kafka-javascript", "2.1.0-librdkafka-2.11.1"}),
+		guest("node", "", Software{"confluent-kafka-javascript", "2.1.0-librdkafka-2.11.1"}),
 		guest("old", "", Software{"confluent-kafka-python", "2.3.0-rdkafka-2.3.0"}),
 		guest("older", "", Software{"librdkafka", "2.0.2"}),
 	}})

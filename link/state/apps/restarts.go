@@ -14,7 +14,7 @@ type Return struct {
 	Following int
 	// Groups and Producers have connected to this cluster directly, so nothing sends them to the source.
 	Groups, Producers []string
-	// Transactional producers have an ID that the source does not know. librdkafka and Kafka Streams recover from that.
+	// Transactional producers have an ID that the source does not know. Only Kafka Streams recovers from that.
 	Transactional []string
 	// Outdated clients have a library that ignores the leaders of the source.
 	Outdated []string
@@ -39,7 +39,7 @@ func PlanReturn(f Facts) (r Return) {
 		case !s.Writes:
 		case !follows:
 			r.Producers = append(r.Producers, s.name()+" at "+s.Host)
-		case s.TransactionalID != "" && !s.Software.IsLibrdkafka():
+		case s.TransactionalID != "":
 			r.Transactional = append(r.Transactional, s.TransactionalID)
 		default:
 			following = append(following, s.name()+" at "+s.Host)

@@ -45,6 +45,9 @@ func (s Software) KeepsLeaderEpoch() bool {
 	return version >= 201 && version < 208
 }
 
+// DropsUnlistedBrokers reports whether a client forgets its coordinator when the metadata lack that broker.
+func (s Software) DropsUnlistedBrokers() bool { return s.librdkafka() >= 210 }
+
 // MustForgetEarly reports whether a consumer must forget its leader epochs before it is redirected. librdkafka can learn the other cluster's
 // address from FindCoordinator, and then never reads the metadata of this one again.
 func (s Software) MustForgetEarly() bool { return s.librdkafka() >= 208 }

@@ -42,13 +42,21 @@ func (s Signpost) ClientMetadata(ctx context.Context, topics []string) (*kmsg.Me
 		return nil, err
 	}
 	resp.Brokers = s.brokers()
+	AsSignpost(resp)
+	return resp, nil
+}
+
+// AsSignpost removes the leaders from a response, and gives its brokers IDs that no cluster has.
+func AsSignpost(resp *kmsg.MetadataResponse) {
+	for i := range resp.Brokers {
+		resp.Brokers[i].NodeID = signpostID + int32(i)
+	}
 	resp.ControllerID = -1
 	for _, t := range resp.Topics {
 		for i, p := range t.Partitions {
 			t.Partitions[i] = kmsg.MetadataResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(kafka.LeaderNotAvailable), Leader: -1, LeaderEpoch: -1}
 		}
 	}
-	return resp, nil
 }
 
 // Coordinator names any of the servers. If that is not the coordinator, the client asks again.
