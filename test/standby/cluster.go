@@ -23,6 +23,7 @@ type cluster struct {
 	owner        user
 	logins, open string // the addresses of its listeners. open can be empty
 	process      *servers.Process
+	stop         func() // of a Kafka
 	sessions     map[user]*session
 }
 

@@ -29,7 +29,7 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 	h.run("link", "create", "prod", "--source-bootstrap-server", k.logins, "--protect", "--config",
 		properties(t, map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": plainLogin, "sasl.jaas.config": jaas(s.link)}))
 	left := (&operator{scenario: s, source: k, standby: h, zooKeeper: l.zooKeeper != ""}).follow()
-	k.process.Kill()
+	k.stop()
 	h.run("link", "failover", "prod", "--yes", "--accept-loss")
 
 	for _, u := range users {

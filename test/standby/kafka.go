@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,13 +26,14 @@ const patience = 3 * time.Minute
 // Lab starts Kafkas of one version, one after the other. They share what costs the start of a JVM.
 type Lab struct {
 	binary, libs string
+	jvm          jvm
 	zooKeeper    string // its address, or "" for KRaft
 	formatted    string // a data directory for KRaft, once it exists
 }
 
 // NewLab takes the path of hawser, and the directory with Kafka's jars.
 func NewLab(t *testing.T, binary, libs string, withZooKeeper bool) *Lab {
-	l := &Lab{binary: binary, libs: libs, formatted: filepath.Join(t.TempDir(), "formatted")}
+	l := &Lab{binary: binary, libs: libs, jvm: startJVM(t, libs), formatted: filepath.Join(t.TempDir(), "formatted")}
 	if withZooKeeper {
 		l.zooKeeper = freeAddress(t)
 		host, port, _ := strings.Cut(l.zooKeeper, ":")
@@ -39,11 +41,6 @@ func NewLab(t *testing.T, binary, libs string, withZooKeeper bool) *Lab {
 			"clientPortAddress": host, "clientPort": port, "admin.enableServer": "false", "forceSync": "no"})))
 	}
 	return l
-}
-
-func java(libs string, args ...string) *exec.Cmd {
-	return exec.Command("java", append([]string{"-Xmx384m", "-Xms128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-cp", filepath.Join(libs, "*")}, args...)...)
 }
 
 func must(t *testing.T, err error) {
@@ -102,7 +99,7 @@ func (l *Lab) startKafka(t *testing.T, k *cluster, set map[string]string) {
 	k.dir = filepath.Join(t.TempDir(), "data")
 	maps.Copy(set, map[string]string{"log.dirs": k.dir, "log.cleaner.dedupe.buffer.size": "4000000", "transaction.state.log.min.isr": "1",
 		"offsets.topic.replication.factor": "1", "offsets.topic.num.partitions": "1", "transaction.state.log.replication.factor": "1",
-		"transaction.state.log.num.partitions": "1", "advertised.listeners": set["listeners"]})
+		"transaction.state.log.num.partitions": "1", "controlled.shutdown.enable": "false", "advertised.listeners": set["listeners"]})
 	if l.zooKeeper != "" {
 		maps.Copy(set, map[string]string{"broker.id": "1", "zookeeper.connect": l.zooKeeper + "/" + servers.KafkaClusterID(),
 			"zookeeper.connection.timeout.ms": "120000"})
@@ -115,7 +112,11 @@ func (l *Lab) startKafka(t *testing.T, k *cluster, set map[string]string) {
 		l.format(t, maps.Clone(set))
 		must(t, os.CopyFS(k.dir, os.DirFS(l.formatted)))
 	}
-	k.process = start(t, java(l.libs, "kafka.Kafka", properties(t, set)))
+	l.jvm.do(t, properties(t, set))
+	var once sync.Once
+	k.process = l.jvm.process
+	k.stop = func() { once.Do(func() { l.jvm.do(t, "stop") }) }
+	t.Cleanup(k.stop)
 	k.awaitLogin(k.owner)
 }
 

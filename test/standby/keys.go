@@ -1,23 +1,15 @@
 package standby
 
 import (
-	_ "embed"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/config"
 )
 
-//go:embed testdata/Keys.java
-var keysProgram []byte
-
 // CheckKeys fails if the jars of a Kafka have a broker config without a treatment, or a topic config that hawser refuses.
 func CheckKeys(t *testing.T, libs string) {
-	program := filepath.Join(t.TempDir(), "Keys.java")
-	must(t, os.WriteFile(program, keysProgram, 0o600))
-	out, err := java(libs, program).Output()
+	out, err := java(libs, program(t, "Keys.java")).Output()
 	must(t, err)
 	count := map[string]int{}
 	for line := range strings.Lines(string(out)) {
