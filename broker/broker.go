@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -409,7 +410,7 @@ func (b *Broker) groupConfig(v config.Values) group.Config {
 		SessionMax:       v.Millis("group.max.session.timeout.ms"),
 		InitialDelay:     v.Millis("group.initial.rebalance.delay.ms"),
 		MaxSize:          int(v.Int("group.max.size")),
-		OffsetsRetention: time.Duration(v.Int("offsets.retention.minutes")) * time.Minute,
+		OffsetsRetention: min(time.Duration(v.Int("offsets.retention.minutes")), math.MaxInt64/time.Minute) * time.Minute,
 		MetadataMaxBytes: int(v.Int("offset.metadata.max.bytes")),
 		ConsumerMaxSize:  int(v.Int("group.consumer.max.size")),
 		ShareMaxSize:     int(v.Int("group.share.max.size")),

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"strconv"
@@ -32,7 +33,7 @@ func kafkaSettings(v config.Values) handler.Settings {
 		FetchSessions:     orNone(v.Int("max.incremental.fetch.session.cache.slots")),
 		MetadataPage:      int32(v.Int("max.request.partition.size.limit")),
 		NumPartitions:     int32(v.Int("num.partitions")),
-		ReplicationFactor: int16(v.Int("default.replication.factor")),
+		ReplicationFactor: cmp.Or(int16(v.Int("default.replication.factor")), 1),
 		AutoCreateTopics:  v.Bool("auto.create.topics.enable"),
 		NoDeleteTopics:    !v.Bool("delete.topic.enable"),
 	}

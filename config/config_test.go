@@ -109,7 +109,8 @@ func TestUnusedKeysSayThatTheyHaveNoEffect(t *testing.T) {
 	for _, k := range config.Link.Keys() {
 		// The code reads the configs for connections to this cluster and to registries without their prefixes. TokenVendor reads the handlers.
 		name := strings.NewReplacer("schema.sync.source.", "", "schema.sync.target.", "").Replace(strings.TrimPrefix(k.Name, "local."))
-		if !k.Idle && !read(k.Name) && !read(name) && !strings.HasSuffix(name, ".handler.class") {
+		byConstant := k.Name == config.BacklogLimit || k.Name == config.LoginPrincipal
+		if !k.Idle && !byConstant && !read(k.Name) && !read(name) && !strings.HasSuffix(name, ".handler.class") {
 			t.Errorf("no code reads the link config %s", k.Name)
 		}
 	}

@@ -136,6 +136,55 @@ func TestLinkCheck_IsNotReadyForWhatItCannotSee(t *testing.T) {
 	h.says(1, "link check east", "ERROR NO_CREDENTIALS: User:idle", "hawser user import")
 }
 
+func TestLinkCheck_TriesTheAdminLogin(t *testing.T) {
+	t.Parallel()
+	args, logins := securedArgs(t)
+	a, h := StartHawser(t, args...), StartHawser(t)
+	source := Client(t, a.Kafka)
+	allowOn(t, source, kadm.NewACLs().Clusters(), "fencer", kadm.OpAll)
+	h.CreateLink("east", a.Kafka, nil)
+	store := func(password string) {
+		words := []string{"link", "update", "east", "--admin-config", "bootstrap.servers=" + logins}
+		for name, value := range loginConfigs("SCRAM-SHA-512", "fencer", password) {
+			words = append(words, "--admin-config", name+"="+value)
+		}
+		if out, code := h.CLI(words...); code != 0 {
+			t.Fatal(out)
+		}
+		if out, _ := h.CLI("link", "check", "east"); strings.Contains(out, "ADMIN_LOGIN_FAILS") {
+			t.Fatal(out)
+		}
+	}
+	scramUser(t, kadm.NewClient(source), "fencer", "first-secret")
+	store("first-secret")
+	scramUser(t, kadm.NewClient(source), "fencer", "second-secret")
+	h.waitSays("link check east", "ERROR ADMIN_LOGIN_FAILS")
+	store("second-secret")
+}
+
+// A limit that the source raises later is followed, and a mistake is not. All of it stays after a migration.
+func TestLinkCheck_FollowsWiderLimitsOfTheSource(t *testing.T) {
+	t.Parallel()
+	a, h := StartHawser(t, "--set", "num.partitions=6", "--set", "message.max.bytes=5000"), StartHawser(t)
+	h.CreateLink("east", a.Kafka, nil)
+	for _, flag := range []string{" --dry-run", ""} {
+		h.says(0, "link update east --protect"+flag, "message.max.bytes=5000, num.partitions=6")
+	}
+	_, err := kadm.NewClient(Client(t, a.Kafka)).AlterBrokerConfigs(testContext(t),
+		[]kadm.AlterConfig{{Name: "message.max.bytes", Value: new("3000000")}, {Name: "log.retention.ms", Value: new("1")}})
+	fatal(t, err)
+	h.waitSays("link check east", "WARNING CONFIG_DIFFERS: log.retention.ms")
+	h.Must("DELETE", h.path("/links/east?force=true"), nil)
+	client := Client(t, h.Kafka, kgo.ProducerBatchMaxBytes(3e6), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	made, err := kadm.NewClient(client).CreateTopic(testContext(t), -1, -1, nil, "new")
+	fatal(t, err)
+	sameText(t, "604800000", *made.Configs["retention.ms"].Value)
+	for p := range int32(6) {
+		produce(t, client, &kgo.Record{Topic: "new", Partition: p, Value: make([]byte, 2e6)})
+	}
+}
+
 // refusing returns an address at which a Kafka seems to be down.
 func refusing(t *testing.T, k *Kafka) string {
 	proxy := NewProxy(t, k.Logins())

@@ -68,7 +68,7 @@ func (f *findings) authorizer(here Here, there There) {
 		f.add(Warning, codeConfigHidden, keyUnlisted, "compare it with the config of the source, and acknowledge this",
 			"The source does not show its value of %s. It is %s here.", keyUnlisted, ours)
 	case described[keyUnlisted].Hidden:
-		f.add(here.severe(true), codeConfigHidden, keyUnlisted, addLine+line(keyUnlisted, "VALUE_OF_THE_SOURCE"),
+		f.add(here.severe(true), codeConfigHidden, keyUnlisted, addLine+line(keyUnlisted, "VALUE")+", with the value of the source",
 			"The source sets %s, but hides its value. If it is true, as on Amazon MSK, applications without ACLs would be denied here.", keyUnlisted)
 	}
 	foreign := !slices.Contains(aclAuthorizers, described[keyAuthorizer].Value)

@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,18 +45,15 @@ func readBrokers(ctx context.Context, src Source, here Here, there *There) error
 	}
 	b := &there.Brokers
 	b.Count = len(probe.Brokers)
-	if b.OldFormats, err = src.ServesOldFormats(ctx); err != nil {
-		return err
-	}
-	if b.ForeignTopicConfigs, err = readForeignConfigs(ctx, src, there.Topics); err != nil {
-		return err
-	}
+	var formatsErr, topicsErr error
+	b.OldFormats, formatsErr = src.ServesOldFormats(ctx)
+	b.ForeignTopicConfigs, topicsErr = readForeignConfigs(ctx, src, there.Topics)
 	b.Configs, err = src.BrokerConfigs(ctx, probe.Brokers)
 	b.AllowsUnlisted = readUnlisted(ctx, src, here, *there)
 	if err == nil {
 		there.Unsupported, err = src.Unsupported(ctx, b.Configs)
 	}
-	return err
+	return cmp.Or(err, formatsErr, topicsErr)
 }
 
 func readForeignConfigs(ctx context.Context, src Source, topics []string) ([]string, error) {
@@ -67,7 +65,7 @@ func readForeignConfigs(ctx context.Context, src Source, topics []string) ([]str
 	foreign := map[string]bool{}
 	for _, topic := range found {
 		for name := range topic.Values {
-			if _, known := config.Topic.Key(name); !known {
+			if _, known := config.Topic.Key(name); !known && !strings.HasPrefix(name, "hawser.") { // a hawser describes its mirror topics so
 				foreign[name] = true
 			}
 		}

@@ -67,6 +67,7 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 			plant: func(h *Here, _ *There) {
 				h.Listeners = append(h.Listeners, Listener{Listener: plan.Listener{Name: "TLS", Protocol: "SSL", Certificate: true}})
 			}},
+		{theirs: "controller.listener.names= inter.broker.listener.name=C", ours: "hawser.http.authentication=none", want: "W:LOGIN_NOT_REQUIRED:HTTP"},
 		{want: "W:NOT_CHECKED:broker configs", plant: func(_ *Here, s *There) { delete(s.Brokers.Configs, keyAuthorizer) }},
 		{want: "W:QUOTAS_SHRINK:", fix: "quota.sync.factor=3", plant: func(h *Here, _ *There) { h.QuotaFactor = 1 }},
 		{want: "E:ADMIN_LOGIN_FAILS:", plant: func(h *Here, s *There) {

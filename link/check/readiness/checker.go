@@ -122,6 +122,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 	}
 	there.Traffic = c.busiest.with(here)
 	c.mu.Lock()
+	if there.Brokers.Configs == nil && c.there.Brokers.Configs != nil { // a failed request must not end the errors about them
+		there.Brokers = c.there.Brokers
+	}
 	c.there, c.read = there, here.Now
 	c.mu.Unlock()
 	report := c.compare(here, nil)

@@ -48,7 +48,9 @@ func (f *findings) sourceListeners(here Here, there There) {
 		return
 	}
 	values := here.Configs().Values()
-	if !loginsOf(theirs).open {
+	// A listener that was set aside for brokers usually has its own network. Without that name, clients share it.
+	setAside := there.Brokers.Configs["inter.broker.listener.name"].Value != "" && hasLogin(here.Login.Listener)
+	if !slices.ContainsFunc(theirs, func(l Listener) bool { return !hasLogin(l.Listener) && !(l.ForBrokers && setAside) }) {
 		f.withoutLogin(here, there, values)
 	}
 	plain := false
@@ -59,7 +61,7 @@ func (f *findings) sourceListeners(here Here, there There) {
 		}
 		f.missingListener(here, l, alike)
 		if len(alike) > 0 {
-			f.loginConfigs(here, there, values, l, alike)
+			f.addNew(loginConfigs(here, there, values, l, alike))
 			plain = plain || slices.Contains(l.Mechanisms, "PLAIN")
 		}
 	}
@@ -83,7 +85,7 @@ func (f *findings) withoutLogin(here Here, there There, values config.Values) {
 	if here.Authorizer {
 		getsAccess = here.AllowsUnlisted || here.AnonymousIsSuper || allowsNameless(there.ACLs)
 	}
-	const code, text = "LOGIN_NOT_REQUIRED", "All listeners of the source require a login. Here, clients get in without one, as User:ANONYMOUS."
+	const code, text = "LOGIN_NOT_REQUIRED", "Clients of the source must log in. Here, they get in without a login, as User:ANONYMOUS."
 	for _, l := range here.Listeners {
 		if !hasLogin(l.Listener) {
 			f.add(here.severe(getsAccess), code, l.Name, "remove the listener, or require a login on it: see docs/security.md", text)
@@ -107,16 +109,24 @@ func (f *findings) missingListener(here Here, l Listener, alike []Listener) {
 	}
 }
 
-func (f *findings) loginConfigs(here Here, there There, values config.Values, l Listener, alike []Listener) {
+// addNew leaves out what another listener of the source has caused already.
+func (f *findings) addNew(more findings) {
+	for _, one := range more {
+		if !slices.Contains(*f, one) {
+			*f = append(*f, one)
+		}
+	}
+}
+
+func loginConfigs(here Here, there There, values config.Values, l Listener, alike []Listener) (f findings) {
 	setAs := "listener.name." + strings.ToLower(alike[0].Name) + "."
 	if l.Certificate && !slices.ContainsFunc(alike, func(own Listener) bool { return own.Certificate }) {
 		const name = "ssl.client.auth"
 		f.configDiffers(Warning, name, setAs+name, values.ListenerText(alike[0].Name, "", name), config.Shown{Value: "required"})
 	}
 	for _, c := range config.KafkaConfigs(config.CompareIdentity, config.CompareLogin) {
-		reported := slices.ContainsFunc(*f, func(one Finding) bool { return one.Subject == c.Name })
 		own := slices.DeleteFunc(slices.Clone(alike), func(own Listener) bool { return !concerns(c.Name, own) })
-		if reported || !concerns(c.Name, l) || len(own) == 0 {
+		if !concerns(c.Name, l) || len(own) == 0 {
 			continue
 		}
 		mechanism := ""
@@ -135,6 +145,7 @@ func (f *findings) loginConfigs(here Here, there There, values config.Values, l 
 				values.ListenerText(own[0].Name, mechanism, c.Name), theirs)
 		}
 	}
+	return f
 }
 
 // concerns reports whether a config has an effect on a listener.
