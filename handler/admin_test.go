@@ -129,8 +129,8 @@ func TestCreateTopicsResult(t *testing.T) {
 	if made.ErrorCode != 0 || made.NumPartitions != 3 || made.ReplicationFactor != 1 || kafka.TopicID(made.TopicID) != (worldTopics{w}).ByName("t").ID {
 		t.Fatalf("%+v", made)
 	}
-	if len(made.Configs) != len(config.Topic.Keys())-1 {
-		t.Fatalf("%d configs of %d", len(made.Configs), len(config.Topic.Keys())-1)
+	if len(made.Configs) != len(config.Topic.Keys())-shownIfSet {
+		t.Fatalf("%d configs of %d", len(made.Configs), len(config.Topic.Keys())-shownIfSet)
 	}
 	for _, row := range made.Configs {
 		want := int8(kmsg.ConfigSourceDefaultConfig)
@@ -246,8 +246,8 @@ func TestDescribeConfigs(t *testing.T) {
 	if inherited.Source != kmsg.ConfigSourceDynamicDefaultBrokerConfig || *inherited.Value != "2000000" || len(inherited.ConfigSynonyms) != 2 {
 		t.Errorf("%+v", inherited)
 	}
-	if all := describe(c, topicKind, "t"); len(all.Configs) != len(config.Topic.Keys())-1 { // all but the internal one
-		t.Errorf("%d configs of %d", len(all.Configs), len(config.Topic.Keys())-1)
+	if all := describe(c, topicKind, "t"); len(all.Configs) != len(config.Topic.Keys())-shownIfSet {
+		t.Errorf("%d configs of %d", len(all.Configs), len(config.Topic.Keys())-shownIfSet)
 	}
 	for _, name := range []string{"num.partitions", "default.replication.factor"} {
 		only(t, describe(c, brokerKind, "1", name))
@@ -497,3 +497,6 @@ func TestDynamicConfigsOfAListener(t *testing.T) {
 		t.Errorf("the default of all brokers: %+v", got)
 	}
 }
+
+// shownIfSet counts internal.segment.bytes and the topic configs that Kafka 4 has removed.
+const shownIfSet = 4

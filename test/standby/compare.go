@@ -32,9 +32,15 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 	k.stop()
 	h.run("link", "failover", "prod", "--yes", "--accept-loss")
 
+	named := func(code string, subjects ...string) bool {
+		return slices.ContainsFunc(left, func(f api.Finding) bool { return f.Code == code && slices.Contains(subjects, f.Subject) })
+	}
 	for _, u := range users {
-		if u.name == s.superUser && slices.ContainsFunc(left, func(f api.Finding) bool { return f.Subject == "super.users" }) {
+		if u.name == s.superUser && named("CONFIG_HIDDEN", "super.users") {
 			continue
+		}
+		if u != admin && want[u]["delete a topic"] == allowed && named("DELETES_BY_CLUSTER", "User:"+u.name, "User:*") {
+			delete(want[u], "delete a topic")
 		}
 		compare(t, u, want[u], h.as(u).operate(false))
 		for name, got := range h.overHTTP(u) {

@@ -85,6 +85,38 @@ func (f *findings) authorizer(here Here, there There) {
 		}
 	}
 	f.superUsers(own.Values().Text(keySuperUsers), described[keySuperUsers], closed)
+	if _, isKafka := described["controller.quorum.voters"]; isKafka && described["process.roles"].Value != "" {
+		f.deletesByCluster(here, there)
+	}
+}
+
+// deletesByCluster names who depends on a rule of KRaft: DELETE on the cluster deletes any topic. Hawser asks for the permission on the topic, as
+// Kafka with ZooKeeper does. Otherwise, the users of such a Kafka could delete more here.
+func (f *findings) deletesByCluster(here Here, there There) {
+	lists := func(kind string) bool {
+		return slices.ContainsFunc(there.ACLs, func(a plan.ACL) bool { return a.ResourceType == kind })
+	}
+	byCluster := map[string]bool{"User:*": here.AllowsUnlisted && !lists("CLUSTER") && lists("TOPIC")}
+	byTopics := map[string]bool{}
+	denied := map[string]bool{}
+	for _, a := range there.ACLs {
+		switch {
+		case a.ResourceType == "TOPIC" && a.Permission == "DENY" && slices.Contains([]string{"ALL", "DELETE", "DESCRIBE"}, a.Operation):
+			denied[a.Principal] = true
+		case a.Permission != "ALLOW" || a.Operation != "ALL" && a.Operation != "DELETE":
+		case a.ResourceType == "CLUSTER":
+			byCluster[a.Principal] = true
+		case a.ResourceType == "TOPIC" && a.Resource == "*" && a.Host == "*":
+			byTopics[a.Principal] = true
+		}
+	}
+	for principal, may := range byCluster {
+		isDenied := denied[principal] || denied["User:*"] || principal == "User:*" && len(denied) > 0
+		if may && (!byTopics[principal] || isDenied) {
+			f.add(Warning, "DELETES_BY_CLUSTER", principal, "give it DELETE on the topics that it must delete, and acknowledge this",
+				"On the source, its permissions on the cluster let it delete any topic. Here, it needs DELETE on the topic.")
+		}
+	}
 }
 
 // closedTopics lists the mirror topics that only super users could use.
