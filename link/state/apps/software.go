@@ -48,6 +48,6 @@ func (s Software) KeepsLeaderEpoch() bool {
 // DropsUnlistedBrokers reports whether a client forgets its coordinator when the metadata lack that broker.
 func (s Software) DropsUnlistedBrokers() bool { return s.librdkafka() >= 210 }
 
-// MustForgetEarly reports whether a consumer must forget its leader epochs before it is redirected. librdkafka can learn the other cluster's
-// address from FindCoordinator, and then never reads the metadata of this one again.
-func (s Software) MustForgetEarly() bool { return s.librdkafka() >= 208 }
+// MustForgetEarly reports whether a consumer must forget its leader epochs before it is redirected. librdkafka and Sarama can learn the
+// other cluster's address from FindCoordinator, and then never read the metadata of this one again.
+func (s Software) MustForgetEarly() bool { return s.librdkafka() >= 208 || s.Name == "sarama" }
