@@ -296,6 +296,7 @@ func (w *producing) confirm(ctx context.Context, t *meta.Topic, number int32) fu
 	}
 	return func(id kafka.ProducerID, epoch int16) error {
 		tp := kafka.TopicPartition{Topic: t.Name, Partition: number}
+		w.ensureTransactionLog(ctx, *w.rq.TransactionID)
 		return w.abortableFrom(11, w.Transactions.Confirm(ctx, *w.rq.TransactionID, tp, id, epoch, mode))
 	}
 }

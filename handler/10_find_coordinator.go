@@ -78,6 +78,14 @@ func (c *call) coordinatorNode(ctx context.Context, kind int8, key string) (node
 	return node{}, kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator of '%s' is moving to another broker.", key)
 }
 
+// ensureTransactionLog creates the topic of the transaction coordinators, which a cluster does when a producer looks for one. A running producer
+// that has followed a failover only writes, and would get a retriable error forever.
+func (c *call) ensureTransactionLog(ctx context.Context, transactionalID string) {
+	if c.Cluster != nil && c.Clients != nil && c.Topics.ByName(kafka.TransactionStateTopic) == nil && c.Clients.Linked() {
+		_, _ = c.Coordinators.Transaction(ctx, transactionalID) // the producer tries again
+	}
+}
+
 func (c *call) coordinates(kind int8, key string) error {
 	switch kind {
 	case coordinatorGroup:

@@ -48,6 +48,7 @@ func txnOffsetCommit(ctx context.Context, c *call, rq *kmsg.TxnOffsetCommitReque
 		}
 	}
 	if len(forward.Topics) > 0 {
+		c.ensureTransactionLog(ctx, rq.TransactionalID)
 		for _, topic := range c.Transactions.TxnOffsetCommit(ctx, c.from, &forward).Topics {
 			for _, p := range topic.Partitions {
 				answered := c.abortableOffsets(kafka.ErrorCode(p.ErrorCode))
