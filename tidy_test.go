@@ -38,7 +38,7 @@ var layers = [][]string{
 	{"link/remote/fetcher"},
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
 	{"link/local", "link/remote/errcode", "link/state/switching", "link/remote/settings"},
-	{"link/local/leaders", "link/switchover/explain", "link/remote/logins"},
+	{"link/local/leaders", "link/switchover/undo", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
 	{"link/recovery/rescue", "link/recovery/guard", "link/switchover/outage"},
 	{"link/switchover/writer", "link/switchover/fence", "link/switchover/carry"},

@@ -23,6 +23,8 @@ type Hooks struct {
 	Serve func(ctx context.Context, opts ServeOptions) error
 	// Agent opens the connections of a link until ctx ends.
 	Agent func(ctx context.Context, opts AgentOptions) error
+	// Release makes the source of a link live without a broker.
+	Release func(ctx context.Context, opts ReleaseOptions) error
 	// Demo runs two brokers with a link between them.
 	Demo func(ctx context.Context, opts DemoOptions) error
 	// Rehearse runs a clone until ctx ends. It returns the signed report, if there is one, also beside an error.

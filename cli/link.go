@@ -17,7 +17,7 @@ import (
 
 func (a *app) link() *cobra.Command {
 	return a.group("link", "Manage cluster links",
-		a.linkCreate(), a.linkStatus(), a.linkFailover(), a.linkFailback(), a.linkReport(),
+		a.linkCreate(), a.linkStatus(), a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport(),
 		a.linkList(), a.linkDescribe(), a.linkCheck(), a.linkSwitch(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
 		a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync(), a.linkFollow(),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),

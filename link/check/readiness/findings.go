@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -151,6 +152,7 @@ type There struct {
 	Unsupported  source.Unsupported
 	Brokers      Brokers
 	Certificates map[string]*x509.Certificate // of the servers behind the bootstrap address
+	Undos        []undo.Undo                  // of failbacks that have not ended
 	AdminProblem string                       // why the stored admin credentials do not work
 }
 
@@ -205,6 +207,7 @@ func find(here Here, there There) (f findings) {
 	f.quotaTotals(here, there)
 	f.bootstrapCertificates(here, there)
 	f.adminLogin(here, there)
+	f.leftLocked(here, there)
 	f.topics(here, there)
 	f.groups(here, there)
 	f.shareGroups(here, there)

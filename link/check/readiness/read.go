@@ -60,6 +60,7 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 			there.Unread[part] = fmt.Sprintf("The %s of the source cannot be read: %v", part, err)
 		}
 	}
+	note("locks", readUndos(ctx, src, topics, &there))
 	note(partGroups, readGroups(ctx, src, &there))
 	note("group configs", readGroupConfigs(ctx, src, here, &there))
 	there.ACLs, err = src.ACLs(ctx)

@@ -146,6 +146,8 @@ type Observed struct {
 	ChangedUsers  []string          // have other passwords since the failover
 	Registry      Registry
 	Damage        []loss.Finding
+	Standby       plan.Standby
+	Outlook       plan.Outlook // zero if unknown
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
 	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.

@@ -155,6 +155,7 @@ func (f *failback) planTopics() {
 	if *fill.Span >= time.Second {
 		f.Lines.add(fill)
 	}
+	f.risk(api.RiskLoss, line(PurgesThere, func(a Assessment) bool { return a.Purges }, nil))
 	line(Cleans, func(a Assessment) bool { return a.Fillers }, nil)
 	f.planGroups(begun)
 	if f.options.NoLock {

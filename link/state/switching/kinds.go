@@ -240,7 +240,6 @@ const (
 	NotLocked
 	Stranded
 	CompactionResumed
-	AccessNotReturned
 	UsersChanged
 	SchemasPending
 	SchemaSyncFails
@@ -274,6 +273,21 @@ const (
 	KeepsLost
 	KeepsACLs
 	RestoresACLs
+
+	// A source that stands by.
+
+	PurgesThere
+	IsReleased
+	WasReleased
+	TakesOverAgain
+	WasUnlocked
+	StandbyAge
+	StandbyBehind
+	NoUndo
+	KeysNotRepaired
+	UnmirroredExpire
+	FailbackTakes
+	FailbackTooSlow
 
 	// Kinds follows the last kind.
 	Kinds

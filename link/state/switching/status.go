@@ -59,6 +59,10 @@ func Judge(s State, w Wait, f *Facts) Status {
 		HasReport: s.Record.Report != nil, RPOMs: millis(f.rpo(j.topics)), TopicsHere: j.count(Topic.isHere), TopicsOnSource: j.count(onSource)}
 	returning := j.count(func(t Topic) bool { return j.copied(t) && !f.Seen[t.Name].Stage.Ended() }) > 0
 	switch {
+	case s.released() && j.TopicsHere > 0:
+		j.judgeReleased()
+	case s.Step.Returns() && f.Standby.Unlocked:
+		j.judgeUnlocked()
 	case s.Step.Fences():
 		j.failingOver()
 	case s.Step == plan.StepRestoring || s.Step == plan.StepReversing:
@@ -189,6 +193,7 @@ func (j *judging) failedOver() {
 	j.is(api.FailedOver, api.LiveHere, IsFailedOver, topics)
 	j.held()
 	j.oldSource()
+	j.outlook()
 	j.missing()
 	j.Warnings.about(StillMirrored, those(names(j.link.LeftOut, every), func(name string) bool { return has(j.link.terms().Leave, name) }))
 	j.problems(&j.Errors, every)
@@ -248,13 +253,13 @@ func (j *judging) copying() {
 	ready := j.count(func(t Topic) bool { return j.Seen[t.Name].KeepsUp && j.Seen[t.Name].Problem == "" })
 	allReady := ready > 0 && ready == j.count(j.copied) && ready >= j.TopicsHere
 	j.is(api.Returning, api.LiveHere, IsCopying, ready)
-	if allReady && !finish && j.wait.Kind == None && !j.sourceIsDown() {
+	if allReady && !finish && j.wait.Kind == None && !j.sourceIsDown() && j.standsBy() {
 		j.Switching = false
 		j.is(api.Prepared, api.LiveHere, IsPrepared, ready)
 		if options != nil && options.NoLock {
 			j.Warnings.say(NotLocked)
 		}
-		j.Warnings.say(AccessNotReturned)
+		j.describeStandby()
 		j.Warnings.about(UsersChanged, j.ChangedUsers)
 	}
 	switch {

@@ -51,6 +51,8 @@ func Step(s State, m Memory, f *Facts) Move {
 	d.Memory.Wait = Wait{Step: s.Step}
 	if s.restoreWaits() && s.Step != plan.StepStopping {
 		d.stuck(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits})
+	} else if s.released() && s.Step.Returns() {
+		d.giveUpReleased()
 	} else {
 		rowOf(s.Step).work(d)
 	}
@@ -119,5 +121,6 @@ func (d *stepping) finish(warnings ...Note) {
 	d.Record.Undone = ""
 	d.Record.Unfenced = ""
 	d.Record.Rebuilt = false
+	d.Record.ReleasedMs = 0
 	d.store(Finished).Warnings = warnings
 }

@@ -39,6 +39,8 @@ type Topic struct {
 	Local *meta.Topic
 	// Compared says how far the target has the records. No group gets a later offset.
 	Compared []meta.PushPart
+	// Earlier has the positions that the target gets instead of the present ones. It may be nil.
+	Earlier *Positions
 	// Translate replaces offsets below that by those of the target, if the push does not keep them.
 	Translate func(context.Context, []meta.PushCommit) error
 }

@@ -132,7 +132,7 @@ func (r Groups) committed(ctx context.Context, t *Topic) (list []meta.PushCommit
 	if t.method() == plan.DiscardWrites || !t.Failback && !set.Wanted() {
 		return nil, nil
 	}
-	all, err := leaders.AwaitCommitted(ctx, r.Broker, t.Local.Name)
+	all, err := r.commitsOn(ctx, t)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if !t.Failback && !set.Filters.Match(name) || plan.ServiceGroup(name) {
 			continue

@@ -37,7 +37,7 @@ func (r Groups) readOwnShares(ctx context.Context, topics []*Topic) (map[*Topic]
 			byName[t.Local.Name] = t
 		}
 	}
-	found, err := leaders.Shares(ctx, r.Broker, slices.Sorted(maps.Keys(byName))...)
+	found, err := r.sharesOn(ctx, byName)
 	all := map[*Topic]map[string][]plan.Share{}
 	for name, list := range found {
 		for _, s := range list {

@@ -134,6 +134,9 @@ func factsOf(img *meta.Image, link *meta.Link) (facts plan.ClientFacts, failingB
 			facts.Moving++
 		}
 	}
+	if stored.Released(img, link.ID) {
+		facts = plan.ClientFacts{Before: facts.Before, Source: facts.Here + facts.Source + facts.Moving}
+	}
 	return facts, failingBack
 }
 

@@ -59,8 +59,7 @@ var statusWords = map[sw.Kind]words{
 		"--link {{.Link}} --dry-run'."},
 	sw.CompactionResumed: {"COMPACTION_RESUMED", "Compaction runs again since {{.Date}}. A failback of compacted topics can take longer, or need " +
 		"--recreate."},
-	sw.AccessNotReturned: {"ACCESS_NOT_RETURNED", "The source gets the ACLs and quotas of the outage only at the switch."},
-	sw.UsersChanged:      {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},
-	sw.SchemasPending:    {"SCHEMAS_PENDING", "{{.Text}} {{.Why}}"},
-	sw.SchemaSyncFails:   {"TASK_IN_ERROR", "SchemaSync: {{.Sentence}}"},
+	sw.UsersChanged:    {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},
+	sw.SchemasPending:  {"SCHEMAS_PENDING", "{{.Text}} {{.Why}}"},
+	sw.SchemaSyncFails: {"TASK_IN_ERROR", "SchemaSync: {{.Sentence}}"},
 }

@@ -76,6 +76,9 @@ func topicOf(img *meta.Image, f *meta.Fence) string {
 
 // Command stores a command, for Step to carry out. login has its chosen credentials.
 func (k *Keeper) Command(ctx context.Context, img *meta.Image, cmd Command, login logins.Login) ([]Info, error) {
+	if !cmd.Lift && stored.Released(img, k.Link) {
+		return nil, refusef("The source was released, so it is live. See 'hawser link status'.")
+	}
 	fences, err := k.selectFences(img, cmd)
 	if err != nil {
 		return nil, err

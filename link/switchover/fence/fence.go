@@ -89,6 +89,9 @@ func mirrors(state mirror.State) bool { return state.Follows() || state == mirro
 
 // lifts reports whether a fence must go: by a command, or because its topic mirrors the source again, which producers must then write to.
 func lifts(img *meta.Image, f *meta.Fence) bool {
+	if stored.Released(img, f.Link) {
+		return true
+	}
 	if rec := img.Mirrors[fenced(img, f)]; rec != nil && rec.Link == f.Link {
 		if state := stored.NewMirror(rec, nil).State; mirrors(state) && state != mirror.PendingStopped && !stored.StepOf(img, f.Link).Fences() {
 			return true

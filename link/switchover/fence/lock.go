@@ -98,3 +98,14 @@ func (k *Keeper) Unlock(ctx context.Context, target Target, pushes []*meta.Push)
 	}
 	return k.RemoveACLs(ctx, target, locks)
 }
+
+// Unlocked reports whether a push has locked its target, and none of those ACLs exists any more.
+func Unlocked(img *meta.Image, rec *meta.Push, exists map[plan.ACL]bool) bool {
+	lock := stored.PlanACLs(rec.Target.Lock)
+	if f := Of(img, rec); f != nil {
+		lock = append(lock, aclsOf(f)...)
+	}
+	lock = slices.DeleteFunc(lock, func(a plan.ACL) bool { return !needs(rec, a) })
+	locked := Locks(rec) && stored.Running(rec) && stored.StageOf(rec) != plan.Locking && len(lock) > 0
+	return locked && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+}

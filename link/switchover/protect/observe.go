@@ -31,7 +31,9 @@ func (r *Runner) observe(_ context.Context, job Job) error {
 	for _, f := range r.Pushes.Fences() {
 		o.FenceProblems[f.SourceTopic] = f.Problem.Text
 	}
+	o.Outlook = r.outlookOf(s)
 	if s.Step.Returns() {
+		o.Standby = r.Pushes.Standby()
 		o.ChangedUsers = slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(s.Image, r.ID))))
 	}
 	if clients.NeedsTransactionLog(s.Image, s.Link) {

@@ -70,6 +70,7 @@ type Runner struct {
 	looking   bool          // the turn belongs to a look, and not to a command
 	checked   chan struct{} // closed when the running check ends; nil if none runs
 	other     otherCluster
+	outlook   outlook
 }
 
 // Init must be called before any other method.

@@ -74,12 +74,15 @@ func (r *Runner) check() <-chan struct{} {
 	return r.checked
 }
 
-// RunChecks makes the checks that a status has asked for, until ctx ends.
+// RunChecks makes the checks that a status has asked for, and predicts the failback of an outage, until ctx ends.
 func (r *Runner) RunChecks(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-time.After(outlookFirst):
+			r.predict(ctx)
+			continue
 		case <-r.checks:
 		}
 		r.Checker.Check(ctx)

@@ -132,7 +132,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	}
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier,
-		Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
+		StoodBy: rec.Whole != nil && a.asked != plan.TranslateOffsets, Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.

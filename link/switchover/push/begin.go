@@ -62,6 +62,9 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		planned = append(planned, candidate{a, outcomes[i]})
 	}
 	rereadInputs(planned)
+	if err := e.chooseStandby(ctx, planned); err != nil {
+		return err
+	}
 	if err := e.designTopics(ctx, target, planned); err != nil {
 		return err
 	}

@@ -35,6 +35,9 @@ func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) er
 		}
 	}
 	jobs, err := r.dropFilled(ctx, target, jobs)
+	if err == nil {
+		err = r.dropPurged(ctx, target, jobs)
+	}
 	if err != nil {
 		return err
 	}
@@ -42,7 +45,11 @@ func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) er
 		return err
 	}
 	img := r.broker.Metadata.Image()
-	return r.advance(ctx, slices.DeleteFunc(jobs, func(j *job) bool { return stored.FrozenFor(img, j.Push) }), plan.Canceled,
+	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return stored.FrozenFor(img, j.Push) })
+	if !r.dropUndo(ctx, target, jobs) {
+		return nil
+	}
+	return r.advance(ctx, jobs, plan.Canceled,
 		func(j *job, rec *meta.Push) {
 			restored(j, rec)
 			if rec.Error != "" {
@@ -55,13 +62,21 @@ func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) er
 func (r *Runner) tidy(ctx context.Context) bool {
 	img := r.broker.Metadata.Image()
 	records, runs := stored.PushesOver(img, r.id), map[kafka.TopicID]bool{}
+	var staged []*job
 	for _, rec := range records {
 		runs[rec.Run] = true
 		if stored.Running(rec) {
 			continue
 		}
-		if err := r.tidyAfter(ctx, img, rec); err != nil && ctx.Err() == nil {
+		if rec.Staging != "" {
+			staged = append(staged, r.jobOf(img, rec))
+		} else if err := r.tidyAfter(ctx, img, rec); err != nil && ctx.Err() == nil {
 			r.show(r.jobOf(img, rec), errcode.Problem(err))
+		}
+	}
+	if err := r.dropStaging(ctx, staged); err != nil && ctx.Err() == nil {
+		for _, j := range staged {
+			r.show(j, errcode.Problem(err))
 		}
 	}
 	r.mu.Lock()
@@ -72,14 +87,6 @@ func (r *Runner) tidy(ctx context.Context) bool {
 }
 
 func (r *Runner) tidyAfter(ctx context.Context, img *meta.Image, rec *meta.Push) error {
-	if rec.Staging != "" {
-		if topic := img.TopicByName(rec.Staging); topic != nil {
-			if err := r.broker.DeleteTopic(ctx, topic.ID); err != nil {
-				return err
-			}
-		}
-		return r.advance(ctx, []*job{r.jobOf(img, rec)}, "", func(_ *job, rec *meta.Push) { rec.Staging, rec.Ranges = "", nil })
-	}
 	if !stored.StageOf(rec).Ended() || !rec.Forget && img.Topics[rec.Topic] != nil {
 		return nil
 	}

@@ -59,15 +59,12 @@ func (a *assessment) sharedOffsets(byTopic map[string][]meta.PushCommit) []meta.
 	return list
 }
 
-// syncGroupsInTime commits the group offsets of pushes and of a prepared link on the target, once in each consumer.offset.sync.ms.
+// syncGroupsInTime commits the group offsets of pushes on the target, once in each consumer.offset.sync.ms.
 func (r *Runner) syncGroupsInTime(ctx context.Context, target source.Target, jobs []*job) {
 	now := r.broker.Now()
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		set := r.link.Settings().Push.Offsets
-		if j.Failback && j.Whole != nil && !j.Finish { // the source is the standby meanwhile
-			set = r.link.Settings().Offsets
-		}
-		return !set.Wanted() || now.Sub(j.live.committedAt) < set.Period || j.stage() != plan.Copying
+		return !set.Wanted() || j.Whole != nil || now.Sub(j.live.committedAt) < set.Period || j.stage() != plan.Copying
 	})
 	if len(jobs) == 0 {
 		return

@@ -27,7 +27,7 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 	if largest := j.Merged().Largest; largest > plan.BatchMax(own) {
 		own = with(maps.Clone(own), plan.MaxMessageBytes, strconv.Itoa(largest))
 	}
-	needed := plan.CopyConfigs(t.Configs, own, j.Target.Created)
+	needed := configsFor(j.Push)(t.Configs, own, j.Target.Created)
 	if step := j.fillStep(); step.Open() && t.Configs != nil {
 		for name, value := range plan.FillConfigs(step, j.lastingConfigs(t)) {
 			needed[name] = value
@@ -77,10 +77,14 @@ func (r *Runner) storeCopyConfigs(ctx context.Context, target source.Target, job
 	if plant.On("configs-changed-before-stored") {
 		defer func() { _ = r.advance(ctx, changed, "", func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }) }()
 	}
-	return changes, r.advance(ctx, changed, "", func(j *job, rec *meta.Push) {
+	err := r.advance(ctx, changed, "", func(j *job, rec *meta.Push) {
 		rec.Target = targets[j]
 		addTemporary(rec, changes[j.Target.Name])
 	})
+	if err == nil && undoOf(changed) != "" {
+		r.storeLocksThere(ctx, target)
+	}
+	return changes, err
 }
 
 func addTemporary(rec *meta.Push, values map[string]*string) {

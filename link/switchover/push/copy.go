@@ -16,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -37,6 +38,7 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	}
 	writing := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.method().Writes() })
 	r.syncShape(ctx, target, writing)
+	r.stageEarly(ctx, writing)
 	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
 	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
@@ -52,6 +54,12 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	}
 	r.mu.Unlock()
 	r.syncGroupsInTime(ctx, target, writing)
+	if slices.ContainsFunc(jobs, func(j *job) bool { return j.Whole != nil }) {
+		r.syncPoint(ctx, target)
+		if r.broker.Now().Sub(r.standby.storedAt) >= undoEvery {
+			r.storeUndo(ctx, target, r.Standby().At)
+		}
+	}
 	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		return j.stage() != plan.Copying || !j.Finish || j.method().Writes() && !slices.Contains(caughtUp, j)
 	})
@@ -102,7 +110,7 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 		r.oldAfter, r.expiresAt = target.ProducerExpiration(ctx)/2, now.Add(time.Minute)
 	}
 	byTopic, ranges := steps(jobs)
-	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime}
+	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	if jobs[0].stage() == plan.Copying {
 		asked.Time = r.copyTime(r.movedAt)
 	}
@@ -171,6 +179,16 @@ func storeProgress(j *job, rec *meta.Push) {
 	if j.method().Writes() {
 		rec.Parts = progressOf(j)
 	}
+	if stored.StandsBy(rec) {
+		starts := make([]kafka.Offset, len(rec.Parts))
+		copy(starts, rec.Merged().Starts)
+		for p := range starts {
+			starts[p] = max(starts[p], j.live.parts[int32(p)].TargetStart)
+		}
+		if slices.Max(starts) > 0 {
+			rec.ChangeMerge(func(m *meta.PushMerge) { m.Starts = starts })
+		}
+	}
 	if stored.FillStep(rec).Open() {
 		changeFill(rec, func(fill *meta.PushFill) {
 			for p := range fill.Parts {
@@ -221,7 +239,9 @@ func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, 
 	if err != nil {
 		return err
 	}
-	if !j.Failback {
+	if j.Failback {
+		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
+	} else {
 		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
 		for name, value := range carried {
 			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {

@@ -83,6 +83,9 @@ func (r *Runner) open(ctx context.Context, target source.Target, jobs []*job) er
 	if lifted, err := r.fences.Lift(ctx, target, recordsOf(jobs)); !lifted {
 		return err
 	}
+	if !r.dropUndo(ctx, target, jobs) {
+		return nil
+	}
 	var pushes, failbacks []*job
 	for _, j := range jobs {
 		if j.Failback {

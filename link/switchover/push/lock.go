@@ -47,6 +47,7 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 		j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 	}
 	var existing []plan.ACL
+	before := recordsOf(jobs)
 	if locking := where(jobs, func(j *job) bool { return fence.Locks(j.Push) }); len(locking) > 0 {
 		if existing, err = target.ACLs(ctx); err != nil {
 			return false, err
@@ -54,6 +55,10 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 		if err := r.storeLocks(ctx, locking, plan.IndexACLs(existing)); err != nil {
 			return false, err
 		}
+	}
+	isNew := len(jobs) > 0 && jobs[0].stage() == plan.Locking || !slices.Equal(before, recordsOf(jobs))
+	if isNew && !r.storeLocksThere(ctx, target) {
+		return false, nil
 	}
 	return r.fences.Lock(ctx, target, existing, recordsOf(where(jobs, func(j *job) bool { return stored.Running(j.Push) })))
 }

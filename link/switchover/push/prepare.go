@@ -208,6 +208,9 @@ func (r *Runner) prepare(ctx context.Context, target source.Target, jobs []*job)
 	if configured, err = r.saveOverwritten(ctx, configured); err != nil {
 		return err
 	}
+	if configured, err = r.repairFirst(ctx, configured); err != nil {
+		return err
+	}
 	if configured, err = r.admitFillers(ctx, target, configured, found); err != nil {
 		return err
 	}

@@ -29,22 +29,15 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 	if link := img.Links[r.id]; link != nil {
 		asked.Source = link.RemoteClusterID
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
-		return true, r.clampGroups(ctx, j, stored.NewMirror(img.Mirrors[j.Topic], j.topic))
-	})
-	jobs = r.filter(ctx, r.changeRoles(ctx, jobs, asked), func(j *job) (bool, error) {
+	jobs = r.together(ctx, jobs, func(j *job) error { return r.clampGroups(ctx, j, stored.NewMirror(img.Mirrors[j.Topic], j.topic)) })
+	jobs = r.together(ctx, r.changeRoles(ctx, jobs, asked), func(j *job) error {
 		if staging := img.TopicByName(j.Staging); staging != nil {
-			return true, r.unstage(ctx, j, staging)
+			return r.unstage(ctx, j, staging)
 		}
-		return true, nil
+		return nil
 	})
-	for _, j := range r.changeRoles(ctx, jobs, writer.RoleAsked{Replaced: true}) {
-		err := r.translateHere(ctx, j)
-		if err == nil {
-			err = r.mirrorAgain(ctx, j)
-		}
-		r.failed(ctx, j, err)
-	}
+	jobs = r.changeRoles(ctx, jobs, writer.RoleAsked{Replaced: true})
+	r.mirrorAgain(ctx, r.together(ctx, jobs, func(j *job) error { return r.translateHere(ctx, j) }))
 }
 
 // clampGroups takes the groups of this cluster back from offsets that are about to name other records (rule T8).
@@ -124,25 +117,28 @@ func (r *Runner) unstage(ctx context.Context, j *job, staging *meta.Topic) error
 	return leaders.CopyTails(ctx, r.broker, staging, j.Topic, tails(ranges))
 }
 
-// mirrorAgain completes a failback, and makes its topic a mirror topic, in one transaction.
-func (r *Runner) mirrorAgain(ctx context.Context, j *job) error {
-	var from, to *meta.Mirror
-	err := r.store(ctx, []*job{j}, plan.Complete, nil, func(img *meta.Image, rec *meta.Push) []meta.Change {
-		from = img.Mirrors[j.Topic]
+// mirrorAgain completes failbacks. Each makes its topic a mirror topic in the same transaction.
+func (r *Runner) mirrorAgain(ctx context.Context, jobs []*job) {
+	type change struct{ from, to *meta.Mirror }
+	changes := map[kafka.TopicID]change{}
+	jobs = r.storeWithMirrors(ctx, jobs, plan.Complete, nil, func(img *meta.Image, rec *meta.Push) []meta.Change {
+		from := img.Mirrors[rec.Topic]
 		if from == nil {
 			return nil
 		}
-		to = stored.FailedBack(from, rec, r.broker.Now().UnixMilli())
+		to := stored.FailedBack(from, rec, r.broker.Now().UnixMilli())
 		if rec.Stop {
 			to.Gap = rec.Gap
 		}
+		changes[rec.Topic] = change{from, to}
 		return append(withNewID(img, rec), meta.PutMirror(to))
 	})
-	if err == nil && to != nil {
-		r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), from, to))
-		r.link.Wake()
+	for _, j := range jobs {
+		if c, is := changes[j.Topic]; is {
+			r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), c.from, c.to))
+			r.link.Wake()
+		}
 	}
-	return err
 }
 
 // withNewID makes a topic show the ID of the source topic that its failback has created. franz-go cannot follow a change of the ID, so that must not

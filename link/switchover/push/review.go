@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
 )
@@ -119,7 +120,7 @@ func (v review) describe(a *assessment, out *Outcome) {
 	out.Warnings = append(out.Warnings, notes...)
 	v.chooseFillers(a, out)
 	v.describeWrites(a, out, carried)
-	if a.target.Exists && len(carried)+len(plan.CopyConfigs(a.target.Configs, a.topic.Configs, a.creates())) > 0 && a.plan.Method != plan.Recreate {
+	if a.target.Exists && len(carried)+len(configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.creates())) > 0 && a.plan.Method != plan.Recreate {
 		need("ALTER_CONFIGS")
 	}
 }
@@ -149,10 +150,12 @@ func (v review) describeUndo(a *assessment, out *Outcome, changed bool) {
 }
 
 func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]string) {
-	if !a.target.Exists {
+	if !a.target.Exists && stored.StandsBy(a.rec) && !plan.Compacts(a.topic.Configs["cleanup.policy"]) {
+		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's recompression and timestamp checks.")
+	} else if !a.target.Exists {
 		out.Changes = append(out.Changes, "Until the copy is complete, turn off the topic's retention, compaction, recompression and timestamp checks.")
 	} else {
-		if temporary := plan.CopyConfigs(a.target.Configs, a.topic.Configs, a.creates()); len(temporary) > 0 {
+		if temporary := configsFor(a.rec)(a.target.Configs, a.topic.Configs, a.creates()); len(temporary) > 0 {
 			out.Changes = append(out.Changes, "Until the copy is complete, set"+listed(" ", temporary)+".")
 		}
 		if len(carried) > 0 {

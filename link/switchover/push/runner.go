@@ -68,6 +68,7 @@ type Runner struct {
 	trying sync.Mutex    // held during a trial
 
 	// Used by Step alone:
+	standby           standby
 	busy              bool // there is more to do at once
 	probed            bool // the target has passed the probe
 	probesFailed      int
@@ -104,6 +105,10 @@ type live struct {
 	lacks        string             // what a pushed mirror topic lacks of its own source
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	translated   writer.Translated
+
+	carried  map[string]string // the configs that the target gets at the end
+	placedAt time.Time         // of its staging topic
+	noRoom   bool              // the gap is too small to repair its keys
 
 	writtenAt time.Time // when the topic was last seen to grow
 	lockedAt  time.Time // when the lock was last checked
@@ -194,6 +199,9 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	}
 	r.thaw(ctx)
 	r.replace(ctx, r.jobs(plan.Replacing))
+	if !r.maySteer(ctx) {
+		return retryAfter
+	}
 	for _, s := range stages {
 		byLogin := map[string][]*job{}
 		for _, j := range r.jobs(s.stage) {
@@ -205,6 +213,9 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 			}
 		}
 		for _, login := range slices.Sorted(maps.Keys(byLogin)) {
+			if !r.maySteer(ctx) { // an earlier stage may have waited long
+				return retryAfter
+			}
 			bounded, cancel := context.WithTimeout(ctx, stepMax)
 			target, err := r.leader.Connect(logins.Login{Name: login})
 			if err == nil {
@@ -381,6 +392,34 @@ func (r *Runner) filter(ctx context.Context, jobs []*job, do func(*job) (done bo
 		}
 	}
 	return passed
+}
+
+// together is filter for work that only waits for this cluster. The jobs share its syncs.
+func (r *Runner) together(ctx context.Context, jobs []*job, do func(*job) error) (passed []*job) {
+	errs := make([]error, len(jobs))
+	leaders.AtOnce(r.broker, len(jobs), writer.RolesAtOnce, func(i int) { errs[i] = do(jobs[i]) })
+	for i, j := range jobs {
+		r.failed(ctx, j, errs[i])
+		if errs[i] == nil {
+			passed = append(passed, j)
+		}
+	}
+	return passed
+}
+
+// storeWithMirrors is store for any number of jobs whose mirror records and topics can change too. It returns those that were stored.
+func (r *Runner) storeWithMirrors(ctx context.Context, jobs []*job, to plan.Stage, more func(*job, *meta.Push),
+	beside func(*meta.Image, *meta.Push) []meta.Change) []*job {
+	img := r.broker.Metadata.Image()
+	for rest := jobs; len(rest) > 0; {
+		n := outage.Fitting(rest, stored.BatchMax/4, func(j *job) any { return []any{j.Push, j.topic, img.Mirrors[j.Topic]} })
+		err := r.store(ctx, rest[:n], to, more, beside)
+		for _, j := range where(rest[:n], func(j *job) bool { return j.stage() != to }) {
+			r.failed(ctx, j, err)
+		}
+		rest = rest[n:]
+	}
+	return where(jobs, func(j *job) bool { return j.stage() == to })
 }
 
 func targetNames(jobs []*job) []string {

@@ -31,7 +31,7 @@ func (r *Runner) fetch(ctx context.Context, _ source.Target, jobs []*job) error 
 	}
 	var staged, staging []*job
 	for _, j := range jobs {
-		if j.Staging != "" && !plant.On("replaced-before-staged") {
+		if j.Staging != "" && j.Ranges != nil && !plant.On("replaced-before-staged") {
 			staging = append(staging, j)
 		} else if j.Ranges != nil {
 			staged = append(staged, j)
@@ -64,13 +64,29 @@ func (r *Runner) dropOldStaging(ctx context.Context, j *job) error {
 
 func (r *Runner) planStaging(ctx context.Context, jobs []*job) error {
 	jobs, found := r.askReturned(ctx, jobs)
+	whole := map[*job]bool{}
+	for _, j := range jobs {
+		whole[j] = r.outlivesTombstones(j)
+	}
+	planned := func(j *job, p int) (plan.PushPart, kafka.Offset) {
+		f := found[j.Topic][int32(p)].Returned
+		f.LacksHead = f.LacksHead || whole[j]
+		return plan.PlanReplacement(j.method(), plan.PushPart(j.Parts[p]), f)
+	}
+	err := r.dropUnfit(ctx, jobs, func(j *job, p int) kafka.Offset {
+		part, _ := planned(j, p)
+		return part.Cut
+	})
+	if err != nil {
+		return err
+	}
 	return r.advance(ctx, jobs, "", func(j *job, rec *meta.Push) {
 		rec.Parts, rec.Ranges = slices.Clone(rec.Parts), make([]meta.OffsetRange, len(rec.Parts))
-		for p, before := range rec.Parts {
-			part, to := plan.PlanReplacement(j.method(), plan.PushPart(before), found[j.Topic][int32(p)].Returned)
+		for p := range rec.Parts {
+			part, to := planned(j, p)
 			rec.Parts[p], rec.Ranges[p] = meta.PushPart(part), meta.OffsetRange{From: part.Cut, To: to}
 			if part.Cut < to && rec.Staging == "" {
-				rec.Staging = quarantine.Name(r.broker.Metadata.Image(), j.topic, r.broker.Now().UnixMilli())
+				rec.Staging = r.stagingName(j)
 			}
 		}
 	})
@@ -87,17 +103,26 @@ func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
 		}
 	}
 	doubted, found := r.askReturned(ctx, doubted)
-	for _, j := range r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) }) {
-		r.failed(ctx, j, r.store(ctx, []*job{j}, plan.Replacing, r.warnOfPushes, func(img *meta.Image, _ *meta.Push) []meta.Change {
-			m := img.Mirrors[j.Topic]
-			if m == nil || m.CaughtUpMs == 0 || !found.Every(j.topic, func(f writer.Returned) bool { return f.AllDeletions }) {
-				return nil
-			}
-			next := *m
-			next.CaughtUpMs = j.StageMs // since then, the source compacts again (rule T3)
-			return []meta.Change{meta.PutMirror(&next)}
-		}))
+	doubted = r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) })
+	compactsSince := map[kafka.TopicID]int64{} // rule T3
+	for _, j := range doubted {
+		switch {
+		case !found.Every(j.topic, func(f writer.Returned) bool { return f.AllDeletions }):
+		case stored.StandsBy(j.Push) && !r.outlivesTombstones(j):
+			compactsSince[j.Topic] = j.SinceMs
+		default:
+			compactsSince[j.Topic] = j.StageMs
+		}
 	}
+	r.storeWithMirrors(ctx, doubted, plan.Replacing, r.warnOfPushes, func(img *meta.Image, rec *meta.Push) []meta.Change {
+		m := img.Mirrors[rec.Topic]
+		if m == nil || m.CaughtUpMs == 0 || compactsSince[rec.Topic] == 0 {
+			return nil
+		}
+		next := *m
+		next.CaughtUpMs = compactsSince[rec.Topic]
+		return []meta.Change{meta.PutMirror(&next)}
+	})
 	return r.advance(ctx, ready, plan.Replacing, r.warnOfPushes)
 }
 

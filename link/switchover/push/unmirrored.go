@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
@@ -79,7 +80,7 @@ func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job
 		found[j].applyTo(rec)
 		ranges := found[j].unmirrored()
 		rec.ChangeMerge(func(m *meta.PushMerge) {
-			if !m.LiveWins {
+			if !m.LiveWins && !rec.Standby.Purges {
 				m.Overwritten = ""
 			}
 			if tooOld != nil || ranges == nil {
@@ -92,7 +93,7 @@ func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job
 			if m.Read == nil {
 				m.Read = readBy(groups.Commits[j.Target.Name], ranges)
 			}
-			if m.LiveWins {
+			if m.LiveWins || rec.Standby.Purges {
 				rec.Ranges = ranges
 				m.Overwritten = cmp.Or(m.Overwritten, quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs))
 			}
@@ -174,7 +175,11 @@ func describeKeys(a *assessment, out *Outcome) {
 		keys = "more than " + keys
 	}
 	if a.facts.LiveWins {
-		out.Changes = append(out.Changes, "At the end, write this cluster's value, or a tombstone, for "+keys+". First save their "+
+		when := "At the end"
+		if stored.StandsBy(a.rec) {
+			when = "Before the copy and at its end"
+		}
+		out.Changes = append(out.Changes, when+", write this cluster's value, or a tombstone, for "+keys+". First save their "+
 			"unmirrored records in a quarantine topic.")
 		return
 	}

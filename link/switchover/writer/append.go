@@ -10,6 +10,8 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
 // A client cannot choose an offset, so it must use up each one: with a record, a marker or a filler. This file makes sure that each is used once.
@@ -36,9 +38,9 @@ func (r *round) append(b batch.Batch) error {
 	if err := r.leader.mayWrite(r.ctx, r.rec); err != nil {
 		return err
 	}
-	old := r.isOld(b)
+	old := r.isOld(b) || r.repairs // a late second batch of a repair could follow the first one of another writer
 	n := b.Count()
-	b.Stamp(plan.PushProducer, r.sequence)
+	b.Stamp(r.producer(), r.sequence)
 	if plant.On("sequence-unchecked") {
 		b.Stamp(kafka.NoProducerID, -1)
 	}
@@ -85,7 +87,11 @@ func (r *round) fill(end kafka.Offset, timestamp func() (int64, error)) error {
 		if err != nil {
 			return err
 		}
-		if r.filler, err = batch.Filler(int(n), ms); err != nil {
+		build := batch.Filler
+		if stored.StandsBy(r.rec) && !stored.FillStep(r.rec).Open() {
+			build = undo.Filler
+		}
+		if r.filler, err = build(int(n), ms); err != nil {
 			return err
 		}
 		r.remote.Hold(cap(r.filler))

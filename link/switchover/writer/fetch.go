@@ -123,9 +123,14 @@ func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in Fe
 	if err != nil {
 		return false, err
 	}
-	for more := true; more; more = !l.Broker.Now().After(until) {
+	return stage(ctx, part, remote, own, bounds.Start, end, func() bool { return l.Broker.Now().After(until) })
+}
+
+// stage copies the target's batches below end, until it has had enough. start is the target's log start. own may be nil.
+func stage(ctx context.Context, part leaders.Led, remote source.Partition, own *original, start, end kafka.Offset, enough func() bool) (done bool, err error) {
+	for more := true; more; more = !enough() {
 		var read batch.Batches
-		deleted := bounds.Start // retention may have removed some since
+		deleted := start // retention may have removed some since
 		if from := max(part.Offsets().LogEnd, deleted); from < end {
 			if read, err = fetchWhole(remote, from); err != nil {
 				return false, err
@@ -133,7 +138,7 @@ func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in Fe
 			deleted = min(deleted, batch.Batch(read).BaseOffset())
 		}
 		if own != nil {
-			if ready, err := own.admit(ctx, part, read, deleted, func() bool { return l.Broker.Now().After(until) }); !ready {
+			if ready, err := own.admit(ctx, part, read, deleted, enough); !ready {
 				return false, err
 			}
 		}

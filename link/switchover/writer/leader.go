@@ -43,7 +43,7 @@ type Leader struct {
 type run struct {
 	topic   kafka.TopicID
 	writers map[int32]*writer // guarded by Leader.mu
-	values  sync.Map          // of *liveValues, by partition
+	values  sync.Map          // of *liveValues, by valuesKey
 
 	mu      sync.Mutex // guards attempt
 	attempt int64
@@ -54,7 +54,7 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
-	return []leaders.Method[*Leader]{LiveWinsQuery, LargestQuery,
+	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery,
 		RoundQuery, SurveyQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery}
 }
 
@@ -163,6 +163,8 @@ type RoundAsked struct {
 	Steps    map[kafka.TopicID]Step // by topic
 	OldAfter time.Duration
 	Time     time.Duration `json:",omitempty"` // 0: roundTime
+	// Passed has the log starts of standbys, by topic and partition.
+	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
 }
 
 // RoundQuery pushes and compares for one round.
@@ -208,7 +210,7 @@ func (l *Leader) round(ctx context.Context, part leaders.Led, open dial, in Roun
 	defer w.mu.Unlock()
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
 	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, log: log, until: until, oldAfter: in.OldAfter,
-		filled: stored.FillPart(rec, part.ID.Partition)}
+		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], staging: l.stagingOf(rec, part.ID.Partition)}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
 	if !w.Spoiled && !r.idle() {
 		if r.remote, err = open(logins.Login{Name: rec.Login}, rec.Target, part.ID.Partition, w.Problem.Code != ""); err == nil {
@@ -238,6 +240,9 @@ func (w *writer) catchUp(part plan.PushPart) {
 func (w *writer) note(err error) {
 	if kafka.CodeOf(err) == kafka.InconsistentTopicID {
 		err = errcode.Differs("the topic was deleted and created again on the target")
+	}
+	if code := kafka.CodeOf(err); code == kafka.MessageTooLarge || code == kafka.RecordListTooLarge {
+		w.tooLarge++
 	}
 	w.Problem, w.Spoiled = (plan.Problem{}), errcode.IsFinal(err)
 	if err != nil {

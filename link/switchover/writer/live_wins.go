@@ -39,11 +39,31 @@ type liveValues struct {
 	// searched and written are the next offsets of the two readings. seen is that of the source's records after the pushed ones.
 	searched, written, seen kafka.Offset
 	done                    bool
-	restamp                 bool // the source refuses old timestamps
+	restamp                 bool   // the source refuses old timestamps
+	repair                  Repair // the result of RepairQuery
+}
+
+type valuesKey struct {
+	stage     plan.Stage
+	partition int32
 }
 
 // writeLiveValues works for a round.
 func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step, until time.Time) (done bool, _ error) {
+	return l.withValues(ctx, led, want, until, func(r *round, v *liveValues, part plan.PushPart) (bool, error) {
+		if err := r.findContested(v, part); err != nil {
+			return false, err
+		}
+		if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
+			return false, err
+		}
+		return r.writeFound(v, part)
+	})
+}
+
+// withValues calls do with a connection to a partition that has unmirrored records, unless an earlier call was done.
+func (l *Leader) withValues(ctx context.Context, led leaders.Led, want Step, until time.Time,
+	do func(*round, *liveValues, plan.PushPart) (bool, error)) (done bool, _ error) {
 	rec, err := l.current(led.ID.Topic, want)
 	if err != nil {
 		return false, err
@@ -52,13 +72,13 @@ func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step
 	if part.Tail == kafka.NoOffset {
 		return true, nil
 	}
-	kept, _ := l.runOf(rec).values.LoadOrStore(led.ID.Partition, &liveValues{seen: part.Target})
+	kept, _ := l.runOf(rec).values.LoadOrStore(valuesKey{want.Stage, led.ID.Partition}, &liveValues{seen: part.Target})
 	v := kept.(*liveValues)
 	if !v.mu.TryLock() {
 		return false, nil // a round for an earlier coordinator is still waiting for the source
 	}
 	defer v.mu.Unlock()
-	r := &round{writer: newWriter(part), ctx: ctx, leader: l, rec: rec, until: until, oldAfter: time.Minute}
+	r := &round{writer: newWriter(part), ctx: ctx, leader: l, rec: rec, until: until, oldAfter: time.Minute, repairs: want.Stage == plan.Preparing}
 	if v.done || r.enough() {
 		return v.done, nil
 	}
@@ -73,19 +93,17 @@ func (l *Leader) writeLiveValues(ctx context.Context, led leaders.Led, want Step
 		return false, err
 	}
 	r.Pushed.Target = r.bounds.End
-	if err := r.findContested(v, part); err != nil {
-		return false, err
+	v.done, err = do(r, v, part)
+	if v.done {
+		v.last = nil
 	}
-	if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
-		return false, err
-	}
-	err = r.writeValues(v, part)
+	return v.done, err
+}
+
+func (r *round) writeFound(v *liveValues, part plan.PushPart) (done bool, _ error) {
+	err := r.writeValues(v, part)
 	v.restamp = v.restamp || kafka.CodeOf(err) == kafka.InvalidTimestamp
-	if err != nil || len(v.last) > 0 && v.written < part.From {
-		return false, err
-	}
-	v.last, v.done = nil, true
-	return true, nil
+	return err == nil && (len(v.last) == 0 || v.written >= part.From), err
 }
 
 // findContested notes the keys of the source's own records, without those that an earlier round has written.
@@ -102,7 +120,13 @@ func (r *round) findContested(v *liveValues, part plan.PushPart) error {
 		}
 	}
 	later := theirs(r.remote, r.bounds.Start, v.seen, r.bounds.End)
+	if r.repairs {
+		later.To = min(later.To, r.gapEnd())
+	}
 	err := later.Batches(func(b batch.Batch) (bool, error) {
+		if r.repairs && b.ProducerID() != plan.RepairProducer {
+			return true, nil
+		}
 		return true, later.Records(b, func(record batch.Record) { delete(v.last, string(record.Key)) })
 	})
 	if err == nil {

@@ -35,7 +35,7 @@ type Returned struct {
 var ReturnedQuery = leaders.Query[*Leader, ReturnedAsked, Returned]{Name: "push.returned",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in ReturnedAsked) ([]Returned, error) {
 		return inWaves(ctx, l, led, time.Time{}, func(part leaders.Led, open dial) Returned {
-			found, err := l.findReturned(part, open, in)
+			found, err := l.findReturned(ctx, part, open, in)
 			if err != nil {
 				return Returned{Problem: errcode.Problem(err)}
 			}
@@ -43,7 +43,7 @@ var ReturnedQuery = leaders.Query[*Leader, ReturnedAsked, Returned]{Name: "push.
 		}), nil
 	}}
 
-func (l *Leader) findReturned(led leaders.Led, open dial, in ReturnedAsked) (f Returned, _ error) {
+func (l *Leader) findReturned(ctx context.Context, led leaders.Led, open dial, in ReturnedAsked) (f Returned, _ error) {
 	rec, err := l.current(led.ID.Topic, in.Steps[led.ID.Topic])
 	if err != nil {
 		return f, err
@@ -70,6 +70,11 @@ func (l *Leader) findReturned(led leaders.Led, open dial, in ReturnedAsked) (f R
 	if int(led.ID.Partition) < len(rec.Ranges) {
 		f.AllDeletions, err = hasAllDeletions(remote, f.Returned, rec, led.ID.Partition)
 		return f, err
+	}
+	if rec.Staging != "" {
+		if err := checkLastPushed(ctx, remote, &original{log, part, stored.MethodOf(rec)}, f.Source); err != nil {
+			return f, err
+		}
 	}
 	if stored.MethodOf(rec) == plan.MirrorAgain && f.Source.Start <= f.Stop && f.Source.Stable >= f.End && f.End-f.Stop <= plan.MarkersAtOnce {
 		first, err := theirs(remote, f.Source.Start, f.Stop, f.End).First()
@@ -124,8 +129,7 @@ func (l *Leader) lacksHead(remote source.Partition, id kafka.TopicID, last kafka
 // uncompactedPages is how much of the source's own records is read to see that its cleaner has not touched them.
 const uncompactedPages = 16
 
-// hasAllDeletions reports whether the source has removed none of the records that it got after the stop, and whether they are all staged. The
-// pushed records were not compacted before the source was opened.
+// hasAllDeletions reports whether the source has removed none of the records that it got after the stop, and whether they are all staged.
 func hasAllDeletions(remote source.Partition, f plan.Returned, rec *meta.Push, partition int32) (bool, error) {
 	staged, own := rec.Ranges[partition], f.Source.High
 	if stored.MethodOf(rec).Writes() {

@@ -24,7 +24,7 @@ type RoleAsked struct {
 }
 
 // RolesAtOnce is how many topics a broker changes at the same time. They share syncs and metadata transactions.
-const RolesAtOnce = 64
+const RolesAtOnce = 512
 
 // RoleQuery freezes, thaws or replaces partitions. It returns their errors.
 var RoleQuery = leaders.Query[*Leader, RoleAsked, string]{Name: "push.roles",

@@ -28,6 +28,7 @@ type Surveyed struct {
 	Known     bool // as in plan.PushFacts
 	Translate bool
 	Compacted bool
+	StoodBy   bool  // the target has gone on deleting and compacting what an earlier failback has written
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
@@ -261,7 +262,11 @@ func (s *surveyor) checkAbove() (err error) {
 			from, f.Matched = e.Local, true
 		}
 	}
-	found, err := s.both(from, max(from, f.Target.Stable)).Run()
+	v := s.both(from, max(from, f.Target.Stable))
+	if s.StoodBy && int(s.partition) < len(s.Earlier) {
+		v = s.afterStandby(from)
+	}
+	found, err := v.Run()
 	if err != nil {
 		return err
 	}

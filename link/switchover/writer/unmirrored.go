@@ -42,6 +42,9 @@ func newUnmirrored(keyed bool) *unmirrored {
 // read adds a range of the source. pushed gets the offset of each batch that a push has written, and says whether others can follow.
 func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)) error {
 	return r.Batches(func(b batch.Batch) (bool, error) {
+		if b.ProducerID() == plan.RepairProducer {
+			return true, nil
+		}
 		if b.ProducerID() == plan.PushProducer {
 			return pushed(b.BaseOffset()), nil
 		}

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
@@ -29,8 +31,11 @@ type Progress struct {
 	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
 	CleanedTo        kafka.Offset
 	Truncations      int64
-	Filled           kafka.Offset `json:",omitempty"` // as in plan.FillPart
-	Spare            kafka.Offset `json:",omitempty"` // the next value for its Rolled; 0 for none
+	TargetStart      kafka.Offset `json:",omitempty"` // the log start of the target
+	// Skipped has the last offsets that this cluster had deleted before they were pushed.
+	Skipped meta.OffsetRange `json:",omitzero"`
+	Filled  kafka.Offset     `json:",omitempty"` // as in plan.FillPart
+	Spare   kafka.Offset     `json:",omitempty"` // the next value for its Rolled; 0 for none
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
 	Sealed  bool
 	Problem plan.Problem
@@ -46,12 +51,14 @@ type writer struct {
 	start             kafka.Offset // the log start that the target was last given
 	served, contacted time.Time    // when it last had its turn, and when the target last responded
 	// attempt numbers its markers. If doubted is set, some of them may still arrive, so the next ones need another number.
-	attempt int64
-	doubted bool
-	agent   agentUse
-	deleted deletedKeys
-	first   Position // of the push
-	lastMs  *int64   // the timestamp for fillers: that of a record before them
+	attempt  int64
+	doubted  bool
+	agent    agentUse
+	deleted  deletedKeys
+	first    Position // of the push
+	lastMs   *int64   // the timestamp for fillers: that of a record before them
+	tooLarge int      // how often the target has refused the size of a batch, as it does with a small segment.bytes
+	keptUp   bool     // it has caught up since it last wrote fillers below the log start
 }
 
 func newWriter(part plan.PushPart) *writer {
@@ -70,6 +77,11 @@ type round struct {
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
 	filled   plan.FillPart
+	// passed is the log start that this cluster had when its groups were where those of a standby are now.
+	passed kafka.Offset
+	// repairs says that the round writes values into the gap, and no copies.
+	repairs bool
+	staging *leaders.Led // nil if this broker stages nothing for the partition
 
 	remote source.Partition
 	bounds plan.Bounds
@@ -81,7 +93,32 @@ type round struct {
 func (r *round) dense() bool { return stored.MethodOf(r.rec) == plan.TranslateOffsets }
 
 // movesStart reports whether the target's log start follows that of this cluster.
-func (r *round) movesStart() bool { return r.rec.Target.Created && !r.dense() }
+func (r *round) movesStart() bool {
+	purged := r.rec.Standby.Purges && r.log.Offsets().LogStart > r.stopOffset()
+	return (r.rec.Target.Created || purged) && !r.dense()
+}
+
+func (r *round) stopOffset() kafka.Offset {
+	if stop := r.log.Entry().Stop; stop != nil {
+		return stop.Offset
+	}
+	return 0
+}
+
+// delaysStart reports whether the target keeps deleted records for now. The groups of a standby are behind, and still need them (rule F16). A few
+// deleted offsets then get markers, because fillers must be deleted at once.
+func (r *round) delaysStart() bool {
+	standsBy := stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
+	missed := r.log.Offsets().LogStart - r.Pushed.Local
+	return standsBy && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
+}
+
+func (r *round) producer() kafka.ProducerID {
+	if r.repairs {
+		return plan.RepairProducer
+	}
+	return plan.PushProducer
+}
 
 func (r *round) enough() bool { return r.leader.Broker.Now().After(r.until) }
 
@@ -103,6 +140,9 @@ func (r *round) run() error {
 	if err := r.resume(); err != nil {
 		return err
 	}
+	if err := r.stageCompared(); err != nil {
+		return err
+	}
 	if !r.Known { // the target has records that this writer has not seen land
 		if err := r.compareTo(r.bounds.End); err != nil || r.Compared.Target < r.bounds.End {
 			return err
@@ -121,6 +161,7 @@ func (r *round) run() error {
 		return err
 	}
 	r.Compared = r.Pushed
+	r.keptUp = true
 	if err := r.findSpare(); err != nil {
 		return err
 	}
@@ -141,7 +182,7 @@ func (r *round) run() error {
 
 // resume reads the target's end and the next sequence number as one consistent pair.
 func (r *round) resume() error {
-	found, err := r.remote.Producer(plan.PushProducer)
+	found, err := r.remote.Producer(r.producer())
 	if err != nil {
 		return err
 	}
@@ -157,6 +198,7 @@ func (r *round) resume() error {
 	case r.bounds.End < r.Compared.Target:
 		return errcode.Differs("the target ends at offset %d, but had records up to offset %d. It has lost them", r.bounds.End, r.Compared.Target)
 	}
+	r.TargetStart = r.bounds.Start
 	r.contacted = r.leader.Broker.Now()
 	r.Known = r.Known && r.bounds.End == r.Pushed.Target
 	return r.checkTruncations()
@@ -199,6 +241,9 @@ func (r *round) compareTo(end kafka.Offset) error {
 		// What retention has removed here cannot be compared. In a topic that the push has created, the target has fillers there.
 		from := min(max(r.Compared.Target, at.LogStart), end)
 		v.Ours, v.Theirs = ours(r.ctx, r.log, from, end), theirs(r.remote, r.bounds.Start, from, end)
+		if stored.StandsBy(r.rec) && !stored.FillStep(r.rec).Open() {
+			v = r.withStandby(from, end)
+		}
 		if r.Compared.Target < r.filled.To {
 			passFillers(&v, r.filled.To, func(at kafka.Offset) { r.Filled = max(r.Filled, at+1) })
 			if err := r.deleteBefore(min(at.LogStart, end)); err != nil { // fillers there would not be counted
@@ -253,7 +298,12 @@ func (r *round) followStart() error {
 	if !r.movesStart() {
 		return nil
 	}
+	if r.delaysStart() {
+		return r.deleteBefore(min(r.passed, r.Compared.Target))
+	}
+	r.noteSkipped(start)
 	for r.Pushed.Local < start {
+		r.keptUp = false
 		if err := r.fill(start, func() (int64, error) { return r.fillerTime(start) }); err != nil {
 			return err
 		}
@@ -267,21 +317,32 @@ func (r *round) followStart() error {
 	return r.deleteBefore(min(start, r.Pushed.Target))
 }
 
+func (r *round) noteSkipped(start kafka.Offset) {
+	if r.Pushed.Local < start {
+		r.Skipped = meta.OffsetRange{From: r.Compared.Local, To: start}
+	}
+}
+
 func (r *round) deleteBefore(to kafka.Offset) error {
 	if to > max(r.bounds.Start, r.start) {
+		if err := cmp.Or(r.drain(0), r.leader.mayWrite(r.ctx, r.rec)); err != nil {
+			return err
+		}
 		if err := r.remote.DeleteBefore(to); err != nil {
 			return err
 		}
 		r.start = to
+		r.bounds.Start = to
 	}
 	return nil
 }
 
 func (r *round) writePage() error {
 	if start := r.log.Offsets().LogStart; r.Pushed.Local < start {
-		if r.movesStart() {
+		if r.movesStart() && !r.delaysStart() {
 			return r.followStart()
 		}
+		r.noteSkipped(start)
 		return r.skipTo(start)
 	}
 	r.room = r.remote.Swap(r.room)
@@ -298,6 +359,8 @@ func (r *round) writePage() error {
 	if stored.FillStep(r.rec).Open() { // each batch can begin a segment now
 		page.Next = min(page.Next, r.filled.Rolled)
 		page.Batches = slices.DeleteFunc(page.Batches, func(b batch.Batch) bool { return b.BaseOffset() >= page.Next })
+	} else if page.Batches, err = r.joinNeighbors(page.Batches); err != nil {
+		return err
 	}
 	if r.relays(page) {
 		return r.relay(page)

@@ -144,8 +144,10 @@ func TestAnotherMethodWritesNothingTwice(t *testing.T) {
 func TestTranslationContinuesAfterTheSourceHasLostRecords(t *testing.T) {
 	for foreign, want := range map[string]string{"": "[1 2 3]", "x=8 x=9": "[1 2 8 9 3]"} {
 		play(t, nil, "a=1", func(w *world) {
-			w.here("a=2 a=3")
+			w.here("a=2")
 			w.does(appending, plan.Copying)
+			w.here("a=3")
+			w.idle()
 			w.cancel()
 			l := w.first()
 			l.batches, l.end = l.batches[:2], 2

@@ -125,6 +125,7 @@ func (c *connection) Exchange(calls []*source.Call) {
 			}
 		}
 	}
+	c.crossed += bytes
 	c.largestWave = max(c.largestWave, bytes)
 	for _, call := range calls {
 		call.Err = c.step(call)
@@ -250,6 +251,7 @@ func (c *connection) fetch(call *source.Call, l *stockLog) (err error) {
 		size += len(b)
 	}
 	call.Read, call.Crowded = call.Read[:size], size == 0 || !first && c.fault(4)
+	c.crossed += size
 	c.fetched = append(c.fetched, call.Read)
 	return nil
 }

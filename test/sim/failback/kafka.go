@@ -94,6 +94,8 @@ func (l *stockLog) produce(b batch.Batch) (kafka.Offset, error) {
 		return 0, kafka.InvalidRecord
 	case len(b) > plan.BatchMax(configs):
 		return 0, kafka.MessageTooLarge
+	case configs["segment.bytes"] != "" && len(b) > plan.BatchMax(map[string]string{plan.MaxMessageBytes: configs["segment.bytes"]}):
+		return 0, kafka.RecordListTooLarge
 	case configs["message.timestamp.type"] == "LogAppendTime":
 		b.SetLogAppendTime(time.Now().UnixMilli())
 	}

@@ -46,6 +46,7 @@ type world struct {
 	brokers            int           // of Kafka, that lead partitions
 	distance           time.Duration // of a round trip
 	trips, largestWave int           // so far. The latter is in bytes of batches
+	crossed            int           // bytes of batches, in both directions
 
 	// ledger is that of the topic which the clients use at the moment.
 	*ledger

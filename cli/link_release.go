@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// ReleaseOptions is the command line of 'hawser link release'.
+type ReleaseOptions struct {
+	Link   string
+	Source map[string]string // the configs of the connection
+	// Confirm gets what would be changed, and says whether to do it. It is not called if there is nothing to release.
+	Confirm func(Release) (bool, error)
+}
+
+// Release is what 'hawser link release' does to the source.
+type Release struct {
+	// CompleteMs is the Unix time in ms up to which the source has all records and group offsets; nil if that is unknown.
+	CompleteMs *int64   `json:"complete_ms"`
+	Topics     []string `json:"topics"`
+	Locks      []string `json:"deleted_locks"`
+	// Changes has the ACLs, quotas and configs of the outage.
+	Changes     []string `json:"changes"`
+	WithFillers []string `json:"topics_with_fillers"`
+	Contested   []string `json:"topics_with_unmirrored_values"`
+	Users       []string `json:"changed_users"`
+}
+
+func (a *app) linkRelease() *cobra.Command {
+	var address string
+	run := &switchRun{app: a}
+	cmd := &cobra.Command{Use: "release <link>", Short: "Make a prepared source live when hawser is lost", Args: exactArgs("<link>"),
+		Long: "Unlock the source of a failback, and give it the configs, ACLs and quotas of the outage. The command needs no hawser broker.\n" +
+			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.",
+		Example: "  hawser link release prod --source-bootstrap-server broker-1.example:9092 --admin-config admin.properties"}
+	cmd.Flags().StringVar(&address, "source-bootstrap-server", "", "`addresses` of the source, as host:port")
+	run.admin.bind(cmd, "Use those of the failback.")
+	cmd.Flags().BoolVar(&run.dryRun, "dry-run", false, "show the plan, and change nothing")
+	cmd.Flags().BoolVar(&run.yes, "yes", false, "do not ask for a confirmation")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		set, err := readLinkConfigs(a.err, nil, run.admin.values)
+		if err != nil {
+			return fmt.Errorf("--admin-config: %w", err)
+		}
+		set = a.connectionConfigs(set)
+		set["bootstrap.servers"] = cmp.Or(address, set["bootstrap.servers"])
+		if set["bootstrap.servers"] == "" {
+			return errors.New("the address of the source is missing. Set --source-bootstrap-server HOST:PORT")
+		}
+		run.link = args[0]
+		return run.release(cmd.Context(), set)
+	}
+	return cmd
+}
+
+func (r *switchRun) release(ctx context.Context, set map[string]string) error {
+	if r.hooks.Release == nil {
+		return errors.New("this program cannot release a source")
+	}
+	plans := []Release{}
+	err := r.hooks.Release(ctx, ReleaseOptions{Link: r.link, Source: set, Confirm: func(p Release) (bool, error) {
+		plans = append(plans, p)
+		to := r.out
+		if r.format != "human" {
+			to = r.err
+		}
+		fmt.Fprintln(to, dryRunMark(r.dryRun)+strings.Join(p.lines(), "\n"))
+		switch {
+		case r.dryRun || r.yes:
+		case !isTerminal(r.in()):
+			return false, errors.New("nothing was changed. Confirm the plan with --yes")
+		case !r.ask(ctx, "To make the source live, type the name of the link: ", r.link):
+			return false, errors.New("nothing was changed")
+		}
+		return !r.dryRun, nil
+	}})
+	switch {
+	case err != nil:
+		return err
+	case r.format != "human":
+		return r.printData(plans)
+	case len(plans) == 0:
+		return r.say("The source was released before, and has nothing more to undo.")
+	case r.dryRun:
+		return r.say("Nothing was changed.")
+	}
+	return r.say("The source is live. Start the applications with its own address.")
+}
+
+func (p Release) lines() []string {
+	lines := []string{"It is unknown whether the source has caught up. It may lack any records of the outage."}
+	if p.CompleteMs != nil {
+		lines[0] = fmt.Sprintf("The source has all records up to %s. Its groups continue from then, and can repeat later records.",
+			time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
+	}
+	lines = append(lines, fmt.Sprintf("  Unlock   %s, and restore their configs. ACLs to delete: %d", someOf(p.Topics), len(p.Locks)))
+	for _, change := range p.Changes {
+		lines = append(lines, "  "+change)
+	}
+	warn := func(names []string, text string) {
+		if len(names) > 0 {
+			lines = append(lines, "Warning: "+text+": "+strings.Join(names, ", ")+".")
+		}
+	}
+	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
+	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")
+	warn(p.Users, "These users were changed on hawser. Change them on the source too")
+	for i := range lines {
+		lines[i] = clean(lines[i])
+	}
+	return lines
+}

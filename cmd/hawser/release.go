@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/undo"
+)
+
+func release(ctx context.Context, o cli.ReleaseOptions) error {
+	if err := config.Link.Check(o.Source); err != nil {
+		return err
+	}
+	set, err := settings.Read(o.Link, o.Source)
+	if err != nil {
+		return err
+	}
+	set.Source.Logger = slog.New(slog.DiscardHandler)
+	set.Source.Security.OAuth.Allowed.All = true // the file is the operator's own
+	cluster, err := source.Dial(set.Source)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	list, err := undosOf(ctx, cluster, o.Link)
+	if err != nil {
+		return err
+	}
+	for _, u := range list {
+		if agreed, err := o.Confirm(describeUndo(u)); err != nil {
+			return err
+		} else if !agreed {
+			continue
+		}
+		if err := u.Release(ctx, cluster); err != nil {
+			return fmt.Errorf("%w. Correct that, and repeat the command", err)
+		}
+	}
+	return nil
+}
+
+// undosOf returns nothing, and no error, for a source that was released already.
+func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []undo.Undo, _ error) {
+	topics, err := cluster.Topics(ctx, nil)
+	if err != nil {
+		return nil, fmt.Errorf("list the topics of the source: %w", err)
+	}
+	all, unread := undo.Find(ctx, cluster, topics)
+	var others []string
+	for _, u := range all {
+		if u.Name == link {
+			own = append(own, u)
+		} else {
+			others = append(others, u.Name)
+		}
+	}
+	switch {
+	case len(own) > 0:
+		return own, nil
+	case unread != nil:
+		return nil, unread
+	case len(others) > 0:
+		return nil, fmt.Errorf("the source has no failback of link '%s', but of %s", link, brief.Quoted(others))
+	case slices.ContainsFunc(topics, func(t source.Topic) bool { return strings.HasPrefix(t.Name, plan.UndoPrefix) && !undo.Is(t.Name) }):
+		return nil, nil
+	}
+	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failback has stored how to unlock it. If hawser runs, use "+
+		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, delete hawser's ACLs by hand: see docs/failback.md", plan.UndoPrefix)
+}
+
+// describeUndo lists each change that goes beyond unlocking. Whoever may write to the topic could have added it.
+func describeUndo(u undo.Undo) cli.Release {
+	p := cli.Release{Users: u.Users, Topics: u.Where(func(t undo.Topic) bool { return !t.Fillers }),
+		WithFillers: u.Where(func(t undo.Topic) bool { return t.Fillers }), Contested: u.Where(func(t undo.Topic) bool { return t.Contested })}
+	if u.AtMs > 0 {
+		p.CompleteMs = &u.AtMs
+	}
+	for _, a := range u.Locks() {
+		p.Locks = append(p.Locks, a.String())
+	}
+	for _, change := range u.ACLs {
+		verb := "Grant    "
+		if change.Remove {
+			verb = "Revoke   "
+		}
+		p.Changes = append(p.Changes, verb+change.ACL.String())
+	}
+	for _, entity := range u.Quotas.Entities() {
+		p.Changes = append(p.Changes, "Set      the quota of "+entity.String())
+	}
+	for _, name := range slices.Sorted(maps.Keys(u.Topics)) {
+		carried := u.Topics[name].Carried
+		for _, key := range slices.Sorted(maps.Keys(carried)) {
+			p.Changes = append(p.Changes, fmt.Sprintf("Set      %s=%s on %s", key, carried[key], name))
+		}
+	}
+	return p
+}

@@ -1,0 +1,126 @@
+package switching
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// released reports whether the source was made live without this cluster (rule F15).
+func (s State) released() bool {
+	return s.Step.Open() && s.Step != plan.StepOpening && s.Record.ReleasedMs != 0
+}
+
+// giveUpReleased ends the failback to such a source.
+func (d *stepping) giveUpReleased() {
+	d.Record.Return = nil
+	d.Record.Undone = ""
+	d.store(StaysHere)
+}
+
+// takeOverReleased is a failover from such a source. Its records are not mirrored, so all since the release are lost.
+func (d *deciding) takeOverReleased(rq api.FailoverRequest) {
+	d.Mode = api.Emergency
+	if rq.Mode != api.Emergency {
+		d.block(Note{Kind: WasReleased}, obstacle.AcceptLoss)
+		return
+	}
+	d.Summary.say(TakesOverAgain)
+	d.Record.ReleasedMs = 0
+	d.Record.Return = nil
+	d.Record.Fence = !rq.NoFence
+	d.Change = &Change{Event: StaysHere, Record: d.Record}
+}
+
+func (j *judging) judgeReleased() {
+	j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
+	j.Errors.say(WasReleased)
+	j.Switching = slices.ContainsFunc(j.topics, func(t Topic) bool {
+		return t.Failback != nil && (!stored.StageOf(t.Failback).Ended() || t.Failback.Staging != "")
+	})
+	if !j.Switching {
+		j.Next = obstacle.MirrorAgain
+	}
+}
+
+func (j *judging) judgeUnlocked() {
+	j.is(api.Returning, api.LiveHere, IsCopying, 0)
+	j.Errors.say(WasUnlocked)
+}
+
+// standsBy reports whether the groups of a source that has caught up are recent enough. Otherwise, it adds the cause.
+func (j *judging) standsBy() bool {
+	s := j.Standby
+	if s.Pending {
+		j.Warnings.say(StandbyBehind)
+		return false
+	}
+	if age := j.link.Now.Sub(s.At); !s.At.IsZero() && age > RPOMax {
+		j.Warnings.add(Note{Kind: StandbyBehind, Span: &age})
+		return false
+	}
+	return true
+}
+
+// describeStandby says what a prepared source would lack if it became live now.
+func (j *judging) describeStandby() {
+	if at := j.Standby.At; !at.IsZero() {
+		age := max(j.link.Now.Sub(at), 0)
+		j.Says.add(Note{Kind: StandbyAge, Span: &age})
+		j.RPOMs = millis(&age)
+	}
+	if j.Standby.NoUndo != "" {
+		j.Warnings.add(Note{Kind: NoUndo, Text: j.Standby.NoUndo})
+	}
+	topics := those(j.topics, Topic.returns)
+	j.Warnings.about(KeysNotRepaired, names(topics, func(t Topic) bool { return t.Failback.Merged().Contested && !t.Failback.Standby.Repaired }))
+	expiring := Note{Kind: UnmirroredExpire}
+	for _, t := range topics {
+		unmirrored := slices.ContainsFunc(t.Failback.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset })
+		at := plan.Expiry(t.Topic.Configs, time.UnixMilli(t.Rec.StateMs))
+		if !unmirrored || at.IsZero() || !stored.StandsBy(t.Failback) || t.Failback.Merged().Overwritten != "" {
+			continue
+		}
+		expiring.Names = append(expiring.Names, t.Name)
+		if expiring.Time.IsZero() || at.Before(expiring.Time) {
+			expiring.Time = at
+		}
+	}
+	if len(expiring.Names) > 0 {
+		j.Warnings.add(expiring)
+	}
+}
+
+// outlook says how long the failback would take.
+func (j *judging) outlook() {
+	o := j.Outlook
+	if o.Bytes == 0 {
+		return
+	}
+	takes := Note{Kind: FailbackTakes, N: o.Bytes}
+	if o.Least >= time.Second {
+		takes.Span = &o.Least
+	}
+	j.Says.add(takes)
+	slow := Note{Kind: FailbackTooSlow, Names: o.TooBusy, Yes: o.AgentHelps}
+	if o.AgentHelps {
+		slow.Remedies = []obstacle.Remedy{obstacle.RunAgent}
+	}
+	if len(o.TooBusy) > 0 {
+		j.Warnings.add(slow)
+	}
+}
+
+// AwayTopics lists the topics that a failback would copy.
+func (s State) AwayTopics() (list []*meta.Topic) {
+	for _, name := range s.away(nil).returning() {
+		list = append(list, s.Image.TopicByName(name))
+	}
+	return list
+}

@@ -1,0 +1,52 @@
+package carry
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// Positions has the groups of this cluster at one moment.
+type Positions struct {
+	commits map[string]map[string][]group.Synced // by topic and group
+	shares  map[string][]plan.Share              // by group
+}
+
+// Positions reads the groups of some topics.
+func (r Groups) Positions(ctx context.Context, topics []stored.Mirror) (*Positions, error) {
+	list, err := leaders.Positions(ctx, r.Broker, topics)
+	if err != nil {
+		return nil, err
+	}
+	p := &Positions{commits: map[string]map[string][]group.Synced{}}
+	for _, m := range topics {
+		p.commits[m.Topic.Name] = map[string][]group.Synced{}
+	}
+	for _, one := range list {
+		groups := p.commits[one.TopicPartition.Topic]
+		groups[one.Group] = append(groups[one.Group], one.Synced)
+	}
+	p.shares, err = leaders.SharesOn(ctx, r.Broker, topics)
+	return p, err
+}
+
+func (r Groups) commitsOn(ctx context.Context, t *Topic) (map[string][]group.Synced, error) {
+	if t.Earlier != nil {
+		return t.Earlier.commits[t.Local.Name], nil
+	}
+	return leaders.AwaitCommitted(ctx, r.Broker, t.Local.Name)
+}
+
+// sharesOn needs topics that all have the same Earlier.
+func (r Groups) sharesOn(ctx context.Context, topics map[string]*Topic) (map[string][]plan.Share, error) {
+	names := slices.Sorted(maps.Keys(topics))
+	if len(names) > 0 && topics[names[0]].Earlier != nil {
+		return topics[names[0]].Earlier.shares, nil
+	}
+	return leaders.Shares(ctx, r.Broker, names...)
+}

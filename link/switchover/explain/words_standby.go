@@ -1,0 +1,24 @@
+package explain
+
+import sw "github.com/hawserio/hawser/link/state/switching"
+
+// A source that stands by.
+var standbyWords = map[sw.Kind]words{
+	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
+	sw.IsReleased:  {"", "The source was released, and is live. This cluster leaves it alone, and does not mirror it."},
+	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
+		"again, quarantine topics keep the records of the outage."},
+	sw.TakesOverAgain: {"", "This cluster is live again. It lacks the records that the source has got since its release."},
+	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
+		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},
+	sw.StandbyAge: {"", "Its RPO is {{.Duration}}."},
+	sw.StandbyBehind: {"STANDBY_BEHIND", "The groups of the source wait until it has all of their output. Its RPO is {{.Duration}}. An open " +
+		"transaction can be the reason."},
+	sw.NoUndo:          {"NO_UNDO", "If this cluster is lost, 'hawser link release' may not unlock the source: {{.Sentence}}"},
+	sw.KeysNotRepaired: {"KEYS_NOT_REPAIRED", "Until the switch, the source keeps the values of unmirrored records, and does not compact: {{.List}}."},
+	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To see them, run 'hawser " +
+		"mirror replay --link {{.Link}} --dry-run'."},
+	sw.FailbackTakes: {"", "A failback would copy about {{.Size}}{{if .Span}}, which takes at least {{.Duration}}{{end}}."},
+	sw.FailbackTooSlow: {"FAILBACK_TOO_SLOW", "A failback could not catch up with {{.List}}, unless the producers {{if .Yes}}commit less often" +
+		"{{else}}slow down or use more partitions{{end}}."},
+}

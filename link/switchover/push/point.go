@@ -1,0 +1,146 @@
+package push
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The groups of a standby must not be past input whose output it lacks (rule F16). So their offsets are read first, then the ends of all
+// partitions, and the offsets are committed when the copy has reached those ends.
+
+const (
+	// pointEvery is the longest time between two points, while the copy keeps up.
+	pointEvery = 5 * time.Second
+	// newTopicWait is how long a new topic delays a point. The link begins its failback meanwhile, unless it stays here.
+	newTopicWait = 15 * time.Second
+)
+
+type point struct {
+	at     time.Time
+	groups *carry.Positions
+	logs   leaders.Parts[leaders.State]
+}
+
+// syncPoint commits the offsets of a point that the copy has reached, and takes the next one.
+func (r *Runner) syncPoint(ctx context.Context, target source.Target) {
+	img, s := r.broker.Metadata.Image(), &r.standby
+	jobs := where(r.locking(img), func(j *job) bool { return j.topic != nil && j.Whole != nil })
+	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != plan.Copying || j.Finish }) {
+		s.next = nil
+		return
+	}
+	var err error
+	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= min(r.link.Settings().Offsets.Period, pointEvery) {
+		s.takenAt = r.broker.Now()
+		s.next, err = r.takePoint(ctx, img, jobs)
+	}
+	switch p := s.next; {
+	case p == nil:
+	case slices.ContainsFunc(jobs, p.misses):
+		s.next = nil
+	case !slices.ContainsFunc(jobs, p.awaits) || plant.On("standby-groups-ahead"):
+		s.next = nil
+		err = r.commitPoint(ctx, target, jobs, p)
+	}
+	for i := 0; i < len(jobs) && err != nil; i++ {
+		jobs[i].live.syncProblem = errcode.Problem(fmt.Errorf("sync group offsets: %w", err))
+	}
+}
+
+// lacksTopics reports whether applications may write to a topic that belongs on the source, and is not being copied.
+func (r *Runner) lacksTopics(img *meta.Image) bool {
+	s := img.Switchovers[r.id]
+	if s == nil || s.Return == nil {
+		return false
+	}
+	for id, t := range img.Topics {
+		rec := img.Pushes[meta.PushID(r.id, id)]
+		failed := rec != nil && rec.Whole != nil && rec.StageMs > s.Return.AtMs && !stored.Running(rec) && stored.StageOf(rec) != plan.Complete
+		isNew := rec == nil && t.CreatedMs > s.Return.AtMs && r.broker.Now().Sub(time.UnixMilli(t.CreatedMs)) < newTopicWait
+		if failed || isNew && !kafka.IsInternal(t.Name) && !quarantine.Is(t.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *Runner) takePoint(ctx context.Context, img *meta.Image, jobs []*job) (_ *point, err error) {
+	topics := make([]stored.Mirror, len(jobs))
+	for i, j := range jobs {
+		topics[i] = stored.NewMirror(img.Mirrors[j.Topic], j.topic)
+	}
+	p := &point{at: r.broker.Now()}
+	before, err := leaders.AwaitStates(ctx, r.broker, leaders.Of(topics...))
+	if err == nil {
+		p.groups, err = r.groups.Positions(ctx, topics)
+	}
+	if err == nil {
+		p.logs, err = leaders.AwaitStates(ctx, r.broker, leaders.Of(topics...))
+	}
+	if err != nil {
+		return nil, err
+	}
+	for id, parts := range p.logs {
+		for n, state := range parts {
+			state.Start = before[id][n].Start // a later one can be past the groups
+			parts[n] = state
+		}
+	}
+	return p, nil
+}
+
+// misses reports whether the source can never have all that a topic had at the point.
+func (p *point) misses(j *job) bool {
+	for n := range j.topic.Partitions {
+		then, known := p.logs[j.Topic][n]
+		skipped := j.live.parts[n].Skipped
+		if !known || then.Offline != "" || max(skipped.From, then.Start) < min(skipped.To, then.End) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *point) awaits(j *job) bool {
+	for n, part := range progressOf(j) {
+		if j.method().Writes() && part.Local < p.logs[j.Topic][int32(n)].End {
+			return true
+		}
+	}
+	return j.fillStep().Open()
+}
+
+func (r *Runner) commitPoint(ctx context.Context, target source.Target, jobs []*job, p *point) error {
+	if r.link.Settings().Offsets.Wanted() {
+		topics := r.carried(jobs)
+		for _, t := range topics {
+			t.Earlier = p.groups
+		}
+		if _, err := r.groups.Commit(ctx, target, topics); err != nil {
+			return err
+		}
+	}
+	r.standby.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
+	for _, j := range where(jobs, func(j *job) bool { return j.Standby.Purges || j.Target.Created }) {
+		r.standby.passed[j.Topic] = map[int32]kafka.Offset{}
+		for n, then := range p.logs[j.Topic] {
+			r.standby.passed[j.Topic][n] = then.Start
+		}
+	}
+	r.storeUndo(ctx, target, p.at) // before the status says that the source is prepared
+	r.showStandby(func(s *plan.Standby) { s.At = p.at })
+	return nil
+}

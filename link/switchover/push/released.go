@@ -1,0 +1,134 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
+)
+
+// While this cluster was down or cut off, the operator may have made the source live. Then nothing may lock it, write to it, or move its groups
+// (rule F15).
+
+const (
+	// awayAfter is the time without a look at the source after which a missing lock may be the operator's decision. Sooner, it is a tool's.
+	awayAfter = time.Minute
+	watchMax  = time.Minute
+)
+
+var errUnlocked = errcode.New(mirror.InvalidRequest, "the source was unlocked, and may be live")
+
+// maySteer reports whether a step may change the source.
+func (r *Runner) maySteer(ctx context.Context) bool {
+	img, s := r.broker.Metadata.Image(), &r.standby
+	jobs := where(r.locking(img), func(j *job) bool { return j.stage() != plan.Opening })
+	var err error
+	switch {
+	case len(r.locking(img)) == 0:
+		r.mu.Lock()
+		*s = standby{}
+		r.mu.Unlock()
+	case len(jobs) == 0 || stored.StepOf(img, r.id) == plan.StepOpening || plant.On("release-unseen"):
+	case stored.Released(img, r.id):
+		// The release has set the configs for good. The locks are removed once more, because one may have arrived late.
+		jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil })
+		err = r.advance(ctx, jobs, plan.Canceling, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil })
+	case r.broker.Now().Sub(s.watchedAt) >= undo.WatchEvery:
+		err = r.watch(ctx, img, jobs)
+	}
+	for _, j := range jobs {
+		r.failed(ctx, j, err)
+	}
+	return err == nil
+}
+
+// watch returns an error unless the source is still a standby.
+func (r *Runner) watch(ctx context.Context, img *meta.Image, jobs []*job) error {
+	ctx, cancel := context.WithTimeout(ctx, watchMax)
+	defer cancel()
+	s, now, name := &r.standby, r.broker.Now(), undoOf(jobs)
+	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
+	var found map[string]plan.Target
+	if err == nil && name != "" {
+		found, err = target.Describe(ctx, []string{undo.Marker(name)})
+	}
+	marked, unlocked := found[undo.Marker(name)].Exists, false
+	if err == nil && (marked || now.Sub(s.watchedAt) >= awayAfter) {
+		unlocked, err = anyUnlocked(ctx, img, target, jobs)
+	}
+	// Anybody who may create topics can create the marker. So it only stops the copy, until the release has done more.
+	if err == nil && marked && !unlocked {
+		var left undo.Undo
+		left, err = undo.Read(ctx, target, name)
+		unlocked = len(left.Topics) == 0
+	}
+	switch {
+	case err != nil:
+		return err
+	case marked && unlocked && stored.StepOf(img, r.id).Open():
+		return cmp.Or(r.storeReleased(ctx), errUnlocked)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	overruled := r.overruled(img)
+	running := slices.ContainsFunc(recordsOf(jobs), stored.Running)
+	if running && (marked || unlocked && !overruled) {
+		if overruled || s.heldAt.IsZero() {
+			s.heldAt = now
+		}
+		return errUnlocked
+	}
+	s.watchedAt = now
+	s.heldAt = time.Time{}
+	return nil
+}
+
+// overruled reports whether the operator has repeated the failback since the source was found unlocked. It needs mu.
+func (r *Runner) overruled(img *meta.Image) bool {
+	rec, since := img.Switchovers[r.id], r.standby.heldAt
+	return !since.IsZero() && rec != nil && rec.Return != nil && rec.Return.AtMs > since.UnixMilli()
+}
+
+func anyUnlocked(ctx context.Context, img *meta.Image, target source.Target, jobs []*job) (bool, error) {
+	jobs = where(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, nil) }) // those that have a lock
+	if len(jobs) == 0 {
+		return false, nil
+	}
+	list, err := target.ACLs(ctx)
+	exists := plan.ACLSet(list, true)
+	return slices.ContainsFunc(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, exists) }), err
+}
+
+func (r *Runner) storeReleased(ctx context.Context) error {
+	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if !stored.StepOf(img, r.id).Open() {
+			return nil, nil
+		}
+		rec := *img.Switchovers[r.id]
+		rec.ReleasedMs = r.broker.Now().UnixMilli()
+		rec.Fence = false
+		return []meta.Change{meta.PutSwitchover(rec)}, nil
+	})
+	if err != nil {
+		return errcode.Local(fmt.Errorf("store that the source was released: %w", err))
+	}
+	r.broker.Logger.Warn("the source was released, so the failback ends", "link", r.name)
+	if r.broker.Audit != nil {
+		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: r.name})
+	}
+	r.link.Wake()
+	return nil
+}

@@ -1,0 +1,156 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/undo"
+)
+
+// The source has a copy of what this cluster must undo there (rule F15). A failback also works without that copy, and the status then says so.
+
+const (
+	// undoWait is how long the first lock waits for the undo, and the end of a failback for its removal.
+	undoWait = 10 * time.Second
+	// undoEvery is how often the undo is updated while the copy reaches no point.
+	undoEvery = 2 * pointEvery
+)
+
+// storeLocksThere stores the locks and configs that are about to be set. It reports whether they need not wait for that any longer.
+func (r *Runner) storeLocksThere(ctx context.Context, target source.Target) bool {
+	return r.noteUndo(r.writeUndo(ctx, target, r.Standby().At))
+}
+
+// storeUndo also stores the ACLs and quotas of the outage. at is the last point that the source has reached.
+func (r *Runner) storeUndo(ctx context.Context, target source.Target, at time.Time) {
+	r.standby.storedAt = r.broker.Now()
+	err := r.writeUndo(ctx, target, at)
+	if admin, is := target.(carry.Admin); is && err == nil && r.standby.journal.Topic != "" {
+		err = r.writeAccess(ctx, target, admin)
+	}
+	r.noteUndo(err)
+}
+
+func (r *Runner) noteUndo(err error) (settled bool) {
+	s, why := &r.standby, ""
+	if err == nil {
+		s.failingSince = time.Time{}
+	} else {
+		why = err.Error()
+		s.failingSince = cmp.Or(s.failingSince, r.broker.Now())
+	}
+	r.showStandby(func(s *plan.Standby) { s.NoUndo = why })
+	return err == nil || errors.Is(err, errNoUndo) || undo.Refused(err) || r.broker.Now().Sub(s.failingSince) >= undoWait
+}
+
+var errNoUndo = errors.New("the failback has begun beside an older version of hawser, so the source also has no retention. Cancel it, and prepare it again")
+
+func (r *Runner) writeUndo(ctx context.Context, target source.Target, at time.Time) error {
+	img := r.broker.Metadata.Image()
+	jobs, journal := r.locking(img), &r.standby.journal
+	if name := undoOf(jobs); name != journal.Topic {
+		*journal = undo.Journal{Topic: name}
+	}
+	switch {
+	case len(jobs) == 0:
+		return nil
+	case journal.Topic == "":
+		return errNoUndo
+	}
+	link := undo.Link{Version: undo.Version, Name: r.name, AtMs: max(at.UnixMilli(), 0),
+		Users: slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(img, r.id))))}
+	records := map[string]any{undo.KeyLink: link}
+	for _, f := range img.Fences {
+		if f.Link == r.id {
+			records[undo.KeyTopic+f.Name] = undo.Topic{ACLs: f.ACLs}
+		}
+	}
+	like, principal := jobs[0], ""
+	for _, j := range jobs {
+		fenced, _ := records[undo.KeyTopic+j.Target.Name].(undo.Topic)
+		records[undo.KeyTopic+j.Target.Name] = undo.Topic{ID: j.Target.ID, ACLs: withNew(fenced.ACLs, j.Target.Lock), Changed: j.Target.Changed,
+			Temporary: j.Merged().Temporary, Carried: j.live.carried, Fillers: j.fillStep().MayShow() || j.fillStep().Open() && j.stage() == plan.Preparing,
+			Purged: j.mayEndWithFillers(), Contested: j.Merged().LiveWins && j.Merged().Contested && !j.Standby.Repaired}
+		if fence.Locks(j.Push) {
+			principal = j.Principal
+		}
+		if like.Target.ID.IsZero() {
+			like = j
+		}
+	}
+	return leaders.Change(ctx, r.broker, func() error {
+		if err := journal.Open(ctx, target, like.Target.Name, principal); err != nil {
+			return err
+		}
+		return journal.Set(ctx, target, r.broker.Now(), undo.KeyTopic, records)
+	})
+}
+
+func (j *job) mayEndWithFillers() bool {
+	return stored.StandsBy(j.Push) && (j.Standby.Purges || j.Target.Created) && j.fillStep() == ""
+}
+
+func (r *Runner) writeAccess(ctx context.Context, target source.Target, admin carry.Admin) error {
+	s := r.broker.Metadata.Image().Switchovers[r.id]
+	access := r.access
+	access.Principal = r.Principal
+	found, err := access.Compare(ctx, admin, s != nil && s.Rebuilt, nil)
+	if err != nil {
+		return fmt.Errorf("compare the ACLs and quotas: %w", err)
+	}
+	if found.NoACLs != "" {
+		found.ACLs.Changes = nil
+	}
+	if found.NoQuotas != "" {
+		found.Quotas = nil
+	}
+	return leaders.Change(ctx, r.broker, func() error {
+		return r.standby.journal.Set(ctx, target, r.broker.Now(), undo.KeyAccess, undo.AccessRecords(found.ACLs.Changes, found.Quotas))
+	})
+}
+
+// dropUndo removes the undo when the last failbacks have restored their source. It reports whether they may end.
+func (r *Runner) dropUndo(ctx context.Context, target source.Target, ending []*job) bool {
+	img, name := r.broker.Metadata.Image(), undoOf(ending)
+	uses := func(j *job) bool { return j.Standby.Undo == name }
+	// A release may still need it.
+	if name == "" || stored.Released(img, r.id) || len(where(r.locking(img), uses)) > len(where(ending, uses)) {
+		return true
+	}
+	r.standby.journal = undo.Journal{}
+	err := leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
+	settled := r.noteUndo(err)
+	if err != nil && settled {
+		ending[0].live.notes = withNew(ending[0].live.notes, []string{fmt.Sprintf("Delete topic '%s' on the source. Hawser could not: %v", name, err)})
+	}
+	return settled
+}
+
+// dropPurged deletes the fillers that canceled failbacks have written for deleted records (rule F12).
+func (r *Runner) dropPurged(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = where(jobs, (*job).mayEndWithFillers)
+	if len(jobs) == 0 || stored.Released(r.broker.Metadata.Image(), r.id) {
+		return nil
+	}
+	found, err := target.Describe(ctx, targetNames(jobs))
+	if err != nil {
+		return err
+	}
+	for _, j := range jobs {
+		if found[j.Target.Name].ID != j.Target.ID {
+			delete(found, j.Target.Name)
+		}
+	}
+	return leaders.Change(ctx, r.broker, func() error { return undo.DeleteFillers(ctx, target, found) })
+}

@@ -1,0 +1,232 @@
+package undo
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+const (
+	// valuesMax limits the memory for the values of a topic, and batchBytes the size of a written batch, in bytes.
+	valuesMax, batchBytes = 256 << 20, 64 << 10
+	// offsetsMax limits the records that are read. It is a year of updates without a cleaner.
+	offsetsMax = 10_000_000
+)
+
+// Journal writes the topic of an undo. It remembers the values there, and writes only those that change.
+type Journal struct {
+	Topic string
+
+	id     kafka.TopicID
+	end    kafka.Offset
+	values map[string][]byte // nil until they are read
+}
+
+func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, _ error) {
+	found, err := target.Describe(ctx, []string{j.Topic})
+	if slices.Contains(found[j.Topic].Denied, string(source.Read)) {
+		err = kafka.Errorf(kafka.TopicAuthorizationFailed, "the credentials need CREATE, READ, WRITE and DELETE on the topics that begin with '%s'", plan.UndoPrefix)
+	}
+	if err != nil || !found[j.Topic].Exists {
+		return false, err
+	}
+	j.id = found[j.Topic].ID
+	remote, err := target.Partition(ctx, kafka.TopicPartition{Topic: j.Topic}, j.id, true)
+	if err != nil {
+		return false, err
+	}
+	defer remote.Close()
+	bounds, err := remote.Bounds()
+	if err != nil {
+		return false, err
+	}
+	values, size, records := map[string][]byte{}, 0, 0
+	all := rangeOf(remote, bounds.Start, bounds.Stable)
+	err = all.Batches(func(b batch.Batch) (bool, error) {
+		if size > valuesMax || records > offsetsMax {
+			return false, fmt.Errorf("topic '%s' is too large for an undo", j.Topic)
+		}
+		return true, all.Records(b, func(r batch.Record) {
+			old, known := values[string(r.Key)]
+			if !known {
+				size += len(r.Key)
+			}
+			size += len(r.Value) - len(old)
+			records++
+			values[string(r.Key)] = slices.Clone(r.Value)
+		})
+	})
+	if err != nil {
+		return false, err
+	}
+	maps.DeleteFunc(values, func(_ string, value []byte) bool { return value == nil })
+	j.values = values
+	j.end = bounds.Stable
+	return true, nil
+}
+
+func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
+	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
+		read, aborted, err := remote.Fetch(at, kafka.ReadCommitted)
+		if err != nil {
+			return compare.Page{}, err
+		}
+		return compare.Committed(read, aborted, at)
+	}}
+}
+
+// Open reads the topic, unless it has done so. It creates a missing one with as many replicas as another topic has. Unless
+// principal is empty, it keeps the writers of all topics out: they could make a release grant them anything.
+func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string) error {
+	if j.values != nil {
+		return nil
+	}
+	found, err := target.Describe(ctx, []string{j.Topic, Marker(j.Topic), like})
+	switch {
+	case err != nil:
+		return err
+	case found[Marker(j.Topic)].Exists:
+		return errors.New("the source is being released")
+	case !found[j.Topic].Exists && found[j.Topic].Denied == nil:
+		if err := create(ctx, target, j.Topic, found[like].Replicas); err != nil {
+			return err
+		}
+	}
+	if principal != "" {
+		existing, err := target.ACLs(ctx)
+		lock, _ := plan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
+		own := slices.DeleteFunc(denials(existing, j.Topic), func(a plan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
+		if err := cmp.Or(err, target.CreateACLs(ctx, denials(lock, j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
+			return err
+		}
+	}
+	if exists, err := j.load(ctx, target); exists || err != nil {
+		return err
+	}
+	return kafka.Errorf(kafka.LeaderNotAvailable, "topic '%s' is being created", j.Topic)
+}
+
+func denials(list []plan.ACL, topic string) []plan.ACL {
+	return slices.DeleteFunc(list, func(a plan.ACL) bool { return a.Resource != topic || !a.Shuts("") })
+}
+
+// create creates a topic with fewer replicas if brokers are missing.
+func create(ctx context.Context, target source.Target, name string, replicas int16) error {
+	for replicas = cmp.Or(replicas, -1); ; replicas-- {
+		err := target.CreateTopic(ctx, name, 1, replicas, map[string]string{"cleanup.policy": "compact"})
+		if replicas <= 1 || kafka.CodeOf(err) != kafka.InvalidReplicationFactor {
+			return err
+		}
+	}
+}
+
+// Set writes records as JSON, and deletes the others whose keys begin with a prefix. The journal must be open. After an error, it is not.
+func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, prefix string, want map[string]any) error {
+	changes := map[string][]byte{}
+	for key := range j.values {
+		if strings.HasPrefix(key, prefix) && want[key] == nil {
+			changes[key] = nil
+		}
+	}
+	for key, one := range want {
+		value, err := json.Marshal(one)
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(value, j.values[key]) {
+			changes[key] = value
+		}
+	}
+	var records []batch.Record
+	for i, key := range slices.Sorted(maps.Keys(changes)) {
+		records = append(records, batch.Record{Offset: kafka.Offset(i), Timestamp: now.UnixMilli(), Key: []byte(key), Value: changes[key]})
+	}
+	if len(records) == 0 {
+		return nil
+	}
+	if err := j.append(ctx, target, records); err != nil {
+		j.values = nil
+		return fmt.Errorf("write to topic '%s': %w", j.Topic, err)
+	}
+	maps.Copy(j.values, changes)
+	maps.DeleteFunc(j.values, func(_ string, value []byte) bool { return value == nil })
+	return nil
+}
+
+// append numbers its batches, so that a late one cannot bring back older values (rule F1).
+func (j *Journal) append(ctx context.Context, target source.Target, records []batch.Record) error {
+	whole, err := batch.Build(batch.Spec{Codec: batch.CodecGzip}, records)
+	if err != nil {
+		return err
+	}
+	batches, err := whole.Runs(0, batchBytes, valuesMax)
+	if err != nil {
+		return err
+	}
+	remote, err := target.Partition(ctx, kafka.TopicPartition{Topic: j.Topic}, j.id, false)
+	if err != nil {
+		return err
+	}
+	defer remote.Close()
+	state, err := remote.Producer(plan.PushProducer)
+	if err != nil {
+		return err
+	}
+	if state.End != j.end {
+		return errChanged
+	}
+	for _, b := range batches {
+		b.Stamp(plan.PushProducer, state.Sequence)
+		remote.Send(b)
+		if _, err := remote.Landed(); err != nil && !errors.Is(err, source.ErrRestamped) { // LogAppendTime can be the default
+			return err
+		}
+		j.end += kafka.Offset(b.Count())
+		state.Sequence = batch.AddSequence(state.Sequence, b.Count())
+	}
+	return nil
+}
+
+var errChanged = kafka.Errorf(kafka.OffsetNotAvailable, "it has got other records meanwhile")
+
+// Drop deletes the topic of an undo, and its lock. If the cluster refuses that, it deletes its values.
+func Drop(ctx context.Context, target source.Target, topic string, now time.Time) error {
+	existing, err := target.ACLs(ctx)
+	if err == nil {
+		err = target.DeleteACLs(ctx, denials(existing, topic))
+	}
+	if err != nil && !Refused(err) && kafka.CodeOf(err) != kafka.SecurityDisabled {
+		return err
+	}
+	found, err := target.Describe(ctx, []string{topic})
+	if err != nil || !found[topic].Exists {
+		return err
+	}
+	if err := target.DeleteTopic(ctx, topic, found[topic].ID); !Refused(err) {
+		return err
+	}
+	j := &Journal{Topic: topic}
+	if exists, err := j.load(ctx, target); !exists {
+		return err
+	}
+	return j.Set(ctx, target, now, "", nil)
+}
+
+// Refused reports whether the same request would fail again.
+func Refused(err error) bool {
+	return err != nil && slices.Contains([]kafka.ErrorCode{kafka.TopicAuthorizationFailed, kafka.ClusterAuthorizationFailed, kafka.PolicyViolation,
+		kafka.InvalidConfig, kafka.InvalidReplicationFactor, kafka.TopicDeletionDisabled, kafka.UnsupportedVersion}, kafka.CodeOf(err))
+}

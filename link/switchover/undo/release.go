@@ -1,0 +1,199 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+const (
+	// WatchEvery is how often a running failback looks for the marker. A release waits twice as long before it changes anything else.
+	WatchEvery = 2 * time.Second
+	// settleMax limits the wait until all brokers show a release.
+	settleMax = time.Minute
+)
+
+// Cluster is what a release uses of source.Cluster.
+type Cluster interface {
+	source.Target
+	AlterQuotas(ctx context.Context, limits plan.Quotas) error
+}
+
+// Find returns those undos among some topics that have something to undo. Its error names the first that it cannot read.
+func Find(ctx context.Context, target source.Target, topics []source.Topic) (list []Undo, failure error) {
+	for _, t := range topics {
+		if !Is(t.Name) {
+			continue
+		}
+		if u, err := Read(ctx, target, t.Name); err != nil {
+			failure = cmp.Or(failure, fmt.Errorf("read topic '%s': %w", t.Name, err))
+		} else if len(u.Topics) > 0 {
+			list = append(list, u)
+		}
+	}
+	return list, failure
+}
+
+// Release makes a cluster live. Applications wait for that, so it unlocks the topics also if a config or a quota is refused. The undo then stays,
+// and the call can be repeated.
+func (u Undo) Release(ctx context.Context, c Cluster) error {
+	found, err := c.Describe(ctx, []string{u.Topic})
+	if err == nil {
+		err = create(ctx, c, Marker(u.Topic), found[u.Topic].Replicas)
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was changed, because the release cannot be stored: %w", err)
+	}
+	if !backoff.Sleep(ctx, 2*WatchEvery) {
+		return ctx.Err()
+	}
+	last, err := Read(ctx, c, u.Topic)
+	if err != nil {
+		return err
+	}
+	maps.Copy(u.Topics, last.Topics) // a hawser that still ran may have locked more
+	configs, incomplete := u.restoreTopics(ctx, c)
+	if len(u.Quotas) > 0 {
+		incomplete = errors.Join(incomplete, c.AlterQuotas(ctx, u.Quotas))
+	}
+	if err := u.unlock(ctx, c, configs); err != nil {
+		return errors.Join(fmt.Errorf("unlock the topics: %w", err), incomplete)
+	}
+	if incomplete != nil {
+		return fmt.Errorf("the topics are unlocked, but some changes have failed: %w", incomplete)
+	}
+	return Drop(ctx, c, u.Topic, time.Now())
+}
+
+// restoreTopics removes fillers, and sets the final configs. It returns those that were accepted.
+func (u Undo) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
+	names := slices.Sorted(maps.Keys(u.Topics))
+	found, err := c.Describe(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	var failure error
+	configs, purged := map[string]map[string]*string{}, map[string]plan.Target{}
+	for _, name := range names {
+		t, now := u.Topics[name], found[name]
+		if slices.Contains(now.Denied, string(source.DescribeConfigs)) {
+			failure = fmt.Errorf("the credentials may not read the configs of topic '%s'", name)
+			continue
+		}
+		if !now.Exists || now.ID != t.ID {
+			continue
+		}
+		if final := t.finalConfigs(now); len(final) > 0 {
+			configs[name] = final
+		}
+		if t.Purged && !t.Fillers {
+			purged[name] = now
+		}
+	}
+	failure = cmp.Or(DeleteFillers(ctx, c, purged), failure)
+	refused, err := c.Configure(ctx, configs)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(refused)) {
+		failure = cmp.Or(failure, setSingly(ctx, c, name, configs[name], u.Topics[name]))
+		delete(configs, name)
+	}
+	return configs, failure
+}
+
+func setSingly(ctx context.Context, c Cluster, name string, want map[string]*string, t Topic) error {
+	policy := cmp.Or(t.Carried["cleanup.policy"], t.Changed["cleanup.policy"].Value)
+	refusals := plan.SetSingly(want, policy, func(some map[string]*string) error {
+		failed, err := c.Configure(ctx, map[string]map[string]*string{name: some})
+		return cmp.Or(err, failed[name])
+	})
+	return errors.Join(slices.Collect(maps.Values(refusals))...)
+}
+
+// unlock first changes the ACLs of applications, so that no revoked one is in effect.
+func (u Undo) unlock(ctx context.Context, c Cluster, configs map[string]map[string]*string) error {
+	changes := slices.Clone(u.ACLs)
+	for _, a := range u.Locks() {
+		changes = append(changes, plan.ACLChange{ACL: a, Remove: true})
+	}
+	want := map[plan.ACL]bool{}
+	for len(changes) > 0 {
+		list, apply := plan.NextACLs(changes), c.CreateACLs
+		if changes[0].Remove {
+			apply = c.DeleteACLs
+		}
+		if err := apply(ctx, list); err != nil {
+			return err
+		}
+		maps.Copy(want, plan.ACLSet(list, !changes[0].Remove))
+		changes = changes[len(list):]
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleMax)
+	defer cancel()
+	for {
+		settled, err := c.Settled(ctx, configs, want)
+		if settled && err == nil {
+			return nil
+		}
+		if !backoff.Sleep(ctx, 200*time.Millisecond) {
+			return fmt.Errorf("not all brokers show the changes: %w", cmp.Or(err, ctx.Err()))
+		}
+	}
+}
+
+const fillerHeader = "hawser.filler"
+
+// Filler is batch.Filler with a header in the last record. An application can write empty records too, and DeleteFillers must leave those.
+func Filler(n int, ms int64) (batch.Batch, error) {
+	return batch.Filled(0, []batch.Record{{Offset: kafka.Offset(n - 1), Timestamp: ms, Headers: []batch.Header{{Key: []byte(fillerHeader)}}}}, batch.CodecZstd)
+}
+
+// DeleteFillers moves the log start of partitions that end with fillers. Their writer was stopped before it could do that.
+func DeleteFillers(ctx context.Context, target source.Target, topics map[string]plan.Target) error {
+	var parts []kafka.TopicPartition
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		for p := range topics[name].Partitions {
+			parts = append(parts, kafka.TopicPartition{Topic: name, Partition: p})
+		}
+	}
+	errs := make([]error, len(parts))
+	source.Waves{InOrder: true}.Run(ctx, len(parts), func(i int, open source.Open) {
+		remote, err := open(target, parts[i], topics[parts[i].Topic].ID, false)
+		if err == nil {
+			err = deleteFillers(remote)
+		}
+		if err != nil {
+			errs[i] = fmt.Errorf("remove the fillers of partition %s: %w", parts[i], err)
+		}
+	})
+	return cmp.Or(errs...)
+}
+
+func deleteFillers(remote source.Partition) error {
+	bounds, err := remote.Bounds()
+	if err != nil || bounds.Start >= bounds.Stable {
+		return err
+	}
+	filled := false
+	last := rangeOf(remote, bounds.Stable-1, bounds.Stable)
+	err = last.Batches(func(b batch.Batch) (bool, error) {
+		return false, last.Records(b, func(r batch.Record) {
+			filled = b.ProducerID() == plan.PushProducer && r.Key == nil && r.Value == nil && len(r.Headers) == 1 && string(r.Headers[0].Key) == fillerHeader
+		})
+	})
+	if err != nil || !filled {
+		return err
+	}
+	return remote.DeleteBefore(bounds.Stable)
+}

@@ -1,0 +1,168 @@
+// Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost during a failback (rule F15).
+// Package push writes it, and 'hawser link release' applies it without a broker. docs/format/undo.md has the format.
+package undo
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The keys of the records begin with these words.
+const (
+	KeyLink   = "link"
+	KeyTopic  = "topic/"
+	KeyAccess = "access/"
+)
+
+// Version is that of the format.
+const Version = 1
+
+// Link is the record about the whole failback.
+type Link struct {
+	Version int    `json:"version"`
+	Name    string `json:"name"`
+	// AtMs is the Unix time in ms up to which the source has all records and group offsets; 0 if it has not caught up.
+	AtMs  int64    `json:"at_ms,omitempty"`
+	Users []string `json:"users,omitempty"` // whose passwords have changed during the outage
+}
+
+// Topic is what must be undone for one topic.
+type Topic struct {
+	ID   kafka.TopicID `json:"id"`
+	ACLs []meta.ACL    `json:"acls,omitempty"` // of its lock and its fence
+	// Changed and Temporary are those of meta.Push. Carried has the configs that were changed during the outage.
+	Changed   map[string]meta.ChangedConfig `json:"changed,omitempty"`
+	Temporary map[string][]string           `json:"temporary,omitempty"`
+	Carried   map[string]string             `json:"carried,omitempty"`
+	// Fillers says that it may have fillers between its records, and Purged that it may end with some (rule F12).
+	Fillers bool `json:"fillers,omitempty"`
+	Purged  bool `json:"purged,omitempty"`
+	// Contested says that keys may have the values of unmirrored records.
+	Contested bool `json:"contested,omitempty"`
+}
+
+// Access is one change of an ACL or a quota.
+type Access struct {
+	ACL    *meta.ACL   `json:"acl,omitempty"`
+	Remove bool        `json:"remove,omitempty"`
+	Quota  *meta.Quota `json:"quota,omitempty"`
+}
+
+// AccessRecords returns the records for the ACLs and quotas of an outage. Their keys keep the order of the changes.
+func AccessRecords(acls []plan.ACLChange, quotas plan.Quotas) map[string]any {
+	records := map[string]any{}
+	add := func(one Access) { records[fmt.Sprintf("%s%08d", KeyAccess, len(records))] = one }
+	for _, entity := range quotas.Entities() {
+		add(Access{Quota: &meta.Quota{Entity: meta.QuotaEntity(entity), Values: quotas[entity]}})
+	}
+	for _, change := range acls {
+		add(Access{ACL: stored.MetaACL(change.ACL, kafka.TopicID{}), Remove: change.Remove})
+	}
+	return records
+}
+
+// Undo is the content of one topic.
+type Undo struct {
+	Link
+	Topic  string
+	Topics map[string]Topic
+	ACLs   []plan.ACLChange
+	Quotas plan.Quotas
+}
+
+const markerSuffix = ".released"
+
+// Marker returns the name of the empty topic that says that a release has begun. Hawser can see it without reading a partition.
+func Marker(topic string) string { return topic + markerSuffix }
+
+// Is reports whether a topic has the name of an undo.
+func Is(topic string) bool {
+	return strings.HasPrefix(topic, plan.UndoPrefix) && !strings.HasSuffix(topic, markerSuffix)
+}
+
+// Read reads an undo. It has no Topics if it is missing, or if nothing is left to undo.
+func Read(ctx context.Context, target source.Target, topic string) (Undo, error) {
+	u := Undo{Topic: topic, Topics: map[string]Topic{}, Quotas: plan.Quotas{}}
+	j := &Journal{Topic: topic}
+	if exists, err := j.load(ctx, target); !exists {
+		return u, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(j.values)) {
+		if err := u.add(key, j.values[key]); err != nil {
+			return u, fmt.Errorf("decode record %.100q of topic '%s': %w", key, topic, err)
+		}
+	}
+	if u.Version > Version {
+		return u, fmt.Errorf("a newer version of hawser has written topic '%s'. Use that version", topic)
+	}
+	return u, nil
+}
+
+func (u *Undo) add(key string, value []byte) (err error) {
+	switch name, isTopic := strings.CutPrefix(key, KeyTopic); {
+	case key == KeyLink:
+		err = json.Unmarshal(value, &u.Link)
+	case isTopic:
+		var t Topic
+		err = json.Unmarshal(value, &t)
+		u.Topics[name] = t
+		if slices.ContainsFunc(t.ACLs, func(a meta.ACL) bool { return a.ResourceType != "TOPIC" || a.Resource != name }) {
+			return errors.New("its lock has an ACL of another resource")
+		}
+	case strings.HasPrefix(key, KeyAccess):
+		var a Access
+		err = json.Unmarshal(value, &a)
+		if a.ACL != nil {
+			u.ACLs = append(u.ACLs, plan.ACLChange{ACL: stored.PlanACL(a.ACL), Remove: a.Remove})
+		}
+		if a.Quota != nil {
+			u.Quotas[plan.QuotaEntity(a.Quota.Entity)] = a.Quota.Values
+		}
+	}
+	return err
+}
+
+// Locks returns the ACLs that a release deletes. Consumers stay locked out of fillers.
+func (u Undo) Locks() (list []plan.ACL) {
+	granted := map[plan.ACL]bool{}
+	for _, change := range u.ACLs {
+		granted[change.ACL] = !change.Remove
+	}
+	for _, name := range u.Where(func(t Topic) bool { return !t.Fillers }) {
+		list = append(list, stored.PlanACLs(u.Topics[name].ACLs)...)
+	}
+	return slices.DeleteFunc(list, func(a plan.ACL) bool { return granted[a] })
+}
+
+// Where returns the sorted names of the topics that pass a test.
+func (u Undo) Where(test func(Topic) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.Topics)), func(name string) bool { return !test(u.Topics[name]) })
+}
+
+// finalConfigs returns the changes of a topic's configs. A value that someone else has set since stays.
+func (t Topic) finalConfigs(now plan.Target) map[string]*string {
+	final := map[string]*string{}
+	for name, was := range t.Changed {
+		if value, set := now.Set[name]; set && slices.Contains(t.Temporary[name], value) {
+			final[name] = nil
+			if was.Set {
+				final[name] = &was.Value
+			}
+		}
+	}
+	for name, value := range t.Carried {
+		final[name] = &value
+	}
+	return final
+}

@@ -1,0 +1,277 @@
+package failback
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
+)
+
+func (target) AlterQuotas(context.Context, plan.Quotas) error { return kafka.UnsupportedVersion }
+
+// asksToPrepare stores the command of the link, which syncs all groups.
+func (w *world) asksToPrepare() {
+	var err error
+	w.settings, err = settings.Read("link", map[string]string{"bootstrap.servers": "kafka.invalid:9092", "consumer.offset.sync.enable": "true",
+		"consumer.offset.group.filters": `{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`})
+	w.must(err)
+	w.put(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepCopying), Return: &meta.Return{AtMs: time.Now().UnixMilli()}}))
+}
+
+func (w *world) standsBy() string {
+	w.asksToPrepare()
+	return w.returnsWhole(plan.Copying)
+}
+
+// releases is 'hawser link release' while hawser is down.
+func (w *world) releases() {
+	w.process.stop()
+	ctx := context.Background()
+	operator := target{w, &process{ctx: ctx}}
+	u, err := undo.Read(ctx, operator, w.push().Standby.Undo)
+	w.must(err)
+	w.must(u.Release(ctx, operator))
+	w.start()
+}
+
+func TestTheGroupsOfAStandbyWaitForTheirOutput(t *testing.T) {
+	playFar(t, 1, func(w *world) {
+		w.groups["g"] = []kafka.Offset{0}
+		w.standsBy()
+		w.here("in=1 in=2")
+		w.groups["g"][0] = 7
+		back := w.turnTo(w.ledgerOf("u"))
+		w.writeToHawser(0, 9) // an open transaction delays the copy of the output
+		w.here("out=1 out=2")
+		back()
+		w.idle()
+		w.same("0 2 true", w.offsetThere("g"), len(w.readKafka(0)), time.Since(w.process.runner.Standby().At) > 10*time.Second)
+		_, _ = w.process.AbortOn(w.process.ctx, "u")
+		w.idle()
+		w.same("7", w.offsetThere("g"))
+	})
+}
+
+func TestAReleasedSourceIsLeftAlone(t *testing.T) {
+	for _, noDeletions := range []bool{false, true} {
+		play(t, map[string]string{"compression.type": "gzip"}, "a=1", func(w *world) {
+			w.kafka.noDeletions = noDeletions
+			_, err := w.process.runner.Fence(w.process.ctx, fence.Command{})
+			w.must(err)
+			w.idle()
+			w.here("a=2")
+			w.configure("retention.ms", "999999999")
+			w.standsBy()
+			w.here("a=lost")
+			w.releases()
+			w.there("a=3")
+			w.commitThere("g", 23)
+			const want = "1 map[compression.type:gzip retention.ms:999999999] [1 2 3] 23"
+			w.beforeRequest = func() {
+				w.same(want, len(w.kafka.acls), w.kafka.topics[w.name].configs, values(w.readKafka(0)), w.offsetThere("g"))
+			}
+			w.idle()
+			w.same("CANCELED true 0", w.push().Stage, stored.Released(w.img, linkID), len(w.img.Fences))
+			w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
+			w.same("[2 lost]", values(w.readHawser(w.push().Quarantine)))
+		})
+	}
+}
+
+func TestALockThatWentWhileHawserWasAwayNeedsACommand(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		w.kafka.refused = []string{"cleanup.policy=compact"}
+		w.standsBy()
+		w.contains(w.process.runner.Standby().NoUndo, "the policy refuses")
+		state := func(want string) {
+			w.idle()
+			w.same(want, w.kafka.lets(application, w.name), w.process.runner.Standby().Unlocked, values(w.readKafka(0)))
+		}
+		w.kafka.acls = w.kafka.acls[:1]
+		state("false false [1]") // a tool
+		w.kafka.acls = w.kafka.acls[:1]
+		w.here("a=2")
+		time.Sleep(time.Hour)
+		state("true true [1]")
+		w.asksToPrepare()
+		state("false false [1 2]")
+	})
+}
+
+func TestAMarkerAloneOnlyStopsTheCopy(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		w.standsBy()
+		w.addTopic(undo.Marker(w.push().Standby.Undo), 1, nil)
+		w.idle()
+		w.same("true false false", w.process.runner.Standby().Unlocked, stored.Released(w.img, linkID), w.kafka.lets(application, w.name))
+	})
+}
+
+func TestAStandbyHasTheRightValuesAndCompacts(t *testing.T) {
+	for _, wait := range []time.Duration{0, 24 * time.Hour} {
+		play(t, map[string]string{"cleanup.policy": "compact", "min.compaction.lag.ms": "0"}, "k=old gone=old", func(w *world) {
+			w.there("k=wrong gone extra=wrong")
+			w.here("a=1 a=2 a=3")
+			w.beforeRequest = func() {
+				if l := w.first(); stored.StageOf(w.push()) == plan.Copying && l.end > 22 {
+					for i, b := range l.batches { // the cleaner is faster than the comparison
+						if b.BaseOffset() == 22 && b.Count() == 3 {
+							l.batches[i], _ = b.Rebuild([]batch.Record{{Offset: 24, Timestamp: b.MaxTimestamp(), Key: []byte("a"), Value: []byte("3")}}, batch.NoHorizon)
+						}
+					}
+				}
+			}
+			for range 2 {
+				w.standsBy()
+				w.same("[old old wrong  wrong  old old 3] 0 true", values(w.readKafka(0)), w.kafka.topics[w.name].configs["min.compaction.lag.ms"],
+					w.push().Standby.Repaired)
+				w.cancel()
+				w.checkRestored()
+			}
+			w.standsBy()
+			time.Sleep(wait)
+			w.returnsWhole(plan.Complete)
+			w.same("map[a:3 extra: gone:old k:old]", w.table())
+			w.checkRestored()
+		})
+	}
+}
+
+func TestPurgedRecordsCostNoMarkers(t *testing.T) {
+	for _, interrupted := range []bool{false, true} {
+		play(t, nil, "a=1", func(w *world) {
+			w.first().start = 1
+			b, err := batch.Filler(100_000, time.Now().UnixMilli())
+			w.must(err)
+			appended, err := w.part(w.id, 0).Append(w.process.ctx, batch.Batches(b), nil)
+			w.must(err)
+			w.here("a=2")
+			_, err = w.part(w.id, 0).DeleteRecords(appended.Next)
+			w.must(err)
+			w.beforeRequest = func() {
+				if interrupted && w.first().end > 1 {
+					w.beforeRequest = nil
+					w.process.crash()
+				}
+			}
+			w.contains(w.standsBy(), "Purges:true")
+			if interrupted {
+				w.releases()
+				w.same("0 true", len(w.readKafka(0)), w.first().end > 1)
+				return
+			}
+			w.returnsWhole(plan.Complete)
+			w.same("[2] [2] true", values(w.readKafka(0)), values(w.readHawser(w.name)), len(w.first().batches) < 10)
+		})
+	}
+}
+
+func TestOldBatchesShareTheirRoundTripsAndCrossTwice(t *testing.T) {
+	const batches, size = 1000, 8000
+	playFar(t, 1, func(w *world) {
+		w.standsBy()
+		w.here("a=1")
+		w.idle()
+		w.here(strings.Repeat("a="+strings.Repeat("v", size)+" ", batches))
+		time.Sleep(24 * time.Hour)
+		w.trips, w.crossed = 0, 0
+		for i := 0; i < 100 && w.first().end < 6+batches; i++ {
+			w.process.runner.Step(w.process.ctx)
+		}
+		trips := w.trips
+		w.returnsWhole(plan.Complete)
+		t.Logf("%d round trips, and %d bytes", trips, w.crossed)
+		w.same("true true true", trips < batches/20, w.crossed < batches*size*21/10,
+			bytes.Equal(slices.Concat(w.batchesOf(w.name, 0)...), slices.Concat(w.first().batches...)))
+	})
+}
+
+func TestJoinedBatchesFitIntoSmallSegments(t *testing.T) {
+	play(t, map[string]string{"segment.bytes": "200"}, "a=1", func(w *world) {
+		w.here(strings.Repeat("a=2 ", 50))
+		w.does(push.Command{}, plan.Complete)
+	})
+}
+
+// A standby is prepared under all faults. Then it is released, or the link returns.
+func TestStandbys(t *testing.T) {
+	_, _ = batch.Filler(1, 0) // as in run
+	for seed := 0; seed < tier.Size("HAWSER_STANDBY_RUNS", 60, 4000) && !t.Failed(); seed++ {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(uint64(seed))
+			w.gap = 30
+			w.setUpMirrors("u")
+			defer func() { w.process.stop() }()
+			w.transact()
+			w.failOver()
+			for range w.eachTopic {
+				w.writeToKafka(0, kafka.NoProducerID, nil)
+				w.noteOriginal()
+			}
+			w.asksToPrepare()
+			w.order(push.Command{Verb: push.Failback, Whole: &push.Whole{}, Prepare: true, Topics: []string{"t", "u"}})
+			w.faulty = true
+			for range 20 + w.random.IntN(60) {
+				w.step(w.useHawser)
+			}
+			w.faulty = false
+			w.process.planCrash(0)
+			w.idle()
+			w.idle()
+			if seed%3 == 0 {
+				w.releases()
+				w.idle()
+				delete(w.kafka.topics, undo.Marker(w.push().Standby.Undo))
+				w.checkRestored()
+			} else {
+				w.returnsWhole(plan.Complete)
+				for range w.eachTopic {
+					w.checkEnd(w.push())
+				}
+			}
+			if w.Failure != "" {
+				t.Errorf("seed %d:\n%s", seed, strings.Join(w.Trace, "\n"))
+			}
+		})
+	}
+}
+
+func TestAStandbyThatHasDeletedRecordsSurvivesAPowerCut(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		for _, record := range []string{"a=2", "a=3", "a=4"} {
+			w.here(record)
+			w.standsBy()
+		}
+		w.first().start = 22
+		w.first().lose(len(w.first().batches) - 1)
+		w.reach(plan.PushFailed)
+		w.idle()
+		w.standsBy()
+		w.returnsWhole(plan.Complete)
+		w.same("[3 4] [1 2 3 4]", values(w.readKafka(0)), values(w.readHawser(w.name)))
+	})
+}
+
+func TestOnlyTheFailbackWritesItsUndo(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		w.kafka.acls = []plan.ACL{applicationWrites("*")}
+		w.standsBy()
+		w.same("false", w.kafka.lets(application, w.push().Standby.Undo))
+		w.cancel()
+		w.same("1 1", len(w.kafka.acls), len(w.kafka.topics))
+	})
+}
