@@ -173,7 +173,7 @@ func TestDamage_NoFalseAlarm(t *testing.T) {
 	waitStart(t, here, "short", 10)
 	waitStart(t, here, "sums-by-key-repartition", 5)
 	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors")
-	if n, _ := h.Metric("hawser_link_source_damage"); n != 1 {
+	if n, _ := h.Metric("hawser_link_source_damage", "SOURCE_TOPIC_DELETED", "WARNING"); n != 1 {
 		t.Errorf("there are %v findings, want one warning for the deleted topic", n)
 	}
 	h.says(0, "link failover prod --yes", "FAILED OVER")
