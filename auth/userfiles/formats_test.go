@@ -53,6 +53,8 @@ func TestOnlyWhatKafkaWouldUse(t *testing.T) {
 		{"SCRAM credential configs for user-principal 'a' are SCRAM-SHA-512=iterations=4096", "!--zookeeper"},
 		{"Configs for user-principal 'a' are SCRAM-SHA-512=salt=MQ==,stored_key=SECRET", "!cut off"},
 		{"[" + strings.Repeat("1,", 5<<20) + "1]", "!Split it"},
+		{"user,password\n\x1b[32ma,SECRET", "!control character"},
+		{`[{"password": "SECRET"}]`, "!field user or password is missing"},
 		{"&a [*a]", "!Split it"},
 	} {
 		check(t, "-", c[0], c[1])

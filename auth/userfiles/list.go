@@ -109,7 +109,7 @@ var errUnknownFormat = errors.New("its format is unknown. A list needs the field
 	"a file named *users*.json. 'hawser user import --help' has the other formats")
 
 // pairsName matches the files that map names to passwords, as for Confluent's operator. Their content looks like any other JSON.
-var pairsName = regexp.MustCompile(`users.*\.json$`)
+var pairsName = regexp.MustCompile(`(?i)users.*\.json$`)
 
 func isPairs(file string, tops []*yaml.Node) bool {
 	if len(tops) != 1 || !pairsName.MatchString(file) {
@@ -157,7 +157,7 @@ func (r *reader) objects(tops []*yaml.Node) (err error) {
 		switch {
 		case found:
 			err = r.addPassword(api.OriginList, values[name], values[password])
-		case i == 0:
+		case i == 0 && !hasKey(user, "password"):
 			return errUnknownFormat
 		default:
 			err = errors.New("the field user or password is missing")

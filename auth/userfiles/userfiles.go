@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -155,6 +156,8 @@ func (r *reader) text(name string, text []byte) error {
 		return r.needUsers("this env file", func() error { return r.envFile(text) })
 	case isJAAS(text):
 		return r.needUsers("it", func() error { return r.jaas(text) })
+	case err != nil && bytes.Contains(text, []byte(`"password"`)):
+		return err
 	case err != nil:
 		return fmt.Errorf("%w. As YAML or JSON: %w", errUnknownFormat, err)
 	}
@@ -205,6 +208,8 @@ func (r *reader) addPassword(origin, user, password string) error {
 		return fmt.Errorf("user %q has no password", user)
 	case !utf8.ValidString(user + password):
 		return errEncoding
+	case strings.ContainsFunc(user, unicode.IsControl):
+		return fmt.Errorf("the name %.100q has a control character, such as a color code. Remove it", user)
 	case IsPlaceholder(password):
 		return placeholderError(user, password)
 	case strings.Contains(user, "${"):
