@@ -164,6 +164,9 @@ func (how Importing) user(img *meta.Image, rq api.ImportUsersRequest, u api.Impo
 			want.ImportedMs = have.ImportedMs
 			want.Link = have.Link
 			want.Disabled = have.Disabled && sameKeys(have, want) && !rq.Overwrite // an old file must not bring a deleted user back
+			if have.Disabled && !want.Disabled {
+				want.Link = kafka.TopicID{} // it may now be the user of another source
+			}
 		}
 		changed = changed || have == nil || *have != *want
 		if want.Origin != "" && how.NowMs-want.ImportedMs >= restampMs {

@@ -69,7 +69,7 @@ func (a *app) noteDisabled(users []api.User) {
 	}
 	if len(names) > 0 {
 		fmt.Fprintf(a.err, "Note: These users are disabled, because the source has deleted them: %s. To let one log in, set its password with "+
-			"'hawser user add'. After a failover, you can also import them with --overwrite.\n", clean(brief.Quoted(names)))
+			"'hawser user add', or import it with --overwrite.\n", clean(brief.Quoted(names)))
 	}
 }
 

@@ -143,7 +143,9 @@ func (r *runner) knownHere() readiness.Here {
 func (r *runner) addUsers(here *readiness.Here, img *meta.Image) {
 	here.Credentials = img.Scrams
 	for _, s := range img.Scrams {
-		here.Users[s.User] = append(here.Users[s.User], s.Mechanism)
+		if !s.Disabled {
+			here.Users[s.User] = append(here.Users[s.User], s.Mechanism)
+		}
 	}
 	if here.ReservedUsers != nil {
 		here.Reserved = here.ReservedUsers()

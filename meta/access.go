@@ -47,7 +47,7 @@ type Scram struct {
 	Plain bool `json:"plain,omitempty"`
 	// ImportedMs is when an import last had these credentials, to within a day. It is 0 if that is unknown.
 	ImportedMs int64 `json:"imported_ms,omitempty"`
-	// Link is a link whose source has listed the imported user. Disabled says that it no longer does, so that the user cannot log in.
+	// Link is a link whose source has listed the imported user. Disabled says that it has deleted the user since, who then cannot log in.
 	Link     kafka.TopicID `json:"link,omitzero"`
 	Disabled bool          `json:"disabled,omitempty"`
 }

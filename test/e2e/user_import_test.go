@@ -92,7 +92,11 @@ func TestUserImport_FromTheFilesOfKafka(t *testing.T) {
 		return strings.Contains(list, `"disabled"`) && !logsIn(shop), list
 	})
 	scramUser(t, source, "shop", "shop-secret")
-	eventually.True(t, "it logs in when Kafka has it again", func() bool { return logsIn(shop) })
+	h.waitSays("link check prod --all", "old password stays disabled")
+	h.says(0, "user import "+data+" --only shop", "1 updated")
+	if !logsIn(shop) {
+		t.Error("the user that was imported again cannot log in")
+	}
 
 	audit, err := os.ReadFile(filepath.Join(h.data(), "audit.log"))
 	fatal(t, err)

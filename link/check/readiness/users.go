@@ -35,7 +35,11 @@ func (f *findings) users(here Here, there There) {
 	refused := map[string]bool{}
 	for name, mechanisms := range there.Users {
 		missing := slices.DeleteFunc(slices.Clone(mechanisms), func(m string) bool { return slices.Contains(here.Users[name], m) })
+		isDisabled := func(m string) bool { return here.Credentials[meta.ScramKey{User: name, Mechanism: m}] != nil }
 		switch {
+		case slices.ContainsFunc(missing, isDisabled):
+			f.add(severity[guarded], codeNoCredentials, "User:"+name, "import a new copy of the users, with --overwrite",
+				"The source has deleted the user and created it again. Its old password stays disabled here.")
 		case len(missing) == len(mechanisms) && here.Reserved[name]:
 			// Without ACLs, it is an administrator of the source, or can do nothing.
 			f.add(severity[guarded && withACLs[name]], codeReserved, "User:"+name,

@@ -20,7 +20,7 @@ type userSource interface {
 	ScramUsers(ctx context.Context) (map[string][]string, error)
 }
 
-// followUsers disables imported users while the source lacks them, until ctx ends. It has no state in the REST API, because the check of the
+// followUsers disables imported users that the source deletes, until ctx ends. It has no state in the REST API, because the check of the
 // link reports users that cannot be listed, or that still have access.
 func (t *Tasks) followUsers(ctx context.Context) {
 	conditions := func() Conditions {
@@ -48,8 +48,8 @@ func (t *Tasks) syncUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	enable, disable := plan.FollowUsers(here, there)
-	if err := t.setUsers(ctx, img, enable, false); err != nil || len(disable) == 0 {
+	follow, disable := plan.FollowUsers(here, there)
+	if err := t.setUsers(ctx, img, follow, false); err != nil || len(disable) == 0 {
 		return err
 	}
 	again, err := src.ScramUsers(ctx) // a broker that is starting lists too few users
@@ -86,7 +86,7 @@ func (t *Tasks) setUsers(ctx context.Context, compared *meta.Image, list []plan.
 				if now := img.Scrams[meta.ScramKey(c)]; now == nil || *now != next {
 					continue
 				}
-				if next.Disabled != disabled && !slices.Contains(users, c.User) {
+				if disabled && !slices.Contains(users, c.User) {
 					users = append(users, c.User)
 				}
 				next.Link = t.id
@@ -98,12 +98,8 @@ func (t *Tasks) setUsers(ctx context.Context, compared *meta.Image, list []plan.
 		if err != nil {
 			return fmt.Errorf("store users: %w", err)
 		}
-		entry := event.AuditEntry{Verb: "sync-enable-users", Link: t.name, Users: users}
-		if disabled {
-			entry.Verb = "sync-disable-users"
-		}
 		if t.broker.Audit != nil && len(users) > 0 {
-			t.broker.Audit(entry)
+			t.broker.Audit(event.AuditEntry{Verb: "sync-disable-users", Link: t.name, Users: users})
 		}
 	}
 	return nil

@@ -20,19 +20,20 @@ type ImportedCredential struct {
 	Disabled          bool
 }
 
-// FollowUsers returns the credentials that a link must follow and enable, and those that its source has deleted. there has the mechanisms of each
+// FollowUsers returns the credentials that a link must begin to follow, and those that its source has deleted. there has the mechanisms of each
 // user of the source. A user that the source never had stays, because it may be of another cluster, or use PLAIN. If the source has lost
 // all or most users at once, it is damaged, and applications will need their users here.
-func FollowUsers(here []ImportedCredential, there map[string][]string) (enable, disable []Credential) {
+func FollowUsers(here []ImportedCredential, there map[string][]string) (follow, disable []Credential) {
 	followed := map[string]bool{}
 	lost := map[string]bool{}
 	for _, c := range here {
 		exists := len(there[c.User]) > 0
 		listed := exists && c.AnyMechanism || slices.Contains(there[c.User], c.Mechanism)
 		switch {
-		case listed && (c.Disabled || !c.Followed && !c.Foreign):
-			enable = append(enable, c.Credential)
-		case c.Followed && !c.Disabled:
+		case c.Disabled: // a user that was created again has another password, so only an import enables it
+		case listed && !c.Followed && !c.Foreign:
+			follow = append(follow, c.Credential)
+		case c.Followed:
 			followed[c.User] = true
 			if !listed {
 				disable = append(disable, c.Credential)
@@ -45,7 +46,7 @@ func FollowUsers(here []ImportedCredential, there map[string][]string) (enable, 
 	lostAll := len(lost) > 1 && len(lost) == len(followed)
 	lostMost := len(lost) > usersLostAtOnce && 2*len(lost) > len(followed)
 	if lostAll || lostMost {
-		return enable, nil
+		return follow, nil
 	}
-	return enable, disable
+	return follow, disable
 }

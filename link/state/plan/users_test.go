@@ -11,7 +11,7 @@ func TestFollowUsers(t *testing.T) {
 		"a new import":        {"", "", "ab", "a", "+a"},
 		"a deletion":          {"ab", "", "", "a", "-b"},
 		"the only user":       {"a", "", "", "", "-a"},
-		"a user returns":      {"a", "bc", "", "ab", "+b"},
+		"a user returns":      {"a", "bc", "", "ab", ""},
 		"an empty source":     {"ab", "", "", "", ""},
 		"most users are lost": {"abcdefg", "", "", "a", ""},
 	} {
@@ -24,9 +24,9 @@ func TestFollowUsers(t *testing.T) {
 		for _, user := range c.there {
 			there[string(user)] = []string{"256"}
 		}
-		enable, disable := FollowUsers(here, there)
+		follow, disable := FollowUsers(here, there)
 		got := ""
-		for _, one := range enable {
+		for _, one := range follow {
 			got += "+" + one.User
 		}
 		for _, one := range disable {
