@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/schemas/merge"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -230,6 +231,10 @@ func (r *run) setConfigs(ctx context.Context, to *registry, changes []configChan
 		}
 		if err != nil {
 			return fmt.Errorf("set a config: %w", err)
+		}
+		if lost := c.want.Beyond(has); len(lost) > 0 && to == r.source {
+			r.failures = append(r.failures, fail(mirror.SchemaRefused, "the source registry has not kept the config %.300s of '%.200s'. After the "+
+				"failback, the target follows the source", brief.Quoted(lost), c.subject))
 		}
 		done = append(done, c.subject)
 		q.tried[c.subject] = configChange{c.subject, has, c.want}
