@@ -31,7 +31,8 @@ func oldAnswers(t *testing.T, address string) (answers []string) {
 			text, _ = json.Marshal(resp)
 			return err == nil && strings.Contains(string(text), want), fmt.Sprint(string(text), err)
 		})
-		answers = append(answers, regexp.MustCompile(`"ErrorMessage":[^,]*`).ReplaceAllString(string(text), ""))
+		// Kafka 3.9 leaves IsDefault false, also for a default.
+		answers = append(answers, regexp.MustCompile(`"(ErrorMessage|IsDefault)":[^,]*`).ReplaceAllString(string(text), ""))
 	}
 	const fine = `"ErrorCode":0`
 	ask(&kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "old", NumPartitions: 1, ReplicationFactor: 1,
