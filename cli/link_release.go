@@ -99,20 +99,17 @@ func (p Release) lines() []string {
 		lines[0] = fmt.Sprintf("The source has all records up to %s. Its groups continue from then, and can repeat later records.",
 			time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
 	}
-	lines = append(lines, fmt.Sprintf("  Unlock   %s, and restore their configs. ACLs to delete: %d", someOf(p.Topics), len(p.Locks)))
+	lines = append(lines, fmt.Sprintf("  Unlock   %s, and restore their configs. ACLs to delete: %d", clean(someOf(p.Topics)), len(p.Locks)))
 	for _, change := range p.Changes {
-		lines = append(lines, "  "+change)
+		lines = append(lines, "  "+clean(change))
 	}
 	warn := func(names []string, text string) {
 		if len(names) > 0 {
-			lines = append(lines, "Warning: "+text+": "+strings.Join(names, ", ")+".")
+			lines = append(lines, "Warning: "+text+": "+clean(strings.Join(names, ", "))+".")
 		}
 	}
 	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
 	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")
 	warn(p.Users, "These users were changed on hawser. Change them on the source too")
-	for i := range lines {
-		lines[i] = clean(lines[i])
-	}
 	return lines
 }

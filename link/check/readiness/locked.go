@@ -26,6 +26,6 @@ func (f *findings) leftLocked(here Here, there There) {
 			continue
 		}
 		f.add(Error, "SOURCE_LOCKED", u.Topic, "if that cluster is lost, run "+shellword.Command("hawser link release", u.Name)+" with the address of the source",
-			"The failback of another hawser cluster has locked or changed %s on the source.", brief.Quoted(names))
+			"The failback of another hawser cluster has locked or changed %s on the source. If that cluster is lost, see 'hawser link release'.", brief.Quoted(names))
 	}
 }

@@ -50,7 +50,7 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 	for _, one := range c.list {
 		if one.cluster == link.RemoteClusterID && maps.Equal(one.configs, configs) {
 			one.used = c.Broker.Now()
-			return one, nil
+			return one.Target, nil
 		}
 	}
 	if c.done {
@@ -67,7 +67,7 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 	}
 	made := &connection{Target: cluster, configs: configs, cluster: link.RemoteClusterID, used: c.Broker.Now()}
 	c.list = append(c.list, made)
-	return made, nil
+	return cluster, nil
 }
 
 // CloseUnused closes the connections that nobody has asked for in a long time.

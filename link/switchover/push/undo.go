@@ -36,8 +36,8 @@ func (r *Runner) storeLocksThere(ctx context.Context, target source.Target) bool
 func (r *Runner) storeUndo(ctx context.Context, target source.Target, at time.Time) {
 	r.standby.storedAt = r.broker.Now()
 	err := r.writeUndo(ctx, target, at)
-	if admin, is := target.(carry.Admin); is && err == nil && r.standby.journal.Topic != "" {
-		err = r.writeAccess(ctx, target, admin)
+	if err == nil && r.standby.journal.Topic != "" {
+		err = r.writeAccess(ctx, target)
 	}
 	r.noteUndo(err)
 }
@@ -101,7 +101,11 @@ func (j *job) mayEndWithFillers() bool {
 	return stored.StandsBy(j.Push) && (j.Standby.Purges || j.Target.Created) && j.fillStep() == ""
 }
 
-func (r *Runner) writeAccess(ctx context.Context, target source.Target, admin carry.Admin) error {
+func (r *Runner) writeAccess(ctx context.Context, target source.Target) error {
+	admin, is := target.(carry.Admin)
+	if !is {
+		return errors.New("BUG: the connection cannot read quotas")
+	}
 	s := r.broker.Metadata.Image().Switchovers[r.id]
 	access := r.access
 	access.Principal = r.Principal
