@@ -21,12 +21,14 @@ func TestProtectedRate(t *testing.T) {
 	bulk := copied{bulkTopic, bulkPartitions, fill(t, source, int64(envInt(t, "HAWSER_BENCH_MB", 1024))<<20)}
 	hawserRun(t, source, bulk) // the source's code is compiled from here on
 	run := func(ctx context.Context, measured bool) result {
-		binary := hawserBinary(t)
+		binary, unlimited := hawserBinary(t), []string{"link.backlog.max.bytes.per.second", "-1"}
 		if !measured && beside != "" {
 			binary = beside
+			unlimited = nil // version 0.4 has no such limit
 		}
-		h := startBinary(t, binary, source.bootstrap)
+		h := startBinary(t, binary, "")
 		defer h.remove()
+		h.link(t, source.bootstrap, unlimited...)
 		if measured || beside != "" { // the clock starts with the creation of the mirror topic, so the link must not create it
 			h.post(t, "/links/east/protection", map[string]any{"keep": []string{"auto.create.mirror.topics.enable"}})
 		}
