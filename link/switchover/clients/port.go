@@ -114,15 +114,32 @@ func (p *Port) Connect(period context.Context, conn net.Conn, servers []string) 
 	}
 	ctx, closed := context.WithCancel(period)
 	defer closed()
-	for _, way := range [][2]net.Conn{{conn, far}, {far, conn}} {
-		p.work.Go(func() {
-			defer closed()
-			_, _ = io.Copy(way[0], way[1]) // the client connects again
-		})
-	}
+	// franz-go takes an orderly close before the first response for a wrong security protocol, and fails its records. After a reset, it
+	// tries again. A load balancer before a dead source closes like that, and so does a failover from a silent one.
+	setLinger(conn, lingerReset)
+	p.work.Go(func() {
+		defer closed()
+		_, _ = io.Copy(far, conn) // the client connects again
+	})
+	p.work.Go(func() {
+		defer closed()
+		if _, err := io.CopyN(conn, far, 1); err == nil {
+			setLinger(conn, lingerDefault)
+			_, _ = io.Copy(conn, far) // the same
+		}
+	})
 	<-ctx.Done()
 	far.Close()
 	return true
+}
+
+// The values of net.TCPConn.SetLinger.
+const lingerReset, lingerDefault = 0, -1
+
+func setLinger(conn net.Conn, seconds int) {
+	if tcp, is := conn.(*net.TCPConn); is {
+		_ = tcp.SetLinger(seconds) // it is closed already
+	}
 }
 
 // dial returns a connection to any of the servers, or nil. Connections take turns, so that one broker that accepts them without responding does
