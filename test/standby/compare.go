@@ -39,7 +39,7 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 		if u.name == s.superUser && named("CONFIG_HIDDEN", "super.users") {
 			continue
 		}
-		if u != admin && want[u]["delete a topic"] == allowed && named("DELETES_BY_CLUSTER", "User:"+u.name, "User:*") {
+		if u != admin && want[u]["delete a topic"] == allowed && named("DELETION_REFUSED", "User:"+u.name, "User:*") {
 			delete(want[u], "delete a topic")
 		}
 		compare(t, u, want[u], h.as(u).operate(false))
@@ -65,7 +65,12 @@ func compare(t *testing.T, u user, want, got results) {
 			return
 		}
 	}
+	// With allow.everyone.if.no.acl.found, ZooKeeper's authorizer also gives a producer ID to users who can write nowhere.
+	writes := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "write") && want[name] == allowed })
 	for _, name := range names {
+		if name == "get a producer ID" && !writes && got[name] != allowed {
+			continue
+		}
 		lacksFeature := want[name] == "SECURITY_DISABLED" || strings.HasPrefix(name, ifKafkaDoes) && want[name] == "INVALID_CONFIG"
 		if want[name] != got[name] && !lacksFeature {
 			t.Errorf("DIFFERENT: %s: %s: Kafka: %s, hawser: %s", u.name, name, want[name], got[name])

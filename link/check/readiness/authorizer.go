@@ -87,6 +87,29 @@ func (f *findings) authorizer(here Here, there There) {
 	f.superUsers(own.Values().Text(keySuperUsers), described[keySuperUsers], closed)
 	if _, isKafka := described["controller.quorum.voters"]; isKafka && described["process.roles"].Value != "" {
 		f.deletesByCluster(here, there)
+	} else if strings.HasPrefix(described[keyAuthorizer].Value, "kafka.security.") {
+		f.deletesUnseen(there.ACLs)
+	}
+}
+
+// deletesUnseen names who depends on a rule of Kafka with ZooKeeper: a DENY of DESCRIBE does not prevent a deletion. With KRaft and here, it does.
+func (f *findings) deletesUnseen(acls []plan.ACL) {
+	deletes := map[string]bool{}
+	denied := map[string]bool{}
+	for _, a := range acls {
+		switch {
+		case a.ResourceType != "TOPIC":
+		case a.Permission == "DENY" && a.Operation == "DESCRIBE":
+			denied[a.Principal] = true
+		case a.Permission == "ALLOW" && (a.Operation == "ALL" || a.Operation == "DELETE"):
+			deletes[a.Principal] = true
+		}
+	}
+	for principal := range denied {
+		if deletes[principal] || deletes["User:*"] || principal == "User:*" && len(deletes) > 0 {
+			f.add(Warning, "DELETION_REFUSED", principal, "remove that DENY from the topics that it must delete, or acknowledge this",
+				"It has a DENY of DESCRIBE on topics. On the source, DELETE still lets it delete them. Here, it does not.")
+		}
 	}
 }
 
@@ -113,7 +136,7 @@ func (f *findings) deletesByCluster(here Here, there There) {
 	for principal, may := range byCluster {
 		isDenied := denied[principal] || denied["User:*"] || principal == "User:*" && len(denied) > 0
 		if may && (!byTopics[principal] || isDenied) {
-			f.add(Warning, "DELETES_BY_CLUSTER", principal, "give it DELETE on the topics that it must delete, and acknowledge this",
+			f.add(Warning, "DELETION_REFUSED", principal, "give it DELETE on the topics that it must delete, and acknowledge this",
 				"On the source, its permissions on the cluster let it delete any topic. Here, it needs DELETE on the topic.")
 		}
 	}

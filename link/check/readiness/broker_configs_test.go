@@ -68,7 +68,7 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 				h.Listeners = append(h.Listeners, Listener{Listener: plan.Listener{Name: "TLS", Protocol: "SSL", Certificate: true}})
 			}},
 		{theirs: "controller.listener.names= inter.broker.listener.name=C", ours: "hawser.http.authentication=none", want: "W:LOGIN_NOT_REQUIRED:HTTP"},
-		{theirs: "process.roles=broker controller.quorum.voters=", want: "W:DELETES_BY_CLUSTER:User:app", plant: func(h *Here, s *There) {
+		{theirs: "process.roles=broker controller.quorum.voters=", want: "W:DELETION_REFUSED:User:app", plant: func(h *Here, s *There) {
 			s.ACLs[0] = plan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "ALL", ResourceType: "CLUSTER"}
 			h.ACLs[s.ACLs[0]] = true
 		}},
