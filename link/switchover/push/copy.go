@@ -100,7 +100,7 @@ func (r *Runner) watchUnwritten(ctx context.Context, target source.Target, jobs 
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
 func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.restamps })
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.unwritable })
 	if len(jobs) == 0 {
 		return nil, nil
 	}
@@ -219,15 +219,31 @@ func (r *Runner) syncShape(ctx context.Context, target source.Target, jobs []*jo
 			j.live.syncProblem = errcode.Problem(failure)
 		}
 		if t := found[j.Target.Name]; err == nil {
-			j.live.restamps = nil
+			j.live.unwritable = checkExists(j, t, now)
 			if t.Configs[plan.TimestampType] == "LogAppendTime" {
-				j.live.restamps = cmp.Or(failure, errRestamps)
+				j.live.unwritable = cmp.Or(failure, errRestamps)
 			}
 		}
-		if j.live.restamps != nil {
+		if j.live.unwritable != nil {
 			j.live.syncedAt = time.Time{}
 		}
 	}
+}
+
+// missingMax is how long the target may lack a topic. A broker that has just started can be behind.
+const missingMax = 30 * time.Second
+
+// checkExists ends a push whose topic the target has lost. The next command creates it again.
+func checkExists(j *job, t plan.Target, now time.Time) error {
+	switch {
+	case t.Exists || checkVisible(j, t) != nil:
+		j.live.missingSince = time.Time{}
+	case j.live.missingSince.IsZero():
+		j.live.missingSince = now
+	case now.Sub(j.live.missingSince) >= missingMax:
+		return errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name)
+	}
+	return nil
 }
 
 func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) error {

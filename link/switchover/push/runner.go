@@ -97,11 +97,12 @@ type live struct {
 	notBefore    time.Time // of its next step
 	settledAt    time.Time // when its changes of the target were first seen on all brokers
 	failingSince time.Time // of errors while the topic is read-only
+	missingSince time.Time // of the target's topic
 	storedAt     time.Time // of the compared offsets
 	syncedAt     time.Time // of configs and partitions
 	committedAt  time.Time // of group offsets
 	syncProblem  plan.Problem
-	restamps     error              // why no record may be written: the target would replace its timestamp
+	unwritable   error              // why no record may be written: the target would replace its timestamp, or has lost the topic
 	lacks        string             // what a pushed mirror topic lacks of its own source
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	translated   writer.Translated

@@ -378,6 +378,16 @@ func TestAFenceEndsWhenAnotherTopicMirrorsItsSource(t *testing.T) {
 	})
 }
 
+func TestAFailbackEndsIfTheSourceLosesItsTopic(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		w.here("a=2")
+		w.does(push.Command{Verb: push.Failback, Prepare: true}, plan.Copying)
+		w.kafka.deleteTopic(w.name)
+		w.runUntil(plan.PushFailed, 2*time.Minute)
+		w.contains(w.push().ErrorText, "no longer exists")
+	})
+}
+
 func TestAPushWaitsForItsProducersAndRemembersItsRecords(t *testing.T) {
 	play(t, nil, "a=1", func(w *world) {
 		create, complete := push.Command{Verb: push.Create, Method: plan.TranslateOffsets}, push.Command{Verb: push.Complete}
