@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
@@ -102,4 +103,17 @@ func (r *Runner) tidyAfter(ctx context.Context, img *meta.Image, rec *meta.Push)
 		}
 		return changes, nil
 	})
+}
+
+// awaitCanceled gives canceled failbacks a moment to clean up, so that the next command of a script is not refused.
+func (r *Runner) awaitCanceled(ctx context.Context) {
+	const looks = 100
+	cleansUp := func(rec *meta.Push) bool {
+		return rec.Whole != nil && !stored.Running(rec) && (rec.Staging != "" || !stored.StageOf(rec).Ended())
+	}
+	for range looks {
+		if !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), cleansUp) || !backoff.Sleep(ctx, restIdle) {
+			return
+		}
+	}
 }

@@ -81,6 +81,9 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	if e.principal == "" && (cmd.Verb == Failback || cmd.Verb == Create || cmd.Verb == Complete) { // the others must not wait for that cluster
 		e.principal = r.Principal(ctx, e.login.Configs)
 	}
+	if cmd.Whole != nil {
+		r.awaitCanceled(ctx)
+	}
 	outcomes := make([]Outcome, len(cmd.Topics))
 	img, err := e.adopt(ctx)
 	if added := e.newMirrors(img); err == nil && len(added) > 0 {

@@ -44,8 +44,11 @@ func (r *Runner) maySteer(ctx context.Context) bool {
 	case len(jobs) == 0 || stored.StepOf(img, r.id) == plan.StepOpening || plant.On("release-unseen"):
 	case stored.Released(img, r.id):
 		// The release has set the configs for good. The locks are removed once more, because one may have arrived late.
-		jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil })
-		err = r.advance(ctx, jobs, plan.Canceling, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil })
+		jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil || j.Target.Deleted })
+		err = r.advance(ctx, jobs, plan.Canceling, func(_ *job, rec *meta.Push) {
+			rec.Target.Changed = nil
+			rec.Target.Deleted = false // a topic that the failback has created is live now, and must not be created again
+		})
 	case r.broker.Now().Sub(s.watchedAt) >= undo.WatchEvery:
 		err = r.watch(ctx, img, jobs)
 	}

@@ -281,3 +281,15 @@ func TestOnlyTheFailbackWritesItsUndo(t *testing.T) {
 		w.same("1 1", len(w.kafka.acls), len(w.kafka.topics))
 	})
 }
+
+func TestATopicThatTheFailbackHasCreatedIsMirroredAfterARelease(t *testing.T) {
+	play(t, nil, "a=1", func(w *world) {
+		w.kafka.deleteTopic(w.name)
+		w.standsBy()
+		w.releases()
+		w.there("a=2")
+		w.idle()
+		w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
+		w.same("[1 2] [1 2]", values(w.readKafka(0)), values(w.readHawser(w.name)))
+	})
+}
