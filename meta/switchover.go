@@ -32,6 +32,9 @@ type Switchover struct {
 	ForgetAdmin bool `json:"forget_admin,omitempty"`
 	// Rebuilt says that a failback has found the source without any of its old topics. What it lacks was then lost, and not removed on purpose.
 	Rebuilt bool `json:"rebuilt,omitempty"`
+	// LostACLs and LostQuotas say the same of only those. They are stored before the first one returns, because the rest would then look revoked.
+	LostACLs   bool `json:"lost_acls,omitempty"`
+	LostQuotas bool `json:"lost_quotas,omitempty"`
 	// ReleasedMs is when this cluster found that 'hawser link release' has made the source live, in Unix ms; 0 if it has not.
 	ReleasedMs int64 `json:"released_ms,omitempty"`
 
@@ -50,7 +53,7 @@ var SwitchTerms = Feature{4, "planned failovers with a time limit, and newer opt
 
 // Feature returns what a cluster needs to store the record.
 func (s Switchover) Feature() Feature {
-	if s.Terms != nil || s.Return != nil && s.Return.Principal != "" {
+	if s.Terms != nil || s.LostACLs || s.LostQuotas || s.Return != nil && s.Return.Principal != "" {
 		return SwitchTerms
 	}
 	return Switchovers

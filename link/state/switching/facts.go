@@ -263,6 +263,7 @@ type Access struct {
 	// NoACLs and NoQuotas say why the changes of this cluster do not return.
 	NoACLs, NoQuotas         string
 	ACLsDenied, QuotasDenied bool
+	LostACLs, LostQuotas     bool // by an accident on the source
 	// Users must be changed on the source, which has no SCRAM credentials for those in Lacking. NoUsers says why its users are unknown.
 	Users, Lacking []string
 	NoUsers        string

@@ -36,7 +36,10 @@ func (d *stepping) copy() {
 	case len(topics) == 0 && !finish: // commands for single topics have returned them
 		d.store(StaysHere)
 	case !finish || d.needs(Action{Verb: Observe}) || slices.ContainsFunc(topics, lags):
-	case !d.awaits(Action{Verb: AskReaders}) && !d.awaits(Action{Verb: ReleaseMembers}):
+	case d.awaits(Action{Verb: AskReaders}), d.awaits(Action{Verb: PlanAccess, Rebuilt: d.Record.Rebuilt}):
+	case !d.awaits(Action{Verb: ReleaseMembers}):
+		d.Record.LostACLs = d.Record.LostACLs || d.Access.LostACLs
+		d.Record.LostQuotas = d.Record.LostQuotas || d.Access.LostQuotas
 		d.beginSwitch()
 	}
 }

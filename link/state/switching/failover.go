@@ -70,6 +70,8 @@ func (f *failover) begin(inOutage bool) {
 	rec.FailoverMs = cmp.Or(rec.FailoverMs, f.nowMs())
 	rec.Fence = !f.rq.NoFence
 	rec.Rebuilt = f.Record.Rebuilt
+	rec.LostACLs = f.Record.LostACLs
+	rec.LostQuotas = f.Record.LostQuotas
 	if f.Step == plan.StepStopping {
 		*rec = f.Record
 		rec.Fence = rec.Fence && !f.rq.NoFence
@@ -400,7 +402,7 @@ func (f *failover) planCut() {
 
 func (f *failover) keepWhole() {
 	f.Report.Transactions = api.TransactionsWhole
-	f.Lines.add(Note{Kind: KeepsWhole, N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
+	f.Lines.add(Note{Kind: KeepsWhole, Names: f.Cut.Unproven, N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
 	if f.Cut.Torn {
 		f.riskAll(api.RiskTorn)
 	}

@@ -121,6 +121,8 @@ func (d *stepping) finish(warnings ...Note) {
 	d.Record.Undone = ""
 	d.Record.Unfenced = ""
 	d.Record.Rebuilt = false
+	d.Record.LostACLs = false
+	d.Record.LostQuotas = false
 	d.Record.ReleasedMs = 0
 	d.store(Finished).Warnings = warnings
 }

@@ -1,6 +1,7 @@
 package carry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,8 @@ type AccessChanges struct {
 	NoACLs, NoQuotas string
 	// Unrecorded says that the failover has not recorded the ACLs and users, so deletions here are unknown.
 	Unrecorded bool
+	// LostACLs and LostQuotas say that the source seems to lack them by accident.
+	LostACLs, LostQuotas bool
 
 	ownQuotas []plan.QuotaEntity
 }
@@ -57,8 +60,9 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 		login = settings.Admin(link)
 	}
 	rebuilt = rebuilt || c.wasRestored(img)
+	earlier := cmp.Or(img.Switchovers[c.ID], &meta.Switchover{})
 	found.Unrecorded = then == nil && len(img.ACLs)+len(img.Scrams) > 0
-	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt}
+	acls := plan.ACLStates{Here: map[plan.ACL]bool{}, There: map[plan.ACL]bool{}, Match: set.ACLs.Match, Rebuilt: rebuilt || earlier.LostACLs}
 	others := c.others(img)
 	quotas := plan.QuotaStates{Here: plan.Quotas{}, Copied: map[plan.QuotaEntity]bool{}, Factor: set.Quotas.Factor, Rebuilt: rebuilt, Then: plan.Quotas{}}
 	for _, one := range img.ACLs {
@@ -109,6 +113,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	found.ACLs = plan.CarryACLs(acls)
 	if len(found.ACLs.Lost) > 0 && found.NoACLs == "" {
 		acls.Erased = erased(found.ACLs.Lost, acls)
+		found.LostACLs = len(acls.Erased) > 0
 	}
 	if plan.Removes(found.ACLs.Changes) { // it can take round trips, while topics are read-only
 		acls.Spared = c.spared(ctx, img, login)
@@ -119,7 +124,8 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	} else if quotas.There, err = a.Quotas(ctx); err != nil {
 		return found, err
 	}
-	quotas.Rebuilt = quotas.Rebuilt || len(quotas.There) == 0 && len(quotas.Then) > 1
+	found.LostQuotas = len(quotas.There) == 0 && len(quotas.Then) > 1
+	quotas.Rebuilt = quotas.Rebuilt || found.LostQuotas || earlier.LostQuotas && set.Quotas.Enabled
 	found.Quotas, found.ownQuotas = plan.CarryQuotas(quotas)
 	return found, nil
 }

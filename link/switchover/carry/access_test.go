@@ -61,14 +61,16 @@ func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 		Principal: func(context.Context, map[string]string) string { return "User:link" }}
 	for name, c := range map[string]struct {
 		left, granted, quotas int
-		rebuilt               bool
+		rebuilt, lost, stored bool
 	}{
 		"one was revoked":            {left: 3},
-		"the application lost all":   {left: 2, granted: 2},
+		"the application lost all":   {left: 2, granted: 2, lost: true},
+		"a part has returned":        {left: 3, granted: 1, quotas: 1, stored: true},
 		"the source was built again": {granted: 4, quotas: 1, rebuilt: true},
 	} {
+		img.Switchovers[own] = &meta.Switchover{LostACLs: c.stored, LostQuotas: c.stored}
 		found, err := access.Compare(t.Context(), kafkaWith{acls: synced[:c.left]}, c.rebuilt, nil)
-		if err != nil || len(found.ACLs.Changes) != c.granted || len(found.Quotas) != c.quotas || strings.Contains(fmt.Sprint(found), "tester") {
+		if err != nil || found.LostACLs != c.lost || len(found.ACLs.Changes) != c.granted || len(found.Quotas) != c.quotas || strings.Contains(fmt.Sprint(found), "tester") {
 			t.Errorf("%s: %+v, %v", name, found, err)
 		}
 	}

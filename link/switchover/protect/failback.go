@@ -113,7 +113,7 @@ func (r *Runner) planAccess(ctx context.Context, job Job, a admin) error {
 	facts := &job.Facts.Access
 	*facts = switching.Access{Unreadable: unreadable, Unrecorded: found.Unrecorded, ACLs: found.ACLs, NoACLs: found.NoACLs, NoQuotas: found.NoQuotas,
 		ACLsDenied: slices.Contains(denied, string(source.Alter)), QuotasDenied: slices.Contains(denied, string(source.AlterConfigs)),
-		Users: users.Changed, Lacking: users.Lacking}
+		Users: users.Changed, Lacking: users.Lacking, LostACLs: found.LostACLs, LostQuotas: found.LostQuotas}
 	for _, entity := range found.Quotas.Entities() {
 		facts.Quotas = append(facts.Quotas, entity.String())
 	}
