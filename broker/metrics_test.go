@@ -200,6 +200,7 @@ func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
 	})
 	maps.Copy(last, metricsOfTheWayBack(t))
 	maps.Copy(last, metricsOfRecovery(t))
+	maps.Copy(last, metricsOfDamage(t))
 	last["hawser_link_applications"] = metricOfApplications(t)
 	checkPage(t, last)
 	checkDashboard(t, last)
@@ -265,6 +266,33 @@ func metricsOfTheWayBack(t *testing.T) map[string]family {
 	}
 	await("hawser_push_state", `error="NO_ERROR",link="east",state="COPYING",topic="orders",type="FAILBACK"`, 1)
 	await("hawser_push_lag_offsets", `link="east",partition="0",topic="orders"`, 0)
+	return found
+}
+
+// metricsOfDamage returns the metrics of a protecting link whose source has deleted records early.
+func metricsOfDamage(t *testing.T) map[string]family {
+	t.Helper()
+	source, b, c := watched(t)
+	if _, err := c.Protect(t.Context(), "east", api.ProtectRequest{}, restclient.Do); err != nil {
+		t.Fatal(err)
+	}
+	eventually.Within(t, time.Minute, "the recovery window", func() (bool, any) {
+		return len(scrape(t, b)["hawser_mirror_recovery_window_seconds"].samples) > 0, nil
+	})
+	var ends kadm.Offsets
+	ends.AddOffset("orders", 0, -1, -1)
+	ends.AddOffset("orders", 1, -1, -1)
+	if _, err := kadm.NewClient(manual(t, source)).DeleteRecords(within(t), ends); err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]family{}
+	eventually.Within(t, 2*time.Minute, "the deleted records are kept", func() (bool, any) {
+		now := scrape(t, b)
+		for _, name := range []string{"hawser_link_source_damage", "hawser_link_only_copy_records", "hawser_link_hold_end_timestamp_seconds"} {
+			found[name] = now[name]
+		}
+		return found["hawser_link_only_copy_records"].samples[`link="east"`] == 100 && len(found["hawser_link_hold_end_timestamp_seconds"].samples) == 1, found
+	})
 	return found
 }
 
