@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/source"
 )
 
@@ -45,9 +46,10 @@ func (t *tour) ends(ctx context.Context) (east, west endOffsets, err error) {
 	return east, west, err
 }
 
+// reach connects as a link, which gets the stored bytes. Consumers get no leader epochs during an outage.
 func reach(c *cluster) (*source.Cluster, error) {
 	return source.Dial(source.Config{
-		Bootstrap: []string{c.kafka}, Security: source.Security{Protocol: "PLAINTEXT"}, ClientID: "hawser-demo",
+		Bootstrap: []string{c.kafka}, Security: source.Security{Protocol: "PLAINTEXT"}, ClientID: protocol.LinkClientPrefix + "demo",
 		RequestTimeout: 5 * time.Second, DialTimeout: 2 * time.Second, ReceiveBuffer: -1, MaxReadBytes: 64 << 20, MetadataAge: time.Minute,
 	})
 }
