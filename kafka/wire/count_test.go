@@ -50,7 +50,7 @@ func TestARequestIsMeasuredBeforeItIsDecoded(t *testing.T) {
 		if size, _ := wire.Measure(rq, body, 5); size.Elements <= 5 {
 			t.Errorf("version %d is within a limit of 5: %+v", version, size)
 		}
-		for cut := range len(body) {
+		for cut := range body {
 			if _, err := wire.Measure(rq, body[:cut], 100); !errors.Is(err, wire.ErrMalformed) {
 				t.Fatalf("version %d cut to %d bytes of %d passes", version, cut, len(body))
 			}

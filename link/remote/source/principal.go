@@ -39,7 +39,8 @@ func (c *Cluster) Principal(ctx context.Context) (string, error) {
 	}
 	answer := resp.(*kmsg.CreateDelegationTokenResponse)
 	// With other errors, the response has User:ANONYMOUS for everybody.
-	if code := kafka.ErrorCode(answer.ErrorCode); code != kafka.InvalidPrincipalType && code != kafka.DelegationTokenRequestNotAllowed || answer.PrincipalName == "" {
+	named := answer.ErrorCode == int16(kafka.InvalidPrincipalType) || answer.ErrorCode == int16(kafka.DelegationTokenRequestNotAllowed)
+	if !named || answer.PrincipalName == "" {
 		return "", nil
 	}
 	return answer.PrincipalType + ":" + answer.PrincipalName, nil

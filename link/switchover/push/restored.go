@@ -36,7 +36,8 @@ func (r *Runner) warnOfLeftovers(ctx context.Context, target source.Target, v re
 	}
 	if v.acls == nil {
 		list, _ := target.ACLs(ctx) // a failback that writes nothing needs no permission for this
-		v.acls = new(plan.IndexACLs(list))
+		index := plan.IndexACLs(list)
+		v.acls = &index
 	}
 	own := stored.Locks(r.broker.Metadata.Image(), r.id)
 	for _, a := range list {

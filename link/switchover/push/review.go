@@ -48,7 +48,8 @@ func (r *Runner) newReview(ctx context.Context, target source.Target, writes boo
 	between := r.broker.Now()
 	acls, err := target.ACLs(ctx)
 	v.roundTrip = min(between.Sub(began), r.broker.Now().Sub(between)) // one of them may have opened a connection
-	v.acls = new(plan.IndexACLs(acls))
+	index := plan.IndexACLs(acls)
+	v.acls = &index
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
 		v.noACLs = "the cluster has no authorizer"

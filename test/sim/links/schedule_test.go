@@ -22,7 +22,7 @@ func TestTheModePlannedAloneLosesNothing(t *testing.T) {
 
 func TestLinkSchedules(t *testing.T) {
 	crashes := map[plan.Step]int{}
-	first := uint64(tier.Seed(t))
+	first := tier.Seed(t)
 	for n := range uint64(tier.Size("HAWSER_LINK_RUNS", 100, 10_000)) {
 		r := Run(first + n)
 		if r.Failure != "" {
