@@ -5,6 +5,7 @@ package e2e
 import (
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -85,12 +86,14 @@ func TestLinkCheck_NamesWhatAFailoverWouldMiss(t *testing.T) {
 		t.Errorf("the exit code is %d", code)
 	}
 
-	h.says(0, "link update east --no-validate --config bootstrap.address.map="+k.Logins()+"="+refusing(t, k))
+	login := filepath.Join(t.TempDir(), "login.properties") // a stored password does not follow a new address
+	fatal(t, os.WriteFile(login, []byte("sasl.jaas.config="+loginConfigs("PLAIN", "link", "secret")["sasl.jaas.config"]), 0o600))
+	h.says(0, "link update east --no-validate --config-file "+login+" --config bootstrap.address.map="+k.Logins()+"="+refusing(t, k))
 	h.Stop()
 	h.Start()
 	h.says(0, "mirror failover --dry-run orders", "hawser link check east")
 	h.says(1, "link check east", "SOURCE_NOT_READ", "The source was read at", "would cost", "GROUP_NOT_SYNCED", "DELEGATION_TOKENS", "QUOTA_DIFFERS")
-	h.says(0, "link update east --remove bootstrap.address.map")
+	h.says(0, "link update east --remove bootstrap.address.map --config-file "+login)
 
 	h.says(0, "link update east --sync-groups * --sync-acls --auto-mirror users,_schemas --config failover.offset.gap=1000")
 	h.says(0, "mirror resume paused")
