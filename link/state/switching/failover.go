@@ -246,7 +246,7 @@ func (f *failover) planLosses() {
 	case len(lossy) > 0:
 		f.Summary.about(LosesSome, slices.Sorted(maps.Keys(lossy)))
 	case !f.failed(AskEnds):
-		f.Summary.say(LosesNothing)
+		f.Summary.add(Note{Kind: LosesNothing, Yes: f.Warnings.has(CannotFence)})
 	}
 	if len(sound) == len(f.Topics) { // of the others, this command knows neither
 		f.Report.RPOMs = new(int64)

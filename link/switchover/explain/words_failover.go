@@ -4,11 +4,12 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 
 // The plan of a failover.
 var failoverWords = map[sw.Kind]words{
-	sw.StillLive:          {"", "This cluster is still live. The switch to the source is given up, and all topics accept writes."},
-	sw.LiveAlready:        {"", "This cluster is live already."},
-	sw.OpeningAlready:     {"", "The failover is decided, and the topics are being opened."},
-	sw.MovedOneByOne:      {"", "Commands for single topics have failed over all topics already."},
-	sw.LosesNothing:       {"", "The source answers, and all of its logs can be read to their ends, so no record is lost."},
+	sw.StillLive:      {"", "This cluster is still live. The switch to the source is given up, and all topics accept writes."},
+	sw.LiveAlready:    {"", "This cluster is live already."},
+	sw.OpeningAlready: {"", "The failover is decided, and the topics are being opened."},
+	sw.MovedOneByOne:  {"", "Commands for single topics have failed over all topics already."},
+	sw.LosesNothing: {"", "The source answers, and all of its logs can be read to their ends, so no record is lost{{if .Yes}} if its producers stay " +
+		"stopped{{end}}."},
 	sw.LosesSome:          {"", "The source answers. Only {{.Count `topic`}} can lose records: {{.List}}."},
 	sw.SourceUnusable:     {"", "The link cannot use its source."},
 	sw.SourceSilent:       {"", "The source does not answer."},
@@ -17,15 +18,15 @@ var failoverWords = map[sw.Kind]words{
 	sw.Fences:             {"Fence", "the source with ACLs. Its producers then get errors of authorization"},
 	sw.FencesLater:        {"Fence", "the source with ACLs once it can be reached, if it has an authorizer. Keep producers away from it until then"},
 	sw.Pauses:             {"Pause", "all writes for at most {{.Duration}}. If the topics cannot open by then, hawser lifts the fence"},
-	sw.Promotes:           {"Promote", "{{.Count `topic`}}, with their last records and group offsets"},
+	sw.Promotes:           {"Promote", "{{.Count `topic`}}, with the last records and group offsets"},
 	sw.Reverses:           {"Reverse", "{{.Count `topic`}}. The other cluster then mirrors them"},
 	sw.Opens:              {"Open", "{{.Count `topic`}} for writes"},
-	sw.OpensFailed:        {"Open", "{{.Count `topic`}} as they are, because the source has lost them or their mirroring has failed: {{.List}}"},
-	sw.OpensUnstoppable: {"Open", "{{.Count `topic`}} even if their writers go on, because a fence may not stop those: {{.List}}. Their later records " +
+	sw.OpensFailed:        {"Open", "{{.Count `topic`}} that the source has lost, or whose mirroring has failed: {{.List}}"},
+	sw.OpensUnstoppable: {"Open", "{{.Count `topic`}} whose writers a fence may not stop: {{.List}}. Their later records " +
 		"stay on the source"},
 	sw.OpensDamaged: {"Open", "{{.Count `topic`}} with a gap, because the source cannot give all records of {{.Number `partition`}}: {{.List}}. " +
 		"Groups can repeat their last work"},
-	sw.Rewinds: {"Rewind", "{{.Count `topic`}} and their groups to {{.Date}}. That moves the records of {{.Number `offset`}} to quarantine " +
+	sw.Rewinds: {"Rewind", "{{.Count `topic`}} and the group offsets to {{.Date}}. That moves the records of {{.Number `offset`}} to quarantine " +
 		"topics"},
 	sw.KeepsWhole:     {"Keep", "transactions whole{{if .Names}}, except as the warning says{{end}}{{if .Yes}}. That moves the records of {{.Number `offset`}} to quarantine topics{{end}}"},
 	sw.KeepsMirroring: {"Leave", "{{.Count `topic`}} on the source, without a fence: {{.List}}"},
