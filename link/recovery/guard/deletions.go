@@ -195,7 +195,7 @@ func nextSpared(m stored.Mirror, parts map[int32]surveyed, configs map[string]st
 		s = *m.Rec.Spared
 	}
 	otherConfigs := len(configs) > 0 && len(s.Configs) > 0 && !maps.Equal(configs, s.Configs)
-	if m.Rec.Spared == nil || v.Severe && !s.Severe || otherConfigs {
+	if m.Rec.Spared == nil || v.Severe && !s.Severe || otherConfigs || v.Outgrows(s.Records) {
 		s.SinceMs = now.UnixMilli()
 		s.Crowded = false
 	}

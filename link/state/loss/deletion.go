@@ -113,6 +113,10 @@ type Verdict struct {
 	Groups         []string // that have not read all of those, sorted
 }
 
+// Outgrows reports whether most of the deleted records are new since a verdict that had counted this many. A wrong retention that stays in
+// effect adds too few at a time for that.
+func (v Verdict) Outgrows(records int64) bool { return most(v.Records-records, v.Records) }
+
 // Purges reports whether Kafka Streams deletes the records of a topic as soon as it has read them.
 func Purges(topic string) bool {
 	return strings.HasSuffix(topic, "-repartition") || strings.HasSuffix(topic, "-topic") &&
