@@ -126,6 +126,24 @@ func (f *following) quarantines(m stored.Mirror) (list []*meta.Topic) {
 	return list
 }
 
+// otherQuarantines names those that switches have left of a named topic. Whoever deletes for the law must know of them.
+func (f *following) otherQuarantines(m stored.Mirror) (names []string) {
+	if !f.named {
+		return nil
+	}
+	img := f.Broker.Metadata.Image()
+	for name := range img.TopicIDs {
+		if !meta.IsQuarantine(name) || slices.ContainsFunc(m.Rec.Rescues, func(r meta.Rescue) bool { return r.Quarantine == name }) {
+			continue
+		}
+		if original, _ := img.OriginalOf(name); original == m.Topic.Name {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 func (f *following) plan() api.FollowPlan {
 	p := api.FollowPlan{Lines: []api.PlanLine{}, Topics: []string{}}
 	add := func(verb, format string, args ...any) {
@@ -156,6 +174,9 @@ func (f *following) plan() api.FollowPlan {
 			if !listed[topic.Name] {
 				add("Delete", "quarantine topic %s", topic.Name)
 			}
+		}
+		for _, name := range f.otherQuarantines(m) {
+			add("Keep", "quarantine topic %s, which can have copies of deleted records. 'hawser topic delete' removes it", name)
 		}
 		if f.isGone(m) {
 			continue
