@@ -24,6 +24,9 @@ func (o Observed) damage(kinds ...loss.Kind) loss.Total {
 	return loss.SumAll(those(o.Damage, func(f loss.Finding) bool { return slices.Contains(kinds, f.Kind) }))
 }
 
+// retired lists the unused topics that the source has deleted. It has no records of them that a failover could lose.
+func (o Observed) retired() []string { return loss.Sum(o.Damage, loss.TopicDeleted, false).Topics }
+
 // addDamage adds one cause for each kind and severity of damage that passes a test. They come before all other causes.
 func (j *judging) addDamage(test func(loss.Kind) bool) {
 	var errors, warnings Notes

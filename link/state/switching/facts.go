@@ -163,7 +163,7 @@ func (o Observed) sourceAnswers() bool { return o.Health == mirror.LinkActive &&
 
 // rpo returns the highest RPO of the topics that mirror the source. It is nil if one is unknown, or if there are none.
 func (o Observed) rpo(topics []Topic) (most *time.Duration) {
-	deleted := loss.Sum(o.Damage, loss.TopicDeleted, false).Topics
+	deleted := o.retired()
 	for _, t := range those(topics, Topic.mirrors) {
 		switch one := o.Seen[t.Name].RPO; {
 		case has(deleted, t.Name): // it gets no records any more

@@ -239,12 +239,13 @@ func (f *failover) planLosses() {
 		}
 		f.checkRPO(rpo)
 	}
-	f.risk(api.RiskLoss, slices.Sorted(maps.Keys(lossy)))
+	losing := without(slices.Sorted(maps.Keys(lossy)), f.retired())
+	f.risk(api.RiskLoss, losing)
 	switch {
 	case len(f.moving) == 0:
 		f.Summary.say(MovedOneByOne)
-	case len(lossy) > 0:
-		f.Summary.about(LosesSome, slices.Sorted(maps.Keys(lossy)))
+	case len(losing) > 0:
+		f.Summary.about(LosesSome, losing)
 	case !f.failed(AskEnds):
 		f.Summary.add(Note{Kind: LosesNothing, Yes: f.Warnings.has(CannotFence)})
 	}

@@ -236,6 +236,9 @@ func (w *world) observe(f *sw.Facts) {
 			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsDeleted, Severe: true, Topic: t.name, Partitions: 1, Records: 5000, Bytes: 1 << 20,
 				Until: w.now.Add(72 * time.Hour), Groups: []string{"billing"}})
 		}
+		if t.is["deleted"] && t.is["unused"] && w.state(t).Live() {
+			f.Damage = append(f.Damage, loss.Finding{Kind: loss.TopicDeleted, Topic: t.name, Records: 3})
+		}
 		if t.is["shortened"] {
 			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsLost, Severe: true, Topic: t.name, Partitions: 1, Records: 70, Quarantine: t.name + ".lost"})
 		}
