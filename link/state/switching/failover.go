@@ -43,6 +43,8 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 	switch {
 	case len(unknown) > 0:
 		d.Mistake = Note{Kind: LeavesUnknown, Names: unknown}
+	case rq.AsOfMs != 0 && d.terms().AsOfMs == 0 && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
+		d.Mistake = Note{Kind: RewindsLive}
 	case d.Step == plan.StepSwitching, d.Step == plan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
 		d.Summary.say(StillLive)
 		d.Change = reopening(d.Record, Note{Kind: EndedByFailover})

@@ -126,6 +126,7 @@ const (
 
 	LeavesUnknown
 	LeavesAll
+	RewindsLive
 	NamesUnknown
 	DeletesUnknown
 	NamesTwice

@@ -5,6 +5,7 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 // Mistakes in a command, and the obstacles of plans.
 var obstacleWords = map[sw.Kind]words{
 	sw.LeavesUnknown:      {"", "Topic '{{.Name}}' of --leave does not mirror the source of this link."},
+	sw.RewindsLive:        {"", "This cluster is live already, and --as-of can take only mirror topics back in time."},
 	sw.LeavesAll:          {"", "No topic would fail over, because --leave names all of them."},
 	sw.NamesUnknown:       {"", "Topic '{{.Name}}' was neither failed over nor created during the outage."},
 	sw.DeletesUnknown:     {"", "Topic '{{.Name}}' of --delete was not deleted here during the outage."},
