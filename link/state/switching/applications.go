@@ -40,6 +40,8 @@ func (d *deciding) planArrivals() {
 		d.Lines.add(Note{Kind: RestartsAll, Names: d.LastGroups})
 	case d.Settings.PinsClients:
 		d.Warnings.say(ClientsPinned)
+	case d.sourceAnswers() && !d.failed(Probe):
+		d.Lines.add(Note{Kind: Restarts, Names: d.LastGroups, Yes: true})
 	default:
 		d.Lines.say(SendsClients)
 	}

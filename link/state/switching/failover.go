@@ -102,6 +102,9 @@ func (f *failover) begin(inOutage bool) {
 		f.emergency()
 	}
 	f.Lines.about(KeepsMirroring, union(f.agreed.Leave, names(f.LeftOut, every)))
+	if f.Settings.HasAddress && !f.Settings.PinsClients {
+		f.Warnings.about(LeftClientsMove, f.agreed.Leave)
+	}
 	f.planKept()
 	f.planRegistry()
 	f.planFindings()

@@ -31,6 +31,7 @@ const (
 	Rewinds
 	KeepsWhole
 	KeepsMirroring
+	LeftClientsMove
 	MirrorsFirst
 	Misses
 	Restarts

@@ -28,7 +28,9 @@ var failoverWords = map[sw.Kind]words{
 		"Groups can repeat their last work"},
 	sw.Rewinds: {"Rewind", "{{.Count `topic`}} and the group offsets to {{.Date}}. That moves the records of {{.Number `offset`}} to quarantine " +
 		"topics"},
-	sw.KeepsWhole:     {"Keep", "transactions whole{{if .Names}}, except as the warning says{{end}}{{if .Yes}}. That moves the records of {{.Number `offset`}} to quarantine topics{{end}}"},
+	sw.KeepsWhole: {"Keep", "transactions whole{{if .Names}}, except as the warning says{{end}}{{if .Yes}}. That moves the records of {{.Number `offset`}} to quarantine topics{{end}}"},
+	sw.LeftClientsMove: {"", "The link's bootstrap address will lead here, where these topics stay read-only: {{.List}}. Give their clients the " +
+		"addresses of the source."},
 	sw.KeepsMirroring: {"Leave", "{{.Count `topic`}} on the source, without a fence: {{.List}}"},
 	sw.MirrorsFirst:   {"Mirror", "{{.Count `topic`}} first: {{.List}}"},
 	sw.Misses:         {"Miss", "{{.Count `topic`}} that only the source has: {{.List}}. Producers cannot create them here"},

@@ -37,6 +37,7 @@ func (b *broker) Settings(link *meta.Link) sw.Settings {
 	set.HasAdmin = set.HasAdmin || b.w.is["admin"]
 	set.SyncsTransactions = true
 	set.Gap = gap
+	set.HasAddress = b.w.is["address"]
 	return set
 }
 
