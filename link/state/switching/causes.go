@@ -210,10 +210,22 @@ func (j *judging) oldSource() {
 }
 
 func (j *judging) stranded() {
-	n := Note{Kind: Stranded, Names: names(j.topics, func(t Topic) bool { return j.Seen[t.Name].Stranded > 0 })}
-	for _, name := range n.Names {
-		n.N += j.Seen[name].Stranded
+	n := Note{Kind: Stranded}
+	var quarantines []string
+	for _, t := range j.topics {
+		count := j.Seen[t.Name].Stranded
+		if w := t.Rec.Rewind; w != nil && w.AsOfMs != 0 && t.isHere() && j.link.Image.TopicByName(w.Quarantine) != nil {
+			quarantines = append(quarantines, w.Quarantine)
+			for _, part := range w.Parts {
+				count -= int64(max(part.End-part.To, 0))
+			}
+		}
+		if count > 0 {
+			n.Names = append(n.Names, t.Name)
+			n.N += count
+		}
 	}
+	j.Warnings.about(Rewound, quarantines)
 	if n.N > 0 {
 		j.Warnings.add(n)
 	}

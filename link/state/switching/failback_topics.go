@@ -149,7 +149,10 @@ func (f *failback) planTopics() {
 	f.risk(api.RiskOtherOffsets, line(Appends, appended, nil))
 	line(ChangesTopics, func(a Assessment) bool { return a.Configs > 0 || a.Widens && a.Method != plan.Recreate }, nil)
 	line(AppendsLost, func(a Assessment) bool { return a.Lost > 0 }, func(a Assessment) int64 { return a.Lost })
-	line(KeepsUnmirrored, func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != plan.Recreate }, func(a Assessment) int64 { return a.Unmirrored })
+	keeps := func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != plan.Recreate }
+	unmirrored := func(a Assessment) int64 { return a.Unmirrored }
+	line(KeepsUnmirrored, func(a Assessment) bool { return keeps(a) && a.Known }, unmirrored)
+	line(KeepsUnrelated, func(a Assessment) bool { return keeps(a) && !a.Known && a.Exists }, unmirrored)
 	f.risk(api.RiskOverwriteKeys, line(Repairs, func(a Assessment) bool { return a.Keys > 0 }, func(a Assessment) int64 { return int64(a.Keys) }))
 	line(KeepsTransactions, func(a Assessment) bool { return a.Transactional > 0 }, func(a Assessment) int64 { return a.Transactional })
 	if *fill.Span >= time.Second {

@@ -74,6 +74,7 @@ const (
 	ChangesTopics
 	AppendsLost
 	KeepsUnmirrored
+	KeepsUnrelated
 	KeepsTransactions
 	RemovesMembers
 	Repairs
@@ -241,6 +242,7 @@ const (
 	NotFencedYet
 	NotLocked
 	Stranded
+	Rewound
 	CompactionResumed
 	UsersChanged
 	SchemasPending

@@ -14,6 +14,8 @@ var failbackWords = map[sw.Kind]words{
 	sw.Recreates:         {"Recreate", "{{.Count `topic`}}: {{.List}}. That saves the records that only the source has, and DELETES its topics"},
 	sw.Appends:           {"Append", "to {{.Count `topic`}}, at other offsets: {{.List}}"},
 	sw.ChangesTopics:     {"Change", "the configs or partitions of {{.Count `topic`}}: {{.List}}"},
+	sw.KeepsUnrelated: {"Keep", "up to {{.Number `record`}} that the source has in other topics of the same name: {{.List}}. Groups of this " +
+		"cluster can skip them, and no replay offers them"},
 	sw.KeepsUnmirrored: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip " +
 		"them"},
 	sw.Repairs: {"Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what " +
