@@ -177,7 +177,7 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 
 // takeBatch takes those records of a batch that the live topic lacks.
 func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
-	if plan.Pushed(b) {
+	if plan.Pushed(b) && !p.rescued { // a failback has copied it from the topic, which has it until the source loses it
 		return nil
 	}
 	records, err := recordsOf(b)
@@ -228,7 +228,8 @@ func (p *partitionRun) resume(first kafka.Offset) (next kafka.Offset, _ error) {
 				return 0, err
 			}
 		}
-		if !counts && rec.Done.Records > 0 && rec.Done.Next > next {
+		// A rescue has records that no earlier replay has covered, and the source may have lost what those have written.
+		if !counts && !p.rescued && rec.Done.Records > 0 && rec.Done.Next > next {
 			var err error
 			if counts, err = p.hasBatch(rec.Done.Last); err != nil {
 				return 0, err

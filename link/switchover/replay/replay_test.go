@@ -240,3 +240,22 @@ func TestWhatIsPlanned(t *testing.T) {
 		}
 	}
 }
+
+// A source that loses its log also loses what a failback and earlier replays have written to it.
+func TestARescuedLogIsReplayedWhole(t *testing.T) {
+	w := &world{}
+	w.add(1, "old")
+	w.add(1, "unmirrored")
+	w.add(plan.PushProducer, "of", "the", "outage")
+	earlier := meta.Replay{Origin: kafka.NewTopicID(), From: 1, Done: meta.ReplayMark{Next: 2, Records: 1, Last: fingerprint(w.batches[1])}}
+	for _, list := range [][]meta.Replay{nil, {earlier}} {
+		r := &run{until: time.Now().Add(time.Hour), Replayer: &Replayer{Broker: &local.Broker{Now: time.Now},
+			Source: func(kafka.TopicID) (stranded.Source, error) { return cluster{w: w}, nil }}}
+		r.ValidateOnly = true
+		j := &job{topic: &meta.Topic{}, mirror: &meta.Mirror{}, earlier: map[int32][]meta.Replay{0: list}}
+		r.replaySpan(t.Context(), j, span{to: noEnd, rescued: true})
+		if j.Records() != 5 || j.Err != nil {
+			t.Errorf("after %d replays, it takes %d of 5 records: %v", len(list), j.Records(), j.Err)
+		}
+	}
+}
