@@ -42,6 +42,10 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 		if u != admin && want[u]["delete a topic"] == allowed && named("DELETION_REFUSED", "User:"+u.name, "User:*") {
 			delete(want[u], "delete a topic")
 		}
+		writes := slices.ContainsFunc(topicNames, func(topic string) bool { return want[u]["write "+topic] == allowed })
+		if !writes && want[u]["get a producer ID"] == allowed && named("PRODUCER_ID_REFUSED", "") {
+			delete(want[u], "get a producer ID")
+		}
 		compare(t, u, want[u], h.as(u).operate(false))
 		for name, got := range h.overHTTP(u) {
 			// Kafka has no HTTP port, so no application misses one without a login. Where a login is optional, it is not checked.
@@ -65,12 +69,7 @@ func compare(t *testing.T, u user, want, got results) {
 			return
 		}
 	}
-	// With allow.everyone.if.no.acl.found, ZooKeeper's authorizer also gives a producer ID to users who can write nowhere.
-	writes := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "write") && want[name] == allowed })
 	for _, name := range names {
-		if name == "get a producer ID" && !writes && got[name] != allowed {
-			continue
-		}
 		lacksFeature := want[name] == "SECURITY_DISABLED" || strings.HasPrefix(name, ifKafkaDoes) && want[name] == "INVALID_CONFIG"
 		if want[name] != got[name] && !lacksFeature {
 			t.Errorf("DIFFERENT: %s: %s: Kafka: %s, hawser: %s", u.name, name, want[name], got[name])

@@ -89,6 +89,18 @@ func (f *findings) authorizer(here Here, there There) {
 		f.deletesByCluster(here, there)
 	} else if strings.HasPrefix(described[keyAuthorizer].Value, "kafka.security.") {
 		f.deletesUnseen(there.ACLs)
+		f.idleProducers(here, there.ACLs)
+	}
+}
+
+// idleProducers names a rule of Kafka with ZooKeeper: if it allows what has no ACL, it gives out producer IDs even when all topics have one.
+// Hawser decides as KRaft does.
+func (f *findings) idleProducers(here Here, acls []plan.ACL) {
+	onCluster := slices.ContainsFunc(acls, func(a plan.ACL) bool { return a.ResourceType == "CLUSTER" })
+	onAllTopics := slices.ContainsFunc(acls, func(a plan.ACL) bool { return a.ResourceType == "TOPIC" && a.Resource == "*" })
+	if here.AllowsUnlisted && onCluster && onAllTopics {
+		f.add(Warning, "PRODUCER_ID_REFUSED", "", "acknowledge this, or give such users IDEMPOTENT_WRITE on the cluster",
+			"A user that may write to no topic can start an idempotent producer on the source, but not here. Users that may write are not affected.")
 	}
 }
 

@@ -43,6 +43,15 @@ func summary(here Here, there There) (codes, fixes string) {
 func TestDifferencesBetweenBrokers(t *testing.T) {
 	const timeout = "transaction.max.timeout.ms"
 	unknown := func(_ *Here, s *There) { s.Brokers.AllowsUnlisted = nil }
+	const zooKeeper = keyAuthorizer + "=kafka.security.authorizer.AclAuthorizer"
+	allListed := func(h *Here, s *There) {
+		s.Brokers.AllowsUnlisted = &h.AllowsUnlisted
+		for kind, name := range map[string]string{"CLUSTER": "kafka-cluster", "TOPIC": "*"} {
+			a := plan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "DESCRIBE", ResourceType: kind, Resource: name}
+			s.ACLs = append(s.ACLs, a)
+			h.ACLs[a] = true
+		}
+	}
 	for _, c := range []struct {
 		ours, theirs, want, fix string
 		plant                   func(*Here, *There)
@@ -72,6 +81,9 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 			s.ACLs[0] = plan.ACL{Principal: "User:app", Permission: "ALLOW", Operation: "ALL", ResourceType: "CLUSTER"}
 			h.ACLs[s.ACLs[0]] = true
 		}},
+		{theirs: zooKeeper, ours: keyUnlisted + "=true", plant: allListed, want: "W:PRODUCER_ID_REFUSED:"},
+		{theirs: zooKeeper, plant: allListed},
+		{ours: keyUnlisted + "=true", plant: allListed},
 		{want: "W:NOT_CHECKED:broker configs", plant: func(_ *Here, s *There) { delete(s.Brokers.Configs, keyAuthorizer) }},
 		{want: "W:QUOTAS_SHRINK:", fix: "quota.sync.factor=3", plant: func(h *Here, _ *There) { h.QuotaFactor = 1 }},
 		{want: "E:ADMIN_LOGIN_FAILS:", plant: func(h *Here, s *There) {
