@@ -67,6 +67,7 @@ func canMirror(link *meta.Link) bool {
 func (r *runner) newChecker() *readiness.Checker {
 	return &readiness.Checker{Here: r.knownHere, Schemas: r.schemas.Check, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
 		TryAdmin: func(ctx context.Context) error { return r.whole.TryStoredAdmin(ctx) },
+		Audit:    r.ls.env.Audit,
 		Limits:   (&limitCheck{runner: r}).run,
 		Source: func() (readiness.Source, error) {
 			if problem, is := r.remote.Blocked(); is {

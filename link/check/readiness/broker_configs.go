@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/brief"
 )
 
@@ -111,6 +112,9 @@ func (c *Checker) store(ctx context.Context, here Here, changes map[string]strin
 	}
 	if err := here.StoreConfigs(ctx, changes); err != nil {
 		return err
+	}
+	if c.Audit != nil {
+		c.Audit(event.AuditEntry{Verb: "sync-broker-configs", Link: here.Link, Configs: slices.Sorted(maps.Keys(changes))})
 	}
 	c.Logger.Info("took over broker configs of the source", "link", here.Link, "configs", strings.Join(asLines(changes), " "))
 	return nil

@@ -1,13 +1,16 @@
 package readiness
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -102,6 +105,19 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 		if got, fixes := summary(here, there); got != c.want || !strings.Contains(fixes, c.fix) {
 			t.Errorf("%q here, %q on the source: got %s (%s), want %s (%s)", c.ours, c.theirs, got, fixes, c.want, c.fix)
 		}
+	}
+}
+
+func TestARaisedLimitIsInTheAuditLog(t *testing.T) {
+	here, there := withConfigs("", "transaction.max.timeout.ms=3600000 message.max.bytes=1000")
+	var got []string
+	c := Checker{Logger: slog.New(slog.DiscardHandler), Audit: func(list ...event.AuditEntry) { got = append(got, list[0].Configs...) }}
+	for _, result := range []error{context.DeadlineExceeded, nil} {
+		here.StoreConfigs = func(context.Context, map[string]string) error { return result }
+		c.followLimits(t.Context(), here, there)
+	}
+	if strings.Join(got, " ") != "transaction.max.timeout.ms" {
+		t.Errorf("the audit log has %q", got)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -55,6 +56,7 @@ type Checker struct {
 	Limits func(context.Context, Here) Limits
 	Saved  Saved
 	Logger *slog.Logger
+	Audit  func(...event.AuditEntry) // nil for none
 	// Settings returns check.interval.ms and check.acknowledged.
 	Settings func() (every time.Duration, acknowledged []string)
 	// TryAdmin returns an error unless the stored admin credentials could fence the source.
