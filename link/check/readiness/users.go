@@ -95,6 +95,9 @@ func (f *findings) importedUsers(here Here, there There) {
 		ofOtherLink := !s.Link.IsZero() && here.OtherLinks[s.Link]
 		switch {
 		case ofOtherLink:
+		case listed && s.Origin == auth.OriginReturned && !s.Plain && len(there.Users[name]) == 0: // no import prunes it
+			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove+", or acknowledge this if it uses PLAIN there",
+				"The user got its password here during an outage. The source has no SCRAM password for it.")
 		case listed && usesSCRAM && len(there.Users[name]) == 0:
 			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove, "The source does not have this imported user, but it can log in here.")
 			f.forAll("import the users again, with --prune")

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -23,6 +24,8 @@ func TestImportedUsersWithMoreAccessAreNamed(t *testing.T) {
 		{meta.Scram{User: "gone", Origin: api.OriginKRaft, Disabled: true}, ""},
 		{meta.Scram{User: "elsewhere", Origin: api.OriginKRaft, Link: other}, ""},
 		{meta.Scram{User: "plain", Origin: api.OriginJAAS, ImportedMs: nowMs}, ""},
+		{meta.Scram{User: "app", Origin: auth.OriginReturned}, ""},
+		{meta.Scram{User: "gone", Origin: auth.OriginReturned}, "USER_NOT_ON_SOURCE"},
 		{meta.Scram{User: "local"}, ""},
 	} {
 		var f findings
