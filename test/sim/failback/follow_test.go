@@ -253,7 +253,7 @@ func TestAKeyIsRepairedWhoseAbortedRecordWasCleanedAway(t *testing.T) {
 			}
 			w.same("map[count:1 other:live]", w.table())
 			w.returnsWhole(plan.Complete)
-			w.same("[1 3 mirrored live live 1] map[count:1 other:live]", values(w.readKafka(0)), w.table())
+			w.same("[1 3 mirrored 1 live live 1] map[count:1 other:live]", values(w.readKafka(0)), w.table())
 		})
 	})
 }
