@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -133,12 +134,12 @@ func (s *Store) putTwice(ctx context.Context, f *flush, body []byte) error {
 		begun := time.Now()
 		err := s.put(ctx, f.key, body)
 		if err == nil {
-			s.usual.Store((7*s.usual.Load() + int64(time.Since(begun))) / 8)
+			s.usual.add(time.Since(begun))
 		}
 		results <- err
 	}
 	go put()
-	hedge := time.NewTimer(max(hedgeAfter, hedgeFactor*time.Duration(s.usual.Load())))
+	hedge := time.NewTimer(max(hedgeAfter, hedgeFactor*s.usual.get()))
 	defer hedge.Stop()
 	running := 1
 	for {
@@ -155,6 +156,13 @@ func (s *Store) putTwice(ctx context.Context, f *flush, body []byte) error {
 		}
 	}
 }
+
+// usualTime is a moving average of how long a request takes.
+type usualTime struct{ nanos atomic.Int64 }
+
+func (u *usualTime) add(took time.Duration) { u.nanos.Store((7*u.nanos.Load() + int64(took)) / 8) }
+
+func (u *usualTime) get() time.Duration { return time.Duration(u.nanos.Load()) }
 
 // timeFor returns the time limit of a request with this many bytes.
 func timeFor(bytes int) time.Duration {

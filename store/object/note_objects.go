@@ -17,6 +17,11 @@ const (
 	// takes longer anyway. A note that is half full is followed at once.
 	fastNotePace = 4 * time.Millisecond
 	notePace     = 10 * time.Millisecond
+	// paceShare stretches the pace to this part of the time that notes take. More requests would make a slow bucket slower, and gain little.
+	paceShare = 4
+	paceMost  = 50 * time.Millisecond
+	// gatherTime is how long the first note after a pause waits. A producer sends its requests in flight one right after the other.
+	gatherTime = time.Millisecond
 	// noteDelay is how long the object of a note outlasts its flush, for a backup that has just read its name.
 	noteDelay = time.Minute
 	// replacedMost limits the notes that wait for their deletion. The others stay until this life has ended.
@@ -45,14 +50,21 @@ func (s *Store) uploadNotes() {
 	for range uploadsAtOnce {
 		rooms <- nil
 	}
-	for {
+	for busy := false; ; {
 		select {
 		case <-s.noting.objects:
 		case <-s.life.Done():
 			return
 		}
+		if !busy {
+			if !s.hasNoteObject() {
+				continue
+			}
+			backoff.Sleep(s.life, gatherTime)
+		}
 		n, body := s.takeNote(<-rooms)
-		if n == nil {
+		busy = n != nil
+		if !busy {
 			rooms <- body
 			continue
 		}
@@ -62,10 +74,17 @@ func (s *Store) uploadNotes() {
 			rooms <- body
 		})
 		if len(body) < layout.NoteObjectMax/2 {
-			backoff.Sleep(s.life, to.pace)
+			usual := s.noting.uploading.get() + s.noting.naming.get()
+			backoff.Sleep(s.life, min(max(to.pace, usual/paceShare), paceMost))
 		}
 		wakeup.Send(s.noting.objects)
 	}
+}
+
+func (s *Store) hasNoteObject() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.noting.queues.WantsObject(time.Now())
 }
 
 // takeNote encodes the next note for a bucket into room, if one is due.
@@ -85,7 +104,9 @@ func (s *Store) uploadNote(to notePlace, n *layout.Note, body []byte) {
 	ref := layout.Ref{Key: layout.NoteKey(to.prefix, s.cfg.Life, s.cfg.random()), Size: size, Len: size, CRC: crc32.Checksum(body, castagnoli)}
 	ctx, cancel := context.WithTimeout(s.life, noteTimeout)
 	defer cancel()
+	begun := time.Now()
 	err := to.bucket.Put(ctx, ref.Key, body)
+	s.noting.uploading.add(time.Since(begun))
 	if err != nil && to.url != "" {
 		s.reportFastBucket(s.life, err)
 	}
@@ -121,7 +142,9 @@ func (s *Store) writeNames() (written bool) {
 	}
 	names, flush := layout.EncodeNames(notes)
 	s.mu.Unlock()
+	begun := time.Now()
 	stored := s.send(flush, notes[0].Number, names)
+	s.noting.naming.add(time.Since(begun))
 	s.mu.Lock()
 	for _, n := range notes {
 		s.noting.queues.Written(n, stored)

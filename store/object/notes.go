@@ -34,6 +34,8 @@ type noting struct {
 	// uploaded are the objects of notes whose flushes may not be committed, and replaced the others, oldest first.
 	uploaded, replaced []noteObject
 
+	uploading, naming usualTime
+
 	bytes, objectBytes atomic.Int64 // written to the ledger, and to buckets
 	failed             atomic.Int64
 }

@@ -142,7 +142,7 @@ type Store struct {
 	scrubbing         scrubbing
 	fast              fastBucket
 	uploads, uploaded atomic.Int64 // objects, and their bytes
-	usual             atomic.Int64 // the usual time to upload records, in nanoseconds
+	usual             usualTime    // to upload records
 	hurried           atomic.Int32 // callers of Hurry that are not done
 	// stopUpkeep waits until the upkeep has ended.
 	stopUpkeep func()

@@ -42,15 +42,23 @@ func (qs *Queues) queueMax() int64 {
 	return NoteMax
 }
 
+// diverted returns the test for the queues that the ledger does not take now.
+func (qs *Queues) diverted(now time.Time) func(*queue) bool {
+	return func(q *queue) bool { return q.bytes > NoteMax || now.Before(qs.objects.until[q.isSmall()]) }
+}
+
+// WantsObject reports whether TakeObject may have a note.
+func (qs *Queues) WantsObject(now time.Time) bool {
+	return qs.usesObjects() && slices.ContainsFunc(qs.awaited, qs.diverted(now))
+}
+
 // TakeObject returns the next note for a bucket, or nil. Earlier notes of its directories can still be on their way. Uploaded must follow,
 // or Written if the upload fails.
 func (qs *Queues) TakeObject(now time.Time) *Note {
 	if !qs.usesObjects() {
 		return nil
 	}
-	n := qs.collect(min(objectsMax-qs.objects.stored.sum(), NoteObjectMax), func(q *queue) bool {
-		return q.bytes > NoteMax || now.Before(qs.objects.until[q.isSmall()])
-	})
+	n := qs.collect(min(objectsMax-qs.objects.stored.sum(), NoteObjectMax), qs.diverted(now))
 	if n != nil {
 		qs.budget.refused = true
 		qs.objects.stored[n.Flush] += max(n.Bytes, objectLeast)

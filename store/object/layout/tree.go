@@ -364,7 +364,7 @@ func join(list []Extent, e Extent) []Extent {
 // withRoom copies a list, with room for a few more extents. append would double it, and extents take most of a tree's memory.
 func withRoom(list []Extent) []Extent { return append(make([]Extent, 0, roomFor(len(list))), list...) }
 
-func roomFor(extents int) int { return extents + extents/4 + 1 }
+func roomFor(extents int) int { return extents + extents/8 + 1 }
 
 // prefix makes a new file of the first bytes of another.
 func (t *Tree) prefix(dir map[string]*Node, e *Entry) error {
