@@ -78,6 +78,31 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	h.says(1, "link follow prod --yes", "has begun a failover")
 }
 
+func TestDamage_ADeletedTopicReturnsWithItsDenies(t *testing.T) {
+	t.Parallel()
+	source, _ := startSecured(t)
+	h, _ := startSecured(t)
+	there := producerFor(t, source.Kafka)
+	for _, topic := range []string{"orders", "prices", "payroll"} {
+		CreateTopic(t, there, topic, 1, 1, nil)
+		produce(t, there, texts(topic, "before", 0, 2)...)
+	}
+	source.says(0, "acl create --deny --principal User:bob --operations READ --topic payroll")
+	h.says(0, "link create prod --protect --source-bootstrap-server "+source.Kafka+quickLink+",acl.sync.ms=500")
+	h.waitSays("acl list", "User:bob")
+	WaitCaughtUp(t, there, Client(t, h.Kafka), "payroll", 1, time.Minute)
+	source.says(0, "topic delete payroll --force")
+	source.says(0, "acl delete --principal User:bob --topic payroll")
+	h.says(0, "link failover prod --yes")
+
+	h.says(0, "link failback prod --prepare --yes", "1 ACL of User:bob")
+	if acls := fmt.Sprint(topicACLs(t, there, "payroll")); !strings.Contains(acls, "DENY User:bob READ") {
+		t.Errorf("the records are back, with the ACLs %s", acls)
+	}
+	h.says(0, "link failback prod --yes")
+	sameText(t, "[DENY User:bob READ]", fmt.Sprint(topicACLs(t, there, "payroll")))
+}
+
 // A canary that hawser does not know writes and reads as a super user, during a whole round trip.
 func TestDamage_UnknownServiceDoesNotBlock(t *testing.T) {
 	t.Parallel()

@@ -33,3 +33,20 @@ func (f ACLFacts) lastDenies(want map[ACL]bool) (denies []ACL) {
 	}
 	return denies
 }
+
+// DeniesOn returns the DENYs of a list that apply to any of these topics.
+func DeniesOn(list []ACL, topics []string) map[ACL]bool {
+	index := IndexACLs(list)
+	found := map[ACL]bool{}
+	for _, topic := range topics {
+		for _, a := range index.Of(topic) {
+			if a.Denies() {
+				found[a] = true
+			}
+		}
+	}
+	return found
+}
+
+// Hides reports whether the entry keeps a principal from reading records.
+func (a ACL) Hides() bool { return a.Denies() && (a.Operation == aclRead || a.Operation == aclAll) }

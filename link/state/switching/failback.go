@@ -119,7 +119,7 @@ func (f *failback) plan() {
 	f.planTopics()
 	f.planLeft()
 	f.planDeletions()
-	if f.needs(Action{Verb: PlanSchemas}) || f.needs(Action{Verb: PlanAccess, Rebuilt: f.rec.Rebuilt}) || !f.compared(PlanAccess) {
+	if f.needs(Action{Verb: PlanSchemas}) || f.needs(Action{Verb: PlanAccess, Topics: f.lacking(), Rebuilt: f.rec.Rebuilt}) || !f.compared(PlanAccess) {
 		return
 	}
 	f.planSchemas()

@@ -70,7 +70,7 @@ func (d *stepping) awaitsFailbacks() bool {
 		}
 	}
 	if len(todo) > 0 {
-		if issued && d.rests() {
+		if issued && d.rests() || d.awaitsFor(HideTopics, d.hidden(todo)) {
 			return true
 		}
 		d.Memory.IssuedMs = options.AtMs

@@ -49,8 +49,9 @@ type AccessChanges struct {
 	ownQuotas []plan.QuotaEntity
 }
 
-// Compare compares both clusters with the record of the outage. login has the credentials of a command, if any.
-func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[string]string) (found AccessChanges, _ error) {
+// Compare compares both clusters with the record of the outage. login has the credentials of a command, if any. lacking has topics that the
+// failback is about to create on the source.
+func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[string]string, lacking ...string) (found AccessChanges, _ error) {
 	img, set := c.Broker.Metadata.Image(), c.Settings()
 	link, then := img.Links[c.ID], outage.AccessAtStop(img, c.ID)
 	if link == nil {
@@ -112,8 +113,10 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	}
 	found.ACLs = plan.CarryACLs(acls)
 	if len(found.ACLs.Lost) > 0 && found.NoACLs == "" {
-		acls.Erased = erased(found.ACLs.Lost, acls)
-		found.LostACLs = len(acls.Erased) > 0
+		lost := erased(found.ACLs.Lost, acls)
+		found.LostACLs = len(lost) > 0
+		acls.Erased = plan.DeniesOn(found.ACLs.Lost, append(c.recreated(img), lacking...))
+		maps.Copy(acls.Erased, lost)
 	}
 	if plan.Removes(found.ACLs.Changes) { // it can take round trips, while topics are read-only
 		acls.Spared = c.spared(ctx, img, login)

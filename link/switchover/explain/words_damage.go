@@ -7,10 +7,11 @@ import (
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
-	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now. You can fail over with that{{else}}does not work " +
+	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now. A failover keeps that{{else}}does not work " +
 		"completely. You can repair it, or fail over{{end}}."},
 	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until you " +
-		"delete them. 'hawser mirror replay --link {{.Link}}' appends them to the live topics."},
+		"delete them, also in a failover. 'hawser mirror replay --link {{.Link}}' appends them to the live topics, and says how to include " +
+		"compacted ones."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. So mirroring has " +
 		"stopped in {{.Partitions}}, to keep them there until you decide."},
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has restored {{.List}}, or created it again. This cluster keeps {{.Records}} of the " +

@@ -2,6 +2,7 @@ package protect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,7 +101,7 @@ func (r *Runner) access() carry.Access {
 }
 
 func (r *Runner) planAccess(ctx context.Context, job Job, a admin) error {
-	found, err := r.access().Compare(ctx, a, job.Rebuilt, job.Admin)
+	found, err := r.access().Compare(ctx, a, job.Rebuilt, job.Admin, job.Topics...)
 	unreadable := kafka.CodeOf(err) == kafka.ClusterAuthorizationFailed
 	if err != nil && !unreadable {
 		return err
@@ -121,6 +122,21 @@ func (r *Runner) planAccess(ctx context.Context, job Job, a admin) error {
 		facts.NoUsers = users.Unreadable.Error()
 	}
 	return nil
+}
+
+func (r *Runner) hideTopics(ctx context.Context, job Job, a admin) error {
+	if err := r.describeThere(ctx, job, a); err != nil {
+		return err
+	}
+	lacking := slices.DeleteFunc(slices.Clone(job.Topics), func(name string) bool { return job.Facts.There[name].Exists })
+	if len(lacking) == 0 {
+		return nil
+	}
+	settled, err := r.access().Hide(ctx, a, lacking)
+	if err == nil && !settled {
+		return errors.New("not all brokers of the source have the DENY ACLs of the returning topics yet")
+	}
+	return err
 }
 
 func (r *Runner) carryAccess(ctx context.Context, job Job, a admin) (err error) {
