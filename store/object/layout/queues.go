@@ -27,6 +27,7 @@ type queue struct {
 	after        uint64
 	noted, taken uint64 // the last change in a stored note, and in any note
 	awaited      bool
+	wasSmall     bool  // at the last Await
 	writing      *Note // its last note, until that has ended
 }
 
@@ -103,11 +104,17 @@ func (qs *Queues) Durable(id kafka.PartitionID) uint64 {
 	return qs.done
 }
 
-// Await asks for a note with the changes of a directory up to a number. It reports whether that is news.
+// Await asks for a note with the changes of a directory up to a number. It reports whether that is news. So is a queue that is no
+// longer small, because other writers take it then.
 func (qs *Queues) Await(id kafka.PartitionID, upTo uint64) bool {
 	q := qs.queues[id]
-	if q == nil || q.awaited || len(q.changes) == 0 || q.changes[0].Number > upTo {
+	if q == nil || len(q.changes) == 0 || q.changes[0].Number > upTo {
 		return false
+	}
+	grown := q.wasSmall && !q.isSmall()
+	q.wasSmall = q.isSmall()
+	if q.awaited {
+		return grown
 	}
 	q.awaited = true
 	qs.awaited = append(qs.awaited, q)

@@ -110,3 +110,15 @@ func TestADamagedNoteIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAQueueThatIsNoLongerSmallIsNews(t *testing.T) {
+	b := newQueuesBed(1)
+	id := b.write(0, 3000)
+	for i, want := range []bool{false, true, false} {
+		b.last++
+		b.Add(Change{Number: b.last, Flush: 1, Entry: Entry{Op: OpAppend, Dir: id}, Data: make([]byte, 3000)})
+		if news := b.Await(id, b.last); news != want || len(b.awaited) != 1 {
+			t.Errorf("with %d changes, news is %v, and %d queues are awaited", i+2, news, len(b.awaited))
+		}
+	}
+}
