@@ -94,7 +94,7 @@ func (s *Store) Merge(ctx context.Context, pick func(*layout.Tree) []layout.Obje
 // Delete deletes the objects that have been unused for long enough.
 func (s *Store) Delete(ctx context.Context) error {
 	s.forgetUnused()
-	return errors.Join(s.deleteWaiting(ctx), s.deleteNotes(ctx))
+	return errors.Join(s.deleteWaiting(ctx), s.deleteNotes(ctx, &s.fast.trash, noteDelay), s.deleteNotes(ctx, &s.noting.trash, noteDelay))
 }
 
 // Sweep looks for objects that no journal needs.

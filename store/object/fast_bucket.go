@@ -58,6 +58,7 @@ func (f FastBuckets) prefix() string {
 type fastBucket struct {
 	bucket  atomic.Pointer[FastBucket] // nil until it has passed a probe
 	failing atomic.Bool
+	trash   noteTrash
 }
 
 // working returns the bucket, or nil if notes cannot go there now.
@@ -73,13 +74,14 @@ type notePlace struct {
 	bucket      NoteBucket
 	url, prefix string
 	pace        time.Duration
+	trash       *noteTrash
 }
 
 func (s *Store) notePlace() notePlace {
 	if bucket := s.fast.working(); bucket != nil {
-		return notePlace{bucket, s.cfg.Fast.URL, s.cfg.Fast.prefix(), fastNotePace}
+		return notePlace{bucket, s.cfg.Fast.URL, s.cfg.Fast.prefix(), fastNotePace, &s.fast.trash}
 	}
-	return notePlace{s.bucket, "", layout.NotePrefix, notePace}
+	return notePlace{s.bucket, "", layout.NotePrefix, notePace, &s.noting.trash}
 }
 
 // reportFastBucket is not among the Troubles, because the broker works without that bucket.

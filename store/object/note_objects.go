@@ -3,11 +3,9 @@ package object
 import (
 	"context"
 	"hash/crc32"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/store/object/layout"
 )
@@ -22,19 +20,7 @@ const (
 	paceMost  = 50 * time.Millisecond
 	// gatherTime is how long the first note after a pause waits. A producer sends its requests in flight one right after the other.
 	gatherTime = time.Millisecond
-	// noteDelay is how long the object of a note outlasts its flush, for a backup that has just read its name.
-	noteDelay = time.Minute
-	// replacedMost limits the notes that wait for their deletion. The others stay until this life has ended.
-	replacedMost = 250_000
 )
-
-// noteObject is the object of a note, which may exist.
-type noteObject struct {
-	bucket   NoteBucket
-	key      string
-	flush    uint64
-	replaced time.Time
-}
 
 // AllowNoteObjects lets notes above the rate go to a bucket. All brokers must be able to read them.
 func (s *Store) AllowNoteObjects() {
@@ -112,7 +98,7 @@ func (s *Store) uploadNote(to notePlace, n *layout.Note, body []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.noting.uploaded = append(s.noting.uploaded, noteObject{bucket: to.bucket, key: ref.Key, flush: n.Flush})
+	to.trash.uploaded = append(to.trash.uploaded, noteObject{bucket: to.bucket, key: ref.Key, flush: n.Flush})
 	if err == nil {
 		s.noting.objectBytes.Add(size)
 		n.Uploaded(to.url, ref)
@@ -151,48 +137,4 @@ func (s *Store) writeNames() (written bool) {
 	}
 	s.noting.wake()
 	return true
-}
-
-func (s *Store) keepDeletingNotes(ctx context.Context) {
-	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
-		if err := s.deleteNotes(ctx); err != nil {
-			s.cfg.Logger.Debug("cannot delete notes. hawser tries again", "error", err)
-		}
-	}
-}
-
-// deleteNotes deletes the objects of notes whose flushes were committed a while ago.
-func (s *Store) deleteNotes(ctx context.Context) error {
-	due := s.dueNotes()
-	deleted, err := s.deleteEach(ctx, len(due), func(ctx context.Context, i int) error { return due[i].bucket.Delete(ctx, due[i].key) })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i, o := range due {
-		if !deleted[i] {
-			s.noting.uploaded = append(s.noting.uploaded, o) // it waits again, so that it does not hold up those in the other bucket
-		}
-	}
-	return err
-}
-
-// dueNotes takes the objects that can be deleted now.
-func (s *Store) dueNotes() []noteObject {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := &s.noting
-	n.uploaded = slices.DeleteFunc(n.uploaded, func(o noteObject) bool {
-		replaced := o.flush <= s.sure || plant.On("note-deleted-before-flush")
-		if replaced && len(n.replaced) < replacedMost {
-			o.replaced = time.Now()
-			n.replaced = append(n.replaced, o)
-		}
-		return replaced
-	})
-	count := 0
-	for count < min(len(n.replaced), deleteMost) && time.Since(n.replaced[count].replaced) >= min(noteDelay, s.cfg.DeleteDelay) {
-		count++
-	}
-	due := n.replaced[:count]
-	n.replaced = n.replaced[count:]
-	return due
 }

@@ -176,3 +176,57 @@ func TestADamagedNoteLosesOnlyItselfAndLaterOnes(t *testing.T) {
 		}
 	})
 }
+
+// flush replaces all notes.
+func (b *notesBed) flush() {
+	b.st.CloseFlush()
+	b.st.CommitFlush()
+}
+
+// deleteNotes returns how many notes are left in each bucket after one attempt to delete them.
+func (b *notesBed) deleteNotes() (ordinary, fast int) {
+	b.flush()
+	b.st.Delete(b.Context()) // their delay begins
+	time.Sleep(time.Hour)
+	b.st.Delete(b.Context())
+	return count(b.cloud, layout.NotePrefix), len(b.fast.Keys())
+}
+
+func TestFailedDeletionsOfNotesDoNotHoldUpOthers(t *testing.T) {
+	withNotesBed(t, func(b *notesBed) {
+		for range 6 {
+			b.acknowledge("a")
+		}
+		b.fast.SetFault(refuseAll)
+		b.st.ProbeFastBucket(b.Context())
+		b.acknowledge("b")
+		before := count(b.cloud, layout.NotePrefix)
+		if ordinary, fast := b.deleteNotes(); before != 1 || ordinary != 0 || fast != 6 {
+			b.Errorf("while the fast bucket fails with %d notes, %d of %d stay in the other one", fast, ordinary, before)
+		}
+		requests := 0
+		b.fast.SetFault(func(string, string) storetest.Fault {
+			requests++
+			if requests%2 == 0 {
+				return storetest.Refused
+			}
+			return storetest.NoFault
+		})
+		if _, fast := b.deleteNotes(); fast > 0 {
+			b.Errorf("%d notes stay in a bucket that refuses some requests", fast)
+		}
+	})
+}
+
+func TestAStopEmptiesTheFastBucket(t *testing.T) {
+	withNotesBed(t, func(b *notesBed) {
+		b.acknowledge("a")
+		b.flush()
+		before := len(b.fast.Keys())
+		check(b.T, b.st.Close())
+		if keys := b.fast.Keys(); before == 0 || len(keys) > 0 {
+			b.Errorf("of %d notes, the fast bucket still has %v", before, keys)
+		}
+		b.survives(b.written)
+	})
+}

@@ -31,8 +31,7 @@ type noting struct {
 	names   *sync.Cond     // there may be names to write
 	// objects has a value if there may be a note to upload.
 	objects chan struct{}
-	// uploaded are the objects of notes whose flushes may not be committed, and replaced the others, oldest first.
-	uploaded, replaced []noteObject
+	trash   noteTrash // in the bucket of the store
 
 	uploading, naming usualTime
 

@@ -251,10 +251,11 @@ func (s *Store) start() {
 	if s.cfg.FastAcks {
 		s.work.Go(s.uploadNotes)
 		s.work.Go(s.nameNotes)
-		loops.Go(func() { s.keepDeletingNotes(keeping) })
+		loops.Go(func() { s.keepDeletingNotes(keeping, &s.noting.trash) })
 	}
 	if s.cfg.Fast.URL != "" {
 		loops.Go(func() { s.keepFastBucket(keeping) })
+		loops.Go(func() { s.keepDeletingNotes(keeping, &s.fast.trash) })
 	}
 }
 
@@ -501,6 +502,7 @@ func (s *Store) Close() error {
 	if err != nil {
 		return fmt.Errorf("close the bucket: %w", err)
 	}
+	s.leaveFastBucket()
 	return nil
 }
 
