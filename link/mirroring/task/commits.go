@@ -139,16 +139,18 @@ func (t *Tasks) syncCommitted(ctx context.Context, found *committed) {
 		t.letRoleChangesPass(ctx)
 		bounded, cancel := context.WithTimeout(ctx, commitsSyncMax)
 		// An error means that bounded ended before the sync began.
-		_ = t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
+		late := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
 			var counts OffsetCounts
 			var err error
 			ahead, counts, err = t.offsets.SyncGroups(ctx, thisCluster{t}.Mirrors(), groups)
+			t.rest.followed(err)
 			t.syncRemoteGroups(ctx, groups)
 			t.count(counts)
 			t.broker.Logger.Debug("committed offsets synced", "link", t.name, "groups", len(groups), "written", counts.Written,
 				"ahead", len(ahead), "error", err)
 		})
 		cancel()
+		t.rest.followed(late)
 		if len(ahead) > 0 {
 			backoff.Sleep(ctx, aheadWait)
 		}

@@ -118,12 +118,13 @@ func (t *configTurns) next(mirrors []Mirror, sources map[string]source.Topic) (d
 	return append(due, waiting[:min(share, len(waiting))]...)
 }
 
-// note ends a run.
+// note ends a run. A topic with a delayed change stays due. Otherwise, an operator could accept a short retention that the source has
+// already taken back.
 func (t *configTurns) note(synced []Mirror, results map[string]TopicResult) {
 	t.run++
 	t.ended = time.Now()
 	for _, m := range synced {
-		if r, read := results[m.Topic]; read && !r.Changed && len(r.Problems) == 0 {
+		if r, read := results[m.Topic]; read && !r.Changed && !r.Delayed && len(r.Problems) == 0 {
 			t.equal[m.ID] = t.run
 		} else {
 			delete(t.equal, m.ID)

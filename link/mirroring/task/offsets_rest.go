@@ -17,12 +17,13 @@ const (
 	restMost  = 30 * time.Second
 )
 
-// offsetsRest decides which runs are left out. Apart from watch, only runs use it, one at a time.
+// offsetsRest decides which runs are left out. Apart from watch and missed, only runs use it, one at a time.
 type offsetsRest struct {
-	watch atomic.Int64 // when the running read of the offsets topic began, in Unix ns; 0 for none
-	basis restBasis    // of the last run
-	ran   time.Time
-	idle  int // runs in a row with this basis that had nothing to do
+	watch  atomic.Int64 // when the running read of the offsets topic began, in Unix ns; 0 for none
+	missed atomic.Bool  // a commit may not have been synced since the last run began
+	basis  restBasis    // of the last run
+	ran    time.Time
+	idle   int // runs in a row with this basis that had nothing to do
 }
 
 // restBasis is what decides the result of a run, apart from commits.
@@ -32,8 +33,16 @@ type restBasis struct {
 	partitions map[kafka.TopicID]int32
 }
 
+// followed gets the result of each attempt to follow commits. Only a periodic run repeats one that has failed, and reports the error.
+func (r *offsetsRest) followed(err error) {
+	if err != nil {
+		r.missed.Store(true)
+	}
+}
+
 func (r *offsetsRest) rests(basis restBasis, now time.Time) bool {
-	if basis.watch == 0 || !reflect.DeepEqual(basis, r.basis) {
+	missed := r.missed.Swap(false)
+	if missed || basis.watch == 0 || !reflect.DeepEqual(basis, r.basis) {
 		r.idle = 0
 	}
 	r.basis = basis

@@ -50,6 +50,20 @@ func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
 	}
 }
 
+func TestATopicWithADelayedConfigStaysDue(t *testing.T) {
+	m := Mirror{ID: kafka.NewTopicID(), Topic: "t", Source: "t", Partitions: 1, Configs: map[string]string{"retention.ms": "-1"}}
+	c := &Configs{Here: &fakeHere{}, Delay: func(_ Mirror, set map[string]string) { clear(set) }}
+	c.turns.equal = map[kafka.TopicID]int{}
+	for retention, waitsForTurn := range map[string]bool{"1000": false, "-1": true} {
+		there := source.TopicConfigs{Values: map[string]string{"retention.ms": retention}}
+		r, _ := c.compare(m, source.Topic{Name: "t", Partitions: 1}, there, []string{"retention.ms"})
+		c.turns.note([]Mirror{m}, map[string]TopicResult{"t": r})
+		if _, waits := c.turns.equal[m.ID]; waits != waitsForTurn {
+			t.Errorf("with a retention of %s on the source, the topic waits for its turn: %v", retention, waits)
+		}
+	}
+}
+
 func TestOffsetSyncRestsOnlyWhileNothingNeedsIt(t *testing.T) {
 	watched := restBasis{watch: 1}
 	for name, c := range map[string]struct {
@@ -57,12 +71,14 @@ func TestOffsetSyncRestsOnlyWhileNothingNeedsIt(t *testing.T) {
 		equal, lowered int
 		then           restBasis
 		after          time.Duration
+		followed       error
 		rests          bool
 	}{
 		"idle":                       {equal: 1000, then: watched, rests: true},
 		"for long enough":            {equal: 1000, then: watched, after: restMost},
 		"few offsets":                {equal: 10, then: watched},
 		"a commit was missed":        {equal: 1000, then: watched, res: Result{Changed: 1}},
+		"a commit was not synced":    {equal: 1000, then: watched, followed: kafka.NotCoordinator},
 		"a group fails":              {equal: 1000, then: watched, res: Result{Problems: []plan.Problem{{}}}},
 		"records are still missing":  {equal: 1000, then: watched, lowered: 1},
 		"commits are no longer read": {equal: 1000},
@@ -77,6 +93,7 @@ func TestOffsetSyncRestsOnlyWhileNothingNeedsIt(t *testing.T) {
 			}
 			r.note(c.res, c.equal, c.lowered, now)
 		}
+		r.followed(c.followed)
 		if got := r.rests(c.then, now.Add(c.after)); got != c.rests {
 			t.Errorf("%s: rests is %v", name, got)
 		}

@@ -177,6 +177,7 @@ func (t *Tasks) followShares(ctx context.Context, found *committed) {
 			continue
 		}
 		groups, err := src.ChangedShares(ctx)
+		t.rest.followed(err)
 		if len(groups) > 0 {
 			found.add(groups)
 		}

@@ -31,6 +31,7 @@ type Configs struct {
 type TopicResult struct {
 	Problems   []plan.Problem
 	Changed    bool  // something was changed, or will be after a second response confirms it
+	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
 }
 
@@ -159,7 +160,9 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 	}
 	set, skipped := plan.Reconfigure(plan.ConfigFacts{Source: conf.Values, Mirror: m.Configs, Include: include, Check: c.Here.CheckConfig})
 	if c.Delay != nil {
+		differences := len(set)
 		c.Delay(m, set)
+		r.Delayed = len(set) < differences
 	}
 	r.Partitions = t.Partitions
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
