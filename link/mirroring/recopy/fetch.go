@@ -124,18 +124,23 @@ func (c *Runner) assign(want map[kafka.TopicPartition]target) {
 
 // Config is how copies are fetched beside mirroring: with one connection to each broker, little memory, and half of a limited rate.
 func Config(cfg fetcher.Config) fetcher.Config {
-	if cfg.RateMax > 0 {
-		cfg.RateMax = max(cfg.RateMax/2, 1)
-	}
+	cfg = halveRates(cfg)
 	cfg.Fetchers, cfg.MemoryMax = 1, max(cfg.MemoryMax/Part, 1)
 	return cfg
 }
 
 // Beside is how the link itself fetches while topics are copied again: with half of a limited rate, and less memory.
 func Beside(cfg fetcher.Config) fetcher.Config {
-	if cfg.RateMax > 0 {
-		cfg.RateMax = max(cfg.RateMax/2, 1)
-	}
+	cfg = halveRates(cfg)
 	cfg.MemoryMax -= cfg.MemoryMax / Part
+	return cfg
+}
+
+func halveRates(cfg fetcher.Config) fetcher.Config {
+	for _, rate := range []*int64{&cfg.RateMax, &cfg.BacklogMax} {
+		if *rate > 0 {
+			*rate = max(*rate/2, 1)
+		}
+	}
 	return cfg
 }

@@ -44,3 +44,12 @@ func TestCopyIsCaughtUpOnceItIsComparedWithItsSource(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesShareTheLimitsOfTheLink(t *testing.T) {
+	link := fetcher.Config{RateMax: -1, BacklogMax: 100}
+	for _, got := range []fetcher.Config{Config(link), Beside(link)} {
+		if got.RateMax != -1 || got.BacklogMax != 50 {
+			t.Errorf("the limits are %d, and %d for backlogs", got.RateMax, got.BacklogMax)
+		}
+	}
+}
