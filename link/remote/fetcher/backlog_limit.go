@@ -31,20 +31,20 @@ type backlogLimit struct {
 // Backlog describes what a mirror partition lacks. Its sizes are estimates from the average size of the records so far.
 type Backlog struct {
 	RecordBytes    float32 // that average; 0 if it is unknown
-	BytesPerSecond int64   // fetched lately
+	BytesPerSecond int64   // fetched lately, also if it has caught up since
 }
 
 // backlog is Status.Backlog of a mirror with these offsets.
 func (m *trafficMeter) backlog(s Status, at partition.Offsets, now time.Time) (b Backlog) {
+	if !m.oldest.at.IsZero() {
+		b.BytesPerSecond = int64(float64(m.latest.bytes-m.oldest.bytes) / max(now.Sub(m.oldest.at), trafficLeast).Seconds())
+	}
 	if s.LagRecords == 0 {
 		return b
 	}
 	b.RecordBytes = float32(recordBytes(at))
 	if offsets := m.latest.offsets - m.oldest.offsets; offsets > 0 && b.RecordBytes == 0 {
 		b.RecordBytes = float32(m.latest.bytes-m.oldest.bytes) / float32(offsets)
-	}
-	if !m.oldest.at.IsZero() {
-		b.BytesPerSecond = int64(float64(m.latest.bytes-m.oldest.bytes) / max(now.Sub(m.oldest.at), trafficLeast).Seconds())
 	}
 	return b
 }

@@ -44,6 +44,9 @@ func TestTheLimitForBacklogsSparesOtherPartitions(t *testing.T) {
 		b.pool.Reconfigure(fetcher.Config{})
 		time.Sleep(2 * time.Second)
 		b.same(targets[0], zero)
+		if got := b.pool.Status(zero).Backlog; got.BytesPerSecond == 0 {
+			t.Error("the rate of a partition that has just caught up is forgotten")
+		}
 	})
 }
 

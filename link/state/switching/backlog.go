@@ -21,12 +21,17 @@ type Backlog struct {
 func (b *Backlog) Add(records int64, recordBytes float32, rate, growth int64) {
 	switch {
 	case records <= 0:
+		b.addCaughtUp(float64(rate), float64(growth))
 	case recordBytes == 0:
 		b.join(Backlog{OtherRecords: float64(records)})
 	default:
 		b.join(Backlog{Bytes: float64(records) * float64(recordBytes), Records: float64(records), Rate: float64(rate), Growth: float64(growth)})
 	}
 }
+
+// addCaughtUp counts what partitions have gained on their sources lately. The others get that share of the connection now, but their own
+// averages do not show it yet.
+func (b *Backlog) addCaughtUp(rate, growth float64) { b.Rate += max(rate-growth, 0) }
 
 func (b *Backlog) join(other Backlog) {
 	b.Bytes += other.Bytes
@@ -55,8 +60,12 @@ func (b *Backlog) Estimate() *api.Backlog {
 func (j *judging) backlog() {
 	var all Backlog
 	for _, t := range those(j.topics, onSource) {
-		if seen := j.Seen[t.Name]; seen.Problem == "" && seen.behind(RPOMax) {
+		switch seen := j.Seen[t.Name]; {
+		case seen.Problem != "":
+		case seen.behind(RPOMax):
 			all.join(seen.Backlog)
+		default:
+			all.addCaughtUp(seen.Backlog.Rate, seen.Backlog.Growth)
 		}
 	}
 	if j.sourceAnswers() {
