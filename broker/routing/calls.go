@@ -60,7 +60,8 @@ func (r *Router) LeaderOf(tp kafka.TopicPartition) (node int32, err error) {
 	case !elsewhere:
 		return r.Self, nil
 	case node < 0:
-		return -1, kafka.Errorf(kafka.LeaderNotAvailable, "Partition %d of topic '%s' is moving to another broker. Try again.", tp.Partition, tp.Topic)
+		return -1, kafka.Errorf(kafka.LeaderNotAvailable, "Partition %d of topic '%s' is moving to another broker. Try again. "+
+			"If it takes longer than a minute, see the logs of the running brokers.", tp.Partition, tp.Topic)
 	}
 	return node, nil
 }
