@@ -203,6 +203,7 @@ func (f *Partitions) askLoop(ctx context.Context) {
 		case <-t.C:
 		}
 		if !f.link.Reachable() {
+			f.inquire(ctx)
 			continue
 		}
 		asked, cancel := context.WithTimeout(ctx, askMax)

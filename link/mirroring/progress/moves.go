@@ -94,7 +94,7 @@ func (f *Partitions) awaitAssigned(ctx context.Context, revision int64) error {
 	return nil
 }
 
-// sharedEntries are new entries of one broker's RPO file.
+// sharedEntries are entries of one broker's RPO file.
 type sharedEntries struct {
 	NowMs   int64 // by the clock of that broker
 	Entries []rpo.Entry
@@ -110,17 +110,26 @@ var entriesCall = leaders.Call[*Partitions, sharedEntries, leaders.None]{Name: "
 		if f.rpoFile == nil {
 			return leaders.None{}, nil
 		}
-		// A clock that is ahead of this one must not make a partition look newer than it is.
-		ahead := max(in.NowMs-f.broker.Now().UnixMilli(), 0)
-		for i := range in.Entries {
-			for _, ms := range []*int64{&in.Entries[i].At, &in.Entries[i].CaughtUp, &in.Entries[i].Behind} {
-				*ms = max(*ms-ahead, 0)
-			}
-		}
-		err := f.rpoFile.Append(in.Entries)
-		f.recallLate(in.Entries)
-		return leaders.None{}, err
+		return leaders.None{}, f.adopt(in.byClock(f.broker.Now()))
 	}}
+
+// byClock corrects the entries and returns them. A clock that is ahead of this one must not make a partition look newer than it is.
+func (s sharedEntries) byClock(now time.Time) []rpo.Entry {
+	ahead := max(s.NowMs-now.UnixMilli(), 0)
+	for i := range s.Entries {
+		for _, ms := range []*int64{&s.Entries[i].At, &s.Entries[i].CaughtUp, &s.Entries[i].Behind} {
+			*ms = max(*ms-ahead, 0)
+		}
+	}
+	return s.Entries
+}
+
+// adopt stores and applies the entries of other brokers.
+func (f *Partitions) adopt(list []rpo.Entry) error {
+	err := f.rpoFile.Append(list)
+	f.recallLate(list)
+	return err
+}
 
 // recallLate applies entries that arrive after their partition has moved here, unless this broker has newer values.
 func (f *Partitions) recallLate(list []rpo.Entry) {

@@ -85,3 +85,17 @@ func TestTheRateOutlivesRestarts(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNewerEntriesOfOtherBrokersAreAdopted(t *testing.T) {
+	file := rpo.Open(rpo.Config{Path: filepath.Join(t.TempDir(), "rpo"), Live: func(kafka.TopicID) bool { return true }, Logger: slog.New(slog.DiscardHandler)})
+	defer file.Close()
+	at := func(ms int64) rpo.Entry { return rpo.Entry{At: ms, CaughtUp: ms} }
+	if err := file.Append([]rpo.Entry{at(20)}); err != nil {
+		t.Fatal(err)
+	}
+	f := New(&local.Broker{Now: func() time.Time { return time.UnixMilli(100) }}, nil, kafka.TopicID{}, "l", nil, file)
+	got := f.newer([]sharedEntries{{100, []rpo.Entry{{At: 90}, at(50), at(10)}}, {130, []rpo.Entry{at(70)}}})
+	if len(got) != 2 || got[0] != at(40) || got[1] != at(50) {
+		t.Errorf("%+v", got)
+	}
+}
