@@ -83,24 +83,55 @@ func TestDamage_ADeletedTopicReturnsWithItsDenies(t *testing.T) {
 	source, _ := startSecured(t)
 	h, _ := startSecured(t)
 	there := producerFor(t, source.Kafka)
-	for _, topic := range []string{"orders", "prices", "payroll"} {
+	lost := []string{"deleted", "recreated", "translated"}
+	for _, topic := range append([]string{"a", "b", "c", "d"}, lost...) {
 		CreateTopic(t, there, topic, 1, 1, nil)
 		produce(t, there, texts(topic, "before", 0, 2)...)
 	}
-	source.says(0, "acl create --deny --principal User:bob --operations READ --topic payroll")
+	for _, topic := range lost {
+		source.says(0, "acl create --deny --principal User:bob --operations READ --topic "+topic)
+	}
 	h.says(0, "link create prod --protect --source-bootstrap-server "+source.Kafka+quickLink+",acl.sync.ms=500")
-	h.waitSays("acl list", "User:bob")
-	WaitCaughtUp(t, there, Client(t, h.Kafka), "payroll", 1, time.Minute)
-	source.says(0, "topic delete payroll --force")
-	source.says(0, "acl delete --principal User:bob --topic payroll")
+	for _, topic := range lost {
+		h.waitSays("acl list", topic)
+		WaitCaughtUp(t, there, Client(t, h.Kafka), topic, 1, time.Minute)
+		source.says(0, "topic delete "+topic+" --force")
+		source.says(0, "acl delete --principal User:bob --topic "+topic)
+	}
 	h.says(0, "link failover prod --yes")
+	CreateTopic(t, there, "recreated", 1, 1, nil)
+	CreateTopic(t, there, "translated", 1, 1, nil)
 
-	h.says(0, "link failback prod --prepare --yes", "1 ACL of User:bob")
-	if acls := fmt.Sprint(topicACLs(t, there, "payroll")); !strings.Contains(acls, "DENY User:bob READ") {
-		t.Errorf("the records are back, with the ACLs %s", acls)
+	h.says(0, "link failback prod --prepare --recreate recreated --translate-offsets translated --yes", "3 ACLs of User:bob")
+	for _, topic := range lost {
+		if acls := fmt.Sprint(topicACLs(t, there, topic)); !strings.Contains(acls, "DENY User:bob READ") {
+			t.Errorf("the records of %s are back, with the ACLs %s", topic, acls)
+		}
 	}
 	h.says(0, "link failback prod --yes")
-	sameText(t, "[DENY User:bob READ]", fmt.Sprint(topicACLs(t, there, "payroll")))
+	for _, topic := range lost {
+		sameText(t, "[DENY User:bob READ]", fmt.Sprint(topicACLs(t, there, topic)))
+	}
+}
+
+// The link's user is no super user, and may write only because the source allows what has no ACL.
+func TestDamage_ADenyDoesNotShutTheFailbackOut(t *testing.T) {
+	t.Parallel()
+	args, _ := securedArgs(t)
+	source := StartHawser(t, append(args, "--set", "allow.everyone.if.no.acl.found=true", "--set", "super.users=User:eve", "--store", "")...)
+	args, _ = securedArgs(t)
+	h := StartHawser(t, append(args, "--set", "allow.everyone.if.no.acl.found=true")...)
+	there := producerFor(t, source.Kafka)
+	here := producerFor(t, h.Kafka)
+	CreateTopic(t, there, "orders", 1, 1, nil)
+	h.says(0, "link create prod --protect --source-bootstrap-server "+source.Kafka+quickLink)
+	h.waitSays("link status prod", "mirrors 1 topic")
+	h.says(0, "link failover prod --yes")
+	CreateTopic(t, here, "payroll", 1, 1, nil)
+	produce(t, here, texts("payroll", "outage", 0, 2)...)
+	h.says(0, "acl create --deny --principal User:bob --operations READ --topic payroll")
+	h.says(0, "link failback prod --prepare --yes", "PREPARED")
+	sameText(t, "[ALLOW User:ANONYMOUS ALL DENY User:bob READ]", fmt.Sprint(topicACLs(t, there, "payroll")))
 }
 
 // A canary that hawser does not know writes and reads as a super user, during a whole round trip.

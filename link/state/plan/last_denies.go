@@ -50,3 +50,9 @@ func DeniesOn(list []ACL, topics []string) map[ACL]bool {
 
 // Hides reports whether the entry keeps a principal from reading records.
 func (a ACL) Hides() bool { return a.Denies() && (a.Operation == aclRead || a.Operation == aclAll) }
+
+// FillsAnother reports whether a failback gives the records to another topic than the one that was mirrored. known says that the source still has
+// that one.
+func (m Method) FillsAnother(known bool) bool {
+	return m == Recreate || m == TranslateOffsets && !known
+}

@@ -54,7 +54,6 @@ const (
 	ReverseTopics  Verb = "reverse"
 	RestoreTopics  Verb = "restore"
 	ReplaceSource  Verb = "replace-source"
-	HideTopics     Verb = "hide"            // the source gets the DENYs of those that it lacks, before their records
 	BeginFailbacks Verb = "begin-failbacks" // fills Assessed
 	KeepCopying    Verb = "keep-copying"    // topics accept writes, and are copied
 	ReleaseMembers Verb = "release-members" // they commit, and wait for the switch

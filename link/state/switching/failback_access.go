@@ -3,7 +3,6 @@ package switching
 import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -87,24 +86,12 @@ func (f *failback) planUsers() {
 	}
 }
 
-// lacking lists the topics that the failback creates on the source.
+// lacking lists the topics that the failback creates on the source, or that the source has replaced.
 func (f *failback) lacking() (topics []string) {
 	for _, a := range f.Report.Assessed {
-		if a.Assessed && !a.Exists {
+		if a.Assessed && a.Method.FillsAnother(a.Known) {
 			topics = append(topics, a.Topic)
 		}
 	}
 	return topics
-}
-
-// hidden returns those topics that an ACL of this cluster keeps somebody from reading.
-func (s State) hidden(topics []string) []string {
-	var denies []plan.ACL
-	for _, one := range s.Image.ACLs {
-		if a := stored.PlanACL(one); a.Hides() {
-			denies = append(denies, a)
-		}
-	}
-	index := plan.IndexACLs(denies)
-	return those(topics, func(name string) bool { return len(index.Of(name)) > 0 })
 }

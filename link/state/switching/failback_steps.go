@@ -70,7 +70,7 @@ func (d *stepping) awaitsFailbacks() bool {
 		}
 	}
 	if len(todo) > 0 {
-		if issued && d.rests() || d.awaitsFor(HideTopics, d.hidden(todo)) {
+		if issued && d.rests() {
 			return true
 		}
 		d.Memory.IssuedMs = options.AtMs

@@ -47,10 +47,11 @@ type AccessChanges struct {
 	LostACLs, LostQuotas bool
 
 	ownQuotas []plan.QuotaEntity
+	there     []plan.ACL // with locks and fences
 }
 
 // Compare compares both clusters with the record of the outage. login has the credentials of a command, if any. lacking has topics that the
-// failback is about to create on the source.
+// failback is about to create on the source, or that the source has replaced.
 func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[string]string, lacking ...string) (found AccessChanges, _ error) {
 	img, set := c.Broker.Metadata.Image(), c.Settings()
 	link, then := img.Links[c.ID], outage.AccessAtStop(img, c.ID)
@@ -104,6 +105,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	case err != nil:
 		return found, err
 	}
+	found.there = there
 	locks := stored.Locks(img, c.ID)
 	for _, one := range there {
 		acls.There[one] = !locks[one]

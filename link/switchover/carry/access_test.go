@@ -3,6 +3,7 @@ package carry
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,13 +53,7 @@ func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 			}
 		}
 	}
-	set, err := settings.Read("link", map[string]string{"bootstrap.servers": "kafka.invalid:9092", "acl.sync.enable": "true", "quota.sync.enable": "true",
-		"acl.filters": `{"aclFilters":[{"resourceFilter":{"resourceType":"any","patternType":"any"},"accessFilter":{"operation":"any","permissionType":"any"}}]}`})
-	if err != nil {
-		t.Fatal(err)
-	}
-	access := Access{Broker: &local.Broker{Metadata: records{img: img}}, ID: own, Settings: func() settings.Settings { return set },
-		Principal: func(context.Context, map[string]string) string { return "User:link" }}
+	access := accessOver(t, img, own)
 	for name, c := range map[string]struct {
 		left, granted, quotas int
 		rebuilt, lost, stored bool
@@ -73,5 +68,58 @@ func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 		if err != nil || found.LostACLs != c.lost || len(found.ACLs.Changes) != c.granted || len(found.Quotas) != c.quotas || strings.Contains(fmt.Sprint(found), "tester") {
 			t.Errorf("%s: %+v, %v", name, found, err)
 		}
+	}
+}
+
+func accessOver(t *testing.T, img *meta.Image, own kafka.TopicID) Access {
+	set, err := settings.Read("link", map[string]string{"bootstrap.servers": "kafka.invalid:9092", "acl.sync.enable": "true", "quota.sync.enable": "true",
+		"acl.filters": `{"aclFilters":[{"resourceFilter":{"resourceType":"any","patternType":"any"},"accessFilter":{"operation":"any","permissionType":"any"}}]}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Access{Broker: &local.Broker{Metadata: records{img: img}}, ID: own, Settings: func() settings.Settings { return set },
+		Principal: func(context.Context, map[string]string) string { return "User:link" }}
+}
+
+// lagging has a broker that gets no ACLs.
+type lagging struct{ kafkaWith }
+
+func (k *lagging) CreateACLs(_ context.Context, list []plan.ACL) error {
+	k.acls = append(k.acls, list...)
+	return nil
+}
+
+func (*lagging) Settled(_ context.Context, _ map[string]map[string]*string, want map[plan.ACL]bool) (bool, error) {
+	return len(want) == 0, nil
+}
+
+func TestADenyComesBeforeTheRecordsUnlessItStopsTheCopy(t *testing.T) {
+	entry := func(permission, user, operation string) plan.ACL {
+		return plan.ACL{ResourceType: "TOPIC", Resource: "payroll", PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: operation,
+			Permission: permission}
+	}
+	empty, err := meta.NewMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	img := empty.Image()
+	link := kafka.TopicID{1}
+	img.Links[link] = &meta.Link{ID: link}
+	for _, a := range []plan.ACL{entry("DENY", "bob", "READ"), entry("DENY", "writer", "ALL"), entry("DENY", "*", "WRITE")} {
+		img.ACLs[stored.MetaACL(a, link).Key()] = stored.MetaACL(a, link)
+	}
+	k := &lagging{}
+	expect := func(settled bool, acls ...plan.ACL) {
+		t.Helper()
+		got, err := accessOver(t, img, link).Hide(t.Context(), k, []string{"payroll"}, "User:writer")
+		if err != nil || got != settled || !slices.Equal(k.acls, acls) {
+			t.Errorf("the source has %v. Settled: %v, %v", k.acls, got, err)
+		}
+	}
+	expect(true)
+	lock := entry("ALLOW", "writer", "ALL")
+	k.acls = []plan.ACL{lock}
+	for range 2 {
+		expect(false, lock, entry("DENY", "bob", "READ"))
 	}
 }

@@ -2,7 +2,6 @@ package protect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -122,21 +121,6 @@ func (r *Runner) planAccess(ctx context.Context, job Job, a admin) error {
 		facts.NoUsers = users.Unreadable.Error()
 	}
 	return nil
-}
-
-func (r *Runner) hideTopics(ctx context.Context, job Job, a admin) error {
-	if err := r.describeThere(ctx, job, a); err != nil {
-		return err
-	}
-	lacking := slices.DeleteFunc(slices.Clone(job.Topics), func(name string) bool { return job.Facts.There[name].Exists })
-	if len(lacking) == 0 {
-		return nil
-	}
-	settled, err := r.access().Hide(ctx, a, lacking)
-	if err == nil && !settled {
-		return errors.New("not all brokers of the source have the DENY ACLs of the returning topics yet")
-	}
-	return err
 }
 
 func (r *Runner) carryAccess(ctx context.Context, job Job, a admin) (err error) {

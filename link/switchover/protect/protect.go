@@ -198,7 +198,6 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.Assess:         (*Runner).beginFailbacks,
 	switching.PlanSchemas:    (*Runner).planSchemas,
 	switching.PlanAccess:     asAdmin((*Runner).planAccess),
-	switching.HideTopics:     asAdmin((*Runner).hideTopics),
 	switching.BeginFailbacks: (*Runner).beginFailbacks,
 	switching.AskReaders:     (*Runner).askReaders,
 	switching.KeepCopying:    func(r *Runner, ctx context.Context, _ Job) error { return r.Pushes.Reopen(ctx) },

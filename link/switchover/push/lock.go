@@ -17,7 +17,15 @@ func (r *Runner) lock(ctx context.Context, target source.Target, jobs []*job) er
 	if err != nil {
 		return err
 	}
+	// First, because a DENY that is a part of the lock ends with it.
+	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
+		return err
+	}
 	if done, err := r.applyLocks(ctx, target, jobs); !done {
+		return err
+	}
+	// Again, for the topics whose first ACL is the lock.
+	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
 		return err
 	}
 	return r.advance(ctx, r.filter(ctx, jobs, func(j *job) (bool, error) {

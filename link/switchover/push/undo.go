@@ -12,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/undo"
@@ -102,13 +101,11 @@ func (j *job) mayEndWithFillers() bool {
 }
 
 func (r *Runner) writeAccess(ctx context.Context, target source.Target) error {
-	admin, is := target.(carry.Admin)
-	if !is {
-		return errors.New("BUG: the connection cannot read quotas")
+	access, admin, err := r.accessTo(target)
+	if err != nil {
+		return err
 	}
 	s := r.broker.Metadata.Image().Switchovers[r.id]
-	access := r.access
-	access.Principal = r.Principal
 	found, err := access.Compare(ctx, admin, s != nil && s.Rebuilt, nil)
 	if err != nil {
 		return fmt.Errorf("compare the ACLs and quotas: %w", err)

@@ -1,0 +1,48 @@
+package push
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/switchover/carry"
+)
+
+// hide gives the source the DENYs of the topics that it has lost, before their records (rule L3). It reports whether all brokers have them.
+func (r *Runner) hide(ctx context.Context, target source.Target, jobs []*job) (done bool, _ error) {
+	jobs = where(jobs, func(j *job) bool { return j.Whole != nil && j.method().FillsAnother(false) })
+	var names []string
+	for _, j := range jobs {
+		names = append(names, j.Target.Name)
+	}
+	if len(names) == 0 || len(r.access.Hiding(names)) == 0 {
+		return true, nil
+	}
+	there, err := target.Describe(ctx, names)
+	if err != nil {
+		return false, err
+	}
+	img := r.broker.Metadata.Image()
+	var lost []string
+	for _, j := range jobs {
+		if m := img.Mirrors[j.Topic]; m != nil && j.method().FillsAnother(there[j.Target.Name].ID == m.SourceTopicID) {
+			lost = append(lost, j.Target.Name)
+		}
+	}
+	access, admin, err := r.accessTo(target)
+	if err != nil {
+		return false, err
+	}
+	return access.Hide(ctx, admin, lost, jobs[0].Principal)
+}
+
+// accessTo returns what compares the ACLs and quotas of a whole link.
+func (r *Runner) accessTo(target source.Target) (carry.Access, carry.Admin, error) {
+	access := r.access
+	access.Principal = r.Principal
+	admin, is := target.(carry.Admin)
+	if !is {
+		return access, nil, errors.New("BUG: the connection cannot read quotas")
+	}
+	return access, admin, nil
+}
