@@ -557,7 +557,8 @@ func (b *Broker) openKafka(context.Context) error {
 		Logger:        b.log,
 		LogLevel:      b.cfg.LogLevel,
 
-		StoppedBrokers: b.meta.StoppedMembers,
+		StoppedBrokers:    b.meta.StoppedMembers,
+		CheckTopicConfigs: b.checkTopicConfigs,
 	})
 	b.listening, b.first = listeners, listeners[0].Name
 	for _, l := range listeners {

@@ -71,3 +71,7 @@ func (g *guard) certificate() *x509.Certificate {
 	}
 	return leaf
 }
+
+func (b *Broker) checkTopicConfigs(old, next map[string]string) error {
+	return readiness.CheckTopicConfigs(b.meta.Image(), old, next)
+}

@@ -92,6 +92,9 @@ func (c *call) createTopic(ctx context.Context, in *kmsg.CreateTopicsRequestTopi
 	if len(mirror) > 0 {
 		return c.createMirror(ctx, in, configs, mirror, validateOnly)
 	}
+	if err := c.CheckTopicConfigs(nil, configs); err != nil {
+		return nil, err
+	}
 	count, factor, leaders, err := c.counts(in)
 	if err != nil {
 		return nil, err

@@ -101,6 +101,9 @@ func (c *call) alterTopic(ctx context.Context, name string, validateOnly bool, c
 		if err := invalidConfigs(config.Topic.Check(wanted)); err != nil {
 			return nil, err
 		}
+		if err := c.CheckTopicConfigs(old, wanted); err != nil {
+			return nil, err
+		}
 		changed = differing(old, wanted)
 		if c.Mirrors != nil && len(changed) > 0 {
 			if err := c.Mirrors.CheckConfigs(t.ID, changed); err != nil {

@@ -25,7 +25,9 @@ type Deps struct {
 	Settings  Settings
 	// TopicSettings returns the present settings for creating and deleting topics. If it is nil, those of Settings stay.
 	TopicSettings func() *Settings
-	Topics        Topics
+	// CheckTopicConfigs can refuse a change to valid configs. It can be nil.
+	CheckTopicConfigs func(old, next map[string]string) error
+	Topics            Topics
 	// StoppedBrokers lists the brokers that do not run and were not removed. It can be nil.
 	StoppedBrokers func() []meta.Member
 	// Cluster knows the other brokers; nil: there are none. Coordinators goes with it.

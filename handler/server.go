@@ -77,6 +77,9 @@ func NewServer(d Deps) *Server {
 		d.Logger = slog.New(slog.DiscardHandler)
 	}
 	d.Settings = d.Settings.withDefaults()
+	if d.CheckTopicConfigs == nil {
+		d.CheckTopicConfigs = func(_, _ map[string]string) error { return nil }
+	}
 	if d.TopicSettings == nil {
 		d.TopicSettings = func() *Settings { return &d.Settings }
 	}

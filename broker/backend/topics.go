@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest"
@@ -88,6 +89,9 @@ func (t *restTopics) CreateTopic(ctx context.Context, spec rest.TopicSpec) (rest
 	}
 	if err := config.Topic.Check(spec.Configs); err != nil {
 		return rest.Topic{}, kafka.Errorf(kafka.InvalidConfig, "%v", err)
+	}
+	if err := readiness.CheckTopicConfigs(t.b.Metadata.Image(), nil, spec.Configs); err != nil {
+		return rest.Topic{}, err
 	}
 	defaults := config.Broker.Values(t.b.Configs.Broker())
 	wanted := handler.NewTopic{
@@ -218,7 +222,7 @@ func (t *restTopics) AlterTopicConfigs(ctx context.Context, request rest.TopicCo
 		if err := config.Topic.Check(next); err != nil {
 			return nil, kafka.Errorf(kafka.InvalidConfig, "%v", err)
 		}
-		return next, nil
+		return next, readiness.CheckTopicConfigs(t.b.Metadata.Image(), set, next)
 	}
 	if request.ValidateOnly {
 		_, err := change(topic.Configs)

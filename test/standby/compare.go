@@ -36,8 +36,12 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 		return slices.ContainsFunc(left, func(f api.Finding) bool { return f.Code == code && slices.Contains(subjects, f.Subject) })
 	}
 	for _, u := range users {
+		got := h.as(u).operate(false)
 		if u.name == s.superUser && named("CONFIG_HIDDEN", "super.users") {
-			continue
+			maps.DeleteFunc(want[u], func(name, _ string) bool { return lacksPermission(name, got[name]) })
+		}
+		if want[u]["list ACLs"] == "SECURITY_DISABLED" && named("CONFIG_DIFFERS", "authorizer.class.name") {
+			delete(want[u], "list ACLs")
 		}
 		if u != admin && want[u]["delete a topic"] == allowed && named("DELETION_REFUSED", "User:"+u.name, "User:*") {
 			delete(want[u], "delete a topic")
@@ -46,32 +50,31 @@ func (l *Lab) Compare(t *testing.T, seed uint64) {
 		if !writes && want[u]["get a producer ID"] == allowed && named("PRODUCER_ID_REFUSED", "") {
 			delete(want[u], "get a producer ID")
 		}
-		compare(t, u, want[u], h.as(u).operate(false))
-		for name, got := range h.overHTTP(u) {
+		compare(t, u, want[u], got)
+		for name, does := range h.overHTTP(u) {
 			// Kafka has no HTTP port, so no application misses one without a login. Where a login is optional, it is not checked.
 			may := strings.HasPrefix(want[u][name], allowed)
 			anybody := u == stranger && strings.HasPrefix(want[anonymous][name], allowed)
-			if got && !may && !anybody || !got && may && u != anonymous {
-				t.Errorf("DIFFERENT over HTTP: %s: %s: Kafka allows it: %v, hawser: %v", u.name, name, may, got)
+			if does && !may && !anybody || !does && may && u != anonymous {
+				t.Errorf("DIFFERENT over HTTP: %s: %s: Kafka allows it: %v, hawser: %v", u.name, name, may, does)
 			}
 		}
 	}
+}
+
+// lacksPermission reports whether a missing ACL can explain a result. It is empty if the operation depends on one that was refused.
+func lacksPermission(name, got string) bool {
+	hidesTopics := name == "list topics" || name == "count the partitions of a new topic" && got == "0"
+	return got == "" || strings.Contains(got, "AUTHORIZATION_FAILED") || name == "delete a topic" && got != allowed || hidesTopics
 }
 
 func compare(t *testing.T, u user, want, got results) {
 	names := slices.Sorted(maps.Keys(want))
 	if want["log in"] != got["log in"] {
 		names = []string{"log in"}
-		powerless := !slices.ContainsFunc(slices.Collect(maps.Keys(want)), func(name string) bool {
-			return name != "log in" && strings.HasPrefix(want[name], allowed)
-		})
-		if powerless && got["log in"] != allowed {
-			return
-		}
 	}
 	for _, name := range names {
-		lacksFeature := want[name] == "SECURITY_DISABLED" || strings.HasPrefix(name, ifKafkaDoes) && want[name] == "INVALID_CONFIG"
-		if want[name] != got[name] && !lacksFeature {
+		if want[name] != got[name] {
 			t.Errorf("DIFFERENT: %s: %s: Kafka: %s, hawser: %s", u.name, name, want[name], got[name])
 		}
 	}

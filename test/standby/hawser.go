@@ -2,6 +2,7 @@ package standby
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -94,6 +95,10 @@ func (h *hawser) overHTTP(u user) map[string]bool {
 		return max(resp.StatusCode, written.Code) < http.StatusMultipleChoices
 	}
 	got := map[string]bool{"create a topic": allows("POST", "/topics", `{"topic_name":"`+scratch("http", u, h.owner, h.name)+`"}`)}
+	for name, value := range disputedConfigs {
+		got["create a topic with "+name] = allows("POST", "/topics",
+			fmt.Sprintf(`{"topic_name":%q,"validate_only":true,"configs":[{"name":%q,"value":%q}]}`, scratch("older", u, h.owner, h.name), name, value))
+	}
 	for _, topic := range topicNames {
 		got["read "+topic] = allows("GET", "/topics/"+topic+"/partitions/0/records", "")
 		got["describe "+topic] = allows("GET", "/topics/"+topic+"/configs", "")

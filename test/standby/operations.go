@@ -18,8 +18,9 @@ const timeoutMs = 60_000
 // results has what one user got for each operation.
 type results map[string]string
 
-// ifKafkaDoes begins the operations that hawser may allow although this Kafka does not, because another version does.
-const ifKafkaDoes = "as in Kafka 3: "
+// disputedConfigs are topic configs that only some Kafkas accept.
+var disputedConfigs = map[string]string{"segment.bytes": "10000", "message.format.version": "2.8", "message.downconversion.enable": "false",
+	"message.timestamp.difference.max.ms": "60000", "remote.storage.enable": "true"}
 
 // scratch names a topic that one user changes on one cluster. The owners of both clusters count as one user.
 func scratch(purpose string, u, owner user, cluster string) string {
@@ -57,9 +58,9 @@ func (s *session) operate(autoCreates bool) results {
 	}
 	try(func() string { return s.initProducer(nil, 0) }, "get a producer ID")
 	own := func(purpose string) string { return scratch(purpose, s.user, s.owner, s.name) }
-	for name, value := range map[string]string{"segment.bytes": "10000", "message.format.version": "2.8", "message.downconversion.enable": "false",
-		"message.timestamp.difference.max.ms": "60000"} {
-		try(func() string { return s.create(own("older"), 1, map[string]string{name: value}, true) }, ifKafkaDoes+"create a topic with", name)
+	for name, value := range disputedConfigs {
+		try(func() string { return s.create(own("older"), 1, map[string]string{name: value}, true) }, "create a topic with", name)
+		try(func() string { return s.alter(own("old"), name, value) }, "give a topic", name)
 	}
 	try(func() string { return s.autoCreate(own("auto"), autoCreates) }, "create a topic by using it")
 	try(func() string { return s.delete(own("old")) }, "delete a topic")
@@ -153,6 +154,13 @@ func (s *session) create(topic string, partitions int32, configs map[string]stri
 	}
 	rq := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{wanted}, TimeoutMillis: timeoutMs, ValidateOnly: validateOnly}
 	return result(ask[*kmsg.CreateTopicsResponse](s, rq).Topics[0].ErrorCode)
+}
+
+// alter only validates.
+func (s *session) alter(topic, name, value string) string {
+	rq := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: true, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceName: topic,
+		ResourceType: kmsg.ConfigResourceTypeTopic, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}}}}}
+	return result(ask[*kmsg.IncrementalAlterConfigsResponse](s, rq).Resources[0].ErrorCode)
 }
 
 // delete does not say why it is refused. If there are two reasons, the versions of Kafka name different ones.

@@ -47,6 +47,10 @@ func readUnlisted(ctx context.Context, src Source, here Here, there There) *bool
 }
 
 func (f *findings) authorizer(here Here, there There) {
+	if there.Open && here.Authorizer && here.Protecting {
+		f.add(Warning, codeConfigDiffers, keyAuthorizer, "acknowledge this if you want ACLs here, or remove it from the config of each hawser broker",
+			"Only this cluster has an authorizer. The source refuses to list or create ACLs. Here, they restrict clients, and a failback does not return them.")
+	}
 	if there.Open || there.Brokers.Count == 0 || here.Configs == nil {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // withConfigs is ready for a standby and its source. The source hides the value ?.
@@ -46,6 +47,7 @@ func summary(here Here, there There) (codes, fixes string) {
 func TestDifferencesBetweenBrokers(t *testing.T) {
 	const timeout = "transaction.max.timeout.ms"
 	unknown := func(_ *Here, s *There) { s.Brokers.AllowsUnlisted = nil }
+	acceptPlain := func(h *Here, _ *There) { h.Listeners[0].Mechanisms = []string{"PLAIN", "SCRAM-SHA-512"} }
 	const zooKeeper = keyAuthorizer + "=kafka.security.authorizer.AclAuthorizer"
 	allListed := func(h *Here, s *There) {
 		s.Brokers.AllowsUnlisted = &h.AllowsUnlisted
@@ -73,6 +75,12 @@ func TestDifferencesBetweenBrokers(t *testing.T) {
 		{theirs: keyUnlisted + "=?", plant: unknown, want: "E:CONFIG_HIDDEN:" + keyUnlisted + " W:NO_ACLS:orders"},
 		{theirs: keyUnlisted + "=?", ours: keyUnlisted + "=true", plant: unknown, want: "W:CONFIG_HIDDEN:" + keyUnlisted},
 		{theirs: "listener.name.a.sasl.enabled.mechanisms=GSSAPI", want: "W:NO_LIKE_LISTENER:A"},
+		{theirs: "sasl.enabled.mechanisms=PLAIN", want: "W:CONFIG_HIDDEN:sasl.jaas.config", plant: acceptPlain},
+		{theirs: "sasl.enabled.mechanisms=PLAIN", plant: func(h *Here, s *There) {
+			acceptPlain(h, s)
+			h.Credentials = map[meta.ScramKey]*meta.Scram{{}: {Plain: true}}
+		}},
+		{ours: keyUnlisted + "=true", want: "W:CONFIG_DIFFERS:" + keyAuthorizer, plant: func(_ *Here, s *There) { s.Open = true }},
 		{ours: "hawser.http.authentication=none", want: "E:LOGIN_NOT_REQUIRED:HTTP", plant: func(h *Here, _ *There) { h.AnonymousIsSuper = true }},
 		{theirs: `listeners=B://:1 ssl.client.auth=required ssl.principal.mapping.rules=RULE:^CN=(\w+)$/$1/`,
 			want: "E:CONFIG_DIFFERS:ssl.principal.mapping.rules", fix: `listener.name.tls.ssl.principal.mapping.rules=RULE:^CN=(\\w+)`,

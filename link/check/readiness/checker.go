@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -130,7 +131,8 @@ func (c *Checker) Check(ctx context.Context) Report {
 	c.there, c.read = there, here.Now
 	c.mu.Unlock()
 	report := c.compare(here, nil)
-	if err := c.Saved.store(ctx, report); err != nil && ctx.Err() == nil {
+	err = errors.Join(c.Saved.storeRefused(ctx, here.Protecting, there.Brokers.Configs), c.Saved.store(ctx, report))
+	if err != nil && ctx.Err() == nil {
 		c.Logger.Warn("cannot store the result of the link's check", "link", here.Link, "error", err)
 	}
 	return report

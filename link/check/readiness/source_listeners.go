@@ -65,10 +65,25 @@ func (f *findings) sourceListeners(here Here, there There) {
 			plain = plain || slices.Contains(l.Mechanisms, "PLAIN")
 		}
 	}
-	// Otherwise, each user that can do anything has ACLs, and the check knows its name.
-	if unlisted := there.Brokers.AllowsUnlisted; plain && (there.Open || unlisted == nil || *unlisted || allowsNameless(there.ACLs)) {
-		f.add(Warning, codeConfigHidden, "sasl.jaas.config", "run hawser user import JAAS_FILE, and acknowledge this",
+	if plain {
+		f.plainUsers(here, there)
+	}
+}
+
+// plainUsers says that the check knows only those users of PLAIN that ACLs name.
+func (f *findings) plainUsers(here Here, there There) {
+	const subject = "sasl.jaas.config"
+	imported := false
+	for _, s := range here.Credentials {
+		imported = imported || s.Plain
+	}
+	switch unlisted := there.Brokers.AllowsUnlisted; {
+	case there.Open || unlisted == nil || *unlisted || allowsNameless(there.ACLs):
+		f.add(Warning, codeConfigHidden, subject, "run hawser user import JAAS_FILE, and acknowledge this",
 			"The source hides its users of PLAIN, and they need no ACLs of their own. So the check cannot tell whether all of them could log in here.")
+	case here.Protecting && !imported:
+		f.add(Warning, codeConfigHidden, subject, importJAAS+", or acknowledge this if hawser's config has them",
+			"The source hides its users of PLAIN. Those without ACLs, such as health checks and super users, may be unable to log in here.")
 	}
 }
 
