@@ -210,6 +210,12 @@ func TestSeveralBrokersKnowTheRPOAfterMoves(t *testing.T) {
 		m, err := b.rest.Mirror(within(t), "ab", "t")
 		return err == nil && known(m)
 	})
+	// No broker has entries to send to one that joins now.
+	b.all.brokers = append(b.all.brokers, b.all.start(4))
+	b.all.meet()
+	topic := b.b.Metadata().Image().TopicIDs["t"]
+	b.must(b.b.Move(within(t), map[kafka.PartitionID]int32{{Topic: topic}: 4}))
+	eventually.True(t, "the new broker leads", func() bool { return b.b.Metadata().Image().Partitions[topic].List[0].Leader == 4 })
 	b.mustCommand("failover", "t")
 	if m := b.status("t", "STOPPED"); !known(m) {
 		t.Errorf("the failover has not stored the RPO of all partitions: %+v", m.MirrorLags)
