@@ -141,7 +141,7 @@ func (r *reader) files() map[string]*Node {
 	return files
 }
 
-// ShareBytes lets a copy of a tree use the same memory for keys and small files, which never change.
+// ShareBytes lets a copy of a tree use the same memory for keys, names and small files, which never change.
 func (t *Tree) ShareBytes(original *Tree) {
 	for id, n := range t.nodes {
 		n.Inline = original.nodes[id].Inline
@@ -149,6 +149,13 @@ func (t *Tree) ShareBytes(original *Tree) {
 	}
 	for id, o := range t.objects {
 		o.Key = original.objects[id].Key
+	}
+	for id, dir := range t.dirs {
+		shared := make(map[string]*Node, len(dir))
+		for name := range original.dirs[id] {
+			shared[name] = dir[name]
+		}
+		t.dirs[id] = shared
 	}
 }
 

@@ -41,7 +41,7 @@ func (o *Object) level() Level {
 	return level
 }
 
-func (o *Object) weight() int64 { return o.extents + objectWeight }
+func (o *Object) weight() int64 { return int64(o.extents) + objectWeight }
 
 func (o *Object) isScattered() bool {
 	return o.Live > 0 && o.Size > 0 && !o.damaged && !o.reserved && o.Live/o.weight() < denseBytes

@@ -87,7 +87,7 @@ type Object struct {
 	Size     int64 // in bytes; 0 while it is being written
 	Live     int64 // bytes of it that files consist of; shared bytes count for each file
 	long     int64 // the part of Live that is in extents of at least LongExtent
-	extents  int64 // that lie in it
+	extents  int32 // that lie in it. With the flags, it fills one word, which saves a quarter of the memory
 	damaged  bool  // it cannot be merged. This is not stored
 	reserved bool  // a merge or a sort is about to replace it. This is not stored
 	// Shared says that another journal may refer to the object, too. It is not stored: a later life takes every object for shared.
@@ -315,7 +315,7 @@ func (t *Tree) drop(dir map[string]*Node) {
 func (t *Tree) count(e Extent, sign int64) bool {
 	o := t.objects[e.Object]
 	if o != nil {
-		o.Live, o.extents = o.Live+sign*e.Len, o.extents+sign
+		o.Live, o.extents = o.Live+sign*e.Len, o.extents+int32(sign)
 		if e.Len >= LongExtent {
 			o.long += sign * e.Len
 		}
