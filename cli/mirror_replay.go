@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -212,4 +214,16 @@ func dataText(d *api.RecordData) string {
 		return strings.ToValidUTF8(d.Data[:dataShown], "") + "…"
 	}
 	return d.Data
+}
+
+// replayAdvice suggests a replay, unless a dry run finds nothing. The records may have been replayed during the outage, or aborted.
+func replayAdvice(ctx context.Context, c *client.Client, link string) string {
+	const patience = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	found, err := c.Replay(ctx, api.ReplayRequest{LinkName: link}, mode(true))
+	if err == nil && len(found) == 0 {
+		return "Nothing is left to replay."
+	}
+	return fmt.Sprintf("Before the next failover, run 'hawser mirror replay --link %s --dry-run'.", shellword.Quote(link))
 }
