@@ -86,7 +86,7 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 	case r.format != "human":
 		return r.printData(plans)
 	case len(plans) == 0:
-		return r.say("The source was released before, and has nothing more to undo.")
+		return r.say("The source was released before, and has nothing more to undo. If a later failover has fenced it, delete hawser's ACLs by hand.")
 	case r.dryRun:
 		return r.say("Nothing was changed.")
 	}

@@ -112,6 +112,8 @@ type PushMerge struct {
 	Read map[string]int64 `json:"read,omitempty"`
 	// Overwritten is the quarantine topic with the unmirrored records whose keys get the values of this cluster.
 	Overwritten string `json:"overwritten,omitempty"`
+	// Released has the partitions of the run that a release has ended, if this one discards the writes. A replay takes what that run had not copied.
+	Released []PushPart `json:"released,omitempty"`
 }
 
 // PushFill says which offsets of a compacted topic get fillers, and how far their removal is (rule F12).

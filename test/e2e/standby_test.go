@@ -46,6 +46,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	admin := kadm.NewClient(there)
 	CreateTopic(t, there, "in", 1, 1, map[string]string{"retention.ms": "86400000", "compression.type": "gzip"})
 	CreateTopic(t, there, "out", 1, 1, nil)
+	CreateTopic(t, there, "events", 1, 1, nil)
 	CreateTopic(t, there, "prices", 1, 1, map[string]string{"cleanup.policy": "compact"})
 	acl(t, admin, "add", may("operator", "*", kadm.OpAll).Groups("*").Clusters().TransactionalIDs("*"))
 	acl(t, admin, "add", may("shop", "in", kadm.OpWrite))
@@ -73,13 +74,14 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	h.says(0, create)
 	h.says(1, release, "no failback has stored")
 	h.waitSays("acl list", "User:shop")
-	for _, topic := range []string{"in", "out", "prices"} {
+	for _, topic := range []string{"in", "out", "events", "prices"} {
 		WaitCaughtUp(t, there, here, topic, 1, time.Minute)
 	}
 	h.says(0, "link failover prod --accept-loss --yes")
-	produce(t, there, price("unmirrored"))
+	produce(t, there, append(texts("events", "unmirrored", 0, 1), price("unmirrored"))...)
 	produce(t, here, texts("in", "outage", 0, 50)...)
 	copiesInput(t, h.Kafka, "outage-49")
+	produce(t, here, texts("events", "copied", 0, 5)...)
 	h.says(0, "acl create --allow --principal User:new --operations READ --topic in")
 	h.says(0, "link failback prod --prepare --yes", "PREPARED", "Its RPO is")
 	sameText(t, "86400000 producer", configsOf())
@@ -87,7 +89,8 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	// Kafka gets more input, but an open transaction keeps its output back.
 	slow := producerFor(t, h.Kafka, kgo.TransactionalID("slow"), kgo.TransactionTimeout(10*time.Minute))
 	fatal(t, slow.BeginTransaction())
-	produce(t, slow, texts("out", "open", 0, 1)...)
+	produce(t, slow, append(texts("out", "open", 0, 1), texts("events", "open", 0, 1)...)...)
+	produce(t, here, texts("events", "missed", 0, 2)...)
 	produce(t, here, texts("in", "prepared", 0, 50)...)
 	copiesInput(t, h.Kafka, "prepared-49")
 	eventually.Within(t, pushPatience, "Kafka has the input", func() (bool, int) {
@@ -124,8 +127,14 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	h.says(1, "link failover prod --yes", "--accept-loss")
 	h.waitSays("link status prod", "Next: hawser mirror failback")
 	h.says(0, "mirror failback --pattern .* --link=prod --discard-writes --accept-difference --wait")
-	h.waitSays("link status prod", "This cluster mirrors 3 topics")
+	h.waitSays("link status prod", "This cluster mirrors 4 topics")
 	produce(t, shop, texts("in", "last", 0, 1)...)
 	WaitCaughtUp(t, there, here, "in", 1, time.Minute)
 	sameText(t, released, state())
+
+	// A replay adds what Kafka has missed or its groups have passed, but neither the copied records nor the output that was computed again.
+	h.says(0, "mirror replay --link prod", "Replayed 3 records")
+	h.says(0, "mirror replay --link prod", "Replayed 0 records")
+	sameText(t, "[copied-0 copied-1 copied-2 copied-3 copied-4 missed-0 missed-1 unmirrored-0 unmirrored-0]",
+		fmt.Sprint(slices.Sorted(slices.Values(valuesOf(visible(t, k.Bootstrap(), "events", 0))))))
 }

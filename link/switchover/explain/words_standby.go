@@ -7,7 +7,7 @@ var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
 	sw.IsReleased:  {"", "The source was released, and is live. This cluster leaves it alone, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
-		"again, quarantine topics keep the records of the outage."},
+		"again, 'hawser mirror replay --link {{.Link}}' gives it the records that it lacks."},
 	sw.TakesOverAgain: {"", "This cluster is live again. It lacks the records that the source has got since its release."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
 		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},

@@ -274,6 +274,9 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
 	}
+	if a.asked == plan.DiscardWrites {
+		rec.Merge.Released = copiedUntilRelease(a.img, old)
+	}
 	switch method := stored.MethodOf(old); {
 	case method == plan.TranslateOffsets:
 		rec.Merge.Appended = parts

@@ -135,3 +135,16 @@ func (r *Runner) storeReleased(ctx context.Context) error {
 	r.link.Wake()
 	return nil
 }
+
+// copiedUntilRelease returns meta.PushMerge.Released for the run after old.
+func copiedUntilRelease(img *meta.Image, old *meta.Push) []meta.PushPart {
+	switch {
+	case !stored.Released(img, old.Link):
+		return nil
+	case stored.MethodOf(old) == plan.DiscardWrites:
+		return old.Merged().Released
+	case stored.StageOf(old) == plan.PushFailed: // the source may have lost what was copied
+		return nil
+	}
+	return old.Parts
+}

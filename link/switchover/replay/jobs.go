@@ -46,6 +46,8 @@ type span struct {
 	aborted bool
 	// rescued says that the source has kept the records below mirrored, but may have lost the ends of their transactions.
 	rescued bool
+	// released says that the source may have got the records from a failback that a release has ended.
+	released bool
 	// undecided takes below mirrored only the transactions that were open there. The topic has them too by now, so it cannot tell.
 	undecided bool
 	// untilPush ends the span at the first batch of a failback. With needsPush, it is empty without one.
@@ -195,7 +197,11 @@ func (j *job) planReturned(img *meta.Image, cmd Command) error {
 func (j *job) planTails(failback *meta.Push) {
 	j.offsetsOf = &j.mirror.SourceTopicID
 	merge := failback.Merged()
-	for p, part := range failback.Parts {
+	parts := failback.Parts
+	if merge.Released != nil {
+		parts = merge.Released
+	}
+	for p, part := range parts {
 		if part.Tail == kafka.NoOffset {
 			continue
 		}
@@ -230,7 +236,7 @@ func (j *job) planQuarantine(img *meta.Image, name string) error {
 	if j.quarantine.Partitions > j.topic.Partitions {
 		return fmt.Errorf("the quarantine topic has %d partitions, but the topic only %d. Add the others first", j.quarantine.Partitions, j.topic.Partitions)
 	}
-	if j.planRescue() {
+	if j.planRescue() || j.planReleased(img) {
 		return nil
 	}
 	if p := img.FailbackOf(j.topic.ID); p != nil && p.Merged().Overwritten == name {

@@ -74,11 +74,16 @@ func (p *partitionRun) openLive() (err error) {
 	return err
 }
 
-func (p *partitionRun) openOwn() error {
+func (p *partitionRun) openOwn() (err error) {
 	if p.own != nil {
 		return nil
 	}
-	own, err := p.local(p.job.topic.ID)
+	var own *reader
+	if p.released && p.job.OnSource {
+		own, err = p.remote(false) // the mirror topic may still be fetching the whole outage
+	} else {
+		own, err = p.local(p.job.topic.ID)
+	}
 	if err == nil {
 		p.own = &twin{reader: own}
 	}
@@ -98,6 +103,9 @@ func (p *partitionRun) work() (err error) {
 		p.origin.Close()
 		if p.live != nil {
 			p.live.Close()
+		}
+		if p.own != nil {
+			p.own.Close()
 		}
 	}()
 	first, err := p.bound()
@@ -211,6 +219,8 @@ func (p *partitionRun) lacks(b batch.Batch, record batch.Record) (bool, error) {
 		return false, nil
 	case record.Offset < p.mirrored && (record.Offset < p.own.Start || compacted && !b.IsTransactional()):
 		return false, nil // it was mirrored, and has been removed here since
+	case p.released && record.Offset < p.own.Start:
+		return true, nil // nothing says that it was copied
 	}
 	has, err := p.own.has(record)
 	return !has, err

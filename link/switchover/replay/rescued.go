@@ -6,8 +6,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// withRescued adds the quarantine topics with records that the sources of a command's topics have lost. A topic that has not failed over has
-// nothing else to replay.
+// withRescued adds the quarantine topics with records that the sources of a command's topics have lost, or have missed in a release. A topic that
+// has not failed over has nothing else to replay.
 func withRescued(img *meta.Image, cmd Command, names []string) (all []string) {
 	if len(cmd.Topics) == 0 {
 		for _, m := range stored.Mirrors(img, img.LinkIDs[cmd.Link]) {
@@ -35,7 +35,27 @@ func rescued(img *meta.Image, rec *meta.Mirror) (names []string) {
 			names = append(names, r.Quarantine)
 		}
 	}
+	if p := returned(img, rec); p != nil && p.Merged().Released != nil && img.TopicByName(p.Quarantine) != nil {
+		names = append(names, p.Quarantine)
+	}
 	return names
+}
+
+// planReleased reports whether the origin has the records of an outage that a release has ended. The source has got most of them, and may have
+// deleted those since.
+func (j *job) planReleased(img *meta.Image) bool {
+	failback := img.FailbackOf(j.topic.ID)
+	if failback == nil || failback.Quarantine != j.Origin || failback.Merged().Released == nil {
+		return false
+	}
+	for p := range j.quarantine.Partitions {
+		s := span{partition: p, to: noEnd, shared: noEnd, released: true}
+		if parts := failback.Merged().Released; int(p) < len(parts) {
+			s.from = parts[p].Local
+		}
+		j.spans = append(j.spans, s)
+	}
+	return true
 }
 
 // planRescue reports whether the origin is the quarantine topic of a rescue. A tail that is still being copied is left to a later command.
