@@ -105,7 +105,7 @@ func Alone(ctx context.Context, on Brokers, tp kafka.TopicPartition, id kafka.To
 		return nil, err
 	}
 	s.lane = &lane{broker: broker, seats: []*seat{s}, budget: 2 * fetchBytes}
-	s.wait, s.close = s.lane.wave, broker.Close
+	s.wait, s.close = func() { s.lane.wave() }, broker.Close
 	return s, nil
 }
 
@@ -217,6 +217,9 @@ func (s *seat) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batche
 		}
 		if err != nil {
 			return nil, nil, err
+		}
+		if s.lane.fetchMax > 0 {
+			share = min(share, max(s.lane.fetchMax/len(s.lane.seats), shareLeast))
 		}
 		if s.large {
 			share = fetchBytes

@@ -36,6 +36,10 @@ type Waves struct {
 	InOrder bool
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool
+	// FetchMax is how many bytes all connections fetch at a time, unless single batches are larger; no limit if 0. Fetched may be nil. It gets the
+	// size of each response, and the connection waits until it returns.
+	FetchMax int
+	Fetched  func(bytes int)
 }
 
 // Open is Target.Partition for code that Waves runs. That may call it once, and need not close the result.
@@ -161,6 +165,7 @@ func (w Waves) lanes(ctx context.Context, seats []*seat) (all []*lane) {
 	}
 	for _, l := range all {
 		l.budget = wavesBytes / len(all)
+		l.fetchMax = (w.FetchMax + len(all) - 1) / len(all)
 	}
 	return all
 }
@@ -173,6 +178,8 @@ type lane struct {
 	over   func() bool
 	budget int          // in bytes
 	used   atomic.Int64 // of the budget
+
+	fetchMax int // in bytes, for one wave; 0 for no limit
 }
 
 // share leaves room for a page of records, and for as much on its way.
@@ -188,11 +195,15 @@ func (w Waves) serve(ctx context.Context, l *lane) {
 	}
 	l.broker = broker
 	for l.seats = w.advance(l.seats); len(l.seats) > 0; l.seats = w.advance(l.seats) {
-		l.wave()
+		fetched := l.wave()
+		if fetched > 0 && w.Fetched != nil {
+			w.Fetched(fetched)
+		}
 	}
 }
 
-func (l *lane) wave() {
+// wave returns how many bytes of records it has fetched.
+func (l *lane) wave() (fetched int) {
 	var calls []*Call
 	for _, s := range l.seats {
 		if s.call.Step != NoStep || len(s.call.Batches) > 0 {
@@ -204,6 +215,8 @@ func (l *lane) wave() {
 		l.broker.Exchange(calls)
 	}
 	for _, s := range l.seats {
+		fetched += len(s.call.Read)
 		s.take()
 	}
+	return fetched
 }

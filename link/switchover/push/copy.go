@@ -113,6 +113,9 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 	asked := writer.RoundAsked{Steps: byTopic, OldAfter: r.oldAfter, Time: writer.RoundTime, Passed: r.standby.passed}
 	if jobs[0].stage() == plan.Copying {
 		asked.Time = r.copyTime(r.movedAt)
+		if jobs[0].Failback {
+			asked.Rate = r.fetchRate()
+		}
 	}
 	found, missing := writer.RoundQuery.Ask(ctx, r.leader, ranges, asked)
 	var due []*job

@@ -47,6 +47,7 @@ func (r *Runner) stageAll(ctx context.Context, jobs []*job) []*job {
 	topics, errs := make([]*meta.Topic, len(jobs)), make([]error, len(jobs))
 	leaders.AtOnce(r.broker, len(jobs), writer.RolesAtOnce, func(i int) { topics[i], errs[i] = r.openStaging(ctx, jobs[i]) })
 	asked, into := writer.StageAsked{Topics: map[kafka.TopicID]writer.FetchAsked{}, Time: r.copyTime(r.frozenAt)}, map[*job]*meta.Topic{}
+	asked.Rate = r.fetchRate()
 	var ranges []leaders.Range
 	for i, j := range jobs {
 		r.failed(ctx, j, errs[i])

@@ -41,6 +41,14 @@ func (r *Runner) copyTime(moved time.Time) time.Duration {
 	return writer.RoundTime
 }
 
+// fetchRate returns the bytes per second at which failbacks read their records back. It is no limit while producers wait for a read-only topic.
+func (r *Runner) fetchRate() int64 {
+	if len(r.jobs(plan.Draining))+len(r.jobs(plan.HandingOver))+len(r.jobs(plan.Opening)) > 0 {
+		return 0
+	}
+	return r.link.Settings().Fetch.RateMax
+}
+
 // postponed reports whether a push must wait for read-only topics, because its stage does not work in short rounds.
 func (r *Runner) postponed(j *job) bool {
 	return (j.stage() == plan.Checking || j.stage() == plan.Saving) && r.broker.Now().Sub(r.frozenAt) < precedence
@@ -58,6 +66,9 @@ func (r *Runner) measurePace(j *job, began time.Time, current bool) plan.Problem
 		s.Stable += int64(max(p.Stable, p.Pushed.Local)) // a quiet partition can end below its pushed gap
 	}
 	r.mu.Lock()
+	if j.waits() { // that says nothing about its rate
+		j.live.pace = plan.Pace{}
+	}
 	j.live.pace.Add(s)
 	f := j.live.pace.Forecast()
 	r.mu.Unlock()

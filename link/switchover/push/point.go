@@ -51,7 +51,12 @@ func (r *Runner) syncPoint(ctx context.Context, target source.Target) {
 	case p == nil:
 	case slices.ContainsFunc(jobs, p.misses):
 		s.next = nil
-	case !slices.ContainsFunc(jobs, p.awaits) || plant.On("standby-groups-ahead"):
+	case slices.ContainsFunc(jobs, p.awaits) && !plant.On("standby-groups-ahead"):
+	case slices.ContainsFunc(jobs, (*job).waits):
+		s.next = nil
+		s.takenAt = time.Time{}
+		s.passWaiting(jobs, p)
+	default:
 		s.next = nil
 		err = r.commitPoint(ctx, target, jobs, p)
 	}
@@ -116,11 +121,37 @@ func (p *point) misses(j *job) bool {
 
 func (p *point) awaits(j *job) bool {
 	for n, part := range progressOf(j) {
-		if j.method().Writes() && part.Local < p.logs[j.Topic][int32(n)].End {
+		if j.method().Writes() && !j.live.parts[int32(n)].Waits && part.Local < p.logs[j.Topic][int32(n)].End {
 			return true
 		}
 	}
 	return j.fillStep().Open()
+}
+
+func (j *job) waits() bool {
+	for _, part := range j.live.parts {
+		if part.Waits {
+			return true
+		}
+	}
+	return false
+}
+
+// passWaiting lets the waiting partitions delete what this cluster had deleted at a point. The other partitions have the output of that.
+func (s *standby) passWaiting(jobs []*job, p *point) {
+	for _, j := range where(jobs, (*job).waits) {
+		starts := map[int32]kafka.Offset{}
+		for n, part := range j.live.parts {
+			starts[n] = s.passed[j.Topic][n]
+			if part.Waits {
+				starts[n] = p.logs[j.Topic][n].Start
+			}
+		}
+		if s.passed == nil {
+			s.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
+		}
+		s.passed[j.Topic] = starts
+	}
 }
 
 func (r *Runner) commitPoint(ctx context.Context, target source.Target, jobs []*job, p *point) error {

@@ -21,6 +21,7 @@ import (
 type StageAsked struct {
 	Topics map[kafka.TopicID]FetchAsked // by staging topic
 	Time   time.Duration
+	Rate   int64 `json:",omitempty"` // as in RoundAsked
 }
 
 type FetchAsked struct {
@@ -40,13 +41,13 @@ type Fetched struct {
 // FetchQuery copies the target's records into a quarantine topic, for one round.
 var FetchQuery = leaders.Query[*Leader, FetchAsked, Fetched]{Name: "push.fetch",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in FetchAsked) ([]Fetched, error) {
-		return l.fetchAll(ctx, led, RoundTime, func(leaders.Led) FetchAsked { return in }), nil
+		return l.fetchAll(ctx, led, RoundTime, 0, func(leaders.Led) FetchAsked { return in }), nil
 	}}
 
 // StageQuery is FetchQuery for many staging topics.
 var StageQuery = leaders.Query[*Leader, StageAsked, Fetched]{Name: "push.stage",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in StageAsked) ([]Fetched, error) {
-		return l.fetchAll(ctx, led, in.Time, func(part leaders.Led) FetchAsked { return in.Topics[part.ID.Topic] }), nil
+		return l.fetchAll(ctx, led, in.Time, in.Rate, func(part leaders.Led) FetchAsked { return in.Topics[part.ID.Topic] }), nil
 	}}
 
 // waiter is a partition that can wait for its sync.
@@ -54,9 +55,9 @@ type waiter interface {
 	WaitSynced(ctx context.Context, next kafka.Offset) error
 }
 
-func (l *Leader) fetchAll(ctx context.Context, led []leaders.Led, limit time.Duration, asked func(leaders.Led) FetchAsked) []Fetched {
+func (l *Leader) fetchAll(ctx context.Context, led []leaders.Led, limit time.Duration, rate int64, asked func(leaders.Led) FetchAsked) []Fetched {
 	until := l.Broker.Now().Add(limit)
-	results := inWaves(ctx, l, led, until, func(part leaders.Led, open dial) Fetched {
+	results := inWaves(ctx, l, led, l.roundWaves(ctx, until, rate), func(part leaders.Led, open dial) Fetched {
 		done, err := l.fetch(ctx, part, open, asked(part), until)
 		if err != nil && !errors.Is(err, source.ErrNoTurn) {
 			return Fetched{Problem: errcode.Problem(err)}

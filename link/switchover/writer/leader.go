@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/quota"
 )
 
 const (
@@ -35,8 +36,9 @@ type Leader struct {
 	Link    kafka.TopicID
 	Connect logins.Connect
 
-	mu   sync.Mutex // guards runs
-	runs map[kafka.TopicID]*run
+	mu      sync.Mutex // guards the fields below
+	fetched quota.Bucket
+	runs    map[kafka.TopicID]*run
 }
 
 // run is what a broker remembers of a push.
@@ -163,6 +165,7 @@ type RoundAsked struct {
 	Steps    map[kafka.TopicID]Step // by topic
 	OldAfter time.Duration
 	Time     time.Duration `json:",omitempty"` // 0: roundTime
+	Rate     int64         `json:",omitempty"` // of fetches, in bytes per second; no limit if 0 or less
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
 }
@@ -172,7 +175,8 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in RoundAsked) ([]Progress, error) {
 		until, values := l.Broker.Now().Add(cmp.Or(in.Time, RoundTime)), make([]Progress, len(led))
 		order := l.longestWaiting(led, in)
-		for i, p := range inWaves(ctx, l, order, until, func(i int, open dial) Progress { return l.round(ctx, led[i], open, in, until) }) {
+		waves := l.roundWaves(ctx, until, in.Rate)
+		for i, p := range inWaves(ctx, l, order, waves, func(i int, open dial) Progress { return l.round(ctx, led[i], open, in, until) }) {
 			values[order[i]] = p
 		}
 		return values, nil

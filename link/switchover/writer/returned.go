@@ -3,7 +3,6 @@ package writer
 import (
 	"context"
 	"strconv"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -34,7 +33,7 @@ type Returned struct {
 // ReturnedQuery finds the facts for the replacement.
 var ReturnedQuery = leaders.Query[*Leader, ReturnedAsked, Returned]{Name: "push.returned",
 	Here: func(ctx context.Context, l *Leader, led []leaders.Led, in ReturnedAsked) ([]Returned, error) {
-		return inWaves(ctx, l, led, time.Time{}, func(part leaders.Led, open dial) Returned {
+		return inWaves(ctx, l, led, source.Waves{}, func(part leaders.Led, open dial) Returned {
 			found, err := l.findReturned(ctx, part, open, in)
 			if err != nil {
 				return Returned{Problem: errcode.Problem(err)}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -60,14 +59,14 @@ var SurveyQuery = leaders.Query[*Leader, SurveyAsked, SurveyResult]{Name: "push.
 			}
 			return SurveyResult{Survey: s.found}
 		}
-		results := inWaves(ctx, l, led, time.Time{}, survey)
+		results := inWaves(ctx, l, led, source.Waves{}, survey)
 		var failed []int // a leader may have moved, and a command has no later round
 		for i, one := range results {
 			if one.Problem.Code != "" && !one.Spoiled {
 				failed = append(failed, i)
 			}
 		}
-		for i, one := range inWaves(ctx, l, failed, time.Time{}, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
+		for i, one := range inWaves(ctx, l, failed, source.Waves{}, func(i int, open dial) SurveyResult { return survey(led[i], open) }) {
 			results[failed[i]] = one
 		}
 		return results, nil

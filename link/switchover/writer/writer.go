@@ -36,6 +36,8 @@ type Progress struct {
 	Skipped meta.OffsetRange `json:",omitzero"`
 	Filled  kafka.Offset     `json:",omitempty"` // as in plan.FillPart
 	Spare   kafka.Offset     `json:",omitempty"` // the next value for its Rolled; 0 for none
+	// Waits says that the copy cannot pass deleted offsets yet, because the groups of a standby still need its older records.
+	Waits bool `json:",omitempty"`
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.
 	Sealed  bool
 	Problem plan.Problem
@@ -77,7 +79,7 @@ type round struct {
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
 	filled   plan.FillPart
-	// passed is the log start that this cluster had when its groups were where those of a standby are now.
+	// passed is the log start that this cluster had at the last point whose output a standby has.
 	passed kafka.Offset
 	// repairs says that the round writes values into the gap, and no copies.
 	repairs bool
@@ -108,9 +110,20 @@ func (r *round) stopOffset() kafka.Offset {
 // delaysStart reports whether the target keeps deleted records for now. The groups of a standby are behind, and still need them (rule F16). A few
 // deleted offsets then get markers, because fillers must be deleted at once.
 func (r *round) delaysStart() bool {
-	standsBy := stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
 	missed := r.log.Offsets().LogStart - r.Pushed.Local
-	return standsBy && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
+	return r.standsBy() && (missed < 0 || r.keptUp && missed < plan.ManyPurged)
+}
+
+// keepsInput reports whether fillers must wait. Deleting them deletes all older records, and a source that is being prepared must first have the
+// output of those (rule F16).
+func (r *round) keepsInput() bool {
+	s := r.leader.Broker.Metadata.Image().Switchovers[r.rec.Link]
+	prepares := r.rec.Whole != nil && !r.rec.Finish && s != nil && s.Return != nil && !s.Return.Finish
+	return prepares && r.standsBy() && max(r.bounds.Start, r.passed) < r.Pushed.Target && !plant.On("standby-input-deleted")
+}
+
+func (r *round) standsBy() bool {
+	return stored.StandsBy(r.rec) && stored.StageOf(r.rec) == plan.Copying && !stored.FillStep(r.rec).Open()
 }
 
 func (r *round) producer() kafka.ProducerID {
@@ -125,7 +138,7 @@ func (r *round) enough() bool { return r.leader.Broker.Now().After(r.until) }
 // idle reports whether the round has nothing to do.
 func (r *round) idle() bool {
 	at := r.log.Offsets()
-	if !r.Known || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
+	if !r.Known || r.Waits || r.Problem.Code != "" || r.Pushed.Local < r.goal() || r.Compared != r.Pushed || r.log.Entry().Truncations != r.Truncations {
 		return false
 	}
 	if stored.StageOf(r.rec) == plan.Draining {
@@ -137,6 +150,7 @@ func (r *round) idle() bool {
 // run pushes and compares until it has caught up, or its time is over.
 func (r *round) run() error {
 	r.Sealed = false
+	r.Waits = false
 	if err := r.resume(); err != nil {
 		return err
 	}
@@ -154,7 +168,7 @@ func (r *round) run() error {
 	if err := r.write(goal); err != nil {
 		return err
 	}
-	if r.Pushed.Local < goal {
+	if r.Pushed.Local < goal || r.Waits {
 		return nil // writing comes first
 	}
 	if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
@@ -277,7 +291,7 @@ func (r *round) compareTo(end kafka.Offset) error {
 func (r *round) write(goal kafka.Offset) error {
 	r.Known = false
 	err := r.followStart()
-	for more := true; err == nil && more && r.Pushed.Local < goal; more = !r.enough() {
+	for more := true; err == nil && more && !r.Waits && r.Pushed.Local < goal; more = !r.enough() {
 		err = r.writePage()
 	}
 	r.waited = errors.Is(err, source.ErrNoTurn)
@@ -300,6 +314,10 @@ func (r *round) followStart() error {
 	}
 	if r.delaysStart() {
 		return r.deleteBefore(min(r.passed, r.Compared.Target))
+	}
+	r.Waits = r.keepsInput()
+	if r.Waits {
+		return nil
 	}
 	r.noteSkipped(start)
 	for r.Pushed.Local < start {

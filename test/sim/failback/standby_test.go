@@ -93,7 +93,7 @@ func TestAReleasedSourceIsLeftAlone(t *testing.T) {
 			w.idle()
 			w.same("CANCELED true 0", w.push().Stage, stored.Released(w.img, linkID), len(w.img.Fences))
 			w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
-			w.same("[2 lost]", values(w.readHawser(w.push().Quarantine)))
+			w.same("[2 lost] 22", values(w.readHawser(w.push().Quarantine)), w.push().Merge.Released[0].Local)
 		})
 	}
 }
@@ -184,6 +184,61 @@ func TestPurgedRecordsCostNoMarkers(t *testing.T) {
 			w.same("[2] [2] true", values(w.readKafka(0)), values(w.readHawser(w.name)), len(w.first().batches) < 10)
 		})
 	}
+}
+
+// The copy falls behind the purges of a repartition topic, while the output of the records that the source has is still on its way.
+func TestAStandbyKeepsPurgedInputUntilItHasTheOutput(t *testing.T) {
+	for _, c := range []struct {
+		missed   int
+		restarts bool
+	}{{100_000, false}, {10, true}, {0, true}} {
+		playFar(t, 1, func(w *world) {
+			w.kafka.deleteTopic(w.name) // the failback creates it, so it follows the log start
+			w.here("in=1")
+			w.standsBy()
+			back := w.turnTo(w.ledgerOf("u"))
+			w.writeToHawser(0, 9) // an open transaction delays the copy of the output
+			w.here("out=1")
+			back()
+			if c.restarts {
+				w.process.stop()
+				w.start()
+			}
+			part := w.part(w.id, 0)
+			if c.missed > 0 {
+				b, err := batch.Filler(c.missed, time.Now().UnixMilli())
+				w.must(err)
+				_, err = part.Append(w.process.ctx, batch.Batches(b), nil)
+				w.must(err)
+			}
+			w.here("in=2")
+			_, err := part.DeleteRecords(part.Offsets().LogEnd - 1)
+			w.must(err)
+			w.idle()
+			w.same("[1]", values(w.readKafka(0)))
+			_, _ = w.process.AbortOn(w.process.ctx, "u")
+			w.idle()
+			w.same("[2] true true", values(w.readKafka(0)), len(w.first().batches) < 20, time.Since(w.process.runner.Standby().At) < 10*time.Second)
+			w.returnsWhole(plan.Complete)
+		})
+	}
+}
+
+func TestAFailbackReadsBackAtTheRateOfItsLink(t *testing.T) {
+	const rate, seconds = 100_000, 40
+	playFar(t, 1, func(w *world) {
+		w.standsBy()
+		w.settings.Fetch.RateMax = rate
+		w.here(strings.Repeat("a="+strings.Repeat("v", rate/5)+" ", 5*seconds))
+		began := time.Now()
+		for i := 0; i < 1000 && !w.process.runner.Standby().At.After(began); i++ {
+			time.Sleep(w.process.runner.Step(w.process.ctx))
+		}
+		if took := time.Since(began).Seconds(); took < seconds-2 || took > 2*seconds {
+			w.fail("the copy took %.1f s, want about %d s", took, seconds)
+		}
+		w.returnsWhole(plan.Complete)
+	})
 }
 
 func TestOldBatchesShareTheirRoundTripsAndCrossTwice(t *testing.T) {
