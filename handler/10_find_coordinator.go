@@ -38,7 +38,7 @@ func (c *call) coordinator(ctx context.Context, kind int8, key string) kmsg.Find
 	out.Key = key
 	err := c.coordinates(kind, key)
 	stale := err == nil && c.mayKeepOldAddress(kind)
-	if err == nil && kind == coordinatorGroup && (stale || c.dropsCoordinator()) {
+	if err == nil && kind == coordinatorGroup && (stale && c.software().IsLibrdkafka() || c.dropsCoordinator()) {
 		err = errAskAgain
 	}
 	at := c.me()

@@ -253,7 +253,7 @@ func (c *call) mayKeepOldAddress(kind int8) bool {
 		return false
 	}
 	c.conn.searched[kind] = search{true, c.away}
-	affected := c.conn.software.IsLibrdkafka() || c.conn.software.IsFranzGo() && kind == coordinatorTransaction
+	affected := c.conn.software.IsLibrdkafka() || c.conn.software.IsFranzGo() && (kind == coordinatorTransaction || c.away)
 	return affected && c.follows() && (c.away || c.Clients.Arrived())
 }
 
@@ -264,7 +264,8 @@ type search struct{ done, away bool }
 var errAskAgain = kafka.Errorf(kafka.CoordinatorNotAvailable, "The coordinator may have moved from another cluster. Ask again.")
 
 // unknownBroker is an ID that makes a transactional producer of franz-go or librdkafka read the metadata, and ask again. Both ignore the
-// address in the response, and nothing else makes a producer read the metadata while it ends a transaction.
+// address in the response, and nothing else makes a producer read the metadata while it ends a transaction. The same holds for a
+// member of franz-go without partitions, which would try to join on this cluster for its whole session timeout.
 const unknownBroker = math.MaxInt32
 
 func (c *call) software() apps.Software {
