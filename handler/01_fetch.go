@@ -42,7 +42,11 @@ func fetch(ctx context.Context, c *call, rq *kmsg.FetchRequest) (kmsg.Response, 
 	defer f.unwatch()
 	f.locate(ctx)
 	f.read(f.parts)
-	f.wait(ctx)
+	if f.awaitsJoin(ctx) {
+		f.withhold(ctx)
+	} else {
+		f.wait(ctx)
+	}
 	if f.overQuota() {
 		return f.nothing(), nil
 	}

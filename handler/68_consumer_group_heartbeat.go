@@ -20,5 +20,8 @@ func consumerGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.ConsumerGroup
 	if c.course.Leaving && rq.MemberEpoch == rebalance.EpochJoin {
 		return c.holdConsumer(ctx), nil
 	}
+	if rq.MemberEpoch == rebalance.EpochJoin {
+		c.noteJoin()
+	}
 	return c.Groups.ConsumerGroupHeartbeat(ctx, c.from, rq), nil
 }

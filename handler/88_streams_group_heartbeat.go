@@ -22,6 +22,9 @@ func streamsGroupHeartbeat(ctx context.Context, c *call, rq *kmsg.StreamsGroupHe
 	if resp := c.answerMovingThread(ctx, rq); resp != nil {
 		return resp, nil
 	}
+	if rq.MemberEpoch == rebalance.EpochJoin {
+		c.noteJoin()
+	}
 	resp, missing := c.Groups.StreamsGroupHeartbeat(ctx, c.from, rq)
 	if kafka.ErrorCode(resp.ErrorCode) == kafka.UnknownMemberID && c.hasOldTasks(rq) && c.Clients.Arrived() {
 		return releaseTasks(rq), nil

@@ -70,6 +70,7 @@ type conn struct {
 	served    bool                     // while a link sent its client to this cluster
 	entered   bool                     // the link of its bootstrap address knows the client
 	returning returningProducer
+	arriving  arrivingConsumer
 	sighted   map[kmsg.Key]time.Time
 
 	order      batchOrder

@@ -48,6 +48,9 @@ func (c *call) joinUnlessMoving(ctx context.Context, rq *kmsg.JoinGroupRequest) 
 	if consumes && c.course.Leaving {
 		return c.holdJoin(ctx, rq)
 	}
+	if rq.MemberID == "" {
+		c.noteJoin()
+	}
 	ctx, cancel := c.untilCourse(ctx, func(now clients.Course) bool { return now.Away || consumes && now.Leaving })
 	defer cancel()
 	return c.Groups.JoinGroup(ctx, c.from, rq)

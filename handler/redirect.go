@@ -40,6 +40,8 @@ type Clients interface {
 	Sight(act apps.Act, resource string)
 	// Arrived reports whether a mirror topic has become writable lately, so that running clients of another cluster may be arriving.
 	Arrived() bool
+	// Arrivals knows which of those must join their groups before they read.
+	Arrivals() *clients.Arrivals
 	// Linked reports whether this cluster has a link.
 	Linked() bool
 	// InTransaction reports whether a transactional ID has an open transaction.

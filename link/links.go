@@ -33,6 +33,7 @@ type Links struct {
 
 	memory    atomic.Int64 // bytes of source answers that each link may hold
 	courses   clients.Courses
+	arrivals  clients.Arrivals
 	sightings clients.Sightings
 	verifying verify.Verifications
 	replayer  replay.Replayer
@@ -52,6 +53,7 @@ func New(env Env) *Links {
 	}
 	ls.local = &connection.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}
 	ls.replayer.Broker, ls.replayer.Source, ls.replayer.Target = ls.broker, ls.replaySource, ls.replayTarget
+	ls.arrivals.Broker = ls.broker
 	ls.courses.Broker = ls.broker
 	ls.courses.Listeners = ls.env.Listeners
 	ls.sightings.Broker = ls.broker

@@ -262,6 +262,9 @@ func (ls *Links) Arrived() bool {
 	return false
 }
 
+// Arrivals returns what this broker knows of the consumers that follow a failover.
+func (ls *Links) Arrivals() *clients.Arrivals { return &ls.arrivals }
+
 // Trace implements txn.Mirrored.
 func (ls *Links) Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (txn.Trace, error) {
 	return clients.Trace(ctx, ls.broker, id, epoch)

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -24,6 +25,8 @@ const (
 	tripsBegin = "<!-- made by TestClients_TwoDisasters -->\n"
 	// commitRecords is how many records the topic in gets in one commit interval of the groups.
 	commitRecords = int(500 * time.Millisecond / appPause)
+	// syncPatience is half of the 30 s of the periodic offset sync.
+	syncPatience = 15 * time.Second
 	// exactlyOnceApp repeats only what it aborts, so its counts are checked instead.
 	exactlyOnceApp = "exact"
 )
@@ -70,25 +73,61 @@ func newTrips(t *testing.T, h *Hawser, kinds []appKind) *trips {
 	return r
 }
 
-// settle waits until hawser has commits of all groups for the records so far, and returns the last number of those.
-func (r *trips) settle(live string) int {
-	r.stopFeed()
-	last := r.fed
+// inOffsets has an offset for each partition of the topic in.
+type inOffsets [2]int64
+
+// commits returns the committed offsets of each application on a cluster, once none is below its floor.
+func (r *trips) commits(client *kgo.Client, floors map[string]inOffsets) map[string]inOffsets {
+	var names []string
+	for _, a := range r.apps {
+		names = append(names, a.name)
+	}
+	all := map[string]inOffsets{}
+	eventually.Within(r.t, appPatience, fmt.Sprint("the groups have committed ", floors), func() (bool, any) {
+		groups := kadm.NewClient(client).FetchManyOffsets(testContext(r.t), names...)
+		reached := groups.Error() == nil
+		for _, name := range names {
+			in := groups[name].Fetched["in"]
+			all[name] = inOffsets{in[0].At, in[1].At}
+			reached = reached && len(in) == 2 && in[0].At >= floors[name][0] && in[1].At >= floors[name][1]
+		}
+		return reached, fmt.Sprint(all, groups.Error())
+	})
+	return all
+}
+
+// settle waits until hawser has commits of all groups for the records so far, and returns those commits.
+func (r *trips) settle(live string) map[string]inOffsets {
 	there, here := Client(r.t, live, kgo.ClientID("hawser-cli")), Client(r.t, r.h.Kafka, kgo.ClientID("hawser-cli"))
 	defer there.Close()
 	defer here.Close()
-	var ends [2]int64
+	var ends inOffsets
 	for p := range ends {
 		_, ends[p] = Ends(r.t, there, "in", int32(p))
 	}
 	r.feed(r.address)
+	floors := map[string]inOffsets{}
 	for _, a := range r.apps {
-		eventually.Within(r.t, appPatience, a.name+" has committed", func() (bool, any) {
-			offsets, err := kadm.NewClient(here).FetchOffsets(testContext(r.t), a.name)
-			return err == nil && offsets["in"][0].At >= ends[0] && offsets["in"][1].At >= ends[1], offsets
-		})
+		floors[a.name] = ends
 	}
-	return last
+	return r.commits(here, floors)
+}
+
+// uncommitted returns the numbers that a cluster has after the commit of each application.
+func (r *trips) uncommitted(live string, commits map[string]inOffsets) map[string][]int {
+	numbers := map[string][]int{}
+	for p := range int32(2) {
+		for _, record := range visible(r.t, live, "in", p) {
+			n, err := strconv.Atoi(string(record.Value))
+			fatal(r.t, err)
+			for app, at := range commits {
+				if record.Offset >= at[p] {
+					numbers[app] = append(numbers[app], n)
+				}
+			}
+		}
+	}
+	return numbers
 }
 
 // arrive waits until all roles work on the live cluster and have committed there.
@@ -100,8 +139,9 @@ func (r *trips) arrive(live string, moved time.Time) {
 	r.settle(live)
 }
 
-// countRepeats checks the records that were read again since its last call. None may have been committed before the move.
-func (r *trips) countRepeats(committed, most int) {
+// countRepeats checks the records that were read again since its last call. A group may repeat each of its uncommitted records once, up to a
+// total of most. A consumer without a group may repeat none.
+func (r *trips) countRepeats(uncommitted map[string][]int, most int) {
 	for _, a := range r.apps {
 		a.mu.Lock()
 		again := a.again
@@ -113,8 +153,9 @@ func (r *trips) countRepeats(committed, most int) {
 				continue
 			}
 			worst = max(worst, len(numbers))
-			if len(numbers) > most || slices.Min(numbers) <= committed {
-				r.t.Errorf("%s, %s: has read %v again, and had committed %d", a.name, role, numbers, committed)
+			allowed := slices.DeleteFunc(slices.Clone(uncommitted[a.name]), func(n int) bool { return !slices.Contains(numbers, n) })
+			if role == roleAssigned || len(numbers) > min(len(allowed), most) {
+				r.t.Errorf("%s, %s: has read %v again. Of these, %v were after its commit", a.name, role, numbers, allowed)
 			}
 		}
 		r.repeats[a.name] = append(r.repeats[a.name], worst)
@@ -122,13 +163,38 @@ func (r *trips) countRepeats(committed, most int) {
 	r.t.Logf("read again in each move: %v", r.repeats)
 }
 
-func (r *trips) loseKafka() {
-	r.h.waitSays("link status dr", "PROTECTED. The source is live")
-	committed := r.settle(r.k.Bootstrap())
-	first := r.feed(r.k.Bootstrap())
+// cutLink returns the last commit of each group on Kafka, and cuts the link as soon as hawser has those. If the feed pauses for that moment,
+// the mirrored records after a commit are those of one commit interval, however long a busy machine makes it. Otherwise, they also include
+// those that were written while the commit was on its way.
+func (r *trips) cutLink(pause bool) map[string]inOffsets {
+	there, here := Client(r.t, r.k.Bootstrap(), kgo.ClientID("hawser-cli")), Client(r.t, r.h.Kafka, kgo.ClientID("hawser-cli"))
+	defer there.Close()
+	defer here.Close()
+	r.commits(here, r.commits(there, nil)) // so both have their connections
+	if pause {
+		r.stopFeed()
+	}
+	last := r.commits(there, nil)
+	begun := time.Now()
+	r.commits(here, last)
 	for _, p := range r.proxies {
 		p.Refuse()
 	}
+	took := time.Since(begun)
+	r.t.Logf("the link is cut. The commits %v were synced within %v", last, took)
+	if took > syncPatience {
+		r.t.Error("the link does not follow the commits")
+	}
+	return last
+}
+
+func (r *trips) loseKafka(pause bool) {
+	r.h.waitSays("link status dr", "PROTECTED. The source is live")
+	settled := r.feed(r.k.Bootstrap())
+	r.settle(r.k.Bootstrap())
+	r.await(time.Now(), settled, appPatience) // so the slowest group has not just committed
+	commits := r.cutLink(pause)
+	first := r.feed(r.k.Bootstrap())
 	r.await(time.Now(), first, appPatience) // so all applications get ahead of the mirror topics
 	r.stopFeed()
 	r.k.KillAll()
@@ -137,7 +203,7 @@ func (r *trips) loseKafka() {
 	r.h.says(0, "link failover dr --yes", "FAILED OVER")
 	mirrored, _ := r.numbers(r.h.Kafka, "in")
 	before := len(r.unmirrored)
-	for n := first; n <= r.fed; n++ {
+	for n := settled; n <= r.fed; n++ {
 		if !slices.Contains(mirrored[n%2], n) {
 			r.unmirrored[n] = true
 		}
@@ -145,10 +211,10 @@ func (r *trips) loseKafka() {
 	if len(r.unmirrored) == before {
 		r.t.Fatal("the link had no lag")
 	}
-	uncommitted := r.fed - committed
+	uncommitted := r.uncommitted(r.h.Kafka, commits)
+	r.t.Logf("mirrored after the last commits: %v. The outage begins with number %d", uncommitted, r.fed+1)
 	r.arrive(r.h.Kafka, commanded)
-	// A member reads new records until a heartbeat tells it to join, and cannot commit them.
-	r.countRepeats(committed, uncommitted+int(time.Since(commanded)/appPause))
+	r.countRepeats(uncommitted, math.MaxInt)
 }
 
 func (r *trips) failBack() {
@@ -156,7 +222,7 @@ func (r *trips) failBack() {
 	for _, p := range r.proxies {
 		p.Allow()
 	}
-	committed := r.settle(r.h.Kafka)
+	commits := r.settle(r.h.Kafka)
 	eventually.Within(r.t, appPatience, "the failback has no obstacle", func() (bool, string) {
 		out, code := r.h.CLI("link", "failback", "dr", "--dry-run")
 		return code == 0, out
@@ -164,7 +230,7 @@ func (r *trips) failBack() {
 	r.h.says(0, "link failback dr --yes", "at the same offsets")
 	r.h.sendsClients("dr", "SOURCE")
 	r.arrive(r.k.Bootstrap(), time.Now())
-	r.countRepeats(committed, commitRecords)
+	r.countRepeats(r.uncommitted(r.k.Bootstrap(), commits), commitRecords)
 }
 
 // checkLedgers compares what the applications have done with the topics on Kafka, which also has the unmirrored records.
@@ -221,8 +287,8 @@ func (r *trips) checkAcknowledged(a *runningApp) {
 }
 
 func (r *trips) run(disasters int) {
-	for range disasters {
-		r.loseKafka()
+	for i := range disasters {
+		r.loseKafka(i == 0)
 		r.failBack()
 	}
 	r.checkLedgers()
@@ -306,7 +372,7 @@ func TestRunningClients_AnIdleProducerReturnsToAnotherListener(t *testing.T) {
 	}
 }
 
-// HAWSER_UPDATE=1 writes the table of clients. HAWSER_APPS="java exact" runs only some applications.
+// HAWSER_UPDATE=1 writes the table of clients. HAWSER_APPS="java exact" runs only some applications. -artifacts keeps their logs.
 func TestClients_TwoDisasters(t *testing.T) {
 	tier.Nightly(t, "it runs five JVMs through two starts of Kafka")
 	t.Parallel()

@@ -6,7 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,6 +46,7 @@ type appKind struct {
 // runningApp is an application that never creates a client twice.
 type runningApp struct {
 	appKind
+	diary  *log.Logger                  // has all lines with their times. go test -artifacts keeps it
 	mu     sync.Mutex                   // guards the fields below
 	done   map[string]map[int]time.Time // by role: when each number was first written or read
 	again  map[string][]int             // by role: the numbers that were read again
@@ -55,11 +59,16 @@ func startApp(t *testing.T, kind appKind, bootstrap string) *runningApp {
 	for _, role := range kind.roles {
 		a.done[role] = map[int]time.Time{}
 	}
+	diary, err := os.Create(filepath.Join(t.ArtifactDir(), kind.name+".log"))
+	fatal(t, err)
+	t.Cleanup(func() { diary.Close() })
+	a.diary = log.New(diary, "", log.Lmicroseconds)
 	kind.start(t, a, bootstrap)
 	return a
 }
 
 func (a *runningApp) line(text string) {
+	a.diary.Print(text)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	word, rest, _ := strings.Cut(text, " ")
@@ -100,6 +109,13 @@ func programApp(t *testing.T, a *runningApp, libs, bootstrap string, configs ...
 	cmd := pythonProgram(t, "keep.py", args...)
 	if libs != "" {
 		cmd = javaProgramWith(t, tool(t, libs), "Keep", args...)
+		// Only the newest Kafka comes with a logger.
+		loggers, err := filepath.Glob(filepath.Join(tool(t, "HAWSER_KAFKA44_LIBS"), "slf4j-simple-*.jar"))
+		fatal(t, err)
+		cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + strings.Join(loggers, ":")
+		const logger = "-Dorg.slf4j.simpleLogger."
+		cmd.Args = slices.Insert(cmd.Args, 1, logger+"logFile="+filepath.Join(t.ArtifactDir(), a.name+"-library.log"),
+			logger+"showDateTime=true", logger+"dateTimeFormat=HH:mm:ss.SSS")
 	}
 	joinBy(t, func(_ *groupMember, text string) { a.line(text) }, cmd)
 }

@@ -169,7 +169,9 @@ func (a *runningApp) progress(role string, moved time.Time, first int) (at time.
 func (f *fleet) await(moved time.Time, first int, patience time.Duration) {
 	begun := time.Now()
 	var took []string
-	defer func() { f.t.Logf("these continue: %s", strings.Join(took, ", ")) }()
+	defer func() {
+		f.t.Logf("these continue after %s: %s", moved.Format("15:04:05.000"), strings.Join(took, ", "))
+	}()
 	for _, a := range f.apps {
 		for _, role := range a.roles {
 			if slices.Contains(f.stuck[a.name], role) {
