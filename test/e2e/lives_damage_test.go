@@ -53,37 +53,49 @@ type damagedLife struct {
 	names []string // of its topics, which have two partitions
 }
 
-// damages leave a Kafka that answers. Their number and that of damageStates have no common factor, so consecutive seeds reach each pair.
-var damages = []struct {
+type lifeDamage struct {
 	name string
+	cure cure
 	do   func(*damagedLife)
-}{
-	{"empty disk", func(l *damagedLife) {
+}
+
+// cure is what gives Kafka all records back.
+type cure int
+
+const (
+	byFailback cure = iota
+	byReplay        // or by a failback
+	byRecreate      // only if the operator asks for it
+)
+
+// damages leave a Kafka that answers. Their number and that of damageStates have no common factor, so consecutive seeds reach each pair.
+var damages = []lifeDamage{
+	{"empty disk", byReplay, func(l *damagedLife) {
 		l.whileDown(`rm -rf data-1/life* data-1/__consumer_offsets-* data-1/*offset-checkpoint`)
 	}},
-	{"power cut", func(l *damagedLife) {
+	{"power cut", byReplay, func(l *damagedLife) {
 		l.whileDown(`for f in data-1/life*/*.log; do truncate -s $(($(stat -c %s $f) * 2 / 3)) $f; done`)
 	}},
-	{"older snapshot", func(l *damagedLife) { l.whileDown(`rm -rf data-1; cp -a snapshot data-1`) }},
-	{"formatted with the same ID", func(l *damagedLife) { l.whileDown(`rm -rf data-1`) }},
-	{"retention.ms=1", func(l *damagedLife) {
+	{"older snapshot", byFailback, func(l *damagedLife) { l.whileDown(`rm -rf data-1; cp -a snapshot data-1`) }},
+	{"formatted with the same ID", byFailback, func(l *damagedLife) { l.whileDown(`rm -rf data-1`) }},
+	{"retention.ms=1", byRecreate, func(l *damagedLife) {
 		alterTopic(l.t, l.home.client, l.plain, "retention.ms", "1")
 		l.until("retention empties the topic", func() bool {
 			return len(l.on(l.home, l.plain)) == 0 || describedConfig(l.t, l.home.client, l.plain, "retention.ms") != "1" // a failback resets it
 		})
 		alterTopic(l.t, l.home.client, l.plain, "retention.ms", "604800000")
 	}},
-	{"records deleted", func(l *damagedLife) {
+	{"records deleted", byRecreate, func(l *damagedLife) {
 		var ends kadm.Offsets
 		ends.AddOffset(l.plain, 0, -1, -1)
 		done, err := kadm.NewClient(l.home.client).DeleteRecords(l.t.Context(), ends)
 		fatal(l.t, cmp.Or(err, done.Error()))
 	}},
-	{"all topics deleted", func(l *damagedLife) {
+	{"all topics deleted", byFailback, func(l *damagedLife) {
 		_, err := kadm.NewClient(l.home.client).DeleteTopics(l.t.Context(), l.names...)
 		fatal(l.t, err)
 	}},
-	{"the application's ACLs deleted", func(l *damagedLife) { acl(l.t, kadm.NewClient(l.home.client), "remove", l.application()) }},
+	{"the application's ACLs deleted", byFailback, func(l *damagedLife) { acl(l.t, kadm.NewClient(l.home.client), "remove", l.application()) }},
 }
 
 var damageStates = []string{"mirroring", "paused", "failing over", "failed over", "prepared", "returning", "returned"}
@@ -204,13 +216,15 @@ func (l *damagedLife) checkRule() {
 	l.report(faults)
 }
 
+func (l *damagedLife) damage() lifeDamage { return damages[l.seed%uint64(len(damages))] }
+
 // strikes damages Kafka if this is the state for it.
 func (l *damagedLife) strikes(state string) bool {
 	l.nextRandom()
 	if damageStates[l.seed%uint64(len(damageStates))] != state {
 		return false
 	}
-	damage := damages[l.seed%uint64(len(damages))]
+	damage := l.damage()
 	l.note("damage while %s: %s", state, damage.name)
 	damage.do(l)
 	if l.chance(3) {
@@ -264,8 +278,12 @@ func (l *damagedLife) outage() {
 	l.follows("failback", "")
 	l.live = l.home
 	l.checkRule()
+	if !struck && l.damage().cure != byRecreate {
+		l.checkLive()
+	}
 	if l.strikes("returned") {
 		l.noticed()
+		l.replayRescued()
 		struck = true
 	}
 	if struck {
@@ -274,6 +292,18 @@ func (l *damagedLife) outage() {
 	l.send()
 	l.mirrored()
 	l.checkRule()
+}
+
+// replayRescued expects a replay to give Kafka each record in quarantine, once. That includes those which the failback had written there.
+func (l *damagedLife) replayRescued() {
+	all := l.damage().cure == byReplay
+	l.until("a replay brings back the rescued records", func() bool {
+		saved := l.quarantined()
+		l.try("mirror replay --link dr")
+		there := l.on(l.home, l.names...)
+		l.note("%d records are in quarantine, and Kafka has %d of all %d", len(saved), len(there), len(l.ledger.entries))
+		return !slices.ContainsFunc(l.ledger.entries, func(e *entry) bool { return (all || len(saved[e.id]) > 0) && len(there[e.id]) != 1 })
+	})
 }
 
 // checkLive expects each record on the live cluster.
@@ -297,6 +327,8 @@ func (l *damagedLife) follows(verb, mode string) {
 		next, _, _ = strings.Cut(next, "\n")
 		switch {
 		case ok:
+		case verb == "failback" && strings.Contains(out, "Next: hawser link failover dr --accept-loss"): // Kafka has lost what it had got back
+			l.follows("failover", "--accept-loss")
 		case strings.Contains(next, "recreate") || strings.Contains(next, "delete"):
 			if !strings.Contains(flags, "--recreate") {
 				l.t.Fatal("the next command deletes a topic on Kafka")
