@@ -68,8 +68,10 @@ type PushFacts struct {
 	Rescued bool
 	// Whole says that all topics of the link return together, so their state and groups can follow this cluster (rule F13).
 	Whole bool
-	// StoppedMs is the time of the failover.
-	StoppedMs int64
+	// StoppedMs is the time of the failover, and NowMs that of the survey.
+	StoppedMs, NowMs int64
+	// PassedLock says that the source has got records of another writer during this failback.
+	PassedLock bool
 	// LiveWins asks for the values of this cluster for the keys of unmirrored records. Widens says that the target has fewer partitions.
 	LiveWins, Widens bool
 	// KeepsPolicy says that the target's topic is compacted and was not created by a push. It refuses fillers, also below the log start.
@@ -154,14 +156,17 @@ func (f PushFacts) ChangesSource() bool {
 }
 
 // stayedOnSource reports whether the only writer of a topic has gone on there since the failover of the whole link. It may be a part of that
-// cluster, which no lock stops (rule L4). Transactions and keys may be the state of an application, which must follow this cluster.
+// cluster, which no lock stops (rule L4). Transactions and keys may be the state of an application, which must follow this cluster. So
+// their writer must still be running.
 func (f PushFacts) stayedOnSource() bool {
 	u := f.Unmirrored()
-	f.LiveWins = !MayBeService(f.Topic)
-	if !f.Whole || !f.Known || !f.Follows || f.Rescued || f.Widens || f.ChangesSource() || len(u.Producers)+len(u.Schemas) > 0 {
+	runs := f.PassedLock || slices.ContainsFunc(f.Parts, func(s Survey) bool { return s.Unmirrored.DueMs > f.NowMs })
+	service := MayBeService(f.Topic) || runs && !streamsState(f.Topic)
+	f.LiveWins = !service
+	if !f.Whole || !f.Known || !f.Follows || f.Rescued || f.Widens || f.ChangesSource() || len(u.Schemas) > 0 || len(u.Producers) > 0 && !service {
 		return false
 	}
-	return slices.ContainsFunc(f.Parts, func(s Survey) bool {
+	return runs && service || slices.ContainsFunc(f.Parts, func(s Survey) bool {
 		return s.Unmirrored.NewestMs > f.StoppedMs || s.Unmirrored.Records > 0 && s.Conflict != ""
 	})
 }

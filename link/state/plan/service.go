@@ -35,6 +35,11 @@ func ServiceTopic(name string) bool {
 // MayBeService reports whether a name looks like that of a ServiceTopic. It counts only together with a writer that a fence has not stopped.
 func MayBeService(name string) bool { return strings.HasPrefix(name, "__") }
 
+// streamsState reports whether a topic is an internal one of Kafka Streams or ksqlDB.
+func streamsState(name string) bool {
+	return strings.HasSuffix(name, "-changelog") || strings.HasSuffix(name, "-repartition") || strings.HasPrefix(name, ksqlPrefix)
+}
+
 // ServiceGroup is ServiceTopic for groups. A switch neither waits for such a group nor sets its offsets.
 func ServiceGroup(name string) bool { return ofService(name, serviceGroupPrefixes) }
 

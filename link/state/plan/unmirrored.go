@@ -20,6 +20,8 @@ type Unmirrored struct {
 	Schemas       []int64            `json:",omitempty"` // IDs that a schema registry has assigned
 	Partial       bool               `json:",omitempty"` // there were too many records to read
 	NewestMs      int64              `json:",omitempty"` // the largest timestamp that was read
+	DueMs         int64              `json:",omitempty"` // see Rhythm.DueMs
+	End           kafka.Offset       `json:",omitempty"` // after the last one, or after an open transaction
 	// Appended says that a failback with translated offsets has written some of them.
 	Appended bool `json:",omitempty"`
 }

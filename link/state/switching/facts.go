@@ -190,6 +190,7 @@ type Seen struct {
 	// Of its failback, if one is running or has failed in this outage:
 	Stage   plan.Stage
 	KeepsUp bool
+	Lost    bool  // the source has lost records since it got them back
 	Lag     int64 // or Unknown
 	Left    *time.Duration
 }

@@ -218,6 +218,7 @@ const (
 	DownInOutage
 	DownInCopy
 	DownInOpening
+	LostInOpening
 	OtherUnknown
 	LinkFails
 	NotChecked

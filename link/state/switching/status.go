@@ -238,6 +238,10 @@ func (j *judging) returning() {
 			j.Switching = false
 			j.Errors.add(j.silent(DownInOpening))
 			j.Next = obstacle.FailOver
+		} else if lost := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].Lost }); len(lost) > 0 {
+			j.Switching = false
+			j.Errors.about(LostInOpening, lost)
+			j.Next = obstacle.AcceptLoss
 		}
 	case plan.StepSwitching:
 		j.is(api.Returning, api.LiveHere, IsSwitching, j.progress(func(t Topic) bool { return j.copied(t) && stored.Handed(t.Failback) }))

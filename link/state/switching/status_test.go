@@ -50,6 +50,7 @@ func TestJudge(t *testing.T) {
 		"a new topic has no copy":        {copying(false, Seen{}), api.Returning, "", true},
 		"the standby is lost":            {copying(true, ready), api.Returning, "", false},
 		"one copy has failed":            {copying(false, Seen{Stage: plan.PushFailed}), api.Returning, obstacle.FailBack, false},
+		"the source loses its copy":      {judged(plan.StepOpening, mirror.Stopped, false, Seen{Stage: plan.Fetching, Lost: true}), api.Returning, obstacle.AcceptLoss, false},
 		"the source dies as it opens":    {judged(plan.StepOpening, mirror.Stopped, true, Seen{Stage: plan.Opening}), api.Returning, obstacle.FailOver, false},
 	} {
 		if s := c.got; s.State != c.state || s.Next != c.next || s.Switching != c.switching || s.HasStandby {

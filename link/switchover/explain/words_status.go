@@ -28,6 +28,7 @@ var statusWords = map[sw.Kind]words{
 	sw.DownInFailover: {"SOURCE_DOWN", "{{.Silence}}, so a switch without loss cannot finish. {{.Why}}"},
 	sw.DownInOutage:   {"SOURCE_DOWN", "{{.Silence}}. When it is back, run '{{.Run `failback` `--prepare`}}'."},
 	sw.DownInCopy:     {"SOURCE_DOWN", "{{.Silence}}. The copy continues when it answers."},
+	sw.LostInOpening:  {"SOURCE_LOST_RECORDS", "The failback cannot end, because only this cluster still has all records of {{.List}}."},
 	sw.DownInOpening:  {"SOURCE_DOWN", "{{.Silence}}, so no cluster accepts writes. The failback continues when it answers."},
 	sw.OtherUnknown:   {"SOURCE_DOWN", "The other cluster has not said which topics it mirrors. {{.Text}}"},
 	sw.LinkFails:      {"", "The link cannot use its source: {{.Text}}"},

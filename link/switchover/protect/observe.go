@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/schemas/merge"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -58,6 +59,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 		t := all[info.Topic]
 		t.Stage = info.Stage
 		t.KeepsUp = info.KeepsUp
+		t.Lost = info.Problem.Code == string(mirror.TargetDiffers)
 		t.Lag = info.Lag()
 		t.Problem = explain.ForLink(r.Name, obstacle.Obstacle{Reason: info.Problem.Text, Topics: []string{info.Topic}, Remedies: info.Remedies})
 		if info.TimeLeft != plan.TimeUnknown {

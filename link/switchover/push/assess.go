@@ -112,6 +112,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
 		a.facts.Whole = rec.Whole != nil
 		a.facts.StoppedMs = m.StateMs
+		a.facts.NowMs = nowMs
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
 			a.facts.Removed = append(a.facts.Removed, m.Rewind.Parts[p].To < m.Rewind.Parts[p].End)
 		}
@@ -131,7 +132,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Earlier = append(a.facts.Earlier, plan.PushPart(part))
 	}
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
-		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier,
+		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
 		StoodBy: rec.Whole != nil && a.asked != plan.TranslateOffsets, Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
 }
 
@@ -163,9 +164,13 @@ func (a *assessment) chooseSides() {
 
 // applyTo puts the plan into the record of the push.
 func (a *assessment) applyTo(rec *meta.Push) {
+	before := rec.Parts
 	rec.Method, rec.Earlier, rec.Parts = string(a.plan.Method), nil, make([]meta.PushPart, len(a.plan.Parts))
 	for p, part := range a.plan.Parts {
 		rec.Parts[p] = meta.PushPart(part)
+		if a.plan.Method == plan.MirrorAgain && rec.Merged().Overwritten != "" && p < len(before) {
+			rec.Parts[p].Tail = before[p].Tail // a replay finds the overwritten values by it
+		}
 	}
 	rec.ChangeMerge(func(m *meta.PushMerge) {
 		m.Contested = a.contested()

@@ -222,7 +222,7 @@ func (r *Runner) syncShape(ctx context.Context, target source.Target, jobs []*jo
 			j.live.syncProblem = errcode.Problem(failure)
 		}
 		if t := found[j.Target.Name]; err == nil {
-			j.live.unwritable = checkExists(j, t, now)
+			j.live.unwritable = nil
 			if t.Configs[plan.TimestampType] == "LogAppendTime" {
 				j.live.unwritable = cmp.Or(failure, errRestamps)
 			}
@@ -231,22 +231,6 @@ func (r *Runner) syncShape(ctx context.Context, target source.Target, jobs []*jo
 			j.live.syncedAt = time.Time{}
 		}
 	}
-}
-
-// missingMax is how long the target may lack a topic. A broker that has just started can be behind.
-const missingMax = 30 * time.Second
-
-// checkExists ends a push whose topic the target has lost. The next command creates it again.
-func checkExists(j *job, t plan.Target, now time.Time) error {
-	switch {
-	case t.Exists || checkVisible(j, t) != nil:
-		j.live.missingSince = time.Time{}
-	case j.live.missingSince.IsZero():
-		j.live.missingSince = now
-	case now.Sub(j.live.missingSince) >= missingMax:
-		return errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name)
-	}
-	return nil
 }
 
 func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) error {

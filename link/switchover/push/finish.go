@@ -125,6 +125,8 @@ func (r *Runner) restore(ctx context.Context, target source.Target, jobs []*job,
 			if final := r.finalConfigs(j, t, carry); len(final) > 0 {
 				changes[j.Target.Name] = final
 			}
+		} else {
+			j.live.awaited = nil // no broker will ever show the configs of a lost topic
 		}
 	}
 	if jobs, err = r.configure(ctx, target, jobs, changes); err != nil {

@@ -134,8 +134,11 @@ func (r *Runner) save(ctx context.Context, target source.Target, jobs []*job) er
 	saved := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.Quarantine != "" && !plant.On("deleted-before-saved") {
 			if done, err := r.fetchInto(ctx, j, j.Quarantine); !done {
-				r.busy = r.busy || err == nil
-				return false, err
+				if err != nil { // the source may have lost them
+					return false, cmp.Or(r.checkSaved(ctx, target, j), err)
+				}
+				r.busy = true
+				return false, nil
 			}
 		}
 		return true, r.checkSaved(ctx, target, j)
@@ -154,7 +157,10 @@ func (r *Runner) checkSaved(ctx context.Context, target source.Target, j *job) e
 		return err
 	}
 	for p, saved := range j.Ranges {
-		if now[p].End != saved.To {
+		if now[p].End < saved.To {
+			return errcode.Differs("partition %d of the source has lost records while they were saved. Run the command again", p)
+		}
+		if now[p].End > saved.To {
 			return errcode.Differs("partition %d of the source has got more records while its own were saved, so its topic was not deleted. "+
 				"Stop its producers", p)
 		}

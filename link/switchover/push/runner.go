@@ -97,15 +97,20 @@ type live struct {
 	notBefore    time.Time // of its next step
 	settledAt    time.Time // when its changes of the target were first seen on all brokers
 	failingSince time.Time // of errors while the topic is read-only
-	missingSince time.Time // of the target's topic
 	storedAt     time.Time // of the compared offsets
 	syncedAt     time.Time // of configs and partitions
 	committedAt  time.Time // of group offsets
 	syncProblem  plan.Problem
-	unwritable   error              // why no record may be written: the target would replace its timestamp, or has lost the topic
+	unwritable   error              // why no record may be written: the target would replace its timestamp
 	lacks        string             // what a pushed mirror topic lacks of its own source
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	translated   writer.Translated
+
+	reconsideredAt time.Time
+	missingSince   time.Time // of the target's topic
+	topicLost      bool
+	spoiled        error // ends the push, unless it can yield to a writer on the source
+	written        bool  // it cannot, because the topic has got records here
 
 	carried  map[string]string // the configs that the target gets at the end
 	placedAt time.Time         // of its staging topic
@@ -219,9 +224,13 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 			}
 			bounded, cancel := context.WithTimeout(ctx, stepMax)
 			target, err := r.leader.Connect(logins.Login{Name: login})
+			var jobs []*job
 			if err == nil {
-				r.keepLocks(bounded, target, byLogin[login])
-				err = s.do(r, bounded, target, byLogin[login])
+				jobs, err = r.reconsider(bounded, target, s.stage, byLogin[login])
+			}
+			if len(jobs) > 0 {
+				r.keepLocks(bounded, target, jobs)
+				err = s.do(r, bounded, target, jobs)
 			}
 			cancel()
 			if ctx.Err() != nil {
@@ -282,6 +291,9 @@ func partitionError(partition int32, problem plan.Problem) error {
 func (r *Runner) failed(ctx context.Context, j *job, err error) {
 	switch {
 	case err == nil || ctx.Err() != nil:
+	case errcode.IsFinal(err) && r.mayYield(j):
+		j.live.spoiled = err
+		r.busy = true
 	case errcode.IsFinal(err) && stored.Running(j.Push):
 		r.fail(ctx, j, errcode.Problem(err))
 	default:
@@ -296,6 +308,9 @@ func (r *Runner) show(j *job, problem plan.Problem) {
 	before := j.live.problem
 	j.live.problem = problem
 	r.mu.Unlock()
+	if problem.Code == "" {
+		j.live.missingSince = time.Time{}
+	}
 	if problem.Code != "" && problem.Code != before.Code {
 		r.broker.Logger.Warn("a push or failback waits", "link", r.name, "topic", j.Target.Name, "stage", j.Stage, "code", problem.Code,
 			"text", problem.Text)

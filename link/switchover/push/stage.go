@@ -129,7 +129,8 @@ func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
 // savesExpired reports whether the mirror topic would keep records that the source deletes, but cannot, because they have got other offsets.
 func (r *Runner) savesExpired(j *job) bool {
 	link := r.broker.Metadata.Image().Links[r.id]
-	return j.method() == plan.TranslateOffsets && (r.link.Settings().Fetch.KeepHoles || link != nil && settings.Window(link) > 0)
+	delays := link != nil && (settings.Window(link) > 0 || settings.Protecting(link))
+	return j.method() == plan.TranslateOffsets && (r.link.Settings().Fetch.KeepHoles || delays)
 }
 
 // saveExpired copies the pushed records of those partitions to a quarantine topic in which the source has deleted some already (rule F6).

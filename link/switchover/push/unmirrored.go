@@ -164,7 +164,8 @@ func (a *assessment) lost() (n int64) {
 // describeKeys names the keys that have two histories.
 func describeKeys(a *assessment, out *Outcome) {
 	u := a.facts.Unmirrored()
-	if u.Keys == 0 || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
+	stayed := a.facts.Whole && a.plan.Method == plan.MirrorAgain
+	if u.Keys == 0 || stayed || a.plan.Method == plan.Recreate || a.plan.Method == plan.DiscardWrites {
 		return
 	}
 	keys := fmt.Sprintf("%d keys (%s)", u.Keys, strings.Join(u.SomeKeys[:min(len(u.SomeKeys), writer.KeysShown)], ", "))

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -102,7 +102,7 @@ func (l *Leader) originalOf(in FetchAsked, partition int32) (*original, error) {
 	if err != nil {
 		return nil, errcode.Local(err)
 	}
-	return &original{log, stored.PartOf(rec, partition), stored.MethodOf(rec)}, nil
+	return l.originalIn(rec, partition, log), nil
 }
 
 func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in FetchAsked, end kafka.Offset, until time.Time) (done bool, _ error) {
@@ -119,12 +119,17 @@ func (l *Leader) fetchTo(ctx context.Context, part leaders.Led, open dial, in Fe
 	}
 	bounds, err := remote.Bounds()
 	if err == nil && own != nil {
-		err, end = checkReaches(bounds, own.part.Target), min(end, bounds.End)
+		err = checkReaches(bounds, own.part.Target)
 	}
 	if err != nil {
 		return false, err
 	}
-	return stage(ctx, part, remote, own, bounds.Start, end, func() bool { return l.Broker.Now().After(until) })
+	if own != nil && own.part.Target <= own.part.Base { // no pushed record would show a loss
+		if lost, err := own.lostMirrored(ctx, remote, bounds); lost || err != nil {
+			return false, cmp.Or(err, errcode.Differs("the source has lost mirrored records. %s", FailBackAgain))
+		}
+	}
+	return stage(ctx, part, remote, own, bounds.Start, min(end, bounds.End), func() bool { return l.Broker.Now().After(until) })
 }
 
 // stage copies the target's batches below end, until it has had enough. start is the target's log start. own may be nil.

@@ -10,19 +10,31 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // original is a partition whose bytes a staging topic is about to replace. It makes sure that none of its records is lost by that (rule F6).
 type original struct {
-	log    log
-	part   plan.PushPart
-	method plan.Method
+	log       log
+	part      plan.PushPart
+	method    plan.Method
+	compacted bool
+}
+
+func (l *Leader) originalIn(rec *meta.Push, partition int32, log log) *original {
+	topic := l.Broker.Metadata.Image().Topics[rec.Topic]
+	return &original{log, stored.PartOf(rec, partition), stored.MethodOf(rec), topic != nil && plan.Compacts(topic.Configs["cleanup.policy"])}
 }
 
 // admit reports whether batches of the source may be staged next. First it stages the records below deleted, until it has had enough.
 func (o *original) admit(ctx context.Context, staging leaders.Led, read batch.Batches, deleted kafka.Offset, enough func() bool) (bool, error) {
 	if err := o.check(ctx, read); err != nil {
 		return false, err
+	}
+	if at := staging.Offsets(); read != nil && at.LogEnd > at.LogStart && batch.Batch(read).BaseOffset() < at.LogEnd &&
+		batch.Batch(read).NextOffset() > at.LogEnd {
+		return false, errPushedLost(batch.Batch(read).BaseOffset()) // it had another batch there
 	}
 	for more := true; more; more = !enough() {
 		if some, err := o.keep(ctx, staging, deleted); !some || err != nil {

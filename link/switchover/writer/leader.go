@@ -213,7 +213,7 @@ func (l *Leader) round(ctx context.Context, part leaders.Led, open dial, in Roun
 	}
 	defer w.mu.Unlock()
 	w.catchUp(stored.PartOf(rec, part.ID.Partition))
-	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, log: log, until: until, oldAfter: in.OldAfter,
+	r := &round{writer: w, ctx: ctx, leader: l, rec: rec, partition: part.ID.Partition, log: log, until: until, oldAfter: in.OldAfter,
 		filled: stored.FillPart(rec, part.ID.Partition), passed: in.Passed[part.ID.Topic][part.ID.Partition], staging: l.stagingOf(rec, part.ID.Partition)}
 	w.Sealed = w.Sealed && stored.StageOf(rec) == plan.Draining
 	if !w.Spoiled && !r.idle() {

@@ -71,7 +71,7 @@ func (l *Leader) findReturned(ctx context.Context, led leaders.Led, open dial, i
 		return f, err
 	}
 	if rec.Staging != "" {
-		if err := checkLastPushed(ctx, remote, &original{log, part, stored.MethodOf(rec)}, f.Source); err != nil {
+		if err := checkLastPushed(ctx, remote, l.originalIn(rec, led.ID.Partition, log), f.Source); err != nil {
 			return f, err
 		}
 	}
@@ -84,6 +84,9 @@ func (l *Leader) findReturned(ctx context.Context, led leaders.Led, open dial, i
 	}
 	if in.FollowsStart && f.Source.Start < min(f.Start, f.Source.High) {
 		f.LacksHead, err = l.lacksHead(remote, rec.Topic, min(f.Start, f.Source.High)-1, at.Size)
+	}
+	if err == nil && (f.LacksHead || part.Cut == kafka.NoOffset) && !stored.MethodOf(rec).Writes() {
+		err = checkReaches(f.Source, part.Kept) // the mirrored records are replaced too
 	}
 	return f, err
 }
@@ -170,8 +173,10 @@ func checkReaches(b plan.Bounds, pushed kafka.Offset) error {
 	return nil
 }
 
+// FailBackAgain is the advice for a source that loses something after it was opened.
+const FailBackAgain = "Stop the producers on the source, fail the topic over, and run the failback again"
+
 // errPushedLost makes a failback wait. It must not end by itself, because both clusters would accept writes.
 func errPushedLost(from kafka.Offset) error {
-	return errcode.Differs("the source has lost the pushed records from offset %d on, so this cluster keeps its own. Stop the producers on the source, "+
-		"fail the topic over, and run the failback again", from)
+	return errcode.Differs("the source has lost the pushed records from offset %d on, so this cluster keeps its own. %s", from, FailBackAgain)
 }

@@ -1,8 +1,6 @@
 package writer
 
 import (
-	"context"
-
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -47,8 +45,8 @@ func (r *round) stageCompared() error {
 	if err := r.staging.FollowLogStart(r.ctx, at.Generation, r.deletedOnBoth()); err != nil {
 		return errcode.Local(err)
 	}
-	own := &original{r.log, stored.PartOf(r.rec, r.staging.ID.Partition), stored.MethodOf(r.rec)}
-	own.part.Local = max(r.Compared.Local, r.bounds.Start)
+	own := r.leader.originalIn(r.rec, r.partition, r.log)
+	own.part.Local = r.Compared.Local // the log start of the source can be inside a later batch
 	_, err := stage(r.ctx, *r.staging, r.remote, own, r.bounds.Start, r.Compared.Target, r.enough)
 	return err
 }
@@ -116,17 +114,4 @@ func (b *readBack) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Ba
 		err = storeFetched(r.ctx, *r.staging, read)
 	}
 	return read, aborted, err
-}
-
-// checkLastPushed returns an error if the source has lost its last pushed record, and has used the offset again. Nothing else reads it once more.
-func checkLastPushed(ctx context.Context, remote source.Partition, own *original, there plan.Bounds) error {
-	last := own.part.Target - 1
-	if there.High <= own.part.Target || last < max(own.part.Base, there.Start) {
-		return nil
-	}
-	read, err := fetchWhole(remote, last)
-	if err != nil {
-		return err
-	}
-	return own.check(ctx, read)
 }

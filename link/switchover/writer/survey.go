@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -30,6 +29,7 @@ type Surveyed struct {
 	StoodBy   bool  // the target has gone on deleting and compacting what an earlier failback has written
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
+	StoppedMs int64 // as in plan.PushFacts
 	// Earlier has the partitions of an earlier push of the same kind, whose comparison need not be repeated.
 	Earlier []meta.PushPart
 }
@@ -130,7 +130,12 @@ func (k *keeping) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Bat
 
 func (s *surveyor) compare() error {
 	if s.Translate && int(s.partition) < len(s.Earlier) {
-		s.found.Restarted = s.found.Target.End < s.Earlier[s.partition].Base
+		earlier := &original{s.log, plan.PushPart(s.Earlier[s.partition]), plan.TranslateOffsets, s.Compacted}
+		lost, err := earlier.lostMirrored(s.ctx, s.remote, s.found.Target)
+		if err != nil {
+			return err
+		}
+		s.found.Restarted = lost && s.Failback || s.found.Target.End < earlier.part.Base
 		if !s.found.Restarted {
 			return cmp.Or(s.continueTranslated(s.Earlier[s.partition]), s.passShifted())
 		}
@@ -258,7 +263,13 @@ func (s *surveyor) checkAbove() (err error) {
 	if int(s.partition) < len(s.Earlier) {
 		e := s.Earlier[s.partition]
 		if to, is := s.log.Entry().TruncatedTo(e.Truncations); (!is || to >= e.Local) && e.Local > max(from, s.gap) && e.Local <= f.Target.End {
-			from, f.Matched = e.Local, true
+			reused, err := usedByOthers(s.remote, f.Target, e.Local-1)
+			if err != nil {
+				return err
+			}
+			if !reused {
+				from, f.Matched = e.Local, true
+			}
 		}
 	}
 	v := s.both(from, max(from, f.Target.Stable))
@@ -268,6 +279,15 @@ func (s *surveyor) checkAbove() (err error) {
 	found, err := v.Run()
 	if err != nil {
 		return err
+	}
+	if s.Failback && found.Mismatch != 0 && found.Theirs < f.Target.Start { // the source may have deleted the beginning of a copy
+		rest, err := s.both(f.Target.Start, max(f.Target.Start, f.Target.Stable)).Run()
+		if err != nil {
+			return err
+		}
+		if rest.Records > 0 {
+			found = rest
+		}
 	}
 	stable := max(s.log.Offsets().LastStable, f.Own) // a partition without new records ends before its gap
 	f.Matched = f.Matched || found.Records > 0
@@ -302,79 +322,4 @@ func (s *surveyor) checkReturned(from kafka.Offset) (kafka.Offset, error) {
 	}
 	f.Matched = true
 	return found.Ours, nil
-}
-
-// continueTranslated finds the last record that an earlier push with translated offsets has written.
-func (s *surveyor) continueTranslated(e meta.PushPart) error {
-	f := &s.found
-	if to, is := s.log.Entry().TruncatedTo(e.Truncations); is && to < e.Local {
-		return errTruncated(to, e.Local)
-	}
-	lost, err := s.hasLost(e)
-	if err != nil {
-		return err
-	}
-	if lost && (e.From < f.Start || e.From < f.CleanedTo || e.Base < f.Target.Start) {
-		return errcode.Differs("the target has lost pushed records below offset %d, and the others can no longer be counted. Its topic must be "+
-			"deleted and created again", e.Target)
-	}
-	if lost {
-		e.Local, e.Target = e.From, e.Base
-	}
-	found, err := compare.Visible{Dense: true, Ours: ours(s.ctx, s.log, e.Local, s.log.Offsets().LastStable),
-		Theirs: theirs(s.remote, f.Target.Start, e.Target, f.Target.Stable)}.Run()
-	f.Local, f.Same, f.Tail = found.Ours, found.Theirs, e.Tail
-	return err
-}
-
-// hasLost reports whether the last record that an earlier push has compared is gone, as after a crash of an unreplicated Kafka. Others may have
-// used its offset since.
-func (s *surveyor) hasLost(e meta.PushPart) (lost bool, _ error) {
-	t := s.found.Target
-	if t.End < e.Target || e.Target <= e.Base {
-		return t.End < e.Target, nil
-	}
-	err := theirs(s.remote, t.Start, e.Target-1, min(e.Target, t.Stable)).Batches(func(b batch.Batch) (bool, error) {
-		lost = b.ProducerID() != plan.PushProducer
-		return false, nil
-	})
-	return lost, err
-}
-
-// shiftedPages is how far after a foreign record the batches of an earlier push are looked for. Its writer has stopped at the first of them.
-const shiftedPages = 32
-
-// passShifted passes the records that an earlier push had in flight when someone else wrote. With translated offsets, they would be duplicates.
-func (s *surveyor) passShifted() error {
-	f := &s.found
-	if !s.Translate || f.Same >= f.Target.Stable {
-		return nil
-	}
-	if pushed, err := s.remote.Producer(plan.PushProducer); !pushed.Known || err != nil {
-		return err
-	}
-	rest := theirs(s.remote, f.Target.Start, f.Same, f.Target.Stable)
-	for at, pages := rest.From, 0; at < rest.To && pages < shiftedPages; pages++ {
-		page, err := rest.Read(at)
-		if err != nil {
-			return err
-		}
-		for _, b := range page.Batches {
-			// A page can have batches that arrived after the target was asked for its end. The writer will find them there.
-			if b.ProducerID() != plan.PushProducer || b.BaseOffset() >= rest.To && !plant.On("late-batch-passed-twice") {
-				continue
-			}
-			one := compare.Range{From: max(b.BaseOffset(), at), To: b.NextOffset(), Restamped: restamped,
-				Read: func(kafka.Offset) (compare.Page, error) {
-					return compare.Page{Batches: []batch.Batch{b}, Next: b.NextOffset()}, nil
-				}}
-			found, err := compare.Visible{Dense: true, Ours: ours(s.ctx, s.log, f.Local, s.log.Offsets().LastStable), Theirs: one}.Run()
-			if err != nil || !found.Done {
-				return err
-			}
-			f.Local = found.Ours
-		}
-		at = page.Next
-	}
-	return nil
 }

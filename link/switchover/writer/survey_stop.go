@@ -41,9 +41,11 @@ func (s *surveyor) findLost(last batch.Batch) error {
 		return nil
 	}
 	if !plan.Pushed(last) {
-		// The comparison cannot tell a new record in a hole from one that compaction has removed.
-		if f.Lost > 0 && last.LeaderEpoch() != s.epochAt(last.LastOffset()) {
-			f.Diverged = fmt.Sprintf("the source has lost offset %d, which was mirrored, and has used it again", last.LastOffset())
+		// The comparison cannot tell a new record in a hole from one that compaction has removed, or from a transaction that has committed.
+		at := min(last.LastOffset(), f.Stop-1)
+		doubted := f.Lost > 0 || f.Committed != kafka.NoOffset || at < last.LastOffset()
+		if doubted && last.LeaderEpoch() != s.epochAt(at) {
+			f.Diverged = fmt.Sprintf("the source has lost offset %d, which was mirrored, and has used it again", at)
 		}
 		return nil
 	}

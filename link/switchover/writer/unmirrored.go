@@ -27,10 +27,11 @@ const (
 // unmirrored collects what the records of the source's own producers have.
 type unmirrored struct {
 	plan.Unmirrored
-	keyed bool
-	keys  map[string]bool
-	first kafka.Offset
-	bytes int
+	keyed  bool
+	keys   map[string]bool
+	first  kafka.Offset
+	bytes  int
+	rhythm plan.Rhythm
 	// unread has the ranges that were too long.
 	unread []meta.OffsetRange
 }
@@ -57,6 +58,8 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 		u.bytes += len(b)
 		n := min(int64(b.Count()), int64(min(b.NextOffset(), r.To)-from))
 		u.NewestMs = max(u.NewestMs, b.MaxTimestamp())
+		u.End = b.NextOffset()
+		u.rhythm.Add(b.MaxTimestamp())
 		u.Records += n
 		if u.first == kafka.NoOffset {
 			u.first = from
@@ -71,6 +74,17 @@ func (u *unmirrored) read(r compare.Range, pushed func(kafka.Offset) (more bool)
 			return true, nil
 		}
 		return true, r.Records(b, u.add)
+	})
+}
+
+// readLast notes only where and when a range ends that was too long to read.
+func (u *unmirrored) readLast(r compare.Range) error {
+	return r.Batches(func(b batch.Batch) (bool, error) {
+		if !plan.Pushed(b) {
+			u.NewestMs = max(u.NewestMs, b.MaxTimestamp())
+			u.End = max(u.End, b.NextOffset())
+		}
+		return true, nil
 	})
 }
 
@@ -122,9 +136,14 @@ func (s *surveyor) readUnmirrored() error {
 		var to kafka.Offset
 		to, err = stranded.PushedFrom(s.remote, u.unread[i].From, u.unread[i].To)
 		u.Records += int64(to - u.unread[i].From)
+		if err == nil {
+			err = u.readLast(theirs(s.remote, f.Target.Start, max(to-checkedBelow, u.unread[i].From), to))
+		}
 	}
+	u.DueMs = u.rhythm.DueMs(s.StoppedMs, u.NewestMs)
 	if f.Target.Stable < f.Target.High { // an open transaction may still commit
 		u.Records += int64(f.Target.End - f.Target.Stable)
+		u.End = f.Target.End
 	}
 	f.Unmirrored = u.Unmirrored
 	if u.first != kafka.NoOffset {

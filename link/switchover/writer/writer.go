@@ -60,6 +60,7 @@ type writer struct {
 	first    Position // of the push
 	lastMs   *int64   // the timestamp for fillers: that of a record before them
 	tooLarge int      // how often the target has refused the size of a batch, as it does with a small segment.bytes
+	expected int32    // the sequence number after its last batch
 	keptUp   bool     // it has caught up since it last wrote fillers below the log start
 }
 
@@ -71,11 +72,12 @@ func newWriter(part plan.PushPart) *writer {
 // round is a writer at work, with a connection to the leader of the target's partition.
 type round struct {
 	*writer
-	ctx    context.Context
-	leader *Leader
-	rec    *meta.Push
-	log    log
-	until  time.Time
+	ctx       context.Context
+	leader    *Leader
+	rec       *meta.Push
+	partition int32
+	log       log
+	until     time.Time
 	// oldAfter is the age of a record from which Kafka may forget its producer at any moment.
 	oldAfter time.Duration
 	filled   plan.FillPart
@@ -152,6 +154,9 @@ func (r *round) run() error {
 	r.Sealed = false
 	r.Waits = false
 	if err := r.resume(); err != nil {
+		return err
+	}
+	if err := r.checkKept(); err != nil {
 		return err
 	}
 	if err := r.stageCompared(); err != nil {
@@ -303,6 +308,7 @@ func (r *round) write(goal kafka.Offset) error {
 		return err
 	}
 	r.Known = true
+	r.expected = r.sequence
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -51,6 +52,13 @@ var steps = []struct {
 	{"command", func(s *schedule, tp kafka.TopicPartition, _ *kafkaLog) {
 		verbs := []link.Verb{link.Pause, link.Resume, link.Resume, link.Promote, link.Failover}
 		_, _ = s.links.Command(s.t.Context(), "prod", link.Command{Verb: verbs[s.random.IntN(len(verbs))], Topics: []string{tp.Topic}})
+	}},
+	{"fail the link over", func(s *schedule, _ kafka.TopicPartition, _ *kafkaLog) {
+		if s.random.IntN(3) == 0 { // no topic mirrors afterwards
+			rq := api.FailoverRequest{NoFence: true, Mode: []string{"", api.Emergency}[s.random.IntN(2)]}
+			p, err := s.links.Switch(s.t.Context(), "prod", protect.Command{Failover: &rq})
+			s.t.Logf("the failover is %s, with %d obstacles and the error %v", p.Mode, len(p.Obstacles), err)
+		}
 	}},
 	{"follow", (*schedule).giveUp},
 	{"wait", func(s *schedule, _ kafka.TopicPartition, _ *kafkaLog) { s.pass(hold / 2) }},

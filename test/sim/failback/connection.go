@@ -19,6 +19,7 @@ var errLost = kafka.Errorf(kafka.NetworkException, "the connection was lost")
 type connection struct {
 	target
 	stalled, follows bool
+	restarts         int // of Kafka, when it was opened
 	// near is set for that of an agent, which has no distance. With belated, nobody waits for it any more, and nothing happens meanwhile.
 	near, belated bool
 	late          []func()
@@ -48,11 +49,14 @@ func (t target) Leaders(_ context.Context, name string, refresh bool) (found fet
 }
 
 func (t target) Broker(_ context.Context, id int32) (source.Exchanger, error) {
-	return &connection{target: t, follows: id == followerID}, nil
+	return &connection{target: t, follows: id == followerID, restarts: t.kafka.restarts}, nil
 }
 
 // onLog finds the partition by name, as these requests do.
 func (c *connection) onLog(tp kafka.TopicPartition, do func(*stockLog) error) error {
+	if c.restarts != c.kafka.restarts {
+		return errLost
+	}
 	topic := c.kafka.topics[tp.Topic]
 	if topic == nil || int(tp.Partition) >= len(topic.logs) {
 		return kafka.UnknownTopicOrPartition
@@ -140,7 +144,7 @@ func (c *connection) relay(calls []*source.Call) {
 		return
 	}
 	c.travel()
-	agent, until := &connection{target: c.target, near: true}, time.Now().Add(calls[0].Time)
+	agent, until := &connection{target: c.target, near: true, restarts: c.restarts}, time.Now().Add(calls[0].Time)
 	err := c.arrive("appends for the agent", func() error {
 		if !c.stalled && !c.fault(8) {
 			source.Perform(agent, calls, func() bool { return time.Now().After(until) || c.fault(10) })

@@ -25,6 +25,7 @@ type stock struct {
 	hidden, noMarkers bool
 	ignoresACLs       bool // for hawser
 	noDeletions       bool // delete.topic.enable=false
+	restarts          int  // each ends all connections
 }
 
 type stockTopic struct {
@@ -54,6 +55,7 @@ func (t *stockTopic) widen(partitions int32) {
 type stockLog struct {
 	topic      *stockTopic
 	start, end kafka.Offset
+	epoch      kafka.LeaderEpoch
 	batches    []batch.Batch
 	aborted    []abortedRange
 	producers  map[kafka.ProducerID]*producer
@@ -82,7 +84,7 @@ func (l *stockLog) producer(id kafka.ProducerID) *producer {
 func (l *stockLog) add(b batch.Batch) {
 	l.roll(b)
 	b.SetBaseOffset(l.end)
-	b.SetLeaderEpoch(0)
+	b.SetLeaderEpoch(l.epoch)
 	l.batches, l.end = append(l.batches, b), b.NextOffset()
 }
 
@@ -109,13 +111,20 @@ func (l *stockLog) produce(b batch.Batch) (kafka.Offset, error) {
 		if next, known := p.nextSequence(); known && next != b.BaseSequence() {
 			return 0, kafka.OutOfOrderSequenceNumber
 		}
+	}
+	l.accept(b)
+	return b.BaseOffset(), nil
+}
+
+func (l *stockLog) accept(b batch.Batch) {
+	if b.ProducerID() != kafka.NoProducerID {
+		p := l.producer(b.ProducerID())
 		p.recent = append(p.recent[max(len(p.recent)-4, 0):], b)
 		if b.IsTransactional() && p.open == kafka.NoOffset {
 			p.open = l.end
 		}
 	}
 	l.add(b)
-	return b.BaseOffset(), nil
 }
 
 func (p *producer) nextSequence() (next int32, known bool) {

@@ -1,0 +1,164 @@
+package push
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Repeating a stage does not help if the target has lost the topic, or if a service of that cluster keeps writing to it.
+
+const (
+	// reconsiderEvery is how often a push that has a problem looks for these causes.
+	reconsiderEvery = 5 * time.Second
+	// missingMax is how long the target may lack a topic. A broker that has just started can be behind.
+	missingMax = 30 * time.Second
+)
+
+// reconsider returns the jobs that go on with their stage.
+func (r *Runner) reconsider(ctx context.Context, target source.Target, stage plan.Stage, jobs []*job) ([]*job, error) {
+	if stage == plan.Locking || stage == plan.Deleting || stage == plan.Canceling {
+		return jobs, nil
+	}
+	now := r.broker.Now()
+	troubled := where(jobs, func(j *job) bool {
+		waits := j.live.problem.Code != "" || j.live.topicLost
+		return j.live.spoiled != nil || waits && now.Sub(j.live.reconsideredAt) >= reconsiderEvery
+	})
+	if err := r.findLostTopics(ctx, target, troubled); err != nil {
+		return nil, err
+	}
+	if err := r.yieldToWriters(ctx, target, where(troubled, r.mayYield)); err != nil {
+		return nil, err
+	}
+	for _, j := range troubled {
+		j.live.reconsideredAt = now
+		if j.live.spoiled != nil && !r.mayYield(j) && stored.Running(j.Push) {
+			r.fail(ctx, j, errcode.Problem(j.live.spoiled))
+		}
+	}
+	return where(jobs, func(j *job) bool { return j.stage() == stage && j.live.spoiled == nil && !j.live.topicLost }), nil
+}
+
+// findLostTopics ends the pushes whose topics the target has lost. The next command creates them again. A failback that may have opened its source
+// waits instead, because both clusters would accept writes.
+func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = where(jobs, func(j *job) bool { return !j.Target.ID.IsZero() && j.stage() != plan.Checking })
+	if len(jobs) == 0 {
+		return nil
+	}
+	found, err := target.Describe(ctx, targetNames(jobs))
+	if err != nil {
+		return err
+	}
+	for _, j := range jobs {
+		j.live.topicLost = isLost(j, found[j.Target.Name], r.broker.Now())
+		switch {
+		case !j.live.topicLost:
+		case j.Failback && (j.stage() == plan.Opening || j.stage() == plan.Fetching):
+			r.show(j, errcode.Problem(errcode.Differs("the source has lost the topic, so this cluster keeps its records. %s", writer.FailBackAgain)))
+		default:
+			r.fail(ctx, j, errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name)))
+		}
+	}
+	return nil
+}
+
+func isLost(j *job, t plan.Target, now time.Time) bool {
+	if t.Exists || checkVisible(j, t) != nil {
+		j.live.missingSince = time.Time{}
+		return t.Exists && !t.ID.IsZero() && t.ID != j.Target.ID
+	}
+	if j.live.missingSince.IsZero() {
+		j.live.missingSince = now
+	}
+	return now.Sub(j.live.missingSince) >= missingMax
+}
+
+// mayYield reports whether a failback of the whole link is locking a topic for which it seems to have no records.
+func (r *Runner) mayYield(j *job) bool {
+	const markers = 64 // of the transactions that the failover has aborted
+	states := r.broker.Metadata.Image().Partitions[j.Topic]
+	early := slices.Contains([]plan.Stage{plan.Checking, plan.Preparing, plan.Copying, plan.Draining}, j.stage())
+	if j.Whole == nil || j.method() != plan.SameOffsets || !early || states == nil || j.live.written {
+		return false
+	}
+	for p, entry := range states.List {
+		if entry.Stop == nil || j.live.parts[int32(p)].End > max(entry.Stop.GapEnd, entry.Stop.Offset+markers) {
+			return false
+		}
+	}
+	return true
+}
+
+// yieldToWriters lets topics mirror the source as it is, if their only writer has passed the lock there (rule L4). The other spoiled ones fail.
+func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = where(jobs, func(j *job) bool { return j.live.spoiled != nil || j.stage() != plan.Checking })
+	if len(jobs) == 0 {
+		return nil
+	}
+	list := make([]*assessment, len(jobs))
+	for i, j := range jobs {
+		list[i] = &assessment{rec: j.Push, topic: j.topic, prepare: true, earlier: j.Parts, img: r.broker.Metadata.Image()}
+	}
+	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
+		return err
+	}
+	for i, j := range jobs {
+		a := list[i]
+		for p, s := range a.facts.Parts {
+			j.live.written = j.live.written || s.Written
+			a.facts.PassedLock = a.facts.PassedLock || s.Unmirrored.End > stored.PartOf(j.Push, int32(p)).Base
+		}
+		if a.err == nil {
+			a.plan = plan.PlanPush(a.facts)
+		}
+		switch {
+		case a.err != nil && !errcode.IsFinal(a.err):
+			r.failed(ctx, j, a.err)
+		case a.facts.PassedLock && a.plan.Method == plan.MirrorAgain && !a.plan.Obstacle.Blocks():
+			r.failed(ctx, j, r.yield(ctx, j, a))
+		case j.live.spoiled != nil:
+			r.fail(ctx, j, errcode.Problem(j.live.spoiled))
+		}
+	}
+	return nil
+}
+
+// yield changes the method of a running failback. Its lock and its temporary configs go at the end, as those of the other topics.
+func (r *Runner) yield(ctx context.Context, j *job, a *assessment) error {
+	if err := r.dropStaging(ctx, []*job{j}); err != nil {
+		return err
+	}
+	var stage plan.Stage
+	if j.stage() == plan.Checking || j.stage() == plan.Preparing {
+		stage = plan.Copying
+	}
+	warning := fmt.Sprintf("A writer that the lock does not stop is the only one of topic '%s'. So the topic is mirrored as the source has it.", j.Target.Name)
+	if saved := j.Merged().Overwritten; saved != "" {
+		warning += fmt.Sprintf(" Some keys may have got the values of this cluster before. Topic '%s' has their earlier values.", saved)
+	}
+	err := r.advance(ctx, []*job{j}, stage, func(_ *job, rec *meta.Push) {
+		a.applyTo(rec)
+		rec.Warnings = withNew(rec.Warnings, []string{warning})
+	})
+	if err != nil {
+		return err
+	}
+	j.live.spoiled = nil
+	j.live.syncedAt = time.Time{}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	j.live.parts = nil
+	j.live.problem = plan.Problem{}
+	return nil
+}
