@@ -138,11 +138,24 @@ func (w *world) read(prefix string) (values []string) {
 	for _, topic := range w.Image().Topics {
 		for p := range topic.Partitions {
 			if part := w.part(at(topic.Name, p)); part != nil && strings.HasPrefix(topic.Name, prefix) && !kafka.IsInternal(topic.Name) {
-				w.must(partition.Replay(w.t.Context(), part, func(b batch.Batch) error {
-					values = append(values, w.valuesOf(b)...)
-					return nil
-				}))
+				values = append(values, w.readPartition(part)...)
 			}
+		}
+	}
+	return values
+}
+
+func (w *world) readPartition(part *partition.Partition) (values []string) {
+	for next := part.Offsets().LogStart; next < part.Offsets().HighWatermark; {
+		read, err := part.Batches(next)
+		w.must(err)
+		if len(read) == 0 {
+			break // the log ends with offsets that Kafka had deleted before they were mirrored
+		}
+		for b, err := range read.All() {
+			w.must(err)
+			values = append(values, w.valuesOf(b)...)
+			next = b.NextOffset()
 		}
 	}
 	return values
