@@ -34,7 +34,7 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 	}
 	for i := range x.answers {
 		e, ok := x.index[x.answers[i].TopicPartition]
-		if !ok || e.q.notBefore.After(now) {
+		if !ok || e.q.line.Load() != l || e.q.notBefore.After(now) { // the counts are also equal if one has left while another waits
 			return nil
 		}
 		if x.wants[e.at], ok = e.q.want(l, cfg); !ok {
