@@ -77,6 +77,7 @@ func TestThroughput(t *testing.T) {
 	disk, plain, ours := max(medians[0].mbs, medians[1].mbs), medians[2], medians[3]
 	fmt.Printf("the disk: %.0f %% of the plain consumer\n", 100*disk/plain.mbs)
 	fmt.Printf("hawser: %.0f %% of the disk, %.0f %% of the plain consumer, %.0f MB per core-second\n", 100*ours.mbs/disk, 100*ours.mbs/plain.mbs, 1000/ours.cpu)
+	writeChart(t, ours, medians[5])
 	for i := 5; i < len(ways); i++ {
 		theirs := medians[i]
 		fmt.Printf("hawser beside %s: %.1f times the rate, 1/%.1f of the CPU seconds per GB, 1/%.1f of the memory\n",
