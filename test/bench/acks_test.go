@@ -161,6 +161,8 @@ func TestAcksGrowWithBrokers(t *testing.T) {
 				return all
 			}
 			keepInFlight(t, brokers[0], s.partitions, 5) // to use up what the budget has saved
+			defer brokers[0].profileAfter(t, 0, "grow-"+name)()
+			defer countCores(t)()
 			before := sum("hawser_fast_acks_bytes_total")
 			begun := time.Now()
 			_, rates[name] = keepInFlight(t, brokers[0], s.partitions, 5)
@@ -188,6 +190,7 @@ func wantRatio(t *testing.T, results map[string]float64, this, that string, leas
 
 // javaRate returns the median MB/s of a Java producer with default settings.
 func javaRate(t *testing.T, address string) float64 {
+	defer countCores(t)()
 	out, err := exec.CommandContext(t.Context(), "java", "-cp", libs(t), "testdata/Defaults.java", address,
 		fmt.Sprint(envInt(t, "HAWSER_BENCH_RUNS", 3)), acksTopic).CombinedOutput()
 	var rates []float64

@@ -85,6 +85,7 @@ func backlogCloud(t *testing.T) cloud {
 func bucketRun(t *testing.T, binary string, source *kafkaBroker, what copied, settings ...string) result {
 	h := startBinary(t, binary, source.bootstrap, slices.Concat(backlogCloud(t).settings(250), settings, []string{profilesOn})...)
 	defer h.profileAfter(t, 0, filepath.Base(t.Name()))()
+	defer countCores(t)()
 	r := h.copyRun(t, source, what)
 	gb := float64(what.records*recordBytes) / 1e9
 	t.Logf("per GB: %.0f uploads, %.0f MB cached, %.0f MB allocated", h.metric(t, "hawser_store_uploads_total")/gb,
@@ -102,6 +103,7 @@ func uploaderRun(t *testing.T, source *kafkaBroker, what copied) result {
 	}
 	var fetches, uploads errgroup.Group
 	uploads.SetLimit(8)
+	defer countCores(t)()
 	w := startWatch(t, []int{source.pid()}, os.Getpid())
 	for p, end := range ends[what.topic] {
 		leader := client(t, source.bootstrap).SeedBrokers()[0]

@@ -35,6 +35,7 @@ func startProcess(t *testing.T, log string, name string, args ...string) *proces
 	}
 	p := &process{Process: servers.Watch(cmd, nil), cmd: cmd, log: log}
 	p.done = p.Done
+	started.Store(p, true)
 	t.Cleanup(p.kill)
 	return p
 }
