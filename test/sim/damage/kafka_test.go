@@ -133,6 +133,10 @@ func (c connection) Conditions(ctx context.Context, topics []string) (map[string
 	return c.wire.Conditions(ctx, topics)
 }
 
+func (c connection) LogEnds(ctx context.Context, list []kafka.TopicPartition) []source.End {
+	return c.wire.LogEnds(ctx, list)
+}
+
 func (c connection) LacksController(context.Context, time.Duration) (lacks bool, _ error) {
 	c.k.change(func() { lacks = c.k.noController })
 	return lacks, nil

@@ -27,6 +27,17 @@ type schedule struct {
 	told     map[string]time.Time
 }
 
+func newSchedule(t *testing.T, seed uint64) *schedule {
+	s := &schedule{world: newWorld(t, seed, fmt.Sprint("recovery.window.ms=", seed%3*15_000)), random: rand.New(rand.NewPCG(seed, 0)),
+		mirrored: map[string]bool{}, told: map[string]time.Time{}}
+	for tp := range s.kafka.logs {
+		s.kafka.commit(tp, 0)
+	}
+	s.pass(moment)
+	s.check(nil)
+	return s
+}
+
 var steps = []struct {
 	name string
 	do   func(s *schedule, tp kafka.TopicPartition, l *kafkaLog)
@@ -112,8 +123,9 @@ func (s *schedule) check(deadlines map[string]time.Time) {
 	}
 }
 
-func (s *schedule) step() {
-	tp, step := at(topics[s.random.IntN(2)], s.random.Int32N(2)), steps[s.random.IntN(len(steps))]
+func (s *schedule) step(n int) {
+	tp := at(topics[s.random.IntN(2)], s.random.Int32N(2))
+	step := steps[n]
 	if s.kafka.logs[tp] == nil {
 		s.kafka.create(tp.Topic)
 	}
@@ -149,15 +161,37 @@ func TestSchedules(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				t.Logf("HAWSER_SEED=%d HAWSER_DAMAGE_RUNS=1 go test ./test/sim/damage -run TestSchedules", seed)
-				s := &schedule{world: newWorld(t, seed, fmt.Sprint("recovery.window.ms=", seed%3*15_000)), random: rand.New(rand.NewPCG(seed, 0)),
-					mirrored: map[string]bool{}, told: map[string]time.Time{}}
-				for tp := range s.kafka.logs {
-					s.kafka.commit(tp, 0)
-				}
-				s.pass(moment)
-				s.check(nil)
+				s := newSchedule(t, seed)
 				for range 20 {
-					s.step()
+					s.step(s.random.IntN(len(steps)))
+				}
+			})
+		})
+	}
+}
+
+// TestDamageInAPlannedFailover takes each step while the link waits for Kafka's last records.
+func TestDamageInAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	first := tier.Seed(t)
+	for n := range uint64(len(steps) * tier.Size("HAWSER_DAMAGE_ROUNDS", 1, 20)) {
+		seed := first + n
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				s := newSchedule(t, seed)
+				for tp := range s.kafka.logs {
+					s.kafka.write(tp, 5)
+				}
+				s.pass(time.Second)
+				s.check(nil)
+				p, err := s.links.Switch(t.Context(), "prod", protect.Command{Failover: &api.FailoverRequest{NoFence: true}})
+				if err != nil || p.Mode != api.Planned || len(p.Obstacles) > 0 {
+					t.Fatalf("want a planned failover, got %+v, %v", p, err)
+				}
+				s.pass(time.Duration(s.random.IntN(3000)) * time.Millisecond)
+				s.step(int(seed % uint64(len(steps))))
+				for range 3 {
+					s.step(s.random.IntN(len(steps)))
 				}
 			})
 		})
