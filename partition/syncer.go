@@ -188,7 +188,10 @@ func (s *syncer) enqueue(p *Partition) {
 func (s *syncer) hurry() {
 	if len(s.lazy) > 0 && !s.lazyDue {
 		s.lazyDue = true
-		s.work.Broadcast()
+		// A bucket has a thousand workers, so only those that are needed wake up. The last one finds the list empty, and ends the hurry.
+		for range min(len(s.lazy)+1, s.many) {
+			s.work.Signal()
+		}
 	}
 }
 
