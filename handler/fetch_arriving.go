@@ -15,9 +15,14 @@ import (
 // heldPause limits the wait of one fetch that gets no records. The member's first fetch after its join can wait behind it.
 const heldPause = 200 * time.Millisecond
 
+// absentAfter is the time without a fetch after which a consumer may have been on the source. Java keeps its connection from the last outage
+// to a broker whose ID the source lacks.
+const absentAfter = 10 * time.Second
+
 // arrivingConsumer is what a connection knows of such a member.
 type arrivingConsumer struct {
 	examined bool // a fetch has shown its positions
+	fetched  time.Time
 	hold     clients.Hold
 }
 
@@ -44,6 +49,8 @@ func (f *fetching) awaitsJoin(ctx context.Context) bool {
 		return false
 	}
 	a := &f.conn.arriving
+	a.examined = a.examined && f.begun.Sub(a.fetched) < absentAfter
+	a.fetched = f.begun
 	if !a.examined && !hasNoGroup(f.from.ID) {
 		positions := f.positions()
 		a.examined = len(positions) > 0
