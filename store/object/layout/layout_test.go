@@ -206,6 +206,7 @@ func TestFlushesAreClosedInTime(t *testing.T) {
 		"half full and growing":     {Filling{Changes: 1, Awaited: true, Bytes: 500, Quiet: time.Millisecond}, 9 * time.Millisecond},
 		"half full and stalled":     {Filling{Changes: 1, Awaited: true, Bytes: 500, Quiet: stallTime}, 0},
 		"the rest of a burst":       {Filling{Changes: 1, Awaited: true, Bytes: 1, AfterFull: true, Quiet: stallTime}, 0},
+		"a backlog that pauses":     {Filling{Changes: 1, Awaited: true, Bytes: 500, Backlog: true, Quiet: stallTime}, 40 * time.Millisecond},
 		"small and stalled":         {Filling{Changes: 1, Awaited: true, Bytes: 499, Quiet: stallTime}, 250 * time.Millisecond},
 		"nobody waits for it":       {Filling{Changes: 1, Age: 4 * time.Second, Since: time.Hour}, 6 * time.Second},
 		"nobody waited for it long": {Filling{Changes: 1, Age: 11 * time.Second}, 0},
