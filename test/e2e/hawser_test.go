@@ -333,7 +333,14 @@ type Mirror struct {
 // Mirror describes a mirror topic.
 func (h *Hawser) Mirror(link, topic string) Mirror {
 	h.t.Helper()
-	raw := h.Must("GET", h.path("/links/%s/mirrors/%s?include_state_transition_errors=true", link, topic), nil)
+	return mirrorFromJSON(h.Must("GET", h.mirrorPath(link, topic), nil))
+}
+
+func (h *Hawser) mirrorPath(link, topic string) string {
+	return h.path("/links/%s/mirrors/%s?include_state_transition_errors=true", link, topic)
+}
+
+func mirrorFromJSON(raw map[string]any) Mirror {
 	m := Mirror{Raw: raw}
 	m.Status, _ = raw["mirror_status"].(string)
 	m.Error, _ = raw["mirror_topic_error"].(string)
@@ -360,11 +367,18 @@ func (h *Hawser) Command(link, verb string, topics ...string) {
 	}
 }
 
-// WaitStatus waits until the mirror shows a status.
+// WaitStatus waits until the mirror exists and shows a status. A link creates automatic mirror topics in the background.
 func (h *Hawser) WaitStatus(link, topic, status string, within time.Duration) {
 	h.t.Helper()
 	eventually.Within(h.t, within, topic+" is "+status, func() (bool, string) {
-		m := h.Mirror(link, topic)
+		code, raw := h.Call("GET", h.mirrorPath(link, topic), nil)
+		if code == http.StatusNotFound {
+			return false, fmt.Sprint(raw)
+		}
+		if code != http.StatusOK {
+			h.t.Fatalf("describe mirror topic %s: status %d: %v", topic, code, raw)
+		}
+		m := mirrorFromJSON(raw)
 		return m.Status == status, fmt.Sprintf("%s, error %s, lag %d", m.Status, m.Error, m.Lag)
 	})
 }
