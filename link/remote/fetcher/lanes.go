@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 const (
@@ -38,6 +40,7 @@ type lanes struct {
 	paid   func([]Fetched, int)                    // counts what was read, including the reserved bytes
 	paced  func(bytes int) int                     // limits a size to what the link may read in a second; nil for no limit
 	fresh  bool                                    // the caller keeps the responses, so their memory is not reused
+	turns  *semaphore.Weighted                     // see takeTurn
 	wg     sync.WaitGroup
 	// arrived counts the bytes that all connections have read, including running responses.
 	arrived atomic.Int64
@@ -53,12 +56,14 @@ type lanes struct {
 	rate      float64 // throughput of one connection while it reads, in bytes per second
 	useful    float64 // share of the arriving bytes that is not read twice
 	spare     []*Memory
+	lent      int64     // bytes in the buffers that stretches have
 	used      time.Time // when the last stream ended
 	closed    bool
 }
 
 func newLanes(src Source, broker int32, roundTrip time.Duration, rate float64, memory int64) *lanes {
 	l := &lanes{src: src, broker: broker, memory: memory, roundTrip: roundTrip, rate: rate, useful: 1, tuner: tuner{lanes: startLanes(roundTrip)}}
+	l.turns = semaphore.NewWeighted(memory)
 	l.more = sync.NewCond(&l.mu)
 	l.most.Store(lanesMost)
 	l.meter.again(time.Now().Add(settling(roundTrip)))
@@ -88,6 +93,9 @@ func (l *lanes) part(s *stream) (unread []*stretch) {
 	defer l.mu.Unlock()
 	l.streams = slices.DeleteFunc(l.streams, func(other *stream) bool { return other == s })
 	unread, s.pending = s.pending, nil
+	if len(l.streams) == 0 {
+		l.spare = nil // the loops need the memory now
+	}
 	l.used = time.Now()
 	return unread
 }
@@ -158,7 +166,8 @@ func (l *lanes) add(x *stretch, first bool) {
 // retry lets another connection try, unless the stream has ended.
 func (l *lanes) retry(x *stretch) {
 	x.tries++
-	x.end, x.joint, x.bytes, x.batches, x.answers, x.memory = x.from, 0, 0, 0, nil, nil
+	x.end, x.joint, x.bytes, x.batches = x.from, 0, 0, 0
+	l.dropMemory(x)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Contains(l.streams, x.stream) {
@@ -250,55 +259,4 @@ func (l *lanes) planEvery() time.Duration {
 func roomFor(bytes int) int {
 	const headers, step = 1 << 10, 64 << 10
 	return (bytes + headers + step - 1) / step * step
-}
-
-// takeMemory returns memory for the first response of a stretch. It uses a spare buffer that is too large only if the link has memory for it.
-func (l *lanes) takeMemory(x *stretch) *Memory {
-	if l.fresh {
-		return nil
-	}
-	room := roomFor(x.size + x.margin)
-	if m := l.takeSpare(room); m != nil && l.reserve(x, cap(m.bytes)-room) {
-		return m
-	}
-	return &Memory{bytes: make([]byte, room)}
-}
-
-// takeSpare returns the last used buffer of a suitable size in bytes. If there is none, it drops the oldest one, which the caller replaces.
-func (l *lanes) takeSpare(room int) *Memory {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i, m := range slices.Backward(l.spare) {
-		if cap(m.bytes) >= room && cap(m.bytes) <= 2*room {
-			l.spare = slices.Delete(l.spare, i, i+1)
-			return m
-		}
-	}
-	l.spare = slices.Delete(l.spare, 0, min(len(l.spare), 1))
-	return nil
-}
-
-// reserve takes more bytes from the memory of the link for a stretch. It reports false if there are not enough.
-func (l *lanes) reserve(x *stretch, bytes int) bool {
-	if !l.share(int64(bytes)) {
-		return false
-	}
-	x.held += int64(bytes)
-	return true
-}
-
-// returnMemory takes back the memory of a stretch. Spare buffers have at most half of the broker's share.
-func (l *lanes) returnMemory(x *stretch) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if x.memory != nil {
-		bytes := cap(x.memory.bytes)
-		for _, m := range l.spare {
-			bytes += cap(m.bytes)
-		}
-		if int64(bytes) <= l.ownMemory()/2 {
-			l.spare = append(l.spare, x.memory)
-		}
-	}
-	x.memory, x.answers = nil, nil
 }

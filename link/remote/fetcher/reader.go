@@ -65,7 +65,7 @@ func (r *Reader) Next() (batch.Batches, error) {
 			return nil, err
 		}
 		r.ready = x.answers
-		r.share(-x.held)
+		r.stream.release(x)
 	}
 }
 

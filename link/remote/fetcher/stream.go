@@ -38,6 +38,7 @@ type stretch struct {
 	size        int          // expected size in bytes
 	margin      int          // additional bytes to request, so that the response includes the beginning of the next stretch's first batch
 	tries       int
+	turn        int64 // taken from lanes.turns
 
 	// written by the connection until done is closed
 	end kafka.Offset // end of the batches that were read
@@ -50,6 +51,7 @@ type stretch struct {
 	largest int       // size of the largest batch, in bytes
 	answers []Fetched // consecutive, with complete batches only
 	memory  *Memory   // of the first response
+	lent    int64     // size of that memory in bytes when it was taken
 	err     error
 	done    chan struct{}
 }
@@ -72,6 +74,9 @@ func (x *stretch) shape() shape {
 func (s *stream) next() (*stretch, error) {
 	s.plan(laneStretches)
 	if len(s.queue) == 0 {
+		if s.planned < s.high {
+			return nil, context.Cause(s.ctx) // it can have ended the wait for a turn
+		}
 		return nil, nil
 	}
 	x := s.queue[0]
@@ -118,7 +123,8 @@ func (s *stream) await(x *stretch) error {
 	}
 }
 
-// plan queues stretches up to the high watermark of the source, as many as the stream's share of connections and memory allows.
+// plan queues stretches up to the high watermark of the source, as many as the stream's share of connections and memory allows. It waits for
+// the memory of the first one.
 func (s *stream) plan(perLane int) {
 	offsets, size, margin := s.shape.round(s.lanes.stretchSize(s.shape))
 	for more := s.lanes.portion(s, roomFor(size+margin), perLane); more > 0 && s.planned < s.high; more-- {
@@ -129,13 +135,18 @@ func (s *stream) plan(perLane int) {
 			return
 		}
 		until, held := s.planned+min(offsets, s.high-s.planned), int64(roomFor(size+margin))
+		turn, ok := s.takeTurn(held)
+		if !ok {
+			return
+		}
 		if !s.lanes.share(held) {
 			if len(s.queue) > 0 {
+				s.lanes.turns.Release(turn)
 				return
 			}
-			held = 0 // each stream has at least one
+			held = 0 // the loops can keep all memory of the link
 		}
-		x := &stretch{stream: s, from: s.planned, until: until, size: size, margin: margin, held: held, end: s.planned, done: make(chan struct{})}
+		x := &stretch{stream: s, from: s.planned, until: until, size: size, margin: margin, held: held, turn: turn, end: s.planned, done: make(chan struct{})}
 		s.queue, s.planned = append(s.queue, x), until
 		s.lanes.add(x, false)
 	}
@@ -155,6 +166,8 @@ func (s *stream) planRest(x *stretch) {
 		}
 		rest, from = append(rest, y), y.until
 	}
+	rest[0].turn = x.turn
+	x.turn = 0
 	s.queue = slices.Concat(rest, s.queue)
 	for _, y := range slices.Backward(rest) {
 		s.lanes.add(y, true)
@@ -165,6 +178,7 @@ func (s *stream) planRest(x *stretch) {
 func (s *stream) release(x *stretch) {
 	s.lanes.returnMemory(x)
 	s.lanes.share(-x.held)
+	s.lanes.turns.Release(x.turn)
 }
 
 // leave returns all memory. ctx is done.
@@ -174,7 +188,8 @@ func (s *stream) leave() {
 	}
 	for _, x := range s.queue {
 		<-x.done // its connection has ended, or ends now
-		s.lanes.share(-x.held)
+		s.lanes.dropMemory(x)
+		s.release(x)
 	}
 	s.queue = nil
 }
