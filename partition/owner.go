@@ -137,8 +137,8 @@ func NewOwner(cfg Config, st store.Store, stream Stream) *Owner {
 	if cfg.Workers == 0 {
 		cfg.Workers = store.AtOnce(st, syncWorkers)
 	}
-	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg), markWriter: newMarkWriter(cfg.MarkDelay),
-		partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
+	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg, store.BufferOf(st)),
+		markWriter: newMarkWriter(cfg.MarkDelay), partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
 		sizes: map[kafka.TopicID]int{}}
 	o.pieces = make(chan struct{}, piecesAtOnce)
 	o.decoding = make(chan struct{}, max(4, 2*runtime.GOMAXPROCS(0)))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/store"
 )
 
 // syncWorkers is how many files are synced at once. At most half of them sync mirrored bytes, which can wait. The file system
@@ -27,14 +28,17 @@ type syncer struct {
 	many       int  // number of workers
 	unsafeMode bool // nobody ever waits for a sync, which only limits what a crash can lose
 	delay      time.Duration
-	lazyBytes  int64 // unsynced bytes above which no partition waits
-	maxBytes   int64 // unsynced bytes above which appends wait
+	lazyBytes  int64         // unsynced bytes above which no partition waits
+	maxBytes   int64         // unsynced bytes above which appends wait
+	buffer     *store.Buffer // nil on a disk
 
 	mu sync.Mutex // guards the following fields, and dirty of each partition
 	// work signals that there may be work for a worker.
 	work *sync.Cond
 	// unsynced is the number of bytes that were appended or reserved and are not synced.
 	unsynced int64
+	// reserved is the part of unsynced that is not appended yet.
+	reserved int64
 	// room is closed and replaced when unsynced has decreased while a caller waits for that.
 	room        chan struct{}
 	waiting     int
@@ -65,9 +69,9 @@ const (
 	atOnce
 )
 
-func newSyncer(cfg Config) *syncer {
+func newSyncer(cfg Config, buffer *store.Buffer) *syncer {
 	s := &syncer{many: cmp.Or(cfg.Workers, syncWorkers), delay: cfg.SyncDelay,
-		lazyBytes: cfg.SyncBytes, maxBytes: cfg.UnsyncedMax, room: make(chan struct{})}
+		lazyBytes: cfg.SyncBytes, maxBytes: cfg.UnsyncedMax, buffer: buffer, room: make(chan struct{})}
 	if cfg.Unsafe {
 		s.unsafeMode, s.delay = true, max(s.delay, unsafeDelay)
 		s.lazyBytes, s.maxBytes = max(s.lazyBytes, unsafeBytes), max(s.maxBytes, 2*unsafeBytes)
@@ -91,7 +95,11 @@ func (s *syncer) reserveMirrored(ctx context.Context, n int) error {
 
 func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
 	s.mu.Lock()
-	for s.unsynced > 0 && s.unsynced+int64(n) > limit && !s.closed {
+	for !s.closed {
+		atRisk, uploaded := s.atRisk()
+		if atRisk == 0 || atRisk+int64(n) <= limit {
+			break
+		}
 		room := s.room
 		s.waiting++
 		s.hurry()
@@ -99,6 +107,7 @@ func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
 		var err error
 		select {
 		case <-room:
+		case <-uploaded:
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -110,13 +119,25 @@ func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
 		}
 	}
 	s.unsynced += int64(n)
+	s.reserved += int64(n)
 	s.mu.Unlock()
 	return nil
 }
 
-// release subtracts bytes that were synced or not appended.
+// atRisk returns how many bytes a crash could lose at most. In a bucket, the syncs of busy partitions all wait for the newest upload. If only
+// their end made room, no upload could begin until all others have ended. uploaded is closed after the next one. It needs mu.
+func (s *syncer) atRisk() (bytes int64, uploaded <-chan struct{}) {
+	if s.buffer == nil {
+		return s.unsynced, nil
+	}
+	bytes, uploaded = s.buffer.Watch()
+	return min(s.unsynced, s.reserved+bytes), uploaded
+}
+
+// release subtracts reserved bytes that were not appended.
 func (s *syncer) release(n int64) {
 	s.mu.Lock()
+	s.reserved -= n
 	s.free(n)
 	s.mu.Unlock()
 }
@@ -136,6 +157,7 @@ func (s *syncer) appended(p *Partition, n int, how need) {
 	if s.unsafeMode {
 		how = soon
 	}
+	s.reserved -= int64(n)
 	p.dirty.bytes += int64(n)
 	s.raise(p, how)
 	if s.unsynced >= s.lazyBytes {
@@ -286,7 +308,8 @@ func (s *syncer) run() {
 func (s *syncer) total() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.unsynced
+	bytes, _ := s.atRisk()
+	return bytes
 }
 
 // close stops the workers after they have synced what is queued.

@@ -70,11 +70,14 @@ func (s *Store) due(closed time.Time) time.Duration {
 	}
 	f := s.filling
 	now := layout.Filling{Bytes: int64(len(f.body)), Changes: len(f.Entries), Awaited: f.awaited || s.closing, AfterFull: f.afterFull,
-		Backlog: f.warmth.cold > int64(len(f.body))/2, Since: time.Since(closed)}
+		Backlog: !f.forClient || f.warmth.cold > int64(len(f.body))/2, Since: time.Since(closed)}
 	if now.Changes > 0 {
 		now.Age, now.Quiet = time.Since(f.first), time.Since(f.latest)
 	}
-	if s.pending >= s.cfg.Memory/2 {
+	if s.sure == s.number {
+		now.Alone = time.Since(s.sureSince)
+	}
+	if s.pending.Bytes() >= s.cfg.Memory/2 {
 		now.Bytes = max(now.Bytes, s.cfg.Bytes) // writers may be waiting
 	}
 	return s.currentPace().Due(now)
@@ -224,7 +227,8 @@ func (s *Store) committed(f *flush, ref layout.Ref) {
 	s.live.AddObject(f.Object, ref.Key, ref.Size)
 	delete(s.bodies, f.Object)
 	s.sure, s.done = f.n, f.last
-	s.pending -= f.at
+	s.sureSince = time.Now()
+	s.pending.Remove(f.at)
 	s.unkept = append(s.unkept, replayed{f.Flush, f.n, ref})
 	s.moved.Broadcast()
 	if s.noting.queues != nil {

@@ -87,6 +87,10 @@ func (s *Store) Expedite(id kafka.PartitionID) {
 func (s *Store) expedite(id kafka.PartitionID) (change uint64) {
 	change = s.changed[id]
 	s.awaitFlush(change) // also with a note, the upload keeps its pace
+	if f := s.filling; !f.forClient && f.has(change) {
+		f.forClient = true
+		s.nudge()
+	}
 	if s.noting.queues != nil && s.noting.queues.Await(id, change) {
 		s.noting.work.Broadcast()
 	}

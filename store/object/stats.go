@@ -25,7 +25,7 @@ func (s *Store) Stats() Stats {
 	now.FastBucketFails = s.fast.failing.Load()
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	now.PendingBytes = s.pending
+	now.PendingBytes = s.pending.Bytes()
 	now.Objects = s.live.Objects()
 	return now
 }

@@ -154,17 +154,18 @@ type Store struct {
 	ended   []*flush                   // flushes that take no more changes and wait for their upload, in order
 	bodies  map[layout.ObjectID]*flush // flushes that can only be read from memory
 	changed map[kafka.PartitionID]uint64
-	last    uint64 // number of the last change
-	done    uint64 // the last change that is durable
-	pending int64  // bytes that are not durable
-	number  uint64 // of the last flush that has ended
+	last    uint64       // number of the last change
+	done    uint64       // the last change that is durable
+	pending store.Buffer // bytes that are in no committed flush
+	number  uint64       // of the last flush that has ended
 	noting  noting
 	closing bool
 	failed  error
 	// handed are the directories that were handed over and must not change, with the objects that have their file lists.
-	handed map[kafka.PartitionID]string
-	sure   uint64     // number of the last committed flush
-	unkept []replayed // the committed flushes that kept does not have yet
+	handed    map[kafka.PartitionID]string
+	sure      uint64     // number of the last committed flush
+	sureSince time.Time  // when it was committed
+	unkept    []replayed // the committed flushes that kept does not have yet
 
 	spares     spares
 	allocating bool // a writer is getting memory for spares
@@ -190,6 +191,7 @@ type flush struct {
 	afterFull bool   // as in layout.Filling
 	last      uint64 // number of its last change
 	awaited   bool
+	forClient bool      // a client waits for one of its changes
 	first     time.Time // of its changes
 	latest    time.Time // of its last change
 	at        int64     // the start of the entries
@@ -297,6 +299,9 @@ func (s *Store) load(ctx context.Context) error {
 // AtOnce implements store.Batcher.
 func (s *Store) AtOnce() int { return workAtOnce }
 
+// Buffer implements store.Buffered.
+func (s *Store) Buffer() *store.Buffer { return &s.pending }
+
 // fill starts the next flush. The caller must hold mu, except for the first one.
 func (s *Store) fill() {
 	s.filling = &flush{sent: make(chan struct{})}
@@ -309,7 +314,7 @@ func (s *Store) fill() {
 func (s *Store) Do(e *layout.Entry, data []byte, check func(*layout.Tree) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.failed == nil && s.pending > 0 && s.pending+int64(len(data)) > s.cfg.Memory {
+	for s.failed == nil && s.pending.Bytes() > 0 && s.pending.Bytes()+int64(len(data)) > s.cfg.Memory {
 		s.nudge()
 		s.moved.Wait()
 	}
@@ -351,7 +356,7 @@ func (s *Store) record(e *layout.Entry, data []byte) error {
 	if s.noting.queues != nil {
 		s.noting.queues.Add(layout.Change{Number: s.last, Flush: s.number + 1, Entry: *e, Data: f.body[len(f.body)-len(data):]})
 	}
-	s.pending += int64(len(data))
+	s.pending.Add(int64(len(data)))
 	s.changed[e.Dir], f.last = s.last, s.last
 	if int64(len(f.body)) >= s.cfg.Bytes/2 || len(f.Entries) == 1 {
 		s.nudge()
@@ -424,10 +429,15 @@ func (s *Store) commitAll(ctx context.Context) error {
 
 // awaitFlush makes the flush with a change due. The caller must hold mu.
 func (s *Store) awaitFlush(change uint64) {
-	if f := s.filling; len(f.Entries) > 0 && !f.awaited && change > f.last-uint64(len(f.Entries)) {
+	if f := s.filling; !f.awaited && f.has(change) {
 		f.awaited = true
 		s.nudge()
 	}
+}
+
+// has reports whether a change is in the current flush.
+func (f *flush) has(change uint64) bool {
+	return len(f.Entries) > 0 && change > f.last-uint64(len(f.Entries))
 }
 
 // step waits for progress. The caller must hold mu, which is released meanwhile.

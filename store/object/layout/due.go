@@ -13,26 +13,26 @@ type Pace struct {
 // requests in flight, and would send nothing more during the interval.
 const stallTime = 10 * time.Millisecond
 
-// backlogStallTime is stallTime for a backlog, which pauses between two fetches. A small flush would be cached, and uploaded again by a merge.
-const backlogStallTime = 50 * time.Millisecond
-
 // Filling is the flush that takes changes.
 type Filling struct {
 	Bytes     int64
 	Changes   int
 	Awaited   bool          // somebody waits until it is durable
 	AfterFull bool          // the flush before it was full, so this one can be the rest of a burst whose writers all wait
-	Backlog   bool          // most of its bytes are from mirror partitions that are far behind
+	Backlog   bool          // no client waits for it, or most of its bytes are from mirror partitions that are far behind
 	Age       time.Duration // since its first change
 	Quiet     time.Duration // since its last change
 	Since     time.Duration // since the flush before it was closed
+	Alone     time.Duration // since the flush before it was committed, 0 until then
 }
 
 // Due is how long to wait before the flush is closed: 0 for now, negative if nothing needs it.
 func (p Pace) Due(f Filling) time.Duration {
-	stall := stallTime
 	if f.Backlog {
-		stall = backlogStallTime
+		// A backlog continues after its next fetch, or when a commit makes room. Closing the flush in such a pause would take the memory
+		// for another one, and a merge would upload a small one again.
+		f.Quiet = min(f.Quiet, f.Alone)
+		f.AfterFull = false
 	}
 	switch {
 	case f.Changes == 0:
@@ -40,7 +40,7 @@ func (p Pace) Due(f Filling) time.Duration {
 	case f.Bytes >= p.Bytes:
 		return 0
 	case f.Awaited && (f.Bytes >= p.Bytes/2 || f.AfterFull):
-		return max(0, min(p.Interval-f.Since, stall-f.Quiet))
+		return max(0, min(p.Interval-f.Since, stallTime-f.Quiet))
 	case f.Awaited:
 		return max(0, p.Interval-f.Since)
 	}
