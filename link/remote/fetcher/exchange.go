@@ -268,6 +268,7 @@ func (l *loop) handleAll(x *exchange) {
 			l.handle(e.q, f)
 		}
 	}
+	before := len(l.parts)
 	if bytes > 0 {
 		l.widen(x, bytes)
 	}
@@ -275,6 +276,9 @@ func (l *loop) handleAll(x *exchange) {
 		x.answers[i].Batches, x.answers[i].walked = nil, nil
 	}
 	l.returnMemory(x, bytes)
+	if len(l.parts) < before {
+		l.memory = nil // the lanes have their own buffers for these partitions
+	}
 }
 
 // current reports whether a response still matches its partition: the loop has the partition, it does not wait, and

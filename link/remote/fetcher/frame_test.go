@@ -130,6 +130,7 @@ func TestFramesOfAllLoopsFitIntoTheMemory(t *testing.T) {
 		}
 	}
 	for _, l := range loops {
+		l.releaseMemory()
 		if !l.retire() {
 			t.Fatal("a loop without partitions does not retire")
 		}

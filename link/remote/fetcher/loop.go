@@ -72,6 +72,7 @@ func (l *loop) run() {
 			changes := l.pool.changes.Load() // first, so that no change is missed
 			l.receive()
 			if len(l.parts) == 0 {
+				l.releaseMemory()
 				l.linger()
 				if l.retire() {
 					return
@@ -193,7 +194,7 @@ func (l *loop) linger() {
 	}
 }
 
-// retire removes a loop without partitions from the pool, and returns its memory.
+// retire removes a loop without partitions from the pool.
 func (l *loop) retire() bool {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
@@ -201,8 +202,6 @@ func (l *loop) retire() bool {
 		return false
 	}
 	delete(l.pool.loops, l.at)
-	l.pool.spare += l.frame.held
-	l.frame.held = 0
 	return true
 }
 

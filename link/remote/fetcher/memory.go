@@ -38,3 +38,10 @@ func (l *loop) returnMemory(x *exchange, bytes int) {
 	}
 	x.memory = nil
 }
+
+// releaseMemory gives all memory of a loop without partitions back to the link.
+func (l *loop) releaseMemory() {
+	l.memory = nil
+	l.pool.share(-l.frame.held)
+	l.frame.held = 0
+}
