@@ -18,8 +18,9 @@ type Filling struct {
 	Bytes     int64
 	Changes   int
 	Awaited   bool          // somebody waits until it is durable
+	ForClient bool          // a request of a client does
 	AfterFull bool          // the flush before it was full, so this one can be the rest of a burst whose writers all wait
-	Backlog   bool          // no client waits for it, or most of its bytes are from mirror partitions that are far behind
+	Backlog   bool          // most of its bytes are from mirror partitions that are far behind
 	Age       time.Duration // since its first change
 	Quiet     time.Duration // since its last change
 	Since     time.Duration // since the flush before it was closed
@@ -28,8 +29,8 @@ type Filling struct {
 
 // Due is how long to wait before the flush is closed: 0 for now, negative if nothing needs it.
 func (p Pace) Due(f Filling) time.Duration {
-	if f.Backlog {
-		// A backlog continues after its next fetch, or when a commit makes room. Closing the flush in such a pause would take the memory
+	if f.Backlog || !f.ForClient {
+		// A copy continues after its next fetch, or when a commit makes room. Closing the flush in such a pause would take the memory
 		// for another one, and a merge would upload a small one again.
 		f.Quiet = min(f.Quiet, f.Alone)
 		f.AfterFull = false
@@ -39,6 +40,8 @@ func (p Pace) Due(f Filling) time.Duration {
 		return -1
 	case f.Bytes >= p.Bytes:
 		return 0
+	case f.Backlog && !f.ForClient && f.Alone == 0:
+		return stallTime // it could not be committed yet, and a stalled bucket would cost one body for each interval
 	case f.Awaited && (f.Bytes >= p.Bytes/2 || f.AfterFull):
 		return max(0, min(p.Interval-f.Since, stallTime-f.Quiet))
 	case f.Awaited:
