@@ -149,7 +149,7 @@ func (p *Pool) lanesTo(at slot, roundTrip time.Duration, rate float64) *lanes {
 	}
 	l := p.lanes[at]
 	if l == nil {
-		l = newLanes(p.src, at.broker, roundTrip, rate, p.cfg.Load().MemoryMax)
+		l = newLanes(p.src, at.broker, roundTrip, rate, func() int64 { return p.cfg.Load().MemoryMax })
 		l.share = p.share
 		l.paced = func(bytes int) int { return p.paced(at, bytes) }
 		l.pace = func(ctx context.Context, expected int) (int, error) {

@@ -38,7 +38,7 @@ func TestFetchOnAClosedConnectionReturnsAnError(t *testing.T) {
 
 // alone returns lanes without limits.
 func alone(src Source, roundTrip time.Duration) *lanes {
-	l := newLanes(src, 1, roundTrip, 1<<20, 64<<20)
+	l := newLanes(src, 1, roundTrip, 1<<20, func() int64 { return 64 << 20 })
 	l.share = func(int64) bool { return true }
 	l.pace = func(context.Context, int) (int, error) { return 0, nil }
 	l.paid = func([]Fetched, int) {}

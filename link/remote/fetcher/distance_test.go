@@ -139,6 +139,28 @@ func TestDistance_BacklogsAreFetchedInParallel(t *testing.T) {
 	}
 }
 
+// TestDistance_ManySmallBacklogsAreFetchedInParallel has partitions that each fit into one response.
+func TestDistance_ManySmallBacklogsAreFetchedInParallel(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const partitions, bytes, batchBytes, trip, window = 48, 1 << 20, 16 << 10, 20 * time.Millisecond, 64 << 10
+		b := newBench(t, 1, nil)
+		list, targets := b.fill(partitions, bytes, batchBytes)
+		pool, _ := b.far(trip, window, 10*time.Second)
+		begun := time.Now()
+		pool.Assign(list)
+		for i, target := range targets {
+			b.reach(target, bytes/batchBytes)
+			b.same(target, list[i].Source)
+		}
+		took := time.Since(begun)
+		alone := overOne(t, trip, window, partitions*bytes)
+		t.Logf("%v, one connection takes %v", took, alone)
+		if took > alone/3 {
+			t.Error("want at most a third of that time")
+		}
+	})
+}
+
 // TestDistance_FirstRecordsArriveSoon uses a connection that needs half a minute for a normal response, as with packet loss.
 func TestDistance_FirstRecordsArriveSoon(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {

@@ -276,7 +276,8 @@ func (l *loop) handleAll(x *exchange) {
 		x.answers[i].Batches, x.answers[i].walked = nil, nil
 	}
 	l.returnMemory(x, bytes)
-	if len(l.parts) < before {
+	l.frame.sampling = len(l.parts) < before
+	if l.frame.sampling {
 		l.memory = nil // the lanes have their own buffers for these partitions
 	}
 }

@@ -18,6 +18,8 @@ const (
 	frameStep  = 4
 	// frameShares is how many partitions share a frame on a new connection.
 	frameShares = 4
+	// frameSample is what each partition gets while backlogs move to lanes, in bytes.
+	frameSample = 64 << 10
 	// calm is the number of small responses in a row after which a frame shrinks again.
 	calm = 20
 )
@@ -30,6 +32,9 @@ type frame struct {
 	slow int   // what the connection transfers in frameTime, if that is less; 0 for no limit
 	idle int   // small responses in a row
 	ramp int   // limit on a new connection; 0 for none
+	// sampling says that the last response has moved partitions to lanes. Only a partition that gets a batch can follow them, so a few must
+	// not fill the next response.
+	sampling bool
 }
 
 // begin is called for a new connection.
@@ -105,6 +110,9 @@ func (fr *frame) lost() {
 // partitionMax returns how many bytes of the frame one partition can use. A large frame is for partitions that are behind, and
 // leaves a quarter to the others. The first frame shows which partitions are behind.
 func (fr *frame) partitionMax(cfg *Config, partitions int) int {
+	if fr.sampling {
+		return min(cfg.PartitionMax, frameSample)
+	}
 	if fr.ramp > 0 && fr.ramp <= fr.size {
 		return min(cfg.PartitionMax, fr.size/min(max(partitions, 1), frameShares))
 	}

@@ -33,14 +33,14 @@ const (
 type lanes struct {
 	src    Source
 	broker int32
-	memory int64                                   // maximum for the stretches of all brokers, in bytes
+	memory func() int64                            // maximum for the stretches of all brokers, in bytes
 	share  func(bytes int64) bool                  // takes memory from the link; a negative number returns it
 	most   atomic.Int64                            // maximum for this broker: an equal share of the link's connections
 	pace   func(context.Context, int) (int, error) // waits until more can be read, and reserves the expected bytes
 	paid   func([]Fetched, int)                    // counts what was read, including the reserved bytes
 	paced  func(bytes int) int                     // limits a size to what the link may read in a second; nil for no limit
 	fresh  bool                                    // the caller keeps the responses, so their memory is not reused
-	turns  *semaphore.Weighted                     // see takeTurn
+	turns  *semaphore.Weighted                     // see allTurns
 	wg     sync.WaitGroup
 	// arrived counts the bytes that all connections have read, including running responses.
 	arrived atomic.Int64
@@ -61,9 +61,9 @@ type lanes struct {
 	closed    bool
 }
 
-func newLanes(src Source, broker int32, roundTrip time.Duration, rate float64, memory int64) *lanes {
+func newLanes(src Source, broker int32, roundTrip time.Duration, rate float64, memory func() int64) *lanes {
 	l := &lanes{src: src, broker: broker, memory: memory, roundTrip: roundTrip, rate: rate, useful: 1, tuner: tuner{lanes: startLanes(roundTrip)}}
-	l.turns = semaphore.NewWeighted(memory)
+	l.turns = semaphore.NewWeighted(allTurns)
 	l.more = sync.NewCond(&l.mu)
 	l.most.Store(lanesMost)
 	l.meter.again(time.Now().Add(settling(roundTrip)))
@@ -114,7 +114,7 @@ func (l *lanes) close(idle time.Duration) bool {
 
 // wanted returns how many connections there should be. With little memory, many connections would not be busy. It needs mu.
 func (l *lanes) wanted() int {
-	return max(min(l.tuner.lanes, int(l.most.Load()), int(l.memory/laneMemory)), 1)
+	return max(min(l.tuner.lanes, int(l.most.Load()), int(l.memory()/laneMemory)), 1)
 }
 
 // grow opens connections until there are enough.
@@ -225,7 +225,7 @@ func (l *lanes) note(x *stretch, trip time.Duration, rate float64) {
 }
 
 // ownMemory returns this broker's share of the memory, in bytes.
-func (l *lanes) ownMemory() int64 { return l.memory / lanesMost * l.most.Load() }
+func (l *lanes) ownMemory() int64 { return l.memory() / lanesMost * l.most.Load() }
 
 // stretchSize returns the size of the next stretch of a stream, in bytes.
 func (l *lanes) stretchSize(s shape) int {

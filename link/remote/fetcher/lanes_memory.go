@@ -1,16 +1,41 @@
 package fetcher
 
-import "slices"
+import (
+	"context"
+	"slices"
+	"time"
+)
 
-// takeTurn keeps the stretches of a broker within its share of the memory, however many partitions are behind and however slow their appends
-// are. A stream without a stretch waits in line, and meanwhile no other one plans further ahead.
-func (s *stream) takeTurn(bytes int64) (turn int64, ok bool) {
-	l := s.lanes
-	turn = min(bytes*lanesMost/l.most.Load(), l.memory) // a semaphore cannot shrink with the share, so bytes weigh more
-	if len(s.queue) > 0 {
-		return turn, l.turns.TryAcquire(turn)
+// allTurns stands for the memory that the stretches of a broker can plan. Turns are fractions of it, because it changes with the number of
+// brokers and links. They keep the limit however many partitions are behind, and however slow their appends are.
+const allTurns = 1 << 20
+
+// turnFor leaves an eighth of the memory free, like portion.
+func (l *lanes) turnFor(bytes int64) int64 {
+	return min(1+bytes*allTurns/max(l.ownMemory()/8*7, 1), allTurns)
+}
+
+// awaitTurn waits in line while the partition has the same leader. Meanwhile, no other stream plans further ahead.
+func (s *stream) awaitTurn(turn int64) error {
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	defer cancel(nil)
+	acquired := make(chan error, 1)
+	go func() { acquired <- s.lanes.turns.Acquire(ctx, turn) }()
+	look := time.NewTicker(time.Second)
+	defer look.Stop()
+	for {
+		select {
+		case err := <-acquired:
+			if err != nil {
+				return context.Cause(ctx)
+			}
+			return nil
+		case <-look.C:
+			if err := s.checkLeader(); err != nil {
+				cancel(err)
+			}
+		}
 	}
-	return turn, l.turns.Acquire(s.ctx, turn) == nil
 }
 
 // takeMemory returns memory for the first response of a stretch. It uses a spare buffer that is too large only if the link has memory for it.

@@ -44,4 +44,5 @@ func (l *loop) releaseMemory() {
 	l.memory = nil
 	l.pool.share(-l.frame.held)
 	l.frame.held = 0
+	l.frame.sampling = false
 }

@@ -38,7 +38,8 @@ type stretch struct {
 	size        int          // expected size in bytes
 	margin      int          // additional bytes to request, so that the response includes the beginning of the next stretch's first batch
 	tries       int
-	turn        int64 // taken from lanes.turns
+	turn        int64    // taken from lanes.turns
+	heir        *stretch // its rest, if the link has no memory for that until this stretch is released
 
 	// written by the connection until done is closed
 	end kafka.Offset // end of the batches that were read
@@ -72,12 +73,8 @@ func (x *stretch) shape() shape {
 
 // next waits for the next stretch, nil for none. The caller can use its batches until release.
 func (s *stream) next() (*stretch, error) {
-	s.plan(laneStretches)
-	if len(s.queue) == 0 {
-		if s.planned < s.high {
-			return nil, context.Cause(s.ctx) // it can have ended the wait for a turn
-		}
-		return nil, nil
+	if err := s.plan(laneStretches); err != nil || len(s.queue) == 0 {
+		return nil, err
 	}
 	x := s.queue[0]
 	if err := s.await(x); err != nil {
@@ -97,21 +94,28 @@ func (s *stream) next() (*stretch, error) {
 	return x, nil
 }
 
+func (s *stream) checkLeader() error {
+	if s.moved == nil {
+		return nil
+	}
+	return s.moved()
+}
+
 // await waits for a stretch while the partition has the same leader.
 func (s *stream) await(x *stretch) error {
 	look := time.NewTicker(s.lanes.planEvery())
 	defer look.Stop()
 	for {
-		if s.moved != nil {
-			if err := s.moved(); err != nil {
-				return err
-			}
+		if err := s.checkLeader(); err != nil {
+			return err
 		}
 		select {
 		case <-x.done:
 			return nil
 		default:
-			s.plan(laneStretchesLate)
+		}
+		if err := s.plan(laneStretchesLate); err != nil {
+			return err
 		}
 		select {
 		case <-x.done:
@@ -125,24 +129,29 @@ func (s *stream) await(x *stretch) error {
 
 // plan queues stretches up to the high watermark of the source, as many as the stream's share of connections and memory allows. It waits for
 // the memory of the first one.
-func (s *stream) plan(perLane int) {
+func (s *stream) plan(perLane int) error {
 	offsets, size, margin := s.shape.round(s.lanes.stretchSize(s.shape))
 	for more := s.lanes.portion(s, roomFor(size+margin), perLane); more > 0 && s.planned < s.high; more-- {
 		if s.shape.density == 0 && len(s.queue) > 0 {
-			return // the first stretch shows the size of the records
+			break // the first stretch shows the size of the records
 		}
 		if s.shape.density > 0 && float64(s.high-s.planned)*s.shape.density < float64(s.least) {
-			return
+			break
 		}
 		until, held := s.planned+min(offsets, s.high-s.planned), int64(roomFor(size+margin))
-		turn, ok := s.takeTurn(held)
-		if !ok {
-			return
+		turn := s.lanes.turnFor(held)
+		if !s.lanes.turns.TryAcquire(turn) {
+			if len(s.queue) > 0 {
+				break
+			}
+			if err := s.awaitTurn(turn); err != nil {
+				return err
+			}
 		}
 		if !s.lanes.share(held) {
 			if len(s.queue) > 0 {
 				s.lanes.turns.Release(turn)
-				return
+				break
 			}
 			held = 0 // the loops can keep all memory of the link
 		}
@@ -150,6 +159,7 @@ func (s *stream) plan(perLane int) {
 		s.queue, s.planned = append(s.queue, x), until
 		s.lanes.add(x, false)
 	}
+	return nil
 }
 
 // planRest queues the offsets that a stretch has not reached, before all others. If the records have become much larger, several connections share them.
@@ -169,6 +179,10 @@ func (s *stream) planRest(x *stretch) {
 	rest[0].turn = x.turn
 	x.turn = 0
 	s.queue = slices.Concat(rest, s.queue)
+	if rest[0].held == 0 {
+		x.heir = rest[0]
+		rest = rest[1:]
+	}
 	for _, y := range slices.Backward(rest) {
 		s.lanes.add(y, true)
 	}
@@ -179,6 +193,9 @@ func (s *stream) release(x *stretch) {
 	s.lanes.returnMemory(x)
 	s.lanes.share(-x.held)
 	s.lanes.turns.Release(x.turn)
+	if x.heir != nil {
+		s.lanes.add(x.heir, true)
+	}
 }
 
 // leave returns all memory. ctx is done.
