@@ -70,7 +70,7 @@ func (s *Store) due(closed time.Time) time.Duration {
 	}
 	f := s.filling
 	now := layout.Filling{Bytes: int64(len(f.body)), Changes: len(f.Entries), Awaited: f.awaited || s.closing, AfterFull: f.afterFull,
-		ForClient: f.forClient, Backlog: f.warmth.cold > int64(len(f.body))/2, Since: time.Since(closed)}
+		ForClient: f.forClient || s.closing || s.hurried.Load() > 0, Backlog: f.warmth.cold > int64(len(f.body))/2, Since: time.Since(closed)}
 	if now.Changes > 0 {
 		now.Age, now.Quiet = time.Since(f.first), time.Since(f.latest)
 	}

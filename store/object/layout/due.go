@@ -18,7 +18,7 @@ type Filling struct {
 	Bytes     int64
 	Changes   int
 	Awaited   bool          // somebody waits until it is durable
-	ForClient bool          // a request of a client does
+	ForClient bool          // clients do: for a request, or for partitions that move
 	AfterFull bool          // the flush before it was full, so this one can be the rest of a burst whose writers all wait
 	Backlog   bool          // most of its bytes are from mirror partitions that are far behind
 	Age       time.Duration // since its first change
