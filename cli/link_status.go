@@ -98,6 +98,9 @@ func writeStatus(out io.Writer, status api.LinkStatus) {
 
 func backlogLine(b api.Backlog) string {
 	line := fmt.Sprintf("  Copying: about %s to go, at %s/s", sizeText(b.Bytes), sizeText(b.BytesPerSecond))
+	if b.LeftMs == nil && b.BytesPerSecond == 0 {
+		return line + ". The time left is unknown until records arrive."
+	}
 	if b.LeftMs == nil {
 		return line + ". That is not faster than the source grows."
 	}

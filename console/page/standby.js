@@ -65,7 +65,8 @@ function drawProgress(p) {
 
 /** @param {import("./types.js").Backlog} b */
 function drawBacklog(b) {
-  const end = b.left_ms === null ? ". That is not faster than the source grows." : ", for about " + long(b.left_ms) + ".";
+  const noEnd = b.bytes_per_second === 0 ? ". The time left is unknown until records arrive." : ". That is not faster than the source grows.";
+  const end = b.left_ms === null ? noEnd : ", for about " + long(b.left_ms) + ".";
   return make("p", "", "Copying: about " + bytes(b.bytes) + " to go, at " + rate(b.bytes_per_second) + end);
 }
 
