@@ -10,9 +10,9 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
-// While segment.ms is 1, each batch can begin a segment, and so can each markersInSegment markers. segmentsMax limits that for one try in a
-// partition, because a Kafka with too many segments runs out of files and memory maps.
-const segmentsMax, markersInSegment = 256, 128
+// While segment.ms is 1, each batch can begin a segment, and so can each marker: it has the time of the broker, and beginning a segment
+// can take longer than that. segmentsMax limits them for one try in a partition, because a Kafka with too many segments runs out of files and memory maps.
+const segmentsMax = 256
 
 // planFill chooses up to where a partition gets fillers: where the timestamps of its last batches are first reached.
 func (s *surveyor) planFill() (part plan.FillPart, err error) {
@@ -72,7 +72,7 @@ func nextRoll(ctx context.Context, l log, from kafka.Offset, ms int64) (end kafk
 	err := rest.Batches(func(b batch.Batch) (bool, error) {
 		segments++
 		err := rest.Records(b, func(record batch.Record) {
-			segments += int((record.Offset - next + markersInSegment - 1) / markersInSegment)
+			segments += int(min(record.Offset-next, segmentsMax))
 			next, rolls = record.Offset+1, rolls || record.Timestamp >= ms
 		})
 		end = b.NextOffset()

@@ -216,11 +216,36 @@ func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
 	}
 }
 
+// On a slow Kafka, each marker that is written while segment.ms is 1 gets a segment of its own.
+func TestFewMarkersAreWrittenWhileEachBeginsASegment(t *testing.T) {
+	playCompacted(t, 1, func(w *world, n int) {
+		part := w.part(w.id, n)
+		var at kafka.Offset
+		for i, count := range []int{600, 20, 20, 1} {
+			var records []batch.Record
+			for range count {
+				at += 100
+				records = append(records, batch.Record{Offset: at, Key: fmt.Append(nil, at), Value: []byte("v"),
+					Timestamp: time.Now().Add(time.Duration(i-5) * time.Minute).UnixMilli()})
+			}
+			b, err := batch.Build(batch.Spec{BaseOffset: records[0].Offset, ProducerID: kafka.NoProducerID}, records)
+			w.must(err)
+			now := part.Offsets()
+			w.must(part.AppendMirrored(w.process.ctx, partition.Mirrored{Generation: now.Generation, FetchedAt: now.LogEnd, Batches: batch.Batches(b)}))
+		}
+		w.must(part.WaitSynced(w.process.ctx, at+1))
+	}, func(w *world) {
+		w.does(push.Command{Verb: push.Create}, plan.Copying)
+		part := stored.FillPart(w.push(), 0)
+		w.same("64100 64101", part.To, part.Rolled)
+	})
+}
+
 // A tool such as Strimzi removes the configs that it does not know. Without segment.ms, the last fillers stay in the newest segment.
 func TestFillersAreCleanedAfterAToolHasResetSegmentMs(t *testing.T) {
 	for resets := 1; resets <= 2; resets++ {
 		for _, restarts := range []bool{false, true} {
-			playSparse(t, resets, func(w *world) {
+			playSparse(t, 1, func(w *world) { // each try needs a last batch with few holes, which this seed has
 				left, armed := resets, true
 				w.beforeRequest = func() {
 					w.watchFillers()
