@@ -162,8 +162,9 @@ func (l *Loop) remember(m switching.Memory) {
 // Command carries out a command. It returns once that is stored: Look does the work.
 func (l *Loop) Command(ctx context.Context, cmd Command) (api.SwitchPlan, error) {
 	s, p, err := l.command(ctx, cmd)
-	// A dry run does not take the turn, so steps can pass while it plans.
-	for tries := len(switching.Table()); cmd.ValidateOnly && errors.Is(err, errOvertaken) && tries > 0; tries-- {
+	// A dry run does not take the turn, so steps can pass while it plans. Other commands interrupt a look, whose change can still be stored
+	// afterwards. An overtaken command has stored nothing, so it decides again.
+	for tries := len(switching.Table()); errors.Is(err, errOvertaken) && tries > 0; tries-- {
 		s, p, err = l.command(ctx, cmd)
 	}
 	if err == nil && p.Change != nil && p.Change.Event == switching.SourceReplaced { // only now can the link compare its topics with that cluster
