@@ -3,10 +3,12 @@ package links
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/protect"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -16,6 +18,25 @@ func TestTheModePlannedAloneLosesNothing(t *testing.T) {
 	w.topic("orders").is["offline"] = true
 	p, err := w.leader.Command(t.Context(), protect.Command{Failover: &api.FailoverRequest{Mode: api.Planned}})
 	if err != nil || len(p.Obstacles) == 0 || w.step().Open() {
+		t.Fatalf("got %+v, %v", p, err)
+	}
+}
+
+// A command interrupts the running look, but etcd can still store the change of that look.
+func TestACommandSurvivesALateChangeOfTheRecord(t *testing.T) {
+	w := newWorld("orders")
+	if _, err := w.leader.Command(t.Context(), protect.Command{Failover: &api.FailoverRequest{}}); err != nil {
+		t.Fatal(err)
+	}
+	w.pass(time.Minute)
+	w.meanwhile = func(*broker) {
+		w.meanwhile = nil
+		late := *w.img.Switchovers[linkID]
+		late.StepMs++
+		w.put(meta.PutSwitchover(late))
+	}
+	p, err := w.leader.Command(t.Context(), protect.Command{Failback: &api.FailbackRequest{}})
+	if err != nil || w.meanwhile != nil || w.img.Switchovers[linkID].Return == nil {
 		t.Fatalf("got %+v, %v", p, err)
 	}
 }
