@@ -38,7 +38,7 @@ func stallAppends(t *testing.T, expected float64) {
 				}
 			})
 		}
-		time.Sleep(time.Second)
+		synctest.Wait()
 		if read := source.sent.Load(); read > memory || read < memory/4 {
 			t.Errorf("%d bytes wait for their append, with a limit of %d", read, memory)
 		}
