@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ type ReleaseOptions struct {
 	Source map[string]string // the configs of the connection
 	// Confirm gets what would be changed, and says whether to do it. It is not called if there is nothing to release.
 	Confirm func(Release) (bool, error)
+	// Amend gets the final plan. A hawser that still ran may have added to the confirmed one.
+	Amend func(Release)
 }
 
 // Release is what 'hawser link release' does to the source.
@@ -30,6 +33,11 @@ type Release struct {
 	WithFillers []string `json:"topics_with_fillers"`
 	Contested   []string `json:"topics_with_unmirrored_values"`
 	Users       []string `json:"changed_users"`
+	// Undo is the topic that the plan comes from. Unless an ACL has Vouched for it, the release only deletes the Locks, and prints Commands.
+	Undo              string   `json:"undo_topic"`
+	Vouched           bool     `json:"vouched"`
+	Commands          []string `json:"commands,omitempty"`
+	MayEndWithFillers []string `json:"topics_that_may_end_with_fillers,omitempty"`
 }
 
 func (a *app) linkRelease() *cobra.Command {
@@ -64,12 +72,21 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 		return errors.New("this program cannot release a source")
 	}
 	plans := []Release{}
-	err := r.hooks.Release(ctx, ReleaseOptions{Link: r.link, Source: set, Confirm: func(p Release) (bool, error) {
-		plans = append(plans, p)
-		to := r.out
-		if r.format != "human" {
-			to = r.err
+	to := r.out
+	if r.format != "human" {
+		to = r.err
+	}
+	amend := func(p Release) {
+		shown := slices.Sorted(slices.Values(plans[len(plans)-1].lines()))
+		plans[len(plans)-1] = p
+		for _, line := range p.lines() {
+			if _, known := slices.BinarySearch(shown, line); !known {
+				fmt.Fprintln(to, line)
+			}
 		}
+	}
+	err := r.hooks.Release(ctx, ReleaseOptions{Link: r.link, Source: set, Amend: amend, Confirm: func(p Release) (bool, error) {
+		plans = append(plans, p)
 		fmt.Fprintln(to, dryRunMark(r.dryRun)+strings.Join(p.lines(), "\n"))
 		switch {
 		case r.dryRun || r.yes:
@@ -89,6 +106,8 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 		return r.say("The source was released before, and has nothing more to undo. If a later failover has fenced it, delete hawser's ACLs by hand.")
 	case r.dryRun:
 		return r.say("Nothing was changed.")
+	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
+		return r.say("The source is released. Review the commands above, then start the applications with its own address.")
 	}
 	return r.say("The source is live. Start the applications with its own address.")
 }
@@ -99,9 +118,22 @@ func (p Release) lines() []string {
 		lines[0] = fmt.Sprintf("The source has all records up to %s. Its groups continue from then, and can repeat later records.",
 			time.UnixMilli(*p.CompleteMs).UTC().Format(time.RFC3339))
 	}
-	lines = append(lines, fmt.Sprintf("  Unlock   %s, and restore their configs. ACLs to delete: %d", clean(someOf(p.Topics)), len(p.Locks)))
 	for _, change := range p.Changes {
 		lines = append(lines, "  "+clean(change))
+	}
+	for _, lock := range p.Locks {
+		lines = append(lines, "  Delete   "+clean(lock))
+	}
+	lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and an ACL that mark the release")
+	if !p.Vouched {
+		lines = append(lines, "Warning: No ACL vouches for that topic, so an earlier version of hawser or any application may have written it. "+
+			"The release deletes only ACLs that have the shape of hawser's lock.")
+	}
+	if len(p.Commands) > 0 {
+		lines = append(lines, "The topic also asks for these changes. Save them, and run only those that you recognize:")
+	}
+	for _, command := range p.Commands {
+		lines = append(lines, "  "+command)
 	}
 	warn := func(names []string, text string) {
 		if len(names) > 0 {
@@ -109,6 +141,7 @@ func (p Release) lines() []string {
 		}
 	}
 	warn(p.WithFillers, "These incomplete copies have records without key and value, and stay locked. Save what you need, then delete them and hawser's ACLs")
+	warn(p.MayEndWithFillers, "These topics may end with records without key and value. If so, remove them with kafka-delete-records.sh")
 	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")
 	warn(p.Users, "These users were changed on hawser. Change them on the source too")
 	return lines

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 
@@ -37,14 +36,29 @@ func release(ctx context.Context, o cli.ReleaseOptions) error {
 		return err
 	}
 	for _, u := range list {
-		if agreed, err := o.Confirm(describeUndo(u)); err != nil {
+		if err := releaseOne(ctx, cluster, u, o); err != nil {
 			return err
-		} else if !agreed {
-			continue
 		}
-		if err := u.Release(ctx, cluster); err != nil {
-			return fmt.Errorf("%w. Correct that, and repeat the command", err)
-		}
+	}
+	return nil
+}
+
+func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli.ReleaseOptions) error {
+	address := o.Source["bootstrap.servers"]
+	planned, err := u.Plan(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	if agreed, err := o.Confirm(describeRelease(planned, address)); !agreed {
+		return err
+	}
+	final, err := u.Begin(ctx, cluster)
+	if err == nil {
+		o.Amend(describeRelease(final, address))
+		err = final.Finish(ctx, cluster)
+	}
+	if err != nil {
+		return fmt.Errorf("%w. Correct that, and repeat the command", err)
 	}
 	return nil
 }
@@ -65,6 +79,8 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 		}
 	}
 	switch {
+	case slices.ContainsFunc(own, undo.Undo.Credible):
+		return slices.DeleteFunc(own, func(u undo.Undo) bool { return !u.Credible() }), nil
 	case len(own) > 0:
 		return own, nil
 	case unread != nil:
@@ -76,33 +92,4 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 	}
 	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failback has stored how to unlock it. If hawser runs, use "+
 		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, delete hawser's ACLs by hand: see docs/failback.md", plan.UndoPrefix)
-}
-
-// describeUndo lists each change that goes beyond unlocking. Whoever may write to the topic could have added it.
-func describeUndo(u undo.Undo) cli.Release {
-	p := cli.Release{Users: u.Users, Topics: u.Where(func(t undo.Topic) bool { return !t.Fillers }),
-		WithFillers: u.Where(func(t undo.Topic) bool { return t.Fillers }), Contested: u.Where(func(t undo.Topic) bool { return t.Contested })}
-	if u.AtMs > 0 {
-		p.CompleteMs = &u.AtMs
-	}
-	for _, a := range u.Locks() {
-		p.Locks = append(p.Locks, a.String())
-	}
-	for _, change := range u.ACLs {
-		verb := "Grant    "
-		if change.Remove {
-			verb = "Revoke   "
-		}
-		p.Changes = append(p.Changes, verb+change.ACL.String())
-	}
-	for _, entity := range u.Quotas.Entities() {
-		p.Changes = append(p.Changes, "Set      the quota of "+entity.String())
-	}
-	for _, name := range slices.Sorted(maps.Keys(u.Topics)) {
-		carried := u.Topics[name].Carried
-		for _, key := range slices.Sorted(maps.Keys(carried)) {
-			p.Changes = append(p.Changes, fmt.Sprintf("Set      %s=%s on %s", key, carried[key], name))
-		}
-	}
-	return p
 }

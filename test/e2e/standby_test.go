@@ -104,7 +104,8 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	next.waitSays("link status prod", "another hawser cluster has locked")
 	next.Stop()
 	h.says(1, release, "Confirm the plan with --yes")
-	h.says(0, release+" --dry-run", "all records up to", "Grant    ALLOW User:new", "Nothing was changed")
+	h.says(0, release+" --dry-run", "all records up to", "Grant    ALLOW User:new", "Delete   DENY User:shop WRITE",
+		"Set      compression.type=gzip on in", "Nothing was changed")
 	h.says(0, release+" --yes", "The source is live")
 	h.says(0, release+" --yes", "released before")
 	shop := producerFor(t, k.Logins(), kgo.SASL(plain.Auth{User: "shop", Pass: "shop-secret"}.AsMechanism()))

@@ -48,7 +48,7 @@ func loginsOf(listeners []Listener) logins {
 
 // withoutLocks leaves out the ACLs that fences and failbacks have created on the source.
 func (h Here) withoutLocks(acls []plan.ACL) []plan.ACL {
-	return slices.DeleteFunc(slices.Clone(acls), func(a plan.ACL) bool { return h.Locks[a] })
+	return slices.DeleteFunc(slices.Clone(acls), func(a plan.ACL) bool { return h.Locks[a] || a.OfUndo() })
 }
 
 func (f *findings) acls(here Here, there There) {

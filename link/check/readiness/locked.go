@@ -22,7 +22,7 @@ func readUndos(ctx context.Context, src Source, topics []source.Topic, there *Th
 func (f *findings) leftLocked(here Here, there There) {
 	for _, u := range there.Undos {
 		names := slices.Collect(maps.Keys(u.Topics))
-		if slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
+		if !u.Credible() || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
 			continue
 		}
 		f.add(Error, "SOURCE_LOCKED", u.Topic, "if that cluster is lost, run "+shellword.Command("hawser link release", u.Name)+" with the address of the source",

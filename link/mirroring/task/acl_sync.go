@@ -80,7 +80,7 @@ func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]
 	if err != nil {
 		return nil, nil, err
 	}
-	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) }
+	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
 	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
 	changes, problems := plan.SyncACLs(facts)
 	if a.Review != nil {

@@ -108,7 +108,7 @@ func (c Access) Compare(ctx context.Context, a Admin, rebuilt bool, login map[st
 	found.there = there
 	locks := stored.Locks(img, c.ID)
 	for _, one := range there {
-		acls.There[one] = !locks[one]
+		acls.There[one] = !locks[one] && !one.OfUndo()
 	}
 	if found.NoACLs != "" {
 		acls.Match, acls.Rebuilt = func(plan.ACL) bool { return true }, false

@@ -68,27 +68,24 @@ func (r *Runner) watch(ctx context.Context, img *meta.Image, jobs []*job) error 
 	if err == nil && name != "" {
 		found, err = target.Describe(ctx, []string{undo.Marker(name)})
 	}
-	marked, unlocked := found[undo.Marker(name)].Exists, false
-	if err == nil && (marked || now.Sub(s.watchedAt) >= awayAfter) {
-		unlocked, err = anyUnlocked(ctx, img, target, jobs)
-	}
-	// Anybody who may create topics can create the marker. So it only stops the copy, until the release has done more.
-	if err == nil && marked && !unlocked {
-		var left undo.Undo
-		left, err = undo.Read(ctx, target, name)
-		unlocked = len(left.Topics) == 0
+	seen := signs{marker: found[undo.Marker(name)].Exists}
+	if err == nil && (seen.marker || now.Sub(s.watchedAt) >= awayAfter) {
+		err = seen.read(ctx, img, target, jobs)
 	}
 	switch {
 	case err != nil:
 		return err
-	case marked && unlocked && stored.StepOf(img, r.id).Open():
+	case seen.released() && stored.StepOf(img, r.id).Open():
 		return cmp.Or(r.storeReleased(ctx), errUnlocked)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	overruled := r.overruled(img)
 	running := slices.ContainsFunc(recordsOf(jobs), stored.Running)
-	if running && (marked || unlocked && !overruled) {
+	s.falseMarker = seen.marker && (s.falseMarker || overruled)
+	// Without a lock, the credentials of a release may be unable to create more than the marker.
+	doubt := seen.unlocked || seen.marker && !seen.locks && !s.falseMarker
+	if running && (seen.mark || doubt && !overruled) {
 		if overruled || s.heldAt.IsZero() {
 			s.heldAt = now
 		}
@@ -105,14 +102,37 @@ func (r *Runner) overruled(img *meta.Image) bool {
 	return !since.IsZero() && rec != nil && rec.Return != nil && rec.Return.AtMs > since.UnixMilli()
 }
 
-func anyUnlocked(ctx context.Context, img *meta.Image, target source.Target, jobs []*job) (bool, error) {
-	jobs = where(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, nil) }) // those that have a lock
-	if len(jobs) == 0 {
-		return false, nil
+// signs is what a source shows of a release.
+type signs struct {
+	marker, dropped bool // the marker topic exists, and the undo is gone. An application may be able to cause both
+	mark, unlocked  bool // the release's ACL exists, and a lock is gone. Only an administrator can cause these
+	locks           bool // the failback has a lock
+}
+
+// released needs the act of an administrator (rule F18). The command line of version 0.5 creates no mark.
+func (s *signs) released() bool {
+	return s.mark && (s.unlocked || s.dropped) || s.marker && s.unlocked && s.dropped
+}
+
+func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, jobs []*job) error {
+	name := undoOf(jobs)
+	s.locks = slices.ContainsFunc(recordsOf(jobs), fence.Locks)
+	authority, err := undo.ReadAuthority(ctx, target)
+	if err != nil {
+		return err
 	}
-	list, err := target.ACLs(ctx)
-	exists := plan.ACLSet(list, true)
-	return slices.ContainsFunc(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, exists) }), err
+	exists := plan.ACLSet(authority.ACLs, true)
+	s.mark = authority.Releases(name, s.marker)
+	s.unlocked = slices.ContainsFunc(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, exists) })
+	if s.unlocked && authority.Refusal != nil {
+		return authority.Refusal
+	}
+	if !s.released() && (s.mark || s.marker && s.unlocked) {
+		var left undo.Undo
+		left, err = undo.Read(ctx, target, name)
+		s.dropped = len(left.Topics) == 0
+	}
+	return err
 }
 
 func (r *Runner) storeReleased(ctx context.Context) error {

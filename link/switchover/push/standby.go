@@ -34,6 +34,8 @@ type standby struct {
 
 	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. Runner.mu guards both.
 	watchedAt, heldAt time.Time
+	// falseMarker says that the operator has repeated the failback in spite of a marker topic.
+	falseMarker bool
 }
 
 // Standby describes the source during the failback of the whole link.

@@ -24,6 +24,8 @@ const (
 	valuesMax, batchBytes = 256 << 20, 64 << 10
 	// offsetsMax limits the records that are read. It is a year of updates without a cleaner.
 	offsetsMax = 10_000_000
+	// vouchAgain is the time between looks for a voucher that a tool has removed.
+	vouchAgain = time.Minute
 )
 
 // Journal writes the topic of an undo. It remembers the values there, and writes only those that change.
@@ -33,6 +35,10 @@ type Journal struct {
 	id     kafka.TopicID
 	end    kafka.Offset
 	values map[string][]byte // nil until they are read
+	// own says that hawser has written all values. Only then may it keep some, and vouch for them.
+	own       bool
+	voucher   plan.ACL
+	vouchedAt time.Time
 }
 
 func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, _ error) {
@@ -89,16 +95,20 @@ func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
 }
 
 // Open reads the topic, unless it has done so. It creates a missing one with as many replicas as another topic has. Unless
-// principal is empty, it keeps the writers of all topics out: they could make a release grant them anything.
+// principal is empty, it keeps the writers of all topics out: their records would void the voucher.
 func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string) error {
 	if j.values != nil {
 		return nil
 	}
 	found, err := target.Describe(ctx, []string{j.Topic, Marker(j.Topic), like})
+	if err != nil {
+		return err
+	}
+	authority, err := ReadAuthority(ctx, target)
 	switch {
 	case err != nil:
 		return err
-	case found[Marker(j.Topic)].Exists:
+	case authority.Releases(j.Topic, found[Marker(j.Topic)].Exists):
 		return errors.New("the source is being released")
 	case !found[j.Topic].Exists && found[j.Topic].Denied == nil:
 		if err := create(ctx, target, j.Topic, found[like].Replicas); err != nil {
@@ -106,14 +116,15 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 		}
 	}
 	if principal != "" {
-		existing, err := target.ACLs(ctx)
+		existing := authority.ACLs
 		lock, _ := plan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
 		own := slices.DeleteFunc(denials(existing, j.Topic), func(a plan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
-		if err := cmp.Or(err, target.CreateACLs(ctx, denials(lock, j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
+		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(lock, j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
 			return err
 		}
 	}
 	if exists, err := j.load(ctx, target); exists || err != nil {
+		j.own = authority.vouches(j.Topic, j.values)
 		return err
 	}
 	return kafka.Errorf(kafka.LeaderNotAvailable, "topic '%s' is being created", j.Topic)
@@ -133,12 +144,13 @@ func create(ctx context.Context, target source.Target, name string, replicas int
 	}
 }
 
-// Set writes records as JSON, and deletes the others whose keys begin with a prefix. The journal must be open. After an error, it is not.
+// Set writes records as JSON, and deletes the others whose keys begin with a prefix. The journal must be open. After an error, it may not be.
+// The new voucher comes first and the old one goes last, so only a write that ends halfway leaves an undo without one.
 func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, prefix string, want map[string]any) error {
-	changes := map[string][]byte{}
-	for key := range j.values {
-		if strings.HasPrefix(key, prefix) && want[key] == nil {
-			changes[key] = nil
+	next := map[string][]byte{}
+	for key, value := range j.values {
+		if j.own && !strings.HasPrefix(key, prefix) {
+			next[key] = value
 		}
 	}
 	for key, one := range want {
@@ -146,23 +158,51 @@ func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, 
 		if err != nil {
 			return err
 		}
-		if !bytes.Equal(value, j.values[key]) {
-			changes[key] = value
+		next[key] = value
+	}
+	entry := voucher(j.Topic, next)
+	if entry == j.voucher && now.Sub(j.vouchedAt) < vouchAgain {
+		return j.write(ctx, target, now, next)
+	}
+	j.vouchedAt = time.Time{}
+	authority, err := ReadAuthority(ctx, target)
+	if err == nil && !authority.Open {
+		err = target.CreateACLs(ctx, []plan.ACL{entry})
+	}
+	if Refused(err) { // a release can still print the values
+		return cmp.Or(j.write(ctx, target, now, next), fmt.Errorf("create the ACL that vouches for topic '%s': %w", j.Topic, err))
+	}
+	if err == nil {
+		err = j.write(ctx, target, now, next)
+	}
+	if err == nil {
+		err = target.DeleteACLs(ctx, plan.WithoutACLs(authority.vouchers(j.Topic), []plan.ACL{entry}))
+	}
+	if err == nil {
+		j.voucher = entry
+		j.vouchedAt = now
+	}
+	return err
+}
+
+// write gives the topic exactly these values.
+func (j *Journal) write(ctx context.Context, target source.Target, now time.Time, values map[string][]byte) error {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(j.values)), maps.Keys(values))
+	slices.Sort(keys)
+	var records []batch.Record
+	for _, key := range slices.Compact(keys) {
+		if value := values[key]; value == nil || !bytes.Equal(value, j.values[key]) {
+			records = append(records, batch.Record{Offset: kafka.Offset(len(records)), Timestamp: now.UnixMilli(), Key: []byte(key), Value: value})
 		}
 	}
-	var records []batch.Record
-	for i, key := range slices.Sorted(maps.Keys(changes)) {
-		records = append(records, batch.Record{Offset: kafka.Offset(i), Timestamp: now.UnixMilli(), Key: []byte(key), Value: changes[key]})
+	if len(records) > 0 {
+		if err := j.append(ctx, target, records); err != nil {
+			j.values = nil
+			return fmt.Errorf("write to topic '%s': %w", j.Topic, err)
+		}
 	}
-	if len(records) == 0 {
-		return nil
-	}
-	if err := j.append(ctx, target, records); err != nil {
-		j.values = nil
-		return fmt.Errorf("write to topic '%s': %w", j.Topic, err)
-	}
-	maps.Copy(j.values, changes)
-	maps.DeleteFunc(j.values, func(_ string, value []byte) bool { return value == nil })
+	j.values = values
+	j.own = true
 	return nil
 }
 
@@ -202,13 +242,13 @@ func (j *Journal) append(ctx context.Context, target source.Target, records []ba
 
 var errChanged = kafka.Errorf(kafka.OffsetNotAvailable, "it has got other records meanwhile")
 
-// Drop deletes the topic of an undo, and its lock. If the cluster refuses that, it deletes its values.
+// Drop deletes the topic of an undo, its lock and its vouchers. If the cluster refuses to delete the topic, it deletes its values.
 func Drop(ctx context.Context, target source.Target, topic string, now time.Time) error {
-	existing, err := target.ACLs(ctx)
+	authority, err := ReadAuthority(ctx, target)
 	if err == nil {
-		err = target.DeleteACLs(ctx, denials(existing, topic))
+		err = target.DeleteACLs(ctx, append(authority.vouchers(topic), denials(authority.ACLs, topic)...))
 	}
-	if err != nil && !Refused(err) && kafka.CodeOf(err) != kafka.SecurityDisabled {
+	if err != nil && !Refused(err) {
 		return err
 	}
 	found, err := target.Describe(ctx, []string{topic})
@@ -222,7 +262,7 @@ func Drop(ctx context.Context, target source.Target, topic string, now time.Time
 	if exists, err := j.load(ctx, target); !exists {
 		return err
 	}
-	return j.Set(ctx, target, now, "", nil)
+	return j.write(ctx, target, now, nil)
 }
 
 // Refused reports whether the same request would fail again.

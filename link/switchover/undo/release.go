@@ -44,24 +44,79 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic) (lis
 	return list, failure
 }
 
-// Release makes a cluster live. Applications wait for that, so it unlocks the topics also if a config or a quota is refused. The undo then stays,
-// and the call can be repeated.
-func (u Undo) Release(ctx context.Context, c Cluster) error {
-	found, err := c.Describe(ctx, []string{u.Topic})
-	if err == nil {
-		err = create(ctx, c, Marker(u.Topic), found[u.Topic].Replicas)
+// Release is an undo, and what follows from it for the topics as they are now.
+type Release struct {
+	Undo
+	Configs map[string]map[string]*string // a nil value removes the config
+	Purged  map[string]plan.Target        // the topics that may end with fillers
+
+	unread error // of the configs of a topic
+}
+
+// Plan changes nothing.
+func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
+	r := Release{Undo: u, Configs: map[string]map[string]*string{}, Purged: map[string]plan.Target{}}
+	if u.unlisted != nil {
+		return r, u.unlisted
 	}
-	if err != nil {
-		return fmt.Errorf("nothing was changed, because the release cannot be stored: %w", err)
+	found, err := c.Describe(ctx, slices.Sorted(maps.Keys(u.Topics)))
+	for name, t := range u.Topics {
+		now := found[name]
+		if slices.Contains(now.Denied, string(source.DescribeConfigs)) {
+			r.unread = fmt.Errorf("the credentials may not read the configs of topic '%s'", name)
+			continue
+		}
+		if !now.Exists || now.ID != t.ID {
+			continue
+		}
+		if final := t.finalConfigs(now); len(final) > 0 {
+			r.Configs[name] = final
+		}
+		if t.Purged && !t.Fillers && !u.opened[name] {
+			r.Purged[name] = now
+		}
+	}
+	return r, err
+}
+
+// Begin stops a hawser that still runs. It returns the plan with all that this one has locked meanwhile.
+func (u Undo) Begin(ctx context.Context, c Cluster) (Release, error) {
+	if err := u.mark(ctx, c); err != nil {
+		return Release{}, fmt.Errorf("nothing was unlocked, because the release cannot be stored: %w", err)
 	}
 	if !backoff.Sleep(ctx, 2*WatchEvery) {
-		return ctx.Err()
+		return Release{}, ctx.Err()
 	}
 	last, err := Read(ctx, c, u.Topic)
 	if err != nil {
+		return Release{}, err
+	}
+	if last.Vouched && len(last.Topics) > 0 {
+		u = last
+	}
+	return u.Plan(ctx, c)
+}
+
+func (u Undo) mark(ctx context.Context, c Cluster) error {
+	err := c.CreateACLs(ctx, []plan.ACL{Mark(u.Topic)})
+	// A failback without a lock needs no permission for ACLs, and the marker stops it.
+	needless := kafka.CodeOf(err) == kafka.SecurityDisabled || Refused(err) && len(u.Locks) == 0
+	if err != nil && !needless {
 		return err
 	}
-	maps.Copy(u.Topics, last.Topics) // a hawser that still ran may have locked more
+	found, err := c.Describe(ctx, []string{u.Topic})
+	if err != nil {
+		return err
+	}
+	return create(ctx, c, Marker(u.Topic), found[u.Topic].Replicas)
+}
+
+// Finish makes a cluster live. Applications wait for that, so it unlocks the topics also if a config or a quota is refused. The undo then stays,
+// and the release can be repeated. Of an undo that nothing vouches for, it only deletes the Locks (rule F18).
+func (u Release) Finish(ctx context.Context, c Cluster) error {
+	if !u.Vouched {
+		u = Release{Undo: Undo{Topic: u.Topic, Locks: u.Locks}}
+	}
 	configs, incomplete := u.restoreTopics(ctx, c)
 	if len(u.Quotas) > 0 {
 		incomplete = errors.Join(incomplete, c.AlterQuotas(ctx, u.Quotas))
@@ -76,31 +131,9 @@ func (u Undo) Release(ctx context.Context, c Cluster) error {
 }
 
 // restoreTopics removes fillers, and sets the final configs. It returns those that were accepted.
-func (u Undo) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
-	names := slices.Sorted(maps.Keys(u.Topics))
-	found, err := c.Describe(ctx, names)
-	if err != nil {
-		return nil, err
-	}
-	var failure error
-	configs, purged := map[string]map[string]*string{}, map[string]plan.Target{}
-	for _, name := range names {
-		t, now := u.Topics[name], found[name]
-		if slices.Contains(now.Denied, string(source.DescribeConfigs)) {
-			failure = fmt.Errorf("the credentials may not read the configs of topic '%s'", name)
-			continue
-		}
-		if !now.Exists || now.ID != t.ID {
-			continue
-		}
-		if final := t.finalConfigs(now); len(final) > 0 {
-			configs[name] = final
-		}
-		if t.Purged && !t.Fillers {
-			purged[name] = now
-		}
-	}
-	failure = cmp.Or(DeleteFillers(ctx, c, purged), failure)
+func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
+	configs := maps.Clone(u.Configs)
+	failure := cmp.Or(DeleteFillers(ctx, c, u.Purged), u.unread)
 	refused, err := c.Configure(ctx, configs)
 	if err != nil {
 		return nil, err
@@ -124,7 +157,7 @@ func setSingly(ctx context.Context, c Cluster, name string, want map[string]*str
 // unlock first changes the ACLs of applications, so that no revoked one is in effect.
 func (u Undo) unlock(ctx context.Context, c Cluster, configs map[string]map[string]*string) error {
 	changes := slices.Clone(u.ACLs)
-	for _, a := range u.Locks() {
+	for _, a := range u.Locks {
 		changes = append(changes, plan.ACLChange{ACL: a, Remove: true})
 	}
 	want := map[plan.ACL]bool{}

@@ -79,11 +79,19 @@ type Undo struct {
 	Topics map[string]Topic
 	ACLs   []plan.ACLChange
 	Quotas plan.Quotas
+	// Vouched says that an administrator of the source has written it. Otherwise, an earlier version or any application may have.
+	Vouched bool
+	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
+	Locks, Doubted []plan.ACL
+	// unlisted is why the locks that it names cannot be seen.
+	unlisted error
+	// opened has the topics whose lock is gone. An application can have written what looks like a filler.
+	opened map[string]bool
 }
 
 const markerSuffix = ".released"
 
-// Marker returns the name of the empty topic that says that a release has begun. Hawser can see it without reading a partition.
+// Marker returns the name of the empty topic that makes hawser look for the Mark. Asking for it costs less than listing the ACLs.
 func Marker(topic string) string { return topic + markerSuffix }
 
 // Is reports whether a topic has the name of an undo.
@@ -106,7 +114,10 @@ func Read(ctx context.Context, target source.Target, topic string) (Undo, error)
 	if u.Version > Version {
 		return u, fmt.Errorf("a newer version of hawser has written topic '%s'. Use that version", topic)
 	}
-	return u, nil
+	authority, err := ReadAuthority(ctx, target)
+	u.Vouched = authority.vouches(topic, j.values)
+	u.sortLocks(authority)
+	return u, err
 }
 
 func (u *Undo) add(key string, value []byte) (err error) {
@@ -133,17 +144,37 @@ func (u *Undo) add(key string, value []byte) (err error) {
 	return err
 }
 
-// Locks returns the ACLs that a release deletes. Consumers stay locked out of fillers.
-func (u Undo) Locks() (list []plan.ACL) {
+// sortLocks sets Locks and Doubted. Consumers stay locked out of fillers.
+func (u *Undo) sortLocks(authority Authority) {
 	granted := map[plan.ACL]bool{}
 	for _, change := range u.ACLs {
 		granted[change.ACL] = !change.Remove
 	}
-	for _, name := range u.Where(func(t Topic) bool { return !t.Fillers }) {
-		list = append(list, stored.PlanACLs(u.Topics[name].ACLs)...)
+	names := u.Where(func(t Topic) bool { return !t.Fillers })
+	claimed := map[string][]plan.ACL{}
+	for _, name := range names {
+		claimed[name] = slices.DeleteFunc(stored.PlanACLs(u.Topics[name].ACLs), func(a plan.ACL) bool { return granted[a] })
 	}
-	return slices.DeleteFunc(list, func(a plan.ACL) bool { return granted[a] })
+	exists := plan.ACLSet(authority.ACLs, true)
+	shaped := plan.ShapedLikeLocks(authority.ACLs, u.Topic, claimed)
+	u.opened = map[string]bool{}
+	for _, name := range names {
+		u.opened[name] = len(claimed[name]) > 0 && !slices.ContainsFunc(claimed[name], func(a plan.ACL) bool { return exists[a] })
+		for _, a := range claimed[name] {
+			if u.Vouched || shaped[a] {
+				u.Locks = append(u.Locks, a)
+			} else if exists[a] {
+				u.Doubted = append(u.Doubted, a)
+			}
+		}
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return len(claimed[name]) > 0 }) && !authority.Open {
+		u.unlisted = authority.Refusal
+	}
 }
+
+// Credible reports whether more than the topic itself says that a failback has changed the source.
+func (u Undo) Credible() bool { return u.Vouched || len(u.Locks) > 0 }
 
 // Where returns the sorted names of the topics that pass a test.
 func (u Undo) Where(test func(Topic) bool) []string {

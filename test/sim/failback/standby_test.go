@@ -50,7 +50,9 @@ func (w *world) releases() {
 	operator := target{w, &process{ctx: ctx}}
 	u, err := undo.Read(ctx, operator, w.push().Standby.Undo)
 	w.must(err)
-	w.must(u.Release(ctx, operator))
+	final, err := u.Begin(ctx, operator)
+	w.must(err)
+	w.must(final.Finish(ctx, operator))
 	w.start()
 }
 
@@ -86,7 +88,7 @@ func TestAReleasedSourceIsLeftAlone(t *testing.T) {
 			w.releases()
 			w.there("a=3")
 			w.commitThere("g", 23)
-			const want = "1 map[compression.type:gzip retention.ms:999999999] [1 2 3] 23"
+			const want = "2 map[compression.type:gzip retention.ms:999999999] [1 2 3] 23"
 			w.beforeRequest = func() {
 				w.same(want, len(w.kafka.acls), w.kafka.topics[w.name].configs, values(w.readKafka(0)), w.offsetThere("g"))
 			}
@@ -118,13 +120,39 @@ func TestALockThatWentWhileHawserWasAwayNeedsACommand(t *testing.T) {
 	})
 }
 
-func TestAMarkerAloneOnlyStopsTheCopy(t *testing.T) {
+func TestOnlyAnAdministratorStopsTheCopy(t *testing.T) {
 	play(t, nil, "a=1", func(w *world) {
 		w.standsBy()
 		w.addTopic(undo.Marker(w.push().Standby.Undo), 1, nil)
+		w.here("a=2")
+		w.idle()
+		w.same("false [1 2]", w.process.runner.Standby().Unlocked, values(w.readKafka(0)))
+		w.kafka.acls = append(w.kafka.acls, undo.Mark(w.push().Standby.Undo))
 		w.idle()
 		w.same("true false false", w.process.runner.Standby().Unlocked, stored.Released(w.img, linkID), w.kafka.lets(application, w.name))
 	})
+}
+
+// A hawser that runs removes the foreign record. Otherwise, the undo counts as one of an earlier version.
+func TestAForeignRecordInAnUndoGrantsNothing(t *testing.T) {
+	for runs, compression := range map[bool]string{true: "gzip", false: "producer"} {
+		play(t, map[string]string{"compression.type": "gzip"}, "a=1", func(w *world) {
+			w.standsBy()
+			ctx := context.Background()
+			author := target{w, &process{ctx: ctx}}
+			before := slices.Clone(w.kafka.acls)
+			j := undo.Journal{Topic: w.push().Standby.Undo}
+			w.must(j.Open(ctx, author, w.name, ""))
+			w.must(j.Set(ctx, author, time.Now(), undo.KeyAccess, undo.AccessRecords([]plan.ACLChange{{ACL: applicationWrites("salaries")}}, nil)))
+			w.kafka.acls = before // an application cannot change them
+			if runs {
+				w.idle()
+			}
+			w.releases()
+			w.same("true false "+compression, w.kafka.lets(application, w.name), slices.Contains(w.kafka.acls, applicationWrites("salaries")),
+				w.kafka.topics[w.name].configs["compression.type"])
+		})
+	}
 }
 
 func TestAStandbyHasTheRightValuesAndCompacts(t *testing.T) {
@@ -297,6 +325,7 @@ func TestStandbys(t *testing.T) {
 				w.releases()
 				w.idle()
 				delete(w.kafka.topics, undo.Marker(w.push().Standby.Undo))
+				w.kafka.acls = plan.WithoutACLs(w.kafka.acls, []plan.ACL{undo.Mark(w.push().Standby.Undo)})
 				w.checkRestored()
 			} else {
 				w.returnsWhole(plan.Complete)

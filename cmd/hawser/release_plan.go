@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/undo"
+)
+
+// describeRelease lists each change of a release. If nothing vouches for its undo, most of them become commands for the operator.
+func describeRelease(r undo.Release, address string) cli.Release {
+	p := cli.Release{Undo: r.Topic, Vouched: r.Vouched, Users: r.Users, Topics: r.Where(func(t undo.Topic) bool { return !t.Fillers }),
+		WithFillers: r.Where(func(t undo.Topic) bool { return t.Fillers }), Contested: r.Where(func(t undo.Topic) bool { return t.Contested })}
+	if r.AtMs > 0 {
+		p.CompleteMs = &r.AtMs
+	}
+	for _, a := range r.Locks {
+		p.Locks = append(p.Locks, a.String())
+	}
+	add := func(text string, command []string) {
+		if r.Vouched {
+			p.Changes = append(p.Changes, text)
+			return
+		}
+		command = slices.Insert(command, 1, "--bootstrap-server", address, "--command-config", "admin.properties")
+		for i, word := range command {
+			command[i] = shellword.Quote(word)
+		}
+		p.Commands = append(p.Commands, strings.Join(command, " "))
+	}
+	for _, change := range r.ACLs {
+		add(describeACL(change))
+	}
+	for _, entity := range r.Quotas.Entities() {
+		for _, key := range slices.Sorted(maps.Keys(r.Quotas[entity])) {
+			add(describeQuota(entity, key, r.Quotas[entity][key]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Configs)) {
+		for _, key := range slices.Sorted(maps.Keys(r.Configs[name])) { // cleanup.policy comes before retention, which could delete its keys
+			add(describeConfig(name, []string{"--entity-type", "topics", "--entity-name", name}, key, r.Configs[name][key]))
+		}
+	}
+	for _, a := range r.Doubted {
+		add(describeACL(plan.ACLChange{ACL: a, Remove: true}))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Purged)) {
+		if r.Vouched {
+			p.Changes = append(p.Changes, "Empty    the partitions of "+name+" that end with hawser's fillers")
+		} else {
+			p.MayEndWithFillers = append(p.MayEndWithFillers, name)
+		}
+	}
+	return p
+}
+
+func describeACL(change plan.ACLChange) (text string, command []string) {
+	a := change.ACL
+	text = "Grant    "
+	command = []string{"kafka-acls.sh", "--add"}
+	if change.Remove {
+		text = "Revoke   "
+		command = []string{"kafka-acls.sh", "--remove", "--force"}
+	}
+	side := "--deny"
+	if a.Permission == "ALLOW" {
+		side = "--allow"
+	}
+	command = append(command, side+"-principal", a.Principal, side+"-host", a.Host, "--operation", strings.ReplaceAll(a.Operation, "_", ""))
+	if a.ResourceType == "CLUSTER" {
+		return text + a.String(), append(command, "--cluster")
+	}
+	flags := map[string]string{"TOPIC": "--topic", "GROUP": "--group", "TRANSACTIONAL_ID": "--transactional-id",
+		"DELEGATION_TOKEN": "--delegation-token", "USER": "--user-principal"}
+	return text + a.String(), append(command, flags[a.ResourceType], a.Resource, "--resource-pattern-type", a.PatternType)
+}
+
+func describeQuota(entity plan.QuotaEntity, key string, limit float64) (text string, command []string) {
+	var flags []string
+	for _, part := range [][2]string{{"users", entity.User}, {"clients", entity.ClientID}, {"ips", entity.IP}} {
+		if part[1] == "<default>" {
+			flags = append(flags, "--entity-type", part[0], "--entity-default")
+		} else if part[1] != "" {
+			flags = append(flags, "--entity-type", part[0], "--entity-name", part[1])
+		}
+	}
+	var value *string
+	if limit != 0 {
+		value = new(strconv.FormatFloat(limit, 'f', -1, 64))
+	}
+	return describeConfig("the quota of "+entity.String(), flags, key, value)
+}
+
+// describeConfig takes a nil value for the removal of the config.
+func describeConfig(owner string, flags []string, key string, value *string) (text string, command []string) {
+	command = append([]string{"kafka-configs.sh", "--alter"}, flags...)
+	if value == nil {
+		return fmt.Sprintf("Unset    %s on %s", key, owner), append(command, "--delete-config", key)
+	}
+	typed := *value
+	if strings.Contains(typed, ",") {
+		typed = "[" + typed + "]"
+	}
+	return fmt.Sprintf("Set      %s=%s on %s", key, *value, owner), append(command, "--add-config", key+"="+typed)
+}
