@@ -9,6 +9,7 @@ import (
 type PushStageChanged struct {
 	Link, Topic, From, To, Code, Text string
 	Failback                          bool
+	Cause                             string // a link/state/plan.Event
 }
 
 func (e PushStageChanged) String() string {
@@ -29,5 +30,5 @@ func (e PushStageChanged) Line() Line {
 		level = slog.LevelWarn
 	}
 	return line("push_stage_changed", level).of(e.Link, e.Topic).with(slog.Bool("failback", e.Failback), slog.String("from", e.From),
-		slog.String("to", e.To), slog.String("code", e.Code))
+		slog.String("to", e.To), slog.String("cause", e.Cause), slog.String("code", e.Code))
 }

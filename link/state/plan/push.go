@@ -1,54 +1,10 @@
 package plan
 
 import (
-	"slices"
-
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 )
-
-// Stage is the stored state of a push or failback. Its name is stored and shown, so it never changes.
-type Stage string
-
-// The stages, in their order. A push or a method leaves out those that it does not need.
-const (
-	Locking     Stage = "LOCKING"      // keeps other writers out of the target's topic
-	Checking    Stage = "CHECKING"     // compares both logs again, now that the target's cannot change
-	Saving      Stage = "SAVING"       // copies records that only the source has to a quarantine topic
-	Deleting    Stage = "DELETING"     // deletes the source's topic
-	Preparing   Stage = "PREPARING"    // creates the target's topic or adds partitions, and sets the configs for the copy
-	Copying     Stage = "COPYING"      // copies and compares, while this cluster accepts writes
-	Draining    Stage = "DRAINING"     // copies and compares the rest. In a failback, the topic is read-only from here on
-	HandingOver Stage = "HANDING_OVER" // commits the group offsets on the target
-	Opening     Stage = "OPENING"      // restores the target's configs and removes the lock
-	Fetching    Stage = "FETCHING"     // reads the pushed records as the source stores them, beside the topic's own
-	Replacing   Stage = "REPLACING"    // puts them in the place of the topic's own. It does not need the source
-	Complete    Stage = "COMPLETE"
-	Canceling   Stage = "CANCELING" // makes the topic writable, and undoes the changes on the target
-	Canceled    Stage = "CANCELED"
-	PushFailed  Stage = "FAILED" // like Canceled, with an error
-)
-
-// Stages lists all stages.
-func Stages() []Stage {
-	return []Stage{Locking, Checking, Saving, Deleting, Preparing, Copying, Draining, HandingOver, Opening, Fetching, Replacing, Complete,
-		Canceling, Canceled, PushFailed}
-}
-
-// Ended reports whether nothing is left to do or to undo on the target.
-func (s Stage) Ended() bool { return s == Complete || s == Canceled || s == PushFailed }
-
-// Writes reports whether records are written to the target.
-func (s Stage) Writes() bool { return s == Copying || s == Draining }
-
-// ReadOnly reports whether the topic of a failback refuses producers.
-func (s Stage) ReadOnly() bool { return s == Draining || s.HoldsCommits() }
-
-// HoldsCommits reports whether the topic of a failback refuses commits, because they would not reach the source any more.
-func (s Stage) HoldsCommits() bool {
-	return slices.Contains([]Stage{HandingOver, Opening, Fetching, Replacing}, s)
-}
 
 // Method is how records get to the target. Its name is stored and shown, so it never changes.
 type Method string
@@ -64,25 +20,6 @@ const (
 
 // Writes reports whether the method writes records to the target.
 func (m Method) Writes() bool { return m != DiscardWrites && m != MirrorAgain }
-
-// First is the stage in which a push or failback with this method begins.
-func (m Method) First() Stage {
-	if m.Writes() {
-		return Locking
-	}
-	return Preparing
-}
-
-// CannotCancel says why a push or failback cannot be canceled any more. It is empty if it can.
-func CannotCancel(stage Stage, method Method) string {
-	switch {
-	case slices.Contains([]Stage{Opening, Fetching, Replacing}, stage):
-		return "the other cluster may accept writes already"
-	case method == Recreate && slices.Contains([]Stage{Deleting, Preparing, Copying, Draining, HandingOver}, stage):
-		return "the source's topic has been deleted"
-	}
-	return ""
-}
 
 // PushPart is one partition of a push. Ends are exclusive.
 type PushPart struct {

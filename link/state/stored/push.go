@@ -19,6 +19,19 @@ func StageOf(p *meta.Push) plan.Stage {
 	return plan.Stage(p.Stage)
 }
 
+// Apply changes a copy of a record to its stage after an event. Nothing else changes a stage.
+func Apply(p *meta.Push, e plan.Event, nowMs int64) error {
+	next := StageOf(p).After(e)
+	if next == "" && e != plan.OnAmended {
+		return fmt.Errorf("BUG: stage %s has no event %q", p.Stage, e)
+	}
+	if next != "" && next != StageOf(p) {
+		p.Stage = string(next)
+		p.StageMs = nowMs
+	}
+	return nil
+}
+
 // Running reports whether a push exists, and has neither ended nor been canceled.
 func Running(p *meta.Push) bool {
 	return p != nil && !StageOf(p).Ended() && StageOf(p) != plan.Canceling

@@ -39,17 +39,35 @@ func LeftOut(img *meta.Image, rec *meta.Mirror) bool {
 	return is
 }
 
+// Policy is how the failback of a whole link differs from that of a single topic, and from a push.
+type Policy struct {
+	Together   bool // the link decides when it finishes, opens the source, or ends (rule F11)
+	Standby    bool // it keeps the source ready to take over (rule F16)
+	Releasable bool // the source can be made live without this cluster (rule F15)
+	Leads      bool // groups and state follow this cluster, unless only the source has a writer (rules F13 and L4)
+	Rebuilds   bool // the source gets back the topics and DENYs that it has lost (rule L3)
+	Creates    bool // as in meta.PushWhole
+}
+
+// PolicyOf returns the policy of a push. A topic that the operator lets return by itself stays in the undo of its link.
+func PolicyOf(p *meta.Push) Policy {
+	if p.Whole == nil {
+		return Policy{Releasable: p.Standby.Undo != ""}
+	}
+	return Policy{Together: true, Standby: true, Releasable: true, Leads: true, Rebuilds: true, Creates: p.Whole.Creates}
+}
+
 // Handed reports whether a failback has done all that comes before the source is opened.
 func Handed(p *meta.Push) bool {
 	if StageOf(p) == plan.HandingOver {
-		return p.Whole != nil && p.Whole.HandedMs == p.StageMs
+		return PolicyOf(p).Together && p.Whole.HandedMs == p.StageMs
 	}
 	return StageOf(p).HoldsCommits() || StageOf(p) == plan.Complete
 }
 
 // MayOpen reports whether a failback may open its source. Those of a whole link wait for the decision about all of them.
 func MayOpen(img *meta.Image, p *meta.Push) bool {
-	return p.Whole == nil || StepOf(img, p.Link) == plan.StepOpening
+	return !PolicyOf(p).Together || StepOf(img, p.Link) == plan.StepOpening
 }
 
 // RefuseAutoCreate returns an error if a client must not create a topic by using it. An empty topic would hide that its records are missing.
@@ -81,7 +99,7 @@ func UsesLogin(img *meta.Image, link kafka.TopicID, name string) bool {
 // Discarded returns a push that has ended without undoing anything on its target. Its runner still opens the topic and removes staged records.
 func Discarded(p *meta.Push, nowMs int64) *meta.Push {
 	next := *p
-	next.Stage, next.StageMs = string(plan.Canceled), nowMs
+	_ = Apply(&next, plan.OnDiscarded, nowMs) // only a push that has ended refuses it
 	next.Target.Lock, next.Target.Changed, next.Target.Deleted = nil, nil, false
 	return &next
 }

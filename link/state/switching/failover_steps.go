@@ -153,7 +153,7 @@ func (d *stepping) stayHere() {
 	}
 }
 
-func returnsWithLink(t Topic) bool { return t.returns() && t.Failback.Whole != nil }
+func returnsWithLink(t Topic) bool { return t.returns() && stored.PolicyOf(t.Failback).Together }
 
 // EmptyFence reports whether a fence has never reached the source.
 func EmptyFence(f *meta.Fence) bool {

@@ -21,7 +21,7 @@ func (c Access) recreated(img *meta.Image) (topics []string) {
 	}
 	for _, m := range stored.Mirrors(img, c.ID) {
 		p := img.FailbackOf(m.Topic.ID)
-		if p == nil || p.Whole == nil {
+		if p == nil || !stored.PolicyOf(p).Rebuilds {
 			continue
 		}
 		current := stored.Running(p) || stored.StageOf(p) == plan.Complete && p.StageMs >= s.Return.AtMs

@@ -58,7 +58,7 @@ func (v groupView) configuredFor(topics []*Topic, groups []string) map[*Topic][]
 			return v.ownShares[t][name] != nil || slices.ContainsFunc(v.own[t], func(c meta.PushCommit) bool { return c.Group == name })
 		})
 		if i < 0 {
-			i = slices.IndexFunc(topics, func(t *Topic) bool { return t.Whole != nil && !v.separate(t, name) })
+			i = slices.IndexFunc(topics, func(t *Topic) bool { return stored.PolicyOf(t.Push).Leads && !v.separate(t, name) })
 		}
 		if i >= 0 {
 			byTopic[topics[i]] = append(byTopic[topics[i]], name)

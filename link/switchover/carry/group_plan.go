@@ -258,7 +258,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 // rereads reports whether all synced groups get the offsets of this cluster, also those that have not moved here (rules F7 and F13).
 func (v groupView) rereads(t *Topic) bool {
 	m := v.img.Mirrors[t.Topic]
-	return t.Merged().OwnOffsets || t.Whole != nil && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
+	return t.Merged().OwnOffsets || stored.PolicyOf(t.Push).Leads && v.changed || m != nil && v.droppedMs > 0 && v.droppedMs >= m.StateMs
 }
 
 // startThere returns the log start of the source in a failback. Below it, auto.offset.reset would decide, and its default skips the pushed records.

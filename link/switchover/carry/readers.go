@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -105,7 +106,7 @@ func (r Groups) findExpired(ctx context.Context, v groupView, topics []*Topic, f
 	}
 	for i, t := range topics {
 		found[i].Expired = slices.DeleteFunc(found[i].groups(), func(group string) bool {
-			return t.Whole == nil || !arrived[prefix+group] || v.separate(t, prefix+group)
+			return !stored.PolicyOf(t.Push).Leads || !arrived[prefix+group] || v.separate(t, prefix+group)
 		})
 	}
 }

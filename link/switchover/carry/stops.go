@@ -92,7 +92,7 @@ func (p *GroupPlan) noteInput(here meta.PushCommit, s plan.OffsetStates) {
 // changesSource reports whether the failback of a whole link writes anything. That can begin long after its command.
 func (v groupView) changesSource(link kafka.TopicID) bool {
 	for _, rec := range v.img.Pushes {
-		if rec.Link != link || rec.Whole == nil || !stored.Running(rec) {
+		if rec.Link != link || !stored.PolicyOf(rec).Together || !stored.Running(rec) {
 			continue
 		}
 		for p, part := range rec.Parts {

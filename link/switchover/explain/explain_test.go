@@ -88,11 +88,36 @@ func TestObstaclesPageIsFresh(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", row.Step, row.Work, strings.Join(next, "<br>"))
 	}
+	writeStages(&b)
 	const page = "../../../docs/obstacles.md"
 	if *rewrite {
 		os.WriteFile(page, []byte(b.String()), 0o644)
 	}
 	if got, err := os.ReadFile(page); string(got) != b.String() {
 		t.Errorf("docs/obstacles.md is outdated (%v). Run go test ./link/switchover/explain -run ObstaclesPage -rewrite", err)
+	}
+}
+
+func writeStages(b *strings.Builder) {
+	b.WriteString("\n## Stages\n\nEach topic of a failback or push has its own stage. A discard follows when the source is replaced, or hawser is " +
+		"restored from a backup.\n\n| Stage | Work | In a failback, hawser accepts | Next stage |\n|---|---|---|---|\n")
+	for _, row := range plan.StageTable() {
+		events := map[plan.Stage][]string{}
+		for _, e := range slices.Sorted(maps.Keys(row.Next)) {
+			text := string(e)
+			if e == plan.OnCanceled && row.Deleted {
+				text += " (not with `--recreate`)"
+			}
+			events[row.Next[e]] = append(events[row.Next[e]], text)
+		}
+		var next []string
+		for _, to := range plan.StageTable() {
+			if to.Stage != row.Stage && events[to.Stage] != nil {
+				next = append(next, fmt.Sprintf("`%s`: %s", to.Stage, strings.Join(events[to.Stage], ", ")))
+			}
+		}
+		if row.Work != "" {
+			fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", row.Stage, row.Work, row.Accepts, strings.Join(next, "<br>"))
+		}
 	}
 }

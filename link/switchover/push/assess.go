@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -39,7 +40,10 @@ type assessment struct {
 	input   bool              // as in plan.Returning
 }
 
-func (r *Runner) assess(ctx context.Context, target source.Target, login logins.Login, list []*assessment) error {
+// assessor finds out what a push would do, and what the target would refuse. It changes nothing there.
+type assessor struct{ *tracker }
+
+func (r *assessor) assess(ctx context.Context, target source.Target, login logins.Login, list []*assessment) error {
 	names := make([]string, len(list))
 	for i, a := range list {
 		names[i] = a.rec.Target.Name
@@ -110,7 +114,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Windowed, a.facts.AcceptDifference = m.Rewind != nil || settings.Window(link) > 0, rec.AcceptDifference
 		a.facts.Follows = keepsSourceState(rec, m)
 		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
-		a.facts.Whole = rec.Whole != nil
+		a.facts.Whole = stored.PolicyOf(rec).Leads
 		a.facts.StoppedMs = m.StateMs
 		a.facts.NowMs = nowMs
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
@@ -133,7 +137,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 	}
 	return writer.Surveyed{Target: meta.PushTarget{Name: rec.Target.Name, ID: t.ID, Partitions: t.Partitions}, Failback: rec.Failback, Known: known,
 		Translate: a.asked == plan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
-		StoodBy: rec.Whole != nil && a.asked != plan.TranslateOffsets, Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
+		StoodBy: stored.PolicyOf(rec).Standby && a.asked != plan.TranslateOffsets, Keyed: compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.
@@ -203,14 +207,14 @@ func (a *assessment) applyTo(rec *meta.Push) {
 
 // createsLost lets the failback of a whole link create a topic that the source lacks. That deletes nothing, so it needs no option.
 func (a *assessment) createsLost() {
-	if a.rec.Whole != nil && a.rec.Stage == "" && a.asked != plan.Recreate && !a.target.Exists {
+	if stored.PolicyOf(a.rec).Rebuilds && a.rec.Stage == "" && a.asked != plan.Recreate && !a.target.Exists {
 		a.asked, a.rec.Whole = plan.Recreate, &meta.PushWhole{Creates: true}
 	}
 }
 
 // refuseFound refuses to delete a topic that has appeared on the source since the command.
 func (a *assessment) refuseFound() string {
-	if a.rec.Whole == nil || !a.rec.Whole.Creates || !a.target.Exists {
+	if !stored.PolicyOf(a.rec).Creates || !a.target.Exists {
 		return ""
 	}
 	return fmt.Sprintf("Someone has created topic '%s' on the source meanwhile. Repeat the command.", a.rec.Target.Name)
@@ -219,11 +223,11 @@ func (a *assessment) refuseFound() string {
 // keepsSourceState reports whether the failback of a whole link may return to what the source has without a question. Its failover has only
 // removed parts of transactions, and its window only delays deletions. A state that the operator has chosen is different (rule K5).
 func keepsSourceState(rec *meta.Push, m *meta.Mirror) bool {
-	return rec.Whole != nil && (m.Rewind == nil || m.Rewind.Consistent && m.Rewind.AsOfMs == 0)
+	return stored.PolicyOf(rec).Together && (m.Rewind == nil || m.Rewind.Consistent && m.Rewind.AsOfMs == 0)
 }
 
 // refuseMirror says why a topic cannot go to one that is a mirror topic itself, or is failing back to it (rule T6). It is empty if it can.
-func (r *Runner) refuseMirror(ctx context.Context, a *assessment) string {
+func (r *assessor) refuseMirror(ctx context.Context, a *assessment) string {
 	if a.target.Configs[plan.ConfigMirrorLink] == "" {
 		return ""
 	}
@@ -232,4 +236,35 @@ func (r *Runner) refuseMirror(ctx context.Context, a *assessment) string {
 			"mirror reverse-and-start' there. Otherwise, promote it or fail it over first.", a.rec.Target.Name)
 	}
 	return r.link.Loop(ctx, a.topic.Name, a.rec.Target.Name, a.target.Configs)
+}
+
+// reassess assesses stored pushes. Those that are missing in the result have got their error.
+func (r *assessor) reassess(ctx context.Context, target source.Target, jobs []*job) (map[*job]*assessment, error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
+	list := make([]*assessment, len(jobs))
+	for i, j := range jobs {
+		list[i] = &assessment{rec: j.Push, topic: j.topic, asked: j.method(), earlier: j.Earlier, img: r.broker.Metadata.Image()}
+		if j.method() == plan.MirrorAgain {
+			list[i].asked = ""
+		}
+	}
+	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
+		return nil, err
+	}
+	found := map[*job]*assessment{}
+	for i, j := range jobs {
+		switch a := list[i]; {
+		case a.err != nil:
+			r.failed(ctx, j, a.err)
+		case a.plan.Obstacle.Blocks():
+			r.failed(ctx, j, blocked(a.plan.Obstacle))
+		case a.plan.Method != j.method():
+			r.failed(ctx, j, errcode.Invalid("Records were written to the topic while the failback began. Run the command again."))
+		default:
+			found[j] = a
+		}
+	}
+	return found, nil
 }

@@ -35,7 +35,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 	if err := e.assessNew(ctx, target, list); err != nil {
 		return err
 	}
-	v, err := e.newReview(ctx, target, slices.ContainsFunc(list, func(a *assessment) bool { return a.err == nil && a.plan.Method.Writes() }))
+	v, err := e.assessor.newReview(ctx, target, slices.ContainsFunc(list, func(a *assessment) bool { return a.err == nil && a.plan.Method.Writes() }))
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		reviewFence(c.assessment, c.out)
 		v.describe(c.assessment, c.out)
 	}
-	e.warnOfLeftovers(ctx, target, v, planned)
+	e.assessor.warnOfLeftovers(ctx, target, v, planned)
 	if err := e.checkGroups(ctx, target, planned); err != nil {
 		return err
 	}
@@ -118,14 +118,14 @@ func (e *execution) assessNew(ctx context.Context, target source.Target, list []
 			open = append(open, a)
 		}
 	}
-	if err := e.assess(ctx, target, logins.Login{Configs: e.login.Configs}, open); err != nil || len(closed) == 0 {
+	if err := e.assessor.assess(ctx, target, logins.Login{Configs: e.login.Configs}, open); err != nil || len(closed) == 0 {
 		return err
 	}
 	reader, err := e.leader.Connect(logins.Login{})
 	if err != nil {
 		return err
 	}
-	return e.assess(ctx, reader, logins.Login{}, closed)
+	return e.assessor.assess(ctx, reader, logins.Login{}, closed)
 }
 
 func refusalOf(a *assessment, tears obstacle.Obstacle) obstacle.Obstacle {

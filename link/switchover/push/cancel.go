@@ -29,34 +29,27 @@ func (r *Runner) thaw(ctx context.Context) {
 }
 
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
-func (r *Runner) undo(ctx context.Context, target source.Target, jobs []*job) error {
-	if slices.ContainsFunc(jobs, func(j *job) bool { return !j.Failback && j.method() == plan.SameOffsets }) && !r.probed {
-		if err := r.dropProbe(ctx, target); err != nil {
-			return err
-		}
+func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	if err := r.prober.dropProbe(ctx, target, jobs); err != nil {
+		return nil, err
 	}
-	jobs, err := r.dropFilled(ctx, target, jobs)
+	jobs, err := r.filler.dropFilled(ctx, target, jobs)
 	if err == nil {
 		err = r.dropPurged(ctx, target, jobs)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if jobs, err = r.restore(ctx, target, jobs, false); err != nil {
-		return err
+		return nil, err
 	}
 	img := r.broker.Metadata.Image()
 	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return stored.FrozenFor(img, j.Push) })
-	if !r.dropUndo(ctx, target, jobs) {
-		return nil
+	if !r.standby.dropUndo(ctx, target, jobs) {
+		return nil, nil
 	}
-	return r.advance(ctx, jobs, plan.Canceled,
-		func(j *job, rec *meta.Push) {
-			restored(j, rec)
-			if rec.Error != "" {
-				rec.Stage = string(plan.PushFailed)
-			}
-		})
+	failed, canceled := split(jobs, func(j *job) bool { return j.Error != "" })
+	return slices.Concat(on(plan.OnFailed, failed, restored), on(plan.OnDone, canceled, restored)), nil
 }
 
 // tidy removes what pushes have left when they ended. It reports whether the link has pushes.
@@ -75,7 +68,7 @@ func (r *Runner) tidy(ctx context.Context) bool {
 			r.show(r.jobOf(img, rec), errcode.Problem(err))
 		}
 	}
-	if err := r.dropStaging(ctx, staged); err != nil && ctx.Err() == nil {
+	if err := r.stager.dropStaging(ctx, staged); err != nil && ctx.Err() == nil {
 		for _, j := range staged {
 			r.show(j, errcode.Problem(err))
 		}
@@ -109,7 +102,7 @@ func (r *Runner) tidyAfter(ctx context.Context, img *meta.Image, rec *meta.Push)
 func (r *Runner) awaitCanceled(ctx context.Context) {
 	const looks = 100
 	cleansUp := func(rec *meta.Push) bool {
-		return rec.Whole != nil && !stored.Running(rec) && (rec.Staging != "" || !stored.StageOf(rec).Ended())
+		return stored.PolicyOf(rec).Together && !stored.Running(rec) && (rec.Staging != "" || !stored.StageOf(rec).Ended())
 	}
 	for range looks {
 		if !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), cleansUp) || !backoff.Sleep(ctx, restIdle) {

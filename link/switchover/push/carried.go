@@ -24,7 +24,7 @@ import (
 // When the stages call package carry.
 
 // carried returns pushes as package carry sees them.
-func (r *Runner) carried(jobs []*job) []*carry.Topic {
+func (r *tracker) carried(jobs []*job) []*carry.Topic {
 	list := make([]*carry.Topic, len(jobs))
 	for i, j := range jobs {
 		t := &carry.Topic{Push: j.Push, Local: j.topic, Compared: j.Parts}
@@ -60,11 +60,11 @@ func (a *assessment) sharedOffsets(byTopic map[string][]meta.PushCommit) []meta.
 }
 
 // syncGroupsInTime commits the group offsets of pushes on the target, once in each consumer.offset.sync.ms.
-func (r *Runner) syncGroupsInTime(ctx context.Context, target source.Target, jobs []*job) {
+func (r *copier) syncGroupsInTime(ctx context.Context, target source.Target, jobs []*job) {
 	now := r.broker.Now()
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		set := r.link.Settings().Push.Offsets
-		return !set.Wanted() || j.Whole != nil || now.Sub(j.live.committedAt) < set.Period || j.stage() != plan.Copying
+		return !set.Wanted() || j.policy().Standby || now.Sub(j.live.committedAt) < set.Period || j.stage() != plan.Copying
 	})
 	if len(jobs) == 0 {
 		return
@@ -80,7 +80,7 @@ func (r *Runner) syncGroupsInTime(ctx context.Context, target source.Target, job
 
 // translateHere gives the groups of this cluster the offsets that their records have now. Offset sync may be off or late, and another failover
 // would then repeat the whole outage.
-func (r *Runner) translateHere(ctx context.Context, j *job) error {
+func (r *stager) translateHere(ctx context.Context, j *job) error {
 	var positions []group.Position
 	for _, c := range j.Merged().Translated {
 		positions = append(positions, group.Position{Group: c.Group, Synced: group.Synced{
@@ -93,7 +93,7 @@ func (r *Runner) translateHere(ctx context.Context, j *job) error {
 }
 
 // withoutReaders returns the jobs that no group on the other cluster keeps from finishing.
-func (r *Runner) withoutReaders(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+func (r *assessor) withoutReaders(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	guarded := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.Failback || !j.method().Writes() })
 	if len(guarded) == 0 {
 		return jobs, nil
@@ -112,7 +112,7 @@ func (r *Runner) withoutReaders(ctx context.Context, target source.Target, jobs 
 
 // offsetsAreFinal reports whether no open transaction has offsets on the topic of a failback. If it committed after the hand-over, its records
 // would reach the source without them (rule F5).
-func (r *Runner) offsetsAreFinal(ctx context.Context, j *job) (bool, error) {
+func (r *finisher) offsetsAreFinal(ctx context.Context, j *job) (bool, error) {
 	if !j.Failback || j.method() == plan.DiscardWrites {
 		return true, nil
 	}
@@ -129,7 +129,7 @@ func (r *Runner) Readers(ctx context.Context) (map[string]string, error) {
 	img := r.broker.Metadata.Image()
 	var jobs []*job
 	for _, rec := range stored.PushesOver(img, r.id) {
-		if rec.Whole != nil && stored.StageOf(rec) == plan.Copying && img.Topics[rec.Topic] != nil {
+		if stored.PolicyOf(rec).Together && stored.StageOf(rec) == plan.Copying && img.Topics[rec.Topic] != nil {
 			jobs = append(jobs, &job{Push: rec, topic: img.Topics[rec.Topic]})
 		}
 	}

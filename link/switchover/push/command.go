@@ -33,6 +33,19 @@ const (
 // OfFailbacks reports whether the verb is for failbacks, and not for other pushes.
 func (v Verb) OfFailbacks() bool { return v == Failback || v == CancelFailback || v == Abandon }
 
+// event returns how the verb changes the stage of a push, if it does.
+func (v Verb) event(rec *meta.Push) plan.Event {
+	switch {
+	case v == Abandon:
+		return plan.OnAbandoned
+	case v == Delete, v == CancelFailback:
+		return plan.OnCanceled
+	case stored.MethodOf(rec).Writes():
+		return plan.OnBegun
+	}
+	return plan.OnNoCopy
+}
+
 // Command is a command to the pushes or failbacks of some topics.
 type Command struct {
 	Verb    Verb
@@ -176,14 +189,14 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 		rec.Login, rec.Principal = e.login.Name, cmp.Or(e.principal, rec.Principal)
 	}
 	rec.Principal = cmp.Or(e.cmd.Principal, rec.Principal)
-	if e.cmd.Verb == Abandon && slices.Contains([]plan.Stage{plan.Opening, plan.Fetching, plan.Replacing}, stage) {
+	if e.cmd.Verb == Abandon && stage.Opened() {
 		rec.Gap = e.cmd.Gap // the source may have new records
 	}
 	switch verb := e.cmd.Verb; {
 	case verb == CancelFailback && stage == plan.Canceling:
 	case verb == Delete && (stage.Ended() || stage == plan.Canceling):
 		rec.Forget = true
-	case verb == Abandon && stage == plan.Replacing:
+	case verb == Abandon && stage.After(plan.OnAbandoned) == stage:
 		rec.Stop = true
 	case verb == Complete && stage == plan.Complete:
 		return nil, nil
@@ -199,8 +212,9 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 			return nil, fmt.Errorf("The %s of topic '%s' can no longer be canceled, because %s. If that cluster has failed again, fail the "+
 				"topic over.", kind, topic, why)
 		}
-		rec.Stage, rec.StageMs, rec.Forget = string(plan.Canceling), e.broker.Now().UnixMilli(), verb == Delete
+		rec.Forget = verb == Delete
 		rec.Error, rec.ErrorText = "", ""
+		return &rec, stored.Apply(&rec, verb.event(&rec), e.broker.Now().UnixMilli())
 	case e.methodFor(topic, old) != "" && e.methodFor(topic, old) != stored.MethodOf(old):
 		return nil, fmt.Errorf("The %s of topic '%s' is running with the method %s. Cancel it first.", kind, topic, old.Method)
 	case e.cmd.LiveWins && leavesKeys(old) && !stage.HoldsCommits():
@@ -317,16 +331,17 @@ func (e *execution) checkTopic(img *meta.Image, topic *meta.Topic) error {
 // newRecord returns how a new push is stored.
 func (e *execution) newRecord(a *assessment, out *Outcome) func(*meta.Image) (*meta.Push, error) {
 	rec := *a.rec
-	rec.Stage, rec.Earlier, rec.Warnings = string(a.plan.Method.First()), a.earlier, out.Warnings
+	rec.Earlier, rec.Warnings = a.earlier, out.Warnings
+	err := stored.Apply(&rec, e.cmd.Verb.event(&rec), rec.SinceMs)
 	if !a.plan.Method.Writes() { // the others are checked again when the target is locked
 		a.applyTo(&rec)
-		rec.Finish = rec.Whole == nil
+		rec.Finish = !stored.PolicyOf(&rec).Together
 	}
 	return func(img *meta.Image) (*meta.Push, error) {
 		if old := img.Pushes[rec.ID()]; img.Topics[rec.Topic] == nil || old != nil && !stored.StageOf(old).Ended() {
 			return nil, fmt.Errorf("Another command has changed topic '%s' meanwhile. Try again.", a.topic.Name)
 		}
-		return &rec, e.checkTopic(img, a.topic)
+		return &rec, cmp.Or(err, e.checkTopic(img, a.topic))
 	}
 }
 
@@ -360,9 +375,9 @@ func (e *execution) storeAll(ctx context.Context, outcomes []Outcome) error {
 		}
 		for i, rec := range after {
 			if old := before[i]; old == nil || old.Run != rec.Run {
-				e.announce("", rec)
-			} else if old.Stage != rec.Stage {
-				e.announce(old.Stage, rec)
+				e.announce("", e.cmd.Verb.event(rec), rec)
+			} else {
+				e.announce(old.Stage, e.cmd.Verb.event(rec), rec)
 			}
 		}
 	}

@@ -12,11 +12,18 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
 )
+
+// shaper owns the partitions and configs of the target's topics.
+type shaper struct {
+	*tracker
+	standby *standby
+}
 
 // copyConfigs returns the changes that the target's topic needs for the copy.
 func (j *job) copyConfigs(t plan.Target) map[string]string {
@@ -50,7 +57,7 @@ func (j *job) lasting(t plan.Target, name string) meta.ChangedConfig {
 }
 
 // storeCopyConfigs stores the present values of the configs that must change, and returns the changes.
-func (r *Runner) storeCopyConfigs(ctx context.Context, target source.Target, jobs []*job,
+func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, jobs []*job,
 	found map[string]plan.Target) (map[string]map[string]*string, error) {
 	changes, targets := map[string]map[string]*string{}, map[*job]meta.PushTarget{}
 	for _, j := range jobs {
@@ -75,14 +82,14 @@ func (r *Runner) storeCopyConfigs(ctx context.Context, target source.Target, job
 		}
 	}
 	if plant.On("configs-changed-before-stored") {
-		defer func() { _ = r.advance(ctx, changed, "", func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }) }()
+		defer func() { _ = r.amend(ctx, changed, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }) }()
 	}
-	err := r.advance(ctx, changed, "", func(j *job, rec *meta.Push) {
+	err := r.amend(ctx, changed, func(j *job, rec *meta.Push) {
 		rec.Target = targets[j]
 		addTemporary(rec, changes[j.Target.Name])
 	})
 	if err == nil && undoOf(changed) != "" {
-		r.storeLocksThere(ctx, target)
+		r.standby.storeLocksThere(ctx, target)
 	}
 	return changes, err
 }
@@ -128,7 +135,7 @@ func refusesConfig(err error) bool {
 var errRestamps = kafka.Errorf(kafka.InvalidConfig, "the topic has LogAppendTime again on the other cluster, and hawser is changing that")
 
 // warnOfReset names the configs for the copy that someone has changed back.
-func (r *Runner) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
+func (r *shaper) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 	if !j.fillStep().Writes() { // the push itself changes them back and forth
 		return nil
 	}
@@ -145,7 +152,7 @@ func (r *Runner) warnOfReset(ctx context.Context, j *job, t plan.Target) error {
 	if texts == nil {
 		return nil
 	}
-	return r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) { rec.Warnings = withNew(rec.Warnings, texts) })
+	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Warnings = withNew(rec.Warnings, texts) })
 }
 
 func resetWarning(name string) string {
@@ -158,7 +165,7 @@ func resetWarning(name string) string {
 }
 
 // finalConfigs returns the changes that give the target's topic the configs that it has after a push.
-func (r *Runner) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
+func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
 	final, before := map[string]*string{}, maps.Clone(t.Configs)
 	for name := range j.Target.Changed {
 		was := j.lasting(t, name)
@@ -201,7 +208,7 @@ func with[V any](m map[string]V, name string, value V) map[string]V {
 }
 
 // configure changes topic configs, and returns the jobs whose configs all brokers of the target have.
-func (r *Runner) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
+func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
 	var failed map[string]error
 	err := leaders.Change(ctx, r.broker, func() (err error) {
 		failed, err = target.Configure(ctx, changes)
@@ -239,7 +246,7 @@ func (r *Runner) configure(ctx context.Context, target source.Target, jobs []*jo
 }
 
 // goesOnWithout reports whether a push leaves out a last change of configs that has this error. Producers wait for the end of a failback.
-func (r *Runner) goesOnWithout(j *job, err error) bool {
+func (r *shaper) goesOnWithout(j *job, err error) bool {
 	if j.stage() == plan.Opening && j.Failback && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed {
 		return r.broker.Now().Sub(time.UnixMilli(j.StageMs)) >= readOnlyMax
 	}
@@ -247,14 +254,14 @@ func (r *Runner) goesOnWithout(j *job, err error) bool {
 }
 
 // setSingly sets those configs that the target accepts, and returns them. It notes the others for the warnings at the end.
-func (r *Runner) setSingly(ctx context.Context, target source.Target, j *job, want map[string]*string) (set map[string]*string, lost error) {
+func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, want map[string]*string) (set map[string]*string, lost error) {
 	const policy, byWayOf = "cleanup.policy", "compact"
 	was, changed := j.Target.Changed[policy]
 	if want[policy] != nil {
 		was.Value = *want[policy]
 	}
 	if changed && was.Value != byWayOf && !slices.Contains(j.Merged().Temporary[policy], byWayOf) { // or it would count as someone else's change
-		err := r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) { addTemporary(rec, map[string]*string{policy: new(byWayOf)}) })
+		err := r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { addTemporary(rec, map[string]*string{policy: new(byWayOf)}) })
 		if err != nil {
 			return nil, err
 		}
@@ -286,4 +293,115 @@ func (r *Runner) setSingly(ctx context.Context, target source.Target, j *job, wa
 		delete(set, name)
 	}
 	return set, nil
+}
+
+// syncShape gives the target the partitions that were added since. For a push, it also syncs the configs that the copy leaves alone.
+func (r *shaper) syncShape(ctx context.Context, target source.Target, jobs []*job) {
+	now, set := r.broker.Now(), r.link.Settings()
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return now.Sub(j.live.syncedAt) < set.Configs.Period })
+	if len(jobs) == 0 {
+		return
+	}
+	found, err := target.Describe(ctx, targetNames(jobs))
+	for _, j := range jobs {
+		j.live.syncedAt, j.live.syncProblem = now, plan.Problem{}
+		failure := err
+		if t := found[j.Target.Name]; err == nil {
+			_, failure = r.shape(ctx, target, j, t)
+			if failure == nil {
+				failure = r.syncConfigs(ctx, target, j, t)
+			}
+		}
+		if failure != nil {
+			j.live.syncProblem = errcode.Problem(failure)
+		}
+		if t := found[j.Target.Name]; err == nil {
+			j.live.unwritable = nil
+			if t.Configs[plan.TimestampType] == "LogAppendTime" {
+				j.live.unwritable = cmp.Or(failure, errRestamps)
+			}
+		}
+		if j.live.unwritable != nil {
+			j.live.syncedAt = time.Time{}
+		}
+	}
+}
+
+func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) error {
+	// The configs for the copy are checked too: a tool that manages the target's topics may have changed them back.
+	if err := r.warnOfReset(ctx, j, t); err != nil {
+		return err
+	}
+	changes, err := r.storeCopyConfigs(ctx, target, []*job{j}, map[string]plan.Target{j.Target.Name: t})
+	if err != nil {
+		return err
+	}
+	if j.Failback {
+		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
+	} else {
+		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
+		for name, value := range carried {
+			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {
+				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
+			}
+		}
+	}
+	return leaders.Change(ctx, r.broker, func() error {
+		failed, err := target.Configure(ctx, changes)
+		return cmp.Or(err, failed[j.Target.Name])
+	})
+}
+
+// shape creates the target's topic or adds partitions. It reports whether neither was needed.
+func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t plan.Target) (done bool, _ error) {
+	partitions := max(j.topic.Partitions, j.Target.Partitions)
+	switch {
+	case checkVisible(j, t) != nil:
+		return false, checkVisible(j, t)
+	case !t.Exists && j.Target.Created && j.Target.ID.IsZero():
+		return false, leaders.Change(ctx, r.broker, func() error {
+			return target.CreateTopic(ctx, j.Target.Name, partitions, j.Target.Replicas, j.Target.Configs)
+		})
+	case !t.Exists:
+		return false, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic '%s' does not exist on the other cluster", j.Target.Name)
+	case !j.Target.ID.IsZero() && t.ID != j.Target.ID:
+		return false, errcode.Differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
+	case j.Target.ID.IsZero() && j.Target.Created:
+		if err := r.checkNew(ctx, target, j, t); err != nil {
+			return false, err
+		}
+	}
+	if t.Partitions < partitions {
+		return false, leaders.Change(ctx, r.broker, func() error { return target.Widen(ctx, j.Target.Name, partitions) })
+	}
+	return true, nil
+}
+
+// checkVisible returns an error if the target hides a topic or its configs, which must not be taken for a deletion.
+func checkVisible(j *job, t plan.Target) error {
+	if t.Configs != nil || !slices.Contains(t.Denied, string(source.DescribeConfigs)) {
+		return nil
+	}
+	return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal may not describe topic '%s' and its configs on the other cluster. Grant that, "+
+		"or use other credentials", j.Target.Name)
+}
+
+// checkNew returns an error if a client has created the topic, and not the push. Its records would be deleted as fillers.
+func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t plan.Target) error {
+	foreign := j.Target.Replicas > 0 && t.Replicas != j.Target.Replicas
+	for name, value := range j.Target.Configs {
+		foreign = foreign || !plan.SameValue(t.Set[name], value)
+	}
+	if !foreign {
+		now, err := r.allBounds(ctx, target, j.Target.Name, t.ID, 0, int(t.Partitions))
+		if err != nil {
+			return err
+		}
+		foreign = slices.ContainsFunc(now, func(b plan.Bounds) bool { return b.End > 0 })
+	}
+	if foreign {
+		return errcode.Differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+
+			"auto.create.topics.enable there", j.Target.Name)
+	}
+	return nil
 }

@@ -3,7 +3,6 @@ package push
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,24 +26,36 @@ const (
 	readOnlyMax = time.Minute
 )
 
+// copier does the stages COPYING and DRAINING.
+type copier struct {
+	*tracker
+	assessor  *assessor
+	filler    *filler
+	shaper    *shaper
+	stager    *stager
+	standby   *standby
+	expiresAt time.Time // when oldAfter is read again
+	oldAfter  time.Duration
+}
+
 // copy has the records pushed while this cluster accepts writes.
-func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	if r.link.Settings().Paused {
 		for _, j := range jobs {
 			r.show(j, plan.Problem{Code: string(mirror.InvalidRequest), Text: "the link is paused"})
 		}
-		return nil
+		return nil, nil
 	}
 	writing := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.method().Writes() })
-	r.syncShape(ctx, target, writing)
-	r.stageEarly(ctx, writing)
+	r.shaper.syncShape(ctx, target, writing)
+	r.stager.stageEarly(ctx, writing)
 	inRound := slices.DeleteFunc(slices.Clone(writing), func(j *job) bool { return !j.fillStep().Writes() })
 	caughtUp, err := r.round(ctx, target, inRound, func(p writer.Progress, before writer.Progress) bool {
 		// Under load, a topic never has lag 0. It is close enough if it has all that was there one round ago.
 		return p.Known && (p.Compared.Local >= p.Stable || before.Known && p.Compared.Local >= before.Stable)
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.mu.Lock()
 	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() })
@@ -54,38 +64,35 @@ func (r *Runner) copy(ctx context.Context, target source.Target, jobs []*job) er
 	}
 	r.mu.Unlock()
 	r.syncGroupsInTime(ctx, target, writing)
-	if slices.ContainsFunc(jobs, func(j *job) bool { return j.Whole != nil }) {
-		r.syncPoint(ctx, target)
+	if slices.ContainsFunc(jobs, func(j *job) bool { return j.policy().Standby }) {
+		r.standby.syncPoint(ctx, target)
 		if r.broker.Now().Sub(r.standby.storedAt) >= undoEvery {
-			r.storeUndo(ctx, target, r.Standby().At)
+			r.standby.storeUndo(ctx, target, r.standby.shown.At)
 		}
 	}
 	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		return j.stage() != plan.Copying || !j.Finish || j.method().Writes() && !slices.Contains(caughtUp, j)
 	})
-	if ready, err = r.withoutReaders(ctx, target, ready); err != nil {
-		return err
+	if ready, err = r.assessor.withoutReaders(ctx, target, ready); err != nil {
+		return nil, err
 	}
-	err = r.advance(ctx, ready, plan.Draining, func(j *job, rec *meta.Push) {
+	moves := on(plan.OnDone, ready, func(j *job, rec *meta.Push) {
 		j.live.failingSince = time.Time{}
 		storeProgress(j, rec)
 	})
-	return cmp.Or(err, r.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
+	return moves, cmp.Or(r.filler.fill(ctx, target, writing), r.watchUnwritten(ctx, target, jobs))
 }
 
 // unwrittenPeriod is long, because each look reads the records that only the source has. The switch looks once more.
 const unwrittenPeriod = 30 * time.Second
 
 // watchUnwritten ends the waiting failbacks that copy nothing, if their topics get records here. The link then begins others.
-func (r *Runner) watchUnwritten(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *copier) watchUnwritten(ctx context.Context, target source.Target, jobs []*job) error {
 	now := r.broker.Now()
 	jobs = where(jobs, func(j *job) bool {
 		return !j.method().Writes() && !j.Finish && now.Sub(j.live.syncedAt) >= unwrittenPeriod
 	})
-	if len(jobs) == 0 {
-		return nil
-	}
-	found, err := r.reassess(ctx, target, jobs)
+	found, err := r.assessor.reassess(ctx, target, jobs)
 	for j := range found {
 		j.live.syncedAt = now
 		r.show(j, plan.Problem{})
@@ -99,7 +106,7 @@ func (r *Runner) watchUnwritten(ctx context.Context, target source.Target, jobs 
 }
 
 // round has the leaders work for a moment. It returns the jobs in which each partition passes a test, which also gets its progress a round ago.
-func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
+func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, test func(now, before writer.Progress) bool) ([]*job, error) {
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, j.live.unwritable })
 	if len(jobs) == 0 {
 		return nil, nil
@@ -151,7 +158,7 @@ func (r *Runner) round(ctx context.Context, target source.Target, jobs []*job, t
 		}
 		return all, err
 	})
-	return passed, r.advance(ctx, due, "", storeProgress)
+	return passed, r.amend(ctx, due, storeProgress)
 }
 
 func spoiledText(j *job, partition int32, problem plan.Problem) string {
@@ -201,81 +208,17 @@ func storeProgress(j *job, rec *meta.Push) {
 	}
 }
 
-// syncShape gives the target the partitions that were added since. For a push, it also syncs the configs that the copy leaves alone.
-func (r *Runner) syncShape(ctx context.Context, target source.Target, jobs []*job) {
-	now, set := r.broker.Now(), r.link.Settings()
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return now.Sub(j.live.syncedAt) < set.Configs.Period })
-	if len(jobs) == 0 {
-		return
-	}
-	found, err := target.Describe(ctx, targetNames(jobs))
-	for _, j := range jobs {
-		j.live.syncedAt, j.live.syncProblem = now, plan.Problem{}
-		failure := err
-		if t := found[j.Target.Name]; err == nil {
-			_, failure = r.shape(ctx, target, j, t)
-			if failure == nil {
-				failure = r.syncConfigs(ctx, target, j, t)
-			}
-		}
-		if failure != nil {
-			j.live.syncProblem = errcode.Problem(failure)
-		}
-		if t := found[j.Target.Name]; err == nil {
-			j.live.unwritable = nil
-			if t.Configs[plan.TimestampType] == "LogAppendTime" {
-				j.live.unwritable = cmp.Or(failure, errRestamps)
-			}
-		}
-		if j.live.unwritable != nil {
-			j.live.syncedAt = time.Time{}
-		}
-	}
-}
-
-func (r *Runner) syncConfigs(ctx context.Context, target source.Target, j *job, t plan.Target) error {
-	// The configs for the copy are checked too: a tool that manages the target's topics may have changed them back.
-	if err := r.warnOfReset(ctx, j, t); err != nil {
-		return err
-	}
-	changes, err := r.storeCopyConfigs(ctx, target, []*job{j}, map[string]plan.Target{j.Target.Name: t})
-	if err != nil {
-		return err
-	}
-	if j.Failback {
-		j.live.carried, _ = carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
-	} else {
-		carried := plan.CarriedConfigs(t.Configs, j.topic.Configs, r.link.Settings().Configs.Include)
-		for name, value := range carried {
-			if !plan.ChangesCopy(name) && !(j.fillStep().Open() && plan.ChangesFill(name)) {
-				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
-			}
-		}
-	}
-	return leaders.Change(ctx, r.broker, func() error {
-		failed, err := target.Configure(ctx, changes)
-		return cmp.Or(err, failed[j.Target.Name])
-	})
-}
-
 // drain makes the topics of failbacks read-only, and has the rest pushed and compared.
-func (r *Runner) drain(ctx context.Context, target source.Target, jobs []*job) error {
-	var writing, others []*job
-	for _, j := range r.freeze(ctx, jobs) {
-		if j.method().Writes() {
-			writing = append(writing, j)
-		} else {
-			others = append(others, j)
-		}
-	}
+func (r *copier) drain(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	writing, others := split(r.freeze(ctx, jobs), func(j *job) bool { return j.method().Writes() })
 	for _, j := range writing {
 		j.live.lacks = r.link.MirrorLag(ctx, j.Topic) // before the round, which then pushes all that the mirror topic had
 	}
-	r.syncShape(ctx, target, writing)
+	r.shaper.syncShape(ctx, target, writing)
 	now := r.broker.Now()
 	sealed, err := r.round(ctx, target, writing, func(p, _ writer.Progress) bool { return p.Sealed || plant.On("drained-unsealed") })
 	if err != nil {
-		return err
+		return nil, err
 	}
 	sealed = r.filter(ctx, sealed, func(j *job) (bool, error) {
 		if j.live.lacks != "" {
@@ -287,19 +230,14 @@ func (r *Runner) drain(ctx context.Context, target source.Target, jobs []*job) e
 		}
 		return true, nil
 	})
-	if err := r.advance(ctx, sealed, plan.HandingOver, storeProgress); err != nil || len(others) == 0 {
-		return err
-	}
-	found, err := r.reassess(ctx, target, others)
-	if err != nil {
-		return err
-	}
-	return r.advance(ctx, slices.DeleteFunc(others, func(j *job) bool { return found[j] == nil }), plan.HandingOver,
-		func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) })
+	found, err := r.assessor.reassess(ctx, target, others)
+	others = where(others, func(j *job) bool { return found[j] != nil })
+	discard := func(j *job, rec *meta.Push) { r.planDiscard(j, found[j], rec) }
+	return slices.Concat(on(plan.OnDone, sealed, storeProgress), on(plan.OnDone, others, discard)), err
 }
 
 // freeze ends the open transactions of failbacks, and has their partitions store their ends. It returns the jobs that need no more of that.
-func (r *Runner) freeze(ctx context.Context, jobs []*job) []*job {
+func (r *copier) freeze(ctx context.Context, jobs []*job) []*job {
 	frozen := func(j *job) (bool, error) {
 		img := r.broker.Metadata.Image()
 		return !j.Failback || stored.FrozenEnds(img, img.Topics[j.Topic], j.Run.String()) != nil, nil
@@ -314,7 +252,7 @@ func (r *Runner) freeze(ctx context.Context, jobs []*job) []*job {
 }
 
 // endTransactions gives open transactions time to end, and then aborts them. No new one can begin (rule R5).
-func (r *Runner) endTransactions(ctx context.Context, j *job) (done bool, _ error) {
+func (r *copier) endTransactions(ctx context.Context, j *job) (done bool, _ error) {
 	open, err := leaders.Transactions(ctx, r.broker, j.topic.Name)
 	if err != nil || len(open) == 0 {
 		return err == nil, err
@@ -332,46 +270,3 @@ func (r *Runner) endTransactions(ctx context.Context, j *job) (done bool, _ erro
 
 // transactionGrace is short, because a transaction that wants to write more cannot end.
 const transactionGrace = time.Second
-
-// changeRoles has the leaders change the roles of partitions, and returns the jobs for which all have done so.
-func (r *Runner) changeRoles(ctx context.Context, jobs []*job, asked writer.RoleAsked) []*job {
-	if len(jobs) == 0 {
-		return nil
-	}
-	var ranges []leaders.Range
-	asked.Steps, ranges = steps(jobs)
-	failed, missing := writer.RoleQuery.Ask(ctx, r.leader, ranges, asked)
-	return r.filter(ctx, jobs, func(j *job) (bool, error) {
-		for p := range j.topic.Partitions {
-			if why, known := failed[j.Topic][p]; !known || why != "" {
-				return false, cmp.Or(missing, errcode.Local(errors.New(why)))
-			}
-		}
-		return true, nil
-	})
-}
-
-// limitReadOnly makes the topic of a failback writable again if errors keep it from finishing. Producers wait meanwhile.
-func (r *Runner) limitReadOnly(ctx context.Context, j *job) {
-	if !j.Failback || j.stage() != plan.Draining && j.stage() != plan.HandingOver || j.Whole != nil && stored.MayOpen(r.broker.Metadata.Image(), j.Push) {
-		return
-	}
-	now := r.broker.Now()
-	if j.live.failingSince.IsZero() {
-		j.live.failingSince = now
-	}
-	if now.Sub(j.live.failingSince) < readOnlyMax {
-		return
-	}
-	problem := j.live.problem
-	problem.Text = fmt.Sprintf("The failback could not finish within %v, so the topic is writable again: %s. Correct that, and run the "+
-		"command again.", readOnlyMax, problem.Text)
-	if !j.method().Writes() {
-		r.fail(ctx, j, problem)
-		return
-	}
-	// After an error, the next failure comes here again.
-	_ = r.advance(ctx, []*job{j}, plan.Copying, func(_ *job, rec *meta.Push) {
-		rec.Finish, rec.Error, rec.ErrorText = false, problem.Code, problem.Text
-	})
-}

@@ -9,8 +9,8 @@ import (
 )
 
 // hide gives the source the DENYs of the topics that it has lost, before their records (rule L3). It reports whether all brokers have them.
-func (r *Runner) hide(ctx context.Context, target source.Target, jobs []*job) (done bool, _ error) {
-	jobs = where(jobs, func(j *job) bool { return j.Whole != nil && j.method().FillsAnother(false) })
+func (r *locker) hide(ctx context.Context, target source.Target, jobs []*job) (done bool, _ error) {
+	jobs = where(jobs, func(j *job) bool { return j.policy().Rebuilds && j.method().FillsAnother(false) })
 	var names []string
 	for _, j := range jobs {
 		names = append(names, j.Target.Name)
@@ -37,7 +37,7 @@ func (r *Runner) hide(ctx context.Context, target source.Target, jobs []*job) (d
 }
 
 // accessTo returns what compares the ACLs and quotas of a whole link.
-func (r *Runner) accessTo(target source.Target) (carry.Access, carry.Admin, error) {
+func (r *tracker) accessTo(target source.Target) (carry.Access, carry.Admin, error) {
 	access := r.access
 	access.Principal = r.Principal
 	admin, is := target.(carry.Admin)

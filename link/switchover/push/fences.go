@@ -28,6 +28,6 @@ func (r *Runner) Fence(ctx context.Context, cmd fence.Command) ([]fence.Info, er
 }
 
 // Principal is logins.Connect.Principal for the link.
-func (r *Runner) Principal(ctx context.Context, configs map[string]string) string {
+func (r *tracker) Principal(ctx context.Context, configs map[string]string) string {
 	return r.leader.Connect.Principal(ctx, r.broker.Metadata.Image().Links[r.id], configs)
 }

@@ -14,7 +14,7 @@ import (
 
 // fetchInto copies the ranges of the target's topic into a quarantine topic, byte for byte. It works for a round, and reports whether all is
 // durable.
-func (r *Runner) fetchInto(ctx context.Context, j *job, name string) (done bool, _ error) {
+func (r *stager) fetchInto(ctx context.Context, j *job, name string) (done bool, _ error) {
 	into, err := r.openCopy(ctx, j, name)
 	if err != nil {
 		return false, err
@@ -23,7 +23,7 @@ func (r *Runner) fetchInto(ctx context.Context, j *job, name string) (done bool,
 	return allFetched(into, found, err)
 }
 
-func (r *Runner) openCopy(ctx context.Context, j *job, name string) (*meta.Topic, error) {
+func (r *stager) openCopy(ctx context.Context, j *job, name string) (*meta.Topic, error) {
 	starts := make([]kafka.Offset, len(j.Ranges))
 	for p, one := range j.Ranges {
 		starts[p] = one.From
@@ -43,7 +43,7 @@ func allFetched(into *meta.Topic, found leaders.Parts[writer.Fetched], missing e
 }
 
 // stageAll is fetchInto for the staging topics of failbacks, which share their round trips. It returns those that are done.
-func (r *Runner) stageAll(ctx context.Context, jobs []*job) []*job {
+func (r *stager) stageAll(ctx context.Context, jobs []*job) []*job {
 	topics, errs := make([]*meta.Topic, len(jobs)), make([]error, len(jobs))
 	leaders.AtOnce(r.broker, len(jobs), writer.RolesAtOnce, func(i int) { topics[i], errs[i] = r.openStaging(ctx, jobs[i]) })
 	asked, into := writer.StageAsked{Topics: map[kafka.TopicID]writer.FetchAsked{}, Time: r.copyTime(r.frozenAt)}, map[*job]*meta.Topic{}
@@ -68,7 +68,7 @@ func (r *Runner) stageAll(ctx context.Context, jobs []*job) []*job {
 	})
 }
 
-func (r *Runner) openStaging(ctx context.Context, j *job) (*meta.Topic, error) {
+func (r *stager) openStaging(ctx context.Context, j *job) (*meta.Topic, error) {
 	into, err := r.openCopy(ctx, j, j.Staging)
 	if err != nil || r.broker.Cluster == nil {
 		return into, err

@@ -19,6 +19,13 @@ import (
 
 // The steps of a push with fillers. No consumer may get one, so they are gone before the topic can be read, or the topic is (rule F12).
 
+// filler owns the steps of pushes with fillers.
+type filler struct {
+	*tracker
+	locker *locker
+	shaper *shaper
+}
+
 func (j *job) fillStep() plan.FillStep { return stored.FillStep(j.Push) }
 
 // chooseFillers decides whether a push gets fillers.
@@ -96,7 +103,7 @@ func (j *job) lastingConfigs(t plan.Target) map[string]string {
 }
 
 // admitFillers returns the jobs that may begin to copy. Those with fillers lock consumers out first, or do without fillers.
-func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) ([]*job, error) {
+func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []*job, found map[string]plan.Target) ([]*job, error) {
 	filling := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != plan.FillPlanned })
 	if len(filling) == 0 {
 		return jobs, nil
@@ -134,21 +141,21 @@ func (r *Runner) admitFillers(ctx context.Context, target source.Target, jobs []
 		reasons[j] = cmp.Or(plan.CannotClean(j.lastingConfigs(found[j.Target.Name])), reasons[j])
 	}
 	dropped := slices.DeleteFunc(slices.Clone(filling), func(j *job) bool { return reasons[j] == "" })
-	err = r.advance(ctx, dropped, "", func(j *job, rec *meta.Push) {
+	err = r.amend(ctx, dropped, func(j *job, rec *meta.Push) {
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Fill = nil })
 		rec.Warnings = withNew(rec.Warnings, []string{withoutFillers(reasons[j])})
 	})
 	if err != nil {
 		return nil, err
 	}
-	if locked, err := r.applyLocks(ctx, target, filling); !locked {
+	if locked, err := r.locker.applyLocks(ctx, target, filling); !locked {
 		return slices.DeleteFunc(jobs, func(j *job) bool { return slices.Contains(filling, j) }), err
 	}
 	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != plan.Preparing }), nil
 }
 
 // fill takes the pushes with fillers to their next step, if they are ready for it. Those that write have just had their round.
-func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *filler) fill(ctx context.Context, target source.Target, jobs []*job) error {
 	var done, waiting []*job
 	for _, j := range jobs {
 		switch step := j.fillStep(); {
@@ -181,7 +188,7 @@ func (r *Runner) fill(ctx context.Context, target source.Target, jobs []*job) er
 		j.live.pace = plan.Pace{} // the steps have different rates
 		r.mu.Unlock()
 	}
-	return r.advance(ctx, done, "", func(j *job, rec *meta.Push) {
+	return r.amend(ctx, done, func(j *job, rec *meta.Push) {
 		if stored.FillStep(rec) == from[j] {
 			storeProgress(j, rec)
 			changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(from[j].Next()) })
@@ -203,7 +210,7 @@ func (j *job) atLimit() bool {
 }
 
 // configureStep returns the jobs for which all brokers of the target have the configs of their step.
-func (r *Runner) configureStep(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+func (r *filler) configureStep(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	if len(jobs) == 0 {
 		return nil, nil
 	}
@@ -211,8 +218,8 @@ func (r *Runner) configureStep(ctx context.Context, target source.Target, jobs [
 	if err != nil {
 		return nil, err
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shape(ctx, target, j, found[j.Target.Name]) })
-	changes, err := r.storeCopyConfigs(ctx, target, jobs, found)
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shaper.shape(ctx, target, j, found[j.Target.Name]) })
+	changes, err := r.shaper.storeCopyConfigs(ctx, target, jobs, found)
 	if err != nil {
 		return nil, err
 	}
@@ -227,11 +234,11 @@ func (r *Runner) configureStep(ctx context.Context, target source.Target, jobs [
 			}
 		}
 	}
-	return r.configure(ctx, target, jobs, changes)
+	return r.shaper.configure(ctx, target, jobs, changes)
 }
 
 // dropFilled deletes the topics that may still have fillers, and returns the jobs that have none. Their lock stays until then.
-func (r *Runner) dropFilled(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+func (r *filler) dropFilled(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	filled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !j.fillStep().MayShow() || plant.On("fillers-left-by-cancel") })
 	if len(filled) == 0 {
 		return jobs, nil

@@ -42,7 +42,7 @@ type replica struct {
 }
 
 // isClean reports whether no replica has a filler. While one is known to have some, the others are not asked.
-func (r *Runner) isClean(ctx context.Context, target source.Target, j *job) (bool, error) {
+func (r *filler) isClean(ctx context.Context, target source.Target, j *job) (bool, error) {
 	copies, err := target.Copies(ctx, j.Target.Name)
 	if err != nil {
 		return false, err
@@ -75,7 +75,7 @@ func (r *Runner) isClean(ctx context.Context, target source.Target, j *job) (boo
 	return true, nil
 }
 
-func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
+func (r *filler) awaitCleaner(j *job, dirty []replica) error {
 	longest := slices.MaxFunc(dirty, func(a, b replica) int {
 		return cmp.Compare(stored.FillPart(j.Push, a.partition).Filled, stored.FillPart(j.Push, b.partition).Filled)
 	})
@@ -85,7 +85,7 @@ func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 		return nil
 	}
 	end := "run 'hawser push delete " + j.topic.Name + "'"
-	if j.Whole != nil {
+	if j.policy().Together {
 		end = "cancel its failback"
 	} else if j.Failback { // it cannot be canceled once the source's topic is deleted
 		end = "run 'hawser mirror failover " + j.topic.Name + "'"
@@ -96,7 +96,7 @@ func (r *Runner) awaitCleaner(j *job, dirty []replica) error {
 }
 
 // withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.
-func (r *Runner) withFillers(ctx context.Context, j *job, list []replica) (dirty []replica, _ error) {
+func (r *filler) withFillers(ctx context.Context, j *job, list []replica) (dirty []replica, _ error) {
 	clean, errs := make([]bool, len(list)), make([]error, len(list))
 	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(list), func(i int, open source.Open) {
 		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)

@@ -19,7 +19,7 @@ const rollsMax = 8
 
 // checkRolls returns the jobs that may leave their step. One that has lost segment.ms since it was set may have its last fillers in the newest
 // segment. Kafka does not tell, so it sets the config again and writes its next batches.
-func (r *Runner) checkRolls(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+func (r *filler) checkRolls(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
 	rolled := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.fillStep() != plan.Rolling })
 	if len(rolled) == 0 {
 		return jobs, nil
@@ -50,7 +50,7 @@ func keepsSealing(ctx context.Context, target source.Target, jobs ...*job) (bool
 }
 
 // rollAgain stores another try, or reports that none is left. The reset can have come after the last one, so the cleaning may still succeed.
-func (r *Runner) rollAgain(ctx context.Context, j *job) (noneLeft bool, _ error) {
+func (r *filler) rollAgain(ctx context.Context, j *job) (noneLeft bool, _ error) {
 	spares := map[int]kafka.Offset{}
 	for p, part := range j.Merge.Fill.Parts {
 		now := j.live.parts[int32(p)]
@@ -62,7 +62,7 @@ func (r *Runner) rollAgain(ctx context.Context, j *job) (noneLeft bool, _ error)
 		}
 	}
 	j.live.rolls, j.live.settledAt, r.busy = j.live.rolls+1, time.Time{}, true
-	err := r.advance(ctx, []*job{j}, "", func(j *job, rec *meta.Push) {
+	err := r.amend(ctx, []*job{j}, func(j *job, rec *meta.Push) {
 		rec.Warnings = withNew(rec.Warnings, []string{resetWarning("segment.ms")})
 		if len(spares) == 0 || stored.FillStep(rec) != plan.Rolling {
 			return

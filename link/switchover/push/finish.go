@@ -9,14 +9,24 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
 
 // The stages after the last record was compared.
 
+// finisher gives the target back: in the stages HANDING_OVER and OPENING, or CANCELING.
+type finisher struct {
+	*tracker
+	filler  *filler
+	prober  *prober
+	shaper  *shaper
+	standby *standby
+}
+
 // planDiscard stores what a failback that writes nothing has found once its topic was read-only, and which records it gives up.
-func (r *Runner) planDiscard(j *job, a *assessment, rec *meta.Push) {
+func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 	a.applyTo(rec)
 	if j.method() != plan.DiscardWrites {
 		return
@@ -31,10 +41,12 @@ func (r *Runner) planDiscard(j *job, a *assessment, rec *meta.Push) {
 }
 
 // handOver commits the group offsets on the target, and saves the records that a failback discards.
-func (r *Runner) handOver(ctx context.Context, target source.Target, jobs []*job) error {
-	jobs, err := r.openHanded(ctx, jobs)
-	if err != nil || len(jobs) == 0 {
-		return err
+func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	mayOpen := func(j *job) bool { return stored.MayOpen(r.broker.Metadata.Image(), j.Push) }
+	waiting, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
+	moves := on(plan.OnDone, where(waiting, mayOpen), nil)
+	if len(jobs) == 0 {
+		return moves, nil
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
@@ -53,16 +65,19 @@ func (r *Runner) handOver(ctx context.Context, target source.Target, jobs []*job
 	})
 	handed, err := r.groups.Commit(ctx, target, r.carried(jobs))
 	if err != nil {
-		return err
+		return moves, err
 	}
 	note := func(j *job, rec *meta.Push) {
 		rec.Ranges, rec.Warnings = nil, withNew(rec.Warnings, handed[j.Topic].Warnings())
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Translated, m.Behind = handed[j.Topic].Translated, handed[j.Topic].Behind })
 	}
-	if jobs, err = r.awaitOthers(ctx, jobs, note); err != nil {
-		return err
-	}
-	return r.advance(ctx, jobs, plan.Opening, note)
+	opening, waiting := split(jobs, mayOpen)
+	return slices.Concat(moves, on(plan.OnDone, opening, note), on(plan.OnAmended, waiting, func(j *job, rec *meta.Push) {
+		note(j, rec)
+		if policy := stored.PolicyOf(rec); policy.Together {
+			rec.Whole = &meta.PushWhole{Creates: policy.Creates, HandedMs: rec.StageMs}
+		}
+	})), nil
 }
 
 func tails(ranges []meta.OffsetRange) []meta.RestoreCut {
@@ -74,36 +89,30 @@ func tails(ranges []meta.OffsetRange) []meta.RestoreCut {
 }
 
 // open gives the target's topic its final configs, and lets others write to it.
-func (r *Runner) open(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.letLiveWin(ctx, j) })
 	jobs, err := r.restore(ctx, target, jobs, true)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if lifted, err := r.fences.Lift(ctx, target, recordsOf(jobs)); !lifted {
-		return err
+		return nil, err
 	}
-	if !r.dropUndo(ctx, target, jobs) {
-		return nil
+	if !r.standby.dropUndo(ctx, target, jobs) {
+		return nil, nil
 	}
-	var pushes, failbacks []*job
-	for _, j := range jobs {
-		if j.Failback {
-			failbacks = append(failbacks, j)
-		} else {
-			pushes = append(pushes, j)
-		}
-	}
-	if err := r.advance(ctx, failbacks, plan.Fetching, restored); err != nil || len(pushes) == 0 {
-		return err
+	failbacks, pushes := split(jobs, func(j *job) bool { return j.Failback })
+	moves := on(plan.OnDone, failbacks, restored)
+	if len(pushes) == 0 {
+		return moves, nil
 	}
 	if err := r.access.SyncACLs(ctx, target); err != nil && kafka.CodeOf(err) != kafka.SecurityDisabled {
-		return err
+		return moves, err
 	}
 	if err := r.access.ReleaseACLs(ctx, targetNames(pushes)); err != nil {
-		return err
+		return moves, err
 	}
-	return r.advance(ctx, pushes, plan.Complete, restored)
+	return append(moves, on(plan.OnPushed, pushes, restored)...), nil
 }
 
 func restored(j *job, rec *meta.Push) {
@@ -112,7 +121,7 @@ func restored(j *job, rec *meta.Push) {
 
 // restore undoes the changes of configs, and then the lock. With carry, the target also gets the configs that were changed on this cluster. It
 // returns the jobs for which all brokers of the target show that.
-func (r *Runner) restore(ctx context.Context, target source.Target, jobs []*job, carry bool) ([]*job, error) {
+func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*job, carry bool) ([]*job, error) {
 	touched := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 && !(carry && j.method().Writes()) })
 	found, err := target.Describe(ctx, targetNames(touched))
 	if err != nil {
@@ -122,19 +131,19 @@ func (r *Runner) restore(ctx context.Context, target source.Target, jobs []*job,
 	changes := map[string]map[string]*string{}
 	for _, j := range jobs {
 		if t := found[j.Target.Name]; t.Exists && t.ID == j.Target.ID {
-			if final := r.finalConfigs(j, t, carry); len(final) > 0 {
+			if final := r.shaper.finalConfigs(j, t, carry); len(final) > 0 {
 				changes[j.Target.Name] = final
 			}
 		} else {
 			j.live.awaited = nil // no broker will ever show the configs of a lost topic
 		}
 	}
-	if jobs, err = r.configure(ctx, target, jobs, changes); err != nil {
+	if jobs, err = r.shaper.configure(ctx, target, jobs, changes); err != nil {
 		return nil, err
 	}
-	if !carry { // plan.WithoutACLs the lock, the principal may no longer see the topic
+	if !carry { // without the lock, the principal may no longer see the topic
 		reset := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 })
-		if err := r.advance(ctx, reset, "", func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
+		if err := r.amend(ctx, reset, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
 			return nil, err
 		}
 	}
@@ -146,7 +155,7 @@ func (r *Runner) restore(ctx context.Context, target source.Target, jobs []*job,
 
 // letLiveWin gives the keys of the source's own records the values of this cluster. It runs in the stage OPENING: the values are final, the
 // source is still locked, and no record of this cluster can need the offsets any more.
-func (r *Runner) letLiveWin(ctx context.Context, j *job) (done bool, _ error) {
+func (r *finisher) letLiveWin(ctx context.Context, j *job) (done bool, _ error) {
 	if !j.Merged().LiveWins {
 		return true, nil
 	}
@@ -164,7 +173,7 @@ func (r *Runner) letLiveWin(ctx context.Context, j *job) (done bool, _ error) {
 		r.busy = true
 		return false, nil
 	}
-	return true, r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) {
+	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.LiveWins = false })
 	})
 }

@@ -11,31 +11,35 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// locker owns the ACLs that keep others out of the target's topics.
+type locker struct {
+	*tracker
+	standby *standby
+}
+
 // lock keeps other writers out.
-func (r *Runner) lock(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	jobs, err := r.awaitMembers(ctx, target, jobs)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// First, because a DENY that is a part of the lock ends with it.
 	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
-		return err
+		return nil, err
 	}
 	if done, err := r.applyLocks(ctx, target, jobs); !done {
-		return err
+		return nil, err
 	}
 	// Again, for the topics whose first ACL is the lock.
 	if done, err := r.hide(ctx, target, jobs); !done || err != nil {
-		return err
+		return nil, err
 	}
-	return r.advance(ctx, r.filter(ctx, jobs, func(j *job) (bool, error) {
-		return j.stage() == plan.Locking && (j.NoLock || r.settled(j)), nil
-	}), plan.Checking, nil)
+	return on(plan.OnDone, where(jobs, func(j *job) bool { return j.NoLock || r.settled(j) }), nil), nil
 }
 
 // keepLocks repeats that regularly in later stages. A tool that manages the ACLs may have removed the lock, a new writer may have been allowed, and
 // new credentials may have a principal that the lock keeps out.
-func (r *Runner) keepLocks(ctx context.Context, target source.Target, jobs []*job) {
+func (r *locker) keepLocks(ctx context.Context, target source.Target, jobs []*job) {
 	now := r.broker.Now()
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		stage := j.stage()
@@ -50,7 +54,7 @@ func (r *Runner) keepLocks(ctx context.Context, target source.Target, jobs []*jo
 }
 
 // applyLocks reports whether all brokers of the target keep out the other writers, and let the principals of the pushes in.
-func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
+func (r *locker) applyLocks(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
 	for _, j := range jobs {
 		j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 	}
@@ -65,7 +69,7 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 		}
 	}
 	isNew := len(jobs) > 0 && jobs[0].stage() == plan.Locking || !slices.Equal(before, recordsOf(jobs))
-	if isNew && !r.storeLocksThere(ctx, target) {
+	if isNew && !r.standby.storeLocksThere(ctx, target) {
 		return false, nil
 	}
 	return r.fences.Lock(ctx, target, existing, recordsOf(where(jobs, func(j *job) bool { return stored.Running(j.Push) })))
@@ -74,7 +78,7 @@ func (r *Runner) applyLocks(ctx context.Context, target source.Target, jobs []*j
 const lockRemoved = "Someone has removed the lock on the other cluster, and hawser has set it again. If a tool such as Strimzi or Terraform " +
 	"manages its ACLs, pause that tool."
 
-func (r *Runner) storeLocks(ctx context.Context, jobs []*job, existing plan.ACLIndex) error {
+func (r *locker) storeLocks(ctx context.Context, jobs []*job, existing plan.ACLIndex) error {
 	locks, warnings := map[*job][]meta.ACL{}, map[*job][]string{}
 	changed := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		lock, removed, whyNot := fence.PlanLock(j.Push, existing.Of(j.Target.Name))
@@ -87,7 +91,7 @@ func (r *Runner) storeLocks(ctx context.Context, jobs []*job, existing plan.ACLI
 		}
 		return len(lock) > len(j.Target.Lock) || warnings[j] != nil, nil
 	})
-	return r.advance(ctx, changed, "", func(j *job, rec *meta.Push) {
+	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
 		rec.Target.Lock, rec.Warnings = locks[j], withNew(rec.Warnings, warnings[j])
 	})
 }

@@ -17,8 +17,8 @@ const rejoinTime = 10 * time.Second
 
 // awaitMembers returns the jobs that may lock their topic. A failback of a whole link is accepted although groups that have gone on here still have
 // members on the source. It removes those once, and waits if they come back: they would process the pushed records a second time.
-func (r *Runner) awaitMembers(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
-	waits := func(j *job) bool { return j.Whole != nil && !j.live.unread }
+func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	waits := func(j *job) bool { return j.policy().Leads && !j.live.unread }
 	waiting := where(jobs, waits)
 	if len(waiting) == 0 {
 		return jobs, nil

@@ -18,7 +18,7 @@ const precedence = 2 * time.Second
 // shortRound is the time for a round of a long copy meanwhile.
 const shortRound = 150 * time.Millisecond
 
-func (r *Runner) noteMove(rec *meta.Push) {
+func (r *tracker) noteMove(rec *meta.Push) {
 	r.movedAt = r.broker.Now()
 	if stage := plan.Stage(rec.Stage); rec.Failback && (stage == plan.Draining || stage == plan.HandingOver || stage == plan.Opening) {
 		r.frozenAt = r.movedAt
@@ -26,7 +26,7 @@ func (r *Runner) noteMove(rec *meta.Push) {
 }
 
 // noteCommand notices that a command has begun a push, or lets it finish.
-func (r *Runner) noteCommand(j *job) {
+func (r *tracker) noteCommand(j *job) {
 	if !j.live.seen || j.Finish && !j.live.finishes {
 		r.movedAt = r.broker.Now()
 	}
@@ -34,7 +34,7 @@ func (r *Runner) noteCommand(j *job) {
 }
 
 // copyTime returns the time for a round that must yield to what has moved at a time.
-func (r *Runner) copyTime(moved time.Time) time.Duration {
+func (r *tracker) copyTime(moved time.Time) time.Duration {
 	if r.broker.Now().Sub(moved) < precedence {
 		return shortRound
 	}
@@ -42,7 +42,7 @@ func (r *Runner) copyTime(moved time.Time) time.Duration {
 }
 
 // fetchRate returns the bytes per second at which failbacks read their records back. It is no limit while producers wait for a read-only topic.
-func (r *Runner) fetchRate() int64 {
+func (r *tracker) fetchRate() int64 {
 	if len(r.jobs(plan.Draining))+len(r.jobs(plan.HandingOver))+len(r.jobs(plan.Opening)) > 0 {
 		return 0
 	}
@@ -50,12 +50,12 @@ func (r *Runner) fetchRate() int64 {
 }
 
 // postponed reports whether a push must wait for read-only topics, because its stage does not work in short rounds.
-func (r *Runner) postponed(j *job) bool {
+func (r *tracker) postponed(j *job) bool {
 	return (j.stage() == plan.Checking || j.stage() == plan.Saving) && r.broker.Now().Sub(r.frozenAt) < precedence
 }
 
 // measurePace adds a round without errors to the pace of a push, and returns its problem if it loses ground. current is the result of its test.
-func (r *Runner) measurePace(j *job, began time.Time, current bool) plan.Problem {
+func (r *copier) measurePace(j *job, began time.Time, current bool) plan.Problem {
 	now := r.broker.Now()
 	s := plan.Sample{At: now, Took: now.Sub(began), Current: current}
 	for _, p := range j.live.parts {
@@ -87,7 +87,7 @@ func (r *Runner) measurePace(j *job, began time.Time, current bool) plan.Problem
 }
 
 // markerRemedy says what helps a copy at the same offsets that is too slow.
-func (r *Runner) markerRemedy(j *job) string {
+func (r *copier) markerRemedy(j *job) string {
 	const limit = "At the same offsets, each transaction costs two round trips"
 	if !r.link.HasAgent() {
 		return limit + ", so it also helps to commit less often"

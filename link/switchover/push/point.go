@@ -35,9 +35,9 @@ type point struct {
 }
 
 // syncPoint commits the offsets of a point that the copy has reached, and takes the next one.
-func (r *Runner) syncPoint(ctx context.Context, target source.Target) {
-	img, s := r.broker.Metadata.Image(), &r.standby
-	jobs := where(r.locking(img), func(j *job) bool { return j.topic != nil && j.Whole != nil })
+func (r *standby) syncPoint(ctx context.Context, target source.Target) {
+	img, s := r.broker.Metadata.Image(), &r.standbyState
+	jobs := where(r.locking(img), func(j *job) bool { return j.topic != nil && j.policy().Standby })
 	if len(jobs) == 0 || r.lacksTopics(img) || slices.ContainsFunc(jobs, func(j *job) bool { return j.stage() != plan.Copying || j.Finish }) {
 		s.next = nil
 		return
@@ -66,14 +66,14 @@ func (r *Runner) syncPoint(ctx context.Context, target source.Target) {
 }
 
 // lacksTopics reports whether applications may write to a topic that belongs on the source, and is not being copied.
-func (r *Runner) lacksTopics(img *meta.Image) bool {
+func (r *standby) lacksTopics(img *meta.Image) bool {
 	s := img.Switchovers[r.id]
 	if s == nil || s.Return == nil {
 		return false
 	}
 	for id, t := range img.Topics {
 		rec := img.Pushes[meta.PushID(r.id, id)]
-		failed := rec != nil && rec.Whole != nil && rec.StageMs > s.Return.AtMs && !stored.Running(rec) && stored.StageOf(rec) != plan.Complete
+		failed := rec != nil && stored.PolicyOf(rec).Standby && rec.StageMs > s.Return.AtMs && !stored.Running(rec) && stored.StageOf(rec) != plan.Complete
 		isNew := rec == nil && t.CreatedMs > s.Return.AtMs && r.broker.Now().Sub(time.UnixMilli(t.CreatedMs)) < newTopicWait
 		if failed || isNew && !kafka.IsInternal(t.Name) && !quarantine.Is(t.Name) {
 			return true
@@ -82,7 +82,7 @@ func (r *Runner) lacksTopics(img *meta.Image) bool {
 	return false
 }
 
-func (r *Runner) takePoint(ctx context.Context, img *meta.Image, jobs []*job) (_ *point, err error) {
+func (r *standby) takePoint(ctx context.Context, img *meta.Image, jobs []*job) (_ *point, err error) {
 	topics := make([]stored.Mirror, len(jobs))
 	for i, j := range jobs {
 		topics[i] = stored.NewMirror(img.Mirrors[j.Topic], j.topic)
@@ -138,7 +138,7 @@ func (j *job) waits() bool {
 }
 
 // passWaiting lets the waiting partitions delete what this cluster had deleted at a point. The other partitions have the output of that.
-func (s *standby) passWaiting(jobs []*job, p *point) {
+func (s *standbyState) passWaiting(jobs []*job, p *point) {
 	for _, j := range where(jobs, (*job).waits) {
 		starts := map[int32]kafka.Offset{}
 		for n, part := range j.live.parts {
@@ -154,7 +154,7 @@ func (s *standby) passWaiting(jobs []*job, p *point) {
 	}
 }
 
-func (r *Runner) commitPoint(ctx context.Context, target source.Target, jobs []*job, p *point) error {
+func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []*job, p *point) error {
 	if r.link.Settings().Offsets.Wanted() {
 		topics := r.carried(jobs)
 		for _, t := range topics {
@@ -164,11 +164,11 @@ func (r *Runner) commitPoint(ctx context.Context, target source.Target, jobs []*
 			return err
 		}
 	}
-	r.standby.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
+	r.passed = map[kafka.TopicID]map[int32]kafka.Offset{}
 	for _, j := range where(jobs, func(j *job) bool { return j.Standby.Purges || j.Target.Created }) {
-		r.standby.passed[j.Topic] = map[int32]kafka.Offset{}
+		r.passed[j.Topic] = map[int32]kafka.Offset{}
 		for n, then := range p.logs[j.Topic] {
-			r.standby.passed[j.Topic][n] = then.Start
+			r.passed[j.Topic][n] = then.Start
 		}
 	}
 	r.storeUndo(ctx, target, p.at) // before the status says that the source is prepared

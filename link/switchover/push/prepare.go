@@ -3,7 +3,6 @@ package push
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -11,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
-	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -24,8 +22,18 @@ import (
 // settleTime is the wait after all brokers of the target show a change. They apply it to their logs, and finish running requests, after that.
 const settleTime = 200 * time.Millisecond
 
+// preparer does the stages from CHECKING to PREPARING.
+type preparer struct {
+	*tracker
+	assessor *assessor
+	filler   *filler
+	prober   *prober
+	shaper   *shaper
+	stager   *stager
+}
+
 // settled reports whether settleTime has passed since it was first called in this stage.
-func (r *Runner) settled(j *job) bool {
+func (r *tracker) settled(j *job) bool {
 	if j.live.settledAt.IsZero() {
 		j.live.settledAt = r.broker.Now()
 	}
@@ -41,68 +49,35 @@ func blocked(o obstacle.Obstacle) error {
 }
 
 // check compares both logs again. The command has done so, but the target could still change then.
-func (r *Runner) check(ctx context.Context, target source.Target, jobs []*job) error {
-	found, err := r.reassess(ctx, target, jobs)
+func (r *preparer) check(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	found, err := r.assessor.reassess(ctx, target, jobs)
 	if err != nil {
-		return err
-	}
-	var others, recreating []*job
-	for _, j := range jobs {
-		switch {
-		case found[j] == nil:
-		case j.method() == plan.Recreate:
-			recreating = append(recreating, j)
-		default:
-			others = append(others, j)
-		}
-	}
-	// The groups of an unknown topic are not kept.
-	groups, err := carry.ReadSourceGroups(ctx, target, targetNames(where(recreating, func(j *job) bool { return found[j].facts.Known })))
-	for _, j := range recreating {
-		failure := err
-		if failure == nil {
-			failure = r.planRecreate(ctx, target, j, found[j], groups)
-		}
-		r.failed(ctx, j, failure)
-	}
-	return r.endCheck(ctx, target, others, found)
-}
-
-// reassess assesses stored pushes. Those that are missing in the result have got their error.
-func (r *Runner) reassess(ctx context.Context, target source.Target, jobs []*job) (map[*job]*assessment, error) {
-	list := make([]*assessment, len(jobs))
-	for i, j := range jobs {
-		list[i] = &assessment{rec: j.Push, topic: j.topic, asked: j.method(), earlier: j.Earlier, img: r.broker.Metadata.Image()}
-		if j.method() == plan.MirrorAgain {
-			list[i].asked = ""
-		}
-	}
-	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
 		return nil, err
 	}
-	found := map[*job]*assessment{}
-	for i, j := range jobs {
-		switch a := list[i]; {
-		case a.err != nil:
-			r.failed(ctx, j, a.err)
-		case a.plan.Obstacle.Blocks():
-			r.failed(ctx, j, blocked(a.plan.Obstacle))
-		case a.plan.Method != j.method():
-			r.failed(ctx, j, errcode.Invalid("Records were written to the topic while the failback began. Run the command again."))
-		default:
-			found[j] = a
+	jobs = where(jobs, func(j *job) bool { return found[j] != nil })
+	recreating, others := split(jobs, func(j *job) bool { return j.method() == plan.Recreate })
+	// The groups of an unknown topic are not kept.
+	groups, err := carry.ReadSourceGroups(ctx, target, targetNames(where(recreating, func(j *job) bool { return found[j].facts.Known })))
+	var moves []move
+	r.filter(ctx, recreating, func(j *job) (bool, error) {
+		if err != nil {
+			return false, err
 		}
-	}
-	return found, nil
+		planned, err := r.planRecreate(ctx, target, j, found[j], groups)
+		moves = append(moves, planned...)
+		return true, err
+	})
+	kept, err := r.endCheck(ctx, target, others, found)
+	return append(moves, kept...), err
 }
 
-// planRecreate stores what must be saved of the source's topic before it is deleted.
-func (r *Runner) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there carry.SourceGroups) error {
+// planRecreate says what must be saved of the source's topic before it is deleted.
+func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *job, a *assessment, there carry.SourceGroups) ([]move, error) {
 	groups, shares := a.sharedOffsets(there.Commits), a.sharedOffsets(there.Shares)
 	ranges, some := make([]meta.OffsetRange, a.target.Partitions), false
 	extra, err := r.allBounds(ctx, target, j.Target.Name, a.target.ID, len(a.facts.Parts), len(ranges))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for p := range ranges {
 		s := plan.Survey{Committed: kafka.NoOffset}
@@ -114,7 +89,7 @@ func (r *Runner) planRecreate(ctx context.Context, target source.Target, j *job,
 		ranges[p] = meta.OffsetRange{From: a.facts.SavedFrom(s), To: s.Target.End}
 		some = some || ranges[p].From < ranges[p].To
 	}
-	return r.advance(ctx, []*job{j}, plan.Saving, func(_ *job, rec *meta.Push) {
+	return on(plan.OnRecreate, []*job{j}, func(_ *job, rec *meta.Push) {
 		a.applyTo(rec)
 		rec.Ranges = ranges
 		if len(groups) > 0 {
@@ -126,14 +101,14 @@ func (r *Runner) planRecreate(ctx context.Context, target source.Target, j *job,
 		if some {
 			rec.Quarantine = quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs)
 		}
-	})
+	}), nil
 }
 
 // save copies the source's own records to the quarantine topic.
-func (r *Runner) save(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *preparer) save(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	saved := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.Quarantine != "" && !plant.On("deleted-before-saved") {
-			if done, err := r.fetchInto(ctx, j, j.Quarantine); !done {
+			if done, err := r.stager.fetchInto(ctx, j, j.Quarantine); !done {
 				if err != nil { // the source may have lost them
 					return false, cmp.Or(r.checkSaved(ctx, target, j), err)
 				}
@@ -144,14 +119,11 @@ func (r *Runner) save(ctx context.Context, target source.Target, jobs []*job) er
 		return true, r.checkSaved(ctx, target, j)
 	})
 	saved, err := r.mayDelete(ctx, target, saved)
-	if err != nil {
-		return err
-	}
-	return r.advance(ctx, saved, plan.Deleting, nil)
+	return on(plan.OnDone, saved, nil), err
 }
 
 // checkSaved returns an error if the source's topic has got records that were not saved.
-func (r *Runner) checkSaved(ctx context.Context, target source.Target, j *job) error {
+func (r *preparer) checkSaved(ctx context.Context, target source.Target, j *job) error {
 	now, err := r.allBounds(ctx, target, j.Target.Name, j.Target.ID, 0, len(j.Ranges))
 	if err != nil {
 		return err
@@ -168,10 +140,10 @@ func (r *Runner) checkSaved(ctx context.Context, target source.Target, j *job) e
 	return nil
 }
 
-func (r *Runner) deleteTargets(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *preparer) deleteTargets(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
 	found, err := target.Describe(ctx, targetNames(jobs))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	gone := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if t := found[j.Target.Name]; !t.Exists || t.ID != j.Target.ID {
@@ -186,103 +158,48 @@ func (r *Runner) deleteTargets(ctx context.Context, target source.Target, jobs [
 		}
 		return false, err
 	})
-	return r.advance(ctx, gone, plan.Preparing, func(_ *job, rec *meta.Push) {
+	return on(plan.OnDone, gone, func(_ *job, rec *meta.Push) {
 		rec.Target.ID, rec.Target.Deleted, rec.Ranges = kafka.TopicID{}, true, nil
-	})
+	}), nil
 }
 
 // prepare gives the target the topic, its partitions, and the configs for the copy.
-func (r *Runner) prepare(ctx context.Context, target source.Target, jobs []*job) error {
-	if slices.ContainsFunc(jobs, func(j *job) bool { return !j.Failback && j.method() == plan.SameOffsets }) && !r.probed {
-		if err := r.probe(ctx, target); !r.probed {
-			return err
+func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	if r.prober.awaitedBy(jobs) {
+		if err := r.prober.probe(ctx, target); r.prober.awaitedBy(jobs) {
+			return nil, err
 		}
 	}
 	found, err := target.Describe(ctx, targetNames(jobs))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shape(ctx, target, j, found[j.Target.Name]) })
-	changes, err := r.storeCopyConfigs(ctx, target, jobs, found)
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shaper.shape(ctx, target, j, found[j.Target.Name]) })
+	changes, err := r.shaper.storeCopyConfigs(ctx, target, jobs, found)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	configured, err := r.configure(ctx, target, jobs, changes)
+	configured, err := r.shaper.configure(ctx, target, jobs, changes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if configured, err = r.saveOverwritten(ctx, configured); err != nil {
-		return err
+		return nil, err
 	}
 	if configured, err = r.repairFirst(ctx, configured); err != nil {
-		return err
+		return nil, err
 	}
-	if configured, err = r.admitFillers(ctx, target, configured, found); err != nil {
-		return err
+	if configured, err = r.filler.admitFillers(ctx, target, configured, found); err != nil {
+		return nil, err
 	}
-	return r.advance(ctx, r.filter(ctx, configured, func(j *job) (bool, error) {
-		return len(j.Target.Changed) == 0 || r.settled(j), nil
-	}), plan.Copying, func(_ *job, rec *meta.Push) {
+	ready := where(configured, func(j *job) bool { return len(j.Target.Changed) == 0 || r.settled(j) })
+	return on(plan.OnDone, ready, func(_ *job, rec *meta.Push) {
 		changeFill(rec, func(fill *meta.PushFill) { fill.Step = string(plan.Filling) })
-	})
-}
-
-// shape creates the target's topic or adds partitions. It reports whether neither was needed.
-func (r *Runner) shape(ctx context.Context, target source.Target, j *job, t plan.Target) (done bool, _ error) {
-	partitions := max(j.topic.Partitions, j.Target.Partitions)
-	switch {
-	case checkVisible(j, t) != nil:
-		return false, checkVisible(j, t)
-	case !t.Exists && j.Target.Created && j.Target.ID.IsZero():
-		return false, leaders.Change(ctx, r.broker, func() error {
-			return target.CreateTopic(ctx, j.Target.Name, partitions, j.Target.Replicas, j.Target.Configs)
-		})
-	case !t.Exists:
-		return false, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic '%s' does not exist on the other cluster", j.Target.Name)
-	case !j.Target.ID.IsZero() && t.ID != j.Target.ID:
-		return false, errcode.Differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
-	case j.Target.ID.IsZero() && j.Target.Created:
-		if err := r.checkNew(ctx, target, j, t); err != nil {
-			return false, err
-		}
-	}
-	if t.Partitions < partitions {
-		return false, leaders.Change(ctx, r.broker, func() error { return target.Widen(ctx, j.Target.Name, partitions) })
-	}
-	return true, nil
-}
-
-// checkVisible returns an error if the target hides a topic or its configs, which must not be taken for a deletion.
-func checkVisible(j *job, t plan.Target) error {
-	if t.Configs != nil || !slices.Contains(t.Denied, string(source.DescribeConfigs)) {
-		return nil
-	}
-	return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal may not describe topic '%s' and its configs on the other cluster. Grant that, "+
-		"or use other credentials", j.Target.Name)
-}
-
-// checkNew returns an error if a client has created the topic, and not the push. Its records would be deleted as fillers.
-func (r *Runner) checkNew(ctx context.Context, target source.Target, j *job, t plan.Target) error {
-	foreign := j.Target.Replicas > 0 && t.Replicas != j.Target.Replicas
-	for name, value := range j.Target.Configs {
-		foreign = foreign || !plan.SameValue(t.Set[name], value)
-	}
-	if !foreign {
-		now, err := r.allBounds(ctx, target, j.Target.Name, t.ID, 0, int(t.Partitions))
-		if err != nil {
-			return err
-		}
-		foreign = slices.ContainsFunc(now, func(b plan.Bounds) bool { return b.End > 0 })
-	}
-	if foreign {
-		return errcode.Differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+
-			"auto.create.topics.enable there", j.Target.Name)
-	}
-	return nil
+	}), nil
 }
 
 // allBounds returns the bounds of the partitions of a topic of the target, from first on and below end.
-func (r *Runner) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]plan.Bounds, error) {
+func (r *tracker) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]plan.Bounds, error) {
 	n := max(end-first, 0)
 	list, errs := make([]plan.Bounds, n), make([]error, n)
 	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, n, func(i int, open source.Open) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
@@ -16,11 +17,22 @@ import (
 // probeTries is how often a target must fail the probe. A late request of an interrupted probe can spoil one.
 const probeTries = 3
 
-func (r *Runner) probeTopic() string { return plan.ScratchPrefix + r.id.String() }
+// prober owns the scratch topic of pushes.
+type prober struct {
+	*tracker
+	probed       bool // the target has passed the probe
+	probesFailed int
+}
+
+func (r *tracker) probeTopic() string { return plan.ScratchPrefix + r.id.String() }
+
+func (r *prober) awaitedBy(jobs []*job) bool {
+	return !r.probed && slices.ContainsFunc(jobs, func(j *job) bool { return !j.Failback && j.method() == plan.SameOffsets })
+}
 
 // probe checks on a scratch topic that the target refuses a second marker and a second batch for one offset. Other implementations of the
 // protocol may not, and a push would find out too late. It sets probed when the target has passed, and the topic is deleted.
-func (r *Runner) probe(ctx context.Context, target source.Target) error {
+func (r *prober) probe(ctx context.Context, target source.Target) error {
 	name := r.probeTopic()
 	found, err := target.Describe(ctx, []string{name})
 	if err != nil {
@@ -55,7 +67,7 @@ func (r *Runner) probe(ctx context.Context, target source.Target) error {
 }
 
 // tryTwice writes a batch twice, and with markers, first one of those three times.
-func (r *Runner) tryTwice(remote source.Partition, markers bool) error {
+func (r *prober) tryTwice(remote source.Partition, markers bool) error {
 	before, err := remote.Producer(plan.PushProducer)
 	if err != nil {
 		return err
@@ -93,7 +105,10 @@ func (r *Runner) tryTwice(remote source.Partition, markers bool) error {
 }
 
 // dropProbe deletes the scratch topic of a probe that was interrupted.
-func (r *Runner) dropProbe(ctx context.Context, target source.Target) error {
+func (r *prober) dropProbe(ctx context.Context, target source.Target, jobs []*job) error {
+	if !r.awaitedBy(jobs) {
+		return nil
+	}
 	found, err := target.Describe(ctx, []string{r.probeTopic()})
 	if t := found[r.probeTopic()]; err == nil && t.Exists {
 		return target.DeleteTopic(ctx, r.probeTopic(), t.ID)

@@ -3,7 +3,6 @@ package push
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -26,7 +25,7 @@ const (
 
 // reconsider returns the jobs that go on with their stage.
 func (r *Runner) reconsider(ctx context.Context, target source.Target, stage plan.Stage, jobs []*job) ([]*job, error) {
-	if stage == plan.Locking || stage == plan.Deleting || stage == plan.Canceling {
+	if stage.After(plan.OnLost) == "" && stage.After(plan.OnYielded) == "" {
 		return jobs, nil
 	}
 	now := r.broker.Now()
@@ -43,7 +42,7 @@ func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pla
 	for _, j := range troubled {
 		j.live.reconsideredAt = now
 		if j.live.spoiled != nil && !r.mayYield(j) && stored.Running(j.Push) {
-			r.fail(ctx, j, errcode.Problem(j.live.spoiled))
+			r.end(ctx, plan.OnError, j, errcode.Problem(j.live.spoiled))
 		}
 	}
 	return where(jobs, func(j *job) bool { return j.stage() == stage && j.live.spoiled == nil && !j.live.topicLost }), nil
@@ -52,7 +51,7 @@ func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pla
 // findLostTopics ends the pushes whose topics the target has lost. The next command creates them again. A failback that may have opened its source
 // waits instead, because both clusters would accept writes.
 func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs []*job) error {
-	jobs = where(jobs, func(j *job) bool { return !j.Target.ID.IsZero() && j.stage() != plan.Checking })
+	jobs = where(jobs, func(j *job) bool { return !j.Target.ID.IsZero() && j.stage().After(plan.OnLost) != "" })
 	if len(jobs) == 0 {
 		return nil
 	}
@@ -62,12 +61,15 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 	}
 	for _, j := range jobs {
 		j.live.topicLost = isLost(j, found[j.Target.Name], r.broker.Now())
+		gone := errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name))
 		switch {
 		case !j.live.topicLost:
-		case j.Failback && (j.stage() == plan.Opening || j.stage() == plan.Fetching):
+		case j.stage().After(plan.OnLost) != j.stage():
+			r.end(ctx, plan.OnLost, j, gone)
+		case j.Failback:
 			r.show(j, errcode.Problem(errcode.Differs("the source has lost the topic, so this cluster keeps its records. %s", writer.FailBackAgain)))
 		default:
-			r.fail(ctx, j, errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name)))
+			r.end(ctx, plan.OnPushLost, j, gone)
 		}
 	}
 	return nil
@@ -85,11 +87,10 @@ func isLost(j *job, t plan.Target, now time.Time) bool {
 }
 
 // mayYield reports whether a failback of the whole link is locking a topic for which it seems to have no records.
-func (r *Runner) mayYield(j *job) bool {
+func (r *tracker) mayYield(j *job) bool {
 	const markers = 64 // of the transactions that the failover has aborted
 	states := r.broker.Metadata.Image().Partitions[j.Topic]
-	early := slices.Contains([]plan.Stage{plan.Checking, plan.Preparing, plan.Copying, plan.Draining}, j.stage())
-	if j.Whole == nil || j.method() != plan.SameOffsets || !early || states == nil || j.live.written {
+	if !j.policy().Leads || j.method() != plan.SameOffsets || j.stage().After(plan.OnYielded) == "" || states == nil || j.live.written {
 		return false
 	}
 	for p, entry := range states.List {
@@ -110,7 +111,7 @@ func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs 
 	for i, j := range jobs {
 		list[i] = &assessment{rec: j.Push, topic: j.topic, prepare: true, earlier: j.Parts, img: r.broker.Metadata.Image()}
 	}
-	if err := r.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
+	if err := r.assessor.assess(ctx, target, logins.Login{Name: jobs[0].Login}, list); err != nil {
 		return err
 	}
 	for i, j := range jobs {
@@ -128,7 +129,7 @@ func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs 
 		case a.facts.PassedLock && a.plan.Method == plan.MirrorAgain && !a.plan.Obstacle.Blocks():
 			r.failed(ctx, j, r.yield(ctx, j, a))
 		case j.live.spoiled != nil:
-			r.fail(ctx, j, errcode.Problem(j.live.spoiled))
+			r.end(ctx, plan.OnError, j, errcode.Problem(j.live.spoiled))
 		}
 	}
 	return nil
@@ -136,18 +137,14 @@ func (r *Runner) yieldToWriters(ctx context.Context, target source.Target, jobs 
 
 // yield changes the method of a running failback. Its lock and its temporary configs go at the end, as those of the other topics.
 func (r *Runner) yield(ctx context.Context, j *job, a *assessment) error {
-	if err := r.dropStaging(ctx, []*job{j}); err != nil {
+	if err := r.stager.dropStaging(ctx, []*job{j}); err != nil {
 		return err
-	}
-	var stage plan.Stage
-	if j.stage() == plan.Checking || j.stage() == plan.Preparing {
-		stage = plan.Copying
 	}
 	warning := fmt.Sprintf("A writer that the lock does not stop is the only one of topic '%s'. So the topic is mirrored as the source has it.", j.Target.Name)
 	if saved := j.Merged().Overwritten; saved != "" {
 		warning += fmt.Sprintf(" Some keys may have got the values of this cluster before. Topic '%s' has their earlier values.", saved)
 	}
-	err := r.advance(ctx, []*job{j}, stage, func(_ *job, rec *meta.Push) {
+	err := r.interject(ctx, plan.OnYielded, []*job{j}, func(_ *job, rec *meta.Push) {
 		a.applyTo(rec)
 		rec.Warnings = withNew(rec.Warnings, []string{warning})
 	})

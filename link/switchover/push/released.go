@@ -32,20 +32,20 @@ const (
 var errUnlocked = errcode.New(mirror.InvalidRequest, "the source was unlocked, and may be live")
 
 // maySteer reports whether a step may change the source.
-func (r *Runner) maySteer(ctx context.Context) bool {
-	img, s := r.broker.Metadata.Image(), &r.standby
-	jobs := where(r.locking(img), func(j *job) bool { return j.stage() != plan.Opening })
+func (r *standby) maySteer(ctx context.Context) bool {
+	img, s := r.broker.Metadata.Image(), &r.standbyState
+	jobs := where(r.locking(img), func(j *job) bool { return j.stage().After(plan.OnReleased) != "" })
 	var err error
 	switch {
 	case len(r.locking(img)) == 0:
 		r.mu.Lock()
-		*s = standby{}
+		*s = standbyState{}
 		r.mu.Unlock()
 	case len(jobs) == 0 || stored.StepOf(img, r.id) == plan.StepOpening || plant.On("release-unseen"):
 	case stored.Released(img, r.id):
 		// The release has set the configs for good. The locks are removed once more, because one may have arrived late.
 		jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil || j.Target.Deleted })
-		err = r.advance(ctx, jobs, plan.Canceling, func(_ *job, rec *meta.Push) {
+		err = r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) {
 			rec.Target.Changed = nil
 			rec.Target.Deleted = false // a topic that the failback has created is live now, and must not be created again
 		})
@@ -59,10 +59,10 @@ func (r *Runner) maySteer(ctx context.Context) bool {
 }
 
 // watch returns an error unless the source is still a standby.
-func (r *Runner) watch(ctx context.Context, img *meta.Image, jobs []*job) error {
+func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error {
 	ctx, cancel := context.WithTimeout(ctx, watchMax)
 	defer cancel()
-	s, now, name := &r.standby, r.broker.Now(), undoOf(jobs)
+	s, now, name := &r.standbyState, r.broker.Now(), undoOf(jobs)
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
 	var found map[string]plan.Target
 	if err == nil && name != "" {
@@ -97,8 +97,8 @@ func (r *Runner) watch(ctx context.Context, img *meta.Image, jobs []*job) error 
 }
 
 // overruled reports whether the operator has repeated the failback since the source was found unlocked. It needs mu.
-func (r *Runner) overruled(img *meta.Image) bool {
-	rec, since := img.Switchovers[r.id], r.standby.heldAt
+func (r *standby) overruled(img *meta.Image) bool {
+	rec, since := img.Switchovers[r.id], r.heldAt
 	return !since.IsZero() && rec != nil && rec.Return != nil && rec.Return.AtMs > since.UnixMilli()
 }
 
@@ -135,7 +135,7 @@ func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target,
 	return err
 }
 
-func (r *Runner) storeReleased(ctx context.Context) error {
+func (r *standby) storeReleased(ctx context.Context) error {
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !stored.StepOf(img, r.id).Open() {
 			return nil, nil

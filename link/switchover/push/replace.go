@@ -17,7 +17,7 @@ import (
 )
 
 // replace gives the topics the staged bytes, and makes them mirror topics.
-func (r *Runner) replace(ctx context.Context, jobs []*job) {
+func (r *stager) replace(ctx context.Context, jobs []*job) {
 	if len(jobs) == 0 {
 		return
 	}
@@ -41,7 +41,7 @@ func (r *Runner) replace(ctx context.Context, jobs []*job) {
 }
 
 // clampGroups takes the groups of this cluster back from offsets that are about to name other records (rule T8).
-func (r *Runner) clampGroups(ctx context.Context, j *job, m stored.Mirror) error {
+func (r *stager) clampGroups(ctx context.Context, j *job, m stored.Mirror) error {
 	if j.method().KeepsOffsets() {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (r *Runner) clampGroups(ctx context.Context, j *job, m stored.Mirror) error
 
 // saveUnstaged copies records to a quarantine topic that the source had deleted when feature level 2 staged its bytes. That level would drop
 // them (rule F6). The source may be gone again, so the staging cannot begin anew.
-func (r *Runner) saveUnstaged(ctx context.Context, j *job) error {
+func (r *stager) saveUnstaged(ctx context.Context, j *job) error {
 	if j.Ranges == nil || stagedFromCuts(j.Push) {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (r *Runner) saveUnstaged(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	return r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) {
+	return r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		rec.Warnings = withNew(rec.Warnings, []string{"The source has deleted records that this cluster had. Topic '" + name + "' keeps them."})
 	})
 }
@@ -101,7 +101,7 @@ func stagedFromCuts(rec *meta.Push) bool {
 	return slices.EqualFunc(rec.Ranges, rec.Parts, func(one meta.OffsetRange, part meta.PushPart) bool { return one.From == part.Cut })
 }
 
-func (r *Runner) unstage(ctx context.Context, j *job, staging *meta.Topic) error {
+func (r *stager) unstage(ctx context.Context, j *job, staging *meta.Topic) error {
 	states, err := leaders.AwaitStates(ctx, r.broker, leaders.Whole(staging))
 	if err != nil {
 		return err
@@ -118,10 +118,10 @@ func (r *Runner) unstage(ctx context.Context, j *job, staging *meta.Topic) error
 }
 
 // mirrorAgain completes failbacks. Each makes its topic a mirror topic in the same transaction.
-func (r *Runner) mirrorAgain(ctx context.Context, jobs []*job) {
+func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 	type change struct{ from, to *meta.Mirror }
 	changes := map[kafka.TopicID]change{}
-	jobs = r.storeWithMirrors(ctx, jobs, plan.Complete, nil, func(img *meta.Image, rec *meta.Push) []meta.Change {
+	mirrors := func(img *meta.Image, rec *meta.Push) []meta.Change {
 		from := img.Mirrors[rec.Topic]
 		if from == nil {
 			return nil
@@ -132,9 +132,10 @@ func (r *Runner) mirrorAgain(ctx context.Context, jobs []*job) {
 		}
 		changes[rec.Topic] = change{from, to}
 		return append(withNewID(img, rec), meta.PutMirror(to))
-	})
+	}
+	r.conclude(ctx, plan.Replacing, []move{{event: plan.OnDone, jobs: jobs, beside: mirrors}})
 	for _, j := range jobs {
-		if c, is := changes[j.Topic]; is {
+		if c, is := changes[j.Topic]; is && j.stage() == plan.Complete {
 			r.broker.Events.Emit(stored.StateChanged(r.broker.Metadata.Image(), c.from, c.to))
 			r.link.Wake()
 		}
@@ -149,7 +150,7 @@ func withNewID(img *meta.Image, rec *meta.Push) []meta.Change {
 		return nil
 	}
 	wanted := settings.ClientsOf(link.Configs).SourceIDs()
-	if wanted == config.SourceIDsNone || wanted == config.SourceIDsNew && topic.ShownID.IsZero() && rec.Whole == nil {
+	if wanted == config.SourceIDsNone || wanted == config.SourceIDsNew && topic.ShownID.IsZero() && !stored.PolicyOf(rec).Rebuilds {
 		return nil
 	}
 	next := *topic

@@ -17,7 +17,7 @@ var restoreProblem = plan.Problem{Code: string(mirror.InvalidRequest), Text: met
 // awaitRestore is a step while the other cluster must stay as it is. What does not need that cluster continues.
 func (r *Runner) awaitRestore(ctx context.Context) (rest time.Duration) {
 	r.thaw(ctx)
-	r.replace(ctx, r.jobs(plan.Replacing))
+	r.stager.replace(ctx, r.jobs(plan.Replacing))
 	img := r.broker.Metadata.Image()
 	for _, rec := range stored.PushesOver(img, r.id) {
 		if !stored.StageOf(rec).Ended() {
@@ -30,7 +30,7 @@ func (r *Runner) awaitRestore(ctx context.Context) (rest time.Duration) {
 
 // warnOfLeftovers names what keeps producers out after a failback, and has no record here. A restored cluster has forgotten the locks and fences
 // that it created after its backup. They cannot be told from ACLs of the operator, so they stay.
-func (r *Runner) warnOfLeftovers(ctx context.Context, target source.Target, v review, list []candidate) {
+func (r *assessor) warnOfLeftovers(ctx context.Context, target source.Target, v review, list []candidate) {
 	if len(list) == 0 || !list[0].rec.Failback || v.noACLs != "" {
 		return
 	}

@@ -32,7 +32,7 @@ type review struct {
 	hasAgent  bool
 }
 
-func (r *Runner) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
+func (r *assessor) newReview(ctx context.Context, target source.Target, writes bool) (v review, err error) {
 	v.include, v.probe = r.link.Settings().Configs.Include, r.probeTopic()
 	v.hasAgent = r.link.HasAgent()
 	if !writes {
@@ -166,7 +166,7 @@ func (v review) describeWrites(a *assessment, out *Outcome, carried map[string]s
 	var offsets kafka.Offset
 	for p, s := range a.facts.Parts {
 		offsets += max(s.End-max(a.plan.Parts[p].Local, s.Start, s.Own), 0)
-		if tail := a.plan.Parts[p].Tail; tail != kafka.NoOffset && a.rec.Whole == nil { // that plan has their sum
+		if tail := a.plan.Parts[p].Tail; tail != kafka.NoOffset && !stored.PolicyOf(a.rec).Together { // that plan has their sum
 			out.warn(fmt.Sprintf("Partition %d has records of its own on the other cluster, from offset %d on. "+
 				"Consumer groups that have read later records here do not read them.", p, tail))
 		}

@@ -103,7 +103,7 @@ func (s *scratch) keep(ctx context.Context, change func(*readiness.Trials)) erro
 
 // planLock returns the ACLs that a failback would add, and a DENY in any case. It returns none if there can be no lock.
 func (s *scratch) planLock(ctx context.Context) ([]plan.ACL, error) {
-	v, err := s.newReview(ctx, s.target, true)
+	v, err := s.assessor.newReview(ctx, s.target, true)
 	if err != nil {
 		return nil, err
 	}
@@ -270,7 +270,7 @@ func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
 				return false, err
 			}
 			defer remote.Close()
-			return true, s.tryTwice(remote, markers)
+			return true, s.prober.tryTwice(remote, markers)
 		})
 	}
 	if noMarkers != "" {

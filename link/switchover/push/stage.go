@@ -19,28 +19,25 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
+// stager owns the staging topics, and puts their bytes in the place of the topics' own.
+type stager struct{ *tracker }
+
 // fetch reads what the source has above the cut into a staging topic. Until that is durable, the topic keeps its own records: the source could be
 // lost again.
-func (r *Runner) fetch(ctx context.Context, _ source.Target, jobs []*job) error {
+func (r *stager) fetch(ctx context.Context, _ source.Target, jobs []*job) ([]move, error) {
 	if err := r.requireReplacing(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.dropOldStaging(ctx, j) })
 	if err := r.planStaging(ctx, slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return j.Ranges != nil })); err != nil {
-		return err
+		return nil, err
 	}
-	var staged, staging []*job
-	for _, j := range jobs {
-		if j.Staging != "" && j.Ranges != nil && !plant.On("replaced-before-staged") {
-			staging = append(staging, j)
-		} else if j.Ranges != nil {
-			staged = append(staged, j)
-		}
-	}
-	return r.endStaging(ctx, append(staged, r.stageAll(ctx, staging)...))
+	jobs = where(jobs, func(j *job) bool { return j.Ranges != nil })
+	staging, staged := split(jobs, func(j *job) bool { return j.Staging != "" && !plant.On("replaced-before-staged") })
+	return r.endStaging(ctx, append(staged, r.stageAll(ctx, staging)...)), nil
 }
 
-func (r *Runner) requireReplacing(ctx context.Context) error {
+func (r *stager) requireReplacing(ctx context.Context) error {
 	if r.broker.Require == nil {
 		return nil
 	}
@@ -51,18 +48,18 @@ func (r *Runner) requireReplacing(ctx context.Context) error {
 }
 
 // dropOldStaging begins the staging again if an earlier version has planned it, and has left out records that only this cluster has.
-func (r *Runner) dropOldStaging(ctx context.Context, j *job) error {
+func (r *stager) dropOldStaging(ctx context.Context, j *job) error {
 	if j.Ranges == nil || stagedFromCuts(j.Push) {
 		return nil
 	}
 	old := r.broker.Metadata.Image().TopicByName(j.Staging)
-	if err := r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) { rec.Staging, rec.Ranges = "", nil }); err != nil || old == nil {
+	if err := r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) { rec.Staging, rec.Ranges = "", nil }); err != nil || old == nil {
 		return err
 	}
 	return r.broker.DeleteTopic(ctx, old.ID)
 }
 
-func (r *Runner) planStaging(ctx context.Context, jobs []*job) error {
+func (r *stager) planStaging(ctx context.Context, jobs []*job) error {
 	jobs, found := r.askReturned(ctx, jobs)
 	whole := map[*job]bool{}
 	for _, j := range jobs {
@@ -80,7 +77,7 @@ func (r *Runner) planStaging(ctx context.Context, jobs []*job) error {
 	if err != nil {
 		return err
 	}
-	return r.advance(ctx, jobs, "", func(j *job, rec *meta.Push) {
+	return r.amend(ctx, jobs, func(j *job, rec *meta.Push) {
 		rec.Parts, rec.Ranges = slices.Clone(rec.Parts), make([]meta.OffsetRange, len(rec.Parts))
 		for p := range rec.Parts {
 			part, to := planned(j, p)
@@ -92,16 +89,9 @@ func (r *Runner) planStaging(ctx context.Context, jobs []*job) error {
 	})
 }
 
-// endStaging stores the stage REPLACING. For some topics, it first asks what the source has removed by now.
-func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
-	var ready, doubted []*job
-	for _, j := range jobs {
-		if plan.Compacts(j.topic.Configs["cleanup.policy"]) || r.savesExpired(j) {
-			doubted = append(doubted, j)
-		} else {
-			ready = append(ready, j)
-		}
-	}
+// endStaging ends the stage FETCHING. For some topics, it first asks what the source has removed by now.
+func (r *stager) endStaging(ctx context.Context, jobs []*job) []move {
+	doubted, ready := split(jobs, func(j *job) bool { return plan.Compacts(j.topic.Configs["cleanup.policy"]) || r.savesExpired(j) })
 	doubted, found := r.askReturned(ctx, doubted)
 	doubted = r.filter(ctx, doubted, func(j *job) (bool, error) { return true, r.saveExpired(ctx, j, found[j.Topic]) })
 	compactsSince := map[kafka.TopicID]int64{} // rule T3
@@ -114,7 +104,7 @@ func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
 			compactsSince[j.Topic] = j.StageMs
 		}
 	}
-	r.storeWithMirrors(ctx, doubted, plan.Replacing, r.warnOfPushes, func(img *meta.Image, rec *meta.Push) []meta.Change {
+	caughtUp := func(img *meta.Image, rec *meta.Push) []meta.Change {
 		m := img.Mirrors[rec.Topic]
 		if m == nil || m.CaughtUpMs == 0 || compactsSince[rec.Topic] == 0 {
 			return nil
@@ -122,19 +112,19 @@ func (r *Runner) endStaging(ctx context.Context, jobs []*job) error {
 		next := *m
 		next.CaughtUpMs = compactsSince[rec.Topic]
 		return []meta.Change{meta.PutMirror(&next)}
-	})
-	return r.advance(ctx, ready, plan.Replacing, r.warnOfPushes)
+	}
+	return append(on(plan.OnDone, ready, r.warnOfPushes), move{plan.OnDone, doubted, r.warnOfPushes, caughtUp})
 }
 
 // savesExpired reports whether the mirror topic would keep records that the source deletes, but cannot, because they have got other offsets.
-func (r *Runner) savesExpired(j *job) bool {
+func (r *stager) savesExpired(j *job) bool {
 	link := r.broker.Metadata.Image().Links[r.id]
 	delays := link != nil && (settings.Window(link) > 0 || settings.Protecting(link))
 	return j.method() == plan.TranslateOffsets && (r.link.Settings().Fetch.KeepHoles || delays)
 }
 
 // saveExpired copies the pushed records of those partitions to a quarantine topic in which the source has deleted some already (rule F6).
-func (r *Runner) saveExpired(ctx context.Context, j *job, found map[int32]writer.Returned) error {
+func (r *stager) saveExpired(ctx context.Context, j *job, found map[int32]writer.Returned) error {
 	ranges, starts, some := make([]meta.OffsetRange, len(j.Parts)), make([]kafka.Offset, len(j.Parts)), false
 	for p, part := range j.Parts {
 		f := found[int32(p)]
@@ -147,7 +137,7 @@ func (r *Runner) saveExpired(ctx context.Context, j *job, found map[int32]writer
 		return nil
 	}
 	if j.Quarantine == "" {
-		err := r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) {
+		err := r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 			rec.Quarantine = quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs)
 			rec.Warnings = append(slices.Clip(rec.Warnings), fmt.Sprintf("The source has deleted some of the pushed records already. "+
 				"Topic '%s' keeps them.", rec.Quarantine))
@@ -164,7 +154,7 @@ func (r *Runner) saveExpired(ctx context.Context, j *job, found map[int32]writer
 }
 
 // warnOfPushes names the other pushes of a topic if the source's own records appear at offsets that they have passed.
-func (r *Runner) warnOfPushes(j *job, rec *meta.Push) {
+func (r *stager) warnOfPushes(j *job, rec *meta.Push) {
 	img := r.broker.Metadata.Image()
 	if j.method() != plan.SameOffsets || !slices.ContainsFunc(j.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset }) {
 		return
@@ -178,7 +168,7 @@ func (r *Runner) warnOfPushes(j *job, rec *meta.Push) {
 }
 
 // askReturned returns the jobs for which all leaders have responded, and what they have found.
-func (r *Runner) askReturned(ctx context.Context, jobs []*job) ([]*job, leaders.Parts[writer.Returned]) {
+func (r *stager) askReturned(ctx context.Context, jobs []*job) ([]*job, leaders.Parts[writer.Returned]) {
 	if len(jobs) == 0 {
 		return nil, nil
 	}

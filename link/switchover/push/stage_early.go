@@ -22,7 +22,7 @@ const placeEvery = time.Minute
 
 // outlivesTombstones reports whether a standby may soon remove tombstones that it has got. Its whole compacted log then replaces the topic's, which
 // may still have older values (rule T3).
-func (r *Runner) outlivesTombstones(j *job) bool {
+func (r *stager) outlivesTombstones(j *job) bool {
 	const kafkaDefault = 86_400_000
 	keptMs, err := strconv.ParseInt(j.topic.Configs["delete.retention.ms"], 10, 64)
 	if err != nil {
@@ -32,7 +32,7 @@ func (r *Runner) outlivesTombstones(j *job) bool {
 }
 
 // stageEarly gives a staging topic to the failbacks that have something to copy. After an error, the stage FETCHING does the work.
-func (r *Runner) stageEarly(ctx context.Context, jobs []*job) {
+func (r *stager) stageEarly(ctx context.Context, jobs []*job) {
 	jobs = where(jobs, func(j *job) bool { return stored.StandsBy(j.Push) && j.fillStep() == "" })
 	err := r.dropStaging(ctx, where(jobs, func(j *job) bool { return j.Staging != "" && r.outlivesTombstones(j) }))
 	lacking := where(jobs, func(j *job) bool { return j.Staging == "" && !r.outlivesTombstones(j) })
@@ -47,7 +47,7 @@ func (r *Runner) stageEarly(ctx context.Context, jobs []*job) {
 		return false
 	})
 	now := r.broker.Now()
-	err = cmp.Or(err, r.advance(ctx, lacking, "", func(j *job, rec *meta.Push) { rec.Staging = r.stagingName(j) }))
+	err = cmp.Or(err, r.amend(ctx, lacking, func(j *job, rec *meta.Push) { rec.Staging = r.stagingName(j) }))
 	due := where(jobs, func(j *job) bool { return j.Staging != "" && now.Sub(j.live.placedAt) >= placeEvery })
 	errs := make([]error, len(due))
 	leaders.AtOnce(r.broker, len(due), writer.RolesAtOnce, func(i int) {
@@ -67,12 +67,12 @@ func (r *Runner) stageEarly(ctx context.Context, jobs []*job) {
 	}
 }
 
-func (r *Runner) stagingName(j *job) string {
+func (r *stager) stagingName(j *job) string {
 	return quarantine.Name(r.broker.Metadata.Image(), j.topic, r.broker.Now().UnixMilli())
 }
 
 // dropStaging deletes staging topics, and then their names.
-func (r *Runner) dropStaging(ctx context.Context, jobs []*job) error {
+func (r *stager) dropStaging(ctx context.Context, jobs []*job) error {
 	errs := make([]error, len(jobs))
 	leaders.AtOnce(r.broker, len(jobs), writer.RolesAtOnce, func(i int) {
 		if topic := r.broker.Metadata.Image().TopicByName(jobs[i].Staging); topic != nil {
@@ -82,11 +82,11 @@ func (r *Runner) dropStaging(ctx context.Context, jobs []*job) error {
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	return r.advance(ctx, jobs, "", func(_ *job, rec *meta.Push) { rec.Staging, rec.Ranges = "", nil })
+	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) { rec.Staging, rec.Ranges = "", nil })
 }
 
 // dropUnfit deletes the staging topics that lack a partition, or the beginning of what must be replaced.
-func (r *Runner) dropUnfit(ctx context.Context, jobs []*job, cutOf func(j *job, partition int) kafka.Offset) error {
+func (r *stager) dropUnfit(ctx context.Context, jobs []*job, cutOf func(j *job, partition int) kafka.Offset) error {
 	img := r.broker.Metadata.Image()
 	jobs = where(jobs, func(j *job) bool { return img.TopicByName(j.Staging) != nil })
 	var ranges []leaders.Range

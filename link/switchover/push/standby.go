@@ -21,9 +21,14 @@ import (
 // The failback of a whole link makes its source a standby. This file begins that. point.go syncs its groups, undo.go stores how to unlock it, and
 // released.go notices that someone has done so.
 
-// standby is what the runner knows of that source.
+// standby owns the groups and the undo of that source, and watches it for a release.
 type standby struct {
-	shown plan.Standby // guarded by Runner.mu
+	*tracker
+	standbyState
+}
+
+type standbyState struct {
+	shown plan.Standby // guarded by tracker.mu
 
 	next    *point // nil if none waits for the copy
 	takenAt time.Time
@@ -32,7 +37,7 @@ type standby struct {
 	journal                undo.Journal
 	storedAt, failingSince time.Time // of the undo
 
-	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. Runner.mu guards both.
+	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. tracker.mu guards both.
 	watchedAt, heldAt time.Time
 	// falseMarker says that the operator has repeated the failback in spite of a marker topic.
 	falseMarker bool
@@ -44,21 +49,21 @@ func (r *Runner) Standby() plan.Standby {
 	defer r.mu.Unlock()
 	s := r.standby.shown
 	s.Pending = s.At.IsZero()
-	s.Unlocked = !r.standby.heldAt.IsZero() && !r.overruled(r.broker.Metadata.Image())
+	s.Unlocked = !r.standby.heldAt.IsZero() && !r.standby.overruled(r.broker.Metadata.Image())
 	return s
 }
 
-func (r *Runner) showStandby(change func(*plan.Standby)) {
+func (r *standby) showStandby(change func(*plan.Standby)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	change(&r.standby.shown)
+	change(&r.shown)
 }
 
 // locking lists the failbacks of the whole link that have not opened or restored their source.
-func (r *Runner) locking(img *meta.Image) (list []*job) {
+func (r *tracker) locking(img *meta.Image) (list []*job) {
 	for _, rec := range stored.PushesOver(img, r.id) {
 		stage := stored.StageOf(rec)
-		if (rec.Whole != nil || rec.Standby.Undo != "") && !stage.Ended() && stage != plan.Fetching && stage != plan.Replacing {
+		if stored.PolicyOf(rec).Releasable && !stage.Ended() && stage != plan.Fetching && stage != plan.Replacing {
 			list = append(list, r.jobOf(img, rec))
 		}
 	}
@@ -74,7 +79,7 @@ func undoOf(jobs []*job) (name string) {
 
 // chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
-	if e.cmd.Whole == nil || len(list) == 0 {
+	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Standby {
 		return nil
 	}
 	if e.broker.Require != nil && !e.cmd.ValidateOnly {
@@ -112,7 +117,7 @@ func configsFor(rec *meta.Push) func(effective, own map[string]string, created b
 }
 
 // repairFirst gives the keys of unmirrored records the values of this cluster before the copy. It returns the jobs that are done with that.
-func (r *Runner) repairFirst(ctx context.Context, jobs []*job) ([]*job, error) {
+func (r *preparer) repairFirst(ctx context.Context, jobs []*job) ([]*job, error) {
 	open := func(j *job) bool {
 		return stored.StandsBy(j.Push) && j.Merged().LiveWins && !j.Standby.Repaired && !j.live.noRoom
 	}
@@ -130,7 +135,7 @@ func (r *Runner) repairFirst(ctx context.Context, jobs []*job) ([]*job, error) {
 		r.busy = true
 		return found.Every(j.topic, func(one writer.Repair) bool { return one.Done }), nil
 	})
-	err := r.advance(ctx, done, "", func(j *job, rec *meta.Push) {
+	err := r.amend(ctx, done, func(j *job, rec *meta.Push) {
 		rec.Standby.Repaired = found.Every(j.topic, func(one writer.Repair) bool { return !one.NoRoom })
 		rec.Parts = slices.Clone(rec.Parts)
 		for p := range rec.Parts {

@@ -68,7 +68,7 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 
 // lostReplicas reports whether the failback of a whole link creates a topic that the source has lost, and that does not say how many replicas it had.
 func (c candidate) lostReplicas() bool {
-	return c.rec.Whole != nil && !c.target.Exists && c.rec.Target.Configs == nil && c.topic.ReplicationFactor < 2 && len(stored.Ancestors(c.img, c.topic)) > 0
+	return stored.PolicyOf(c.rec).Rebuilds && !c.target.Exists && c.rec.Target.Configs == nil && c.topic.ReplicationFactor < 2 && len(stored.Ancestors(c.img, c.topic)) > 0
 }
 
 // safeReplicas returns how many replicas such topics get, or 0 for the default. That is 1 on a Kafka that was just built, also with three brokers.
@@ -172,7 +172,7 @@ func (e *execution) tryAll(ctx context.Context, target source.Target, list []can
 	for i, c := range list {
 		trials[i] = trial{c.planned(), c.target, c.plan.Markers > 0}
 	}
-	refusals, err := e.try(ctx, list[0].img, target, trials)
+	refusals, err := e.assessor.try(ctx, list[0].img, target, trials)
 	for i, why := range refusals {
 		if why != "" {
 			list[i].out.refuse(changeRefused(list[i].rec, why))
@@ -182,7 +182,7 @@ func (e *execution) tryAll(ctx context.Context, target source.Target, list []can
 }
 
 // try returns for each push what the target would refuse, or "".
-func (r *Runner) try(ctx context.Context, img *meta.Image, target source.Target, list []trial) (refusals []string, err error) {
+func (r *assessor) try(ctx context.Context, img *meta.Image, target source.Target, list []trial) (refusals []string, err error) {
 	during, after, topics := map[string]map[string]*string{}, map[string]map[string]*string{}, map[string]plan.NewTopic{}
 	writes := map[bool]string{}
 	// Kafka does not look at the rest of a request for a topic that exists. The same prefix has the same ACLs and policies.
@@ -234,9 +234,9 @@ func (r *Runner) try(ctx context.Context, img *meta.Image, target source.Target,
 }
 
 // mayDelete returns the failbacks for which the source would accept everything after the deletion of its topic. The command has asked too, but
-// plan.WithoutACLs the sizes of the records, and saving can take long.
-func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
-	jobs, err := r.withoutReaders(ctx, target, r.filter(ctx, jobs, func(j *job) (bool, error) { return r.measure(ctx, j) }))
+// without the sizes of the records, and saving can take long.
+func (r *preparer) mayDelete(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
+	jobs, err := r.assessor.withoutReaders(ctx, target, r.filter(ctx, jobs, func(j *job) (bool, error) { return r.measure(ctx, j) }))
 	if err != nil || len(jobs) == 0 {
 		return nil, err
 	}
@@ -248,7 +248,7 @@ func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*jo
 	for i, j := range jobs {
 		trials[i] = trial{job: j, there: found[j.Target.Name]}
 	}
-	refusals, err := r.try(ctx, r.broker.Metadata.Image(), target, trials)
+	refusals, err := r.assessor.try(ctx, r.broker.Metadata.Image(), target, trials)
 	if err != nil {
 		return nil, err
 	}
@@ -261,7 +261,7 @@ func (r *Runner) mayDelete(ctx context.Context, target source.Target, jobs []*jo
 }
 
 // measure stores the size of the largest record, if max.message.bytes was lowered after that was written. It works for a round.
-func (r *Runner) measure(ctx context.Context, j *job) (done bool, _ error) {
+func (r *preparer) measure(ctx context.Context, j *job) (done bool, _ error) {
 	if j.Merge == nil {
 		return true, nil
 	}
@@ -281,7 +281,7 @@ func (r *Runner) measure(ctx context.Context, j *job) (done bool, _ error) {
 	if largest == j.Merge.Largest {
 		return true, nil
 	}
-	return true, r.advance(ctx, []*job{j}, "", func(_ *job, rec *meta.Push) {
+	return true, r.amend(ctx, []*job{j}, func(_ *job, rec *meta.Push) {
 		rec.ChangeMerge(func(m *meta.PushMerge) { m.Largest = largest })
 	})
 }

@@ -27,22 +27,22 @@ const (
 )
 
 // storeLocksThere stores the locks and configs that are about to be set. It reports whether they need not wait for that any longer.
-func (r *Runner) storeLocksThere(ctx context.Context, target source.Target) bool {
-	return r.noteUndo(r.writeUndo(ctx, target, r.Standby().At))
+func (r *standby) storeLocksThere(ctx context.Context, target source.Target) bool {
+	return r.noteUndo(r.writeUndo(ctx, target, r.shown.At))
 }
 
 // storeUndo also stores the ACLs and quotas of the outage. at is the last point that the source has reached.
-func (r *Runner) storeUndo(ctx context.Context, target source.Target, at time.Time) {
-	r.standby.storedAt = r.broker.Now()
+func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.Time) {
+	r.storedAt = r.broker.Now()
 	err := r.writeUndo(ctx, target, at)
-	if err == nil && r.standby.journal.Topic != "" {
+	if err == nil && r.journal.Topic != "" {
 		err = r.writeAccess(ctx, target)
 	}
 	r.noteUndo(err)
 }
 
-func (r *Runner) noteUndo(err error) (settled bool) {
-	s, why := &r.standby, ""
+func (r *standby) noteUndo(err error) (settled bool) {
+	s, why := &r.standbyState, ""
 	if err == nil {
 		s.failingSince = time.Time{}
 	} else {
@@ -55,9 +55,9 @@ func (r *Runner) noteUndo(err error) (settled bool) {
 
 var errNoUndo = errors.New("the failback has begun beside an older version of hawser, so the source also has no retention. Cancel it, and prepare it again")
 
-func (r *Runner) writeUndo(ctx context.Context, target source.Target, at time.Time) error {
+func (r *standby) writeUndo(ctx context.Context, target source.Target, at time.Time) error {
 	img := r.broker.Metadata.Image()
-	jobs, journal := r.locking(img), &r.standby.journal
+	jobs, journal := r.locking(img), &r.journal
 	if name := undoOf(jobs); name != journal.Topic {
 		*journal = undo.Journal{Topic: name}
 	}
@@ -100,7 +100,7 @@ func (j *job) mayEndWithFillers() bool {
 	return stored.StandsBy(j.Push) && (j.Standby.Purges || j.Target.Created) && j.fillStep() == ""
 }
 
-func (r *Runner) writeAccess(ctx context.Context, target source.Target) error {
+func (r *standby) writeAccess(ctx context.Context, target source.Target) error {
 	access, admin, err := r.accessTo(target)
 	if err != nil {
 		return err
@@ -117,19 +117,19 @@ func (r *Runner) writeAccess(ctx context.Context, target source.Target) error {
 		found.Quotas = nil
 	}
 	return leaders.Change(ctx, r.broker, func() error {
-		return r.standby.journal.Set(ctx, target, r.broker.Now(), undo.KeyAccess, undo.AccessRecords(found.ACLs.Changes, found.Quotas))
+		return r.journal.Set(ctx, target, r.broker.Now(), undo.KeyAccess, undo.AccessRecords(found.ACLs.Changes, found.Quotas))
 	})
 }
 
 // dropUndo removes the undo when the last failbacks have restored their source. It reports whether they may end.
-func (r *Runner) dropUndo(ctx context.Context, target source.Target, ending []*job) bool {
+func (r *standby) dropUndo(ctx context.Context, target source.Target, ending []*job) bool {
 	img, name := r.broker.Metadata.Image(), undoOf(ending)
 	uses := func(j *job) bool { return j.Standby.Undo == name }
 	// A release may still need it.
 	if name == "" || stored.Released(img, r.id) || len(where(r.locking(img), uses)) > len(where(ending, uses)) {
 		return true
 	}
-	r.standby.journal = undo.Journal{}
+	r.journal = undo.Journal{}
 	err := leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
 	settled := r.noteUndo(err)
 	if err != nil && settled {
@@ -139,7 +139,7 @@ func (r *Runner) dropUndo(ctx context.Context, target source.Target, ending []*j
 }
 
 // dropPurged deletes the fillers that canceled failbacks have written for deleted records (rule F12).
-func (r *Runner) dropPurged(ctx context.Context, target source.Target, jobs []*job) error {
+func (r *finisher) dropPurged(ctx context.Context, target source.Target, jobs []*job) error {
 	jobs = where(jobs, (*job).mayEndWithFillers)
 	if len(jobs) == 0 || stored.Released(r.broker.Metadata.Image(), r.id) {
 		return nil

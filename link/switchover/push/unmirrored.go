@@ -59,15 +59,15 @@ func (a *assessment) repairs() bool {
 	return a.plan.Method == plan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Floor < part.Kept })
 }
 
-// endCheck stores the plans of pushes that keep the target's topic, with what a replay needs later.
-func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) error {
+// endCheck returns the plans of pushes that keep the target's topic, with what a replay needs later.
+func (r *preparer) endCheck(ctx context.Context, target source.Target, jobs []*job, found map[*job]*assessment) ([]move, error) {
 	keeping := where(jobs, func(j *job) bool { return found[j].unmirrored() != nil })
 	var tooOld error
 	if r.broker.Require != nil && (len(keeping) > 0 || slices.ContainsFunc(jobs, func(j *job) bool { return found[j].repairs() })) {
 		tooOld = r.broker.Require(ctx, meta.Repairs)
 	}
 	if tooOld != nil && kafka.CodeOf(tooOld) != kafka.InvalidRequest {
-		return errcode.Local(tooOld)
+		return nil, errcode.Local(tooOld)
 	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if tooOld != nil && found[j].repairs() {
@@ -76,7 +76,7 @@ func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job
 		return true, nil
 	})
 	groups, _ := carry.ReadSourceGroups(ctx, target, targetNames(keeping)) // they are only for a message
-	return r.advance(ctx, jobs, plan.Preparing, func(j *job, rec *meta.Push) {
+	return on(plan.OnDone, jobs, func(j *job, rec *meta.Push) {
 		found[j].applyTo(rec)
 		ranges := found[j].unmirrored()
 		rec.ChangeMerge(func(m *meta.PushMerge) {
@@ -98,7 +98,7 @@ func (r *Runner) endCheck(ctx context.Context, target source.Target, jobs []*job
 				m.Overwritten = cmp.Or(m.Overwritten, quarantine.Name(r.broker.Metadata.Image(), j.topic, rec.SinceMs))
 			}
 		})
-	})
+	}), nil
 }
 
 const withoutRepairs = "This cluster has older brokers. So overwritten values are not saved, and groups can read unmirrored transactions twice."
@@ -117,17 +117,17 @@ func readBy(commits []meta.PushCommit, unmirrored []meta.OffsetRange) (read map[
 
 // saveOverwritten copies unmirrored records to a quarantine topic before their keys get other values. The source's cleaner removes them then. It
 // returns the jobs that have nothing more to save.
-func (r *Runner) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, error) {
+func (r *preparer) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, error) {
 	saves := func(j *job) bool { return j.Ranges != nil && j.Merged().Overwritten != "" }
 	saving := where(jobs, saves)
 	done, errs := make([]bool, len(saving)), make([]error, len(saving))
 	const atOnce = 4 // each has the memory of its own waves
-	leaders.AtOnce(r.broker, len(saving), atOnce, func(i int) { done[i], errs[i] = r.fetchInto(ctx, saving[i], saving[i].Merge.Overwritten) })
+	leaders.AtOnce(r.broker, len(saving), atOnce, func(i int) { done[i], errs[i] = r.stager.fetchInto(ctx, saving[i], saving[i].Merge.Overwritten) })
 	saved := r.filter(ctx, saving, func(j *job) (bool, error) {
 		i := slices.Index(saving, j)
 		return done[i], errs[i]
 	})
-	err := r.advance(ctx, saved, "", func(_ *job, rec *meta.Push) { rec.Ranges = nil })
+	err := r.amend(ctx, saved, func(_ *job, rec *meta.Push) { rec.Ranges = nil })
 	return slices.DeleteFunc(slices.Clone(jobs), saves), err
 }
 

@@ -120,7 +120,7 @@ func (r *round) delaysStart() bool {
 // output of those (rule F16).
 func (r *round) keepsInput() bool {
 	s := r.leader.Broker.Metadata.Image().Switchovers[r.rec.Link]
-	prepares := r.rec.Whole != nil && !r.rec.Finish && s != nil && s.Return != nil && !s.Return.Finish
+	prepares := stored.PolicyOf(r.rec).Standby && !r.rec.Finish && s != nil && s.Return != nil && !s.Return.Finish
 	return prepares && r.standsBy() && max(r.bounds.Start, r.passed) < r.Pushed.Target && !plant.On("standby-input-deleted")
 }
 

@@ -1,0 +1,387 @@
+package push
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/carry"
+	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/outage"
+	"github.com/hawserio/hawser/link/switchover/writer"
+	"github.com/hawserio/hawser/meta"
+)
+
+// tracker owns the records of a link's pushes, and what is known beside them. All parts of the Runner share it, and it calls none of them.
+type tracker struct {
+	broker *local.Broker
+	leader *writer.Leader
+	fences *fence.Keeper
+	groups carry.Groups
+	access carry.Access
+	link   Link
+	id     kafka.TopicID // the link's
+	name   string        // the link's
+
+	// Used by Step alone:
+	busy              bool      // there is more to do at once
+	movedAt, frozenAt time.Time // when a push last got to another stage, and a failback to one in which no cluster accepts writes
+
+	mu    sync.Mutex              // guards lives, and what Infos and Standby read
+	lives map[kafka.TopicID]*live // by run
+}
+
+// live is what the runner knows of a push beside its record.
+type live struct {
+	problem plan.Problem
+	parts   map[int32]writer.Progress
+	keepsUp bool // the last round has pushed and compared all that was there one round before, and little has come since
+	pace    plan.Pace
+
+	seen, finishes bool // by a step: the push, and its Finish
+	// evicted says that old members were removed on the source, and unread that no group had members there before the lock.
+	evicted, unread bool
+
+	notBefore    time.Time // of its next step
+	settledAt    time.Time // when its changes of the target were first seen on all brokers
+	failingSince time.Time // of errors while the topic is read-only
+	storedAt     time.Time // of the compared offsets
+	syncedAt     time.Time // of configs and partitions
+	committedAt  time.Time // of group offsets
+	syncProblem  plan.Problem
+	unwritable   error              // why no record may be written: the target would replace its timestamp
+	lacks        string             // what a pushed mirror topic lacks of its own source
+	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
+	translated   writer.Translated
+
+	reconsideredAt time.Time
+	missingSince   time.Time // of the target's topic
+	topicLost      bool
+	spoiled        error // ends the push, unless it can yield to a writer on the source
+	written        bool  // it cannot, because the topic has got records here
+
+	carried  map[string]string // the configs that the target gets at the end
+	placedAt time.Time         // of its staging topic
+	noRoom   bool              // the gap is too small to repair its keys
+
+	writtenAt time.Time // when the topic was last seen to grow
+	lockedAt  time.Time // when the lock was last checked
+	lockedFor string    // the principal then
+	measured  map[int32]writer.Measured
+	unclean   int32    // a partition that was last seen with fillers
+	rolls     int      // how often segment.ms was lost while the fillers needed it
+	notes     []string // about configs, for the warnings at the end
+}
+
+// job is a push in a step.
+type job struct {
+	*meta.Push
+	topic *meta.Topic // nil if it was deleted
+	live  *live
+}
+
+func (j *job) stage() plan.Stage     { return stored.StageOf(j.Push) }
+func (j *job) policy() stored.Policy { return stored.PolicyOf(j.Push) }
+func (j *job) method() plan.Method   { return stored.MethodOf(j.Push) }
+
+func (r *tracker) jobOf(img *meta.Image, rec *meta.Push) *job {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.lives[rec.Run] == nil {
+		r.lives[rec.Run] = &live{}
+	}
+	return &job{Push: rec, topic: img.Topics[rec.Topic], live: r.lives[rec.Run]}
+}
+
+// jobs lists the pushes in a stage that need not wait.
+func (r *tracker) jobs(stage plan.Stage) (list []*job) {
+	img, now := r.broker.Metadata.Image(), r.broker.Now()
+	for _, rec := range stored.PushesOver(img, r.id) {
+		if stored.StageOf(rec) != stage {
+			continue
+		}
+		if j := r.jobOf(img, rec); !now.Before(j.live.notBefore) && (j.topic != nil || stage == plan.Canceling) {
+			list = append(list, j)
+		}
+	}
+	return list
+}
+
+func steps(jobs []*job) (map[kafka.TopicID]writer.Step, []leaders.Range) {
+	byTopic, ranges := map[kafka.TopicID]writer.Step{}, []leaders.Range{}
+	for _, j := range jobs {
+		byTopic[j.Topic], ranges = writer.StepOf(j.Push), append(ranges, leaders.Whole(j.topic)...)
+	}
+	return byTopic, ranges
+}
+
+// partitionError is the problem of one partition, as its leader has told it.
+func partitionError(partition int32, problem plan.Problem) error {
+	return errcode.New(mirror.Reason(problem.Code), fmt.Sprintf("partition %d: %s", partition, problem.Text))
+}
+
+// failed shows why a push cannot go on, and makes it wait. It does nothing for nil. A push that is spoiled ends.
+func (r *tracker) failed(ctx context.Context, j *job, err error) {
+	switch {
+	case err == nil || ctx.Err() != nil:
+	case errcode.IsFinal(err) && r.mayYield(j):
+		j.live.spoiled = err
+		r.busy = true
+	case errcode.IsFinal(err) && j.stage().After(plan.OnError) != "":
+		r.end(ctx, plan.OnError, j, errcode.Problem(err))
+	default:
+		j.live.notBefore = r.broker.Now().Add(retryAfter)
+		r.show(j, errcode.Problem(err))
+		r.limitReadOnly(ctx, j)
+	}
+}
+
+func (r *tracker) show(j *job, problem plan.Problem) {
+	r.mu.Lock()
+	before := j.live.problem
+	j.live.problem = problem
+	r.mu.Unlock()
+	if problem.Code == "" {
+		j.live.missingSince = time.Time{}
+	}
+	if problem.Code != "" && problem.Code != before.Code {
+		r.broker.Logger.Warn("a push or failback waits", "link", r.name, "topic", j.Target.Name, "stage", j.Stage, "code", problem.Code,
+			"text", problem.Text)
+	}
+}
+
+// end stores the error of a push, which then undoes its changes.
+func (r *tracker) end(ctx context.Context, cause plan.Event, j *job, problem plan.Problem) {
+	err := r.interject(ctx, cause, []*job{j}, func(_ *job, rec *meta.Push) { rec.Error, rec.ErrorText = problem.Code, problem.Text })
+	if err != nil {
+		r.show(j, problem)
+	}
+}
+
+// move is an event for some pushes, with what must be stored together with it.
+type move struct {
+	event plan.Event
+	jobs  []*job
+	// more gets a copy whose slices and maps it must replace, and not change. It can be called repeatedly.
+	more func(*job, *meta.Push)
+	// beside returns changes of the mirror record and the topic.
+	beside func(*meta.Image, *meta.Push) []meta.Change
+}
+
+func on(e plan.Event, jobs []*job, more func(*job, *meta.Push)) []move {
+	return []move{{event: e, jobs: jobs, more: more}}
+}
+
+// conclude stores what the work of a stage has returned. An error may have ended some of its jobs meanwhile.
+func (r *tracker) conclude(ctx context.Context, stage plan.Stage, moves []move) {
+	for _, m := range moves {
+		m.jobs = inStage(m.jobs, stage)
+		err := r.apply(ctx, m)
+		for _, j := range inStage(m.jobs, stage) {
+			r.failed(ctx, j, err)
+		}
+	}
+}
+
+// interject stores an event that is not the result of a stage.
+func (r *tracker) interject(ctx context.Context, e plan.Event, jobs []*job, more func(*job, *meta.Push)) error {
+	return r.apply(ctx, move{event: e, jobs: jobs, more: more})
+}
+
+// amend changes records within their stage.
+func (r *tracker) amend(ctx context.Context, jobs []*job, more func(*job, *meta.Push)) error {
+	return r.interject(ctx, plan.OnAmended, jobs, more)
+}
+
+// apply stores a move for the pushes that are still as they were read. Their jobs get the new record.
+func (r *tracker) apply(ctx context.Context, m move) (err error) {
+	most := stored.BatchMax
+	if m.beside != nil {
+		most /= 4
+	}
+	for rest := m.jobs; len(rest) > 0 && err == nil; rest = rest[len(m.jobs):] {
+		m.jobs = rest[:outage.Fitting(rest, most, func(j *job) any {
+			rec := *j.Push
+			if m.more != nil {
+				m.more(j, &rec)
+			}
+			if m.beside != nil {
+				return []any{rec, j.topic, r.broker.Metadata.Image().Mirrors[j.Topic]}
+			}
+			return rec
+		})]
+		err = r.store(ctx, m)
+	}
+	return err
+}
+
+// store is one transaction of apply.
+func (r *tracker) store(ctx context.Context, m move) error {
+	var written map[*job]*meta.Push
+	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+		written = map[*job]*meta.Push{}
+		for _, j := range m.jobs {
+			now := img.Pushes[j.ID()]
+			if now == nil || now.Run != j.Run || now.Stage != j.Stage {
+				continue
+			}
+			rec := *now
+			if err := stored.Apply(&rec, m.event, r.broker.Now().UnixMilli()); err != nil {
+				return nil, err
+			}
+			if m.more != nil {
+				m.more(j, &rec)
+			}
+			written[j], changes = &rec, append(changes, meta.PutPush(&rec))
+			if m.beside != nil {
+				changes = append(changes, m.beside(img, &rec)...)
+			}
+		}
+		return changes, nil
+	})
+	if err != nil {
+		return errcode.Local(fmt.Errorf("store the push: %w", err))
+	}
+	for _, j := range m.jobs {
+		rec := written[j]
+		if rec == nil {
+			err = kafka.Errorf(kafka.FencedStateEpoch, "a command has changed the push meanwhile")
+			continue
+		}
+		if rec.Stage != j.Stage {
+			r.busy, j.live.notBefore, j.live.settledAt = true, time.Time{}, time.Time{}
+			r.noteMove(rec)
+			r.show(j, plan.Problem{})
+			r.announce(j.Stage, m.event, rec)
+		}
+		j.Push = rec
+	}
+	return err
+}
+
+func (r *tracker) announce(from string, cause plan.Event, rec *meta.Push) {
+	if from == rec.Stage {
+		return
+	}
+	name := rec.Target.Name
+	if topic := r.broker.Metadata.Image().Topics[rec.Topic]; topic != nil {
+		name = topic.Name
+	}
+	r.broker.Events.Emit(event.PushStageChanged{Link: r.name, Topic: name, Failback: rec.Failback, From: from, To: rec.Stage,
+		Cause: string(cause), Code: rec.Error, Text: rec.ErrorText})
+}
+
+// filter returns the jobs for which do succeeds and is done. The others show their error, or wait.
+func (r *tracker) filter(ctx context.Context, jobs []*job, do func(*job) (done bool, err error)) (passed []*job) {
+	for _, j := range jobs {
+		done, err := do(j)
+		r.failed(ctx, j, err)
+		if done && err == nil {
+			passed = append(passed, j)
+		}
+	}
+	return passed
+}
+
+// together is filter for work that only waits for this cluster. The jobs share its syncs.
+func (r *tracker) together(ctx context.Context, jobs []*job, do func(*job) error) (passed []*job) {
+	errs := make([]error, len(jobs))
+	leaders.AtOnce(r.broker, len(jobs), writer.RolesAtOnce, func(i int) { errs[i] = do(jobs[i]) })
+	for i, j := range jobs {
+		r.failed(ctx, j, errs[i])
+		if errs[i] == nil {
+			passed = append(passed, j)
+		}
+	}
+	return passed
+}
+
+func targetNames(jobs []*job) []string {
+	names := make([]string, len(jobs))
+	for i, j := range jobs {
+		names[i] = j.Target.Name
+	}
+	return names
+}
+
+// where returns a new list with the jobs that pass a test.
+func where(jobs []*job, test func(*job) bool) []*job {
+	return slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return !test(j) })
+}
+
+// split returns the jobs that pass a test, and the others.
+func split(jobs []*job, test func(*job) bool) (passed, others []*job) {
+	byResult := map[bool][]*job{}
+	for _, j := range jobs {
+		result := test(j)
+		byResult[result] = append(byResult[result], j)
+	}
+	return byResult[true], byResult[false]
+}
+
+func inStage(jobs []*job, stage plan.Stage) []*job {
+	return where(jobs, func(j *job) bool { return j.stage() == stage })
+}
+
+func recordsOf(jobs []*job) []*meta.Push {
+	list := make([]*meta.Push, len(jobs))
+	for i, j := range jobs {
+		list[i] = j.Push
+	}
+	return list
+}
+
+// limitReadOnly makes the topic of a failback writable again if errors keep it from finishing. Producers wait meanwhile.
+func (r *tracker) limitReadOnly(ctx context.Context, j *job) {
+	if !j.Failback || j.stage().After(plan.OnReopened) == "" || j.policy().Together && stored.MayOpen(r.broker.Metadata.Image(), j.Push) {
+		return
+	}
+	now := r.broker.Now()
+	if j.live.failingSince.IsZero() {
+		j.live.failingSince = now
+	}
+	if now.Sub(j.live.failingSince) < readOnlyMax {
+		return
+	}
+	problem := j.live.problem
+	problem.Text = fmt.Sprintf("The failback could not finish within %v, so the topic is writable again: %s. Correct that, and run the "+
+		"command again.", readOnlyMax, problem.Text)
+	if !j.method().Writes() {
+		r.end(ctx, plan.OnError, j, problem)
+		return
+	}
+	// After an error, the next failure comes here again.
+	_ = r.interject(ctx, plan.OnReopened, []*job{j}, func(_ *job, rec *meta.Push) {
+		rec.Finish, rec.Error, rec.ErrorText = false, problem.Code, problem.Text
+	})
+}
+
+// changeRoles has the leaders change the roles of partitions, and returns the jobs for which all have done so.
+func (r *tracker) changeRoles(ctx context.Context, jobs []*job, asked writer.RoleAsked) []*job {
+	if len(jobs) == 0 {
+		return nil
+	}
+	var ranges []leaders.Range
+	asked.Steps, ranges = steps(jobs)
+	failed, missing := writer.RoleQuery.Ask(ctx, r.leader, ranges, asked)
+	return r.filter(ctx, jobs, func(j *job) (bool, error) {
+		for p := range j.topic.Partitions {
+			if why, known := failed[j.Topic][p]; !known || why != "" {
+				return false, cmp.Or(missing, errcode.Local(errors.New(why)))
+			}
+		}
+		return true, nil
+	})
+}
