@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/cli/release"
 	"github.com/hawserio/hawser/cluster/recovery"
 	"github.com/hawserio/hawser/demo"
 	"github.com/hawserio/hawser/link/remote/agent"
@@ -22,7 +23,7 @@ var version string
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	code := cli.Main(ctx, os.Args[1:], os.Stdout, os.Stderr, cli.Hooks{
-		Serve: serve, Agent: runAgent, Release: release, Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{},
+		Serve: serve, Agent: runAgent, Release: release.Hook(nil), Demo: tour, Rehearse: rehearse, Migrate: migrate, Recover: recoverEtcd, Backups: backups{},
 		Version: programVersion(), Program: os.Args[0],
 	})
 	stop()

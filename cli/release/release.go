@@ -1,9 +1,11 @@
-package main
+// Package release carries out 'hawser link release'. Unlike package cli, it talks to the source itself, and to no broker.
+package release
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 
@@ -16,7 +18,15 @@ import (
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
-func release(ctx context.Context, o cli.ReleaseOptions) error {
+// Dial opens a connection. If it is nil, TCP is used.
+type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Hook returns cli.Hooks.Release.
+func Hook(dial Dial) func(context.Context, cli.ReleaseOptions) error {
+	return func(ctx context.Context, o cli.ReleaseOptions) error { return release(ctx, dial, o) }
+}
+
+func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 	if err := config.Link.Check(o.Source); err != nil {
 		return err
 	}
@@ -24,6 +34,7 @@ func release(ctx context.Context, o cli.ReleaseOptions) error {
 	if err != nil {
 		return err
 	}
+	set.Source.Dial = dial
 	set.Source.Logger = slog.New(slog.DiscardHandler)
 	set.Source.Security.OAuth.Allowed.All = true // the file is the operator's own
 	cluster, err := source.Dial(set.Source)
