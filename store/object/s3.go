@@ -21,8 +21,14 @@ type s3 struct {
 	crc    atomic.Int32 // whether the server checks CRC-32C
 }
 
-func newS3(at Location, transport *http.Transport) (*s3, error) {
+func newS3(at Location, transport *http.Transport) (_ *s3, err error) {
 	at = at.withRegion()
+	dualStack := true // the library's default
+	if at.isExpress() {
+		if at, dualStack, err = at.forExpress(); err != nil {
+			return nil, err
+		}
+	}
 	options := &minio.Options{Creds: at.credentials(), Secure: !at.Plain, Transport: transport, Region: at.Region,
 		MaxRetries: 1, BucketLookup: minio.BucketLookupDNS} // the callers repeat requests
 	if at.PathStyle || at.AnyStyle && strings.Contains(at.Bucket, ".") {
@@ -32,6 +38,9 @@ func newS3(at Location, transport *http.Transport) (*s3, error) {
 		options.Region = "us-east-1"
 	}
 	client, err := minio.New(cmp.Or(at.Endpoint, "s3.amazonaws.com"), options)
+	if err == nil && !dualStack {
+		client.SetS3EnableDualstack(false)
+	}
 	return &s3{client: client, at: at}, err
 }
 
