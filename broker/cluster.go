@@ -117,6 +117,14 @@ func (b *Broker) alive() func() bool {
 	return b.meta.Registration().Alive
 }
 
+// stalled implements rest.Deps.Stalled.
+func (b *Broker) stalled() string {
+	if r := b.meta.Registration(); r == nil || r.Alive() {
+		return ""
+	}
+	return "This broker cannot renew its registration in etcd. Check that it reaches etcd, and that most members of etcd run. Hawser then continues by itself."
+}
+
 // servedPartition finds a partition that clients may use. A broker that others may have replaced has none.
 func (b *Broker) servedPartition(id kafka.PartitionID) *partition.Partition {
 	if !b.meta.Registration().Alive() {

@@ -102,6 +102,7 @@ func (b *Broker) openHTTP(context.Context) error {
 		},
 		Restore:  b.restored(),
 		Troubles: b.storeTroubles,
+		Stalled:  b.stalled,
 		Logger:   b.log,
 	}))
 	b.http.server = &http.Server{

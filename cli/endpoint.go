@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -73,7 +74,11 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.New(address, client.Options{User: user, Password: password, ClusterID: d.cluster, HTTP: http,
+	var once sync.Once
+	stalled := func(why string) {
+		once.Do(func() { fmt.Fprintf(a.err, "Warning: the answer may be outdated. %s\n", clean(why)) })
+	}
+	c, err := client.New(address, client.Options{User: user, Password: password, ClusterID: d.cluster, HTTP: http, Stalled: stalled,
 		UserAgent:  "hawser-cli/" + a.hooks.Version,
 		Incomplete: func(missing string) { fmt.Fprintf(a.err, "Warning: the list is incomplete. %s\n", clean(missing)) }})
 	if err != nil {

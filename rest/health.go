@@ -34,6 +34,13 @@ func (s *server) ready(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, health)
 }
 
+func (s *server) stalled() string {
+	if s.Stalled == nil {
+		return ""
+	}
+	return s.Stalled()
+}
+
 func document(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/yaml")
 	_, _ = w.Write(Document) // the client has closed the connection

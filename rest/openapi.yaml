@@ -2076,7 +2076,7 @@ components:
         rack: {type: string, nullable: true}
         configs: {$ref: '#/components/schemas/Related'}
         partition_replicas: {$ref: '#/components/schemas/Related'}
-        state: {type: string, enum: [RUNNING, STARTING, STOPPING, DRAINING, DRAINED], description: An addition of hawser}
+        state: {type: string, enum: [RUNNING, STARTING, STOPPING, DRAINING, DRAINED, UNKNOWN], description: An addition of hawser. It is UNKNOWN without etcd}
         version: {type: string, description: An addition of hawser}
         partitions: {type: integer, format: int32, description: How many partitions the broker leads. An addition of hawser}
     BrokerList:

@@ -51,7 +51,9 @@ type Deps struct {
 	Ready func() error
 	// Troubles lists what fails at present although the broker is ready, such as requests to its bucket; nil: nothing.
 	Troubles func() []string
-	Logger   *slog.Logger // nil: slog.Default
+	// Stalled says why this broker serves nothing and has old metadata, or returns "". It can be nil.
+	Stalled func() string
+	Logger  *slog.Logger // nil: slog.Default
 }
 
 // Timeline has recent events.
@@ -124,7 +126,7 @@ type Broker struct {
 	Host string
 	Port int32
 	Rack string // empty: none
-	// State is RUNNING, STARTING, STOPPING, DRAINING or DRAINED.
+	// State is RUNNING, STARTING, STOPPING, DRAINING, DRAINED or UNKNOWN.
 	State, Version string
 	Partitions     int32 // that it leads
 }

@@ -61,6 +61,9 @@ func (s *server) mount() {
 }
 
 func (s *server) dispatch(c *call, methods map[string]route) {
+	if why := s.stalled(); why != "" {
+		c.w.Header().Set(api.StalledHeader, why)
+	}
 	method := c.r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -210,6 +213,9 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error, about s
 	f := failureOf(err, about)
 	if f.status >= 500 && f.status != http.StatusServiceUnavailable {
 		s.Logger.Error("REST request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	}
+	if why := s.stalled(); why != "" && (f.status >= 500 || f.status == http.StatusRequestTimeout) {
+		f = &failure{status: f.status, code: f.code, text: why} // the error itself would tell the operator to wait
 	}
 	if f.allow != "" {
 		w.Header().Set("Allow", f.allow)

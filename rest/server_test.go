@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/console"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/rest"
 	"github.com/hawserio/hawser/rest/api"
@@ -25,6 +26,24 @@ import (
 type faulty struct{ *resttest.Links }
 
 func (faulty) Describe(string) (link.Info, error) { panic("index out of range") }
+
+// moving is links whose coordinator does not answer.
+type moving struct{ *resttest.Links }
+
+func (moving) Describe(string) (link.Info, error) { return link.Info{}, kafka.NotCoordinator }
+
+func TestAStalledBrokerSaysWhy(t *testing.T) {
+	c := resttest.New(t, func(d *rest.Deps) {
+		d.Links = moving{resttest.NewLinks()}
+		d.Stalled = func() string { return "Check etcd." }
+	})
+	if got := ask(t, c, "GET", base+"/links/any", ""); got.status != 503 || !strings.Contains(got.body, "Check etcd.") {
+		t.Errorf("got %d %s", got.status, got.body)
+	}
+	if got := ask(t, c, "GET", base+"/links", ""); got.status != 200 || got.header.Get(api.StalledHeader) != "Check etcd." {
+		t.Errorf("got %d %v", got.status, got.header)
+	}
+}
 
 func TestPanicIs500AndLogged(t *testing.T) {
 	var log bytes.Buffer

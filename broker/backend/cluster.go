@@ -57,6 +57,8 @@ func (c *restCluster) Brokers() []rest.Broker {
 			}
 		}
 		switch {
+		case !c.b.Metadata.Registration().Alive(): // the list of members is old
+			b.State = "UNKNOWN"
 		case len(m.Listeners) == 0:
 			b.State = "STARTING"
 		case m.Leaving:

@@ -33,11 +33,14 @@ type Broker struct {
 	Rack              *string  `json:"rack"`
 	Configs           Related  `json:"configs"`
 	PartitionReplicas Related  `json:"partition_replicas"`
-	// State is RUNNING, STARTING, STOPPING, DRAINING or DRAINED. Partitions is how many the broker leads. Additions of hawser.
+	// State is RUNNING, STARTING, STOPPING, DRAINING, DRAINED or UNKNOWN. Partitions is how many the broker leads. Additions of hawser.
 	State      string `json:"state,omitempty"`
 	Version    string `json:"version,omitempty"`
 	Partitions *int32 `json:"partitions,omitempty"`
 }
+
+// StalledHeader is set in responses while the broker cannot reach its etcd. Its value says what to do.
+const StalledHeader = "Hawser-Stalled"
 
 // Health is the answer of /health/live and /health/ready.
 type Health struct {

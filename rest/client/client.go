@@ -37,6 +37,8 @@ type Options struct {
 	UserAgent      string       // empty: "hawser-client"
 	// Incomplete is called with the reason if a list in a response lacks entries. It can be nil.
 	Incomplete func(missing string)
+	// Stalled is called with the reason if a response comes from a broker with old metadata. It can be nil.
+	Stalled func(why string)
 }
 
 // Client is a client of one server. Several goroutines can use it.
@@ -202,6 +204,9 @@ func (c *Client) send(ctx context.Context, method, address string, body, out any
 		return &Unreachable{URL: c.root, Err: err}
 	}
 	defer response.Body.Close()
+	if why := response.Header.Get(api.StalledHeader); why != "" && c.opts.Stalled != nil {
+		c.opts.Stalled(why)
+	}
 	if err := decode(response, method, address, out); err != nil {
 		return err
 	}
