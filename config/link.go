@@ -156,7 +156,7 @@ func linkAvailabilityKeys() []Key {
 			Doc: "Interval in ms between availability checks of the source."}.with(atLeast(100)),
 		Key{Name: "cluster.link.retry.timeout.ms", Type: Int, Default: "300000",
 			Doc: "Time in ms to retry a mirror topic whose source topic is missing or not authorized, before it becomes FAILED. Network errors are " +
-				"retried without a limit."}.with(atLeast(0)),
+				"retried without a limit, and so is a missing permission on a protecting link."}.with(atLeast(0)),
 		Key{Name: "check.interval.ms", Type: Int, Default: "300000",
 			Doc: "Time in ms between two checks of what a failover would leave behind, in steps of 10 s. 0 turns them off."}.with(atLeast(0)),
 		{Name: "check.acknowledged", Type: List, Doc: "Findings of `hawser link check` to accept: CODE, or CODE:SUBJECT. A subject can end with *."},

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -123,7 +124,8 @@ func PartitionFault(p int32, s fetcher.Status) plan.PartitionFault {
 // Limits is how long the link waits until a fault counts.
 func (f *Partitions) Limits() plan.Limits {
 	health := f.link.Settings().Health
-	return plan.Limits{Retry: health.Retry, Unreachable: health.Unreachable()}
+	link := f.broker.Metadata.Image().Links[f.id]
+	return plan.Limits{Retry: health.Retry, Unreachable: health.Unreachable(), Protects: link != nil && settings.Protecting(link)}
 }
 
 // judge returns what the faults of this broker's partitions mean for the topic.

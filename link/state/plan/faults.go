@@ -108,6 +108,8 @@ type PartitionFault struct {
 type Limits struct {
 	Retry       time.Duration // cluster.link.retry.timeout.ms
 	Unreachable time.Duration // availability.check.ms x threshold
+	// Protects says that the link is a standby. Nobody watches one, so it waits for a missing permission without a limit.
+	Protects bool
 }
 
 // Judged is the fault of a topic and its consequence.
@@ -124,6 +126,9 @@ func JudgeFault(f PartitionFault, now time.Time, lim Limits) Judged {
 		return Judged{}
 	}
 	rule := ruleOf(f.Fault)
+	if f.Fault == SourceDenied && lim.Protects {
+		rule.patience = noLimit
+	}
 	text := f.Text
 	if text == "" {
 		text = string(f.Fault)

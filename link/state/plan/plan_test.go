@@ -180,6 +180,11 @@ func TestFaultsFailATopicAfterTheirTimeLimit(t *testing.T) {
 	if worst.Judgement != Fail || worst.Partition != 1 {
 		t.Errorf("the worst of three: %+v", worst)
 	}
+	for protects, want := range map[bool]Judgement{true: Wait, false: Fail} {
+		if j := JudgeFault(PartitionFault{Fault: SourceDenied, Since: now.Add(-time.Hour)}, now, Limits{Protects: protects}); j.Judgement != want {
+			t.Errorf("an hour without READ, protects=%t: %+v", protects, j)
+		}
+	}
 	short := Limits{Retry: time.Second}
 	if j := JudgeFault(PartitionFault{Fault: PartitionsFewer, Since: now.Add(-time.Second)}, now, short); j.Judgement != Fail {
 		t.Errorf("a shorter retry time-out shortens the wait for metadata: %+v", j)
