@@ -66,10 +66,8 @@ var idleDocs = map[string]string{
 	"offsets.topic.replication.factor":         noFollowers,
 	"offsets.topic.segment.bytes":              "No effect. Accepted for compatibility with Kafka. This topic has the same segment size as other topics.",
 	"preallocate":                              "No effect. Accepted for compatibility with Kafka. Files grow as records are written.",
-	"producer.id.expiration.check.interval.ms": noSuchTimer,
-	"producer.id.expiration.ms": "No effect. Accepted for compatibility with Kafka. A partition remembers up to 65536 producers. Above that, it " +
-		"forgets those that were idle for a day, and then those that were idle longest.",
-	"queued.max.requests": "No effect. Accepted for compatibility with Kafka. Use queued.max.request.bytes to limit queued requests.",
+	"producer.id.expiration.check.interval.ms": "No effect. Accepted for compatibility with Kafka. log.retention.check.interval.ms applies.",
+	"queued.max.requests":                      "No effect. Accepted for compatibility with Kafka. Use queued.max.request.bytes to limit queued requests.",
 	"segment.index.bytes": "No effect. Accepted for compatibility with Kafka. An index grows with its segment, by one entry for each " +
 		"index.interval.bytes.",
 	"segment.jitter.ms":           "No effect. Accepted for compatibility with Kafka. Each partition rolls its segments by the time of their first record.",

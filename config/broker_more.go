@@ -64,7 +64,8 @@ func brokerTransactionKeys() []Key {
 		Key{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Fixed: true,
 			Doc: "Interval in ms between checks for expired producer ids."}.with(atLeast(1)),
 		Key{Name: "producer.id.expiration.ms", Type: Int, Default: day,
-			Doc: "Time in ms that a partition remembers an idle producer."}.with(atLeast(1)),
+			Doc: "Time in ms that a partition remembers an idle producer while others write to it. A transactional one stays for at least " +
+				"transactional.id.expiration.ms. Above 65536 producers, a partition forgets those that were idle longest."}.with(atLeast(1)),
 		Key{Name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Type: Int, Default: "10000", Fixed: true,
 			Doc: "Interval in ms between checks for transactions that have timed out."}.with(atLeast(1)),
 		Key{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Fixed: true,

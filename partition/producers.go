@@ -14,7 +14,7 @@ const (
 	// progress (KIP-98).
 	rangesKept = 5
 	// producersMax limits the number of producers in a partition. producerAgeMs is how long an idle one is remembered
-	// (producer.id.expiration.ms). Producers with an open transaction always stay.
+	// at that limit. Producers with an open transaction always stay.
 	producersMax  = 1 << 16
 	producerAgeMs = 24 * 3600 * 1000
 	noSequence    = int32(-1)

@@ -84,6 +84,10 @@ func (c *Cleaner) retention() {
 		removed := c.t.env.Partitions.ApplyRetention(time.Now(), c.stop.Done())
 		c.removedBytes.Add(removed.Bytes)
 		c.removedSegments.Add(int64(removed.Segments))
+		node, cluster, static := c.t.env.Configs()
+		v := config.Broker.Values(node, cluster, static)
+		c.t.env.Partitions.ForgetProducers(partition.ProducerAges{Plain: v.Millis("producer.id.expiration.ms"),
+			Transactional: v.Millis("transactional.id.expiration.ms")})
 		if err := c.t.purge(c.stop, time.Now()); err != nil && c.stop.Err() == nil {
 			c.t.env.Logger.Warn("cannot remove the records of deleted topics yet", "error", err)
 		}
