@@ -225,6 +225,9 @@ func answered(code int16, format string, args ...any) error {
 // noteDenied remembers a failed authentication, so that the many loops of a link do not repeat it many
 // times a second.
 func (c *Cluster) noteDenied(e *Error) {
+	if e.Class == Auth || e.Class == TLS {
+		c.refused.Store(true)
+	}
 	if e.Class != Auth {
 		return
 	}

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -30,6 +31,14 @@ type Broker struct {
 
 // Probe connects, authenticates, and returns the cluster id and all advertised brokers.
 func (c *Cluster) Probe(ctx context.Context) (Probe, error) {
+	if c.refused.Swap(false) { // Kafka still answers on connections that have logged in with the old password
+		c.mu.Lock()
+		peers := maps.Clone(c.peers)
+		c.mu.Unlock()
+		for address, client := range peers {
+			c.drop(address, client)
+		}
+	}
 	answer, err := c.metadata(ctx, []string{})
 	if err != nil {
 		return Probe{}, err
