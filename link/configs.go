@@ -142,6 +142,7 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 		return badRequest("%v.", err)
 	}
 	set.Source.Logger = ls.env.Logger
+	set.Source.Book = &connection.AddressBook{Broker: ls.broker, Link: rec.ID}
 	src, err := ls.env.Dial(set.Source)
 	if err != nil {
 		return unreachable("use the link's configs", err)

@@ -247,6 +247,8 @@ type Link struct {
 	RehearsedMs int64       `json:"rehearsed_ms,omitempty"`
 	// Protected remembers --protect once the configs no longer show it.
 	Protected bool `json:"protected,omitempty"`
+	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.
+	Brokers []KnownBrokers `json:"brokers,omitempty"`
 	// Schemas is nil until schema sync has run.
 	Schemas *SchemaSync `json:"schemas,omitempty"`
 }

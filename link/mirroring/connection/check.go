@@ -28,6 +28,9 @@ func (c *Cluster) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		begun := time.Now()
 		c.check(ctx)
+		if err := c.book.store(ctx); err != nil {
+			c.local.Logger.Debug("cannot store the brokers of the source yet", "link", c.name, "error", err)
+		}
 		c.mu.Lock()
 		wait := plan.ProbeWait(c.contact, c.set.Health.Period)
 		c.mu.Unlock()

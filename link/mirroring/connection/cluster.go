@@ -24,6 +24,7 @@ type Cluster struct {
 	id       kafka.TopicID // the link's
 	name     string        // the link's
 	owner    Owner
+	book     *AddressBook
 	accepted *reverseconn.Acceptor
 	checks   chan struct{} // room for one: check now
 
@@ -52,7 +53,8 @@ type Owner interface {
 
 // New makes the other cluster of a link. Configure and Connect connect to it, and Run checks the connection.
 func New(local *Local, rec *meta.Link, owner Owner) *Cluster {
-	return &Cluster{local: local, id: rec.ID, name: rec.Name, owner: owner, accepted: reverseconn.NewAcceptor(), checks: make(chan struct{}, 1)}
+	return &Cluster{local: local, id: rec.ID, name: rec.Name, owner: owner, accepted: reverseconn.NewAcceptor(), checks: make(chan struct{}, 1),
+		book: &AddressBook{Broker: local.Broker, Link: rec.ID}}
 }
 
 // Change is a change of a link's configs.
@@ -97,6 +99,8 @@ func (c *Cluster) Connect() source.Client {
 		cfg := set.Source
 		if set.Connection == protocol.Inbound {
 			cfg.Dial = c.accepted.Dial
+		} else {
+			cfg.Book = c.book
 		}
 		src, err = c.local.Dial(cfg)
 	}
@@ -124,6 +128,7 @@ func (c *Cluster) DialTarget(set settings.Settings) (source.Target, error) {
 		set.Source.Dial = c.accepted.DialWriter
 	} else {
 		set.Source.Agents = c.accepted
+		set.Source.Book = c.book
 	}
 	src, err := c.local.Dial(set.Source)
 	if target, is := src.(source.Target); is || err != nil {

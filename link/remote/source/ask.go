@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -207,9 +208,10 @@ func worse(a, b error) error {
 	return a
 }
 
-// candidates returns the addresses to ask: some of the known brokers, and all of bootstrap.servers.
+// candidates returns the addresses to ask: some of the known brokers, the remembered ones, and all of bootstrap.servers.
 func (c *Cluster) candidates() []string {
 	const brokersAsked = 4
+	remembered := c.remembered()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var list []string
@@ -226,10 +228,11 @@ func (c *Cluster) candidates() []string {
 			break
 		}
 	}
-	for _, address := range c.cfg.Bootstrap {
+	for _, address := range slices.Concat(remembered, c.cfg.Bootstrap) {
 		add(address)
 	}
-	if len(list) > 1 && list[0] == c.last { // a second response should come from another broker
+	// A bootstrap server that the cluster does not advertise comes last. If it is retired, another cluster may have its address.
+	if len(list) > 1 && len(remembered) != 1 && list[0] == c.last { // a second response should come from another broker
 		list[0], list[1] = list[1], list[0]
 	}
 	return list
@@ -270,6 +273,7 @@ func (c *Cluster) learn(answer *kmsg.MetadataResponse) {
 	if len(brokers) == 0 {
 		return // a broker that is starting may return none
 	}
+	c.remember(brokers)
 	for _, address := range c.cfg.Bootstrap {
 		keep[address] = true
 	}

@@ -44,6 +44,7 @@ type Config struct {
 	Logger         *slog.Logger
 	Dial           func(ctx context.Context, network, address string) (net.Conn, error) // nil: net.Dialer
 	Agents         Agents                                                               // for a cluster that is reached directly; nil: none
+	Book           AddressBook                                                          // nil: none
 }
 
 // Defaults and limits of Config.
@@ -63,9 +64,10 @@ const (
 // It has one connection to each broker for requests (a peer), and one for each Session. Requests about groups use their own client, which finds
 // the coordinators.
 type Cluster struct {
-	cfg    Config
-	dialer dialer
-	opts   []kgo.Opt // for all clients
+	cfg     Config
+	bookKey string // the route of cfg
+	dialer  dialer
+	opts    []kgo.Opt // for all clients
 
 	ctx    context.Context // done after Close
 	cancel context.CancelFunc
@@ -112,6 +114,7 @@ func Dial(cfg Config) (*Cluster, error) {
 	}
 	c := &Cluster{
 		cfg:     cfg,
+		bookKey: cfg.route(),
 		peers:   make(map[string]*kgo.Client),
 		callers: make(map[string]*callers),
 		pipes:   make(map[string][]*pipe),

@@ -1,0 +1,12 @@
+package meta
+
+// RemembersBrokers is needed for Link.Brokers.
+var RemembersBrokers = Feature{5, "remembering the brokers of a source"}
+
+// KnownBrokers has addresses that the source of a link has advertised.
+type KnownBrokers struct {
+	// Route is a hash of the bootstrap servers, address map and protocol that led to them. No login with others uses them.
+	Route     string   `json:"route"`
+	Addresses []string `json:"addresses"`
+	AtMs      int64    `json:"at_ms"` // Unix ms
+}
