@@ -82,13 +82,7 @@ type app struct {
 
 func (a *app) root() *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics", a.removeClone())
-	section := func(title string, commands ...*cobra.Command) { // in the order of the manual
-		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
-		for _, cmd := range commands {
-			cmd.GroupID = title
-		}
-		root.AddCommand(commands...)
-	}
+	section := sectionsOf(root) // in the order of the manual
 	section("Start", a.demo(), a.serve())
 	section("Mirror, rehearse and switch", a.link(), a.mirror(), a.agent(), a.rehearse(), a.push())
 	section("Use topics", a.topic(), a.produce("produce"), a.consume("consume"), a.consumerGroup())
@@ -120,6 +114,17 @@ func (a *app) root() *cobra.Command {
 	a.complete(root)
 	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.checkFormat() }
 	return root
+}
+
+// sectionsOf returns a function that adds commands under a title in the help.
+func sectionsOf(parent *cobra.Command) func(title string, commands ...*cobra.Command) {
+	return func(title string, commands ...*cobra.Command) {
+		parent.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, cmd := range commands {
+			cmd.GroupID = title
+		}
+		parent.AddCommand(commands...)
+	}
 }
 
 // helpWidth returns the width of help texts: the width of the terminal, up to a limit that is easy to read.

@@ -16,12 +16,16 @@ import (
 )
 
 func (a *app) link() *cobra.Command {
-	return a.group("link", "Manage cluster links",
-		a.linkCreate(), a.linkStatus(), a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport(),
-		a.linkList(), a.linkDescribe(), a.linkCheck(), a.linkSwitch(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
-		a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync(), a.linkFollow(),
+	link := a.group("link", "Manage cluster links")
+	section := sectionsOf(link)
+	section("Protect", a.linkCreate(), a.linkStatus(), a.linkCheck())
+	section("In a disaster", a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport())
+	section("Repair or give up what the source has lost", a.linkFollow())
+	section("Single steps of a switch", a.linkSwitch(), a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync())
+	section("Manage", a.linkList(), a.linkDescribe(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),
 		a.group("task", "Show the tasks of a link", a.linkTaskList()))
+	return link
 }
 
 type linkRow struct {

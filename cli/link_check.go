@@ -34,9 +34,7 @@ func (a *app) linkCheck() *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "print each finding, instead of each cause once")
 	cmd.Flags().BoolVar(&try, "try-failback", false, "try a failback on a scratch topic of the source, and remove that again. Later checks show the result.")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what --try-failback would do on the source, and change nothing")
-	configFlags(cmd, &configs, &files)
-	cmd.Flags().Lookup("config").Usage = "client properties `file` or key=value with the credentials for --try-failback. Without it, the link's admin " +
-		"credentials or else its own are used."
+	loginFlags(cmd, &configs, &files, "for --try-failback")
 	cmd.Flags().StringVar(&trial.Principal, "principal", "", "`name` of those credentials on the source, such as User:hawser, if hawser cannot tell it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {

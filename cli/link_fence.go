@@ -40,9 +40,7 @@ func (a *app) fenceCommand(lift bool, cmd *cobra.Command) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who is locked out, and change nothing")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until all brokers of the source show the change")
-	configFlags(cmd, &configs, &files)
-	cmd.Flags().Lookup("config").Usage = "client properties `file` or key=value with credentials that may change ACLs on the source. Without it, " +
-		"those of the fence or else of the link are used."
+	loginFlags(cmd, &configs, &files, "that may change ACLs on the source")
 	send := (*client.Client).Unfence
 	if !lift {
 		send = (*client.Client).Fence

@@ -14,7 +14,7 @@ func (a *app) linkResumeSync() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{Use: "resume-sync <link>", Short: "Follow the ACLs and topics of the source again after a failover", Args: exactArgs("<link>"),
 		Long: "Follow the ACLs and topics of the source again after a failover.\n" +
-			"If all topics of a link were failed over while its source did not answer, ACL sync and auto-mirroring wait for the failback.\n" +
+			"After 'hawser link failover', or a failover of all topics from a silent source, ACL sync and auto-mirroring wait for the failback.\n" +
 			"This command ends that wait. Synced ACLs that the source lacks are then deleted here, so run it with --dry-run first.",
 		Example: "  hawser link resume-sync prod --dry-run"}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which ACLs of this cluster would change")

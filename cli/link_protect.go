@@ -131,3 +131,12 @@ func protectedConfigs(given map[string]string, rq api.ProtectRequest) []api.Conf
 	}
 	return configData(set)
 }
+
+// loginFlags is configFlags for a command whose configs are an admin login. Both names of the flag fill one list.
+func loginFlags(cmd *cobra.Command, configs, files *[]string, purpose string) {
+	configFlags(cmd, configs, files)
+	older := cmd.Flags().Lookup("config")
+	older.Usage = "the same as --admin-config `file`"
+	cmd.Flags().Var(older.Value, "admin-config", "client properties `file` or key=value with credentials "+purpose+". Without it, stored admin "+
+		"credentials are used, or else those of the link.")
+}

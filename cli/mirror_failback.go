@@ -38,17 +38,13 @@ func (a *app) mirrorFailback() *cobra.Command {
 	flags.BoolVar(&r.request.LiveWins, "live-wins", false, "in compacted topics, give the keys of the source's unmirrored records the values of this cluster")
 	flags.BoolVar(&cancel, "cancel", false, "cancel the failback, and undo its changes of configs and ACLs. Records that were copied stay.")
 	flags.BoolVar(&force, "force", false, "with --recreate, do not ask for confirmation")
-	configFlags(cmd, &configs, &files)
-	flags.Lookup("config").Usage = "client properties `file` or key=value with credentials that may write to the source. Without it, those of the " +
-		"link are used."
-	var admin []string
+	loginFlags(cmd, &configs, &files, "that may write to the source")
 	flags.BoolVarP(&force, "yes", "y", false, "the same as --force")
-	flags.StringArrayVar(&admin, "admin-config", nil, "the same as --config `file`")
 	flags.Bool("no-wait", false, "return when the command is stored, which is the default")
 	cmd.MarkFlagsMutuallyExclusive("wait", "no-wait")
 	cmd.MarkFlagsMutuallyExclusive("translate-offsets", "recreate", "discard-writes", "cancel")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		set, err := readLinkConfigs(a.err, files, append(configs, admin...))
+		set, err := readLinkConfigs(a.err, files, configs)
 		if err != nil {
 			return err
 		}

@@ -49,8 +49,7 @@ func (a *app) mirrorReplay() *cobra.Command {
 	flags.BoolVar(&dryRun, "dry-run", false, "list the records, and write nothing")
 	flags.IntVar(&rq.Limit, "limit", statesMost, "with --dry-run, list at most this `number` of records. -o json has their headers and long values.")
 	flags.BoolVar(&rq.OverwriteKeys, "overwrite-keys", false, "also replay into compacted topics, where the records replace newer values of their keys")
-	configFlags(cmd, &configs, &files)
-	flags.Lookup("config").Usage = "client properties `file` or key=value with credentials that may write to the source, if that is live"
+	loginFlags(cmd, &configs, &files, "that may write to the source, if that is live")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && rq.LinkName == "" {
 			return errors.New("name topics, or a link with --link")
