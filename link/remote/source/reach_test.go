@@ -239,6 +239,27 @@ func TestWrongPasswordIsRetriedSlowly(t *testing.T) {
 	}
 }
 
+func TestOnlyANewLoginEndsAWrongPassword(t *testing.T) {
+	stub := stubtest.NewCluster(t, 1)
+	stub.Password("old")
+	cluster := dial(t, source.Config{Bootstrap: stub.Bootstrap(), Security: source.Security{Protocol: "SASL_PLAINTEXT", Mechanism: "PLAIN",
+		JAAS: `x.PlainLoginModule required username="u" password="old";`}})
+	if _, err := cluster.Probe(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	stub.Password("new")
+	other := strings.Replace(stub.Bootstrap()[0], "127.0.0.1", "localhost", 1) // needs a new connection
+	cluster.ProbeBrokers(t.Context(), []source.Broker{{Address: other}})
+	logins := stub.Requests(36)
+	eventually.Within(t, time.Minute, "a check logs in again", func() (bool, error) {
+		_, err := cluster.Probe(t.Context())
+		if err == nil {
+			t.Fatal("the old connection has ended the error")
+		}
+		return stub.Requests(36) > logins, err
+	})
+}
+
 func TestProbeBrokersNamesUnreachableBrokers(t *testing.T) {
 	stub := stubtest.NewCluster(t, 2)
 	dead := closed(t)
