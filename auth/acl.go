@@ -113,30 +113,58 @@ func (a *Authorizer) Allowed(principal, host string, op kmsg.ACLOperation, kind 
 		if original, known := a.image().OriginalOf(name); !known || !a.Allowed(principal, host, op, kind, original) {
 			return false
 		}
+		if op == kmsg.ACLOperationRead && !a.couldRead(principal, host, name) {
+			return false
+		}
 	}
 	if original, is := internalOriginal(name); is && kind == kmsg.ACLResourceTypeTopic && !a.Allowed(principal, host, op, kind, original) {
 		return false
 	}
-	allowed, spoken := false, false
+	var v verdict
 	for acl := range a.current().about(kind, name) {
-		spoken = true
-		if acl.Principal != principal && acl.Principal != anyPrincipal || !coversHost(acl.Host, host) {
-			continue
-		}
-		granted, err := parseOperation(acl.Operation)
-		if err != nil {
-			continue
-		}
-		switch acl.Permission {
-		case kmsg.ACLPermissionTypeDeny.String():
-			if granted == op || granted == kmsg.ACLOperationAll {
-				return false
-			}
-		case kmsg.ACLPermissionTypeAllow.String():
-			allowed = allowed || grants(granted, op)
+		v.add(acl, principal, host, op)
+	}
+	return v.allows(a.rules)
+}
+
+// couldRead applies the ACLs that the original of a quarantine topic had, because its name may belong to another team now. The operator of
+// this cluster can add readers, with an ALLOW for the whole name of the quarantine topic.
+func (a *Authorizer) couldRead(principal, host, quarantine string) bool {
+	topic := a.image().TopicByName(quarantine)
+	if topic == nil || topic.Aside == nil {
+		return true
+	}
+	var v verdict
+	for i := range topic.Aside.ACLs {
+		v.add(&topic.Aside.ACLs[i], principal, host, kmsg.ACLOperationRead)
+	}
+	for _, acl := range a.current().literal[resource{kmsg.ACLResourceTypeTopic, quarantine}] {
+		if isOwnGrant(acl) {
+			v.add(acl, principal, host, kmsg.ACLOperationRead)
 		}
 	}
-	return allowed || !spoken && a.rules.AllowUnlisted
+	return v.allows(a.rules)
+}
+
+// verdict is what the ACLs of one resource say about a request.
+type verdict struct{ spoken, allowed, denied bool }
+
+func (v *verdict) add(acl *meta.ACL, principal, host string, op kmsg.ACLOperation) {
+	v.spoken = true
+	if acl.Principal != principal && acl.Principal != anyPrincipal || !coversHost(acl.Host, host) {
+		return
+	}
+	switch granted, err := parseOperation(acl.Operation); {
+	case err != nil:
+	case acl.Permission == kmsg.ACLPermissionTypeDeny.String():
+		v.denied = v.denied || granted == op || granted == kmsg.ACLOperationAll
+	case acl.Permission == kmsg.ACLPermissionTypeAllow.String():
+		v.allowed = v.allowed || grants(granted, op)
+	}
+}
+
+func (v *verdict) allows(rules Rules) bool {
+	return !v.denied && (v.allowed || !v.spoken && rules.AllowUnlisted)
 }
 
 // internalOriginal returns the internal topic of Kafka whose content a link keeps in a topic of its own. Checkpoints have group offsets.

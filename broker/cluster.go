@@ -209,6 +209,12 @@ func (b *Broker) follow(ctx context.Context, old, now *meta.Image) {
 			continue
 		}
 		b.topics.Configure(topic)
+		if before.Name != topic.Name {
+			if err := b.topics.Open(ctx, id); err != nil {
+				b.log.Error("cannot open a topic under its new name", "topic", topic.Name, "error", err)
+			}
+			b.groups.TopicDeleted(ctx, before.Name)
+		}
 		if before.UndeletedMs == topic.UndeletedMs {
 			continue
 		}

@@ -8,10 +8,10 @@ func linkRecoveryKeys() []Key {
 		{Name: "protection.enable", Type: Bool, Unset: true,
 			Doc: "Keeps what the source loses, and raises alerts while the link is no standby. If it is not set, it is true once the link has got --protect."},
 		Key{Name: "protection.hold.bytes", Type: Long, Default: "-1",
-			Doc: "Size of the deleted records that a protecting link keeps for protection.hold.ms. Above it, the largest topics keep theirs for 1 more " +
+			Doc: "Size of the deleted topics and records that a protecting link keeps for protection.hold.ms. Above it, the largest stay for 1 more " +
 				"hour. -1: as long as the disk has room."}.with(atLeast(-1)),
-		Key{Name: "protection.hold.ms", Type: Long, Default: "259200000",
-			Doc: "Time in ms for which a protecting link keeps removed ACLs, and records whose deletion looks like a mistake."}.with(between(1000, windowMax)),
+		Key{Name: "protection.hold.ms", Type: Long, Default: "604800000",
+			Doc: "Time in ms for which a protecting link keeps the topics, records and ACLs that its source has deleted."}.with(between(1000, windowMax)),
 		Key{Name: "recovery.checkpoint.interval.ms", Type: Int, Default: "5000",
 			Doc: "Interval in ms between the states that a failover can return to, if there is a recovery window."}.with(atLeast(100)),
 		Key{Name: "recovery.window.ms", Type: Long, Default: "0",

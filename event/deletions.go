@@ -35,3 +35,14 @@ func (e DeletionFollowed) String() string {
 func (e DeletionFollowed) Line() Line {
 	return line("deletion_followed", slog.LevelWarn).of(e.Link, e.Topic).with(slog.Int64("records", e.Records))
 }
+
+// TopicSetAside means that a mirror topic has become a quarantine topic, because its source no longer has its records.
+type TopicSetAside struct{ Link, Topic, Quarantine, Cause string }
+
+func (e TopicSetAside) String() string {
+	return fmt.Sprintf("The source no longer has topic %s as it was mirrored. This cluster keeps it as %s.", e.Topic, e.Quarantine)
+}
+
+func (e TopicSetAside) Line() Line {
+	return line("topic_set_aside", slog.LevelWarn).of(e.Link, e.Topic).with(slog.String("quarantine", e.Quarantine), slog.String("cause", e.Cause))
+}

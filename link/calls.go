@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/mirroring/progress"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
@@ -35,7 +36,7 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *guard.Guard { return r.guard }), guard.Methods()...)
 	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil },
-		slices.Concat(rewind.Methods(), rehearsal.Methods(), replay.Methods())...)
+		slices.Concat(aside.Methods(), rewind.Methods(), rehearsal.Methods(), replay.Methods())...)
 	return table
 }
 

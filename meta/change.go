@@ -8,11 +8,12 @@ import (
 
 // Change writes or deletes one record. Create changes with the functions below.
 type Change struct {
-	key   recordKey
-	name  recordKey // the unique name that belongs to the record, for topics and links
-	owner kafka.TopicID
-	value any  // nil to delete the record
-	keep  bool // only check that the record exists and has not changed
+	key    recordKey
+	name   recordKey // the unique name that belongs to the record, for topics and links
+	former recordKey // the name that a renamed topic gives up
+	owner  kafka.TopicID
+	value  any  // nil to delete the record
+	keep   bool // only check that the record exists and has not changed
 }
 
 // Partitions returns the partition states that the change writes, or nil.
@@ -124,6 +125,9 @@ func (m *Meta) plan(img *Image, changes []Change) (*write, error) {
 		if c.name.id != "" && c.value == nil && img.owner(c.name) == c.owner {
 			w.ops[c.name] = op{rev: img.rev(c.name)}
 		}
+		if c.former.id != "" && img.owner(c.former) == c.owner {
+			w.ops[c.former] = op{rev: img.rev(c.former)}
+		}
 	}
 	taken := map[recordKey]kafka.TopicID{}
 	for _, c := range changes {
@@ -190,8 +194,8 @@ func (m *Meta) planName(img *Image, w *write, c Change, taken map[recordKey]kafk
 		return nil
 	case !now.IsZero() && now != c.owner && !isFreed:
 		return fmt.Errorf("%s: %w", c.name.path(), errNameTaken)
-	case img.rev(c.key) != 0 && now != c.owner:
-		return fmt.Errorf("change metadata: BUG: %s would be renamed; names never change", c.key.path())
+	case img.rev(c.key) != 0 && now != c.owner && img.owner(c.former) != c.owner:
+		return fmt.Errorf("change metadata: BUG: %s would be renamed, and keep its old name too", c.key.path())
 	}
 	value, err := m.encode(c.name, c.owner)
 	if err != nil {

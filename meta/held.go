@@ -28,19 +28,31 @@ type Tail struct {
 
 // Spared says that a mirror topic keeps records which its source has deleted before their time, or is about to.
 type Spared struct {
-	SinceMs int64 `json:"since_ms"` // Unix ms, as is UntilMs
-	UntilMs int64 `json:"until_ms"`
+	SinceMs int64 `json:"since_ms"` // Unix ms, as are all times
+	UntilMs int64 `json:"until_ms"` // when the first of them go
+	// StartsMs and ConfigsMs are when those last changed; 0 for SinceMs. Earlier has older Starts, whose time ends sooner.
+	StartsMs  int64  `json:"starts_ms,omitempty"`
+	ConfigsMs int64  `json:"configs_ms,omitempty"`
+	Earlier   []Trim `json:"earlier,omitempty"`
+	// EmptiedMs is since when the source has only the newest records, or 0.
+	EmptiedMs int64 `json:"emptied_ms,omitempty"`
 	// Starts has the log starts of the source, by partition. Records and Bytes are estimates of what the topic keeps below them.
 	Starts  []Mark `json:"starts"`
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
 	// Configs has the values of the source that the topic does not get meanwhile.
 	Configs map[string]string `json:"configs,omitempty"`
-	// Groups has some of the groups that had not read the records.
+	// Groups is only read. Feature level 4 has stored it.
 	Groups []string `json:"groups,omitempty"`
-	// Severe says that the deletion looks like an accident. Crowded says that UntilMs is early for lack of space.
+	// Severe says that the topic was emptied in a mass deletion. Crowded says that UntilMs is early for lack of space.
 	Severe  bool `json:"severe,omitempty"`
 	Crowded bool `json:"crowded,omitempty"`
+}
+
+// Trim has the log starts of a source topic at a time.
+type Trim struct {
+	AtMs   int64  `json:"at_ms"`
+	Starts []Mark `json:"starts"`
 }
 
 // Mark is an offset of a partition. It means nothing once the partition has another count of truncations.

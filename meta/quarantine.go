@@ -25,9 +25,15 @@ func IsQuarantine(name string) bool {
 
 // OriginalOf returns the name of the topic whose records a quarantine topic has. It is unknown if only the ID of a deleted topic may be left.
 func (img *Image) OriginalOf(quarantine string) (name string, known bool) {
+	if topic := img.TopicByName(quarantine); topic != nil && topic.Aside != nil {
+		return topic.Aside.Name, true
+	}
 	name = quarantine[len(QuarantinePrefix) : len(quarantine)-len(QuarantineTime)]
 	id, err := kafka.ParseTopicID(name)
 	if topic := img.Topics[id]; err == nil && topic != nil {
+		if topic.Aside != nil {
+			return topic.Aside.Name, true
+		}
 		return topic.Name, true
 	}
 	return name, err != nil || id.String() != name || img.TopicByName(name) != nil

@@ -32,6 +32,8 @@ type Topic struct {
 	ShownID kafka.TopicID `json:"shown_id,omitzero"`
 	// UndeletedMs is when the topic was last undeleted, in Unix ms, or 0.
 	UndeletedMs int64 `json:"undeleted_ms,omitempty"`
+	// Aside is set for a quarantine topic of a protecting link. A topic that returns keeps it until it has its group offsets.
+	Aside *Aside `json:"aside,omitempty"`
 }
 
 // Origin remains after a mirror record is deleted (rule T4). With the lineages of the partitions, it allows a restore over a later
@@ -247,6 +249,10 @@ type Link struct {
 	RehearsedMs int64       `json:"rehearsed_ms,omitempty"`
 	// Protected remembers --protect once the configs no longer show it.
 	Protected bool `json:"protected,omitempty"`
+	// SetsAside is set once the link has set aside the deleted topics that an earlier version had kept. Only later ones expire.
+	SetsAside bool `json:"sets_aside,omitempty"`
+	// MassDeletion is set until it is repaired or given up, or a failover has undone it.
+	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
 	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.
 	Brokers []KnownBrokers `json:"brokers,omitempty"`
 	// Schemas is nil until schema sync has run.
@@ -295,7 +301,7 @@ type Mirror struct {
 	// Window is set while the topic has checkpoints. Rewind is what its last failover removes, or has removed.
 	Window *Window `json:"window,omitempty"`
 	Rewind *Rewind `json:"rewind,omitempty"`
-	// Rescues has the records that the source has lost, oldest first. Halted has the partitions that keep theirs in place, and mirror nothing.
+	// Rescues has the lost log ends that feature level 4 has saved. Halted has those that are not copied, until their topic is set aside.
 	Rescues []Rescue `json:"rescues,omitempty"`
 	Halted  []Tail   `json:"halted,omitempty"`
 	// Spared is set while a deletion of the source waits. Released has the offsets below which deletions wait no longer, by partition.

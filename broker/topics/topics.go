@@ -3,6 +3,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,10 +150,30 @@ func (t *Topics) forgetDeletion(ctx context.Context, id kafka.TopicID) error {
 	})
 }
 
-// Open opens the partitions of a topic in the metadata.
-func (t *Topics) Open(_ context.Context, id kafka.TopicID) error {
-	defer t.Opening.Lock(id)()
-	return t.openFrom(t.env.Metadata.Image(), id)
+// Open opens the partitions of a topic in the metadata. Those that are open under an earlier name are closed first, so that their consumers
+// notice it.
+func (t *Topics) Open(ctx context.Context, id kafka.TopicID) (err error) {
+	unlock := t.Opening.Lock(id)
+	former := t.formerName(id)
+	if former != "" {
+		err = t.env.Partitions.Shelve(id)
+	}
+	err = cmp.Or(t.openFrom(t.env.Metadata.Image(), id), err)
+	unlock()
+	if former != "" {
+		t.env.Deleted(ctx, former)
+	}
+	return err
+}
+
+func (t *Topics) formerName(id kafka.TopicID) string {
+	topic := t.ByID(id)
+	for n := int32(0); topic != nil && n < topic.Partitions; n++ {
+		if p := t.env.Partitions.Get(kafka.PartitionID{Topic: id, Partition: n}); p != nil && p.Name().Topic != topic.Name {
+			return p.Name().Topic
+		}
+	}
+	return ""
 }
 
 func (t *Topics) openFrom(img *meta.Image, id kafka.TopicID) error {

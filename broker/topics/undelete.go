@@ -32,9 +32,9 @@ func (t *Topics) KeepFor() time.Duration {
 	return 0
 }
 
-// mayKeep reports whether a topic can be undeleted after its deletion.
+// mayKeep reports whether a topic can be undeleted after its deletion. One that a link has set aside has had its time.
 func (t *Topics) mayKeep(ctx context.Context, id kafka.TopicID) (bool, error) {
-	if topic := t.ByID(id); topic == nil || kafka.IsInternal(topic.Name) || t.KeepFor() == 0 {
+	if topic := t.ByID(id); topic == nil || kafka.IsInternal(topic.Name) || topic.Aside != nil || t.KeepFor() == 0 {
 		return false, nil
 	}
 	err := t.env.Metadata.Require(ctx, meta.Undelete)

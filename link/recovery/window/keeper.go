@@ -58,7 +58,8 @@ func (k *Keeper) Site() (*local.Broker, kafka.TopicID) { return k.Broker, k.Link
 func Kept(img *meta.Image, id kafka.PartitionID, now func() time.Time) (kept partition.Kept, is bool) {
 	rec := img.Mirrors[id.Topic]
 	if rec == nil || rec.State == mirror.Stopped.String() || img.Links[rec.Link] == nil {
-		return kept, false
+		topic := img.Topics[id.Topic]
+		return kept, rec == nil && topic != nil && topic.Aside != nil // it stays as it was set aside
 	}
 	link := img.Links[rec.Link]
 	if stored.Rewinding(rec) || len(link.Rehearsals) > 0 && stored.Rehearsing(link, now().UnixMilli()) && !plant.On("rehearsal-holds-nothing") {
@@ -235,7 +236,7 @@ func (k *Keeper) expire(ctx context.Context, mirrors []stored.Mirror, horizonMs 
 		}
 		return true
 	})
-	if err == nil {
+	if err == nil && stored.MassDeletion(k.Broker.Metadata.Image(), k.Link) == nil { // a failover can return to the time before it
 		_, err = ask(ctx, k, trimQuery, old.First)
 	}
 	return err

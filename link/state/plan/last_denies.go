@@ -56,3 +56,6 @@ func (a ACL) Hides() bool { return a.Denies() && (a.Operation == aclRead || a.Op
 func (m Method) FillsAnother(known bool) bool {
 	return m == Recreate || m == TranslateOffsets && !known
 }
+
+// AppliesTo reports whether the pattern of the entry includes a topic.
+func (a ACL) AppliesTo(topic string) bool { return a.covers(topic) }

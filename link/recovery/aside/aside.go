@@ -1,0 +1,87 @@
+// Package aside moves mirror topics to quarantine and back, and ends losses. A move renames the topic, so it copies no record. Package guard
+// decides what moves, and stored.SetAside lists it. See ADR 54.
+package aside
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Require fails while the cluster has brokers that cannot set anything aside.
+func Require(ctx context.Context, b *local.Broker) error {
+	if b.Require == nil {
+		return nil
+	}
+	return b.Require(ctx, meta.SettingAside)
+}
+
+// Update changes the record of a quarantine topic, unless that is gone. One that a switch has left gets a record.
+func Update(ctx context.Context, b *local.Broker, link, id kafka.TopicID, change func(*meta.Image, *stored.Aside)) error {
+	if err := Require(ctx, b); err != nil {
+		return err
+	}
+	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		a, is := stored.AsideOf(img, link, id)
+		if !is {
+			topic := img.Topics[id]
+			if topic == nil || topic.Aside != nil || !meta.IsQuarantine(topic.Name) {
+				return nil, nil
+			}
+			name, _ := img.OriginalOf(topic.Name)
+			a.Topic = topic
+			a.Aside = meta.Aside{Link: link, Name: name, Original: img.TopicIDs[name], Cause: meta.CauseSwitch, AtMs: topic.CreatedMs}
+		}
+		change(img, &a)
+		return []meta.Change{a.Put(img)}, nil
+	})
+}
+
+// Settle stores that a quarantine topic was repaired. It then expires after protection.hold.ms. seen is the
+// topic as the repair has found it: a log end that was saved since then keeps the loss open.
+func Settle(ctx context.Context, b *local.Broker, link kafka.TopicID, seen *meta.Topic) error {
+	return Update(ctx, b, link, seen.ID, func(_ *meta.Image, a *stored.Aside) {
+		if seen.Aside == nil || savedTails(seen.Aside) == savedTails(&a.Aside) {
+			a.Loss = false
+			a.Settled = true
+			a.SinceMs = b.Now().UnixMilli()
+		}
+	})
+}
+
+func savedTails(a *meta.Aside) (n int) {
+	for _, t := range a.Tails {
+		if t.Saved {
+			n++
+		}
+	}
+	return n
+}
+
+// EndMassDeletion lets ACL sync continue. Topics that were not settled stay a loss.
+func EndMassDeletion(ctx context.Context, b *local.Broker, link kafka.TopicID) error {
+	return b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if stored.MassDeletion(img, link) == nil {
+			return nil, nil
+		}
+		next := *img.Links[link]
+		next.MassDeletion = nil
+		return []meta.Change{meta.PutLink(&next)}, nil
+	})
+}
+
+// Erase deletes a quarantine topic for good. Only a topic with a record skips the time in which it can be undeleted.
+func Erase(ctx context.Context, b *local.Broker, a stored.Aside) error {
+	if a.Topic.Aside == nil {
+		if err := Update(ctx, b, a.Link, a.Topic.ID, func(*meta.Image, *stored.Aside) {}); err != nil {
+			return err
+		}
+	}
+	if _, is := stored.AsideOf(b.Metadata.Image(), a.Link, a.Topic.ID); !is {
+		return nil
+	}
+	return b.DeleteTopic(ctx, a.Topic.ID)
+}

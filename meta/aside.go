@@ -1,0 +1,68 @@
+package meta
+
+import "github.com/hawserio/hawser/kafka"
+
+// SettingAside is needed for Topic.Aside, Link.SetsAside and MassDeletion, the times of Spared, and for topics that change their names.
+var SettingAside = Feature{5, "setting aside what a source no longer has"}
+
+// Cause says why records were set aside. Stored by name.
+type Cause string
+
+// The causes.
+const (
+	CauseDeleted  Cause = "deleted"  // the source has deleted the topic
+	CauseReplaced Cause = "replaced" // it has another topic with the name
+	CauseLostEnd  Cause = "lost-end" // it has the topic, but not the Tails
+	CauseSwitch   Cause = "switch"   // a failover or a failback has removed them
+	CauseHeld     Cause = "held"     // a repair has left them out
+)
+
+// Aside describes a quarantine topic that a protecting link keeps. Times are Unix ms.
+type Aside struct {
+	Link     kafka.TopicID `json:"link"`
+	Name     string        `json:"name"`     // of the original on this cluster
+	Original kafka.TopicID `json:"original"` // its ID on this cluster
+	Cause    Cause         `json:"cause"`
+	AtMs     int64         `json:"at_ms"`
+	// SinceMs is when its protection.hold.ms began. With 0, it waits for a command. CrowdedMs is an earlier end for lack of space, or 0.
+	SinceMs   int64 `json:"since_ms,omitempty"`
+	CrowdedMs int64 `json:"crowded_ms,omitempty"`
+	// Loss says that the live cluster should have the records, until they are repaired or given up. Settled says that they were repaired.
+	Loss    bool   `json:"loss,omitempty"`
+	Settled bool   `json:"settled,omitempty"`
+	Bytes   int64  `json:"bytes,omitempty"`
+	Tails   []Tail `json:"tails,omitempty"` // at most one for each partition
+	// ACLs applied to the original. A reader needs their permission too.
+	ACLs []ACL `json:"acls,omitempty"`
+	// Whole is set if the quarantine topic is the original under another name, with its ID, configs and share groups.
+	Whole *WholeTopic `json:"whole,omitempty"`
+}
+
+// WholeTopic is what a mirror topic needs to return under its name.
+type WholeTopic struct {
+	Mirror  Mirror        `json:"mirror"`
+	ShownID kafka.TopicID `json:"shown_id,omitzero"`
+	Records int64         `json:"records"` // at most; -1 if unknown
+	Offsets []GroupOffset `json:"offsets,omitempty"`
+}
+
+// GroupOffset is a committed offset on a topic that was set aside.
+type GroupOffset struct {
+	Group     string       `json:"g"`
+	Partition int32        `json:"p,omitempty"`
+	Offset    kafka.Offset `json:"o"`
+	Metadata  string       `json:"m,omitempty"`
+}
+
+// MassDeletion says that most topics or ALLOW ACLs of a link's source have gone at once. Times are Unix ms.
+type MassDeletion struct {
+	SinceMs int64 `json:"since_ms"` // all deletions from then on belong to it
+	FoundMs int64 `json:"found_ms"`
+}
+
+// RenameTopic writes a topic whose name was another one, which becomes free.
+func RenameTopic(t *Topic, from string) Change {
+	c := PutTopic(t)
+	c.former = recordKey{kindTopicName, from}
+	return c
+}
