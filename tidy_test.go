@@ -52,7 +52,7 @@ var layers = [][]string{
 	{"broker/clone", "broker/restored", "broker/routing", "broker/topics", "broker/damage"},
 	{"broker/backend", "broker/metrics"},
 	{"broker"},
-	{"demo"},
+	{"demo", "cli/release"},
 	{"cmd/hawser"},
 	{"scripts/results", "scripts/tiers", "scripts/man", "scripts/pictures"},
 }
