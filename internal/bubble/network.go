@@ -18,8 +18,8 @@ type Network struct {
 	listeners map[string]*listener // by address
 }
 
-// Listen listens on a new address. Its arguments are those of net.Listen, and are ignored.
-func (n *Network) Listen(_, _ string) (net.Listener, error) {
+// Listen listens on a new address, or again on that of an earlier listener. Its arguments are those of net.Listen.
+func (n *Network) Listen(_, address string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.listeners == nil {
@@ -27,6 +27,9 @@ func (n *Network) Listen(_, _ string) (net.Listener, error) {
 	}
 	n.ports++
 	l := &listener{addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: n.ports}, conns: make(chan net.Conn), closed: make(chan struct{})}
+	if earlier := n.listeners[address]; earlier != nil {
+		l.addr = earlier.addr
+	}
 	n.listeners[l.addr.String()] = l
 	return l, nil
 }

@@ -1,6 +1,7 @@
 package stubtest
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -21,39 +22,30 @@ type sessionPart struct {
 
 // fetch responds like Kafka. In a session, it returns only changed partitions. It responds immediately if there is
 // data, an error or a changed offset, and otherwise waits.
-func (c *connection) fetch(req *kmsg.FetchRequest) kmsg.Response {
+func (c *connection) fetch(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	b := c.broker
-	b.mu.Lock()
-	noSessions, throttle := b.noSessions, b.throttle
 	if c.since != b.forgotten {
 		c.since, c.id = b.forgotten, 0
 	}
-	b.mu.Unlock()
-	resp := kmsg.NewPtrFetchResponse()
-	resp.ThrottleMillis = int32(throttle.Milliseconds())
-	if !c.open(req, noSessions) {
-		resp.ErrorCode = int16(kafka.InvalidFetchSessionEpoch)
-		if req.SessionID != c.id {
-			resp.ErrorCode = int16(kafka.FetchSessionIDNotFound)
-		}
-		return resp
+	resp.ThrottleMillis = int32(b.throttle.Milliseconds())
+	if !c.open(req, b.noSessions) {
+		resp.ErrorCode = int16(cmp.Or(when(req.SessionID != c.id, kafka.FetchSessionIDNotFound), kafka.InvalidFetchSessionEpoch))
+		return
 	}
 	resp.SessionID = c.id
 	deadline := time.NewTimer(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 	defer deadline.Stop()
-	for expired := false; ; {
-		b.cluster.mu.Lock()
-		changed, closed := b.cluster.changed, b.cluster.closed
-		answered := c.collect(req, resp, expired)
-		b.cluster.mu.Unlock()
-		if answered || expired || closed {
-			return resp
-		}
-		select {
-		case <-changed:
-		case <-deadline.C:
-			expired = true
-		}
+	for final := req.MinBytes <= 0; !c.collect(req, resp, final); {
+		changed := c.changed
+		c.unlocked(func() {
+			select {
+			case <-changed:
+			case <-c.stop:
+				final = true
+			case <-deadline.C:
+				final = true
+			}
+		})
 	}
 }
 
@@ -61,18 +53,16 @@ func (c *connection) fetch(req *kmsg.FetchRequest) kmsg.Response {
 func (c *connection) open(req *kmsg.FetchRequest, noSessions bool) bool {
 	switch {
 	case req.SessionEpoch <= 0:
-		c.parts, c.id, c.epoch = nil, 0, 0
+		c.session, c.id, c.epoch = nil, 0, 0
 		if req.SessionEpoch == 0 && !noSessions {
-			c.id, c.epoch = 1+int32(time.Now().UnixNano()&0xffffff), 1
+			c.serial++
+			c.id, c.epoch = c.serial, 1
 		}
 	case c.id == 0 || req.SessionID != c.id || req.SessionEpoch != c.epoch:
 		return false
 	default:
 		c.epoch++
 	}
-	cluster := c.broker.cluster
-	cluster.mu.Lock()
-	defer cluster.mu.Unlock()
 	for _, t := range req.ForgottenTopics {
 		for _, p := range t.Partitions {
 			c.forget(t.Topic, t.TopicID, p)
@@ -80,18 +70,19 @@ func (c *connection) open(req *kmsg.FetchRequest, noSessions bool) bool {
 	}
 	positions := c.positions()
 	for _, t := range req.Topics {
-		name := cluster.nameOf(t.Topic, t.TopicID)
+		name := c.nameOf(t.Topic, t.TopicID)
 		for _, p := range t.Partitions {
 			if i, known := positions[sessionKey{name, t.TopicID, p.Partition}]; known {
-				c.parts[i].want = p
+				c.session[i].want = p
 				continue
 			}
-			c.parts = append(c.parts, sessionPart{topic: name, id: t.TopicID, want: p})
+			c.session = append(c.session, sessionPart{topic: name, id: t.TopicID, want: p})
 		}
 	}
-	for _, p := range c.parts {
-		tp := kafka.TopicPartition{Topic: p.topic, Partition: p.want.Partition}
-		cluster.fetches[tp] = append(cluster.fetches[tp], time.Now())
+	for _, p := range c.session {
+		if tp := at(p.topic, p.want.Partition); c.fetches != nil {
+			c.fetches[tp] = append(c.fetches[tp], time.Now())
+		}
 	}
 	return true
 }
@@ -114,8 +105,8 @@ type sessionKey struct {
 
 // positions returns where each partition is in the session.
 func (c *connection) positions() map[sessionKey]int {
-	at := make(map[sessionKey]int, len(c.parts))
-	for i, p := range c.parts {
+	at := make(map[sessionKey]int, len(c.session))
+	for i, p := range c.session {
 		at[sessionKey{p.topic, p.id, p.want.Partition}] = i
 	}
 	return at
@@ -123,17 +114,17 @@ func (c *connection) positions() map[sessionKey]int {
 
 // forget goes by the id if the request has one, so that it also finds a deleted topic.
 func (c *connection) forget(topic string, id kafka.TopicID, partition int32) {
-	c.parts = slices.DeleteFunc(c.parts, func(p sessionPart) bool {
+	c.session = slices.DeleteFunc(c.session, func(p sessionPart) bool {
 		return p.want.Partition == partition && p.id == id && (topic == "" || p.topic == topic)
 	})
 }
 
-// collect fills a response, and reports whether it must be sent immediately. It needs the lock of the cluster.
+// collect fills a response, and reports whether it must be sent immediately.
 func (c *connection) collect(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, final bool) bool {
 	resp.Topics = resp.Topics[:0]
 	left, urgent := int(req.MaxBytes), false
 	var moved, kept []sessionPart
-	for _, p := range c.parts {
+	for _, p := range c.session {
 		out := c.read(req, &p, left, left == int(req.MaxBytes))
 		urgent = urgent || len(out.RecordBatches) > 0 || out.ErrorCode != 0 || out.DivergingEpoch.EndOffset >= 0
 		left -= len(out.RecordBatches)
@@ -161,7 +152,7 @@ func (c *connection) collect(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, f
 	if !urgent && !final {
 		return false
 	}
-	c.parts = append(kept, moved...) // partitions with data move to the end, so that each one gets its turn
+	c.session = append(kept, moved...) // partitions with data move to the end, so that each one gets its turn
 	return true
 }
 
@@ -169,9 +160,9 @@ func (c *connection) collect(req *kmsg.FetchRequest, resp *kmsg.FetchResponse, f
 func (c *connection) read(req *kmsg.FetchRequest, p *sessionPart, left int, first bool) kmsg.FetchResponseTopicPartition {
 	out := kmsg.NewFetchResponseTopicPartition()
 	out.Partition, out.HighWatermark, out.LogStartOffset, out.LastStableOffset = p.want.Partition, -1, -1, -1
-	cluster, tp := c.broker.cluster, kafka.TopicPartition{Topic: p.topic, Partition: p.want.Partition}
-	q, code := c.broker.find(p.topic, p.want.Partition, p.want.CurrentLeaderEpoch)
-	if t := cluster.topics[p.topic]; req.Version >= 13 && (t == nil || t.id != p.id) {
+	tp := at(p.topic, p.want.Partition)
+	q, code := c.replica("READ", tp, p.want.CurrentLeaderEpoch, req.Version >= 11)
+	if t := c.topics[p.topic]; req.Version >= 13 && (t == nil || t.id != p.id) {
 		code = kafka.UnknownTopicID
 	}
 	if code != kafka.None {
@@ -181,7 +172,7 @@ func (c *connection) read(req *kmsg.FetchRequest, p *sessionPart, left int, firs
 	from := kafka.Offset(p.want.FetchOffset)
 	if last := kafka.LeaderEpoch(p.want.LastFetchedEpoch); req.Version >= 12 && last >= 0 {
 		epoch, end := q.epochEnd(last)
-		if end < 0 {
+		if end < 0 || from < q.start {
 			out.ErrorCode = int16(kafka.OffsetOutOfRange)
 			return out
 		}
@@ -197,32 +188,40 @@ func (c *connection) read(req *kmsg.FetchRequest, p *sessionPart, left int, firs
 	}
 	out.HighWatermark, out.LogStartOffset, out.LastStableOffset = int64(q.highWatermark()), int64(q.start), int64(q.lastStable())
 	limit := min(int(p.want.PartitionMaxBytes), left)
-	c.broker.mu.Lock()
 	hard, most := c.broker.hardLimits, c.broker.readMost
-	c.broker.mu.Unlock()
-	data := q.read(from, limit, first || hard)
+	isolation := kafka.Isolation(req.IsolationLevel)
+	data := readSets(q.onBroker(c.broker.id), from, q.visibleEnd(isolation), limit, first || hard)
+	for _, a := range q.aborted {
+		if isolation == kafka.ReadCommitted && len(data) > 0 && a.marker >= from {
+			out.AbortedTransactions = append(out.AbortedTransactions,
+				kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: int64(a.producer), FirstOffset: int64(a.first)})
+		}
+	}
 	if hard {
 		data = data[:min(len(data), limit)]
 	}
 	if most > 0 && len(data) > most {
 		data = nil
 	}
-	if cluster.mangle != nil {
-		data = cluster.mangle(tp, from, data)
+	if c.mangle != nil {
+		data = c.mangle(tp, from, data)
 	}
 	out.RecordBatches = data
 	return out
 }
 
-// read copies sets from the one with offset from on, up to the high watermark. The last one can be incomplete, as in
+// readSets copies sets from the one with offset from on, up to end. The last one can be incomplete, as in
 // Kafka. If the first one does not fit, it is omitted, or complete with first.
-func (q *part) read(from kafka.Offset, limit int, first bool) []byte {
+func readSets(sets [][]byte, from, end kafka.Offset, limit int, first bool) []byte {
+	if from >= end {
+		return nil
+	}
 	var data []byte
-	for _, set := range q.batches {
+	for _, set := range sets {
 		if nextOf(set) <= from {
 			continue
 		}
-		if nextOf(set) > q.highWatermark() {
+		if nextOf(set) > end {
 			break
 		}
 		switch {

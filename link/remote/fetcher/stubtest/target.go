@@ -1,5 +1,3 @@
-// Package stubtest has a source cluster of stub brokers with scripted responses, and a mirror partition in memory. Tests of the link
-// packages use it. It supports only the requests that a fetcher sends.
 package stubtest
 
 import (

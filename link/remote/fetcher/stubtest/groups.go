@@ -1,0 +1,210 @@
+package stubtest
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+)
+
+// member stands for all consumers that a group has or had.
+type member struct {
+	topics       []string
+	active, runs bool
+	leftMs       int64
+}
+
+// Join gives a group a member that reads these topics. If it runs, it joins again when somebody removes it.
+func (c *Cluster) Join(group string, runs bool, topics ...string) {
+	defer c.lock()()
+	c.logOf(kafka.ConsumerOffsetsTopic, group)
+	c.members[group] = member{topics: topics, active: true, runs: runs}
+}
+
+// Leave removes the member of a group.
+func (c *Cluster) Leave(group string) {
+	defer c.lock()()
+	if c.members[group].active {
+		c.members[group] = member{leftMs: nowMs()}
+	}
+}
+
+// DeleteGroup deletes a consumer group with its offsets.
+func (c *Cluster) DeleteGroup(group string) {
+	defer c.lock()()
+	delete(c.members, group)
+	c.deleteOffsets(func(name string, _ kafka.TopicPartition) bool { return name == group })
+}
+
+// Groups returns the names of all groups, sorted.
+func (c *Cluster) Groups() []string {
+	defer c.lock()()
+	return c.groups()
+}
+
+func (c *Cluster) groups() []string {
+	names := append(sorted(c.offsets), sorted(c.members)...)
+	for key := range c.shares {
+		names = append(names, key.Group)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Committed returns the offsets of a group.
+func (c *Cluster) Committed(group string) map[kafka.TopicPartition]kafka.Offset {
+	defer c.lock()()
+	all := map[kafka.TopicPartition]kafka.Offset{}
+	for tp, value := range c.offsets[group] {
+		all[tp] = kafka.Offset(value.Offset)
+	}
+	return all
+}
+
+// Commit commits an offset as a member of the group.
+func (c *Cluster) Commit(user, group string, tp kafka.TopicPartition, offset kafka.Offset) error {
+	defer c.lock()()
+	if code := c.mayCommit(user, group, tp); code != kafka.None {
+		return code
+	}
+	return failure(c.commit(noProducer, group, tp, &kmsg.OffsetCommitValue{Offset: int64(offset), LeaderEpoch: -1}))
+}
+
+func (c *Cluster) mayCommit(user, group string, tp kafka.TopicPartition) kafka.ErrorCode {
+	return cmp.Or(c.check(user, "READ", "GROUP", group), c.check(user, "READ", "TOPIC", tp.Topic), when(c.part(tp) == nil, kafka.UnknownTopicOrPartition),
+		when(c.isShareGroup(group), kafka.GroupIDNotFound))
+}
+
+// commit stores an offset, or deletes it for nil.
+func (c *Cluster) commit(spec batch.Spec, group string, tp kafka.TopicPartition, value *kmsg.OffsetCommitValue) kafka.ErrorCode {
+	r := batch.Record{Key: (&kmsg.OffsetCommitKey{Version: 1, Group: group, Topic: tp.Topic, Partition: tp.Partition}).AppendTo(nil)}
+	if value != nil {
+		value.Version = 3
+		value.CommitTimestamp = nowMs()
+		r.Value = value.AppendTo(nil)
+	}
+	return c.store(kafka.ConsumerOffsetsTopic, group, spec, r)
+}
+
+func (c *Cluster) partitionsOf(group string) []kafka.TopicPartition {
+	return slices.SortedFunc(maps.Keys(c.offsets[group]), func(a, b kafka.TopicPartition) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+}
+
+func (c *Cluster) deleteOffsets(which func(group string, tp kafka.TopicPartition) bool) {
+	for _, group := range sorted(c.offsets) {
+		for _, tp := range c.partitionsOf(group) {
+			if which(group, tp) {
+				_ = c.commit(noProducer, group, tp, nil) // without a coordinator, it stays
+			}
+		}
+	}
+}
+
+func (c *Cluster) hasExpired(group string, tp kafka.TopicPartition) bool {
+	m := c.members[group]
+	return !slices.Contains(m.topics, tp.Topic) && nowMs()-cmp.Or(m.leftMs, c.offsets[group][tp].CommitTimestamp) >= c.number("offsets.retention.minutes")*60_000
+}
+
+func (c *connection) onGroup(operation, group string) kafka.ErrorCode {
+	return cmp.Or(c.may(operation, "GROUP", group), c.coordinates(kafka.ConsumerOffsetsTopic, group))
+}
+
+func (c *Cluster) listed(group string) kmsg.ListGroupsResponseGroup {
+	row := kmsg.ListGroupsResponseGroup{Group: group, GroupState: "Empty", GroupType: "classic"}
+	m, joined := c.members[group]
+	if m.active {
+		row.GroupState = "Stable"
+	}
+	switch {
+	case c.isShareGroup(group):
+		row.ProtocolType = "share"
+		row.GroupType = "share"
+	case joined:
+		row.ProtocolType = "consumer"
+	case c.offsets[group] == nil:
+		row.GroupState = "Dead"
+	}
+	return row
+}
+
+func (c *connection) listGroups(_ *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) {
+	for _, group := range c.groups() {
+		visible := c.onCluster("DESCRIBE") == kafka.None || c.may("DESCRIBE", "GROUP", group) == kafka.None
+		if visible && c.coordinates(kafka.ConsumerOffsetsTopic, group) == kafka.None {
+			resp.Groups = append(resp.Groups, c.listed(group))
+		}
+	}
+}
+
+func (c *connection) describeGroups(req *kmsg.DescribeGroupsRequest, resp *kmsg.DescribeGroupsResponse) {
+	for _, group := range req.Groups {
+		row := kmsg.DescribeGroupsResponseGroup{Group: group, ErrorCode: int16(c.onGroup("DESCRIBE", group)), State: "Dead",
+			AuthorizedOperations: c.operations(req.IncludeAuthorizedOperations, "GROUP", group)}
+		if listed := c.listed(group); row.ErrorCode == 0 && listed.GroupType == "classic" {
+			row.State = listed.GroupState
+			row.ProtocolType = listed.ProtocolType
+		}
+		if row.State == "Stable" {
+			var assignment kmsg.ConsumerMemberAssignment
+			for _, topic := range c.members[group].topics {
+				assignment.Topics = append(assignment.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: topic, Partitions: []int32{0}})
+			}
+			row.Members = []kmsg.DescribeGroupsResponseGroupMember{{MemberID: "member", MemberAssignment: assignment.AppendTo(nil)}}
+		}
+		resp.Groups = append(resp.Groups, row)
+	}
+}
+
+// describeConsumerGroups finds none, because all consumers use the classic protocol.
+func (c *connection) describeConsumerGroups(req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) {
+	for _, group := range req.Groups {
+		code := cmp.Or(c.onGroup("DESCRIBE", group), kafka.GroupIDNotFound)
+		resp.Groups = append(resp.Groups, kmsg.ConsumerGroupDescribeResponseGroup{Group: group, ErrorCode: int16(code)})
+	}
+}
+
+func (c *connection) leaveGroup(req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
+	resp.ErrorCode = int16(c.onGroup("READ", req.Group))
+	if m := c.members[req.Group]; resp.ErrorCode == 0 && m.active && !m.runs {
+		c.members[req.Group] = member{leftMs: nowMs()}
+	}
+}
+
+// commitOffsets takes those of a client that is no member.
+func (c *connection) commitOffsets(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) {
+	const metadataMax = 4096
+	for _, t := range req.Topics {
+		row := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			tp, value := at(t.Topic, p.Partition), kmsg.OffsetCommitValue{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: orEmpty(p.Metadata)}
+			code := cmp.Or(c.mayCommit(c.user, req.Group, tp), c.onGroup("READ", req.Group), when(c.members[req.Group].active, kafka.UnknownMemberID),
+				when(len(value.Metadata) > metadataMax, kafka.OffsetMetadataTooLarge))
+			if code == kafka.None {
+				code = c.commit(noProducer, req.Group, tp, &value)
+			}
+			row.Partitions = append(row.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+		}
+		resp.Topics = append(resp.Topics, row)
+	}
+}
+
+// fetchOffsets returns the offsets on all topics, which is what links ask for.
+func (c *connection) fetchOffsets(req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+	for _, g := range req.Groups {
+		row := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(c.onGroup("DESCRIBE", g.Group))}
+		for _, tp := range c.partitionsOf(g.Group) {
+			if v := c.offsets[g.Group][tp]; row.ErrorCode == 0 && c.may("DESCRIBE", "TOPIC", tp.Topic) == kafka.None {
+				row.Topics = append(row.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: tp.Topic, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{
+					{Partition: tp.Partition, Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: &v.Metadata}}})
+			}
+		}
+		resp.Groups = append(resp.Groups, row)
+	}
+}
