@@ -82,8 +82,8 @@ func (a *app) linkImport() *cobra.Command {
 	var apply, noValidate, dryRun bool
 	cmd := &cobra.Command{
 		Use: "import <file>", Short: "Create links from a MirrorMaker 2 or cluster link configuration file", Args: exactArgs("<file>"),
-		Long: "Read a MirrorMaker 2 properties file, the JSON of its connector, or a cluster link configuration file. Print the equivalent links and the\n" +
-			"settings that have no equivalent. The links are created only with --apply.",
+		Long: "Read a MirrorMaker 2 properties file, the JSON of its connector, its Strimzi resource, or a cluster link configuration file.\n" +
+			"Print the equivalent links and the settings that have no equivalent. The links are created only with --apply.",
 		Example: "  hawser link import mm2.properties\n  hawser link import mm2.properties --target dr --apply\n" +
 			"  hawser link import link.config --link from-west --apply",
 	}
@@ -134,15 +134,22 @@ func namesOf(links []imported) []string {
 
 // readImport detects the type of the file from its contents.
 func readImport(file, target string) ([]imported, error) {
-	set, err := readImported(file)
+	raw, err := textfile.Read(file)
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration file: %w", err)
+	}
+	if ofStrimzi.Match(raw) {
+		return importStrimzi(raw, target)
+	}
+	set, err := readImported(file, raw)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case len(splitList(set["clusters"])) > 0:
 		return importMM2(set, target)
-	case set["source.cluster.alias"] != "" || strings.HasSuffix(set["connector.class"], "MirrorSourceConnector"):
-		return importConnector(set, target)
+	case set["source.cluster.alias"]+set["source.cluster.bootstrap.servers"] != "" || strings.HasSuffix(set["connector.class"], "MirrorSourceConnector"):
+		return linksTo(target, []imported{importConnector(set)})
 	case set["bootstrap.servers"] != "" || set["link.mode"] != "" || set["cluster.link.prefix"] != "":
 		if target != "" {
 			return nil, errors.New("--target is only for MirrorMaker files. This is a cluster link configuration file")
@@ -154,11 +161,7 @@ func readImport(file, target string) ([]imported, error) {
 }
 
 // readImported reads a properties file, or JSON of Kafka Connect: the name and config of a connector, or only the config.
-func readImported(file string) (map[string]string, error) {
-	raw, err := textfile.Read(file)
-	if err != nil {
-		return nil, fmt.Errorf("read the configuration file: %w", err)
-	}
+func readImported(file string, raw []byte) (map[string]string, error) {
 	set := map[string]string{}
 	if !strings.HasPrefix(strings.TrimSpace(string(raw)), "{") {
 		return set, readProperties(file, set)

@@ -24,9 +24,18 @@ func importMM2(set map[string]string, target string) ([]imported, error) {
 		return nil, fmt.Errorf("no direction is enabled. Add a line such as '%s->%s.enabled = true'", aliases[0],
 			aliases[len(aliases)-1])
 	}
-	targets := map[string]bool{}
+	var links []imported
 	for _, f := range flows {
-		targets[f.target] = true
+		links = append(links, importFlow(set, f))
+	}
+	return linksTo(target, links)
+}
+
+// linksTo returns the links of one target cluster. target can be empty if all have the same.
+func linksTo(target string, links []imported) ([]imported, error) {
+	targets := map[string]bool{}
+	for _, l := range links {
+		targets[l.Target] = true
 	}
 	names := strings.Join(slices.Sorted(maps.Keys(targets)), ", ")
 	switch {
@@ -36,13 +45,7 @@ func importMM2(set map[string]string, target string) ([]imported, error) {
 	case target != "" && !targets[target]:
 		return nil, fmt.Errorf("the file has no enabled direction to target cluster %q. Its target clusters: %s", target, names)
 	}
-	var links []imported
-	for _, f := range flows {
-		if target == "" || f.target == target {
-			links = append(links, importFlow(set, f))
-		}
-	}
-	return links, nil
+	return slices.DeleteFunc(links, func(l imported) bool { return target != "" && l.Target != target }), nil
 }
 
 // enabledFlows returns the enabled directions, in the order of the clusters.
@@ -60,23 +63,22 @@ func enabledFlows(set map[string]string, aliases []string) []flow {
 }
 
 // importConnector is importMM2 for the configuration of a MirrorSourceConnector in Kafka Connect.
-func importConnector(set map[string]string, target string) ([]imported, error) {
+func importConnector(set map[string]string) imported {
 	f := flow{orElse(set["source.cluster.alias"], "source"), orElse(set["target.cluster.alias"], "target")}
-	if target != "" && target != f.target {
-		return nil, fmt.Errorf("the file has no enabled direction to target cluster %q. Its target clusters: %s", target, f.target)
-	}
 	flat := map[string]string{"clusters": f.source + "," + f.target}
 	for key, value := range set {
 		switch {
-		case strings.HasPrefix(key, "source.cluster.") && key != "source.cluster.alias":
+		case key == "source.cluster.alias":
+			flat[key] = value
+		case strings.HasPrefix(key, "source.cluster."):
 			flat[f.source+"."+strings.TrimPrefix(key, "source.cluster.")] = value
-		case strings.HasPrefix(key, "target.cluster.") || key == "source.cluster.alias":
+		case strings.HasPrefix(key, "target.cluster."):
 			flat[f.target+"."+strings.TrimPrefix(key, "target.cluster.")] = value
 		default:
 			flat[key] = value
 		}
 	}
-	return []imported{importFlow(flat, f)}, nil
+	return importFlow(flat, f)
 }
 
 // mm2 reads the configs of one direction, the most specific key first, and remembers which keys it has read.
@@ -148,9 +150,12 @@ func (m *mm2) connection() {
 func (m *mm2) naming() {
 	class := m.get("replication.policy.class", "org.apache.kafka.connect.mirror.DefaultReplicationPolicy")
 	separator := m.get("replication.policy.separator", ".")
+	alias := m.get("source.cluster.alias", m.flow.source) // users keep their names with an empty alias and separator
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "DefaultReplicationPolicy":
-		m.link.Configs["cluster.link.prefix"] = m.flow.source + separator
+		if alias+separator != "" {
+			m.link.Configs["cluster.link.prefix"] = alias + separator
+		}
 	case "IdentityReplicationPolicy":
 	default:
 		m.link.note(m.key("replication.policy.class"), class,
@@ -282,6 +287,9 @@ func (m *mm2) rest() {
 				why = row.why
 				break
 			}
+		}
+		if strings.HasSuffix(name, "isolation.level") {
+			why = "mirror topics also have the records of aborted transactions. Consumers that must not see them now need isolation.level=read_committed"
 		}
 		m.link.note(key, strings.TrimSpace(m.set[key]), "%s", why)
 	}

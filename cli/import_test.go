@@ -65,6 +65,36 @@ func TestLinkImportPrintsWhatItWillCreateAndWhatDoesNotCarryOver(t *testing.T) {
 	}
 }
 
+func TestLinkImportGivesTheNamesOfMirrorMaker(t *testing.T) {
+	const properties = "clusters=a,b\na.bootstrap.servers=a:1\na->b.enabled=true\n"
+	const connector = `{"source.cluster.bootstrap.servers": "a:1", "source.cluster.alias": "", "replication.policy.separator": ""}`
+	const strimzi = "apiVersion: kafka.strimzi.io/v1beta2\nkind: "
+	const maker = strimzi + "KafkaMirrorMaker2\nspec:\n  clusters: [{alias: a, bootstrapServers: 'a:1', tls: {}}]\n  mirrors:\n" +
+		"  - sourceCluster: a\n    targetCluster: b\n    sourceConnector: "
+	url := resttest.New(t).Serve(t)
+	for _, c := range [][2]string{
+		{properties, "a."},
+		{properties + "source.cluster.alias=\nreplication.policy.separator=", ""},
+		{properties + "source.cluster.alias=x\na->b.source.cluster.alias=west", "west."},
+		{connector, ""},
+		{strimzi + "KafkaConnector\nspec: {class: x.MirrorSourceConnector, config: " + connector + "}", ""},
+		{strimzi + "Kafka\nspec: {config: [1]}\n---\n" + maker + "{config: {replication.factor: -1}}", "a."},
+		{maker + "{config: " + connector + "}", "a"},
+		{maker + "{config: {replication.policy.class: io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy}}", ""},
+		{strimzi + "KafkaMirrorMaker2\nspec: {target: {alias: b}, mirrors: [{source: {alias: east, bootstrapServers: 'a:1'}, sourceConnector: {}}]}", "east."},
+	} {
+		file := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(file, []byte(c[0]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var links []struct{ Configs map[string]string }
+		err := json.Unmarshal([]byte(ok(t, url, "link", "import", file, "-o", "json")), &links)
+		if err != nil || len(links) != 1 || links[0].Configs["cluster.link.prefix"] != c[1] || links[0].Configs["bootstrap.servers"] != "a:1" {
+			t.Errorf("%s\ngives %v, %v. Want the prefix %q", c[0], links, err, c[1])
+		}
+	}
+}
+
 func TestLinkImportApplies(t *testing.T) {
 	c := resttest.New(t)
 	url := c.Serve(t)
