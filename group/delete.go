@@ -169,16 +169,23 @@ func (g *group) subscription() subscription {
 		if g.core.Protocol() == "" {
 			metadata = m.Protocols[0].Metadata
 		}
-		var wants kmsg.ConsumerMemberMetadata
-		if err := wants.ReadFrom(metadata); err != nil {
+		topics, err := subscribedTopics(metadata)
+		if err != nil {
 			s.unknown = true
 			continue
 		}
-		for _, topic := range wants.Topics {
+		for _, topic := range topics {
 			s.topics[topic] = struct{}{}
 		}
 	}
 	return s
+}
+
+// subscribedTopics reads a subscription as one of version 0, as Kafka does. kafka-go sends version 1 without its fields.
+func subscribedTopics(metadata []byte) ([]string, error) {
+	var wants kmsg.ConsumerMemberMetadata
+	err := wants.ReadFrom(append([]byte{0, 0}, metadata[min(len(metadata), 2):]...))
+	return wants.Topics, err
 }
 
 // TopicDeleted deletes the commits of all groups on the topic, if their log can be written. A remaining commit does not apply
