@@ -5,7 +5,7 @@ import { byLink, count, live, seconds } from "./figures.js";
 import { looksOf, plot } from "./history.js";
 import { pageLink } from "./list.js";
 import { drawMirror, sorts, title } from "./mirrors.js";
-import { drawStandby, leftSource, statusOf } from "./standby.js";
+import { advisesFailover, drawStandby, leftSource, statusOf } from "./standby.js";
 import { linksMax, rowsMax, rowsMore, state, unfolded } from "./state.js";
 import { badge, bothWays, mood, remote } from "./status.js";
 import { nextStep } from "./steps.js";
@@ -48,7 +48,8 @@ export function drawLink(l, mirrors) {
   settings.dataset.id = "settings " + l.link_name;
   head.append(settings);
   card.append(head);
-  if (l.link_error !== "NO_ERROR") card.append(make("p", "note", l.link_error + (l.link_error_message ? ": " + l.link_error_message : ""), ...nextStep(l.link_error, l.link_error_message)));
+  const step = advisesFailover(l.link_name) ? [] : nextStep(l.link_error, l.link_error_message);
+  if (l.link_error !== "NO_ERROR") card.append(make("p", "note", l.link_error + (l.link_error_message ? ": " + l.link_error_message : ""), ...step));
   const looks = looksOf(l.link_name);
   if (mirrors.some(live) && looks) { // with only stopped topics, an RPO of 0 would look like good news
     card.append(make("div", "plots", plot("Lag in records", looks, (o) => o.lag.unknown ? null : o.lag.records, (n) => n === null ? "unknown" : count(n), 10), plot("Highest RPO of a mirror topic", looks, (o) => o.age, seconds, 1000)));

@@ -25,6 +25,13 @@ export const matters = (s) => s.protects || moves(s) || s.state === "UNKNOWN" ||
 /** @param {string} link */
 export const statusOf = (link) => state.seen.statuses.find((s) => s.link_name === link);
 
+// advisesFailover reports whether the banner of a link has the only next step. That of an error could be to start a source that has lost data.
+/** @param {string} link */
+export function advisesFailover(link) {
+  const s = statusOf(link);
+  return Boolean(s && matters(s) && s.next_action === "FAILOVER");
+}
+
 /** @param {LinkStatus} s */
 const moves = (s) => s.state === "FAILING_OVER" || s.state === "RETURNING";
 

@@ -107,7 +107,8 @@ var reasons = []Explained{
 		"Change the link configs as described in the message."},
 	{Unresolvable, "The host names in bootstrap.servers cannot be resolved.", "Correct bootstrap.servers or DNS."},
 	{TCPConnectionFailed, "Cannot connect to the addresses in bootstrap.servers, or to the advertised address of a broker.",
-		"Start the source cluster or open the port. If the source advertises addresses that this cluster cannot reach, set bootstrap.address.map."},
+		"Open the port, or start the source cluster, but fail over first if it may have lost data. " +
+			"If the source advertises addresses that this cluster cannot reach, set bootstrap.address.map."},
 	{Timeout, "The source cluster did not respond in time.", "Check the network and the load of the source cluster. If the connection is slow, increase " +
 		"request.timeout.ms."},
 	{SourceUnreachable, "The leader of the partition on the source cluster does not respond.",
