@@ -21,6 +21,8 @@ import (
 // groupMember is a consumer that prints its partitions and records: "own P,P…" and "got P OFFSET KEY VALUE". See
 // testdata/clients/Client.java.
 type groupMember struct {
+	mayGetMarkers bool
+
 	t       *testing.T
 	stop    func()   // commits, leaves the group and waits for the end
 	process *process // nil if it runs in this one
@@ -46,6 +48,9 @@ func (m *groupMember) keys() map[string]int {
 	defer m.mu.Unlock()
 	if m.wrong != "" {
 		m.t.Fatal(m.wrong)
+	}
+	if m.read[commitMarkerKey] > 0 && !m.mayGetMarkers {
+		m.t.Fatal("the client has delivered a marker as a record")
 	}
 	return maps.Clone(m.read)
 }
@@ -74,7 +79,7 @@ func (m *groupMember) own(partitions []int32) {
 func (m *groupMember) got(partition int32, offset int64, key, value string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if value != valueOf(key) && m.wrong == "" {
+	if value != valueOf(key) && key != commitMarkerKey && m.wrong == "" {
 		m.wrong = fmt.Sprintf("the value of %s, partition %d offset %d, is %q", key, partition, offset, value)
 	}
 	m.read[key]++

@@ -24,7 +24,8 @@ type mirrorClient struct {
 }
 
 // Each client writes to a stock Kafka, and reads the mirror topic in a group. After a failover with a gap, it writes to hawser and the group
-// continues, also through the failback. The results must match the table in the README. HAWSER_UPDATE=1 writes that table.
+// continues, also through the failback. A second group stops before the gap, and continues on Kafka.
+// The results must match the table in the README. HAWSER_UPDATE=1 writes that table.
 func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	t.Parallel()
 	k := SharedKafka(t)
@@ -61,6 +62,9 @@ func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	checkReadme(t, rows, came)
 }
 
+// commitMarkerKey is what a client delivers that takes the markers of a failback for records.
+const commitMarkerKey = "\x00\x00\x00\x01"
+
 // failOverWith is one client's disaster. passed is told of each step that it got through, from 1.
 func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, passed func(step int)) {
 	const n = 300
@@ -93,6 +97,11 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	readOnce(t, want, member)
 	noLag(t, h, group, topic)
 
+	admin := kadm.NewClient(Client(t, h.Kafka))
+	beforeGap, err := admin.FetchOffsets(testContext(t), group)
+	fatal(t, err)
+	fatal(t, admin.CommitAllOffsets(testContext(t), group+"-moving", beforeGap.Offsets()))
+
 	clear(want)
 	send(h.Kafka, c.codecs[len(c.codecs)-1], "after")
 	passed(3)
@@ -117,6 +126,15 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	readOnce(t, want, later)
 	noLag(t, h, group, topic)
 	passed(5)
+
+	moved := c.join(t, source, topic, group+"-moving")
+	moved.mayGetMarkers = true
+	sawAll(t, want, moved)
+	moved.stop()
+	if moved.keys()[commitMarkerKey] == 0 {
+		readOnce(t, want, moved)
+		passed(6)
+	}
 }
 
 // awaitMemberOtherThan waits until a group is stable with one member that has another ID, and returns that.
@@ -200,10 +218,10 @@ func checkReadme(t *testing.T, rows []mirrorClient, came map[string]int) {
 	t.Helper()
 	var table strings.Builder
 	table.WriteString("| client | language | version | writes to the source | a group reads the mirror | " +
-		"writes after the failover | the group continues | also through a failback |\n|---|---|---|---|---|---|---|---|\n")
+		"writes after the failover | the group continues | stays on hawser in a failback | moves to Kafka |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, row := range rows {
 		fmt.Fprintf(&table, "| %s | %s | %s |", row.name, row.language, row.version)
-		for step := 1; step <= 5; step++ {
+		for step := 1; step <= 6; step++ {
 			mark := "no"
 			if came[row.name] >= step {
 				mark = "yes"
