@@ -180,7 +180,7 @@ func prepare(ctx context.Context) error {
 	for _, topic := range topics {
 		errs = append(errs, hawser(ctx, sourceHTTP, nil, "topic", "create", topic, "--partitions", "4"))
 	}
-	errs = append(errs, hawser(ctx, mirrorHTTP, nil, "link", "create", "from-prod", "--source-bootstrap-server", sourceKafka, "--protect",
+	errs = append(errs, hawser(ctx, mirrorHTTP, nil, "link", "create", "prod", "--source-bootstrap-server", sourceKafka, "--protect",
 		"--config", "link.max.bytes.per.second=700000,metadata.max.age.ms=1000"), awaitRPO(ctx))
 	return errors.Join(errs...)
 }
