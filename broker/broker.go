@@ -46,7 +46,6 @@ import (
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/store"
-	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/txn"
 )
@@ -73,6 +72,7 @@ type Config struct {
 	// LogLevel is the level of Logger, which hawser.log.level sets; nil: it cannot be changed.
 	LogLevel *slog.LevelVar
 	Version  string
+	Machine  Machine
 
 	beforeLinks func()        // frees the ports that links need. It can be nil
 	clone       *cloning      // nil except in a rehearsal
@@ -276,7 +276,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 	if b.values.Text("hawser.store.url") != "" {
 		return b.connectBucket(ctx)
 	}
-	st, err := disk.Open(filepath.Join(b.cfg.Dir, "data"))
+	st, err := b.cfg.Machine.openStore(filepath.Join(b.cfg.Dir, "data"))
 	if err != nil {
 		return fmt.Errorf("open data directory: %w", err)
 	}
@@ -322,7 +322,7 @@ func (b *Broker) openMeta(ctx context.Context) error {
 	if !b.values.IsDefault("hawser.metadata.quota.bytes") {
 		quota = b.values.Int("hawser.metadata.quota.bytes")
 	}
-	m, err := meta.Open(ctx, b.bucketMeta.configure(meta.Config{
+	m, err := b.cfg.Machine.openMeta(ctx, b.bucketMeta.configure(meta.Config{
 		Dir:           filepath.Join(b.cfg.Dir, "meta"),
 		NodeID:        b.cfg.NodeID,
 		ClusterID:     b.cfg.ClusterID,
@@ -562,6 +562,7 @@ func (b *Broker) openKafka(context.Context) error {
 	})
 	b.listening, b.first = listeners, listeners[0].Name
 	for _, l := range listeners {
+		l.Bind = b.cfg.Machine.Listen
 		if err := b.kafka.Listen(l); err != nil {
 			return portTaken(err, "--kafka (or listeners)")
 		}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hawserio/hawser/broker/metrics"
 	"github.com/hawserio/hawser/console"
-	"github.com/hawserio/hawser/internal/descriptors"
 	"github.com/hawserio/hawser/rest"
 )
 
@@ -43,7 +42,7 @@ func (b *Broker) bindHTTP(context.Context) error {
 	if b.cfg.HTTP == "" {
 		return nil
 	}
-	listener, err := descriptors.Listen(b.cfg.HTTP)
+	listener, err := b.cfg.Machine.listen(b.cfg.HTTP)
 	if err != nil {
 		return portTaken(fmt.Errorf("open the HTTP port: %w", err), "--http")
 	}

@@ -48,6 +48,9 @@ func (b *Broker) dialSource(cfg source.Config) (link.Source, error) {
 	}
 	cfg.Security.OAuth.Allowed = source.Allowed{Files: b.values.List("hawser.link.token.files"),
 		Google: b.values.Bool("hawser.link.google.credentials.enable")}
+	if cfg.Dial == nil {
+		cfg.Dial = b.cfg.Machine.Dial
+	}
 	cluster, err := source.Dial(cfg)
 	if err != nil {
 		return nil, err

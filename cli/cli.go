@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,6 +42,8 @@ type Hooks struct {
 	Program string
 	// In is the input for records to produce and for confirmations. nil means standard input.
 	In io.Reader
+	// HTTP sends the requests to the REST API. nil means the network.
+	HTTP http.RoundTripper
 }
 
 // errReported ends a command that has already printed its errors.

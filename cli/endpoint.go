@@ -74,6 +74,9 @@ func (a *app) client(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.hooks.HTTP != nil {
+		http.Transport = a.hooks.HTTP
+	}
 	var once sync.Once
 	stalled := func(why string) {
 		once.Do(func() { fmt.Fprintf(a.err, "Warning: the answer may be outdated. %s\n", clean(why)) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/hawserio/hawser/cluster"
@@ -290,6 +291,8 @@ type Exchange interface {
 type Listener struct {
 	Name    string // such as PLAINTEXT or INTERNAL; unique
 	Address string // host:port to bind; port 0 means any free port
+	// Bind opens the address. nil: a TCP port.
+	Bind func(address string) (net.Listener, error)
 	// Advertised is the address that clients of this listener get. An empty host or port 0 means the bound one.
 	AdvertisedHost string
 	AdvertisedPort int32

@@ -126,7 +126,10 @@ func (s *Server) Listen(cfg Listener) error {
 			return fmt.Errorf("listen %s: another listener has the same name", cfg.Name)
 		}
 	}
-	bound, err := descriptors.ListenForClients(cfg.Address)
+	if cfg.Bind == nil {
+		cfg.Bind = descriptors.ListenForClients
+	}
+	bound, err := cfg.Bind(cfg.Address)
 	if err != nil {
 		return fmt.Errorf("listen %s: %w", cfg.Name, err)
 	}

@@ -228,6 +228,10 @@ func (m *Meta) moveOnce(ctx context.Context, path string, move func(int64) int64
 	if err := m.Err(); err != nil {
 		return false, err
 	}
+	if m.memory != nil {
+		next := m.memory.producers.Load()
+		return m.memory.producers.CompareAndSwap(next, move(next)), nil
+	}
 	resp, err := m.client.Get(ctx, path)
 	if err != nil {
 		return false, m.storeError(err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -13,8 +14,9 @@ import (
 // Memory is metadata without etcd, for tests. It encodes, checks and refuses changes with the code of Meta. It has no goroutines, files or
 // connections, so it works with the clock of testing/synctest.
 type Memory struct {
-	m       *Meta
-	writing sync.Mutex // held from the comparison of revisions until the new image is visible
+	m         *Meta
+	writing   sync.Mutex   // held from the comparison of revisions until the new image is visible
+	producers atomic.Int64 // the next producer ID
 }
 
 // NewMemory returns the metadata of a new cluster.
@@ -30,6 +32,42 @@ func NewMemory() (*Memory, error) {
 	img.Cluster = Cluster{ID: kafka.NewTopicID().String(), Incarnation: kafka.NewTopicID().String(), ProducerPrefix: drawPrefix(0)}
 	m.image.Store(img)
 	return &Memory{m: m}, nil
+}
+
+// attached is a Memory under a Meta.
+type attached struct {
+	*Memory
+	around func(commit func() error) error
+}
+
+// Open returns a Meta with these records, for one process at a time. Each transaction goes through around, which can fail it before or after it
+// is stored.
+func (s *Memory) Open(cfg Config, around func(commit func() error) error) (*Meta, error) {
+	m, err := prepare(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("open metadata: %w", err)
+	}
+	m.memory = &attached{s, around}
+	m.sealer = s.m.sealer
+	m.schema = s.m.schema
+	m.image.Store(s.Image())
+	m.space.Store(&Space{QuotaBytes: m.cfg.QuotaBytes})
+	return m, nil
+}
+
+func (m *Meta) commitInMemory(w *write) (revision int64, _ error) {
+	if len(w.ops) == 0 {
+		return 0, nil
+	}
+	err := m.memory.around(func() error {
+		done, err := m.memory.commit(w)
+		m.publish(m.memory.Image())
+		if err == nil && !done {
+			return ErrConflict
+		}
+		return err
+	})
+	return m.Image().Revision, err
 }
 
 // Image is Meta.Image.

@@ -88,6 +88,7 @@ type Meta struct {
 	endpoints  *endpoints // nil with the embedded etcd
 	stopProbes func()     // as endpoints
 	backed     *backed    // nil without a Backing
+	memory     *attached  // nil unless a Memory takes the place of etcd
 	transfer   bool       // opened for a migration
 	sealer     *sealer
 	// registration is nil with the embedded etcd.

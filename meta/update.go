@@ -163,6 +163,9 @@ func (m *Meta) commit(ctx context.Context, w *write) (int64, error) {
 	if err := m.Err(); err != nil {
 		return 0, err
 	}
+	if m.memory != nil {
+		return m.commitInMemory(w)
+	}
 	var compares []clientv3.Cmp
 	var writes, looks []clientv3.Op
 	lease := m.requiredLease(w)
