@@ -1,0 +1,186 @@
+package life
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// ledger is what the applications and the operator know. The judges compare the clusters with it.
+type ledger struct {
+	serial  int
+	entries []*entry
+	byText  map[string]*entry // judges need records that differ
+	topics  map[string]*topicLedger
+	open    map[string]*transaction // by name
+	groups  map[string]bool         // that consume
+	acls    []plan.ACL              // that Kafka's administrators want
+	// unlocked says that a tool or the operator has done without hawser's ACLs. See world.watch.
+	unlocked bool
+	// promised is set from a plan that loses no record, until its failover has ended.
+	promised bool
+	// accepted says that the operator has accepted a difference.
+	accepted bool
+}
+
+// entry is an acknowledged record.
+type entry struct {
+	text, key string
+	tp        kafka.TopicPartition
+	offset    kafka.Offset
+	here      bool         // it was written to hawser
+	in        *transaction // nil outside of one
+	held      bool         // hawser has shown it
+	// unmirrored says that hawser was live without it. gone says that no cluster needs to have it.
+	unmirrored, gone bool
+	readers          map[string]side // where each group has read it
+}
+
+func (e *entry) committed() bool { return e.in == nil || e.in.committed }
+
+type transaction struct {
+	producer
+	side      side
+	refused   error
+	committed bool
+}
+
+type topicLedger struct {
+	configs, configsHere map[string]string // as set on each side
+	// damaged says that Kafka has lost something. With lasting, no failback brings that back.
+	damaged, lasting bool
+	intruded         bool // an application has written to Kafka during a copy
+	// The operator has asked for these methods.
+	translated, discarded, recreated bool
+	wasHere                          bool // hawser was live at the last look
+}
+
+func (t *topicLedger) compacted() bool { return plan.Compacts(t.configs["cleanup.policy"]) }
+
+func newLedger() ledger {
+	return ledger{byText: map[string]*entry{}, topics: map[string]*topicLedger{}, open: map[string]*transaction{}, groups: map[string]bool{}}
+}
+
+func (l *ledger) topic(name string) *topicLedger {
+	if l.topics[name] == nil {
+		l.topics[name] = &topicLedger{configs: map[string]string{}, configsHere: map[string]string{}}
+	}
+	return l.topics[name]
+}
+
+func (w *world) acknowledge(rq request, in *transaction, base kafka.Offset, records []batch.Record) {
+	onHawser := rq.side == w.here()
+	stray := !onHawser && w.standsBy(rq.tp.Topic)
+	t := w.topic(rq.tp.Topic)
+	t.intruded = t.intruded || stray && w.push(rq.tp.Topic) != nil
+	for i, r := range records {
+		e := &entry{text: textOf(r), key: string(r.Key), tp: rq.tp, offset: base + kafka.Offset(i), here: onHawser, held: onHawser, in: in,
+			unmirrored: stray, readers: map[string]side{}}
+		w.entries = append(w.entries, e)
+		w.byText[e.text] = e
+	}
+}
+
+// standsBy reports whether Kafka's topic is neither mirrored nor opened by a failback.
+func (w *world) standsBy(topic string) bool {
+	stage := stored.StageOf(w.push(topic))
+	return opensHere(w.image(), topic) || stage == plan.Draining || stage == plan.HandingOver
+}
+
+// push returns the last push or failback of a topic, or nil.
+func (w *world) push(topic string) *meta.Push {
+	for _, p := range w.image().Pushes {
+		if p.Target.Name == topic {
+			return p
+		}
+	}
+	return nil
+}
+
+func (w *world) consumed(rq request, records []batch.Record) {
+	w.groups[rq.words[0]] = true
+	for _, r := range records {
+		if e := w.byText[textOf(r)]; e != nil {
+			e.readers[rq.words[0]] = rq.side
+		}
+	}
+}
+
+// purge notes that an application no longer needs the records below an offset.
+func (w *world) purge(tp kafka.TopicPartition, start kafka.Offset) {
+	for _, e := range w.entries {
+		e.gone = e.gone || e.tp == tp && e.offset < start
+	}
+}
+
+// damage is called before Kafka loses or deletes something. Only what hawser has by then must survive.
+func (w *world) damage(topic string, deletes bool) {
+	t := w.topic(topic)
+	t.damaged = true
+	t.lasting = t.lasting || deletes || !opensHere(w.image(), topic)
+	has := w.onHawser(topic)
+	for _, e := range w.entries {
+		if e.tp.Topic == topic {
+			e.held = e.held || has[e.text] && e.committed()
+			e.gone = e.gone || !e.held
+		}
+	}
+}
+
+// onHawser returns the records of all topics whose names have a prefix, also those of aborted transactions.
+func (w *world) onHawser(prefix string) map[string]bool {
+	has := map[string]bool{}
+	for _, t := range w.image().Topics {
+		if w.hawser.process == nil || !strings.HasPrefix(t.Name, prefix) || kafka.IsInternal(t.Name) {
+			continue
+		}
+		for n := range t.Partitions {
+			l, _ := w.here().log(kafka.TopicPartition{Topic: t.Name, Partition: n})
+			for _, r := range l.records(kafka.ReadUncommitted) {
+				has[textOf(r)] = true
+			}
+		}
+	}
+	return has
+}
+
+// typed notes what a command has allowed and promised. One that has failed may be stored nevertheless.
+func (w *world) typed(args []string, shown string, ok bool) {
+	flags := pairs(args)
+	has := func(word string) bool {
+		_, is := flags[word]
+		return is
+	}
+	if has("--dry-run") {
+		return
+	}
+	for name, t := range w.topics {
+		names := func(flag string) bool {
+			return has(flag) && (has(name) || has("--pattern") || slices.Contains(strings.Split(flags[flag], ","), name))
+		}
+		t.translated = t.translated || names("--translate-offsets")
+		t.discarded = t.discarded || names("--discard-writes")
+		t.recreated = t.recreated || names("--recreate")
+	}
+	w.accepted = w.accepted || has("--accept-difference")
+	w.watch(func() { w.unlocked = w.unlocked || has("--no-lock") || has("release") })
+	if has("failover") {
+		w.promised = ok && strings.Contains(shown, "so no record is lost.")
+	}
+}
+
+// partitions returns those of the ledger's topics that Kafka has.
+func (w *world) partitions() (list []kafka.TopicPartition) {
+	for _, name := range slices.Sorted(maps.Keys(w.topics)) {
+		for n := range w.kafka.Topic(name).Partitions {
+			list = append(list, kafka.TopicPartition{Topic: name, Partition: n})
+		}
+	}
+	return list
+}

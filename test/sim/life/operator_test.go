@@ -1,0 +1,171 @@
+package life
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/cli"
+	"github.com/hawserio/hawser/cli/release"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// errExit is the exit code of a command that has shown its error.
+var errExit = errors.New("exit code 1")
+
+const (
+	// commandMax ends a command that waits.
+	commandMax = 5 * time.Minute
+	// obeyMax is how long the operator tries to get the link protected.
+	obeyMax = 8 * time.Minute
+)
+
+var nextLine = regexp.MustCompile(`(?m)^Next: (hawser .*)$`)
+
+func operatorVerbs(w *world) {
+	w.verbs["hawser"] = w.command
+	w.act("protect", func(args []string) {
+		w.do("hawser link create prod --source-bootstrap-server KAFKA --config-file testdata/link.properties --protect "+
+			"--admin-config testdata/admin.properties %s", strings.Join(args, " "))
+		w.do("pass 2s")
+	})
+	w.act("mirror", func(args []string) {
+		w.do("hawser link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties --sync-groups * --sync-acls "+
+			"--auto-mirror * --config consumer.offset.sync.ms=1000 %s", strings.Join(args, " "))
+		w.do("pass 3s")
+	})
+	w.act("target", func(args []string) {
+		w.do("start allow.everyone.if.no.acl.found=true")
+		w.do("hawser link create prod --target-bootstrap-server KAFKA --config-file testdata/admin.properties --sync-groups *")
+		w.do("hawser topic create %s --partitions %s", args[0], strings.Join(args[1:], " --config "))
+		w.topic(args[0]).configs = pairs(args[2:])
+	})
+	w.act("outage", func(args []string) {
+		w.beforeOutage(args)
+		w.do("mirror")
+		w.do("hawser mirror failover --pattern .* --link prod --offset-gap 20 --wait")
+	})
+	w.act("link outage", func(args []string) {
+		w.beforeOutage(args)
+		w.do("protect --config failover.offset.gap=20")
+		w.do("hawser link failover prod --accept-loss --no-fence --yes")
+	})
+	w.act("unseen", func(args []string) { w.unseen = strings.Join(args, " ") })
+	w.verbs["in"] = func(args []string) (string, error) {
+		if slices.Contains(states(w.image()), args[0]) {
+			w.try("%s", strings.Join(args[1:], " "))
+		}
+		return "", nil
+	}
+	w.verbs["obey"] = func([]string) (string, error) { return "", w.obey() }
+	w.verbs["try"] = func(args []string) (string, error) {
+		shown, _ := w.try("%s", strings.Join(args, " "))
+		return shown, nil
+	}
+	w.act("judge", func([]string) {
+		for _, judge := range w.judges {
+			judge()
+		}
+	})
+}
+
+// beforeOutage gives Kafka the topic t with records and configs, whose names have a dot. The group g has read one record.
+func (w *world) beforeOutage(args []string) {
+	words := map[bool]string{}
+	for _, arg := range args {
+		words[strings.Contains(arg, ".")] += " " + arg
+	}
+	w.do("kafka create t 1%s", words[true])
+	w.do("kafka write t%s", words[false])
+	w.do("kafka consume t g 1")
+}
+
+// command runs the shipped command line. KAFKA stands for the addresses of Kafka.
+func (w *world) command(args []string) (string, error) {
+	args = slices.Clone(args)
+	for i := range args {
+		args[i] = strings.ReplaceAll(args[i], "KAFKA", strings.Join(w.kafka.Bootstrap(), ","))
+	}
+	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial)}
+	if p := w.hawser.process; p != nil {
+		hooks.HTTP = p
+		args = append(args, "--url", "http://"+p.broker.HTTPAddress(), "--user", stubtest.Admin, "--password", password)
+	}
+	ctx, cancel := context.WithTimeout(w.t.Context(), commandMax)
+	defer cancel()
+	var out strings.Builder
+	code := cli.Main(ctx, args, &out, &out, hooks)
+	w.typed(args, out.String(), code == 0)
+	if code != 0 {
+		return out.String(), errExit
+	}
+	return out.String(), nil
+}
+
+// RoundTrip gets no response from a process that has crashed.
+func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := p.http.RoundTrip(r)
+	if err == nil && p.dead() {
+		resp.Body.Close()
+		return nil, errCrashed
+	}
+	if w := p.m.w; w.unseen != "" && r.URL.Query().Get("validate_only") == "true" {
+		w.do("%s", w.unseen)
+		w.unseen = ""
+	}
+	return resp, err
+}
+
+// status returns the zero value if hawser crashes meanwhile.
+func (w *world) status() (status api.LinkStatus) {
+	if shown, err := w.command([]string{"link", "status", linkName, "-o", "json"}); err == nil || strings.HasPrefix(shown, "{") {
+		w.must(json.NewDecoder(strings.NewReader(shown)).Decode(&status))
+	}
+	return status
+}
+
+// obey types the Next: lines until the link is protected.
+func (w *world) obey() error {
+	rest := 2 * time.Second
+	for end := time.Now().Add(obeyMax); time.Now().Before(end); rest += time.Second {
+		status := w.status()
+		if status.State == api.Protected && !status.Switching {
+			return nil
+		}
+		w.note("the status is %s %v", status.State, status.Causes)
+		w.follow(status.NextCommand)
+		w.do("pass %v", rest)
+	}
+	shown, _ := w.command([]string{"link", "status", linkName})
+	return fmt.Errorf("the link is not protected after %v:\n%s", obeyMax, shown)
+}
+
+// follow types a command, and the Next: lines of its refusals.
+func (w *world) follow(command string) {
+	for tries := 0; command != "" && tries < 3; tries++ {
+		shown, ok := w.try("%s", confirmed(command))
+		command = ""
+		if next := nextLine.FindStringSubmatch(shown); next != nil && !ok {
+			command = next[1]
+		}
+	}
+}
+
+// confirmed adds the flags with which a command neither asks nor waits.
+func confirmed(command string) string {
+	command = strings.ReplaceAll(command, " --wait", "")
+	cmd, _, _ := cli.Command().Find(strings.Fields(command)[1:])
+	for _, flag := range []string{"yes", "no-wait"} {
+		if cmd.Flags().Lookup(flag) != nil && !strings.Contains(command, "--"+flag) && !strings.Contains(command, "--dry-run") {
+			command += " --" + flag
+		}
+	}
+	return command
+}

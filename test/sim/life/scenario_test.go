@@ -1,0 +1,117 @@
+package life
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the screens into the scenario files")
+
+// These marks begin what a line must show: its whole screen, a part of it, and what it must lack. A line without them must succeed.
+const screenMark, partMark, lacksMark = "  |", "  ~ ", "  ! "
+
+// step is a line of a scenario file, with the marked lines that follow it.
+type step struct {
+	place, line string
+	marked      []string
+}
+
+func (s *step) runs() bool { return s.line != "" && !strings.ContainsAny(s.line[:1], "#=") }
+
+// scenario begins with a line "== NAME". Its steps follow those at the top of its file.
+type scenario struct {
+	name  string
+	steps []*step
+}
+
+func readScenarios(t *testing.T, file string) (all []*step, list []scenario) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var top []*step
+	for i, line := range strings.Split(strings.TrimRight(string(text), "\n"), "\n") {
+		if strings.HasPrefix(line, " ") {
+			all[len(all)-1].marked = append(all[len(all)-1].marked, line)
+			continue
+		}
+		s := &step{place: fmt.Sprint(file, ":", i+1), line: line}
+		all = append(all, s)
+		switch name, begins := strings.CutPrefix(line, "== "); {
+		case begins:
+			list = append(list, scenario{name, slices.Clone(top)})
+		case !s.runs():
+		case list == nil:
+			top = append(top, s)
+		default:
+			list[len(list)-1].steps = append(list[len(list)-1].steps, s)
+		}
+	}
+	return all, list
+}
+
+func TestScenarios(t *testing.T) {
+	t.Parallel()
+	files, _ := filepath.Glob("testdata/*.txt")
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			t.Parallel()
+			all, list := readScenarios(t, file)
+			for _, s := range list {
+				t.Run(s.name, func(t *testing.T) { simulate(t, 0, func(w *world) { w.play(s.steps) }) })
+			}
+			if *rewrite {
+				var lines []string
+				for _, s := range all {
+					lines = append(append(lines, s.line), s.marked...)
+				}
+				os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
+			}
+		})
+	}
+}
+
+// varying matches what depends on the order of goroutines, or on random IDs.
+var varying = regexp.MustCompile(`\d\d:\d\d:\d\d|\d+\.\d+ s\b|\d{8}T[\d.]+Z|127\.0\.0\.1:\d+`)
+
+func (w *world) play(steps []*step) {
+	for _, s := range steps {
+		shown, ok := w.try("%s", s.line)
+		if wrong := s.compare(shown, ok); wrong != "" {
+			w.t.Fatalf("%s: %s %s:\n%s", s.place, s.line, wrong, shown)
+		}
+	}
+}
+
+func (s *step) compare(shown string, ok bool) (wrong string) {
+	if len(s.marked) == 0 && !ok {
+		return "has failed"
+	}
+	if len(s.marked) > 0 && strings.HasPrefix(s.marked[0], screenMark) {
+		var screen []string
+		for line := range strings.SplitSeq(strings.TrimRight(varying.ReplaceAllString(shown, "…"), "\n"), "\n") {
+			screen = append(screen, strings.TrimRight(screenMark+" "+line, " "))
+		}
+		if *rewrite {
+			s.marked = screen
+		} else if !slices.Equal(s.marked, screen) {
+			return "has another screen. Run go test ./test/sim/life -run Scenarios -rewrite, and read the difference"
+		}
+		return ""
+	}
+	for _, line := range s.marked {
+		if part, is := strings.CutPrefix(line, partMark); is && strings.Contains(shown, part) {
+			continue
+		}
+		if part, is := strings.CutPrefix(line, lacksMark); !is || strings.Contains(shown, part) {
+			return fmt.Sprintf("does not match %q", line)
+		}
+	}
+	return ""
+}
