@@ -268,6 +268,9 @@ func (m *Meta) storeError(err error) error {
 // landed finds out whether a write whose answer was lost was made: a revision of the image that has it, or 0.
 // A write that arrives after this look finds its compare failed once another one was made.
 func (m *Meta) landed(ctx context.Context, w *write) (int64, error) {
+	if m.memory != nil {
+		return 0, ErrClosed // only the end of the process loses an answer
+	}
 	var looks []clientv3.Op
 	for k, o := range w.ops {
 		if !o.keep {
