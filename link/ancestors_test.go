@@ -23,12 +23,8 @@ func chained(t *testing.T) (b, c *rig, first meta.Ancestor) {
 	b.mirror("l", "t")
 	own := b.meta.Image().TopicByName("t")
 	c.source.topic("t", 1)
-	c.source.change(func(s *fakeSource) {
-		s.id, s.other = b.meta.Image().Cluster.ID, b.links
-		topic := s.topics["t"]
-		topic.ID = own.ID
-		s.topics["t"] = topic
-	})
+	c.source.Create("t", own.ID, 1)
+	c.source.change(func(s *rigSource) { s.id, s.other = b.meta.Image().Cluster.ID, b.links })
 	c.link("l")
 	c.mirror("l", "t")
 	return b, c, meta.Ancestor{Cluster: b.source.id, Topic: b.meta.Image().Mirrors[own.ID].SourceTopicID}
@@ -73,7 +69,7 @@ func TestRestoreFromAMirrorOfAMirror(t *testing.T) {
 		if err := ask(kafka.NewTopicID()); kafka.CodeOf(err) != kafka.UnknownTopicOrPartition {
 			t.Errorf("it is held a topic that was created again: %v", err)
 		}
-		c.source.change(func(s *fakeSource) {
+		c.source.change(func(s *rigSource) {
 			s.asked = func(key protocol.Key) error {
 				if key == protocol.Release {
 					return kafka.RequestTimedOut

@@ -73,11 +73,7 @@ func (r *runner) newChecker() *readiness.Checker {
 			if problem, is := r.remote.Blocked(); is {
 				return nil, errors.New(problem.Text)
 			}
-			src, err := r.remote.Source()
-			if readable, is := src.(readiness.Source); is || err != nil {
-				return readable, err
-			}
-			return nil, errors.New("the connection cannot list quotas and groups")
+			return r.remote.Source()
 		},
 		Settings: func() (time.Duration, []string) {
 			set := r.remote.Settings()

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/bubble"
@@ -118,6 +121,10 @@ func TestLinkNames(t *testing.T) {
 	})
 }
 
+func hiddenBroker(resp *kmsg.MetadataResponse) {
+	resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: 7, Host: "inside", Port: 9092})
+}
+
 func TestCreateSaysWhyTheSourceCannotBeUsed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -131,22 +138,20 @@ func TestCreateSaysWhyTheSourceCannotBeUsed(t *testing.T) {
 			{&source.Error{Class: source.Auth, Address: "x:1", Err: errors.New("bad password")}, "AUTHENTICATION_ERROR"},
 		}
 		for _, c := range cases {
-			r.source.change(func(s *fakeSource) { s.err = c.err })
+			r.source.change(func(s *rigSource) { s.err = c.err })
 			_, err := r.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(), Validate: true})
 			var e *Error
 			if !errors.As(err, &e) || e.Kind != Unreachable || e.Code != c.code || e.Hint == "" {
 				t.Errorf("%s: %#v", c.code, err)
 			}
 		}
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		_, err := r.links.Create(t.Context(), CreateSpec{Name: "l", RemoteClusterID: "another", Configs: fast(), Validate: true})
 		var e *Error
 		if !errors.As(err, &e) || e.Code != "MISCONFIGURATION_ERROR" || !strings.Contains(e.Text, "another") {
 			t.Errorf("wrong cluster: %v", err)
 		}
-		r.source.change(func(s *fakeSource) {
-			s.brokers = []source.Broker{{ID: 1, Address: "source:9092"}, {ID: 7, Address: "inside:9092", Err: errors.New("refused")}}
-		})
+		lie(r.source, math.MaxInt, hiddenBroker)
 		_, err = r.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(), Validate: true})
 		if err == nil || !strings.Contains(err.Error(), "broker 7") || !strings.Contains(err.Error(), "inside:9092") || !strings.Contains(err.Error(), settings.KeyAddressMap) {
 			t.Errorf("a broker that cannot be reached: %v", err)
@@ -160,7 +165,7 @@ func TestCreateSaysWhyTheSourceCannotBeUsed(t *testing.T) {
 func TestWithoutValidationTheLinkHeals(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.source.change(func(s *fakeSource) { s.err = &source.Error{Class: source.Auth, Err: errors.New("bad password")} })
+		r.source.change(func(s *rigSource) { s.err = &source.Error{Class: source.Auth, Err: errors.New("bad password")} })
 		if _, err := r.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast()}); err != nil {
 			t.Fatal(err)
 		}
@@ -168,7 +173,7 @@ func TestWithoutValidationTheLinkHeals(t *testing.T) {
 			info, _ := r.links.Describe("l")
 			return info.State == "FAILED" && info.Err == "AUTHENTICATION_ERROR"
 		})
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		r.eventually("the link heals", func() bool {
 			info, _ := r.links.Describe("l")
 			return info.State == "ACTIVE" && info.Err == "NO_ERROR" && info.RemoteClusterID == r.source.id
@@ -180,7 +185,7 @@ func TestLinkToSelfIsRefused(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		own := r.meta.Image().Cluster.ID
-		r.source.change(func(s *fakeSource) { s.id = own })
+		r.source.change(func(s *rigSource) { s.id = own })
 		_, err := r.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(), Validate: true})
 		want := "Source cluster ID matches local cluster ID " + own + ". Cannot create cluster link to self."
 		if kindOf(err) != BadRequest || !strings.Contains(err.Error(), want) {
@@ -228,10 +233,13 @@ func TestMirrorOfATopicWhoseLeadersDoNotKnowItYet(t *testing.T) {
 		r := newRig(t)
 		r.source.topic("t", 1)
 		r.link("l")
-		r.source.change(func(s *fakeSource) { s.moving = 2 })
+		notLeader := func(resp *kmsg.ListOffsetsResponse) {
+			resp.Topics[0].Partitions[0].ErrorCode = int16(kafka.NotLeaderForPartition)
+		}
+		lie(r.source, 4, notLeader)
 		r.mirror("l", "t")
 		r.source.topic("u", 1)
-		r.source.change(func(s *fakeSource) { s.moving = 1000 })
+		lie(r.source, 1000, notLeader)
 		ctx, cancel := context.WithTimeout(t.Context(), 250*time.Millisecond)
 		defer cancel()
 		_, err := r.links.CreateMirror(ctx, "l", MirrorSpec{SourceTopic: "u"})
@@ -282,7 +290,7 @@ func TestMirrorIsBornWithItsConfigs(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.source.topic("t", 3, "cleanup.policy", "compact", "retention.ms", "-1")
-		r.source.change(func(s *fakeSource) { s.starts[kafka.TopicPartition{Topic: "t", Partition: 1}] = 700 })
+		r.source.Partition(kafka.TopicPartition{Topic: "t", Partition: 1}).Trim(700)
 		r.link("l")
 		first := make(chan map[string]string, 1)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -368,15 +376,12 @@ func TestMirrorCreateSaysWhatTheSourceSays(t *testing.T) {
 		if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "none"}); kindOf(err) != NotFound {
 			t.Errorf("topic that is not there: %v", err)
 		}
-		r.source.topic("new", 1)
-		r.source.change(func(s *fakeSource) { s.unknown["new"] = 2 })
+		time.AfterFunc(150*time.Millisecond, func() { r.source.topic("new", 1) })
 		if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "new"}); err != nil {
 			t.Errorf("topic that its broker comes to know of: %v", err)
 		}
 		r.source.topic("closed", 1)
-		r.source.change(func(s *fakeSource) {
-			s.configs["closed"] = source.TopicConfigs{Err: kafka.TopicAuthorizationFailed}
-		})
+		r.source.Grant(topicACL("DENY", "DESCRIBE_CONFIGS", "closed"))
 		if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "closed"}); kindOf(err) != Forbidden {
 			t.Errorf("no DESCRIBE_CONFIGS: %v", err)
 		}
@@ -386,7 +391,7 @@ func TestMirrorCreateSaysWhatTheSourceSays(t *testing.T) {
 		if _, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "a_b"}); kindOf(err) != BadRequest {
 			t.Errorf("a name that collides: %v", err)
 		}
-		r.source.change(func(s *fakeSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
+		r.source.change(func(s *rigSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
 		_, err := r.links.CreateMirror(t.Context(), "l", MirrorSpec{SourceTopic: "t"})
 		if kindOf(err) != Unreachable {
 			t.Errorf("dead source: %v", err)
@@ -504,9 +509,12 @@ func TestCredentialsChangeOnALiveLink(t *testing.T) {
 		r := newRig(t)
 		r.source.topic("t", 1)
 		secret := `org.apache.kafka.common.security.plain.PlainLoginModule required username="u1" password="first-secret";`
+		r.source.Password("first-secret")
+		r.source.Authorize("u1")
 		r.link("l", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "PLAIN", "sasl.jaas.config", secret)
 		r.mirror("l", "t")
 		old := r.pool()
+		r.source.Password("second-secret")
 		next := strings.Replace(secret, "first-secret", "second-secret", 1)
 		if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: "sasl.jaas.config", Value: &next}}, false); err != nil {
 			t.Fatal(err)
@@ -560,7 +568,7 @@ func TestInterruptedCreationIsFinished(t *testing.T) {
 		r.source.topic("t", 2)
 		r.link("l")
 		rec := r.meta.Image().LinkByName("l")
-		topic := r.source.topics["t"]
+		topic := r.source.Topic("t")
 		made := &newMirror{
 			topic:  &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 2},
 			mirror: &meta.Mirror{Link: rec.ID, SourceTopic: "t", SourceTopicID: topic.ID, State: mirror.Active.String(), StartSpec: "earliest"},
@@ -625,7 +633,7 @@ func TestTryConfigsReachesTheOtherClusterFirst(t *testing.T) {
 			return r.links.TryConfigs(t.Context(), "l", []AlterConfig{{Name: name, Value: &value}})
 		}
 		gone := &source.Error{Class: source.Refused, Address: "x:1", Err: errors.New("refused")}
-		r.source.change(func(s *fakeSource) { s.err = gone })
+		r.source.change(func(s *rigSource) { s.err = gone })
 		for _, same := range [][2]string{{settings.KeyPaused, "true"}, {settings.KeyOffsetSyncMs, "1000"}, {settings.KeyBootstrap, before[settings.KeyBootstrap]}} {
 			if err := change(same[0], same[1]); err != nil {
 				t.Errorf("%s leads nowhere else, but: %v", same[0], err)
@@ -637,18 +645,16 @@ func TestTryConfigsReachesTheOtherClusterFirst(t *testing.T) {
 				t.Errorf("%s: %v", other[0], err)
 			}
 		}
-		r.source.change(func(s *fakeSource) { s.err, s.id = nil, "another" })
+		r.source.change(func(s *rigSource) { s.err, s.id = nil, "another" })
 		if err := change(settings.KeyBootstrap, "elsewhere:9092"); !errors.As(err, &e) || e.Kind != BadRequest || !strings.Contains(e.Text, "another") {
 			t.Errorf("another cluster: %v", err)
 		}
-		r.source.change(func(s *fakeSource) {
-			s.id = r.meta.Image().Links[r.meta.Image().LinkIDs["l"]].RemoteClusterID
-			s.brokers = []source.Broker{{ID: 7, Address: "inside:9092", Err: errors.New("refused")}}
-		})
+		r.source.change(func(s *rigSource) { s.id = r.meta.Image().LinkByName("l").RemoteClusterID })
+		lie(r.source, math.MaxInt, hiddenBroker)
 		if err := change(settings.KeyBootstrap, "elsewhere:9092"); err == nil || !strings.Contains(err.Error(), "broker 7") {
 			t.Errorf("a broker that cannot be reached: %v", err)
 		}
-		r.source.change(func(s *fakeSource) { s.brokers = nil })
+		lie(r.source, 0, hiddenBroker)
 		if err := change(settings.KeyBootstrap, "elsewhere:9092"); err != nil {
 			t.Errorf("it is there: %v", err)
 		}
@@ -667,11 +673,11 @@ func TestTryConfigsReachesTheOtherClusterFirst(t *testing.T) {
 func TestCreateWarnsOfASourceWithoutEpochs(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.source.change(func(s *fakeSource) {
-			s.brokers = []source.Broker{{ID: 1, Address: "a:1"}, {ID: 2, Address: "b:1", WithoutEpochs: true}}
+		lie(r.source, math.MaxInt, func(resp *kmsg.ApiVersionsResponse) {
+			resp.ApiKeys = slices.DeleteFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.OffsetForLeaderEpoch.Int16() })
 		})
 		info, err := r.links.Create(t.Context(), CreateSpec{Name: "l", Configs: fast(), Validate: true})
-		if err != nil || len(info.Warnings) != 1 || !strings.Contains(info.Warnings[0], "Broker 2 of the source does not support OffsetForLeaderEpoch") {
+		if err != nil || len(info.Warnings) != 1 || !strings.Contains(info.Warnings[0], "Broker 1 of the source does not support OffsetForLeaderEpoch") {
 			t.Errorf("%q %v", info.Warnings, err)
 		}
 	})
@@ -682,7 +688,7 @@ func TestInterruptedCreationFailsIfTheSourceTopicIsGone(t *testing.T) {
 		r := newRig(t)
 		r.link("l", settings.KeyRetryTimeout, "100")
 		rec, id := r.meta.Image().LinkByName("l"), kafka.NewTopicID()
-		r.source.change(func(s *fakeSource) { s.moving = 1 << 30 }) // ListOffsets fails
+		began := time.Now()
 		made := &newMirror{
 			topic:  &meta.Topic{ID: id, Name: "t", Partitions: 2},
 			mirror: &meta.Mirror{Topic: id, Link: rec.ID, SourceTopic: "t", SourceTopicID: kafka.NewTopicID(), State: mirror.Active.String()},
@@ -698,11 +704,9 @@ func TestInterruptedCreationFailsIfTheSourceTopicIsGone(t *testing.T) {
 		if info, _, _ := r.links.MirrorOf("t"); !strings.Contains(fmt.Sprint(info), string(mirror.SourceTopicMayBeDeleted)) {
 			t.Errorf("it is shown as %+v", info)
 		}
-		r.source.change(func(s *fakeSource) {
-			if s.moving != 1<<30 {
-				t.Error("promotions had to wait for the offsets of a topic that does not exist")
-			}
-		})
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("promotions had to wait %v for the offsets of a topic that does not exist", took)
+		}
 		r.obeyed("l", Failover, "t")
 		r.state("t", mirror.Stopped)
 	})

@@ -160,8 +160,8 @@ func TestAnEndOfAnotherHistoryIsNoLag(t *testing.T) {
 		if got := r.dry(Failover, "t"); got.Lags[0].Records != LagUnknown || got.Unheard == nil || !strings.Contains(got.Unheard.Text, "offset 3") {
 			t.Errorf("the source ends before the mirror: %+v %+v", got.Lags[0], got.Unheard)
 		}
+		r.source.Create("t", kafka.NewTopicID(), 1)
 		r.source.end("t", 0, 12)
-		r.source.change(func(s *fakeSource) { topic := s.topics["t"]; topic.ID = kafka.NewTopicID(); s.topics["t"] = topic })
 		if got := r.dry(Failover, "t"); got.Lags[0].Records != LagUnknown || got.Unheard == nil || !strings.Contains(got.Unheard.Text, "created again") {
 			t.Errorf("the source topic is another one: %+v %+v", got.Lags[0], got.Unheard)
 		}
@@ -306,7 +306,7 @@ func TestSinceIsOfTheStatusThatIsShown(t *testing.T) {
 		if at := time.UnixMilli(since()); at.Before(lost.Add(-10 * time.Second)) {
 			t.Errorf("the outage began at %v, shown is %v", lost, at)
 		}
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		r.status("t", "ACTIVE")
 		if at := time.UnixMilli(since()); at.Before(lost) {
 			t.Errorf("ACTIVE since %v, although the source was away at %v", at, lost)

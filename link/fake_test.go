@@ -38,7 +38,7 @@ type rig struct {
 	meta    rigMetadata
 	parts   *fakeParts
 	commits *fakeCommits
-	source  *fakeSource
+	source  *rigSource
 	links   *Links
 	rpoFile RPOFile // nil: nobody keeps one
 	events  event.Sink
@@ -55,7 +55,7 @@ type rig struct {
 // newRig works in a bubble; see package bubble.
 func newRig(t testing.TB) *rig {
 	t.Helper()
-	r := &rig{t: t, meta: metatest.NewMemory(t), source: newFakeSource()}
+	r := &rig{t: t, meta: metatest.NewMemory(t), source: newRigSource(t)}
 	r.parts = &fakeParts{rig: r, list: map[kafka.PartitionID]*fakePart{}}
 	r.commits = &fakeCommits{rig: r, list: map[string]map[kafka.TopicPartition]group.Synced{}, members: map[string]bool{}}
 	r.start()
@@ -77,7 +77,7 @@ func (r *rig) env() Env {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.dialed = append(r.dialed, cfg)
-			return r.source, nil
+			return r.source.dial(cfg)
 		},
 		NewPool: func(_ fetcher.Source, cfg fetcher.Config, events func(fetcher.Event)) Pool {
 			p := &fakePool{rig: r, cfg: cfg, events: events, assigned: map[kafka.TopicPartition]fetcher.Assignment{}, status: map[kafka.TopicPartition]fetcher.Status{}}

@@ -2,7 +2,6 @@ package link
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -48,11 +47,7 @@ func (ls *Links) Forward(ctx context.Context, w forward.Write, batches []*forwar
 
 // ForwardSource implements forward.Link.
 func (l procedureLink) ForwardSource() (forward.Source, error) {
-	src, err := l.KnownSource()
-	if writable, is := src.(forward.Source); is || err != nil {
-		return writable, err
-	}
-	return nil, errors.New("the connection cannot write")
+	return l.KnownSource()
 }
 
 // Quiet implements forward.Link.

@@ -69,8 +69,8 @@ func (l guardedLink) Settings() settings.Settings { return l.remote.Settings() }
 
 func (l guardedLink) Watched() guard.Source {
 	src, err := l.remote.KnownSource()
-	if watched, is := src.(guard.Source); is && err == nil && l.remote.Reachable() && !l.Settings().Paused {
-		return watched
+	if err == nil && l.remote.Reachable() && !l.Settings().Paused {
+		return src
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func TestSourceUnavailableAndBack(t *testing.T) {
 		r.source.topic("t", 1)
 		r.link("l")
 		r.mirror("l", "t")
-		r.source.change(func(s *fakeSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
+		r.source.change(func(s *rigSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
 		r.status("t", "SOURCE_UNAVAILABLE")
 		info, _ := r.links.Mirror("l", "t")
 		if link, _ := r.links.Describe("l"); link.State != "UNAVAILABLE" || link.Err != "BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR" || info.Err != link.Err {
@@ -34,7 +34,7 @@ func TestSourceUnavailableAndBack(t *testing.T) {
 		if r.pool().fetches("t") != 1 {
 			t.Error("fetching ended, though it heals by itself")
 		}
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		r.status("t", "ACTIVE")
 	})
 }
@@ -45,13 +45,13 @@ func TestRefusedCredentialsStopFetchingUntilTheyArePutRight(t *testing.T) {
 		r.source.topic("t", 1)
 		r.link("l")
 		r.mirror("l", "t")
-		r.source.change(func(s *fakeSource) { s.err = &source.Error{Class: source.Auth, Err: errors.New("bad password")} })
+		r.source.change(func(s *rigSource) { s.err = &source.Error{Class: source.Auth, Err: errors.New("bad password")} })
 		r.status("t", "LINK_FAILED")
 		r.eventually("nobody tries to log in for fetching", func() bool { return r.pool().fetches("t") == 0 })
 		if info, _ := r.links.Mirror("l", "t"); info.Err != "AUTHENTICATION_ERROR" {
 			t.Errorf("error is %s", info.Err)
 		}
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		r.status("t", "ACTIVE")
 		r.eventually("fetched again", func() bool { return r.pool().fetches("t") == 1 })
 	})
@@ -63,7 +63,7 @@ func TestAnotherClusterBehindTheAddressFailsTheLink(t *testing.T) {
 		r.source.topic("t", 1)
 		r.link("l")
 		r.mirror("l", "t")
-		r.source.change(func(s *fakeSource) { s.id = "another-cluster-id-001" })
+		r.source.change(func(s *rigSource) { s.id = "another-cluster-id-001" })
 		r.status("t", "LINK_FAILED")
 		r.eventually("nothing of it is fetched", func() bool { return r.pool().fetches("t") == 0 })
 	})
@@ -75,17 +75,14 @@ func TestASourceWithoutAnIDGetsOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t)
-				r.source.change(func(s *fakeSource) { s.id = "" })
+				r.source.change(func(s *rigSource) { s.id = "" })
 				r.source.topic("t", 1)
 				r.link("l")
 				r.mirror("l", "t")
-				r.source.change(func(s *fakeSource) {
-					s.id = "another-cluster-id-001"
-					if topic := s.topics["t"]; !same {
-						topic.ID = kafka.NewTopicID()
-						s.topics["t"] = topic
-					}
-				})
+				if !same {
+					r.source.Create("t", kafka.NewTopicID(), 1)
+				}
+				r.source.change(func(s *rigSource) { s.id = "another-cluster-id-001" })
 				if same {
 					r.eventually("the link knows its source", func() bool {
 						info, err := r.links.Describe("l")
@@ -112,7 +109,7 @@ func TestRecreatedTopicFailsItsMirrorAlone(t *testing.T) {
 		r.link("l")
 		r.mirror("l", "t")
 		r.mirror("l", "u")
-		r.source.change(func(s *fakeSource) { delete(s.topics, "t") })
+		r.source.Delete("t")
 		r.source.topic("t", 1)
 		r.pool().fault("t", 0, plan.TopicIDChanged, time.Now())
 		r.state("t", mirror.Failed)

@@ -44,11 +44,7 @@ func mirrored(t *testing.T) (a, b *rig) {
 	a, b = newPair(t)
 	id := a.plain("t")
 	b.source.topic("t", 1)
-	b.source.change(func(s *fakeSource) {
-		topic := s.topics["t"]
-		topic.ID = id
-		s.topics["t"] = topic
-	})
+	b.source.Create("t", id, 1)
 	for _, r := range []*rig{a, b} {
 		if _, err := r.create("l", settings.KeyMode, protocol.Bidirectional); err != nil {
 			t.Fatal(err)
@@ -93,7 +89,7 @@ func (r *rig) holdFor(a *rig, n int64) error {
 // gone makes the other cluster answer nothing any more.
 func (r *rig) gone() {
 	time.Sleep(time.Millisecond) // later than the last response
-	r.source.change(func(s *fakeSource) { s.err = errors.New("scripted silence") })
+	r.source.change(func(s *rigSource) { s.err = errors.New("scripted silence") })
 }
 
 func (r *rig) record(topic string) *meta.Mirror {
@@ -153,7 +149,7 @@ func holdReleased(t *testing.T, compared bool) {
 	a, b := disaster(t)
 	blocked := make(chan struct{})
 	past := func() bool { rec := a.record("t"); return rec != nil && rec.State == mirror.PendingRestore.String() }
-	a.source.change(func(s *fakeSource) {
+	a.source.change(func(s *rigSource) {
 		s.asked = func(key protocol.Key) error {
 			// Either the histories cannot be asked for, or what comes after they were compared.
 			if compared && (key != protocol.Hold || !past()) || !compared && key != protocol.Lineage {
@@ -208,7 +204,7 @@ func holdReleased(t *testing.T, compared bool) {
 	}
 
 	// A is back. It has compared the histories, or does so now: it cuts nothing off.
-	b.source.change(func(s *fakeSource) { s.err = nil })
+	b.source.change(func(s *rigSource) { s.err = nil })
 	close(blocked)
 	a.eventually("A is told", func() bool {
 		info, _ := a.links.Mirror("l", "t")
@@ -306,7 +302,7 @@ func TestAReversalWaitsForTheEndOfTheRestore(t *testing.T) {
 		id, roleChange := img.TopicIDs["t"], plan.RoleChangeID(img.TopicIDs["t"], 1)
 		b.hold(a)
 		asked, heard := make(chan struct{}, 100), make(chan struct{})
-		a.source.change(func(s *fakeSource) {
+		a.source.change(func(s *rigSource) {
 			s.asked = func(key protocol.Key) error {
 				if key != protocol.Release {
 					return nil

@@ -34,7 +34,7 @@ func TestAFailoverDoesNotEndTheNextReversal(t *testing.T) {
 				State: mirror.HandedOver.String(), RoleChange: &meta.RoleChange{ID: plan.RoleChangeID(theirs.Topic, n)}})
 		}
 		handOver(1)
-		a.source.change(func(s *fakeSource) {
+		a.source.change(func(s *rigSource) {
 			s.asked = func(key protocol.Key) error {
 				if key == protocol.DescribeReverse {
 					handOver(2)

@@ -112,7 +112,7 @@ func TestPromoteNeedsASourceThatAnswers(t *testing.T) {
 		r.link("l")
 		r.mirror("l", "t")
 		r.status("t", "ACTIVE")
-		r.source.change(func(s *fakeSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
+		r.source.change(func(s *rigSource) { s.err = &source.Error{Class: source.Refused, Err: errors.New("refused")} })
 		r.status("t", "SOURCE_UNAVAILABLE")
 		r.obeyed("l", Promote, "t")
 		r.eventually("it says why it does not end", func() bool {
@@ -120,7 +120,7 @@ func TestPromoteNeedsASourceThatAnswers(t *testing.T) {
 			return len(info.TransitionErrors) > 0 && info.TransitionErrors[0].Code == "BOOTSTRAP_TCP_CONNECTION_FAILED_ERROR"
 		})
 		r.state("t", mirror.PendingStopped)
-		r.source.change(func(s *fakeSource) { s.err = nil })
+		r.source.change(func(s *rigSource) { s.err = nil })
 		r.state("t", mirror.Stopped)
 	})
 }
@@ -133,11 +133,7 @@ func TestPromoteStuckByAuthorizationHeals(t *testing.T) {
 		r.link("l")
 		r.mirror("l", "t")
 		r.mirror("l", "u")
-		good := r.source.configs["t"]
-		r.source.change(func(s *fakeSource) {
-			s.configs["t"] = source.TopicConfigs{Err: kafka.TopicAuthorizationFailed}
-			s.configs["u"] = source.TopicConfigs{Err: kafka.TopicAuthorizationFailed}
-		})
+		r.source.Grant(topicACL("DENY", "DESCRIBE_CONFIGS", "t"), topicACL("DENY", "DESCRIBE_CONFIGS", "u"))
 		r.obeyed("l", Promote, "t", "u")
 		r.eventually("it says why", func() bool {
 			info, _ := r.links.Mirror("l", "t")
@@ -145,7 +141,7 @@ func TestPromoteStuckByAuthorizationHeals(t *testing.T) {
 		})
 		r.obeyed("l", Failover, "u")
 		r.state("u", mirror.Stopped)
-		r.source.change(func(s *fakeSource) { s.configs["t"] = good })
+		r.source.Revoke(topicACL("DENY", "DESCRIBE_CONFIGS", "t"))
 		r.state("t", mirror.Stopped)
 	})
 }

@@ -1,7 +1,6 @@
 package link
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -176,8 +175,7 @@ func (r *runner) groupSource() clients.GroupSource {
 	if err != nil || r.remote.Health().Problem.Code != "" {
 		return nil
 	}
-	asked, _ := src.(clients.GroupSource)
-	return asked
+	return src
 }
 
 // redirectSource is what redirections use of source.Cluster.
@@ -189,12 +187,11 @@ type redirectSource interface {
 // findTransaction implements clients.Decider.FindTransaction.
 func (r *runner) findTransaction(ctx context.Context, id string) error {
 	src, err := r.remote.KnownSource()
-	asked, is := src.(redirectSource)
-	if !is {
+	if err != nil {
 		return err
 	}
 	const transaction = 1
-	if _, err = asked.Coordinator(ctx, transaction, id); kafka.CodeOf(err) == kafka.CoordinatorNotAvailable {
+	if _, err = src.Coordinator(ctx, transaction, id); kafka.CodeOf(err) == kafka.CoordinatorNotAvailable {
 		return nil
 	}
 	return err
@@ -207,10 +204,10 @@ func (ls *Links) redirectedTo(course clients.Course) (redirectSource, func(*kmsg
 		return nil, nil, errors.New("the link does not run")
 	}
 	src, err := r.remote.KnownSource()
-	asked, is := src.(redirectSource)
-	if !is {
-		return nil, nil, cmp.Or(err, errors.New("the connection cannot ask for clients"))
+	if err != nil {
+		return nil, nil, err
 	}
+	var asked redirectSource = src
 	mapped := settings.ClientsOf(link.Configs).RedirectMap()
 	if course.Guest && len(mapped) == 0 && !settings.Entrance(link).Shared {
 		asked = clients.Signpost{Servers: settings.ClientsOf(link.Configs).ClientServers(), Read: asked.ClientMetadata}

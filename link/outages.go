@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -93,8 +92,7 @@ func (l procedureLink) Originals(ctx context.Context, topics []*meta.Topic) map[
 		if r == nil || !r.remote.Reachable() {
 			continue
 		}
-		src, _ := r.remote.Source() // here and below, the caller names the topics that are missing
-		if cluster, is := src.(source.Target); is {
+		if cluster, err := r.remote.Source(); err == nil { // here and below, the caller names the topics that are missing
 			found, _ := cluster.Describe(ctx, slices.Collect(maps.Keys(mirrors)))
 			for name, m := range mirrors {
 				if t := found[name]; t.Configs != nil && t.ID == m.SourceTopicID {

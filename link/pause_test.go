@@ -30,7 +30,7 @@ func TestPauseEndsARunOfAutoCreate(t *testing.T) {
 		begun := make(chan struct{}, 1)
 		held, free := context.WithCancel(t.Context())
 		defer free()
-		r.source.change(func(s *fakeSource) {
+		r.source.change(func(s *rigSource) {
 			s.asked = func(key protocol.Key) error {
 				if key == protocol.Chain {
 					wakeup.Send(begun)

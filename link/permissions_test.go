@@ -1,14 +1,16 @@
 package link
 
 import (
+	"math"
 	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/remote/source"
 )
 
 // A dry run lists the rights that the order needs at the source, also those that only make it better.
@@ -21,9 +23,7 @@ func TestDryRunsListMissingRights(t *testing.T) {
 		r.mirror("l", "t")
 		r.mirror("l", "well")
 		r.status("t", "ACTIVE")
-		r.source.change(func(s *fakeSource) {
-			s.rights = map[string]source.Permissions{"t": source.OnlyPermissions(source.Read), "well": source.OnlyPermissions(source.Read, source.DescribeConfigs), kafka.ConsumerOffsetsTopic: source.OnlyPermissions()}
-		})
+		r.source.Grant(topicACL("DENY", "DESCRIBE_CONFIGS", "t"), topicACL("DENY", "ALL", kafka.ConsumerOffsetsTopic))
 		for verb, want := range map[Verb][2][]string{
 			Promote:  {{"DESCRIBE_CONFIGS t", "READ __consumer_offsets"}, {"READ __consumer_offsets"}},
 			Failover: {nil, nil},
@@ -59,10 +59,10 @@ func TestAutoCreateSkipsTopicsWithoutREAD(t *testing.T) {
 		for _, name := range []string{"denied", "allowed", "unreported"} {
 			r.source.topic(name, 1)
 		}
-		r.source.change(func(s *fakeSource) {
-			s.rights = map[string]source.Permissions{
-				"denied": source.OnlyPermissions(source.DescribeConfigs), "allowed": source.OnlyPermissions(source.Read, source.DescribeConfigs),
-				"unreported": source.OnlyPermissions(),
+		r.source.Grant(topicACL("DENY", "READ", "denied"))
+		lie(r.source, math.MaxInt, func(resp *kmsg.MetadataResponse) {
+			if len(resp.Topics) == 1 && *resp.Topics[0].Topic == "unreported" {
+				resp.Topics[0].AuthorizedOperations = 0
 			}
 		})
 		r.link("l", settings.KeyAutoCreate, "true", settings.KeyTopicFilters, `{"topicFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"}]}`)

@@ -1,12 +1,13 @@
 package link
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/bubble"
@@ -17,25 +18,15 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-func (s *fakeSource) Quotas(context.Context) (plan.Quotas, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.quotaReads++
-	return s.quotas(), s.err
-}
-
 func byteRate(n float64) map[string]float64 { return map[string]float64{"producer_byte_rate": n} }
 
 func (r *rig) hasRates(rates map[string]float64) {
-	r.source.change(func(s *fakeSource) {
-		s.quotas = func() plan.Quotas {
-			all := plan.Quotas{}
-			for user, n := range rates {
-				all[plan.QuotaEntity{User: user}] = byteRate(n)
-			}
-			return all
-		}
-	})
+	for entity := range r.source.Quotas() {
+		r.source.SetQuota(entity, "producer_byte_rate", rates[entity.User])
+	}
+	for user, n := range rates {
+		r.source.SetQuota(plan.QuotaEntity{User: user}, "producer_byte_rate", n)
+	}
 }
 
 func (r *rig) rateOf(user string) float64 {
@@ -76,7 +67,7 @@ func TestQuotasFollowTheSourceOnlyWhileItIsLive(t *testing.T) {
 		r.hasRates(map[string]float64{"orphan": 10})
 		r.eventually("a deletion follows", func() bool { return r.rateOf("a") == 0 })
 
-		r.source.change(func(s *fakeSource) { s.err = kafka.NetworkException })
+		r.source.change(func(s *rigSource) { s.err = kafka.NetworkException })
 		if _, err := r.links.Command(t.Context(), "l", Command{Verb: Failover, Topics: []string{"t"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -85,8 +76,8 @@ func TestQuotasFollowTheSourceOnlyWhileItIsLive(t *testing.T) {
 			return slices.ContainsFunc(info.Tasks, func(one Task) bool { return one.Name == task.QuotaSync && one.State == task.StateFailedOver })
 		})
 		r.hasRates(nil)
-		r.source.change(func(s *fakeSource) { s.err = nil })
-		r.rounds(func(s *fakeSource) int { return s.probes })
+		r.source.change(func(s *rigSource) { s.err = nil })
+		r.rounds(kmsg.Metadata)
 		if r.rateOf("orphan") != 30 {
 			t.Error("a source that came back empty has deleted a quota of the live cluster")
 		}
@@ -108,23 +99,14 @@ func TestQuotasFollowTheSourceOnlyWhileItIsLive(t *testing.T) {
 func TestQuotasThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := newPair(t)
-		shown := func(r *rig) func() plan.Quotas {
-			return func() plan.Quotas {
-				all := plan.Quotas{}
-				for entity, q := range r.meta.Image().Quotas {
-					all[plan.QuotaEntity(entity)] = q.Values
-				}
-				return all
-			}
-		}
-		a.source.change(func(s *fakeSource) { s.quotas = shown(b) })
-		b.source.change(func(s *fakeSource) { s.quotas = shown(a) })
+		a.source.before(kmsg.DescribeClientQuotas, func() { a.hasRates(map[string]float64{"u": b.rateOf("u")}) })
+		b.source.before(kmsg.DescribeClientQuotas, func() { b.hasRates(map[string]float64{"u": a.rateOf("u")}) })
 		a.write(meta.PutQuota(&meta.Quota{Entity: meta.QuotaEntity{User: "u"}, Values: byteRate(5)}))
 		a.link("l", settings.KeyQuotaSync, "true", settings.KeyQuotaSyncMs, "100")
 		b.link("l", settings.KeyQuotaSync, "true", settings.KeyQuotaSyncMs, "3600000")
 		b.eventually("b has the copy", func() bool { return b.rateOf("u") == 5 })
 		a.write(meta.PutQuota(&meta.Quota{Entity: meta.QuotaEntity{User: "u"}}))
-		a.rounds(func(s *fakeSource) int { return s.quotaReads })
+		a.rounds(kmsg.DescribeClientQuotas)
 		if a.rateOf("u") != 0 {
 			t.Error("a has taken its own quota back from b")
 		}

@@ -56,7 +56,7 @@ func randomLife(t *testing.T, random *rand.Rand) {
 		case 4:
 			r.pool().heal(topic, int32(random.IntN(2)))
 		case 5:
-			r.source.change(func(s *fakeSource) { s.err = []error{nil, nil, away, locked}[random.IntN(4)] })
+			r.source.change(func(s *rigSource) { s.err = []error{nil, nil, away, locked}[random.IntN(4)] })
 		case 6, 7:
 			if part := r.part(topic, int32(random.IntN(2))); part.Offsets().Role == meta.RoleMirror {
 				part.grow(part.Offsets().LogEnd + kafka.Offset(random.IntN(50)))

@@ -22,7 +22,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -39,27 +38,11 @@ type real struct {
 	dir   string
 }
 
-// stubSource adds the calls that the stub brokers lack to a real source.
-type stubSource struct {
-	*source.Cluster
-	script *fakeSource
-}
-
-func (s stubSource) TopicConfigs(ctx context.Context, names []string) (map[string]source.TopicConfigs, error) {
-	return s.script.TopicConfigs(ctx, names)
-}
-func (s stubSource) Permissions(ctx context.Context, topics []string) (map[string]source.Permissions, error) {
-	return s.script.Permissions(ctx, topics)
-}
-func (s stubSource) Groups(ctx context.Context) ([]string, error) { return s.script.Groups(ctx) }
-func (s stubSource) GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error) {
-	return s.script.GroupOffsets(ctx, groups, topics)
-}
-
 func newReal(t *testing.T) *real {
 	t.Helper()
 	t.Parallel()
-	r := &real{rig: &rig{t: t, meta: metatest.New(t), source: newFakeSource()}, stub: stubtest.NewCluster(t, 2), dir: t.TempDir()}
+	r := &real{rig: &rig{t: t, meta: metatest.New(t)}, stub: stubtest.NewCluster(t, 2), dir: t.TempDir()}
+	r.source = &rigSource{Cluster: r.stub, t: t}
 	st, err := disk.Open(r.dir)
 	if err != nil {
 		t.Fatal(err)
@@ -85,10 +68,6 @@ func newReal(t *testing.T) *real {
 	}
 	r.links = New(Env{
 		Metadata: r.meta, Partitions: local.Owned{Owner: r.owner}, Groups: r.group, OpenTopic: r.openTopic, Logger: log,
-		Dial: func(cfg source.Config) (Source, error) {
-			c, err := source.Dial(cfg)
-			return stubSource{c, r.source}, err
-		},
 	})
 	if err := r.links.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -139,9 +118,8 @@ func (r *real) at(topic string, p int32) *partition.Partition {
 	return r.owner.Get(kafka.PartitionID{Topic: r.meta.Image().TopicIDs[topic], Partition: p})
 }
 
-// topic makes a topic on the stub, with the scripted configs.
+// topic makes a topic on the stub.
 func (r *real) topic(name string, partitions int) {
-	r.source.topic(name, int32(partitions))
 	r.stub.Create(name, kafka.NewTopicID(), partitions)
 }
 
@@ -297,7 +275,6 @@ func TestFailoverBudgetWithTheRealPackages(t *testing.T) {
 	g.SetLimit(8)
 	for i := range topics {
 		name := fmt.Sprintf("t%04d", i)
-		r.source.topic(name, int32(partitions))
 		r.stub.Create(name, kafka.NewTopicID(), partitions)
 		g.Go(func() error {
 			id := r.storeTopic(name, partitions, meta.RoleFrozen)

@@ -9,7 +9,6 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,17 +27,16 @@ func TestOffsetsDoNotComeBackAfterARemoteFailover(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.part(name, 0).grow(100)
-			b.source.change(func(s *fakeSource) { s.topics[name] = source.Topic{ID: topic.ID} })
-			b.source.topic(name, 1)
+			b.source.Create(name, topic.ID, 1)
+			a.source.topic(name, 1)
 		}
 		b.link("l", settings.KeyMode, protocol.Bidirectional)
 		b.mirror("l", "stops")
 		b.mirror("l", "stays")
 		a.link("l", settings.KeyMode, protocol.Bidirectional, settings.KeyOffsetSync, "true", settings.KeyOffsetSyncMs, "3600000", settings.KeyGroupFilters,
 			`{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE","topicTypes":["REMOTE_MIRROR"]}]}`)
-		a.eventually("commits are watched", func() (is bool) {
-			a.source.change(func(s *fakeSource) { is = s.watch != nil })
-			return is && a.taskState(task.ConsumerOffsetSync) == task.StateActive
+		a.eventually("commits are watched", func() bool {
+			return a.source.watched() && a.taskState(task.ConsumerOffsetSync) == task.StateActive
 		})
 		a.source.commit("g", "stops", 0, 80)
 		a.eventually("the offset comes back", func() bool { at, _ := a.commits.get("g", "stops", 0); return at == 80 })

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,7 +35,7 @@ func (ls *Links) Replayed() int64 { return ls.replayer.Replayed() }
 
 var errLinkStarts = errors.New("the link is starting. Try again")
 
-func (ls *Links) replaySource(link kafka.TopicID) (stranded.Source, error) {
+func (ls *Links) replaySource(link kafka.TopicID) (source.Client, error) {
 	r := ls.runner(link)
 	if r == nil {
 		return nil, errLinkStarts
@@ -43,11 +43,7 @@ func (ls *Links) replaySource(link kafka.TopicID) (stranded.Source, error) {
 	if problem, is := r.remote.Blocked(); is {
 		return nil, errors.New("the source cannot be read: " + problem.Text)
 	}
-	src, err := r.remote.KnownSource()
-	if readable, is := src.(stranded.Source); is || err != nil {
-		return readable, err
-	}
-	return nil, errors.New("the connection cannot read partitions")
+	return r.remote.KnownSource()
 }
 
 func (ls *Links) replayTarget(link kafka.TopicID, credentials map[string]string) (replay.Partitions, error) {

@@ -19,7 +19,6 @@ import (
 	"github.com/hawserio/hawser/link/recovery/guard"
 	"github.com/hawserio/hawser/link/recovery/rehearsal"
 	"github.com/hawserio/hawser/link/recovery/rewind"
-	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/schemas"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -87,7 +86,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	}
 	r.remote = connection.New(ls.local, rec, r)
 	r.partitions = progress.New(ls.broker, fetchLink{r.remote, r}, rec.ID, rec.Name, ls.env.NewPool, ls.env.RPOFile)
-	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: func() (fetcher.Source, error) { return r.remote.Source() }}
+	r.verifier = &verify.Leader{Broker: ls.broker, Link: rec.ID, Source: r.remote.Source}
 	r.creation = newCreation(r)
 	r.schemas = r.newSchemas()
 	r.tasks = task.New(ls.broker, r.remote, r.creation, func() task.Roles { return r.roles }, r.schemas, rec.ID, rec.Name)
@@ -119,8 +118,8 @@ func (r *runner) procedures() procedureLink {
 // readableSource returns the source if it responds, and nil otherwise.
 func (r *runner) readableSource() stranded.Source {
 	src, err := r.remote.Source()
-	if readable, is := src.(stranded.Source); is && err == nil && r.remote.Reachable() {
-		return readable
+	if err == nil && r.remote.Reachable() {
+		return src
 	}
 	return nil
 }

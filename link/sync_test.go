@@ -1,15 +1,15 @@
 package link
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/bubble"
@@ -48,7 +48,7 @@ func TestGroupOffsetAboveMirrorEndIsClamped(t *testing.T) {
 		}
 		// nothing changes, nothing is written.
 		n := r.commits.written()
-		r.rounds(func(s *fakeSource) int { return s.lists })
+		r.rounds(kmsg.ListGroups)
 		if got := r.commits.written(); got != n {
 			t.Errorf("%d offsets were written though nothing changed", got-n)
 		}
@@ -151,13 +151,10 @@ func TestPartitionsAddedOnTheSource(t *testing.T) {
 		r := newRig(t)
 		r.source.topic("t", 3)
 		r.link("l", settings.KeyStartSpec, "latest")
-		r.source.change(func(s *fakeSource) {
-			for p := range int32(12) {
-				s.ends[kafka.TopicPartition{Topic: "t", Partition: p}] = 50
-			}
-		})
+		r.source.end("t", 0, 50)
 		r.mirror("l", "t")
 		r.source.topic("t", 12, "retention.ms", "1000")
+		r.source.end("t", 11, 50)
 		r.eventually("twelve are fetched", func() bool { return r.pool().fetches("t") == 12 })
 		if a, b := r.part("t", 0).Offsets(), r.part("t", 11).Offsets(); a.LogStart != 50 || b.LogStart != 0 {
 			t.Errorf("first partition begins at %d, want 50 by the spec; a new one at %d, want the source's start", a.LogStart, b.LogStart)
@@ -173,9 +170,9 @@ func TestNoWritesWhenNothingChanged(t *testing.T) {
 		r.source.topic("t", 2)
 		r.link("l")
 		r.mirror("l", "t")
-		r.rounds(func(s *fakeSource) int { return s.reads })
+		r.rounds(kmsg.DescribeConfigs)
 		rev := r.meta.Image().Revision
-		r.rounds(func(s *fakeSource) int { return s.reads })
+		r.rounds(kmsg.DescribeConfigs)
 		if now := r.meta.Image().Revision; now != rev {
 			t.Errorf("metadata went from revision %d to %d", rev, now)
 		}
@@ -272,7 +269,7 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 		acl := func(principal string) plan.ACL {
 			return plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: principal, Host: "*", Operation: "READ", Permission: "ALLOW"}
 		}
-		r.source.change(func(s *fakeSource) { s.acls = []plan.ACL{acl("User:a"), acl("User:b")} })
+		r.source.Grant(acl("User:a"), acl("User:b"))
 		local := &meta.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:local", Host: "*", Operation: "READ", Permission: "ALLOW"}
 		if err := r.meta.Update(t.Context(), func(*meta.Image) ([]meta.Change, error) { return []meta.Change{meta.PutACL(local)}, nil }); err != nil {
 			t.Fatal(err)
@@ -284,7 +281,8 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 				t.Errorf("%+v is marked as the link's: %v", a, ours)
 			}
 		}
-		r.source.change(func(s *fakeSource) { s.acls, s.aclsErr = nil, kafka.SecurityDisabled })
+		lie(r.source, math.MaxInt, noAuthorizer)
+		r.source.Revoke(acl("User:a"))
 		r.eventually("a source without an authorizer is told", func() bool {
 			info, _ := r.links.Describe("l")
 			i := slices.IndexFunc(info.Tasks, func(one Task) bool { return one.Name == task.ACLSync })
@@ -293,10 +291,12 @@ func TestACLsAreCopiedAndMarkedAsTheLinks(t *testing.T) {
 		if n := len(r.meta.Image().ACLs); n != 2 {
 			t.Errorf("%d ACLs after an error, want 2", n)
 		}
-		r.source.change(func(s *fakeSource) { s.aclsErr = nil })
+		lie(r.source, 0, noAuthorizer)
 		r.eventually("what went at the source goes here", func() bool { return len(r.meta.Image().ACLs) == 1 })
 	})
 }
+
+func noAuthorizer(resp *kmsg.DescribeACLsResponse) { resp.ErrorCode = int16(kafka.SecurityDisabled) }
 
 // Two clusters sync ACLs from each other, over one link or two. An ACL that is deleted where it was created disappears on both. If its
 // copy were synced back, nobody could ever delete it.
@@ -305,7 +305,6 @@ func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				a, b := newPair(t)
-				var asked atomic.Int64 // how often a has listed b's
 				shown := func(r *rig) (list []plan.ACL) {
 					for _, one := range r.meta.Image().ACLs {
 						list = append(list, plan.ACL{ResourceType: one.ResourceType, PatternType: one.PatternType, Resource: one.Resource,
@@ -313,8 +312,12 @@ func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 					}
 					return list
 				}
-				a.source.change(func(s *fakeSource) { s.aclsOf = func() []plan.ACL { asked.Add(1); return shown(b) } })
-				b.source.change(func(s *fakeSource) { s.aclsOf = func() []plan.ACL { return shown(a) } })
+				for r, other := range map[*rig]*rig{a: b, b: a} {
+					r.source.before(kmsg.DescribeACLs, func() {
+						r.source.Revoke(r.source.ACLs()...)
+						r.source.Grant(shown(other)...)
+					})
+				}
 				right := &meta.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:eve", Host: "*", Operation: "READ", Permission: "ALLOW"}
 				change := func(changes ...meta.Change) {
 					t.Helper()
@@ -331,14 +334,13 @@ func TestACLsThatAreCopiedBothWaysCanBeRemoved(t *testing.T) {
 					t.Errorf("a's own is %+v", own)
 				}
 				// While b cannot follow, a looks at b twice.
-				b.source.change(func(s *fakeSource) { s.aclsErr = errors.New("scripted silence") })
+				lie(b.source, math.MaxInt, noAuthorizer)
 				change(meta.DeleteACL(right))
-				n := asked.Load()
-				a.eventually("a has looked at b again", func() bool { return asked.Load() > n+2 })
+				a.rounds(kmsg.DescribeACLs)
 				if back := len(a.meta.Image().ACLs); back != 0 {
 					t.Errorf("a has taken its own ACL back from b: %d are there", back)
 				}
-				b.source.change(func(s *fakeSource) { s.aclsErr = nil })
+				lie(b.source, 0, noAuthorizer)
 				b.eventually("the copy goes with what it was copied from", func() bool { return len(b.meta.Image().ACLs) == 0 })
 			})
 		})

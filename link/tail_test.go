@@ -1,10 +1,10 @@
 package link
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/hawserio/hawser/internal/bubble"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 )
 
@@ -18,11 +18,7 @@ func TestOffsetsFollowTheOffsetsTopic(t *testing.T) {
 		r.link("l", settings.KeyOffsetSync, "true", settings.KeyOffsetSyncMs, "3600000", settings.KeyGroupFilters, everyGroup)
 		r.mirror("l", "t")
 		r.part("t", 0).grow(90)
-		r.eventually("the offsets topic is followed", func() bool {
-			r.source.mu.Lock()
-			defer r.source.mu.Unlock()
-			return r.source.watch != nil
-		})
+		r.eventually("the offsets topic is followed", r.source.watched)
 		r.source.commit("g", "t", 0, 50)
 		r.eventually("a commit comes over", func() bool { at, _ := r.commits.get("g", "t", 0); return at == 50 })
 		// The offset is above the mirrored records, and no later commit follows. The group is checked again until the records arrive.
@@ -35,20 +31,12 @@ func TestOffsetsFollowTheOffsetsTopic(t *testing.T) {
 		if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyOffsetSync, Value: &off}}, false); err != nil {
 			t.Fatal(err)
 		}
-		r.eventually("nobody follows it", func() bool {
-			r.source.mu.Lock()
-			defer r.source.mu.Unlock()
-			return r.source.watch == nil
-		})
+		r.eventually("nobody follows it", func() bool { return !r.source.watched() })
 		filters := everyGroup
 		if err := r.links.AlterConfigs(t.Context(), "l", []AlterConfig{{Name: settings.KeyOffsetSync, Value: &on}, {Name: settings.KeyGroupFilters, Value: &filters}}, false); err != nil {
 			t.Fatal(err)
 		}
-		r.eventually("it is followed again", func() bool {
-			r.source.mu.Lock()
-			defer r.source.mu.Unlock()
-			return r.source.watch != nil
-		})
+		r.eventually("it is followed again", r.source.watched)
 	})
 }
 
@@ -56,7 +44,7 @@ func TestOffsetsFollowTheOffsetsTopic(t *testing.T) {
 func TestOffsetsComeWithRoundsWhereTheOffsetsTopicCannotBeRead(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.source.change(func(s *fakeSource) { s.deaf = errors.New("topic authorization failed") })
+		r.source.Grant(topicACL("DENY", "READ", kafka.ConsumerOffsetsTopic))
 		r.source.topic("t", 1)
 		r.link("l", settings.KeyOffsetSync, "true", settings.KeyGroupFilters, everyGroup)
 		r.mirror("l", "t")

@@ -18,7 +18,7 @@ import (
 func couple(a, b *rig) {
 	for _, side := range [][2]*rig{{a, b}, {b, a}} {
 		own, other := side[0], side[1]
-		own.source.change(func(s *fakeSource) { s.id, s.other = other.meta.Image().Cluster.ID, other.links })
+		own.source.change(func(s *rigSource) { s.id, s.other = other.meta.Image().Cluster.ID, other.links })
 	}
 }
 
@@ -99,7 +99,7 @@ func TestACopyIsFoundThatWasSilentFirst(t *testing.T) {
 		r, other := newPair(t)
 		other.meta.Image().Cluster.Incarnation = r.meta.Image().Cluster.Incarnation
 		silent := true
-		r.source.change(func(s *fakeSource) {
+		r.source.change(func(s *rigSource) {
 			s.asked = func(key protocol.Key) error {
 				if key == protocol.Hello && silent {
 					silent = false
@@ -153,7 +153,7 @@ func TestBidirectionalNeedsAHawserOnBothSides(t *testing.T) {
 func TestCopiesOfOneClusterAreNotLinked(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.source.change(func(s *fakeSource) { s.other = r.links }) // answers with this cluster's own incarnation
+		r.source.change(func(s *rigSource) { s.other = r.links }) // answers with this cluster's own incarnation
 		for _, mode := range []string{protocol.Destination, protocol.Bidirectional} {
 			if _, err := r.create("l", settings.KeyMode, mode); kindOf(err) != BadRequest || !strings.Contains(err.Error(), "incarnation") {
 				t.Errorf("%s: %v", mode, err)

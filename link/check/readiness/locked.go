@@ -12,9 +12,7 @@ import (
 )
 
 func readUndos(ctx context.Context, src Source, topics []source.Topic, there *There) (err error) {
-	if target, is := src.(source.Target); is {
-		there.Undos, err = undo.Find(ctx, target, topics)
-	}
+	there.Undos, err = undo.Find(ctx, src, topics)
 	return err
 }
 

@@ -7,31 +7,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
-// Source is what a check reads of source.Cluster.
-type Source interface {
-	source.Client
-	Listed(kinds ...string) []string
-	Shares(ctx context.Context, groups, topics []string) (map[string]source.Shares, error)
-	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]source.TopicConfigs, error)
-	BrokerConfigs(ctx context.Context, brokers []source.Broker) (config.Described, error)
-	ServesOldFormats(ctx context.Context) (bool, error)
-	MayDescribeTransaction(ctx context.Context, id string) (bool, error)
-	Unsupported(ctx context.Context, configs config.Described) (source.Unsupported, error)
-	Quotas(ctx context.Context) (plan.Quotas, error)
-	ScramUsers(ctx context.Context) (map[string][]string, error)
-	TopicBytes(ctx context.Context) (map[string]int64, error)
-	Denied(ctx context.Context) ([]string, error)
-	Writes(ctx context.Context) (source.Writes, error)
-}
-
-var _ Source = (*source.Cluster)(nil)
+// Source is the cluster that a check reads.
+type Source = source.Client
 
 // The parts of the source without which a link is not ready.
 const (

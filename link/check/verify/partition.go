@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -78,15 +79,11 @@ func (j *verifying) checkStranded(ctx context.Context) error {
 	if !stopped || j.sourceEnd <= search.Next || j.comparison.Result().Differences > 0 {
 		return nil
 	}
-	err := j.patiently(ctx, func(src fetcher.Source) error {
-		readable, is := src.(stranded.Source)
-		if !is {
-			return nil
-		}
-		if follows, err := stranded.Follows(ctx, readable, j.source.Topic); follows || err != nil {
+	err := j.patiently(ctx, func(src source.Client) error {
+		if follows, err := stranded.Follows(ctx, src, j.source.Topic); follows || err != nil {
 			return err
 		}
-		return search.Continue(ctx, readable, j.m.Rec, j.partition)
+		return search.Continue(ctx, src, j.m.Rec, j.partition)
 	})
 	if err == nil && search.Found {
 		return fmt.Errorf("the source has up to %d records from offset %d on, which were not mirrored", search.Count(j.sourceEnd), search.Next)
@@ -145,7 +142,7 @@ func (j *verifying) readLater(ctx context.Context, side compare.Side, end kafka.
 func (j *verifying) bounds(ctx context.Context) (from, to kafka.Offset, err error) {
 	var start kafka.Offset
 	at := j.part.Offsets() // before the source is asked, because both grow
-	err = j.patiently(ctx, func(src fetcher.Source) error {
+	err = j.patiently(ctx, func(src source.Client) error {
 		if _, err := j.leaders(ctx, src); err != nil {
 			return err
 		}
@@ -209,7 +206,7 @@ func (j *verifying) batches(ctx context.Context, side compare.Side, at kafka.Off
 	if side == compare.Mirror {
 		read, err = j.part.Batches(at)
 	} else {
-		err = j.patiently(ctx, func(src fetcher.Source) (err error) {
+		err = j.patiently(ctx, func(src source.Client) (err error) {
 			read, err = j.read(ctx, src, at)
 			return err
 		})
@@ -223,7 +220,7 @@ func (j *verifying) batches(ctx context.Context, side compare.Side, at kafka.Off
 // jump goes past what the source has removed meanwhile.
 func (j *verifying) jump(ctx context.Context, at kafka.Offset) error {
 	var start kafka.Offset
-	err := j.patiently(ctx, func(src fetcher.Source) (err error) {
+	err := j.patiently(ctx, func(src source.Client) (err error) {
 		start, err = src.ListOffset(ctx, j.source, -2)
 		return err
 	})
@@ -238,7 +235,7 @@ func (j *verifying) jump(ctx context.Context, at kafka.Offset) error {
 }
 
 // read returns the next batches of the source from at on. The reader reads ahead, over as many connections as help.
-func (j *verifying) read(ctx context.Context, src fetcher.Source, at kafka.Offset) (batch.Batches, error) {
+func (j *verifying) read(ctx context.Context, src source.Client, at kafka.Offset) (batch.Batches, error) {
 	if j.reader != nil && j.reader.At() != at {
 		j.hangUp()
 	}
@@ -270,7 +267,7 @@ func (j *verifying) hangUp() {
 }
 
 // connect starts to read from the partition's leader, over its own connections. Mirroring continues meanwhile.
-func (j *verifying) connect(ctx context.Context, src fetcher.Source, at kafka.Offset) error {
+func (j *verifying) connect(ctx context.Context, src source.Client, at kafka.Offset) error {
 	leaders, err := j.leaders(ctx, src)
 	if err != nil {
 		return err
@@ -285,7 +282,7 @@ func (j *verifying) connect(ctx context.Context, src fetcher.Source, at kafka.Of
 }
 
 // leaders returns the leaders of the source topic, or an error if it is another topic with the same name.
-func (j *verifying) leaders(ctx context.Context, src fetcher.Source) (fetcher.Leaders, error) {
+func (j *verifying) leaders(ctx context.Context, src source.Client) (fetcher.Leaders, error) {
 	leaders, err := src.Leaders(ctx, j.source.Topic, true)
 	if known := j.m.Rec.SourceTopicID; err == nil && !known.IsZero() && !leaders.TopicID.IsZero() && leaders.TopicID != known {
 		err = kafka.Errorf(kafka.InconsistentTopicID, "The source topic '%s' is not the topic that was mirrored. It was deleted and created "+
@@ -295,7 +292,7 @@ func (j *verifying) leaders(ctx context.Context, src fetcher.Source) (fetcher.Le
 }
 
 // patiently retries for a while, because leaders move, brokers restart and credentials change.
-func (j *verifying) patiently(ctx context.Context, do func(fetcher.Source) error) error {
+func (j *verifying) patiently(ctx context.Context, do func(source.Client) error) error {
 	for try := 1; ; try++ {
 		src, err := j.from()
 		if err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -41,11 +42,11 @@ func (l log) end() kafka.Offset                  { return kafka.Offset(len(l)) }
 func (l log) from(at kafka.Offset) batch.Batches { return batch.Batches(slices.Concat(l[at:]...)) }
 
 type fakeSource struct {
-	fetcher.Source // it has the methods that the tests never call
-	id             kafka.TopicID
-	log            log
-	asked          func() // for its end
-	fetched        func()
+	source.Client // it has the methods that the tests never call
+	id            kafka.TopicID
+	log           log
+	asked         func() // for its end
+	fetched       func()
 }
 
 func (s *fakeSource) Leaders(context.Context, string, bool) (fetcher.Leaders, error) {
@@ -126,7 +127,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		s, m := &fakeSource{id: kafka.TopicID{1}, log: logOf(t, 3), asked: func() {}, fetched: func() {}}, &fakeMirror{log: logOf(t, 3)}
 		work := verifying{
-			broker: &local.Broker{Metadata: m, Partitions: m}, from: func() (fetcher.Source, error) { return s, nil },
+			broker: &local.Broker{Metadata: m, Partitions: m}, from: func() (source.Client, error) { return s, nil },
 			m: stored.Mirror{Rec: &meta.Mirror{SourceTopicID: s.id}, Topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}},
 		}
 		work.tell = func(p progress) {
@@ -143,7 +144,7 @@ func TestVerdicts(t *testing.T) {
 
 func TestOffsetsOfOnlyOneSideAreNamed(t *testing.T) {
 	s, m := &fakeSource{log: logOf(t, 5), asked: func() {}, fetched: func() {}}, &fakeMirror{log: logOf(t, 3), start: 1}
-	work := verifying{broker: &local.Broker{Metadata: m, Partitions: m}, from: func() (fetcher.Source, error) { return s, nil },
+	work := verifying{broker: &local.Broker{Metadata: m, Partitions: m}, from: func() (source.Client, error) { return s, nil },
 		m: stored.Mirror{Rec: &meta.Mirror{}, Topic: &meta.Topic{}}, tell: func(progress) {}}
 	if got := work.result(work.run(t.Context())); !slices.Equal(got.Uncompared, []Uncompared{{"source", 0, 1}, {"source", 3, 5}}) {
 		t.Errorf("%+v", got)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -35,7 +35,7 @@ type Verifications struct {
 }
 
 // Source is the present connection to the source cluster, or why there is none.
-type Source func() (fetcher.Source, error)
+type Source func() (source.Client, error)
 
 // Begin registers a verification of a link's mirror topic. Run then compares all that both clusters hold now. An error says why
 // it cannot begin now.

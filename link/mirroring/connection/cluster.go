@@ -130,12 +130,7 @@ func (c *Cluster) DialTarget(set settings.Settings) (source.Target, error) {
 		set.Source.Agents = c.accepted
 		set.Source.Book = c.book
 	}
-	src, err := c.local.Dial(set.Source)
-	if target, is := src.(source.Target); is || err != nil {
-		return target, err
-	}
-	src.Close()
-	return nil, kafka.Errorf(kafka.UnsupportedVersion, "the connection cannot change the other cluster")
+	return c.local.Dial(set.Source)
 }
 
 // Close ends the connection.

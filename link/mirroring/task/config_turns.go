@@ -24,21 +24,6 @@ const (
 	listingAge = 6 * time.Second
 )
 
-// thrifty is a source that can save requests.
-type thrifty interface {
-	RecentTopics(within time.Duration) map[string]source.Topic
-	SomeTopicConfigs(ctx context.Context, names, configs []string) (map[string]source.TopicConfigs, error)
-}
-
-var _ thrifty = (*source.Cluster)(nil)
-
-func someConfigs(ctx context.Context, src Source, names, configs []string) (map[string]source.TopicConfigs, error) {
-	if saving, is := src.(thrifty); is {
-		return saving.SomeTopicConfigs(ctx, names, configs)
-	}
-	return src.TopicConfigs(ctx, names)
-}
-
 // configsInTurn is false if the operator has asked for an interval.
 func (t *Tasks) configsInTurn() bool {
 	link := t.broker.Metadata.Image().Links[t.id]
@@ -75,7 +60,7 @@ func (c *Configs) checkCompacted(ctx context.Context, mirrors []Mirror) {
 	if err != nil || len(compacted) == 0 {
 		return
 	}
-	found, _ := someConfigs(ctx, src, sourcesOf(compacted), []string{policy}) // after an error, all are due
+	found, _ := src.SomeTopicConfigs(ctx, sourcesOf(compacted), []string{policy}) // after an error, all are due
 	for _, m := range compacted {
 		if found[m.Source].Values[policy] != m.Configs[policy] {
 			delete(c.turns.equal, m.ID)
@@ -89,10 +74,8 @@ func (c *Configs) sourceTopics(ctx context.Context, mirrors []Mirror) map[string
 	if err != nil {
 		return nil
 	}
-	if saving, is := src.(thrifty); is {
-		if recent := saving.RecentTopics(listingAge); recent != nil {
-			return recent
-		}
+	if recent := src.RecentTopics(listingAge); recent != nil {
+		return recent
 	}
 	found, _ := topicsOfMirrors(ctx, src, mirrors)
 	return found

@@ -88,7 +88,7 @@ func (o *Offsets) Sync(ctx context.Context, mirrors []Mirror) ([]GroupProblem, O
 		problems = append(problems, GroupProblem{Problem: plan.Problem{Code: errcode.Of(err),
 			Text: fmt.Sprintf("list the consumer groups of the source cluster: %v", err)}})
 	}
-	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), append(all, listedShares(src)...))
+	found, counts, err := o.syncFrom(ctx, src, o.newRound(ctx, mirrors), append(all, src.Listed(source.ShareKind)...))
 	return append(problems, found...), counts, err
 }
 
@@ -120,7 +120,7 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 	for _, g := range groups {
 		switch {
 		case !matches(g):
-		case kindOf(src, g) == source.ShareKind:
+		case src.KindOf(g) == source.ShareKind:
 			shares = append(shares, g)
 		default:
 			committing = append(committing, g)
@@ -144,7 +144,7 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 			case answer.Err != nil:
 				problems = append(problems, GroupProblem{Problem: problemOf(g, answer.Err)})
 			default:
-				writes = append(writes, write{group: g, plan: o.copies(round, g, answer), streams: kindOf(src, g) == source.StreamsKind})
+				writes = append(writes, write{group: g, plan: o.copies(round, g, answer), streams: src.KindOf(g) == source.StreamsKind})
 			}
 		}
 		if err := o.dropRecreated(ctx, src, round, writes, answers); err != nil {
@@ -152,8 +152,8 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		}
 		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
 	}
-	if newer, is := src.(newGroups); is && o.Shares != nil {
-		found, err := o.syncShares(ctx, newer, round, shares, &counts)
+	if o.Shares != nil {
+		found, err := o.syncShares(ctx, src, round, shares, &counts)
 		return append(problems, found...), counts, cmp.Or(err, round.unknown)
 	}
 	return problems, counts, round.unknown

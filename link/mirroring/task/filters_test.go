@@ -1,32 +1,15 @@
 package task
 
 import (
-	"context"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
-
-// slowSource is a source whose responses arrive after something has happened.
-type slowSource struct {
-	*fakeSource
-	meanwhile func()
-}
-
-func (s slowSource) get() (Source, error) { return s, nil }
-
-func (s slowSource) ACLs(ctx context.Context) ([]plan.ACL, error) {
-	s.meanwhile()
-	return s.fakeSource.ACLs(ctx)
-}
-
-func (s slowSource) GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error) {
-	s.meanwhile()
-	return s.fakeSource.GroupOffsets(ctx, groups, topics)
-}
 
 func noPrefix() string { return "" }
 
@@ -36,10 +19,7 @@ func TestAutoCreateEndsWhenItIsTurnedOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, s := &fakeHere{}, &fakeSource{}
-	for _, name := range strings.Split("abcdefghijklmnopqrst", "") {
-		s.topics = append(s.topics, source.Topic{Name: name})
-	}
+	h, s := &fakeHere{}, newSource(t, strings.Split("abcdefghijklmnopqrst", "")...)
 	untilTheFirst := func() config.Filters {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -48,7 +28,7 @@ func TestAutoCreateEndsWhenItIsTurnedOff(t *testing.T) {
 		}
 		return all
 	}
-	res := (&AutoCreate{Source: of(s), Here: h, Prefix: noPrefix, Filters: untilTheFirst}).Run(t.Context())
+	res := (&AutoCreate{Source: s.get, Here: h, Prefix: noPrefix, Filters: untilTheFirst}).Run(t.Context())
 	if len(h.created) > createsAtOnce || res.Changed != len(h.created) || len(res.Problems) > 0 {
 		t.Errorf("created %v: %+v", h.created, res)
 	}
@@ -62,7 +42,9 @@ func TestACLsStayWhenTheSyncIsTurnedOffDuringARun(t *testing.T) {
 		now := on
 		return func(plan.ACL) bool { return now }
 	}
-	s := slowSource{&fakeSource{}, func() { on = false }}
+	s := newSource(t)
+	s.Authorize("ANONYMOUS")
+	s.after(kmsg.DescribeACLs, func() { on = false })
 	(&ACLs{Source: s.get, Here: h, Match: match, TopicPrefix: noPrefix, GroupPrefix: noPrefix}).Run(t.Context())
 	if len(h.acls) > 0 {
 		t.Errorf("changes %v", h.acls)
@@ -77,8 +59,9 @@ func TestGroupThatIsExcludedDuringARunIsNotSynced(t *testing.T) {
 		now := excluded
 		return func(group string) bool { return group != now }
 	}
-	offsets := map[string]source.GroupOffsets{"moved": commitAt("t", 5), "other": commitAt("t", 5)}
-	s := slowSource{&fakeSource{groups: []string{"moved", "other"}, offsets: offsets}, func() { excluded = "moved" }}
+	s := newSource(t, "t")
+	s.commit("t", 5, "moved", "other")
+	s.after(kmsg.OffsetFetch, sync.OnceFunc(func() { excluded = "moved" }))
 	(&Offsets{Source: s.get, Here: h, Matches: matches, Prefix: noPrefix}).Run(t.Context())
 	if len(h.commits) != 1 || h.commits["other"] == nil {
 		t.Errorf("commits %v", h.commits)

@@ -17,11 +17,10 @@ import (
 // syncGroupConfigs copies the configs of the groups that the filters match. It leaves out those that the link's user may not read, because links
 // did not need that permission before Kafka 4. The check of the link names them.
 func (t *Tasks) syncGroupConfigs(ctx context.Context) error {
-	client, err := t.link.KnownSource()
-	src, is := client.(newGroups)
+	src, err := t.link.KnownSource()
 	img, set := t.broker.Metadata.Image(), t.link.Settings().Offsets
 	link := img.Links[t.id]
-	if err != nil || !is || link == nil || !t.followsSource() {
+	if err != nil || link == nil || !t.followsSource() {
 		return err
 	}
 	var known []string

@@ -11,15 +11,16 @@ import (
 )
 
 func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
-	h, s := &fakeHere{}, &fakeSource{}
+	h, s := &fakeHere{}, newSource(t)
+	s.Lie(withoutDefaults)
 	for n := range 600 {
 		m := Mirror{ID: kafka.NewTopicID(), Topic: fmt.Sprint(n), Source: fmt.Sprint(n), SourceID: kafka.NewTopicID(), Partitions: 1}
 		h.mirrors = append(h.mirrors, m)
-		s.topics = append(s.topics, source.Topic{Name: m.Source, ID: m.SourceID, Partitions: 1})
+		s.Create(m.Source, m.SourceID, 1)
 	}
 	var include []string
 	read := map[string]int{}
-	c := &Configs{Source: of(s), Here: h, Include: func() []string { return include }, InTurn: func() bool { return true },
+	c := &Configs{Source: s.get, Here: h, Include: func() []string { return include }, InTurn: func() bool { return true },
 		Delay: func(m Mirror, _ map[string]string) { read[m.Topic]++ }}
 	reads := func(what string, runs, want int) (last Result) {
 		t.Helper()
@@ -40,8 +41,8 @@ func TestALargeLinkReadsConfigsInTurn(t *testing.T) {
 	h.mirrors[597].Configs = map[string]string{"cleanup.policy": "compact"}
 	reads("a source topic is no longer compacted", 1, 51)
 	h.mirrors[597].Configs = nil
-	s.topics[598].Partitions = 2
-	s.topics[599].ID = kafka.NewTopicID()
+	s.Create("598", h.mirrors[598].SourceID, 2)
+	s.Create("599", kafka.NewTopicID(), 1)
 	if res := reads("more partitions, and another ID", 1, 51); res.Changed != 1 || len(res.Problems) != 1 {
 		t.Errorf("the run finds %+v", res)
 	}

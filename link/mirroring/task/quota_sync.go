@@ -2,7 +2,6 @@ package task
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,11 +17,6 @@ import (
 
 // quotasMax is the maximum number of quota entities that one link copies.
 const quotasMax = 10_000
-
-// quotaSource is what quota sync uses of source.Cluster.
-type quotaSource interface {
-	Quotas(ctx context.Context) (plan.Quotas, error)
-}
 
 // syncQuotas implements the task QuotaSync. It writes nothing if there are no differences.
 func (t *Tasks) syncQuotas(ctx context.Context) Result {
@@ -61,13 +55,9 @@ func (t *Tasks) PendingQuotas(ctx context.Context) (plan.Quotas, error) {
 // compareQuotas leaves out the quotas that the source has copied from this cluster, as ACL sync does. Two links would otherwise keep a
 // deleted quota, and multiply it by their factors for ever.
 func (t *Tasks) compareQuotas(ctx context.Context) (plan.Quotas, error) {
-	client, err := t.link.KnownSource()
+	src, err := t.link.KnownSource()
 	if err != nil {
 		return nil, err
-	}
-	src, is := client.(quotaSource)
-	if !is {
-		return nil, errors.New("the connection cannot list client quotas")
 	}
 	before, err := t.copiedFromHere(ctx)
 	if err != nil {

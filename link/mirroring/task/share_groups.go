@@ -17,32 +17,6 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// newGroups is what the sync uses of source.Cluster for the groups of Kafka 4.
-type newGroups interface {
-	Listed(kinds ...string) []string
-	KindOf(group string) string
-	Shares(ctx context.Context, groups, topics []string) (map[string]source.Shares, error)
-	ChangedShares(ctx context.Context) ([]string, error)
-	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]source.TopicConfigs, error)
-}
-
-var _ newGroups = (*source.Cluster)(nil)
-
-// listedShares returns the share groups that the last listing of the source has found.
-func listedShares(src Source) []string {
-	if s, is := src.(newGroups); is {
-		return s.Listed(source.ShareKind)
-	}
-	return nil
-}
-
-func kindOf(src Source, group string) string {
-	if s, is := src.(newGroups); is {
-		return s.KindOf(group)
-	}
-	return ""
-}
-
 // sharesWriter writes the states of a share group on this cluster, as Here.Commit does with offsets.
 type sharesWriter func(ctx context.Context, group string, list []plan.Share, bounds Bounds) (written int, err error)
 
@@ -91,7 +65,7 @@ func (t *Tasks) HasPlaced(group, topic string) bool {
 }
 
 // syncShares syncs share groups that match the filters.
-func (o *Offsets) syncShares(ctx context.Context, src newGroups, r *round, groups []string, counts *OffsetCounts) (problems []GroupProblem, _ error) {
+func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups []string, counts *OffsetCounts) (problems []GroupProblem, _ error) {
 	for chunk := range slices.Chunk(groups, groupsAtOnce) {
 		answers, err := src.Shares(ctx, chunk, r.sources)
 		if err != nil {
@@ -170,9 +144,8 @@ const sharesEvery = 300 * time.Millisecond
 func (t *Tasks) followShares(ctx context.Context, found *committed) {
 	told := false
 	for wait := lookEvery; ctx.Err() == nil; backoff.Sleep(ctx, wait) {
-		client, err := t.link.KnownSource()
-		src, is := client.(newGroups)
-		if err != nil || !is || !t.offsetConditions().Runs() || len(src.Listed(source.ShareKind)) == 0 {
+		src, err := t.link.KnownSource()
+		if err != nil || !t.offsetConditions().Runs() || len(src.Listed(source.ShareKind)) == 0 {
 			wait = lookEvery
 			continue
 		}

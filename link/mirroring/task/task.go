@@ -57,13 +57,7 @@ func States() []StateExplained {
 }
 
 // Source is the source cluster. Errors of a single topic or group are in the result, and all other errors are returned.
-type Source interface {
-	Topics(ctx context.Context, names []string) ([]source.Topic, error)
-	TopicConfigs(ctx context.Context, names []string) (map[string]source.TopicConfigs, error)
-	Groups(ctx context.Context) ([]string, error)
-	GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error)
-	ACLs(ctx context.Context) ([]plan.ACL, error)
-}
+type Source = source.Client
 
 // Mirror is a mirror topic that follows its source.
 type Mirror struct {

@@ -13,13 +13,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
-// fakeHere is this cluster in memory, and fakeSource the source. A test uses both from one goroutine.
+// fakeHere is this cluster in memory. A test uses it from one goroutine.
 type fakeHere struct {
 	mu       sync.Mutex // mirror topics are created in parallel, and offsets are written so
 	mirrors  []Mirror
@@ -130,64 +134,73 @@ func (h *fakeHere) Names() Names                           { return h }
 func (h *fakeHere) Taken(mirror, source string) plan.Taken { return h.taken[mirror] }
 func (h *fakeHere) Collides(string) string                 { return "" }
 
-type fakeSource struct {
-	topics    []source.Topic
-	configs   map[string]source.TopicConfigs
-	groups    []string
-	groupsErr error
-	offsets   map[string]source.GroupOffsets
-	err       error
-	calls     int
-	acls      []plan.ACL
-	next      [][]plan.ACL // responses to the next requests for ACLs, before acls
-	// the same for topics and their configs
-	nextTopics  [][]source.Topic
-	nextConfigs []map[string]source.TopicConfigs
+// testSource is a Kafka in memory with a client.
+type testSource struct {
+	*stubtest.Cluster
+	t      *testing.T
+	client *source.Cluster
 }
 
-func (s *fakeSource) Topics(_ context.Context, names []string) ([]source.Topic, error) {
-	topics := s.topics
-	if len(s.nextTopics) > 0 {
-		topics, s.nextTopics = s.nextTopics[0], s.nextTopics[1:]
+// newSource creates topics with one partition.
+func newSource(t *testing.T, topics ...string) testSource {
+	var network bubble.Network
+	k := stubtest.NewKafka(t, network.Listen, 2)
+	client, err := source.Dial(source.Config{Bootstrap: k.Bootstrap(), Dial: network.Dial, RetryBackoff: time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
 	}
-	var list []source.Topic
-	for _, t := range topics {
-		if names == nil || slices.Contains(names, t.Name) {
-			list = append(list, t)
+	t.Cleanup(client.Close)
+	for _, name := range topics {
+		k.Create(name, kafka.NewTopicID(), 1)
+	}
+	return testSource{k, t, client}
+}
+
+func (s testSource) get() (Source, error) { return s.client, nil }
+
+func (s testSource) commit(topic string, offset kafka.Offset, groups ...string) {
+	for _, group := range groups {
+		if err := s.Commit(stubtest.Admin, group, kafka.TopicPartition{Topic: topic}, offset); err != nil {
+			s.t.Fatal(err)
 		}
 	}
-	return list, s.err
 }
-func (s *fakeSource) TopicConfigs(context.Context, []string) (map[string]source.TopicConfigs, error) {
-	if len(s.nextConfigs) > 0 {
-		configs := s.nextConfigs[0]
-		s.nextConfigs = s.nextConfigs[1:]
-		return configs, s.err
-	}
-	return s.configs, s.err
+
+func (s testSource) refuseOffsets(codes map[string]kafka.ErrorCode) {
+	s.Lie(func(resp kmsg.Response) {
+		if r, is := resp.(*kmsg.OffsetFetchResponse); is {
+			for i, g := range r.Groups {
+				if code, refused := codes[g.Group]; refused {
+					r.Groups[i] = kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: int16(code)}
+				}
+			}
+		}
+	})
 }
-func (s *fakeSource) Groups(context.Context) ([]string, error) { return s.groups, s.groupsErr }
-func (s *fakeSource) GroupOffsets(_ context.Context, groups, _ []string) (map[string]source.GroupOffsets, error) {
-	s.calls++
-	out := map[string]source.GroupOffsets{}
-	for _, g := range groups {
-		if o, is := s.offsets[g]; is {
-			out[g] = o
+
+func (s testSource) describe(set map[string]map[string]string, codes map[string]kafka.ErrorCode) {
+	s.Configs(func(topic string) (map[string]string, kafka.ErrorCode) { return set[topic], codes[topic] })
+}
+
+// after runs a function between each request of a kind and its response.
+func (s testSource) after(key kmsg.Key, do func()) {
+	s.Observe(func(r stubtest.Request, _ kmsg.Response) {
+		if r.Key() == key.Int16() {
+			do()
+		}
+	})
+}
+
+// withoutDefaults leaves only the configs that are set in a response.
+func withoutDefaults(resp kmsg.Response) {
+	if r, is := resp.(*kmsg.DescribeConfigsResponse); is {
+		for i, one := range r.Resources {
+			r.Resources[i].Configs = slices.DeleteFunc(one.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+				return c.Source == kmsg.ConfigSourceDefaultConfig
+			})
 		}
 	}
-	return out, s.err
 }
-
-func (s *fakeSource) ACLs(context.Context) ([]plan.ACL, error) {
-	if len(s.next) > 0 {
-		answer := s.next[0]
-		s.next = s.next[1:]
-		return answer, s.err
-	}
-	return s.acls, s.err
-}
-
-func of(s *fakeSource) func() (Source, error) { return func() (Source, error) { return s, nil } }
 
 func everyGroup() func(string) bool {
 	f, err := config.ParseGroupFilters(`{"groupFilters":[{"name":"*","patternType":"LITERAL","filterType":"INCLUDE"},{"name":"tmp","patternType":"PREFIXED","filterType":"EXCLUDE"}]}`)
@@ -197,17 +210,12 @@ func everyGroup() func(string) bool {
 	return f.MatchLocal
 }
 
-func commitAt(topic string, offset kafka.Offset) source.GroupOffsets {
-	return source.GroupOffsets{List: []plan.Commit{{TopicPartition: kafka.TopicPartition{Topic: topic}, Offset: offset}}}
-}
-
 func TestOffsetsAreCopiedToTheMirrorTopic(t *testing.T) {
 	h := &fakeHere{mirrors: []Mirror{{Topic: "w_s", Source: "s", Partitions: 1}}, end: 90, members: map[string]bool{"w_busy": true}}
-	s := &fakeSource{groups: []string{"a", "tmp1", "busy", "gone", "denied"}, offsets: map[string]source.GroupOffsets{
-		"a": commitAt("s", 95), "tmp1": commitAt("s", 1), "busy": commitAt("s", 1),
-		"gone": {Err: kafka.GroupIDNotFound}, "denied": {Err: kafka.GroupAuthorizationFailed},
-	}}
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "w_" }}
+	s := newSource(t, "s")
+	s.commit("s", 95, "a", "tmp1", "busy", "gone", "denied")
+	s.refuseOffsets(map[string]kafka.ErrorCode{"gone": kafka.GroupIDNotFound, "denied": kafka.GroupAuthorizationFailed})
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Prefix: func() string { return "w_" }}
 	res := o.Run(t.Context())
 	at := kafka.TopicPartition{Topic: "w_s"}
 	if h.commits["w_a"][at].Offset != 90 || len(h.commits) != 1 {
@@ -226,13 +234,19 @@ func TestOffsetsAreCopiedToTheMirrorTopic(t *testing.T) {
 
 func TestUnreachableCoordinatorDelaysNoOtherGroup(t *testing.T) {
 	h := &fakeHere{mirrors: []Mirror{{Topic: "s", Source: "s", Partitions: 1}}, end: 90}
-	s := &fakeSource{groups: []string{"a"}, groupsErr: errors.New("broker 2 is away"), offsets: map[string]source.GroupOffsets{"a": commitAt("s", 5)}}
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	s := newSource(t, "s")
+	s.commit("s", 5, "a")
+	s.Lie(func(resp kmsg.Response) {
+		if r, is := resp.(*kmsg.ListGroupsResponse); is && len(r.Groups) == 0 {
+			r.ErrorCode = int16(kafka.CoordinatorNotAvailable)
+		}
+	})
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
 	res := o.Run(t.Context())
 	if res.Err != nil || len(res.Problems) != 1 || h.commits["a"][kafka.TopicPartition{Topic: "s"}].Offset != 5 {
 		t.Errorf("%+v, commits %v", res, h.commits)
 	}
-	s.groups = nil
+	s.DeleteGroup("a")
 	if res := o.Run(t.Context()); res.Err == nil {
 		t.Error("a source that lists nothing is no error")
 	}
@@ -242,9 +256,12 @@ func TestUnreachableCoordinatorDelaysNoOtherGroup(t *testing.T) {
 // group. The others can be promoted.
 func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 	h := &fakeHere{end: 90, mirrors: []Mirror{{Topic: "s", Source: "s", Partitions: 1}, {Topic: "u", Source: "u", Partitions: 1}}}
-	s := &fakeSource{groups: []string{"a", "both", "idle"}, offsets: map[string]source.GroupOffsets{"a": commitAt("u", 5), "both": commitAt("s", 5)}}
+	s := newSource(t, "s", "u", "other")
+	s.commit("u", 5, "a")
+	s.commit("s", 5, "both")
+	s.commit("other", 5, "idle")
 	crosses := func(g string) bool { return g != "a" }
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Crosses: func() func(string) bool { return crosses }, Prefix: func() string { return "" }}
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Crosses: func() func(string) bool { return crosses }, Prefix: func() string { return "" }}
 	problems, counts, err := o.Sync(t.Context(), h.mirrors)
 	if err != nil || counts.Written != 1 || len(h.commits) != 1 {
 		t.Errorf("%+v, %v, commits %v", counts, err, h.commits)
@@ -269,32 +286,30 @@ func TestGroupSyncedInBothDirectionsIsRejected(t *testing.T) {
 
 func TestRequestsForGroupsAreLimited(t *testing.T) {
 	h := &fakeHere{mirrors: []Mirror{{Topic: "s", Source: "s", Partitions: 1}}, end: 90}
-	s := &fakeSource{offsets: map[string]source.GroupOffsets{}}
+	s := newSource(t, "s")
 	for i := range source.GroupsAtOnce + 1 {
-		g := fmt.Sprintf("g%d", i)
-		s.groups = append(s.groups, g)
-		s.offsets[g] = commitAt("s", 5)
+		s.commit("s", 5, fmt.Sprint("g", i))
 	}
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
-	if res := o.Run(t.Context()); res.Changed != len(s.groups) || s.calls != 2 {
-		t.Errorf("%d written in %d calls", res.Changed, s.calls)
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	if res := o.Run(t.Context()); res.Changed != source.GroupsAtOnce+1 || s.Requests(kmsg.OffsetFetch.Int16()) != 2*8+1 {
+		t.Errorf("%d written in %d requests, want 8 to each coordinator and one more", res.Changed, s.Requests(kmsg.OffsetFetch.Int16()))
 	}
 }
 
 func TestConfigErrorAffectsOnlyItsTopic(t *testing.T) {
-	id, other := kafka.NewTopicID(), kafka.NewTopicID()
+	id := kafka.NewTopicID()
 	h := &fakeHere{broken: map[string]bool{"narrow": true}, mirrors: []Mirror{
 		{Topic: "good", Source: "good", Partitions: 1}, {Topic: "gone", Source: "gone", Partitions: 1}, {Topic: "anew", Source: "anew", SourceID: id, Partitions: 1},
 		{Topic: "closed", Source: "closed", Partitions: 1}, {Topic: "narrow", Source: "narrow", Partitions: 1}, {Topic: "fewer", Source: "fewer", Partitions: 3},
 	}}
-	compact := source.TopicConfigs{Values: map[string]string{"cleanup.policy": "compact"}}
-	s := &fakeSource{
-		topics: []source.Topic{{Name: "good", Partitions: 4}, {Name: "anew", ID: other, Partitions: 1}, {Name: "closed", Partitions: 1}, {Name: "narrow", Partitions: 2}, {Name: "fewer", Partitions: 2}},
-		configs: map[string]source.TopicConfigs{
-			"good": compact, "anew": compact, "closed": {Err: kafka.TopicAuthorizationFailed}, "narrow": {}, "fewer": {},
-		},
+	compact := map[string]string{"cleanup.policy": "compact"}
+	s := newSource(t)
+	for name, partitions := range map[string]int{"good": 4, "anew": 1, "closed": 1, "narrow": 2, "fewer": 2} {
+		s.Create(name, kafka.NewTopicID(), partitions)
 	}
-	c := &Configs{Source: of(s), Here: h, Include: func() []string { return nil }}
+	s.Lie(withoutDefaults)
+	s.describe(map[string]map[string]string{"good": compact, "anew": compact}, map[string]kafka.ErrorCode{"closed": kafka.TopicAuthorizationFailed})
+	c := &Configs{Source: s.get, Here: h, Include: func() []string { return nil }}
 	byTopic, err := c.Sync(t.Context(), h.mirrors)
 	if err != nil {
 		t.Fatal(err)
@@ -309,7 +324,7 @@ func TestConfigErrorAffectsOnlyItsTopic(t *testing.T) {
 			t.Errorf("%s: %+v, want %s", topic, p, code)
 		}
 	}
-	s.err = errors.New("source is away")
+	s.Down()
 	if res := c.Run(t.Context()); res.Err == nil || len(res.Problems) != 1 {
 		t.Errorf("a source that is away: %+v", res)
 	}
@@ -318,13 +333,17 @@ func TestConfigErrorAffectsOnlyItsTopic(t *testing.T) {
 // TestSingleResponseChangesNoMirror uses a source whose first response in a run is wrong, because nothing protects it on a connection without TLS.
 func TestSingleResponseChangesNoMirror(t *testing.T) {
 	h := &fakeHere{mirrors: []Mirror{{Topic: "t", Source: "t", Partitions: 2, Configs: map[string]string{"cleanup.policy": "delete"}}}}
-	right := source.TopicConfigs{Values: map[string]string{"cleanup.policy": "delete", "max.message.bytes": "5"}}
-	wrong := source.TopicConfigs{Values: map[string]string{"cleanup.policy": "compact", "max.message.bytes": "5"}}
-	s := &fakeSource{
-		topics: []source.Topic{{Name: "t", Partitions: 2}}, nextTopics: [][]source.Topic{{{Name: "t", Partitions: 3}}},
-		configs: map[string]source.TopicConfigs{"t": right}, nextConfigs: []map[string]source.TopicConfigs{{"t": wrong}},
-	}
-	c := &Configs{Source: of(s), Here: h, Include: func() []string { return nil }}
+	right := map[string]string{"cleanup.policy": "delete", "max.message.bytes": "5"}
+	wrong := map[string]string{"cleanup.policy": "compact", "max.message.bytes": "5"}
+	s, id := newSource(t), kafka.NewTopicID()
+	s.Lie(withoutDefaults)
+	s.Create("t", id, 3)
+	s.describe(map[string]map[string]string{"t": wrong}, nil)
+	s.after(kmsg.DescribeConfigs, func() {
+		s.Create("t", id, 2)
+		s.describe(map[string]map[string]string{"t": right}, nil)
+	})
+	c := &Configs{Source: s.get, Here: h, Include: func() []string { return nil }}
 	byTopic, err := c.Sync(t.Context(), h.mirrors)
 	if err != nil {
 		t.Fatal(err)
@@ -347,14 +366,11 @@ func TestAutoCreateContinuesAfterFailures(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &fakeHere{broken: map[string]bool{"b": true}, taken: map[string]plan.Taken{"w_taken": plan.Foreign, "w_ours": plan.Ours}}
-	s := &fakeSource{
-		topics:  []source.Topic{{Name: "a"}, {Name: "b"}, {Name: "taken"}, {Name: "ours"}, {Name: "mirror"}, {Name: "stopped"}},
-		configs: map[string]source.TopicConfigs{"mirror": {Values: map[string]string{plan.ConfigMirrorLink: "back"}}, "stopped": {Values: map[string]string{plan.ConfigMirrorLink: "back", plan.ConfigMirrorState: "STOPPED"}}},
-	}
-	s.topics = append(s.topics, source.Topic{Name: "given"})
+	s := newSource(t, "a", "b", "taken", "ours", "mirror", "stopped", "given")
+	s.describe(map[string]map[string]string{"mirror": {plan.ConfigMirrorLink: "back"}, "stopped": {plan.ConfigMirrorLink: "back", plan.ConfigMirrorState: "STOPPED"},
+		"given": {plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: "own"}}, nil)
 	h.taken["w_given"] = plan.Foreign
-	s.configs["given"] = source.TopicConfigs{Values: map[string]string{plan.ConfigMirrorLink: "back", plan.ConfigMirrorSourceCluster: "own"}}
-	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }, Cluster: "own"}
+	a := &AutoCreate{Source: s.get, Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }, Cluster: "own"}
 	res := a.Run(t.Context())
 	slices.Sort(h.created)
 	if !slices.Equal(h.created, []string{"a", "stopped"}) {
@@ -464,53 +480,56 @@ func TestNumberOfProblemsIsLimited(t *testing.T) {
 
 func TestACLSync(t *testing.T) {
 	a := plan.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", Resource: "t", Principal: "User:u", Host: "*", Operation: "READ", Permission: "ALLOW"}
-	h, s := &fakeHere{}, &fakeSource{acls: []plan.ACL{a}}
+	h, s := &fakeHere{}, newSource(t)
 	none := func() string { return "" }
-	sync := &ACLs{Source: of(s), Here: h, Match: func() func(plan.ACL) bool { return func(plan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
-	if res := sync.Run(t.Context()); res.Err != nil || res.Changed != 1 || len(h.copied) != 1 {
+	acls := &ACLs{Source: s.get, Here: h, Match: func() func(plan.ACL) bool { return func(plan.ACL) bool { return true } }, TopicPrefix: none, GroupPrefix: none}
+	if res := acls.Run(t.Context()); res.Err == nil || res.Problems[0].Code != "SECURITY_DISABLED_ERROR" {
+		t.Errorf("%+v", res)
+	}
+	s.Authorize("ANONYMOUS")
+	s.Grant(a)
+	if res := acls.Run(t.Context()); res.Err != nil || res.Changed != 1 || len(h.copied) != 1 {
 		t.Errorf("%+v, here %v", res, h.copied)
 	}
-	if res := sync.Run(t.Context()); res.Changed != 0 {
+	if res := acls.Run(t.Context()); res.Changed != 0 {
 		t.Errorf("a second round changes %d", res.Changed)
 	}
-	s.acls = nil
-	if res := sync.Run(t.Context()); res.Changed != 1 || len(h.copied) != 0 {
+	s.Revoke(s.ACLs()...)
+	if res := acls.Run(t.Context()); res.Changed != 1 || len(h.copied) != 0 {
 		t.Errorf("an ACL that went at the source: %+v, here %v", res, h.copied)
 	}
 	// A single response deletes nothing. A broker that is starting returns too few ACLs, and a deleted DENY would grant access.
 	deny := a
 	deny.Principal, deny.Permission = "User:mallory", "DENY"
-	s.acls = []plan.ACL{a, deny}
-	if res := sync.Run(t.Context()); res.Changed != 2 {
+	s.Grant(a, deny)
+	if res := acls.Run(t.Context()); res.Changed != 2 {
 		t.Errorf("both come over: %+v", res)
 	}
-	s.next = [][]plan.ACL{nil}
-	if res := sync.Run(t.Context()); res.Changed != 0 || len(h.copied) != 2 {
+	s.Revoke(a, deny)
+	s.after(kmsg.DescribeACLs, sync.OnceFunc(func() { s.Grant(a, deny) }))
+	if res := acls.Run(t.Context()); res.Changed != 0 || len(h.copied) != 2 {
 		t.Errorf("one empty answer: %+v, here %v", res, h.copied)
 	}
-	s.acls = nil
-	if res := sync.Run(t.Context()); res.Changed != 2 || len(h.copied) != 0 {
+	s.Revoke(s.ACLs()...)
+	if res := acls.Run(t.Context()); res.Changed != 2 || len(h.copied) != 0 {
 		t.Errorf("two empty answers: %+v, here %v", res, h.copied)
 	}
-	s.err = kafka.SecurityDisabled
-	if res := sync.Run(t.Context()); res.Err == nil || res.Problems[0].Code != "SECURITY_DISABLED_ERROR" {
-		t.Errorf("%+v", res)
-	}
-	s.err = nil
+	var many []plan.ACL
 	for i := range aclsMax + 1 {
 		a.Resource = fmt.Sprint(i)
-		s.acls = append(s.acls, a)
+		many = append(many, a)
 	}
-	if res := sync.Run(t.Context()); res.Changed != 0 || res.Problems[0].Code != "ACL_LIMIT_EXCEEDED" || len(h.copied) != 0 {
+	s.Grant(many...)
+	if res := acls.Run(t.Context()); res.Changed != 0 || res.Problems[0].Code != "ACL_LIMIT_EXCEEDED" || len(h.copied) != 0 {
 		t.Errorf("too many: %d changed, %v", res.Changed, res.Problems)
 	}
 	// Deletions do not count as new ACLs, so a source with many ACLs can delete half of them.
-	s.acls = s.acls[:aclsMax]
-	if res := sync.Run(t.Context()); res.Changed != aclsMax || len(res.Problems) != 0 {
+	s.Revoke(many[aclsMax:]...)
+	if res := acls.Run(t.Context()); res.Changed != aclsMax || len(res.Problems) != 0 {
 		t.Errorf("as many as may be: %d changed, %v", res.Changed, res.Problems)
 	}
-	s.acls = s.acls[:aclsMax/2]
-	if res := sync.Run(t.Context()); res.Changed != aclsMax/2 || len(h.copied) != aclsMax/2 || len(res.Problems) != 0 {
+	s.Revoke(many[aclsMax/2:]...)
+	if res := acls.Run(t.Context()); res.Changed != aclsMax/2 || len(h.copied) != aclsMax/2 || len(res.Problems) != 0 {
 		t.Errorf("half are removed: %d changed, %d here, %v", res.Changed, len(h.copied), res.Problems)
 	}
 }
@@ -521,30 +540,40 @@ func TestOffsetsOfARecreatedSourceTopicAreNotCopied(t *testing.T) {
 	h := &fakeHere{end: 90, mirrors: []Mirror{
 		{Topic: "anew", Source: "anew", SourceID: id, Partitions: 1}, {Topic: "kept", Source: "kept", SourceID: id, Partitions: 1},
 	}}
-	s := &fakeSource{
-		topics: []source.Topic{{Name: "anew", ID: id}, {Name: "kept", ID: id}},
-		groups: []string{"a", "b"}, offsets: map[string]source.GroupOffsets{"a": commitAt("anew", 20)},
-	}
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	s := newSource(t)
+	s.Create("anew", id, 1)
+	s.Create("kept", id, 1)
+	s.commit("anew", 20, "a")
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
 	o.Run(t.Context())
-	s.topics[0].ID = kafka.NewTopicID()
-	s.offsets["a"], s.offsets["b"] = commitAt("anew", 80), commitAt("kept", 5)
+	s.Create("anew", kafka.NewTopicID(), 1)
+	s.commit("anew", 80, "a")
+	s.commit("kept", 5, "b")
 	o.Run(t.Context())
 	if h.commits["a"][kafka.TopicPartition{Topic: "anew"}].Offset != 20 || h.commits["b"][kafka.TopicPartition{Topic: "kept"}].Offset != 5 {
 		t.Errorf("commits %v", h.commits)
 	}
-	s.nextTopics, s.offsets["b"], o.Hurried = [][]source.Topic{nil}, commitAt("kept", 6), func() bool { return true }
-	o.Run(t.Context())
-	if len(s.nextTopics) == 0 {
-		t.Error("a reversal waits for one more round trip")
+	s.commit("kept", 6, "b")
+	o.Hurried = func() bool { return true }
+	o.Source = func() (Source, error) { return withoutTopics{s.client}, nil }
+	if res := o.Run(t.Context()); res.Err != nil || res.Changed == 0 {
+		t.Errorf("%+v", res)
 	}
+}
+
+type withoutTopics struct{ Source }
+
+func (withoutTopics) Topics(context.Context, []string) ([]source.Topic, error) {
+	return nil, errors.New("a reversal waits for one more round trip")
 }
 
 // A reversal warns with this error that groups will read some records again.
 func TestSyncGroupsReportsAGroupThatItCouldNotRead(t *testing.T) {
 	h := &fakeHere{end: 90, mirrors: []Mirror{{Topic: "t", Source: "t", Partitions: 1}}}
-	s := &fakeSource{offsets: map[string]source.GroupOffsets{"moving": {Err: kafka.NotCoordinator}, "other": commitAt("t", 20)}}
-	o := &Offsets{Source: of(s), Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
+	s := newSource(t, "t")
+	s.commit("t", 20, "other")
+	s.refuseOffsets(map[string]kafka.ErrorCode{"moving": kafka.NotCoordinator})
+	o := &Offsets{Source: s.get, Here: h, Matches: everyGroup, Prefix: func() string { return "" }}
 	_, counts, err := o.SyncGroups(t.Context(), h.mirrors, []string{"moving", "other"})
 	if err == nil || !strings.Contains(err.Error(), "moving") || counts.Written != 1 {
 		t.Errorf("%d offsets were written: %v", counts.Written, err)
@@ -558,11 +587,9 @@ func TestAutoCreateWithAPrefixWaitsForTheConfigsOfATopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := &fakeHere{}
-	s := &fakeSource{
-		topics:  []source.Topic{{Name: "a"}, {Name: "denied"}, {Name: "e_t"}},
-		configs: map[string]source.TopicConfigs{"denied": {Err: kafka.TopicAuthorizationFailed}, "e_t": {Err: kafka.UnknownTopicOrPartition}},
-	}
-	a := &AutoCreate{Source: of(s), Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }}
+	s := newSource(t, "a", "denied", "e_t")
+	s.describe(nil, map[string]kafka.ErrorCode{"denied": kafka.TopicAuthorizationFailed, "e_t": kafka.UnknownTopicOrPartition})
+	a := &AutoCreate{Source: s.get, Here: h, Prefix: func() string { return "w_" }, Filters: func() config.Filters { return filters }}
 	if res := a.Run(t.Context()); !slices.Equal(h.created, []string{"a"}) || len(res.Problems) != 1 {
 		t.Errorf("created %v: %+v", h.created, res)
 	}

@@ -91,7 +91,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 	t := &Tasks{broker: broker, link: link, topics: topics, roles: roles, schemas: syncer, id: id, name: name, last: newLastSyncs(),
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
-	src := func() (Source, error) { return link.KnownSource() }
+	src := link.KnownSource
 	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, InTurn: t.configsInTurn}
 	t.offsets = &Offsets{
 		Source: src, Here: here,

@@ -112,7 +112,7 @@ func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the topics of the source cluster: %w", err)
 	}
-	configs, err := someConfigs(ctx, src, sourcesOf(mirrors), plan.SourceConfigs(c.Include()))
+	configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), plan.SourceConfigs(c.Include()))
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the topic configs of the source cluster: %w", err)
 	}

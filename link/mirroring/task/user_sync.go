@@ -15,11 +15,6 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// userSource is what followUsers uses of source.Cluster.
-type userSource interface {
-	ScramUsers(ctx context.Context) (map[string][]string, error)
-}
-
 // followUsers disables imported users that the source deletes, until ctx ends. It has no state in the REST API, because the check of the
 // link reports users that cannot be listed, or that still have access.
 func (t *Tasks) followUsers(ctx context.Context) {
@@ -39,9 +34,8 @@ func (t *Tasks) syncUsers(ctx context.Context) error {
 	if len(here) == 0 {
 		return nil
 	}
-	client, err := t.link.KnownSource()
-	src, is := client.(userSource)
-	if err != nil || !is {
+	src, err := t.link.KnownSource()
+	if err != nil {
 		return err
 	}
 	there, err := src.ScramUsers(ctx)

@@ -31,6 +31,7 @@ const (
 // Source is what a guard reads of source.Cluster.
 type Source interface {
 	Conditions(ctx context.Context, topics []string) (map[string]source.Condition, error)
+	RecentlySound(within time.Duration) map[string]source.Condition
 	LacksController(ctx context.Context, patience time.Duration) (bool, error)
 	GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error)
 }

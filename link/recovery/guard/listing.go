@@ -5,26 +5,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
 // manyTopics is the number of mirror topics above which the periodic look shares the link's list of all topics.
 const manyTopics = 100
 
-type listing interface {
-	RecentlySound(within time.Duration) map[string]source.Condition
-}
-
-var _ listing = (*source.Cluster)(nil)
-
 // lookUnlessSound is Look, unless nothing was wrong at the last one, and the link has just seen that all topics work.
 func (g *Guard) lookUnlessSound(ctx context.Context, mirrors []stored.Mirror) error {
 	g.mu.Lock()
 	wasSound := len(g.seen.gone)+len(g.seen.out) == 0
 	g.mu.Unlock()
-	src, lists := g.Link.Watched().(listing)
-	if !lists || !wasSound || len(mirrors) <= manyTopics {
+	src := g.Link.Watched()
+	if src == nil || !wasSound || len(mirrors) <= manyTopics {
 		return g.Look(ctx)
 	}
 	sound := src.RecentlySound(lookLeast + time.Second)

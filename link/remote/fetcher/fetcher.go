@@ -20,6 +20,8 @@ type Source interface {
 	Leaders(ctx context.Context, topic string, refresh bool) (Leaders, error)
 	// AllLeaders is Leaders for many topics, in one round trip. Each topic is in one of the results.
 	AllLeaders(ctx context.Context, topics []string, refresh bool) (map[string]Leaders, map[string]error)
+	// RecentLeaders returns the leaders of a topic without a request, if a response with all topics has had them within this time.
+	RecentLeaders(topic string, within time.Duration) (Leaders, bool)
 	// Session opens a fetch session to a broker on its own connection.
 	Session(ctx context.Context, broker int32) (Session, error)
 	// EpochEnd sends OffsetForLeaderEpoch to the leader of the partition.

@@ -15,15 +15,9 @@ const (
 	patience = 5
 	// missingWait is the longest wait between lookups of a topic that is missing or has another id.
 	missingWait = 2 * time.Second
-	// manyTopics is the number of topics above which the periodic lookup uses a Listing.
+	// manyTopics is the number of topics above which the periodic lookup uses RecentLeaders.
 	manyTopics = 100
 )
-
-// Listing is a Source that shares the responses to requests for all topics.
-type Listing interface {
-	// RecentLeaders returns the leaders of a topic without a request, if such a response has had them within this time.
-	RecentLeaders(topic string, within time.Duration) (Leaders, bool)
-}
 
 // findLeaders looks up leaders: for partitions without a loop as soon as they are due, and for all partitions every
 // metadata.max.age.ms.
@@ -97,10 +91,9 @@ func (p *Pool) lookUp(due map[string][]*part, all bool) {
 	}
 	slots := make(chan struct{}, leadersAtOnce)
 	var wg sync.WaitGroup
-	listing, shares := p.src.(Listing)
 	for topic, held := range topics {
-		if shares && len(topics) > manyTopics && len(due[topic]) == 0 {
-			leaders, listed := listing.RecentLeaders(topic, p.cfg.Load().MetadataAge*2/3)
+		if len(topics) > manyTopics && len(due[topic]) == 0 {
+			leaders, listed := p.src.RecentLeaders(topic, p.cfg.Load().MetadataAge*2/3)
 			if listed && sameLeaders(held, leaders) {
 				continue
 			}

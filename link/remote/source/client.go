@@ -2,29 +2,51 @@ package source
 
 import (
 	"context"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
-	"github.com/hawserio/hawser/link/state/plan"
 )
 
-// Client is what links use of Cluster. Tests and the simulator have their own.
+// Client is what links use of Cluster. There is no other implementation, but tests can wrap it.
 type Client interface {
 	fetcher.Source
-	Probe(ctx context.Context) (Probe, error)
+	Target
+
 	ProbeBrokers(ctx context.Context, brokers []Broker) []Broker
-	Topics(ctx context.Context, names []string) ([]Topic, error)
-	TopicConfigs(ctx context.Context, names []string) (map[string]TopicConfigs, error)
-	Ends(ctx context.Context, list []kafka.TopicPartition) []End
+	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)
+	Unsupported(ctx context.Context, configs config.Described) (Unsupported, error)
+	ServesOldFormats(ctx context.Context) (bool, error)
+	Writes(ctx context.Context) (Writes, error)
+	LacksController(ctx context.Context, patience time.Duration) (bool, error)
 	Permissions(ctx context.Context, topics []string) (map[string]Permissions, error)
-	Groups(ctx context.Context) ([]string, error)
-	GroupOffsets(ctx context.Context, groups []string, topics []string) (map[string]GroupOffsets, error)
+	MayDescribeTransaction(ctx context.Context, id string) (bool, error)
+
+	Topics(ctx context.Context, names []string) ([]Topic, error)
+	RecentTopics(within time.Duration) map[string]Topic
+	TopicConfigs(ctx context.Context, names []string) (map[string]TopicConfigs, error)
+	SomeTopicConfigs(ctx context.Context, names, configs []string) (map[string]TopicConfigs, error)
+	TopicBytes(ctx context.Context) (map[string]int64, error)
+	Conditions(ctx context.Context, topics []string) (map[string]Condition, error)
+	RecentlySound(within time.Duration) map[string]Condition
+	Ends(ctx context.Context, list []kafka.TopicPartition) []End
+	LogEnds(ctx context.Context, list []kafka.TopicPartition) []End
+
+	Listed(kinds ...string) []string
+	KindOf(group string) string
+	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]TopicConfigs, error)
 	WatchCommits(ctx context.Context, changed func(groups []string)) error
-	ACLs(ctx context.Context) ([]plan.ACL, error)
+	ChangedShares(ctx context.Context) ([]string, error)
+
+	ClientMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error)
+	Coordinator(ctx context.Context, kind int8, key string) (kmsg.MetadataResponseBroker, error)
+	Producer(ctx context.Context, broker int32) (Producer, error)
 	Call(ctx context.Context, rq *protocol.Request) ([]byte, error)
 	Dedicate(ctx context.Context, address string) (*Dedicated, error)
-	Close()
 }
 
 var _ Client = (*Cluster)(nil)

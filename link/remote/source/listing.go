@@ -67,10 +67,8 @@ func (c *Cluster) RecentlySound(within time.Duration) map[string]Condition {
 	return c.recentListing(within).sound
 }
 
-// RecentLeaders implements fetcher.Listing.
+// RecentLeaders implements fetcher.Source.
 func (c *Cluster) RecentLeaders(topic string, within time.Duration) (fetcher.Leaders, bool) {
 	known, is := c.recentListing(within).leaders[topic]
 	return known.leaders, is && known.err == nil
 }
-
-var _ fetcher.Listing = (*Cluster)(nil)

@@ -16,15 +16,6 @@ type Permissions struct {
 	known      bool
 }
 
-// OnlyPermissions returns permissions for these operations only.
-func OnlyPermissions(all ...Permission) Permissions {
-	r := Permissions{known: true}
-	for _, right := range all {
-		r.operations |= 1 << uint(rightBits[right])
-	}
-	return r
-}
-
 // Permission is an operation on a topic, with the name that it has in Kafka.
 type Permission string
 

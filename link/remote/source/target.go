@@ -21,6 +21,7 @@ import (
 // Target is what pushes and failbacks use of Cluster. It is the only way in which hawser changes another cluster. Each change can be repeated.
 type Target interface {
 	Brokers
+	Probe(ctx context.Context) (Probe, error)
 	// Partition connects to the leader of a partition until ctx ends. It refuses a topic with another ID, unless id is zero. refresh makes it ask
 	// for the leader again.
 	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (Partition, error)
@@ -49,6 +50,9 @@ type Target interface {
 	ACLs(ctx context.Context) ([]plan.ACL, error)
 	CreateACLs(ctx context.Context, list []plan.ACL) error
 	DeleteACLs(ctx context.Context, list []plan.ACL) error
+	Quotas(ctx context.Context) (plan.Quotas, error)
+	AlterQuotas(ctx context.Context, limits plan.Quotas) error
+	ScramUsers(ctx context.Context) (map[string][]string, error)
 	// Settled reports whether every broker has these topic configs, and has the ACLs that are true in acls but not the others.
 	Settled(ctx context.Context, configs map[string]map[string]*string, acls map[plan.ACL]bool) (bool, error)
 

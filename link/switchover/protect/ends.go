@@ -23,12 +23,6 @@ const (
 	electionMax = 6 * time.Second
 )
 
-// endsSource also tells the ends of logs above their high watermarks.
-type endsSource interface {
-	source.Client
-	LogEnds(ctx context.Context, list []kafka.TopicPartition) []source.End
-}
-
 // comparison is the ends of one partition.
 type comparison struct {
 	mirror    stored.Mirror
@@ -47,10 +41,9 @@ func (c *comparison) lacksHigh() bool {
 }
 
 func (r *Runner) askEnds(ctx context.Context, job Job) error {
-	client, err := r.Remote.KnownSource()
-	src, is := client.(endsSource)
-	if !is || err != nil {
-		return cmp.Or(err, errors.New("the connection cannot read log ends"))
+	src, err := r.Remote.KnownSource()
+	if err != nil {
+		return err
 	}
 	mirrors := job.mirrors()
 	states, err := leaders.States(ctx, r.Broker, leaders.Of(mirrors...))

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -53,12 +52,11 @@ func (r *Runner) Protect(ctx context.Context, rq Request) (api.Protection, error
 }
 
 func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, done *api.Protection) error {
-	client, err := r.Remote.Source()
-	src, is := client.(readiness.Source)
-	if err == nil && is {
+	src, err := r.Remote.Source()
+	if err == nil {
 		_, err = src.Probe(ctx)
 	}
-	if err != nil || !is {
+	if err != nil {
 		return refuse("The source cannot be read, so it is unknown what the link can sync: %v. Repeat the command when it answers.", err)
 	}
 	var can config.Protectable
@@ -105,19 +103,12 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 		done.Set = append(done.Set, "Takes over these broker configs of the source: "+strings.Join(taken, ", ")+".")
 	}
 	if settings.Admin(link) == nil && len(rq.Admin) == 0 {
-		if denied, err := deniedTo(ctx, client); can.ACLs && err == nil && slices.Contains(denied, string(source.Alter)) {
+		if denied, err := src.Denied(ctx); can.ACLs && err == nil && slices.Contains(denied, string(source.Alter)) {
 			done.NotSet = append(done.NotSet, "Credentials for the fence and the failback: the link's user is read-only. Add --admin-config now, or "+
 				"keep the file outside of the source's region.")
 		}
 	}
 	return nil
-}
-
-func deniedTo(ctx context.Context, client source.Client) ([]string, error) {
-	if target, is := client.(source.Target); is {
-		return target.Denied(ctx)
-	}
-	return nil, nil
 }
 
 // describe says what a link with these configs does.

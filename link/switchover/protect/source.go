@@ -3,7 +3,6 @@ package protect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -26,15 +25,7 @@ const (
 )
 
 // admin is a connection that may change the source.
-type admin interface {
-	source.Target
-	Probe(ctx context.Context) (source.Probe, error)
-	Quotas(ctx context.Context) (plan.Quotas, error)
-	AlterQuotas(ctx context.Context, limits plan.Quotas) error
-	ScramUsers(ctx context.Context) (map[string][]string, error)
-}
-
-var _ admin = (*source.Cluster)(nil)
+type admin = source.Target
 
 // dial connects with credentials of a command, else with the stored ones for this, else with the link's. It accepts only the cluster with this ID,
 // or any for "". The caller closes the connection.
@@ -48,15 +39,7 @@ func (r *Runner) dial(link *meta.Link, configs map[string]string, cluster string
 		return nil, err
 	}
 	set.Source.Logger, set.Source.ClusterID = r.Broker.Logger, cluster
-	target, err := r.Remote.DialTarget(set)
-	if err != nil {
-		return nil, err
-	}
-	if a, is := target.(admin); is {
-		return a, nil
-	}
-	target.Close()
-	return nil, errors.New("the connection cannot change the other cluster")
+	return r.Remote.DialTarget(set)
 }
 
 func credentials(link *meta.Link, configs map[string]string) map[string]string {

@@ -2,7 +2,6 @@ package push
 
 import (
 	"context"
-	"errors"
 
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/carry"
@@ -29,20 +28,12 @@ func (r *locker) hide(ctx context.Context, target source.Target, jobs []*job) (d
 			lost = append(lost, j.Target.Name)
 		}
 	}
-	access, admin, err := r.accessTo(target)
-	if err != nil {
-		return false, err
-	}
-	return access.Hide(ctx, admin, lost, jobs[0].Principal)
+	return r.wholeAccess().Hide(ctx, target, lost, jobs[0].Principal)
 }
 
-// accessTo returns what compares the ACLs and quotas of a whole link.
-func (r *tracker) accessTo(target source.Target) (carry.Access, carry.Admin, error) {
+// wholeAccess returns what compares the ACLs and quotas of a whole link.
+func (r *tracker) wholeAccess() carry.Access {
 	access := r.access
 	access.Principal = r.Principal
-	admin, is := target.(carry.Admin)
-	if !is {
-		return access, nil, errors.New("BUG: the connection cannot read quotas")
-	}
-	return access, admin, nil
+	return access
 }

@@ -101,12 +101,8 @@ func (j *job) mayEndWithFillers() bool {
 }
 
 func (r *standby) writeAccess(ctx context.Context, target source.Target) error {
-	access, admin, err := r.accessTo(target)
-	if err != nil {
-		return err
-	}
 	s := r.broker.Metadata.Image().Switchovers[r.id]
-	found, err := access.Compare(ctx, admin, s != nil && s.Rebuilt, nil)
+	found, err := r.wholeAccess().Compare(ctx, target, s != nil && s.Rebuilt, nil)
 	if err != nil {
 		return fmt.Errorf("compare the ACLs and quotas: %w", err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -80,7 +81,7 @@ func (o Outcome) Records() (n int64) {
 type Replayer struct {
 	Broker *local.Broker
 	// Source connects to the other cluster of a link for reading, and Target for writing.
-	Source func(link kafka.TopicID) (stranded.Source, error)
+	Source func(link kafka.TopicID) (source.Client, error)
 	Target func(link kafka.TopicID, credentials map[string]string) (Partitions, error)
 
 	replayed atomic.Int64

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -54,13 +53,15 @@ type onePartition struct {
 }
 
 type cluster struct {
-	stranded.Source
+	source.Client
 	w *world
 }
 
 func (c cluster) Partition(context.Context, kafka.TopicPartition, kafka.TopicID, bool) (source.Partition, error) {
 	return onePartition{w: c.w}, nil
 }
+
+func (cluster) Groups(context.Context) ([]string, error) { return nil, nil }
 
 func (p onePartition) Close() {}
 
@@ -140,7 +141,7 @@ func TestAReplayIsOnceWhereverItIsInterrupted(t *testing.T) {
 			w.add(plan.PushProducer, "pushed")
 			topic := &meta.Topic{ID: kafka.NewTopicID(), Configs: map[string]string{"max.message.bytes": "200"}} // two records
 			r := &Replayer{Broker: &local.Broker{Metadata: w, Now: time.Now},
-				Source: func(kafka.TopicID) (stranded.Source, error) { return cluster{w: w}, nil },
+				Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: w}, nil },
 				Target: func(kafka.TopicID, map[string]string) (Partitions, error) { return cluster{w: w}, nil }}
 			replay := func() (records int64, _ error) {
 				j := &job{Outcome: Outcome{OnSource: true}, topic: topic, mirror: &meta.Mirror{}, earlier: map[int32][]meta.Replay{}}
@@ -250,7 +251,7 @@ func TestARescuedLogIsReplayedWhole(t *testing.T) {
 	earlier := meta.Replay{Origin: kafka.NewTopicID(), From: 1, Done: meta.ReplayMark{Next: 2, Records: 1, Last: fingerprint(w.batches[1])}}
 	for _, list := range [][]meta.Replay{nil, {earlier}} {
 		r := &run{until: time.Now().Add(time.Hour), Replayer: &Replayer{Broker: &local.Broker{Now: time.Now},
-			Source: func(kafka.TopicID) (stranded.Source, error) { return cluster{w: w}, nil }}}
+			Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: w}, nil }}}
 		r.ValidateOnly = true
 		j := &job{topic: &meta.Topic{}, mirror: &meta.Mirror{}, earlier: map[int32][]meta.Replay{0: list}}
 		r.replaySpan(t.Context(), j, span{to: noEnd, rescued: true})

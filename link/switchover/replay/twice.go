@@ -65,12 +65,6 @@ func (j *job) noteHeld() {
 	}
 }
 
-// groups is what a replay uses of a source that can tell its committed offsets.
-type groups interface {
-	Groups(ctx context.Context) ([]string, error)
-	GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error)
-}
-
 // tellRead says how far the groups had got on the source. A failback has noted that before it moved them.
 func (r *run) tellRead(ctx context.Context, jobs []*job) {
 	img := r.Broker.Metadata.Image()
@@ -86,14 +80,13 @@ func (r *run) tellRead(ctx context.Context, jobs []*job) {
 		}
 	}
 	for link, some := range asked {
-		src, _ := r.Source(link) // the warning is only a help
-		if cluster, is := src.(groups); is {
+		if cluster, err := r.Source(link); err == nil { // the warning is only a help
 			askRead(ctx, cluster, some)
 		}
 	}
 }
 
-func askRead(ctx context.Context, cluster groups, jobs []*job) {
+func askRead(ctx context.Context, cluster source.Client, jobs []*job) {
 	byTopic, read := map[string]*job{}, map[*job]map[string]int64{}
 	for _, j := range jobs {
 		byTopic[j.mirror.SourceTopic] = j

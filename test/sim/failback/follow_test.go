@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/check/stranded"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/push"
@@ -53,7 +52,7 @@ func (w *world) contains(said string, words ...string) {
 }
 
 type readable struct {
-	stranded.Source
+	source.Client
 	to target
 }
 
@@ -61,12 +60,14 @@ func (r readable) Partition(ctx context.Context, tp kafka.TopicPartition, id kaf
 	return r.to.Partition(ctx, tp, id, refresh)
 }
 
+func (readable) Groups(context.Context) ([]string, error) { return nil, nil }
+
 // replays returns the outcomes as text, and the values that Kafka's first partition has got.
 func (w *world) replays(cmd replay.Command) (said string, written []string) {
 	before, to := len(w.readKafka(0)), target{w, w.process}
 	w.img.LinkIDs["link"] = linkID
 	r := &replay.Replayer{Broker: w.process.broker,
-		Source: func(kafka.TopicID) (stranded.Source, error) { return readable{to: to}, nil },
+		Source: func(kafka.TopicID) (source.Client, error) { return readable{to: to}, nil },
 		Target: func(kafka.TopicID, map[string]string) (replay.Partitions, error) { return to, nil }}
 	outcomes, err := r.Run(w.process.ctx, cmd)
 	w.must(err)

@@ -65,3 +65,15 @@ func (target) GroupConfigs(context.Context, []string) (map[string]source.TopicCo
 func (target) ConfigureGroups(context.Context, map[string]map[string]*string, bool) (map[string]error, error) {
 	return nil, kafka.InvalidRequest
 }
+
+func (target) Quotas(context.Context) (plan.Quotas, error) { return nil, kafka.UnsupportedVersion }
+
+func (target) ScramUsers(context.Context) (map[string][]string, error) {
+	return nil, kafka.UnsupportedVersion
+}
+
+func (target) AlterQuotas(context.Context, plan.Quotas) error { return kafka.UnsupportedVersion }
+
+func (target) Probe(context.Context) (source.Probe, error) {
+	return source.Probe{}, kafka.UnsupportedVersion
+}

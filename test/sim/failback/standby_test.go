@@ -21,14 +21,6 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-func (target) Quotas(context.Context) (plan.Quotas, error) { return nil, kafka.UnsupportedVersion }
-
-func (target) ScramUsers(context.Context) (map[string][]string, error) {
-	return nil, kafka.UnsupportedVersion
-}
-
-func (target) AlterQuotas(context.Context, plan.Quotas) error { return kafka.UnsupportedVersion }
-
 // asksToPrepare stores the command of the link, which syncs all groups.
 func (w *world) asksToPrepare() {
 	var err error

@@ -47,8 +47,10 @@ func (c *Cluster) Authorize(superUsers ...string) {
 func (c *Cluster) Grant(list ...plan.ACL) { c.change(func() { c.grant(list...) }) }
 
 func (c *Cluster) grant(list ...plan.ACL) {
+	has := plan.ACLSet(c.acls, true)
 	for _, a := range list {
-		if !slices.Contains(c.acls, a) {
+		if !has[a] {
+			has[a] = true
 			c.acls = append(c.acls, a)
 		}
 	}
@@ -56,7 +58,8 @@ func (c *Cluster) grant(list ...plan.ACL) {
 
 // Revoke deletes ACLs.
 func (c *Cluster) Revoke(list ...plan.ACL) {
-	c.change(func() { c.acls = slices.DeleteFunc(c.acls, func(a plan.ACL) bool { return slices.Contains(list, a) }) })
+	named := plan.ACLSet(list, true)
+	c.change(func() { c.acls = slices.DeleteFunc(c.acls, func(a plan.ACL) bool { return named[a] }) })
 }
 
 // ACLs returns all ACLs, sorted.
@@ -182,15 +185,17 @@ func (c *connection) mayChangeACLs() kafka.ErrorCode {
 
 func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	denied := c.mayChangeACLs()
+	var list []plan.ACL
 	for _, a := range req.Creations {
 		invalid := a.ResourceName == "" || !strings.Contains(a.Principal, ":") || a.ResourceType == kmsg.ACLResourceTypeCluster && a.ResourceName != clusterName
 		code := cmp.Or(denied, when(invalid, kafka.InvalidRequest))
 		if code == kafka.None {
-			c.grant(plan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),
+			list = append(list, plan.ACL{ResourceType: a.ResourceType.String(), Resource: a.ResourceName, PatternType: a.ResourcePatternType.String(),
 				Principal: a.Principal, Host: a.Host, Operation: kafka.ACLOperation(int8(a.Operation)), Permission: a.PermissionType.String()})
 		}
 		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: int16(code)})
 	}
+	c.grant(list...)
 }
 
 func (c *connection) deleteACLs(req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {

@@ -99,7 +99,7 @@ func (q *part) clean() {
 		b := batch.Batch(set)
 		records, horizon := q.survivors(b, newest, hasData[b.ProducerID()])
 		hasData[b.ProducerID()] = b.IsTransactional() && !b.IsControl()
-		if len(records) > 0 || b.NextOffset() == end || q.isLastOfProducer(b) {
+		if len(records) > 0 || b.NextOffset() == end && !q.cluster.before4 || q.isLastOfProducer(b) {
 			kept = append(kept, must(b.Rebuild(records, horizon)))
 		}
 	}

@@ -26,6 +26,7 @@ type Cluster struct {
 	changed      chan struct{} // closed and replaced at each change, for long polls
 	brokers      []*Broker     // by ID, from 1
 	serial       int32         // of the last topic or fetch session
+	before4      bool
 	noController bool
 	password     string
 	superUsers   []string          // nil without an authorizer

@@ -55,6 +55,14 @@ func (c *Cluster) SetBrokerConfig(name, value string) {
 	maps.Copy(c.defaults, config.TopicDefaults(c.settings))
 }
 
+// Before4 gives the cluster the transactions and the cleaner of Kafka 3.9, and turns share groups off.
+func (c *Cluster) Before4() {
+	defer c.lock()()
+	c.before4 = true
+	c.settings["transaction.version"] = "0"
+	c.settings["share.version"] = "0"
+}
+
 // Policy lets f refuse the configs that a topic would have set, with POLICY_VIOLATION. It must not use the cluster.
 func (c *Cluster) Policy(f func(topic string, configs map[string]string) error) {
 	c.change(func() { c.policy = f })
