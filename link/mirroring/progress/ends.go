@@ -251,6 +251,13 @@ func (f *Partitions) askEnds(ctx context.Context, mirrors []stored.Mirror, since
 	if len(list) == 0 {
 		return failures
 	}
+	var unwatched []string // no fetcher notices if they are created again, and the response with an end has no topic ID
+	for _, q := range of {
+		if !q.mirror.State.Fetches() {
+			unwatched = append(unwatched, q.mirror.Rec.SourceTopic)
+		}
+	}
+	src.AllLeaders(ctx, unwatched, true)
 	at := f.broker.Now() // before the request: the response may lack what is appended meanwhile
 	for i, e := range src.Ends(ctx, list) {
 		if err := f.noteEnd(of[i], e, at); err != nil {
