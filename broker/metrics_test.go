@@ -288,7 +288,8 @@ func metricsOfDamage(t *testing.T) map[string]family {
 	found := map[string]family{}
 	eventually.Within(t, 2*time.Minute, "the deleted records are kept", func() (bool, any) {
 		now := scrape(t, b)
-		for _, name := range []string{"hawser_link_source_damage", "hawser_link_only_copy_records", "hawser_link_hold_end_timestamp_seconds"} {
+		for _, name := range []string{"hawser_link_source_damage", "hawser_link_only_copy_records", "hawser_link_hold_end_timestamp_seconds",
+			"hawser_link_hold_shortened_topics"} {
 			found[name] = now[name]
 		}
 		return found["hawser_link_only_copy_records"].samples[`link="east"`] == 100 && len(found["hawser_link_hold_end_timestamp_seconds"].samples) == 1, found

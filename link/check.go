@@ -190,8 +190,6 @@ func (r *runner) addMirrors(here *readiness.Here, img *meta.Image, link *meta.Li
 			case !m.State.Live() && of == link:
 				n, _ := r.stranded.Count(m.Rec)
 				here.Stopped[name] = readiness.Stopped{Topic: m.Topic.Name, Stranded: n}
-			case r.guard.Deleted(m.Topic.ID): // the status tells that
-				here.Stopped[name] = readiness.Stopped{Topic: m.Topic.Name}
 			case m.State.Live() && (of == link || !stopped && (!is || known.OtherLink && m.Topic.Name == name)):
 				one := r.checkedMirror(r.ls.mirrorInfo(img, of, m, h), m.Topic)
 				if of != link {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -80,6 +81,9 @@ func (l guardedLink) Status(m stored.Mirror, partition int32) fetcher.Status {
 }
 
 func (l guardedLink) Waiting(topic kafka.TopicID) (configs map[string]string) {
+	if rec := l.ls.env.Metadata.Image().Mirrors[topic]; rec != nil && rec.Spared != nil && !l.tasks.HasReadConfigs(topic) {
+		return rec.Spared.Configs // a restart must not begin their time again
+	}
 	for _, w := range l.tasks.WaitingConfigs(topic) {
 		if configs == nil {
 			configs = map[string]string{}
@@ -90,3 +94,14 @@ func (l guardedLink) Waiting(topic kafka.TopicID) (configs map[string]string) {
 }
 
 func (l guardedLink) SyncAccess(ctx context.Context) error { return l.tasks.SyncACLs(ctx) }
+
+func (l guardedLink) MirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
+	_, err := l.ls.CreateMirror(ctx, l.name, MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true})
+	if err != nil && l.ls.env.Metadata.Image().TopicByName(name) == nil {
+		l.ls.env.Logger.Warn("the successor of a topic is not mirrored yet", "link", l.name, "topic", name, "error", err)
+	}
+}
+
+func (l guardedLink) HasCaughtUp(ctx context.Context, m stored.Mirror) bool {
+	return len(l.partitions.CaughtUpOnce(ctx, []stored.Mirror{m})) > 0
+}

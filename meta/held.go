@@ -23,7 +23,7 @@ type Tail struct {
 	End     kafka.Offset `json:"end"`
 	Records int64        `json:"records"`
 	Saved   bool         `json:"saved,omitempty"`    // the quarantine topic has them, durably
-	GivenUp bool         `json:"given_up,omitempty"` // the operator lets a halted partition drop them
+	GivenUp bool         `json:"given_up,omitempty"` // only feature level 4 has stored it
 }
 
 // Spared says that a mirror topic keeps records which its source has deleted before their time, or is about to.
@@ -48,6 +48,9 @@ type Spared struct {
 	Severe  bool `json:"severe,omitempty"`
 	Crowded bool `json:"crowded,omitempty"`
 }
+
+// Lost reports whether the records belong to a mass deletion. Feature level 4 has set Severe for other reasons too. s can be nil.
+func (s *Spared) Lost() bool { return s != nil && s.Severe && s.EmptiedMs != 0 }
 
 // Trim has the log starts of a source topic at a time.
 type Trim struct {

@@ -14,8 +14,9 @@ var (
 		"the cause in the status. An ERROR makes the source count as damaged.", "link", "code", "severity")
 	metricOnlyHere = desc("hawser_link_only_copy_records", "Records that a protecting link keeps although its source has lost or deleted them, at most. "+
 		"Absent if unknown.", "link")
-	metricHoldEnd = desc("hawser_link_hold_end_timestamp_seconds", "When a protecting link next gives up records or ACLs that its source has deleted. "+
+	metricHoldEnd = desc("hawser_link_hold_end_timestamp_seconds", "When a protecting link next gives up topics, records or ACLs that its source has deleted. "+
 		"Absent if none wait.", "link")
+	metricCrowded   = desc("hawser_link_hold_shortened_topics", "Topics whose deleted records a protecting link gives up within 1 hour, for lack of space.", "link")
 	metricTruncated = desc("hawser_link_truncated_records_total", "Records that this broker has removed without a copy since its start, because the "+
 		"source had lost them. A protecting link saves them instead.", "link")
 )
@@ -35,6 +36,7 @@ func collectFindings(gauge emit, name string, d link.Damage) {
 		gauge(metricDamage, float64(loss.Sum(d.Findings, kind, false).Count), name, string(kind), api.SeverityWarning)
 	}
 	all := loss.SumAll(d.Findings)
+	gauge(metricCrowded, float64(len(all.Short)), name)
 	if all.Records != loss.Unknown {
 		gauge(metricOnlyHere, float64(all.Records), name)
 	}

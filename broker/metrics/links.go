@@ -72,7 +72,8 @@ type linkCollector struct{ links *link.Links }
 // Describe implements prometheus.Collector.
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
-		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricTruncated, metricProtected, metricApplications} {
+		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
+		metricTruncated, metricProtected, metricApplications} {
 		out <- d
 	}
 }

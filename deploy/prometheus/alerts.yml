@@ -44,12 +44,18 @@ groups:
           summary: 'The source of link {{ $labels.link }} has partitions that refuse writes, or no controller'
           description: 'To see which, run `hawser link status {{ $labels.link }}`.'
       - alert: HawserDeletionWaits
-        expr: sum by (link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
+        expr: sum by (link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_TOPIC_REPLACED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Link {{ $labels.link }} keeps something that its source has deleted'
-          description: 'If the deletion was meant, run `hawser link follow {{ $labels.link }}`.'
+          description: 'It expires by itself. To see what and when, run `hawser link status {{ $labels.link }}`.'
+      - alert: HawserDeletionLacksSpace
+        expr: hawser_link_hold_shortened_topics > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Link {{ $labels.link }} gives up deleted topics or records within 1 hour, for lack of space'
+          description: To keep them, add disk space or raise `protection.hold.bytes`.
       - alert: HawserMirrorTruncated
         expr: sum by (link) (increase(hawser_link_truncated_records_total[10m])) > 0
         labels: {severity: warning}
@@ -65,15 +71,14 @@ groups:
           description: 'To see them, run `hawser link check {{ $labels.link }}`.'
   - name: hawser-mirrors
     rules:
-      # For a topic that was deleted on the source, a protecting link has HawserDeletionWaits or HawserSourceDamaged instead of these two.
       - alert: HawserMirrorFailed
-        expr: hawser_mirror_state{state="FAILED"} == 1 unless on (link, topic) (hawser_mirror_state{error="SOURCE_TOPIC_MAY_BE_DELETED"} and on (link) hawser_link_source_damage)
+        expr: hawser_mirror_state{state="FAILED"} == 1
         labels: {severity: critical}
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} has failed: {{ $labels.error }}'
           description: 'To see the reason and the solution, run `hawser mirror describe {{ $labels.topic }}`.'
       - alert: HawserMirrorRPOTooHigh
-        expr: max by (link, topic) (hawser_mirror_rpo_seconds) > 60 unless on (link, topic) (hawser_mirror_state{error="SOURCE_TOPIC_MAY_BE_DELETED"} and on (link) hawser_link_source_damage)
+        expr: max by (link, topic) (hawser_mirror_rpo_seconds) > 60
         for: 2m
         labels: {severity: critical}
         annotations:

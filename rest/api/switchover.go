@@ -170,9 +170,10 @@ type FailbackRequest struct {
 
 // The codes of risks.
 const (
-	RiskLoss          = "LOSS"         // records stay behind, or go to a quarantine topic
-	RiskNoFence       = "NO_FENCE"     // both clusters can accept writes
-	RiskRestoreACLs   = "RESTORE_ACLS" // Names has their principals
+	RiskLoss          = "LOSS"           // records stay behind, or go to a quarantine topic
+	RiskNoFence       = "NO_FENCE"       // both clusters can accept writes
+	RiskRestoreACLs   = "RESTORE_ACLS"   // Names has their principals
+	RiskRestoreTopics = "RESTORE_TOPICS" // that the source has deleted
 	RiskTorn          = "TORN_TRANSACTIONS"
 	RiskPresentState  = "PRESENT_STATE" // topics cannot go back in time
 	RiskDeleteTopic   = "DELETE_TOPIC"  // on the source

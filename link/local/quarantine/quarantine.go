@@ -5,6 +5,7 @@ package quarantine
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,18 +37,21 @@ func Name(img *meta.Image, topic *meta.Topic, atMs int64) string {
 	}
 }
 
+// New returns the records of an empty quarantine topic.
+func New(b *local.Broker, name string, of *meta.Topic, partitions int32) (*meta.Topic, *meta.Partitions) {
+	topic := &meta.Topic{
+		ID: b.NewID(), Name: name, Partitions: partitions, ReplicationFactor: of.ReplicationFactor, CreatedMs: b.Now().UnixMilli(),
+		Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"},
+	}
+	return topic, &meta.Partitions{Topic: topic.ID, List: slices.Repeat([]meta.Partition{{Role: meta.RoleFrozen}}, int(partitions))}
+}
+
 // Open creates the quarantine topic of a topic with a mirror record, or finds it after a crash. starts has the first offset of each partition.
 func Open(ctx context.Context, b *local.Broker, name string, of *meta.Topic, starts []kafka.Offset) (*meta.Topic, error) {
 	topic := b.Metadata.Image().TopicByName(name)
 	if topic == nil {
-		topic = &meta.Topic{
-			ID: b.NewID(), Name: name, Partitions: int32(len(starts)), ReplicationFactor: of.ReplicationFactor, CreatedMs: b.Now().UnixMilli(),
-			Configs: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"},
-		}
-		states := &meta.Partitions{Topic: topic.ID, List: make([]meta.Partition, topic.Partitions)}
-		for p := range states.List {
-			states.List[p] = meta.Partition{Role: meta.RoleFrozen}
-		}
+		var states *meta.Partitions
+		topic, states = New(b, name, of, int32(len(starts)))
 		err := b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 			if other := stored.Taken(img, name); other != "" {
 				return nil, kafka.Errorf(kafka.TopicAlreadyExists, "Topic '%s' already exists.", other)

@@ -167,7 +167,7 @@ func (f *Partitions) remember(pool Pool, before, want map[kafka.TopicPartition]a
 		}
 		if s := pool.Status(tp); s.SourceEnd >= 0 {
 			synced := a.target.Offsets().HighWatermark
-			f.ends.update(img.TopicIDs[tp.Topic], tp, func(k known) known { return k.merge(s, synced) })
+			f.ends.update(a.saver.ID.Topic, tp, func(k known) known { return k.merge(s, synced) }) // its name may have a successor
 		}
 	}
 	f.ends.forget(img)

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -158,7 +160,7 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 			continue
 		}
 		// While the source is down, every partition has a fault, but none that leads to FAILED. Describing all of them would slow the failover down.
-		if j := f.judgeOnly(m, plan.CanFail); j.Judgement == plan.Fail {
+		if j := f.judgeOnly(m, plan.CanFail); j.Judgement == plan.Fail && !f.awaitsGuard(m, j) {
 			failed[m.Topic.ID] = j.Problem
 		}
 	}
@@ -178,6 +180,16 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 		return
 	}
 	f.link.Wake()
+}
+
+// guardTime is how long a protecting link may take to set a topic aside.
+const guardTime = 2 * time.Minute
+
+// awaitsGuard reports whether a topic is about to be set aside. As FAILED, it would wake somebody for an ordinary deletion.
+func (f *Partitions) awaitsGuard(m stored.Mirror, j plan.Judged) bool {
+	code, img := j.Problem.Code, f.broker.Metadata.Image()
+	gone := code == plan.CodeOf(plan.TopicMissing) || code == plan.CodeOf(plan.TopicIDChanged) && !m.Rec.SourceTopicID.IsZero()
+	return gone && f.broker.Now().Sub(j.Until) < guardTime && window.Guarded(img, m.Topic.ID) && !stored.StepOf(img, f.id).Open()
 }
 
 // StoreLost adds the records that were lost since the last call to the mirror topics' records in metadata.

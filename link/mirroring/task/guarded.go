@@ -17,9 +17,9 @@ import (
 // Guard keeps the tasks from copying the damage of a source. guard.Guard implements it.
 type Guard interface {
 	Holds(topic kafka.TopicID, config, value string) bool
-	Deleted(topic kafka.TopicID) bool
+	Look(ctx context.Context) error
 	Orphans() []string
-	MayRemove(ctx context.Context) (bool, error)
+	MayRemove(ctx context.Context, lacking []plan.ACL) (bool, error)
 	NoteHeld(list []plan.ACL)
 }
 
@@ -42,8 +42,8 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []p
 		}
 	}
 	keepDenies := func() {
-		facts.Orphans = t.guard.Orphans()
-		if len(facts.Orphans) > 0 {
+		if orphans := t.guard.Orphans(); !slices.Equal(orphans, facts.Orphans) {
+			facts.Orphans = orphans
 			changes, _ = plan.SyncACLs(facts) // the problems are the same
 		}
 	}
@@ -51,9 +51,18 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts plan.ACLFacts, changes []p
 	protecting := t.protecting()
 	if !slices.ContainsFunc(changes, func(c plan.ACLChange) bool { return c.Remove && (protecting || c.ACL.Denies()) }) {
 		t.guard.NoteHeld(nil)
+		if protecting && len(changes) > 0 { // a replaced topic must not be set aside with the ACLs of its successor
+			return changes, t.guard.Look(ctx)
+		}
 		return changes, nil
 	}
-	may, err := t.guard.MayRemove(ctx)
+	var lacking []plan.ACL
+	for _, c := range changes {
+		if c.Remove {
+			lacking = append(lacking, c.ACL)
+		}
+	}
+	may, err := t.guard.MayRemove(ctx, lacking)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +87,7 @@ func (t *Tasks) keepsRemoved(ctx context.Context, changes []plan.ACLChange) bool
 func (t *Tasks) reviewQuotas(ctx context.Context, changes plan.Quotas) (plan.Quotas, error) {
 	for _, limits := range changes {
 		if len(limits) == 0 && t.guard != nil && t.protecting() {
-			if may, err := t.guard.MayRemove(ctx); !may {
+			if may, err := t.guard.MayRemove(ctx, nil); !may {
 				return nil, err
 			}
 			break

@@ -28,7 +28,7 @@ func taskMirror(m stored.Mirror) Mirror {
 func (l thisCluster) Mirrors() []Mirror {
 	var list []Mirror
 	for _, m := range stored.Mirrors(l.broker.Metadata.Image(), l.id) {
-		if m.State.Follows() && (l.guard == nil || !l.guard.Deleted(m.Topic.ID)) {
+		if m.State.Follows() {
 			list = append(list, taskMirror(m))
 		}
 	}

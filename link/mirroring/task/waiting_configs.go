@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // WaitingConfig is a config of a source topic that deletes more than the mirror topic's, and so waits for the recovery window.
@@ -45,10 +46,6 @@ func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[st
 			delete(set, name)
 		}
 	}
-	if list == nil {
-		delete(w.byTopic, m.ID)
-		return
-	}
 	if w.byTopic == nil {
 		w.byTopic = map[kafka.TopicID][]WaitingConfig{}
 	}
@@ -62,7 +59,25 @@ func (t *Tasks) WaitingConfigs(topic kafka.TopicID) []WaitingConfig {
 	return t.waiting.byTopic[topic]
 }
 
+// HasReadConfigs reports whether WaitingConfigs knows a topic. After a start, it does not.
+func (t *Tasks) HasReadConfigs(topic kafka.TopicID) bool {
+	t.waiting.mu.Lock()
+	defer t.waiting.mu.Unlock()
+	_, has := t.waiting.byTopic[topic]
+	return has
+}
+
+// forget drops the configs of topics that are gone.
+func (w *waitingConfigs) forget(img *meta.Image) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.byTopic) > len(img.Mirrors) {
+		maps.DeleteFunc(w.byTopic, func(id kafka.TopicID, _ []WaitingConfig) bool { return img.Mirrors[id] == nil })
+	}
+}
+
 func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
+	t.waiting.forget(t.broker.Metadata.Image())
 	present := func(name string) string { return m.Configs[name] }
 	if values := t.broker.TopicConfigs; values != nil { // a topic that was created here has only some set
 		present = values(m.Configs).Text

@@ -6,13 +6,13 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -23,8 +23,6 @@ import (
 const (
 	// surveyAgain is the longest time between two surveys of a topic whose deletions wait. Each reads its logs, and may store its record.
 	surveyAgain = time.Minute
-	// groupsKept is how many groups a record names.
-	groupsKept = 10
 	// askMax limits a question to the source.
 	askMax = 5 * time.Second
 )
@@ -81,8 +79,8 @@ func (g *Guard) suspects(ctx context.Context, harmless waiting) (due []stored.Mi
 	}), configs, err
 }
 
-// judgeDeletions stores which deletions wait, and follows all others.
-func (g *Guard) judgeDeletions(ctx context.Context, hold settings.Hold) error {
+// holdDeletions stores which deletions wait, and follows all others.
+func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 	g.mu.Lock()
 	harmless := maps.Collect(maps.All(g.harmless))
 	g.mu.Unlock()
@@ -90,29 +88,19 @@ func (g *Guard) judgeDeletions(ctx context.Context, hold settings.Hold) error {
 	maps.DeleteFunc(harmless, func(id kafka.TopicID, _ map[string]string) bool { return configs[id] == nil })
 	found, surveyErr := surveyQuery.Ask(ctx, g, leaders.Of(mirrors...), configs)
 	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return !found.Complete(m.Topic) })
-	readers, err := g.readers(ctx, slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
-		return loss.Purges(m.Topic.Name) && configs[m.Topic.ID] == nil
-	}))
-	if err != nil {
-		return err
-	}
 	spared, free := map[kafka.TopicID]*meta.Spared{}, leaders.Parts[surveyed]{}
 	for _, m := range mirrors {
 		id := m.Topic.ID
 		g.surveyed[id] = g.Broker.Now()
 		delete(harmless, id)
-		d := g.deletion(m, found[id], configs[id], readers[m.Topic.Name])
-		v := loss.JudgeDeletion(d)
-		if len(v.Groups) > 0 && !d.Changed && (!d.Held || !m.Rec.Spared.Severe) {
-			d.Readers = g.confirmReaders(ctx, m, d.Readers, v.Groups)
-			v = loss.JudgeDeletion(d)
-		}
+		v := loss.Measure(g.deletion(m, found[id], configs[id]))
 		whole := found.Every(m.Topic, func(s surveyed) bool { return s.Usable })
 		switch {
-		case d.Held && !whole:
+		case m.Rec.Spared != nil && !whole:
 			spared[id] = m.Rec.Spared
 		case v.Hold && !plant.On("mistake-followed"):
-			spared[id] = nextSpared(m, found[id], configs[id], v, g.Broker.Now(), hold.Time)
+			v.Emptied = v.Emptied && whole
+			spared[id] = nextSpared(m.Rec.Spared, starts(m, found[id]), configs[id], v, g.Broker.Now().UnixMilli(), hold.Time)
 		default:
 			free[id] = found[id]
 			if whole {
@@ -125,91 +113,17 @@ func (g *Guard) judgeDeletions(ctx context.Context, hold settings.Hold) error {
 	g.mu.Unlock()
 	storeErr := g.storeVerdicts(ctx, mirrors, found, spared)
 	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return free[m.Topic.ID] == nil })
-	_, err = releaseQuery.Ask(ctx, g, leaders.Of(mirrors...), free)
+	_, err := releaseQuery.Ask(ctx, g, leaders.Of(mirrors...), free)
 	return errors.Join(sweepErr, surveyErr, storeErr, err)
 }
 
-func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string, readers []loss.Reader) loss.Deletion {
-	d := loss.Deletion{Topic: m.Topic.Name, Readers: readers, Changed: changed != nil, Held: m.Rec.Spared != nil}
+func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string) loss.Deletion {
+	d := loss.Deletion{Topic: m.Topic.Name}
 	d.Compacts = g.retention(m.Topic, changed).Compacts && !g.retention(m.Topic, nil).Compacts
 	for p := range m.Topic.Partitions {
 		d.Parts = append(d.Parts, parts[p].Early)
 	}
 	return d
-}
-
-// readers returns where the groups of applications stand on this cluster, by topic.
-func (g *Guard) readers(ctx context.Context, mirrors []stored.Mirror) (map[string][]loss.Reader, error) {
-	if len(mirrors) == 0 {
-		return nil, nil
-	}
-	positions, err := leaders.Positions(ctx, g.Broker, mirrors)
-	if err != nil {
-		return nil, err
-	}
-	shares, err := leaders.SharesOn(ctx, g.Broker, mirrors)
-	all := map[string][]loss.Reader{}
-	add := func(group string, tp kafka.TopicPartition, offset kafka.Offset) {
-		if offset >= 0 && !plan.ServiceGroup(group) {
-			all[tp.Topic] = append(all[tp.Topic], loss.Reader{Group: group, Partition: tp.Partition, Offset: offset})
-		}
-	}
-	for _, p := range positions {
-		add(p.Group, p.TopicPartition, p.Offset)
-	}
-	for group, list := range shares {
-		for _, s := range list {
-			add(group, s.TopicPartition, s.Start)
-		}
-	}
-	return all, err
-}
-
-// confirmReaders asks the source about groups that seem to be behind. An application that deletes what it has read is quicker than offset sync.
-func (g *Guard) confirmReaders(ctx context.Context, m stored.Mirror, readers []loss.Reader, groups []string) []loss.Reader {
-	src, prefix := g.Link.Watched(), g.Link.Settings().Offsets.GroupPrefix
-	if src == nil {
-		return readers
-	}
-	var names []string
-	for _, group := range groups {
-		names = append(names, strings.TrimPrefix(group, prefix))
-	}
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	there, _ := src.GroupOffsets(ctx, names, []string{m.Rec.SourceTopic}) // without an answer, they count as behind
-	for i, r := range readers {
-		for _, c := range there[strings.TrimPrefix(r.Group, prefix)].List {
-			if c.TopicPartition == (kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: r.Partition}) {
-				readers[i].Offset = max(r.Offset, c.Offset)
-			}
-		}
-	}
-	return readers
-}
-
-// nextSpared returns the record of a deletion that waits. Its time begins again when there is more to object to.
-func nextSpared(m stored.Mirror, parts map[int32]surveyed, configs map[string]string, v loss.Verdict, now time.Time, hold time.Duration) *meta.Spared {
-	var s meta.Spared
-	if m.Rec.Spared != nil {
-		s = *m.Rec.Spared
-	}
-	otherConfigs := len(configs) > 0 && len(s.Configs) > 0 && !maps.Equal(configs, s.Configs)
-	if m.Rec.Spared == nil || v.Severe && !s.Severe || otherConfigs || v.Outgrows(s.Records) {
-		s.SinceMs = now.UnixMilli()
-		s.Crowded = false
-	}
-	if !s.Crowded {
-		s.UntilMs = s.SinceMs + hold.Milliseconds()
-	}
-	s.Starts = starts(m, parts)
-	s.Records = v.Records
-	s.Bytes = v.Bytes
-	s.Configs = configs
-	s.Severe = s.Severe || v.Severe // a consumer that jumps over the records has still not read them
-	s.Groups = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Groups, v.Groups))))
-	s.Groups = s.Groups[:min(len(s.Groups), groupsKept)]
-	return &s
 }
 
 func starts(m stored.Mirror, parts map[int32]surveyed) (marks []meta.Mark) {
@@ -222,7 +136,10 @@ func starts(m stored.Mirror, parts map[int32]surveyed) (marks []meta.Mark) {
 // storeVerdicts also forgets the halts that have ended.
 func (g *Guard) storeVerdicts(ctx context.Context, mirrors []stored.Mirror, found leaders.Parts[surveyed], spared map[kafka.TopicID]*meta.Spared) error {
 	if len(spared) > 0 {
-		if err := g.require(ctx); err != nil {
+		if err := aside.Require(ctx, g.Broker); err != nil {
+			return err
+		}
+		if err := g.judgeTopics(ctx, nil, spared); err != nil {
 			return err
 		}
 	}
@@ -240,11 +157,14 @@ func (g *Guard) storeVerdicts(ctx context.Context, mirrors []stored.Mirror, foun
 	}
 	err := g.Broker.UpdateMirrors(ctx, changed, func(_ *meta.Image, rec *meta.Mirror) bool {
 		rec.Spared = spared[rec.Topic]
-		rec.Halted = slices.DeleteFunc(slices.Clone(rec.Halted), func(t meta.Tail) bool { return slices.Contains(ended[rec.Topic], t) })
+		rec.Halted = slices.DeleteFunc(slices.Clone(rec.Halted), func(t meta.Tail) bool {
+			over, is := stored.TailOf(ended[rec.Topic], t.Partition)
+			return is && over.Generation == t.Generation
+		})
 		return stored.NewMirror(rec, nil).State.Steady()
 	})
 	for _, m := range mirrors {
-		if s := spared[m.Topic.ID]; err == nil && s != nil && (m.Rec.Spared == nil || m.Rec.Spared.SinceMs != s.SinceMs) {
+		if s := spared[m.Topic.ID]; err == nil && s != nil && m.Rec.Spared == nil {
 			g.Broker.Events.Emit(event.DeletionWaits{Link: g.Name, Topic: m.Topic.Name, Records: s.Records, Until: time.UnixMilli(s.UntilMs)})
 		}
 	}

@@ -5,24 +5,27 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
-// Findings returns the damage of the source, by kind and topic. It asks nobody. Of a topic that has failed over, it has only the records that
-// wait for their replay.
+// Findings returns what the link keeps, and the outages of its source, by kind and topic. It asks nobody.
 func (g *Guard) Findings() []loss.Finding {
 	img := g.Broker.Metadata.Image()
 	link := g.protecting(img)
 	if link == nil {
 		return nil
 	}
-	mirrors := g.mirrors(img)
-	gone := loss.JudgeGone(g.goneOf(mirrors), len(mirrors))
-	list := slices.Concat(kept(img, stored.Mirrors(img, g.ID)), gone)
-	if len(mirrors) > 0 {
-		list = slices.Concat(list, g.accessFindings(img, link, gone), g.outages(img))
+	hold := settings.HoldOf(link)
+	list := slices.Concat(inQuarantine(img, g.ID, hold), inMirrors(g.mirrors(img)))
+	if !stored.HasLeftSource(img, g.ID) {
+		list = slices.Concat(list, g.accessFindings(img, hold), g.outages(img))
+	}
+	if link.MassDeletion != nil {
+		list = append(list, loss.Finding{Kind: loss.MassDeletion, Severe: true})
 	}
 	kinds := loss.Kinds()
 	slices.SortStableFunc(list, func(a, b loss.Finding) int {
@@ -31,31 +34,49 @@ func (g *Guard) Findings() []loss.Finding {
 	return list
 }
 
-// kept returns the findings that are stored.
-func kept(img *meta.Image, mirrors []stored.Mirror) (list []loss.Finding) {
-	for _, m := range mirrors {
-		addTails := func(kind loss.Kind, quarantine string, tails []meta.Tail) {
-			f := loss.Finding{Kind: kind, Severe: true, Topic: m.Topic.Name, Quarantine: quarantine}
-			for _, t := range tails {
-				if !t.GivenUp {
-					f.Partitions++
-					f.Records += t.Records
-				}
-			}
-			if f.Partitions > 0 {
-				list = append(list, f)
-			}
-		}
-		for _, r := range m.Rec.Rescues {
-			addTails(loss.RecordsLost, r.Quarantine, stored.Unreplayed(img, m.Rec, r))
-		}
-		if !m.State.Steady() {
+// inQuarantine leaves out the topics whose records the live cluster has again.
+func inQuarantine(img *meta.Image, link kafka.TopicID, hold settings.Hold) (list []loss.Finding) {
+	for _, a := range stored.SetAside(img, link) {
+		f := loss.Finding{Kind: loss.TopicReplaced, Severe: a.Owed(img), Topic: a.Name, Quarantine: a.Topic.Name, Bytes: a.Bytes,
+			Until: endOf(a, hold), Crowded: a.CrowdedMs != 0}
+		switch {
+		case f.Severe && a.Cause == meta.CauseLostEnd:
+			f.Kind = loss.RecordsLost
+			addTails(&f, a.Unreplayed(img))
+		case isDeletion(a), a.Cause == meta.CauseSwitch && a.Whole != nil && a.SinceMs == 0:
+			f.Records = a.Whole.Records
+		default:
 			continue
 		}
-		addTails(loss.PartitionHalted, "", m.Rec.Halted)
+		if a.Cause == meta.CauseDeleted && img.TopicByName(a.Name) == nil {
+			f.Kind = loss.TopicDeleted
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+func addTails(f *loss.Finding, tails []meta.Tail) {
+	f.Partitions = len(tails)
+	for _, t := range tails {
+		f.Records += t.Records
+	}
+}
+
+func inMirrors(mirrors []stored.Mirror) (list []loss.Finding) {
+	for _, m := range mirrors {
+		if len(m.Rec.Halted) > 0 {
+			f := loss.Finding{Kind: loss.PartitionHalted, Severe: true, Topic: m.Topic.Name}
+			addTails(&f, m.Rec.Halted)
+			list = append(list, f)
+		}
 		if s := m.Rec.Spared; s != nil {
-			list = append(list, loss.Finding{Kind: loss.RecordsDeleted, Severe: s.Severe, Topic: m.Topic.Name, Records: s.Records, Bytes: s.Bytes,
-				Until: time.UnixMilli(s.UntilMs), Crowded: s.Crowded, Configs: s.Configs, Groups: s.Groups})
+			f := loss.Finding{Kind: loss.RecordsDeleted, Severe: s.Lost(), Topic: m.Topic.Name, Records: s.Records, Bytes: s.Bytes, Crowded: s.Crowded,
+				Configs: s.Configs}
+			if !f.Severe {
+				f.Until = time.UnixMilli(s.UntilMs)
+			}
+			list = append(list, f)
 		}
 	}
 	return list
@@ -67,7 +88,7 @@ func (g *Guard) outages(img *meta.Image) (list []loss.Finding) {
 	index := map[outage]int{}
 	for key, seen := range g.seen.out {
 		topic := img.Topics[key.id.Topic]
-		if topic == nil {
+		if topic == nil || topic.Aside != nil {
 			continue
 		}
 		key.id.Partition = 0

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -25,6 +27,8 @@ func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(forma
 type following struct {
 	*Guard
 	named    bool
+	live     bool // this cluster is live, so its ACLs stay
+	erased   []stored.Aside
 	chosen   []stored.Mirror
 	findings []loss.Finding
 	found    leaders.Parts[surveyed]
@@ -37,7 +41,7 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 	}
 	defer g.deciding.Release(1)
 	f := &following{Guard: g, named: len(rq.Topics) > 0}
-	if err := f.choose(ctx, slices.Clone(rq.Topics)); err != nil {
+	if err := f.choose(ctx, rq.Topics); err != nil {
 		return api.FollowPlan{}, err
 	}
 	p := f.plan()
@@ -47,65 +51,73 @@ func (g *Guard) Follow(ctx context.Context, rq api.FollowRequest, validateOnly b
 	if validateOnly || len(p.Lines) == 0 {
 		return p, nil
 	}
-	if err := g.require(ctx); err != nil {
+	if err := aside.Require(ctx, g.Broker); err != nil {
 		return p, refuse("%v", err)
+	}
+	for _, a := range f.erased {
+		if err := f.erase(ctx, a); err != nil {
+			return p, fmt.Errorf("topic '%s': %w", a.Topic.Name, err)
+		}
 	}
 	for _, m := range f.chosen {
 		if err := f.followTopic(ctx, m); err != nil {
 			return p, fmt.Errorf("topic '%s': %w", m.Topic.Name, err)
 		}
 	}
-	if f.named {
+	if f.named || f.live {
 		return p, nil
 	}
 	return p, f.followAccess(ctx)
 }
 
-// choose finds the topics of the command, and what they keep now.
-func (f *following) choose(ctx context.Context, topics []string) (err error) {
+// look makes sure that the link knows what its source has now.
+func (f *following) look(ctx context.Context) error {
 	img := f.Broker.Metadata.Image()
+	f.live = f.switching(img)
 	switch {
 	case f.protecting(img) == nil:
 		return refuse("Link '%s' does not protect its source, so it follows deletions by itself.", f.Name)
-	case stored.StepOf(img, f.ID).Open():
+	case stored.StepOf(img, f.ID).Fences(), f.live && len(stored.SetAside(img, f.ID)) == 0:
 		return refuse("Link '%s' has begun a failover, so it does not follow its source. Delete records and topics on this cluster instead.", f.Name)
+	case f.live:
+		return nil
 	case f.Link.Watched() == nil:
 		return refuse("The source does not answer, or the link is paused. So it is unknown what the source still has. Repeat the command later.")
 	}
 	if err := f.Look(ctx); err != nil {
 		return refuse("The topics of the source cannot be read: %v. Repeat the command.", err)
 	}
-	mirrors := map[string]stored.Mirror{}
-	for _, m := range f.mirrors(f.Broker.Metadata.Image()) {
-		mirrors[m.Topic.Name] = m
-	}
-	for _, one := range f.Findings() {
-		_, mirrored := mirrors[one.Topic]
-		switch {
-		case !one.Kind.Keeps(), f.named && !slices.Contains(topics, one.Topic):
-		case mirrored:
-			topics = append(topics, one.Topic)
-			f.findings = append(f.findings, one)
-		case one.Topic == "":
-			f.findings = append(f.findings, one)
-		}
-	}
-	slices.Sort(topics)
-	for _, name := range slices.Compact(topics) {
-		m, is := mirrors[name]
-		if !is {
-			return refuse("Link '%s' protects no mirror topic '%s'. Nothing was changed.", f.Name, name)
-		}
-		f.chosen = append(f.chosen, m)
-	}
-	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
-	return err
+	return nil
 }
 
-func (f *following) isGone(m stored.Mirror) bool {
-	return slices.ContainsFunc(f.findings, func(one loss.Finding) bool {
-		return one.Topic == m.Topic.Name && (one.Kind == loss.TopicDeleted || one.Kind == loss.TopicReplaced)
+// choose finds the topics of the command, and what they keep now.
+func (f *following) choose(ctx context.Context, topics []string) (err error) {
+	if err := f.look(ctx); err != nil {
+		return err
+	}
+	img := f.Broker.Metadata.Image()
+	known := map[string]bool{}
+	named := func(name string) bool {
+		known[name] = true
+		return slices.Contains(topics, name)
+	}
+	f.erased = slices.DeleteFunc(stored.SetAside(img, f.ID), func(a stored.Aside) bool {
+		original, itself := named(a.Name), named(a.Topic.Name)
+		return f.named && !original && !itself
 	})
+	f.chosen = slices.DeleteFunc(f.mirrors(img), func(m stored.Mirror) bool { return !named(m.Topic.Name) && (f.named || m.Rec.Spared == nil) })
+	if i := slices.IndexFunc(topics, func(name string) bool { return !known[name] }); i >= 0 {
+		return refuse("Link '%s' protects no mirror topic '%s', and keeps none. Nothing was changed.", f.Name, topics[i])
+	}
+	for _, one := range f.unmoved(img) {
+		if !f.live && (!f.named || named(one.Topic.Name)) {
+			return refuse("Topic '%s' cannot be set aside yet, and the broker's log says why. Repeat the command later, or use 'hawser topic delete'.",
+				one.Topic.Name)
+		}
+	}
+	f.findings = f.Findings()
+	f.found, err = surveyQuery.Await(ctx, f.Guard, leaders.Of(f.chosen...), nil)
+	return err
 }
 
 // deleted counts the offsets of a topic below the log starts of its source.
@@ -116,27 +128,14 @@ func (f *following) deleted(m stored.Mirror) (n int64) {
 	return n
 }
 
-// quarantines returns those of a topic's rescues. Records that were replayed must go too, if the law requires a deletion.
-func (f *following) quarantines(m stored.Mirror) (list []*meta.Topic) {
-	for _, r := range m.Rec.Rescues {
-		if topic := f.Broker.Metadata.Image().TopicByName(r.Quarantine); topic != nil {
-			list = append(list, topic)
-		}
-	}
-	return list
-}
-
-// otherQuarantines names those that switches have left of a named topic. Whoever deletes for the law must know of them.
-func (f *following) otherQuarantines(m stored.Mirror) (names []string) {
-	if !f.named {
-		return nil
-	}
+// otherQuarantines names those that switches have left of some topics. Whoever deletes for the law must know of them.
+func (f *following) otherQuarantines(topics []string) (names []string) {
 	img := f.Broker.Metadata.Image()
-	for name := range img.TopicIDs {
-		if !meta.IsQuarantine(name) || slices.ContainsFunc(m.Rec.Rescues, func(r meta.Rescue) bool { return r.Quarantine == name }) {
+	for name, id := range img.TopicIDs {
+		if !f.named || !meta.IsQuarantine(name) || slices.ContainsFunc(f.erased, func(a stored.Aside) bool { return a.Topic.ID == id }) {
 			continue
 		}
-		if original, _ := img.OriginalOf(name); original == m.Topic.Name {
+		if original, _ := img.OriginalOf(name); slices.Contains(topics, original) {
 			names = append(names, name)
 		}
 	}
@@ -149,38 +148,27 @@ func (f *following) plan() api.FollowPlan {
 	add := func(verb, format string, args ...any) {
 		p.Lines = append(p.Lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, args...)})
 	}
-	id := sha256.New() // without the counts of deleted records, which grow while a wrong retention is in effect
-	listed := map[string]bool{}
+	last := map[string]string{}
 	for _, one := range f.findings {
-		fmt.Fprintln(id, one.Kind, one.Severe, one.Topic, one.Quarantine, one.Partitions, len(one.ACLs))
-		listed[one.Quarantine] = true
-		switch one.Kind {
-		case loss.RecordsLost:
-			add("Delete", "quarantine topic %s, with the last copy of %s", one.Quarantine, loss.Records(one.Records))
-		case loss.PartitionHalted:
-			add("Truncate", "%s, without a copy of %s", one.Topic, loss.Records(one.Records))
-		case loss.TopicDeleted:
-			add("Delete", "mirror topic %s, with the last copy of %s", one.Topic, loss.Records(one.Records))
-		case loss.TopicReplaced:
-			add("Delete", "mirror topic %s with %s, so that the source's topic can be mirrored again", one.Topic, loss.Records(one.Records))
-		}
-		for _, a := range one.ACLs {
-			add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)
-		}
-	}
-	for _, m := range f.chosen {
-		p.Topics = append(p.Topics, m.Topic.Name)
-		for _, topic := range f.quarantines(m) {
-			if !listed[topic.Name] {
-				add("Delete", "quarantine topic %s", topic.Name)
+		last[one.Quarantine] = ", with the last copy of " + loss.Records(one.Records)
+		switch {
+		case f.named:
+		case one.Kind == loss.MassDeletion:
+			add("Accept", "the mass deletion, so that ACL sync continues")
+		case one.Kind == loss.ACLsRemoved, stored.MassDeletion(f.Broker.Metadata.Image(), f.ID) == nil:
+			for _, a := range one.ACLs {
+				add(map[loss.Kind]string{loss.ACLsRemoved: "Forget", loss.SyncWaits: "Remove"}[one.Kind], "ACL %s", a)
 			}
 		}
-		for _, name := range f.otherQuarantines(m) {
-			add("Keep", "quarantine topic %s, which can have copies of deleted records. 'hawser topic delete' removes it", name)
-		}
-		if f.isGone(m) {
-			continue
-		}
+	}
+	for _, a := range f.erased {
+		p.Topics = append(p.Topics, a.Name)
+		add("Delete", "quarantine topic %s%s", a.Topic.Name, last[a.Topic.Name])
+	}
+	id := fmt.Sprint(p.Lines) // without the counts of deleted records, which grow while a wrong retention is in effect
+	for _, m := range f.chosen {
+		id += fmt.Sprintln(m.Topic.Name, m.Rec.Spared.Lost())
+		p.Topics = append(p.Topics, m.Topic.Name)
 		if n := f.deleted(m); n > 0 {
 			add("Delete", "%s of %s, which the source has deleted", loss.Records(n), m.Topic.Name)
 		}
@@ -191,29 +179,29 @@ func (f *following) plan() api.FollowPlan {
 			add("Restart", "the recovery window of %s. A failover cannot return to an earlier time", m.Topic.Name)
 		}
 	}
-	p.ID = fmt.Sprintf("%.8x", id.Sum(nil))
+	slices.Sort(p.Topics)
+	p.Topics = slices.Compact(p.Topics)
+	for _, name := range f.otherQuarantines(p.Topics) {
+		add("Keep", "quarantine topic %s, which can have copies of deleted records. 'hawser topic delete' removes it", name)
+	}
+	p.ID = fmt.Sprintf("%.8x", sha256.Sum256([]byte(id)))
 	return p
+}
+
+func (f *following) erase(ctx context.Context, a stored.Aside) error {
+	if f.switching(f.Broker.Metadata.Image()) != f.live {
+		return refuse("the link has switched meanwhile")
+	}
+	return aside.Erase(ctx, f.Broker, a)
 }
 
 func (f *following) followTopic(ctx context.Context, m stored.Mirror) error {
 	img := f.Broker.Metadata.Image()
-	if rec := img.Mirrors[m.Topic.ID]; rec == nil || !stored.NewMirror(rec, nil).State.Steady() || stored.StepOf(img, f.ID).Open() {
+	if rec := img.Mirrors[m.Topic.ID]; rec == nil || !stored.NewMirror(rec, nil).State.Steady() || f.switching(img) != f.live {
 		return refuse("it was failed over or deleted meanwhile")
 	}
-	for _, topic := range f.quarantines(m) {
-		if err := f.Broker.DeleteTopic(ctx, topic.ID); err != nil {
-			return err
-		}
-	}
-	if f.isGone(m) {
-		return f.Broker.DeleteTopic(ctx, m.Topic.ID)
-	}
 	parts := f.found[m.Topic.ID]
-	err := f.release(ctx, m, starts(m, parts), f.changed(m), func(rec *meta.Mirror) {
-		rec.Halted = slices.Clone(rec.Halted)
-		for i, tail := range rec.Halted {
-			rec.Halted[i].GivenUp = tail.GivenUp || slices.Contains(m.Rec.Halted, tail)
-		}
+	err := f.release(ctx, m, released{starts: starts(m, parts), configs: f.changed(m)}, func(rec *meta.Mirror) {
 		if f.named && rec.Window != nil {
 			rec.Window = &meta.Window{SinceMs: f.Broker.Now().UnixMilli()}
 			for p := range m.Topic.Partitions {
@@ -240,5 +228,5 @@ func (f *following) followAccess(ctx context.Context) error {
 	if err := f.Link.SyncAccess(ctx); err != nil {
 		return fmt.Errorf("sync the ACLs: %w", err)
 	}
-	return f.forgetACLs(ctx, f.Broker.Now())
+	return cmp.Or(f.forgetACLs(ctx, f.Broker.Now()), aside.EndMassDeletion(ctx, f.Broker, f.ID))
 }

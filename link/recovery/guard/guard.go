@@ -1,5 +1,5 @@
-// Package guard keeps a protecting link from copying the damage of its source. It lets deletions wait that look like mistakes, watches the
-// topics and the controller of the source, reports what only this cluster has, and gives that up on command. Package loss decides. See ADR 54.
+// Package guard lets a protecting link follow its source without losing the last copy of anything. It sets aside what the source no longer has,
+// reports that, and deletes it after a time or on command. Package loss decides. See ADR 54.
 package guard
 
 import (
@@ -11,9 +11,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -33,7 +35,8 @@ type Source interface {
 	Conditions(ctx context.Context, topics []string) (map[string]source.Condition, error)
 	RecentlySound(within time.Duration) map[string]source.Condition
 	LacksController(ctx context.Context, patience time.Duration) (bool, error)
-	GroupOffsets(ctx context.Context, groups, topics []string) (map[string]source.GroupOffsets, error)
+	Leaders(ctx context.Context, topic string, refresh bool) (fetcher.Leaders, error)
+	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (source.Partition, error)
 }
 
 var _ Source = (*source.Cluster)(nil)
@@ -47,6 +50,10 @@ type Link interface {
 	Status(m stored.Mirror, partition int32) fetcher.Status
 	// Waiting returns the configs of a source topic that delete more than those of its mirror topic.
 	Waiting(topic kafka.TopicID) map[string]string
+	// MirrorAgain creates the successor of a mirror topic. If that fails, auto-mirroring tries again.
+	MirrorAgain(ctx context.Context, name string, was *meta.Mirror)
+	// HasCaughtUp reports whether a mirror topic has had all records of its source at some moment.
+	HasCaughtUp(ctx context.Context, m stored.Mirror) bool
 	// SyncAccess runs ACL sync once.
 	SyncAccess(ctx context.Context) error
 }
@@ -58,19 +65,21 @@ type Guard struct {
 	Name   string
 	Link   Link
 
+	looking  *semaphore.Weighted         // held by Look
 	deciding *semaphore.Weighted         // held by a round or a command. It guards surveyed
 	surveyed map[kafka.TopicID]time.Time // of topics whose deletions wait
 
 	mu       sync.Mutex                          // guards the fields below
-	harmless map[kafka.TopicID]map[string]string // waiting configs that remove little
+	harmless map[kafka.TopicID]map[string]string // waiting configs that remove nothing yet
 	seen     seen
 	access   accessState
-	problem  error
+	failing  map[string]bool // by the message that was logged
 }
 
 // New makes the guard of a link.
 func New(broker *local.Broker, link Link, id kafka.TopicID, name string) *Guard {
-	return &Guard{Broker: broker, ID: id, Name: name, Link: link, deciding: semaphore.NewWeighted(1), surveyed: map[kafka.TopicID]time.Time{}}
+	return &Guard{Broker: broker, ID: id, Name: name, Link: link, looking: semaphore.NewWeighted(1),
+		deciding: semaphore.NewWeighted(1), surveyed: map[kafka.TopicID]time.Time{}, failing: map[string]bool{}}
 }
 
 // Site implements leaders.Site.
@@ -89,11 +98,24 @@ func (g *Guard) mirrors(img *meta.Image) []stored.Mirror {
 	return slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool { return !m.State.Steady() || plan.ServiceTopic(m.Rec.SourceTopic) })
 }
 
-func (g *Guard) require(ctx context.Context) error {
-	if g.Broker.Require == nil {
-		return nil
+// switching reports whether the link is between the beginning of a failover and the end of its failback.
+func (g *Guard) switching(img *meta.Image) bool { return stored.StepOf(img, g.ID).Open() }
+
+func (g *Guard) updateLink(ctx context.Context, change func(*meta.Link)) error {
+	return g.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if img.Links[g.ID] == nil {
+			return nil, nil
+		}
+		link := *img.Links[g.ID]
+		change(&link)
+		return []meta.Change{meta.PutLink(&link)}, nil
+	})
+}
+
+func (g *Guard) audit(verb string, topics ...string) {
+	if g.Broker.Audit != nil {
+		g.Broker.Audit(event.AuditEntry{Verb: verb, Link: g.Name, Topics: topics})
 	}
-	return g.Broker.Require(ctx, meta.LastCopies)
 }
 
 // Run guards the link until ctx ends. A source that hangs must not delay the rounds, so it has loops of its own.
@@ -101,13 +123,14 @@ func (g *Guard) Run(ctx context.Context) {
 	g.mu.Lock()
 	g.seen = seen{} // another broker may have coordinated the link meanwhile
 	g.harmless = nil
+	g.access = accessState{}
 	g.mu.Unlock()
 	var loops sync.WaitGroup
 	loops.Go(func() { repeat(ctx, g.watchTopics) })
 	loops.Go(func() { repeat(ctx, g.watchController) })
 	repeat(ctx, func(bounded context.Context) time.Duration {
 		if err := g.Round(bounded); ctx.Err() == nil {
-			g.note(err)
+			g.note("cannot follow the deletions of the source. Their records stay meanwhile", err)
 		}
 		return roundEvery
 	})
@@ -127,19 +150,19 @@ func repeat(ctx context.Context, do func(context.Context) time.Duration) {
 	}
 }
 
-func (g *Guard) note(err error) {
+func (g *Guard) note(problem string, err error) {
 	if leaders.Moving(err) {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if err != nil && g.problem == nil {
-		g.Broker.Logger.Warn("cannot judge the deletions of the source. Their records stay meanwhile", "link", g.Name, "error", err)
+	if err != nil && !g.failing[problem] {
+		g.Broker.Logger.Warn(problem, "link", g.Name, "error", err)
 	}
-	g.problem = err
+	g.failing[problem] = err != nil
 }
 
-// Round judges the deletions of the source once, and ends what has had its time.
+// Round measures the deletions of the source once, and ends what has had its time.
 func (g *Guard) Round(ctx context.Context) error {
 	if err := g.deciding.Acquire(ctx, 1); err != nil {
 		return err
@@ -150,9 +173,9 @@ func (g *Guard) Round(ctx context.Context) error {
 		return errors.Join(g.dropHolds(ctx), g.forgetACLs(ctx, g.Broker.Now()))
 	}
 	hold := settings.HoldOf(link)
-	err := g.judgeDeletions(ctx, hold)
-	if g.Link.Watched() == nil { // a failover may be about to need all of it
-		return err
+	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx))
+	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == plan.StepHere { // a crash may have interrupted a repair
+		err = errors.Join(err, aside.Finish(ctx, g.Broker, g.ID, aside.Opening(g.Broker)))
 	}
-	return errors.Join(err, g.keepBudget(ctx, hold), g.expire(ctx), g.forgetACLs(ctx, g.Broker.Now().Add(-hold.Time)))
+	return errors.Join(err, g.keepBudget(ctx, hold), g.expire(ctx, hold))
 }

@@ -26,7 +26,7 @@ const partitionsAtOnce = 32
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Guard] {
-	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery, divergedQuery}
+	return []leaders.Method[*Guard]{sweepCall, surveyQuery, releaseQuery, comparedQuery, divergedQuery, tailsQuery}
 }
 
 func (g *Guard) workers() *errgroup.Group {
@@ -167,6 +167,9 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	s.Due = s.Deleted
 	s.Bytes = p.BytesBetween(s.From, s.Deleted)
 	s.Kept = max(int64(min(log.Deleted, log.End)-p.Offsets().LogStart), 0)
+	if s.Recent, err = firstYoung(p, at, loss.Retention{Deletes: true, Ms: loss.Together.Milliseconds()}, g.Broker.Now()); err != nil {
+		return surveyed{}
+	}
 	if next != now {
 		if young, err = firstYoung(p, at, next, g.Broker.Now()); err != nil {
 			return surveyed{}

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -18,24 +20,36 @@ import (
 // roomLeast is the free space in bytes below which waiting records must go, so that new ones can be mirrored.
 const roomLeast = 1 << 30
 
-func (g *Guard) spared() []stored.Mirror {
-	return slices.DeleteFunc(g.mirrors(g.Broker.Metadata.Image()), func(m stored.Mirror) bool { return m.Rec.Spared == nil })
-}
-
-func idsOf(mirrors []stored.Mirror) (ids []kafka.TopicID) {
-	for _, m := range mirrors {
-		ids = append(ids, m.Topic.ID)
+// endOf returns when a quarantine topic expires, or the zero time if it waits for a command.
+func endOf(a stored.Aside, hold settings.Hold) time.Time {
+	if a.SinceMs == 0 || a.Loss {
+		return time.Time{}
 	}
-	return ids
+	ms := a.SinceMs + hold.Time.Milliseconds()
+	return time.UnixMilli(min(ms, cmp.Or(a.CrowdedMs, ms)))
 }
 
-// keepBudget shortens the time of the largest topics while there is no space for all, and gives it back when there is.
-func (g *Guard) keepBudget(ctx context.Context, hold settings.Hold) error {
-	mirrors, sizes := g.spared(), map[string]int64{}
+// keepsAll reports whether a failover or a repair may be about to need what the link keeps (rule L2).
+func (g *Guard) keepsAll(img *meta.Image) bool {
+	return g.Link.Watched() == nil || g.switching(img) || stored.HasLoss(img, g.ID) || img.Restore.Keeps(g.Broker.Now)
+}
+
+// crowded returns the topics that must give up their records early, so that the others have space.
+func (g *Guard) crowded(img *meta.Image, hold settings.Hold) map[kafka.TopicID]bool {
+	sizes := map[string]int64{}
 	var sum int64
-	for _, m := range mirrors {
+	for _, m := range g.spared() {
 		sizes[m.Topic.Name] = m.Rec.Spared.Bytes
 		sum += m.Rec.Spared.Bytes
+	}
+	for _, a := range stored.SetAside(img, g.ID) {
+		if !endOf(a, hold).IsZero() {
+			sizes[a.Topic.Name] = a.Bytes
+			sum += a.Bytes
+		}
+	}
+	if sum == 0 || g.keepsAll(img) { // afterwards, each gets its notice again
+		return nil
 	}
 	budget := sum
 	if room := max(roomLeast, sum/10); sum >= room && g.Broker.Partitions.Room(room) != nil {
@@ -44,62 +58,102 @@ func (g *Guard) keepBudget(ctx context.Context, hold settings.Hold) error {
 	if hold.Bytes >= 0 {
 		budget = min(budget, hold.Bytes)
 	}
-	crowded := loss.OverBudget(sizes, budget)
-	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.Rec.Spared.Crowded == slices.Contains(crowded, m.Topic.Name) })
-	return g.Broker.UpdateMirrors(ctx, idsOf(mirrors), func(img *meta.Image, rec *meta.Mirror) bool {
-		if rec.Spared == nil || img.Topics[rec.Topic] == nil {
-			return false
+	ids := map[kafka.TopicID]bool{}
+	for _, name := range loss.OverBudget(sizes, budget) {
+		ids[img.TopicIDs[name]] = true
+	}
+	return ids
+}
+
+// keepBudget shortens the time of the largest topics while there is no space for all, and gives it back when there is.
+func (g *Guard) keepBudget(ctx context.Context, hold settings.Hold) error {
+	if g.Link.Watched() == nil { // as after each start, which must not prolong a notice
+		return nil
+	}
+	img := g.Broker.Metadata.Image()
+	crowded, noticeMs := g.crowded(img, hold), g.Broker.Now().Add(loss.Notice).UnixMilli()
+	for _, a := range stored.SetAside(img, g.ID) {
+		if crowded[a.Topic.ID] == (a.CrowdedMs != 0) {
+			continue
 		}
-		s := *rec.Spared
-		s.Crowded = slices.Contains(crowded, img.Topics[rec.Topic].Name)
-		s.UntilMs = s.SinceMs + hold.Time.Milliseconds()
-		if s.Crowded {
-			s.UntilMs = min(s.UntilMs, g.Broker.Now().Add(loss.Notice).UnixMilli())
+		err := aside.Update(ctx, g.Broker, g.ID, a.Topic.ID, func(_ *meta.Image, a *stored.Aside) {
+			a.CrowdedMs = 0
+			if crowded[a.Topic.ID] {
+				a.CrowdedMs = noticeMs
+			}
+		})
+		if err != nil {
+			return err
 		}
-		rec.Spared = &s
-		return true
+	}
+	return g.updateSpared(ctx, func(id kafka.TopicID, s *meta.Spared) {
+		switch {
+		case !crowded[id]:
+			s.UntilMs = firstMs(*s) + hold.Time.Milliseconds()
+		case !s.Crowded:
+			s.UntilMs = noticeMs
+		}
+		s.Crowded = crowded[id]
 	})
 }
 
-// expire follows the deletions whose time has ended.
-func (g *Guard) expire(ctx context.Context) error {
-	for _, m := range g.spared() {
-		s := m.Rec.Spared
-		if g.Broker.Now().Before(time.UnixMilli(s.UntilMs)) || stored.StepOf(g.Broker.Metadata.Image(), g.ID).Fences() {
-			continue
+// expire deletes the topics, records and ACLs whose time has ended. First, it makes sure that the source has not just returned with a loss.
+func (g *Guard) expire(ctx context.Context, hold settings.Hold) error {
+	img, now := g.Broker.Metadata.Image(), g.Broker.Now()
+	topics := slices.DeleteFunc(stored.SetAside(img, g.ID), func(a stored.Aside) bool { return endOf(a, hold).IsZero() || now.Before(endOf(a, hold)) })
+	mirrors := slices.DeleteFunc(g.spared(), func(m stored.Mirror) bool { return now.UnixMilli() < m.Rec.Spared.UntilMs })
+	if len(topics)+len(mirrors)+len(g.endedACLs(img, now.Add(-hold.Time))) == 0 || g.keepsAll(img) {
+		return nil
+	}
+	_ = g.Link.SyncAccess(ctx) // it finds a mass deletion of ACLs, and reports its own errors
+	if may, err := g.MayRemove(ctx, nil); !may || g.keepsAll(g.Broker.Metadata.Image()) {
+		return err
+	}
+	errs := []error{g.forgetACLs(ctx, now.Add(-hold.Time))}
+	for _, a := range topics {
+		err := aside.Erase(ctx, g.Broker, a)
+		if err == nil {
+			g.audit("sync-delete-topic", a.Topic.Name)
 		}
-		if err := g.release(ctx, m, s.Starts, s.Configs, nil); err != nil {
+		errs = append(errs, err)
+	}
+	for _, m := range mirrors {
+		r := expired(*m.Rec.Spared, now.UnixMilli(), hold.Time)
+		if err := g.release(ctx, m, r, nil); err != nil {
 			return err
 		}
-		g.Broker.Events.Emit(event.DeletionFollowed{Link: g.Name, Topic: m.Topic.Name, Records: s.Records})
-		if g.Broker.Audit != nil {
-			g.Broker.Audit(event.AuditEntry{Verb: "sync-delete-records", Link: g.Name, Topics: []string{m.Topic.Name}})
+		if r.rest == nil {
+			g.Broker.Events.Emit(event.DeletionFollowed{Link: g.Name, Topic: m.Topic.Name, Records: m.Rec.Spared.Records})
 		}
+		g.audit("sync-delete-records", m.Topic.Name)
 	}
-	return nil
+	return cmp.Or(errs...)
 }
 
-// release gives a mirror topic the log starts and configs of its source, unless it has failed over. also changes its record further, and can be nil.
-func (g *Guard) release(ctx context.Context, m stored.Mirror, starts []meta.Mark, configs map[string]string, also func(*meta.Mirror)) error {
+// release gives a mirror topic log starts and configs of its source, unless it has failed over. also changes its record further, and can be nil.
+func (g *Guard) release(ctx context.Context, m stored.Mirror, r released, also func(*meta.Mirror)) error {
+	delete(g.surveyed, m.Topic.ID)
 	id := m.Topic.ID
 	err := g.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Mirrors[id] == nil || img.Topics[id] == nil || !stored.NewMirror(img.Mirrors[id], nil).State.Steady() {
 			return nil, nil
 		}
 		rec, topic := *img.Mirrors[id], *img.Topics[id]
-		rec.Spared = nil
-		rec.Released = starts
+		rec.Spared = r.rest
+		if r.starts != nil {
+			rec.Released = r.starts
+		}
 		if also != nil {
 			also(&rec)
 		}
 		topic.Configs = maps.Collect(maps.All(topic.Configs))
-		maps.Copy(topic.Configs, configs)
+		maps.Copy(topic.Configs, r.configs)
 		return []meta.Change{meta.PutMirror(&rec), meta.PutTopic(&topic)}, nil
 	})
 	if err != nil {
 		return err
 	}
-	if len(configs) > 0 && g.Broker.ConfigsChanged != nil {
+	if len(r.configs) > 0 && g.Broker.ConfigsChanged != nil {
 		g.Broker.ConfigsChanged(id)
 	}
 	_, err = surveyQuery.Await(ctx, g, leaders.Of(m), nil) // it deletes what is released
@@ -109,6 +163,9 @@ func (g *Guard) release(ctx context.Context, m stored.Mirror, starts []meta.Mark
 // dropHolds ends the waits of a link that no longer protects its source. Its partitions follow by themselves. A failback still needs the
 // records of stopped topics.
 func (g *Guard) dropHolds(ctx context.Context) error {
+	if stored.MassDeletion(g.Broker.Metadata.Image(), g.ID) != nil {
+		return aside.EndMassDeletion(ctx, g.Broker, g.ID)
+	}
 	var ids []kafka.TopicID
 	for id, rec := range g.Broker.Metadata.Image().Mirrors {
 		if rec.Link == g.ID && (rec.Spared != nil || len(rec.Halted) > 0) && stored.NewMirror(rec, nil).State.Steady() {

@@ -3,17 +3,16 @@ package guard
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
@@ -21,6 +20,8 @@ const (
 	lookLeast = 5 * time.Second
 	lookEach  = 3 * time.Millisecond
 	lookMost  = time.Minute
+	// confirmAfter is the time for the brokers of a source to agree about a topic.
+	confirmAfter = time.Second
 	// The question for the controller needs a new connection. A source that refuses it logs that each time.
 	controllerEvery   = 15 * time.Second
 	controllerRefused = time.Hour
@@ -28,15 +29,9 @@ const (
 
 // seen is what the source has last said about itself. It is not stored, because nothing is deleted for lack of it.
 type seen struct {
-	gone         map[kafka.TopicID]gone
+	gone         []gone // and not set aside yet
 	out          map[outage]span
 	noController span
-}
-
-// gone is a source topic with this ID that is missing or is another one.
-type gone struct {
-	loss.Gone
-	source kafka.TopicID
 }
 
 // outage is a partition of the source that does not work.
@@ -57,7 +52,7 @@ func (g *Guard) watchTopics(ctx context.Context) time.Duration {
 	if g.protecting(img) == nil {
 		return lookLeast
 	}
-	if err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.renewHidden(ctx)); err != nil {
+	if err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.whileLooking(ctx, g.resumeFound), g.renewHidden(ctx)); err != nil {
 		g.Broker.Logger.Debug("cannot read the condition of the source", "link", g.Name, "error", err)
 	}
 	var pause time.Duration
@@ -88,8 +83,18 @@ func (g *Guard) watchController(ctx context.Context) time.Duration {
 	return controllerEvery
 }
 
-// Look asks the source about its topics. It keeps what it knows of deleted ones while the source does not respond.
-func (g *Guard) Look(ctx context.Context) error {
+// Look asks the source about its topics, and sets aside those that are gone.
+func (g *Guard) Look(ctx context.Context) error { return g.whileLooking(ctx, g.look) }
+
+func (g *Guard) whileLooking(ctx context.Context, do func(context.Context) error) error {
+	if err := g.looking.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer g.looking.Release(1)
+	return do(ctx)
+}
+
+func (g *Guard) look(ctx context.Context) error {
 	src, mirrors := g.Link.Watched(), g.mirrors(g.Broker.Metadata.Image())
 	if src == nil {
 		g.noteOutages(nil, nil)
@@ -100,17 +105,23 @@ func (g *Guard) Look(ctx context.Context) error {
 		return err
 	}
 	g.noteOutages(mirrors, found)
-	if step := stored.StepOf(g.Broker.Metadata.Image(), g.ID); step == plan.StepPromoting || step == plan.StepStopping {
-		return nil // the failover must restore the ACLs of its plan, although its topics stop
+	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return causeOf(m, found) == "" || m.Topic.Aside != nil })
+	if len(mirrors) > 0 && !backoff.Sleep(ctx, confirmAfter) {
+		return ctx.Err()
 	}
-	mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return !isGone(m, found) })
 	if found, err = conditions(ctx, src, mirrors); err != nil { // a broker that is starting knows too few topics
 		return err
 	}
-	list := g.describeGone(ctx, slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return !isGone(m, found) }), found)
+	var list []gone
+	for _, m := range mirrors {
+		if cause := causeOf(m, found); cause != "" {
+			list = append(list, gone{m, cause})
+		}
+	}
 	g.mu.Lock()
-	defer g.mu.Unlock()
 	g.seen.gone = list
+	g.mu.Unlock()
+	g.note("cannot set aside what the source no longer has. Its mirror topics stay meanwhile", g.setAside(ctx, list))
 	return nil
 }
 
@@ -144,64 +155,30 @@ func failedWith(m stored.Mirror, reasons ...mirror.Reason) bool {
 	return m.State == mirror.Failed && slices.Contains(reasons, mirror.Reason(m.Rec.Error))
 }
 
-func isRestored(m stored.Mirror) bool {
-	return failedWith(m, mirror.UnexpectedTruncation, mirror.NonMonotonicSourceEpoch, mirror.NonMonotonicLogAppendEpoch, mirror.SourcePartitionsDecreased)
-}
-
-func isGone(m stored.Mirror, found map[string]source.Condition) bool {
+// causeOf says why a mirror topic cannot follow its source any more. It is empty if it can, or if that is unknown.
+func causeOf(m stored.Mirror, found map[string]source.Condition) meta.Cause {
 	c, known := found[m.Rec.SourceTopic]
 	hasIDs := !c.ID.IsZero() && !m.Rec.SourceTopicID.IsZero()
 	switch {
-	case c.Missing || isRestored(m):
-		return true
-	case hasIDs:
-		return c.ID != m.Rec.SourceTopicID
+	case c.Missing, !known && failedWith(m, mirror.SourceTopicMayBeDeleted):
+		return meta.CauseDeleted
+	case hasIDs && c.ID != m.Rec.SourceTopicID, !hasIDs && failedWith(m, mirror.SourceTopicIDChanged, mirror.SourceTopicMayBeDeleted):
+		return meta.CauseReplaced
+	case len(m.Rec.Halted) > 0, failedWith(m, mirror.SourceTopicIDChanged, mirror.UnexpectedTruncation, mirror.NonMonotonicSourceEpoch,
+		mirror.NonMonotonicLogAppendEpoch, mirror.SourcePartitionsDecreased):
+		return meta.CauseLostEnd
 	}
-	return failedWith(m, mirror.SourceTopicIDChanged) || !known && failedWith(m, mirror.SourceTopicMayBeDeleted)
+	return ""
 }
 
-func (g *Guard) describeGone(ctx context.Context, mirrors []stored.Mirror, found map[string]source.Condition) map[kafka.TopicID]gone {
-	states, _ := leaders.AwaitStates(ctx, g.Broker, leaders.Of(mirrors...)) // the count is unknown then
-	readers, _ := g.readers(ctx, mirrors)                                   // the next look asks again
-	list := map[kafka.TopicID]gone{}
-	for _, m := range mirrors {
-		c, known := found[m.Rec.SourceTopic]
-		deleted := c.Missing || !known && failedWith(m, mirror.SourceTopicMayBeDeleted)
-		one := loss.Gone{Topic: m.Topic.Name, Replaced: !deleted, Restored: isRestored(m)}
-		for _, s := range states[m.Topic.ID] {
-			one.Records += int64(s.End - s.Start)
-		}
-		if !states.Every(m.Topic, func(s leaders.State) bool { return s.Offline == "" }) {
-			one.Records = loss.Unknown
-		}
-		unread := map[string]bool{}
-		for _, r := range readers[m.Topic.Name] {
-			if s := states[m.Topic.ID][r.Partition]; max(r.Offset, s.Start) < s.End-1 { // a group stops before the marker of the last transaction
-				unread[r.Group] = true
-			}
-		}
-		one.Unread = slices.Sorted(maps.Keys(unread))
-		list[m.Topic.ID] = gone{one, m.Rec.SourceTopicID}
-	}
-	return list
-}
-
-// goneOf returns what is known of the topics whose source is gone.
-func (g *Guard) goneOf(mirrors []stored.Mirror) (list []loss.Gone) {
+// unmoved returns the topics that the last look has found gone, and that are still mirror topics.
+func (g *Guard) unmoved(img *meta.Image) []gone {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, m := range mirrors {
-		if one, is := g.seen.gone[m.Topic.ID]; is && one.source == m.Rec.SourceTopicID { // a failback may have created it again
-			list = append(list, one.Gone)
-		}
-	}
-	return list
+	return slices.DeleteFunc(slices.Clone(g.seen.gone), func(one gone) bool {
+		rec := img.Mirrors[one.Topic.ID]
+		return rec == nil || rec.SourceTopicID != one.Rec.SourceTopicID || !stored.NewMirror(rec, nil).State.Steady()
+	})
 }
 
-// Deleted reports whether the findings tell that the source of a mirror topic was deleted. Its other errors then say nothing new.
-func (g *Guard) Deleted(topic kafka.TopicID) bool {
-	g.mu.Lock()
-	one, is := g.seen.gone[topic]
-	g.mu.Unlock()
-	return is && !one.Replaced && g.protecting(g.Broker.Metadata.Image()) != nil
-}
+func (g *Guard) moving(img *meta.Image) bool { return len(g.unmoved(img)) > 0 }

@@ -3,6 +3,7 @@
 package rescue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -24,8 +26,6 @@ import (
 const (
 	// together is for how long the partitions of a topic share one quarantine topic. The brokers of a source do not return at once.
 	together = time.Hour
-	// rescuesMax is how many rescues a topic remembers. The quarantine topics of older ones stay.
-	rescuesMax = 16
 	// attemptMax limits one attempt. The next one continues its copy.
 	attemptMax = 5 * time.Minute
 )
@@ -50,8 +50,7 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 	if !is || rec == nil || log.Offsets().Generation != generation {
 		return "", partition.ErrStale
 	}
-	halted, _ := stored.TailOf(rec.Halted, p.ID.Partition)
-	if halted.GivenUp && halted.Generation == generation || plant.On("lost-tail-not-saved") {
+	if plant.On("lost-tail-not-saved") {
 		return "", nil
 	}
 	if require := p.Broker.Require; require != nil {
@@ -59,10 +58,8 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 			return "", err
 		}
 	}
-	tail := outline(log, cut, rec.Spared != nil)
-	tail.Partition = p.ID.Partition
-	tail.AtMs = p.Broker.Now().UnixMilli()
-	if why := p.fits(log, tail); why != nil {
+	tail := p.outline(log, cut)
+	if why := cmp.Or(p.fits(log, tail), aside.Require(ctx, p.Broker)); why != nil {
 		return "", errors.Join(why, p.halt(ctx, tail))
 	}
 	if err := log.WaitSynced(ctx, tail.End); err != nil { // a copy reads only synced records
@@ -72,13 +69,14 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 	if err != nil || !matters {
 		return "", err
 	}
-	if name, tail, err = p.enter(ctx, tail); err != nil {
+	into, tail, err := p.enter(ctx, tail)
+	if err != nil {
 		return "", fmt.Errorf("store the rescue: %w", err)
 	}
-	if err := p.copy(ctx, log, name, tail); err != nil {
+	if err := p.copy(ctx, log, into, tail); err != nil {
 		return "", err
 	}
-	return name, p.confirm(ctx, name, tail)
+	return into.Name, p.confirm(ctx, into.ID, tail, log.BytesBetween(tail.From, tail.End))
 }
 
 func (p Partition) fits(log *partition.Partition, tail meta.Tail) error {
@@ -89,100 +87,87 @@ func (p Partition) fits(log *partition.Partition, tail meta.Tail) error {
 	return p.Broker.Partitions.Room(bytes)
 }
 
-// update changes the record of the topic, unless the partition no longer has the tail. change reports whether it has changed anything.
-func (p Partition) update(ctx context.Context, tail meta.Tail, change func(*meta.Image, *meta.Mirror) (bool, error)) error {
+// update changes the metadata, unless the partition no longer has the tail. decide gets a copy of the topic's record.
+func (p Partition) update(ctx context.Context, tail meta.Tail, decide func(*meta.Image, meta.Mirror) ([]meta.Change, error)) error {
 	return p.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !window.Guarded(img, p.ID.Topic) || img.Partitions[p.ID.Topic].List[tail.Partition].Generation != tail.Generation {
 			return nil, partition.ErrStale
 		}
-		rec := *img.Mirrors[p.ID.Topic]
-		rec.Rescues = slices.Clone(rec.Rescues)
-		if changed, err := change(img, &rec); !changed {
-			return nil, err
+		return decide(img, *img.Mirrors[p.ID.Topic])
+	})
+}
+
+// halt stores that the partition keeps its tail. The guard then sets its topic aside.
+func (p Partition) halt(ctx context.Context, tail meta.Tail) error {
+	return p.update(ctx, tail, func(_ *meta.Image, rec meta.Mirror) ([]meta.Change, error) {
+		if stored.Halted(&rec, tail.Partition, tail.Generation) {
+			return nil, nil
 		}
+		rec.Halted = append(stored.WithoutTail(rec.Halted, tail.Partition), tail)
 		return []meta.Change{meta.PutMirror(&rec)}, nil
 	})
 }
 
-// halt stores that the partition keeps its tail.
-func (p Partition) halt(ctx context.Context, tail meta.Tail) error {
-	return p.update(ctx, tail, func(_ *meta.Image, rec *meta.Mirror) (bool, error) {
-		known := stored.Halted(rec, tail.Partition, tail.Generation)
-		rec.Halted = append(stored.WithoutTail(rec.Halted, tail.Partition), tail)
-		return !known, nil
-	})
-}
-
 // enter stores which quarantine topic gets a tail. It returns the tail with the first offset that an earlier attempt has chosen.
-func (p Partition) enter(ctx context.Context, tail meta.Tail) (name string, entered meta.Tail, err error) {
-	err = p.update(ctx, tail, func(img *meta.Image, rec *meta.Mirror) (bool, error) {
-		i := slices.IndexFunc(rec.Rescues, func(r meta.Rescue) bool { return takes(img, r, tail) })
-		if i < 0 {
-			atMs := tail.AtMs
-			for _, r := range rec.Rescues {
-				atMs = max(atMs, r.AtMs+1) // its topic may not exist yet, and must not get the same name
-			}
-			rec.Rescues = rec.Rescues[max(0, len(rec.Rescues)+1-rescuesMax):]
-			i = len(rec.Rescues)
-			rec.Rescues = append(rec.Rescues, meta.Rescue{Quarantine: quarantine.Name(img, img.Topics[rec.Topic], atMs), AtMs: atMs})
+func (p Partition) enter(ctx context.Context, tail meta.Tail) (into *meta.Topic, entered meta.Tail, err error) {
+	err = p.update(ctx, tail, func(img *meta.Image, rec meta.Mirror) ([]meta.Change, error) {
+		of, list := img.Topics[rec.Topic], stored.SetAside(img, rec.Link)
+		changes := []meta.Change{meta.PutMirror(&rec)} // so only one of two partitions creates the topic
+		a := stored.Aside{Aside: meta.Aside{Link: rec.Link, Name: of.Name, Original: of.ID, Cause: meta.CauseLostEnd, AtMs: tail.AtMs, SinceMs: tail.AtMs}}
+		if i := slices.IndexFunc(list, func(a stored.Aside) bool { return a.Original == of.ID && takes(a, tail) }); i >= 0 {
+			a = list[i]
+		} else {
+			var states *meta.Partitions
+			a.Topic, states = quarantine.New(p.Broker, quarantine.Name(img, of, tail.AtMs), of, of.Partitions)
+			changes = append(changes, meta.PutPartitions(states))
 		}
-		r := &rec.Rescues[i]
-		name = r.Quarantine
+		into = a.Topic
 		entered = tail
-		earlier, begun := stored.TailOf(r.Tails, tail.Partition)
-		if begun {
+		if earlier, begun := stored.TailOf(a.Tails, tail.Partition); begun {
 			entered.From = earlier.From
+			return nil, nil
 		}
-		r.Tails = append(stored.WithoutTail(r.Tails, tail.Partition), entered)
-		return !begun, nil
+		a.Tails = append(slices.Clone(a.Tails), tail)
+		return append(changes, a.Put(img)), nil
 	})
-	return name, entered, err
+	return into, entered, err
 }
 
-// takes reports whether a rescue has begun to copy this tail, or has room for it. One partition of it never gets two histories.
-func takes(img *meta.Image, r meta.Rescue, tail meta.Tail) bool {
-	topic := img.TopicByName(r.Quarantine)
-	deleted := topic == nil && slices.ContainsFunc(r.Tails, func(t meta.Tail) bool { return t.Saved })
-	if deleted || topic != nil && tail.Partition >= topic.Partitions {
+// takes reports whether a quarantine topic has begun to get this tail, or has room for it. One partition of it never gets two histories.
+func takes(a stored.Aside, tail meta.Tail) bool {
+	if a.Cause != meta.CauseLostEnd || tail.Partition >= a.Topic.Partitions {
 		return false
 	}
-	if earlier, begun := stored.TailOf(r.Tails, tail.Partition); begun {
+	if earlier, begun := stored.TailOf(a.Tails, tail.Partition); begun {
 		return earlier.Generation == tail.Generation && earlier.From <= tail.From
 	}
-	return tail.AtMs-r.AtMs < together.Milliseconds()
+	return !a.Settled && tail.AtMs-a.AtMs < together.Milliseconds()
 }
 
-func (p Partition) copy(ctx context.Context, log *partition.Partition, name string, tail meta.Tail) error {
-	topic := p.Broker.Metadata.Image().Topics[p.ID.Topic]
-	if topic == nil {
-		return partition.ErrStale
-	}
-	partitions := topic.Partitions
-	if known := p.Broker.Metadata.Image().TopicByName(name); known != nil {
-		partitions = max(known.Partitions, tail.Partition+1)
-	}
-	starts := slices.Repeat([]kafka.Offset{kafka.NoOffset}, int(partitions)) // each leader begins its own partition
+func (p Partition) copy(ctx context.Context, log *partition.Partition, into *meta.Topic, tail meta.Tail) error {
+	starts := slices.Repeat([]kafka.Offset{kafka.NoOffset}, int(into.Partitions)) // each leader begins its own partition
 	starts[tail.Partition] = tail.From
-	into, err := quarantine.Open(ctx, p.Broker, name, topic, starts)
-	if kafka.CodeOf(err) == kafka.TopicAlreadyExists { // another partition was quicker
-		into, err = quarantine.Open(ctx, p.Broker, name, topic, starts)
-	}
-	if err != nil {
-		return err
+	if err := leaders.Begin(ctx, p.Broker, into.ID, starts); err != nil {
+		return fmt.Errorf("open the quarantine topic: %w", err)
 	}
 	return leaders.CopyOwnTail(ctx, p.Broker, p.ID, into.ID, max(tail.From, log.Offsets().LogStart), tail.End)
 }
 
-// confirm stores that the quarantine topic has the tail.
-func (p Partition) confirm(ctx context.Context, name string, tail meta.Tail) error {
+// confirm stores that the quarantine topic has the tail, which opens a loss.
+func (p Partition) confirm(ctx context.Context, into kafka.TopicID, tail meta.Tail, bytes int64) error {
 	tail.Saved = true
-	return p.update(ctx, tail, func(img *meta.Image, rec *meta.Mirror) (bool, error) {
-		i := slices.IndexFunc(rec.Rescues, func(r meta.Rescue) bool { return r.Quarantine == name })
-		if i < 0 || img.TopicByName(name) == nil {
-			return false, partition.ErrStale
+	return p.update(ctx, tail, func(img *meta.Image, rec meta.Mirror) ([]meta.Change, error) {
+		a, is := stored.AsideOf(img, rec.Link, into)
+		if !is {
+			return nil, partition.ErrStale
 		}
-		rec.Rescues[i].Tails = append(stored.WithoutTail(rec.Rescues[i].Tails, tail.Partition), tail)
+		if earlier, _ := stored.TailOf(a.Tails, tail.Partition); !earlier.Saved {
+			a.Bytes += bytes
+		}
+		a.Tails = append(stored.WithoutTail(a.Tails, tail.Partition), tail)
+		a.Loss = true
+		a.Settled = false
 		rec.Halted = stored.WithoutTail(rec.Halted, tail.Partition)
-		return true, nil
+		return []meta.Change{a.Put(img), meta.PutMirror(&rec)}, nil
 	})
 }

@@ -10,12 +10,13 @@ import (
 // lookBack is how many offsets before a cut are searched for the records of transactions whose COMMIT marker is lost.
 const lookBack = 100_000
 
-// outline returns what a truncation to cut removes, without reading the log. spared says that the source lacks older records too.
-func outline(log *partition.Partition, cut kafka.Offset, spared bool) meta.Tail {
+// outline returns what a truncation to cut removes, without reading the log.
+func (p Partition) outline(log *partition.Partition, cut kafka.Offset) meta.Tail {
 	at := log.Offsets()
-	tail := meta.Tail{Generation: at.Generation, Cut: max(cut, at.LogStart), End: at.LogEnd}
+	tail := meta.Tail{Partition: p.ID.Partition, AtMs: p.Broker.Now().UnixMilli(), Generation: at.Generation, Cut: max(cut, at.LogStart), End: at.LogEnd}
 	tail.From = tail.Cut
-	lacksOlder := spared || log.SourceStart() > max(at.LogStart, log.Released())
+	rec := p.Broker.Metadata.Image().Mirrors[p.ID.Topic]
+	lacksOlder := rec != nil && rec.Spared != nil || log.SourceStart() > max(at.LogStart, log.Released())
 	if cut < log.CleanedTo() && lacksOlder { // the truncation empties the log (rule T2)
 		tail.From = at.LogStart
 	}

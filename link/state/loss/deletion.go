@@ -17,7 +17,7 @@ const (
 	retentionBytes = "retention.bytes"
 )
 
-// Judged reports whether a change of a topic config that deletes more waits for JudgeDeletion.
+// Judged reports whether a change of a topic config that deletes more waits for Measure.
 func Judged(config string) bool {
 	return config == cleanupPolicy || config == retentionMs || config == retentionBytes
 }
@@ -86,36 +86,25 @@ func (r Retention) Explains(l Log, young kafka.Offset, suspect bool) kafka.Offse
 type Early struct {
 	// From is the first record that should still exist. The source has deleted those below Deleted, and its changed configs remove those below Due.
 	From, Deleted, Due, End kafka.Offset
-	Bytes                   int64 // from From to Deleted
-}
-
-// Reader is the committed offset of a group.
-type Reader struct {
-	Group     string
-	Partition int32
-	Offset    kafka.Offset
+	Bytes                   int64        // from From to Deleted
+	Recent                  kafka.Offset // the first record within Together
 }
 
 // Deletion has the facts about a topic.
 type Deletion struct {
-	Topic   string
-	Parts   []Early
-	Readers []Reader
-	// Changed says that the source has configs that delete more. Compacts says that it has begun to compact, which its offsets do not show.
-	Changed, Compacts bool
-	Held              bool // an earlier verdict was to hold
+	Topic string
+	Parts []Early
+	// Compacts says that the source has begun to compact, which its offsets do not show.
+	Compacts bool
 }
 
 // Verdict says what happens to the records of a Deletion.
 type Verdict struct {
-	Hold, Severe   bool
-	Records, Bytes int64    // that the source has deleted already
-	Groups         []string // that have not read all of those, sorted
+	Hold bool
+	// Emptied says that the source has deleted most records, and all but those of the last minutes.
+	Emptied        bool
+	Records, Bytes int64 // that the source has deleted already
 }
-
-// Outgrows reports whether most of the deleted records are new since a verdict that had counted this many. A wrong retention that stays in
-// effect adds too few at a time for that.
-func (v Verdict) Outgrows(records int64) bool { return most(v.Records-records, v.Records) }
 
 // Purges reports whether Kafka Streams deletes the records of a topic as soon as it has read them.
 func Purges(topic string) bool {
@@ -123,10 +112,9 @@ func Purges(topic string) bool {
 		(strings.Contains(strings.ToLower(topic), "-subscription-registration-") || strings.Contains(strings.ToLower(topic), "-subscription-response-"))
 }
 
-// JudgeDeletion decides whether a deletion waits (rule L2). Most of one partition is enough for that, because the brokers of a source delete
-// at different times. Nobody is woken for records that the source still has, or that all groups had read before somebody deleted them.
-func JudgeDeletion(d Deletion) (v Verdict) {
-	if Purges(d.Topic) && !d.Changed && !d.Held {
+// Measure adds up a deletion. All that comes before its time waits (rule L2).
+func Measure(d Deletion) (v Verdict) {
+	if Purges(d.Topic) {
 		return v
 	}
 	var all int64
@@ -134,23 +122,9 @@ func JudgeDeletion(d Deletion) (v Verdict) {
 		all += int64(p.End - p.From)
 		v.Records += int64(p.Deleted - p.From)
 		v.Bytes += p.Bytes
-		v.Hold = v.Hold || most(p.Due-p.From, p.End-p.From) || d.Held && p.Due > p.From || d.Compacts && p.End > p.From
+		v.Hold = v.Hold || p.Due > p.From || d.Compacts && p.End > p.From
 	}
-	for _, r := range d.Readers {
-		if r.Partition < 0 || int(r.Partition) >= len(d.Parts) {
-			continue
-		}
-		p := d.Parts[r.Partition]
-		next := max(r.Offset, p.From)
-		v.Hold = v.Hold || next < p.Due
-		if next < p.Deleted {
-			v.Groups = append(v.Groups, r.Group)
-		}
-	}
-	slices.Sort(v.Groups)
-	v.Groups = slices.Compact(v.Groups)
-	purged := !d.Changed && len(d.Readers) > 0
-	v.Severe = len(v.Groups) > 0 || most(v.Records, all) && !purged
+	v.Emptied = Most(v.Records, all) && !slices.ContainsFunc(d.Parts, func(p Early) bool { return p.Deleted < p.Recent })
 	return v
 }
 

@@ -1,9 +1,8 @@
 package loss
 
 import (
-	"fmt"
+	"slices"
 	"testing"
-	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -37,49 +36,60 @@ func TestExplains(t *testing.T) {
 	}
 }
 
-func TestJudgeDeletion(t *testing.T) {
+func TestMeasure(t *testing.T) {
 	all, few, none := Early{Deleted: 10, Due: 10, End: 10}, Early{Deleted: 2, Due: 2, End: 10}, Early{End: 10}
 	for name, c := range map[string]struct {
 		Deletion
-		hold, severe bool
+		hold, emptied bool
 	}{
-		"a few records":            {Deletion{Parts: []Early{few}}, false, false},
-		"a few unread ones":        {Deletion{Parts: []Early{few}, Readers: []Reader{{"g", 0, 1}}}, true, true},
+		"nothing":                  {Deletion{Parts: []Early{none}}, false, false},
+		"a few records":            {Deletion{Parts: []Early{few}}, true, false},
 		"all":                      {Deletion{Parts: []Early{all}}, true, true},
+		"all but the newest":       {Deletion{Parts: []Early{{Deleted: 9, Due: 9, Recent: 8, End: 10}}}, true, true},
+		"from a year to a week":    {Deletion{Parts: []Early{{Deleted: 358, Due: 358, Recent: 365, End: 365}}}, true, false},
 		"the first of the brokers": {Deletion{Parts: []Early{all, none, none}}, true, false},
-		"all, after reading them":  {Deletion{Parts: []Early{all}, Readers: []Reader{{"g", 0, 10}}}, true, false},
-		"all, by a new retention":  {Deletion{Parts: []Early{all}, Readers: []Reader{{"g", 0, 10}}, Changed: true}, true, true},
+		"compaction begins":        {Deletion{Parts: []Early{none}, Compacts: true}, true, false},
 		"a foreign-key join":       {Deletion{Topic: "a-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", Parts: []Early{all}}, false, false},
 	} {
-		if v := JudgeDeletion(c.Deletion); v.Hold != c.hold || v.Severe != c.severe {
+		if v := Measure(c.Deletion); v.Hold != c.hold || v.Emptied != c.emptied {
 			t.Errorf("%s: %+v", name, v)
 		}
 	}
 }
 
-func TestJudgeRemovals(t *testing.T) {
-	of := func(permission, user string, n int) (list []plan.ACL) {
-		for i := range n {
-			list = append(list, plan.ACL{Principal: user, Permission: permission, Resource: fmt.Sprint(i)})
-		}
-		return list
-	}
+func TestMassOfTopics(t *testing.T) {
+	const minute, nowMs = 60_000, 100 * 60_000
+	stays, goes := Life{Exists: true}, Life{LostMs: nowMs, Noticed: true}
+	recent, old := Life{LostMs: nowMs - 9*minute}, Life{LostMs: nowMs - 11*minute}
+	successor := Life{CreatedMs: nowMs - minute, Exists: true}
 	for name, c := range map[string]struct {
-		removed, left []plan.ACL
-		named         int
-		severe        bool
+		topics  []Life
+		sinceMs int64
 	}{
-		"one revoked ACL":               {of("ALLOW", "app", 1), nil, 0, false},
-		"many replaced by a prefix":     {of("ALLOW", "app", 50), of("ALLOW", "app", 1), 0, false},
-		"one of many users":             {of("ALLOW", "app", 4), of("ALLOW", "other", 100), 4, false},
-		"the application, and its DENY": {append(of("ALLOW", "app", 4), of("DENY", "app", 1)...), of("ALLOW", "link", 9), 5, true},
+		"the only topic":                 {[]Life{goes}, nowMs},
+		"the only one, without records":  {[]Life{{LostMs: nowMs, Noticed: true, Unused: true}}, 0},
+		"one of two":                     {[]Life{goes, stays}, 0},
+		"two of three":                   {[]Life{goes, recent, stays}, recent.LostMs},
+		"two of three, slowly":           {[]Life{goes, old, stays}, 0},
+		"successors do not hide it":      {[]Life{goes, recent, stays, successor}, recent.LostMs},
+		"an earlier one":                 {[]Life{old, old, old, goes, stays}, 0},
+		"scratch topics in turn":         {[]Life{recent, {CreatedMs: nowMs - minute, LostMs: nowMs, Noticed: true}, stays}, 0},
+		"the other was emptied long ago": {[]Life{goes, {LostMs: old.LostMs, Exists: true}}, 0},
 	} {
-		var removed []Removal
-		for _, a := range c.removed {
-			removed = append(removed, Removal{a, time.Unix(1, 0)})
+		if got, is := MassOfTopics(c.topics); got != c.sinceMs || is != (got != 0) {
+			t.Errorf("%s: %d, %t", name, got, is)
 		}
-		if got := SumAll(JudgeRemovals(removed, c.left, time.Hour)); len(got.ACLs) != c.named || got.Severe != c.severe {
-			t.Errorf("%s: %+v", name, got)
-		}
+	}
+}
+
+func TestMassOfACLs(t *testing.T) {
+	of := func(permission string, n int) []plan.ACL {
+		return slices.Repeat([]plan.ACL{{Permission: permission}}, n)
+	}
+	if MassOfACLs(of("ALLOW", 1), nil) || MassOfACLs(of("ALLOW", 4), of("ALLOW", 4)) || MassOfACLs(of("DENY", 9), of("ALLOW", 1)) {
+		t.Error("a revocation counts as a mass deletion")
+	}
+	if !MassOfACLs(of("ALLOW", 5), append(of("ALLOW", 4), of("DENY", 9)...)) {
+		t.Error("five of nine ALLOWs do not count")
 	}
 }

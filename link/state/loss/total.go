@@ -10,6 +10,8 @@ type Total struct {
 	Finding
 	Count                           int
 	Topics, Quarantines, Principals []string
+	// Waiting has the topics without an Until, and Short the Crowded ones.
+	Waiting, Short []string
 }
 
 // Sum adds up the findings of one kind and severity.
@@ -38,13 +40,18 @@ func SumAll(list []Finding) (t Total) {
 		maps.Copy(t.Configs, f.Configs)
 		t.Topics = append(t.Topics, f.Topic)
 		t.Quarantines = append(t.Quarantines, f.Quarantine)
-		t.Groups = append(t.Groups, f.Groups...)
+		if f.Until.IsZero() {
+			t.Waiting = append(t.Waiting, f.Topic)
+		}
+		if f.Crowded {
+			t.Short = append(t.Short, f.Topic)
+		}
 		t.ACLs = append(t.ACLs, f.ACLs...)
 	}
 	for _, a := range t.ACLs {
 		t.Principals = append(t.Principals, a.Principal)
 	}
-	for _, names := range []*[]string{&t.Topics, &t.Quarantines, &t.Groups, &t.Principals} {
+	for _, names := range []*[]string{&t.Topics, &t.Quarantines, &t.Waiting, &t.Short, &t.Principals} {
 		slices.Sort(*names)
 		*names = slices.DeleteFunc(slices.Compact(*names), func(name string) bool { return name == "" })
 	}

@@ -121,7 +121,7 @@ func MassDeletion(img *meta.Image, link kafka.TopicID) *meta.MassDeletion {
 // HasLoss reports whether a lost log end or a mass deletion is open.
 func HasLoss(img *meta.Image, link kafka.TopicID) bool {
 	for _, rec := range img.Mirrors {
-		if rec.Link == link && len(rec.Halted) > 0 && NewMirror(rec, nil).State.Steady() {
+		if rec.Link == link && (len(rec.Halted) > 0 || rec.Spared.Lost()) && NewMirror(rec, nil).State.Steady() {
 			return true
 		}
 	}

@@ -6,19 +6,6 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Unreplayed returns the tails that the quarantine topic of a rescue still has, and that no replay has written to the live topic.
-func Unreplayed(img *meta.Image, rec *meta.Mirror, r meta.Rescue) []meta.Tail {
-	topic := img.TopicByName(r.Quarantine)
-	if topic == nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(r.Tails), func(t meta.Tail) bool {
-		key := meta.Replay{Topic: rec.Topic, Partition: t.Partition, Origin: topic.ID}
-		replay := img.Replays[key.ID()]
-		return !t.Saved || replay != nil && replay.Done.Next >= t.End
-	})
-}
-
 // TailOf returns the tail of a partition.
 func TailOf(tails []meta.Tail, partition int32) (tail meta.Tail, is bool) {
 	i := slices.IndexFunc(tails, func(t meta.Tail) bool { return t.Partition == partition })

@@ -2,14 +2,17 @@ package switching
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // damageKinds has the note for each kind of damage.
-var damageKinds = map[loss.Kind]Kind{loss.RecordsLost: LostRecords, loss.PartitionHalted: HaltedPartitions, loss.TopicReplaced: ReplacedTopics,
+var damageKinds = map[loss.Kind]Kind{loss.MassDeletion: DeletedMost,
+	loss.RecordsLost: LostRecords, loss.PartitionHalted: HaltedPartitions, loss.TopicReplaced: ReplacedTopics,
 	loss.TopicDeleted: DeletedTopics, loss.RecordsDeleted: DeletedRecords, loss.ACLsRemoved: RemovedACLs, loss.SyncWaits: ACLSyncWaits,
 	loss.NoLeader: LacksLeaders, loss.UnderMinISR: LacksReplicas, loss.NoController: LacksController}
 
@@ -23,9 +26,6 @@ func (l *Notes) total(k Kind, t loss.Total) {
 func (o Observed) damage(kinds ...loss.Kind) loss.Total {
 	return loss.SumAll(those(o.Damage, func(f loss.Finding) bool { return slices.Contains(kinds, f.Kind) }))
 }
-
-// retired lists the unused topics that the source has deleted. It has no records of them that a failover could lose.
-func (o Observed) retired() []string { return loss.Sum(o.Damage, loss.TopicDeleted, false).Topics }
 
 // addDamage adds one cause for each kind and severity of damage that passes a test. They come before all other causes.
 func (j *judging) addDamage(test func(loss.Kind) bool) {
@@ -46,7 +46,7 @@ func (j *judging) judgeDamage() {
 		j.addDamage(loss.Kind.Keeps)
 		return
 	case !standsBy:
-		j.Warnings.total(LostRecords, j.damage(loss.RecordsLost))
+		j.Warnings.unrepaired(j.Damage)
 		return
 	}
 	j.addDamage(func(loss.Kind) bool { return true })
@@ -56,7 +56,7 @@ func (j *judging) judgeDamage() {
 		j.Says = Notes{{Kind: IsDamaged, Yes: keeps}}
 		j.Next = obstacle.FailOver
 		checking := func(n Note) bool { return n.Kind == NotChecked || n.Kind == CheckingAgain } // a client would wait for that
-		j.Errors = slices.DeleteFunc(j.Errors, checking)
+		j.Errors = slices.DeleteFunc(j.Errors, func(n Note) bool { return checking(n) || n.Kind == NoTopics })
 		j.Warnings = slices.DeleteFunc(j.Warnings, checking)
 	}
 	if keeps {
@@ -66,7 +66,7 @@ func (j *judging) judgeDamage() {
 
 // undamaged returns the test for topics on the source whose problems no damage explains.
 func (j *judging) undamaged() func(Topic) bool {
-	explained := j.damage(loss.TopicDeleted, loss.TopicReplaced, loss.PartitionHalted, loss.NoLeader).Topics
+	explained := j.damage(loss.PartitionHalted, loss.NoLeader).Topics
 	return func(t Topic) bool { return onSource(t) && !has(explained, t.Name) }
 }
 
@@ -75,24 +75,71 @@ func (f *failover) planKept() {
 	f.Lines.total(KeepsDeleted, f.damage(loss.RecordsDeleted))
 	f.Lines.total(KeepsLost, f.damage(loss.PartitionHalted))
 	f.Lines.total(KeepsACLs, f.damage(loss.SyncWaits))
-	f.Warnings.total(LostRecords, f.damage(loss.RecordsLost))
-	if f.hasRemovedACLs() && !f.needs(Action{Verb: AskRestorable, AsOfMs: f.agreed.AsOfMs}) && len(f.Restorable) > 0 {
-		restored := loss.SumAll([]loss.Finding{{ACLs: f.Restorable}})
+	f.Lines.about(BringsBack, f.Returning)
+	f.Lines.about(SetsSuccessorsAside, those(f.Returning, func(name string) bool { return f.Image.TopicByName(name) != nil }))
+	f.risk(api.RiskRestoreTopics, f.Returning)
+	returning := map[string]bool{}
+	for _, a := range f.returnable(f.agreed.AsOfMs) {
+		returning[a.Topic.Name] = has(f.Returning, a.Name)
+	}
+	f.Warnings.unrepaired(those(f.Damage, func(one loss.Finding) bool { return !returning[one.Quarantine] }))
+	if list := stored.RemovedACLs(f.Image, f.Link.ID, f.agreed.AsOfMs); len(list) > 0 {
+		restored := loss.SumAll([]loss.Finding{{ACLs: list}})
 		f.Lines.total(RestoresACLs, restored)
 		f.risk(api.RiskRestoreACLs, restored.Principals)
 	}
 }
 
-func (s State) hasRemovedACLs() bool {
-	for _, r := range s.Image.RemovedACLs {
-		if r.ACL.Link == s.Link.ID {
-			return true
-		}
+// unrepaired adds the losses that stay in quarantine while this cluster is live.
+func (l *Notes) unrepaired(damage []loss.Finding) {
+	for _, kind := range []loss.Kind{loss.RecordsLost, loss.TopicReplaced, loss.TopicDeleted} {
+		l.total(damageKinds[kind], loss.Sum(damage, kind, true))
 	}
+}
+
+func (s State) returnable(asOfMs int64) []stored.Aside {
+	return stored.Returnable(s.Image, s.Link.ID, asOfMs)
+}
+
+const (
+	// lookMax limits what a plan asks about deleted topics.
+	lookMax = 15 * time.Second
+	// returnMax is how long topics that cannot be brought back delay the others. They stay in the status.
+	returnMax = 30 * time.Second
+)
+
+// needsReturning finds out which topics the failover brings back.
+func (f *failover) needsReturning() bool {
+	if len(f.returnable(f.agreed.AsOfMs)) > 0 && f.needs(Action{Verb: AskReturning, AsOfMs: f.agreed.AsOfMs, Within: lookMax}) {
+		return true
+	}
+	f.Returning = without(f.Returning, f.agreed.Leave)
+	added := len(without(f.Returning, names(f.Topics, every)))
+	f.Report.Topics += added
+	f.Report.Moving += added
 	return false
+}
+
+// awaitsReturn brings back the topics of a loss or of an earlier time, so that they open with the others (rule L5).
+func (d *stepping) awaitsReturn() bool {
+	asOfMs := d.terms().AsOfMs
+	list := d.returnable(asOfMs)
+	if !d.Record.LostACLs && (d.Link.MassDeletion != nil || slices.ContainsFunc(list, func(a stored.Aside) bool { return a.Loss })) {
+		d.Record.LostACLs = true // ACL sync has waited, so the failback returns what the source lacks
+		d.Record.LostQuotas = true
+		d.store(Amended)
+		return true
+	}
+	if len(list) == 0 && !slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.Topic.Aside != nil }) {
+		return false
+	}
+	back := Action{Verb: BringBack, AsOfMs: asOfMs}
+	return d.needs(back) || d.since(max(d.Record.StepMs, d.Memory.SinceMs)) < returnMax && d.awaits(back)
 }
 
 // awaitsACLs restores the ACLs that the source has lost. They come after the stop, so that a failback returns them as changes of this cluster.
 func (d *stepping) awaitsACLs() bool {
-	return d.hasRemovedACLs() && d.awaits(Action{Verb: RestoreACLs, AsOfMs: d.terms().AsOfMs})
+	asOfMs := d.terms().AsOfMs
+	due := d.Link.MassDeletion != nil || len(stored.RemovedACLs(d.Image, d.Link.ID, asOfMs)) > 0
+	return due && d.awaits(Action{Verb: RestoreACLs, AsOfMs: asOfMs})
 }

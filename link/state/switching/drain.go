@@ -245,7 +245,7 @@ func (d *stepping) lacks(t Topic, terms meta.Terms) (_ Kind, allowed bool) {
 func (d *stepping) drained(e Event) {
 	missing := those(d.Missing, func(name string) bool { return d.Image.TopicByName(name) == nil })
 	d.Record.Missing = missing[:min(len(missing), missingMax)]
-	d.Record.Fence = d.Record.Fence && !d.fencesFirst()
+	d.Record.Fence = d.Record.Fence && (!d.fencesFirst() || len(d.returnable(0)) > 0) // topics that return have no fence yet
 	d.store(e)
 }
 

@@ -25,7 +25,7 @@ const (
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
 	AskEnds       Verb = "ask-ends"       // Ends
 	PlanCut       Verb = "plan-cut"       // Cut
-	AskRestorable Verb = "ask-restorable" // Restorable
+	AskReturning  Verb = "ask-returning"  // Returning
 	AskOther      Verb = "ask-other"      // MirroredThere
 	PlanRestore   Verb = "plan-restore"   // Restores
 	Identify      Verb = "identify"       // Cluster, NoAuthorizer
@@ -49,6 +49,8 @@ const (
 	StopDrained    Verb = "stop-drained"  // without a gap
 	StopTopics     Verb = "stop"
 	StopAtCut      Verb = "stop-at-cut"
+	FollowSource   Verb = "follow-source" // sets deleted topics aside, as the link does anyway. It fills Damage again
+	BringBack      Verb = "bring-back"    // topics that were set aside
 	RestoreACLs    Verb = "restore-acls"
 	PromoteTopics  Verb = "promote"
 	ReverseTopics  Verb = "reverse"
@@ -104,7 +106,7 @@ type Facts struct {
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
-	Restorable      []plan.ACL // that the source has removed
+	Returning       []string // topics that a failover brings back, sorted
 
 	MirroredThere map[string]bool  // topics that another hawser mirrors from this one; nil if unknown
 	Restores      map[string]int64 // topics that can be restored from it, with the records that only this cluster has
@@ -163,10 +165,8 @@ func (o Observed) sourceAnswers() bool { return o.Health == mirror.LinkActive &&
 
 // rpo returns the highest RPO of the topics that mirror the source. It is nil if one is unknown, or if there are none.
 func (o Observed) rpo(topics []Topic) (most *time.Duration) {
-	deleted := o.retired()
 	for _, t := range those(topics, Topic.mirrors) {
 		switch one := o.Seen[t.Name].RPO; {
-		case has(deleted, t.Name): // it gets no records any more
 		case one == nil:
 			return nil
 		case most == nil || *one > *most:

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -49,6 +50,8 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 		d.Summary.say(StillLive)
 		d.Change = reopening(d.Record, Note{Kind: EndedByFailover})
 		d.Then = &Action{Verb: KeepCopying}
+	case len(d.Topics) == 0 && len(d.returnable(rq.AsOfMs)) > 0:
+		f.begin(inOutage)
 	case len(d.Topics) == 0 && d.Settings.TwoWay:
 		d.block(Note{Kind: NoTopicsOfTwo})
 	case len(d.Topics) == 0:
@@ -136,7 +139,10 @@ func (f *failover) planned() {
 		f.agreed.DrainMs = f.terms().DrainMs
 		f.agreed.PauseMs = cmp.Or(f.rq.MaxPauseMs, f.terms().PauseMs)
 	}
-	if f.needs(Action{Verb: AskHere}) || f.needs(Action{Verb: ListSource}) {
+	if f.Settings.Protects && f.needs(Action{Verb: FollowSource, Within: lookMax}) {
+		return
+	}
+	if f.needsReturning() || f.needs(Action{Verb: AskHere}) || f.needs(Action{Verb: ListSource}) {
 		return
 	}
 	f.planFence()
@@ -244,10 +250,10 @@ func (f *failover) planLosses() {
 		}
 		f.checkRPO(rpo)
 	}
-	losing := without(slices.Sorted(maps.Keys(lossy)), f.retired())
+	losing := slices.Sorted(maps.Keys(lossy))
 	f.risk(api.RiskLoss, losing)
 	switch {
-	case len(f.moving) == 0:
+	case len(f.moving)+len(f.Returning) == 0:
 		f.Summary.say(MovedOneByOne)
 	case len(losing) > 0:
 		f.Summary.about(LosesSome, losing)
@@ -298,6 +304,9 @@ func (f *failover) planObstacles() {
 
 // emergency plans a failover that does not need the source.
 func (f *failover) emergency() {
+	if f.needsReturning() {
+		return
+	}
 	f.Mode = api.Emergency
 	f.next.Event = EmergencyAsked
 	f.next.Record.Terms = nil // they need feature level 4, and a failover must work during an upgrade
@@ -316,6 +325,8 @@ func (f *failover) emergency() {
 	switch {
 	case slices.ContainsFunc(f.moving, Topic.mirrors):
 		f.Summary.add(f.atRisk(rpo))
+	case len(f.Returning) > 0:
+		f.Summary.say(RiskUnknown)
 	case f.Step == plan.StepOpening:
 		f.Summary.say(AtRiskSinceOpening)
 	default:
@@ -325,7 +336,7 @@ func (f *failover) emergency() {
 	f.riskAll(api.RiskLoss)
 	f.checkRPO(rpo)
 	f.Report.RPOMs = millis(rpo)
-	f.Lines.add(Note{Kind: Opens, Names: names(f.moving, every)})
+	f.Lines.add(Note{Kind: Opens, Names: union(names(f.moving, every), f.Returning)})
 	if f.Settings.Gap == 0 {
 		f.Warnings.say(NoGap)
 	}
@@ -370,7 +381,7 @@ func (f *failover) planCut() {
 	with := names(topics, func(t Topic) bool { return f.Here[t.Name].Transactional || !f.Here[t.Name].Known })
 	cut := Action{Verb: PlanCut, Topics: names(topics, every), AsOfMs: asOfMs, Consistent: len(with) > 0 && !f.rq.KeepTorn && f.Settings.SyncsTransactions}
 	if asOfMs != 0 && len(topics) == 0 {
-		f.block(Note{Kind: NoCheckpoint}, obstacle.PresentState)
+		f.planOnlyReturning()
 		return
 	}
 	if (cut.Consistent || asOfMs != 0) && f.needs(cut) {
@@ -383,7 +394,7 @@ func (f *failover) planCut() {
 	}
 	if asOfMs != 0 {
 		f.Lines.add(Note{Kind: Rewinds, Names: cut.Topics, N: f.Cut.Offsets, Time: time.UnixMilli(f.Cut.AsOfMs)})
-		present := without(names(f.moving, every), cut.Topics)
+		present := without(names(f.moving, every), union(cut.Topics, f.Returning))
 		f.Warnings.about(StaysPresent, present)
 		f.risk(api.RiskPresentState, present)
 	}
@@ -406,6 +417,22 @@ func (f *failover) planCut() {
 	f.riskAll(api.RiskTorn)
 }
 
+// planOnlyReturning plans an earlier state without a mirror topic that had one. Only a mass deletion has kept the checkpoints for that.
+func (f *failover) planOnlyReturning() {
+	known := slices.ContainsFunc(f.returnable(f.agreed.AsOfMs), func(a stored.Aside) bool {
+		return a.Whole.Mirror.Window != nil && a.Whole.Mirror.Window.SinceMs <= f.agreed.AsOfMs
+	})
+	if !known || f.Link.MassDeletion == nil {
+		f.block(Note{Kind: NoCheckpoint}, obstacle.PresentState)
+		return
+	}
+	f.next.Record.Consistent = !f.rq.KeepTorn && f.Settings.SyncsTransactions
+	f.Lines.add(Note{Kind: RewindsReturning, Time: time.UnixMilli(f.agreed.AsOfMs)})
+	present := without(names(f.moving, every), f.Returning)
+	f.Warnings.about(StaysPresent, present)
+	f.risk(api.RiskPresentState, present)
+}
+
 func (f *failover) keepWhole() {
 	f.Report.Transactions = api.TransactionsWhole
 	f.Lines.add(Note{Kind: KeepsWhole, Names: f.Cut.Unproven, N: f.Cut.Offsets, Yes: f.agreed.AsOfMs == 0 && f.Cut.Offsets > 0})
@@ -419,6 +446,7 @@ func (f *failover) keepWhole() {
 }
 
 func (f *failover) planMissing(missing []string) {
+	missing = without(missing, f.Returning)
 	f.next.Record.Missing = missing[:min(len(missing), missingMax)]
 	if len(missing) > missingMax {
 		f.Warnings.add(Note{Kind: MissesTooMany, N: missingMax})

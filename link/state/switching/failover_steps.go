@@ -21,6 +21,9 @@ const (
 
 // promote opens the topics after the drain. It does not need the source, unless a promotion or reversal must still stop its producers.
 func (d *stepping) promote() {
+	if d.awaitsReturn() {
+		return
+	}
 	terms := d.terms()
 	steady := those(d.Topics, func(t Topic) bool { return t.State.Steady() })
 	// Feature level 3 has synced the last group offsets only in this step.
@@ -52,6 +55,9 @@ func (d *stepping) promote() {
 
 // stop opens the topics without the source.
 func (d *stepping) stop() {
+	if d.awaitsReturn() {
+		return
+	}
 	if cut := d.cut(); len(cut.Topics) > 0 {
 		if d.rests() || d.needs(cut) {
 			return

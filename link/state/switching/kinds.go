@@ -265,6 +265,10 @@ const (
 
 	IsDamaged
 	LostRecords
+	DeletedMost
+	BringsBack
+	RewindsReturning
+	SetsSuccessorsAside
 	HaltedPartitions
 	ReplacedTopics
 	DeletedTopics

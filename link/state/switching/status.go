@@ -126,7 +126,7 @@ func (j *judging) silent(k Kind) Note {
 
 // standingBy judges a link whose source is live.
 func (j *judging) standingBy() {
-	if j.sourceIsDown() && len(j.topics) > 0 {
+	if j.sourceIsDown() && len(j.topics)+len(j.link.returnable(0)) > 0 {
 		j.State = api.SourceDown
 		j.Live = api.LiveSource
 		j.Says.add(j.silent(IsDown))

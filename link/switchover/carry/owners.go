@@ -61,31 +61,25 @@ func (c Access) spared(ctx context.Context, img *meta.Image, login map[string]st
 // removed nothing that the source lacked.
 func (c Access) wasRestored(img *meta.Image) bool {
 	holdMs := settings.HoldOf(img.Links[c.ID]).Time.Milliseconds()
+	saved := stored.SetAside(img, c.ID)
 	return slices.ContainsFunc(stored.Mirrors(img, c.ID), func(m stored.Mirror) bool {
-		halted := slices.ContainsFunc(m.Rec.Halted, func(t meta.Tail) bool { return !t.GivenUp })
-		return !m.State.Live() && (halted || slices.ContainsFunc(m.Rec.Rescues, func(r meta.Rescue) bool {
-			return r.AtMs > m.Rec.StateMs-holdMs && len(stored.Unreplayed(img, m.Rec, r)) > 0
+		return !m.State.Live() && (len(m.Rec.Halted) > 0 || slices.ContainsFunc(saved, func(a stored.Aside) bool {
+			return a.Name == m.Topic.Name && a.Cause == meta.CauseLostEnd && a.AtMs > m.Rec.StateMs-holdMs && a.Owed(img)
 		}))
 	})
 }
 
-// erased returns those of the ACLs that the source lacks whose removal looks like an accident. The others were revoked (rule L3).
+// erased returns the ACLs that the source lacks, if that is a mass deletion. Otherwise, they were revoked (rule L3).
 func erased(lacking []plan.ACL, s plan.ACLStates) map[plan.ACL]bool {
-	var removed []loss.Removal
 	var left []plan.ACL
-	for _, a := range lacking {
-		removed = append(removed, loss.Removal{ACL: a})
-	}
 	for a, there := range s.There {
 		copied, here := s.Here[a]
 		if there && (copied || !here) { // what the failback grants must not change the verdict
 			left = append(left, a)
 		}
 	}
-	for _, f := range loss.JudgeRemovals(removed, left, 0) {
-		if f.Severe {
-			return plan.ACLSet(f.ACLs, true)
-		}
+	if loss.MassOfACLs(lacking, left) {
+		return plan.ACLSet(lacking, true)
 	}
 	return nil
 }

@@ -12,18 +12,18 @@ var damageWords = map[sw.Kind]words{
 	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until you " +
 		"delete them, also in a failover. 'hawser mirror replay --link {{.Link}}' appends them to the live topics, and says how to include " +
 		"compacted ones."},
-	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. So mirroring has " +
-		"stopped in {{.Partitions}}, to keep them there until you decide."},
-	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has restored {{.List}}, or created it again. This cluster keeps {{.Records}} of the " +
-		"earlier state until you decide, and mirrors no new ones."},
-	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. This cluster keeps {{.Records}} until you " +
-		"decide.{{.Unread}}"},
+	sw.DeletedMost: {string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. " +
+		"'hawser link failover {{.Link}}' would continue with them here."},
+	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
+		"{{.Partitions}} continues when the topic was compared with the source and set aside."},
+	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. This cluster keeps {{.Records}} in " +
+		"{{.Some .Damage.Quarantines}} {{.Kept}}"},
+	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. This cluster keeps {{.Records}} in " +
+		"{{.Some .Damage.Quarantines}} {{.Kept}}"},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
-		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. This cluster keeps them until {{.Date}}{{if .Damage.Crowded}} for lack of " +
-		"space{{end}}, within their old retention.{{.Unread}}"},
-	sw.RemovedACLs: {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. {{if .Damage.Severe}}A failover until {{.Date}} restores them." +
-		"{{else}}Until {{.Date}}, '{{.Run `follow` `--dry-run`}}' lists them.{{end}}"},
-	sw.ACLSyncWaits: {string(loss.SyncWaits), "ACL sync waits, because the source looks rebuilt or restored. It lacks {{.ACLs}}, still in effect here."},
+		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
+	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. '{{.Run `follow` `--dry-run`}}' lists them {{.Kept}}"},
+	sw.ACLSyncWaits: {string(loss.SyncWaits), "ACL sync waits until the loss is repaired or given up. The source lacks {{.ACLs}}, still in effect here."},
 	sw.LacksLeaders: {string(loss.NoLeader), "The source has no leader for {{.Partitions}} of {{.List}}."},
 	sw.LacksReplicas: {string(loss.UnderMinISR), "The source has fewer replicas than min.insync.replicas for {{.Partitions}} of {{.List}}. It refuses " +
 		"acks=all there, and may hide other records from the link."},
@@ -31,9 +31,12 @@ var damageWords = map[sw.Kind]words{
 
 	sw.KeepsDeleted: {"Keep", "{{if .Damage.Records}}{{.Records}}{{else}}the records{{end}} that the source deletes early in {{.List}}" +
 		"{{with .Configs}}, and the configs from before {{.}}{{end}}"},
-	sw.KeepsLost:    {"Keep", "{{.Records}} that the source has lost in {{.List}}, instead of its newer ones"},
-	sw.KeepsACLs:    {"Keep", "{{.ACLs}}, which the source lacks"},
-	sw.RestoresACLs: {"Restore", "{{.ACLs}}, which the source has removed: {{.SomeACLs}}"},
+	sw.BringsBack:          {"Restore", "{{.Count `topic`}} from quarantine, with configs and group offsets: {{.List}}"},
+	sw.SetsSuccessorsAside: {"Keep", "the newer topics with these names in quarantine: {{.List}}"},
+	sw.RewindsReturning:    {"Rewind", "the restored topics to {{.Date}}. Their later records go to quarantine topics"},
+	sw.KeepsLost:           {"Keep", "{{.Records}} that the source has lost in {{.List}}, instead of its newer ones"},
+	sw.KeepsACLs:           {"Keep", "{{.ACLs}}, which the source lacks"},
+	sw.RestoresACLs:        {"Restore", "{{.ACLs}}, which the source has removed: {{.SomeACLs}}"},
 }
 
 func (v view) Some(names []string) string { return List(names) }
@@ -53,9 +56,17 @@ func (v view) SomeACLs() string {
 	return List(list)
 }
 
-func (v view) Unread() string {
-	if len(v.Damage.Groups) == 0 {
-		return ""
+// Kept ends a sentence with the time for which this cluster keeps something.
+func (v view) Kept() string {
+	if v.Time.IsZero() {
+		return "until you decide."
 	}
-	return " " + Counted(len(v.Damage.Groups), "group has", "groups have") + " not read them all: " + List(v.Damage.Groups) + "."
+	text := "until " + v.Date() + " at least."
+	if len(v.Damage.Short) > 0 {
+		text += " For lack of space, those of " + List(v.Damage.Short) + " go early."
+	}
+	if len(v.Damage.Waiting) > 0 {
+		text += " Those of " + List(v.Damage.Waiting) + " stay until you decide."
+	}
+	return text
 }

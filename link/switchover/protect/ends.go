@@ -11,7 +11,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/switching"
 )
@@ -64,9 +63,6 @@ func (r *Runner) askEnds(ctx context.Context, job Job) error {
 			break
 		}
 	}
-	if job.Patient {
-		r.confirmDeletions(ctx, job.Facts)
-	}
 	written := r.Partitions.Written(ctx, mirrors)
 	job.Facts.Ends = map[string]switching.Ends{}
 	for _, c := range all {
@@ -76,21 +72,6 @@ func (r *Runner) askEnds(ctx context.Context, job Job) error {
 		job.Facts.Ends[c.mirror.Topic.Name] = e
 	}
 	return ctx.Err()
-}
-
-// confirmDeletions asks again about deleted topics. One that the source has just created again has records to lose.
-func (r *Runner) confirmDeletions(ctx context.Context, f *switching.Facts) {
-	deleted := func(one loss.Finding) bool { return one.Kind == loss.TopicDeleted }
-	if !slices.ContainsFunc(f.Damage, deleted) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, endsMax)
-	defer cancel()
-	err := r.Guard.Look(ctx)
-	f.Damage = r.Guard.Findings()
-	if err != nil {
-		f.Damage = slices.DeleteFunc(f.Damage, deleted)
-	}
 }
 
 func askSome(ctx context.Context, all []*comparison, lacks func(*comparison) bool, ask func(context.Context, []kafka.TopicPartition) []source.End,

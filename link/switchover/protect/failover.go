@@ -109,7 +109,14 @@ func (r *Runner) changeStates(ctx context.Context, job Job) error {
 	return r.Mirrors.ChangeStates(ctx, job)
 }
 
-func (r *Runner) askRestorable(_ context.Context, job Job) error {
-	job.Facts.Restorable = r.Guard.Restorable(job.AsOfMs)
-	return nil
+func (r *Runner) askReturning(ctx context.Context, job Job) (err error) {
+	job.Facts.Returning, err = r.Guard.Returning(ctx, job.AsOfMs)
+	return err
+}
+
+// followSource lets the link catch up with the newest deletions, which a planned failover must not undo.
+func (r *Runner) followSource(ctx context.Context, job Job) error {
+	err := r.Guard.Look(ctx)
+	job.Facts.Damage = r.Guard.Findings()
+	return err
 }

@@ -236,7 +236,7 @@ func (j *job) planQuarantine(img *meta.Image, name string) error {
 	if j.quarantine.Partitions > j.topic.Partitions {
 		return fmt.Errorf("the quarantine topic has %d partitions, but the topic only %d. Add the others first", j.quarantine.Partitions, j.topic.Partitions)
 	}
-	if j.planRescue() || j.planReleased(img) {
+	if j.planRescue(img) || j.planReleased(img) {
 		return nil
 	}
 	if p := img.FailbackOf(j.topic.ID); p != nil && p.Merged().Overwritten == name {

@@ -30,9 +30,9 @@ func rescued(img *meta.Image, rec *meta.Mirror) (names []string) {
 	if rec == nil {
 		return nil
 	}
-	for _, r := range rec.Rescues {
-		if img.TopicByName(r.Quarantine) != nil {
-			names = append(names, r.Quarantine)
+	for _, a := range stored.SetAside(img, rec.Link) {
+		if len(a.Tails) > 0 && img.TopicIDs[a.Name] == rec.Topic {
+			names = append(names, a.Topic.Name)
 		}
 	}
 	if p := returned(img, rec); p != nil && p.Merged().Released != nil && img.TopicByName(p.Quarantine) != nil {
@@ -59,20 +59,15 @@ func (j *job) planReleased(img *meta.Image) bool {
 }
 
 // planRescue reports whether the origin is the quarantine topic of a rescue. A tail that is still being copied is left to a later command.
-func (j *job) planRescue() bool {
+func (j *job) planRescue(img *meta.Image) bool {
 	if j.mirror == nil {
 		return false
 	}
-	for _, r := range j.mirror.Rescues {
-		if r.Quarantine != j.Origin {
-			continue
+	a, _ := stored.AsideOf(img, j.mirror.Link, j.quarantine.ID)
+	for _, tail := range a.Tails {
+		if tail.Saved {
+			j.spans = append(j.spans, span{partition: tail.Partition, to: noEnd, shared: noEnd, mirrored: tail.Cut, rescued: true})
 		}
-		for _, tail := range r.Tails {
-			if tail.Saved {
-				j.spans = append(j.spans, span{partition: tail.Partition, to: noEnd, shared: noEnd, mirrored: tail.Cut, rescued: true})
-			}
-		}
-		return true
 	}
-	return false
+	return a.Cause == meta.CauseLostEnd
 }

@@ -110,6 +110,7 @@ func (w *world) doForLink(job protect.Job) error {
 		}
 	case sw.PlanCut:
 		f.Cut = sw.Cut{AsOfMs: job.AsOfMs, Offsets: 7}
+	case sw.FollowSource: // its deleted topics stay mirror topics, as during an upgrade
 	default:
 		return w.doForFailback(job)
 	}
@@ -234,11 +235,7 @@ func (w *world) observe(f *sw.Facts) {
 			seen.KeepsUp = seen.Stage == plan.Copying && w.answers()
 		}
 		if t.is["emptied"] && w.state(t).Live() {
-			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsDeleted, Severe: true, Topic: t.name, Partitions: 1, Records: 5000, Bytes: 1 << 20,
-				Until: w.now.Add(72 * time.Hour), Groups: []string{"billing"}})
-		}
-		if t.is["deleted"] && t.is["unused"] && w.state(t).Live() {
-			f.Damage = append(f.Damage, loss.Finding{Kind: loss.TopicDeleted, Topic: t.name, Records: 3})
+			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsDeleted, Severe: true, Topic: t.name, Partitions: 1, Records: 5000, Bytes: 1 << 20})
 		}
 		if t.is["shortened"] {
 			f.Damage = append(f.Damage, loss.Finding{Kind: loss.RecordsLost, Severe: true, Topic: t.name, Partitions: 1, Records: 70, Quarantine: t.name + ".lost"})

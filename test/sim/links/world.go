@@ -30,7 +30,7 @@ var (
 	linkConditions = []string{"down", "silent", "no-controller", "no-authorizer", "read-only-login", "wrong-password", "no-principal", "disk-full",
 		"paused", "slow-groups", "rebuilt", "new-password", "registry-down", "old-broker", "finding", "unprotected", "admin", "address"}
 	topicConditions = []string{"offline", "under-min-isr", "deleted", "super-user", "no-acl", "open-transaction", "slow", "lagging", "idle", "window",
-		"differs", "contested", "recovered", "emptied", "shortened", "unused"}
+		"differs", "contested", "recovered", "emptied", "shortened"}
 )
 
 // topic is one topic with one partition, on both clusters.

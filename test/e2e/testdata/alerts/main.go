@@ -157,11 +157,10 @@ func damage(values []float64, code, severity string) []series {
 }
 
 // deletedTopic is what a protecting link shows after an unused topic was deleted on its source.
-var deletedTopic = slices.Concat(damage(always(1), "SOURCE_TOPIC_DELETED", "WARNING"),
-	one("hawser_mirror_state", always(1), on("topic", "unused", "state", "FAILED", "error", "SOURCE_TOPIC_MAY_BE_DELETED")...),
-	one("hawser_mirror_rpo_seconds", rising(15), on("topic", "unused", "partition", "0")...))
+var deletedTopic = slices.Concat(damage(always(1), "SOURCE_TOPIC_DELETED", "WARNING"), damage(always(1), "SOURCE_TOPIC_REPLACED", "WARNING"))
 
 var cases = map[string]row{
+	"HawserDeletionLacksSpace": {one("hawser_link_hold_shortened_topics", always(1), on()...), one("hawser_link_hold_shortened_topics", always(0), on()...)},
 	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
 		append(one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...), one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...)...)},
 	"HawserSourceDamaged":    {damage(brief(1), "SOURCE_LOST_RECORDS", "ERROR"), damage(brief(1), "SOURCE_NO_LEADER", "ERROR")},

@@ -1,0 +1,128 @@
+package guard
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+func isDeletion(a stored.Aside) bool {
+	return (a.Cause == meta.CauseDeleted || a.Cause == meta.CauseReplaced) && !a.Settled
+}
+
+func belongsTo(mass *meta.MassDeletion, a stored.Aside) bool {
+	return mass != nil && isDeletion(a) && a.AtMs >= mass.SinceMs
+}
+
+// judgeTopics stores a mass deletion, if topics that are about to move or to get these records complete one.
+func (g *Guard) judgeTopics(ctx context.Context, moves []stored.Aside, spared map[kafka.TopicID]*meta.Spared) error {
+	img := g.Broker.Metadata.Image()
+	lives := map[kafka.TopicID]loss.Life{}
+	for _, m := range stored.Mirrors(img, g.ID) {
+		lostMs := emptiedMs(cmp.Or(spared[m.Topic.ID], m.Rec.Spared))
+		if !loss.Purges(m.Topic.Name) {
+			lives[m.Topic.ID] = loss.Life{CreatedMs: m.Topic.CreatedMs, LostMs: lostMs, Exists: true, Noticed: lostMs != emptiedMs(m.Rec.Spared)}
+		}
+	}
+	for i, a := range slices.Concat(moves, stored.SetAside(img, g.ID)) {
+		if isDeletion(a) && !loss.Purges(a.Name) {
+			lives[a.Topic.ID] = loss.Life{CreatedMs: a.Topic.CreatedMs, LostMs: a.AtMs, Unused: a.Whole.Records == 0, Noticed: i < len(moves)}
+		}
+	}
+	if sinceMs, is := loss.MassOfTopics(slices.Collect(maps.Values(lives))); is {
+		return g.storeMass(ctx, sinceMs)
+	}
+	return nil
+}
+
+func emptiedMs(s *meta.Spared) int64 {
+	if s == nil {
+		return 0
+	}
+	return s.EmptiedMs
+}
+
+// massOfACLs reports whether the removal of some ACLs would complete a mass deletion, and when that began.
+func (g *Guard) massOfACLs(img *meta.Image, lacking []plan.ACL) (sinceMs int64, is bool) {
+	now := g.Broker.Now()
+	sinceMs = now.UnixMilli()
+	gone, going := slices.Clone(lacking), plan.ACLSet(lacking, true)
+	for key, r := range img.RemovedACLs {
+		if r.ACL.Link == g.ID && img.ACLs[key] == nil && now.Sub(time.UnixMilli(r.AtMs)) <= loss.Together {
+			gone = append(gone, stored.PlanACL(&r.ACL))
+			sinceMs = min(sinceMs, r.AtMs)
+		}
+	}
+	var left []plan.ACL
+	for _, a := range img.ACLs {
+		if a.Link == g.ID && !going[stored.PlanACL(a)] {
+			left = append(left, stored.PlanACL(a))
+		}
+	}
+	return sinceMs, len(lacking) > 0 && loss.MassOfACLs(gone, left)
+}
+
+func (g *Guard) storeMass(ctx context.Context, sinceMs int64) error {
+	img := g.Broker.Metadata.Image()
+	if known := stored.MassDeletion(img, g.ID); known != nil && known.SinceMs <= sinceMs || stored.HasLeftSource(img, g.ID) {
+		return nil
+	}
+	if err := aside.Require(ctx, g.Broker); err != nil {
+		return err
+	}
+	mass := &meta.MassDeletion{SinceMs: sinceMs, FoundMs: g.Broker.Now().UnixMilli()}
+	if err := g.updateLink(ctx, func(l *meta.Link) { l.MassDeletion = mass }); err != nil {
+		return fmt.Errorf("store the mass deletion: %w", err)
+	}
+	g.Broker.Logger.Error("the source has deleted most of its topics or ACLs. This cluster keeps them until a command", "link", g.Name)
+	return g.markLost(ctx)
+}
+
+// markLost makes the deletions since the beginning of a mass deletion a part of it.
+func (g *Guard) markLost(ctx context.Context) error {
+	img := g.Broker.Metadata.Image()
+	mass := stored.MassDeletion(img, g.ID)
+	if mass == nil {
+		return nil
+	}
+	for _, a := range stored.SetAside(img, g.ID) {
+		if belongsTo(mass, a) && !a.Loss {
+			if err := aside.Update(ctx, g.Broker, g.ID, a.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Loss = !a.Settled }); err != nil {
+				return err
+			}
+		}
+	}
+	return g.updateSpared(ctx, func(_ kafka.TopicID, s *meta.Spared) { s.Severe = s.Severe || s.EmptiedMs >= mass.SinceMs })
+}
+
+// settle ends the losses of which the live cluster has everything again.
+func (g *Guard) settle(ctx context.Context) error {
+	if err := g.markLost(ctx); err != nil {
+		return err
+	}
+	img := g.Broker.Metadata.Image()
+	owed := slices.ContainsFunc(g.spared(), func(m stored.Mirror) bool { return m.Rec.Spared.Lost() })
+	for _, a := range stored.SetAside(img, g.ID) {
+		owed = owed || a.Loss && isDeletion(a)
+		if a.Loss && !a.Owed(img) && a.SinceMs != 0 { // a replay has written its tails
+			if err := aside.Settle(ctx, g.Broker, g.ID, a.Topic); err != nil {
+				return err
+			}
+		}
+	}
+	mass := stored.MassDeletion(img, g.ID)
+	if mass == nil || owed || g.switching(img) || g.moving(img) || g.lacksACLs(img, mass) {
+		return nil
+	}
+	return aside.EndMassDeletion(ctx, g.Broker, g.ID)
+}

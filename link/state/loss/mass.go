@@ -1,0 +1,71 @@
+package loss
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// Together is the time within which deletions count as one.
+const Together = 10 * time.Minute
+
+// Life is a mirror topic, or one that was set aside. Times are Unix ms.
+type Life struct {
+	CreatedMs int64
+	// LostMs is when the link found its source deleted or emptied, or 0. What happened while the link was away has one time.
+	LostMs  int64
+	Exists  bool // on the source
+	Unused  bool // it had no records
+	Noticed bool // just now
+}
+
+// MassOfTopics reports whether the topics that were just noticed complete a mass deletion: over half of those that existed at one moment are
+// gone or emptied 10 minutes later (rule L5). It returns that moment.
+func MassOfTopics(topics []Life) (sinceMs int64, is bool) {
+	moments := map[int64]bool{}
+	for _, t := range topics {
+		if t.LostMs != 0 {
+			moments[t.LostMs] = true
+		}
+	}
+	for _, ms := range slices.Sorted(maps.Keys(moments)) {
+		if mostWent(topics, ms) {
+			return ms, true
+		}
+	}
+	return 0, false
+}
+
+func mostWent(topics []Life, sinceMs int64) bool {
+	var existed, went int
+	var noticed, used bool
+	for _, t := range topics {
+		if t.CreatedMs >= sinceMs || !t.Exists && t.LostMs < sinceMs {
+			continue
+		}
+		existed++
+		if t.LostMs >= sinceMs && t.LostMs <= sinceMs+Together.Milliseconds() {
+			went++
+			noticed = noticed || t.Noticed
+			used = used || !t.Unused
+		}
+	}
+	return noticed && used && Most(went, existed)
+}
+
+// MassOfACLs reports whether over half of the ALLOWs have gone. A single one is always a revocation.
+func MassOfACLs(gone, left []plan.ACL) bool {
+	n := allows(gone)
+	return n > 1 && Most(n, n+allows(left))
+}
+
+func allows(list []plan.ACL) (n int) {
+	for _, a := range list {
+		if !a.Denies() {
+			n++
+		}
+	}
+	return n
+}
