@@ -174,6 +174,7 @@ func (a *app) linkFailback() *cobra.Command {
 	flags.StringSliceVar(&rq.Delete, "delete", nil, "delete these `topics` on the source, with all records. You have deleted them here.")
 	flags.StringSliceVar(&rq.Leave, "leave", nil, "leave these `topics` on this cluster")
 	flags.BoolVar(&rq.PasswordsSet, "passwords-set", false, "confirm that the source has the users and passwords that the plan names")
+	flags.BoolVar(&rq.NewSinkUIDs, "new-sink-uids", false, "confirm that the Flink jobs that the plan names will start with a new uid for their sinks")
 	flags.StringVar(&rq.NewClusterID, "new-cluster-id", "", "accept a source that was built again with this `id`")
 	flags.BoolVar(&rq.NoLock, "no-lock", false, "do not lock the source's topics with ACLs during the copy")
 	flags.BoolVar(&rq.AcceptDifference, "accept-difference", false, "fail back although that undoes a recovery, or tears a transaction that only the source has")

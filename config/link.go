@@ -63,8 +63,12 @@ func linkIdentityKeys() []Key {
 		Key{Name: "failover.offset.gap", Type: Long, Default: "0",
 			Doc: "Number of offsets that a failover leaves unused in each partition. If the source has fewer records that were not mirrored, a " +
 				"failback keeps them and all offsets. 0: no gap."}.with(between(0, OffsetGapMax)),
+		{Name: "failover.offset.gap.marked.topics", Type: List, Unset: true,
+			Doc: "Topics whose end offsets move past the gap at the failover, as Spark needs. An entry can end with *. Do not list topics that a " +
+				"schema registry or segmentio/kafka-go reads."},
 		Key{Name: "failover.offset.gap.max", Type: Long, Default: "0",
-			Doc: "If this is above failover.offset.gap, each partition gets a gap between the two, sized from its rate and its RPO."}.
+			Doc: "If this is above failover.offset.gap, each partition gets a gap between the two, sized from its rate, its RPO and the " +
+				"number of partitions."}.
 			with(between(0, OffsetGapMax)),
 		Key{Name: "link.mode", Type: String, Default: ModeDestination, Fixed: true,
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +

@@ -52,7 +52,8 @@ func linkClientKeys() []Key {
 			Doc: "Allows forwarding although this cluster has no authorizer. Every client of this cluster can then write to the source."},
 		{Name: "transaction.confirm.ids", Type: List, Unset: true,
 			Doc: "Transactional IDs whose repeated commit succeeds after a failover, although the producer does not use KIP-890. An entry can end " +
-				"with *. List only IDs that have one transaction for each epoch, as in Flink. Otherwise, a lost transaction can be confirmed."},
+				"with *. List only IDs that have one transaction for each epoch. Otherwise, a lost transaction can be confirmed. Flink does not " +
+				"need this config."},
 	}
 }
 

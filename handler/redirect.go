@@ -44,6 +44,8 @@ type Clients interface {
 	Arrivals() *clients.Arrivals
 	// Linked reports whether this cluster has a link.
 	Linked() bool
+	// NameLostCommit stores a refused commit, and reports whether the status of a link shows it.
+	NameLostCommit(ctx context.Context, lost meta.LostCommit) (bool, error)
 	// InTransaction reports whether a transactional ID has an open transaction.
 	InTransaction(ctx context.Context, transactionalID string) bool
 	// Forwards reports whether writes to a topic go to its source, or wait. Forward sends such batches on their way.

@@ -23,7 +23,8 @@ import (
 // Calls returns what this broker answers when the coordinator of a link calls it; see Cluster.
 func (ls *Links) Calls() leaders.Table {
 	table := leaders.Table{}
-	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall, schemas.SampleQuery, schemas.LogQuery)...)
+	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall, clients.SinksCall,
+		clients.WritersCall, schemas.SampleQuery, schemas.LogQuery)...)
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)

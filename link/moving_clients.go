@@ -267,6 +267,11 @@ func (ls *Links) Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (t
 	return clients.Trace(ctx, ls.broker, id, epoch)
 }
 
+// NameLostCommit stores a commit that this cluster refuses, and reports whether the status of a link shows it.
+func (ls *Links) NameLostCommit(ctx context.Context, lost meta.LostCommit) (bool, error) {
+	return clients.NameLostCommit(ctx, ls.broker, lost)
+}
+
 // Confirms implements txn.Mirrored.
 func (ls *Links) Confirms(transactionalID string) bool {
 	for _, link := range ls.env.Metadata.Image().Links {

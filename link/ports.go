@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/progress"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -72,6 +73,8 @@ type Env struct {
 	// Dial and NewPool are for tests. If they are nil, links use the real ones.
 	Dial    func(source.Config) (Source, error)
 	NewPool progress.NewPool
+	// Sinks is as in local.Broker.
+	Sinks func() (apps.Sinks, error)
 }
 
 // What links use of the broker, and of their own parts.

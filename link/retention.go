@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // SourceRetains reports whether the source alone decides which records a mirror topic keeps. This is so when the
@@ -30,6 +31,23 @@ func GapMax(img *meta.Image, topic kafka.TopicID) int64 {
 		return settings.OffsetGapMax(img.Links[rec.Link])
 	}
 	return 0
+}
+
+// GapRules returns what links ask of the gaps of their topics.
+func GapRules(img *meta.Image) map[kafka.TopicID]partition.GapRule {
+	rules := make(map[kafka.TopicID]partition.GapRule, len(img.Mirrors))
+	for _, link := range img.Links {
+		gaps := settings.GapsOf(img, link)
+		for id, rec := range img.Mirrors {
+			if rec.Link == link.ID {
+				rules[id] = partition.GapRule{Floor: gaps.Floor}
+			}
+		}
+		for _, name := range gaps.Marked {
+			rules[img.TopicIDs[name]] = partition.GapRule{Floor: gaps.MarkedFloor, Marked: true}
+		}
+	}
+	return rules
 }
 
 // CompactionHold returns for how long a topic keeps the records uncompacted that it has got since it stopped mirroring.

@@ -23,6 +23,25 @@ type Outage struct {
 	DownMs      int64 `json:"down_ms,omitempty"`
 	// Whole says that a stop has left the link without mirror topics.
 	Whole bool `json:"whole,omitempty"`
+	// LostCommits has the first LostCommitsMax, in the order of their arrival.
+	LostCommits []LostCommit `json:"lost_commits,omitempty"`
+}
+
+// NamesLostCommits is needed for Outage.LostCommits.
+var NamesLostCommits = Feature{5, "records of lost commits"}
+
+// LostCommitsMax keeps an outage below the size limit of etcd.
+const LostCommitsMax = 2000
+
+// LostCommit is a transaction of the source whose commit this cluster has refused, because its logs do not prove it (rule P8).
+type LostCommit struct {
+	ID       string           `json:"id"` // the transactional ID, shortened and printable
+	Producer kafka.ProducerID `json:"producer"`
+	Epoch    int16            `json:"epoch"`
+	// Maybe says that the logs end with COMMIT markers of this epoch, which can be those of an earlier transaction.
+	Maybe bool `json:"maybe,omitempty"`
+	// Sink says that the producer looks like Flink's sink, which never writes the records again.
+	Sink bool `json:"sink,omitempty"`
 }
 
 // Access has the ACLs, the client quotas and the SCRAM users of a cluster.

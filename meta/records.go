@@ -169,6 +169,8 @@ type StopPoint struct {
 	AwayMs int64 `json:"away_ms,omitempty"`
 	// GapEnd is the first offset for records of this cluster, if the failover left a gap for those that only the source has. Otherwise, it is 0.
 	GapEnd kafka.Offset `json:"gap_end,omitempty"`
+	// Marked says that the last offset of the gap gets a marker. Only a link config of feature level 5 leads to that.
+	Marked bool `json:"marked,omitempty"`
 	// Returned is set if a failover has interrupted a failback. The source had got the records below it, and the gap begins there.
 	Returned kafka.Offset `json:"returned,omitempty"`
 	// Commits are the producers whose open transaction gets a COMMIT marker. All others are aborted.

@@ -135,6 +135,9 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 			return p.storageError("write the ABORT markers", err)
 		}
 	}
+	if err := p.markGap(entry, now); err != nil {
+		return p.storageError("mark the gap", err)
+	}
 	if p.end() == end {
 		return nil
 	}

@@ -10,7 +10,22 @@ import (
 )
 
 // The gap of a failover is only reserved (rule F10). The log ends where mirroring stopped until the first record arrives, which gets the offset
-// GapEnd. No batch marks the gap: some clients loop at an empty batch, and others wait for a record at the last offset.
+// GapEnd. Only the operator can ask for a marker: some clients deliver it as a record, and others wait for a record at the last offset.
+
+// GapRule is what a link asks of the gaps of one topic.
+type GapRule struct {
+	// Floor is the least size of a sized gap. No measured rate foretells a burst.
+	Floor int64
+	// Marked moves the end offset past the gap at once. Spark cannot continue once it has seen an end below its position.
+	Marked bool
+}
+
+func (o *Owner) gapRules() map[kafka.TopicID]GapRule {
+	if o.cfg.GapRules == nil {
+		return nil
+	}
+	return o.cfg.GapRules()
+}
 
 // A sized gap has room for gapMargin times the offsets that the source would use at the partition's peak rate, in its RPO and gapLead more.
 const gapMargin, gapLead = 2, 10 * time.Second
@@ -29,7 +44,7 @@ func (p *Partition) gapLimits() (least, most int64) {
 }
 
 // gapSize returns how many offsets the partition leaves unused when it stops. away is its RPO, or 0 if that is unknown.
-func (p *Partition) gapSize(away time.Duration) int64 {
+func (p *Partition) gapSize(away time.Duration, floor int64) int64 {
 	least, most := p.gapLimits()
 	if least == most {
 		return least
@@ -41,7 +56,7 @@ func (p *Partition) gapSize(away time.Duration) int64 {
 	}
 	// The offsets that the source is known to have used need no estimate. They include those that a consistent failover has just removed.
 	lag := min(int64(max(sourceEnd-p.log.EndOffset(), 0)), most)
-	return min(lag+max(least, p.gapByRate(float64(rate), most, away)), most)
+	return min(lag+max(least, floor, p.gapByRate(float64(rate), most, away)), most)
 }
 
 // gapByRate returns the gap for the measured rate, or for that of the timestamps in the log if it is higher. If neither tells the rate or the RPO,
@@ -97,6 +112,22 @@ func (p *Partition) nextOffset(b batch.Batch, entry *meta.Partition) kafka.Offse
 		return p.end()
 	}
 	return max(p.end(), entry.GapEnd())
+}
+
+// markGap writes a marker at the last offset of a marked gap, unless the log has passed it. It has no producer, so it ends no transaction.
+// It needs mu.
+func (p *Partition) markGap(entry meta.Partition, now time.Time) error {
+	end := p.end()
+	if !entry.Stop.Marked || end >= entry.GapEnd() {
+		return nil
+	}
+	spec := batch.Spec{BaseOffset: entry.GapEnd() - 1, LeaderEpoch: entry.Epoch, ProducerID: kafka.NoProducerID, ProducerEpoch: -1}
+	marker := batch.BuildMarker(spec, batch.Abort, 0, now.UnixMilli())
+	if err := p.appendAtStop(marker, now); err != nil {
+		return err
+	}
+	p.passedGap(end, marker)
+	return nil
 }
 
 // passedGap notes that the batch which was just written has left the offsets from end on unused. It needs mu.

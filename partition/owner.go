@@ -49,6 +49,8 @@ type Config struct {
 	Gap func(topic kafka.TopicID) int64
 	// GapMax returns up to which size that gap grows with the rate and the RPO of a partition. nil: it does not.
 	GapMax func(topic kafka.TopicID) int64
+	// GapRules returns the rules of all mirror topics. A stop calls it once. nil: there are none.
+	GapRules func() map[kafka.TopicID]GapRule
 	// Source returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if unknown. nil: both are.
 	Source func(id kafka.PartitionID) (end kafka.Offset, rate float32)
 	// Hold returns for how long a former mirror topic does not compact its own records. nil: none waits.

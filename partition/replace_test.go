@@ -128,6 +128,25 @@ func TestAGapIsOnlyReservedUntilTheFirstRecordIsStable(t *testing.T) {
 	}
 }
 
+func TestAMarkedGapMovesTheEndAtOnce(t *testing.T) {
+	b := newBed(t, meta.RoleMirror, 1)
+	b.Gap = func(kafka.TopicID) int64 { return 100 }
+	b.GapRules = func() map[kafka.TopicID]GapRule { return map[kafka.TopicID]GapRule{b.topic.ID: {Marked: true}} }
+	b.reopen()
+	b.mustMirror(0, made{epoch: 3, values: []string{"a", "b"}}.build(t))
+	for range 2 {
+		b.must(b.stop())
+		wantOffsets(t, b.p(0), 0, 102, 102, 102)
+		if _, end := b.p(0).EpochEnd(3); end != 2 {
+			t.Errorf("the epoch of the source ends at %d", end)
+		}
+		b.reopen()
+	}
+	b.produce(0, made{id: ownID(1), txn: true})
+	b.reopen()
+	wantOffsets(t, b.p(0), 0, 102, 103, 103)
+}
+
 func TestTheGapOfAnEarlierVersionStaysAsItIs(t *testing.T) {
 	b := failedOver(t, 100)
 	empty, err := batch.Build(batch.Spec{BaseOffset: 2, LastDelta: 99, LeaderEpoch: b.p(0).Offsets().Epoch, ProducerID: kafka.NoProducerID}, nil)

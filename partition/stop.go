@@ -40,10 +40,11 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 	for _, p := range list {
 		partitions[p.id.Topic]++
 	}
+	rules := o.gapRules()
 	transitions := make([]*transition, 0, len(list))
 	for _, p := range list {
 		fingerprints := min(recentMax, max(4, fingerprintsBytes/fingerprintBytes/max(o.size(p.id.Topic), 1)))
-		transitions = append(transitions, p.stopTransition(link, fingerprints))
+		transitions = append(transitions, p.stopTransition(link, fingerprints, rules[p.id.Topic]))
 	}
 	var missing []error
 	for _, t := range topics {
@@ -60,7 +61,7 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 }
 
 // stopTransition returns the transition that stops one mirror partition, with at most this many of its last batches in the stop point.
-func (p *Partition) stopTransition(link string, fingerprints int) *transition {
+func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) *transition {
 	var stop meta.StopPoint
 	random := p.owner.cfg.Random()
 	w := &transition{p: p, stops: true, prepare: func() (err error) {
@@ -69,7 +70,7 @@ func (p *Partition) stopTransition(link string, fingerprints int) *transition {
 			return errNothingToDo // the stored stop point stays; its markers were written before the partition accepted writes
 		}
 		if entry.Frozen == nil {
-			stop, err = p.stopPoint(link, fingerprints)
+			stop, err = p.stopPoint(link, fingerprints, rule)
 		}
 		return err
 	}}
@@ -93,12 +94,12 @@ func (p *Partition) stopTransition(link string, fingerprints int) *transition {
 }
 
 // stopPoint describes where mirroring stops. Appends must have stopped, and everything must be synced.
-func (p *Partition) stopPoint(link string, fingerprints int) (meta.StopPoint, error) {
+func (p *Partition) stopPoint(link string, fingerprints int, rule GapRule) (meta.StopPoint, error) {
 	away := p.away()
-	gap := p.gapSize(away)
+	gap := p.gapSize(away, rule.Floor)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds()}
+	stop := meta.StopPoint{Offset: p.end(), Epoch: p.log.LastEpoch(), Link: link, AwayMs: away.Milliseconds(), Marked: rule.Marked}
 	if gap > 0 {
 		stop.GapEnd = stop.Offset + kafka.Offset(gap)
 	}

@@ -2731,6 +2731,7 @@ components:
         delete: {type: array, items: {type: string}, description: 'Topics that were deleted here, to delete on the source'}
         leave: {type: array, items: {type: string}}
         passwords_set: {type: boolean}
+        new_sink_uids: {type: boolean, description: 'Accepts the obstacle FLINK_TRANSACTIONS'}
         new_cluster_id: {type: string}
         no_lock: {type: boolean}
         accept_difference: {type: boolean}

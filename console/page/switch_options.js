@@ -64,6 +64,7 @@ export function decisions() {
   const add = (obstacles) => {
     for (const o of obstacles) {
       if (o.code === "NEEDS_PASSWORDS") confirm(o, "I have set these users and their passwords on the source: ");
+      if (o.code === "FLINK_TRANSACTIONS") confirm(o, "I have stopped these Flink jobs with a savepoint, and will give their sinks new uids: ");
       if (o.code === "NEEDS_CLUSTER_ID") confirm(o, "The source was built again, and has this cluster ID now: ");
       for (const name of o.code === "NEEDS_METHOD" ? o.names || [] : []) {
         if (methodOf.has(name)) continue;
@@ -76,6 +77,7 @@ export function decisions() {
     const chosen = (/** @type {string} */ method) => [...methodOf].filter(([, list]) => list.value === method).map(([name]) => name);
     const cluster = confirmed.get("NEEDS_CLUSTER_ID");
     return { recreate: chosen("recreate"), translate_offsets: chosen("translate_offsets"), leave: chosen("leave"),
+      new_sink_uids: Boolean(confirmed.get("FLINK_TRANSACTIONS")?.box.checked),
       passwords_set: Boolean(confirmed.get("NEEDS_PASSWORDS")?.box.checked), new_cluster_id: cluster?.box.checked ? cluster.names : undefined };
   };
   return { node, add, read };

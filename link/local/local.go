@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -32,6 +33,8 @@ type Broker struct {
 	Streams      Streams      // the same
 	Transactions Transactions // this cluster's own; nil for none
 	OpenTopic    func(ctx context.Context, id kafka.TopicID) error
+	// Sinks returns what the transaction coordinator knows of Flink's sinks; nil for none.
+	Sinks func() (apps.Sinks, error)
 	// DeleteTopic deletes a topic that a link has created for its own use.
 	DeleteTopic func(ctx context.Context, id kafka.TopicID) error
 	// Require returns an error while the cluster has brokers without a feature; nil if there are no others.

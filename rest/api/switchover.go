@@ -157,6 +157,8 @@ type FailbackRequest struct {
 	Leave            []string `json:"leave,omitempty"`  // they stay on this cluster
 	// PasswordsSet confirms that the source has the users and passwords that the plan names.
 	PasswordsSet bool `json:"passwords_set,omitempty"`
+	// NewSinkUIDs confirms that the Flink jobs that the plan names have stopped with a savepoint, and will start without the state of their sinks.
+	NewSinkUIDs bool `json:"new_sink_uids,omitempty"`
 	// NewClusterID accepts a source that was built again with this ID.
 	NewClusterID     string       `json:"new_cluster_id,omitempty"`
 	NoLock           bool         `json:"no_lock,omitempty"`

@@ -77,7 +77,7 @@ func segmentioApp(t *testing.T, a *runningApp, bootstrap string) {
 	})
 }
 
-// TestClients_OthersAfterAFailover measures the table in docs/client-behavior.md.
+// TestClients_OthersAfterAFailover measures the table in docs/switch-clients.md.
 func TestClients_OthersAfterAFailover(t *testing.T) {
 	tier.Nightly(t, "it waits for clients that hang")
 	t.Parallel()
@@ -96,7 +96,7 @@ func TestClients_OthersAfterAFailover(t *testing.T) {
 		f.mayHang[kind.name] = kind.roles
 	}
 	f.await(time.Now(), f.feed(h.Kafka), appPatience)
-	page, err := os.ReadFile("../../docs/client-behavior.md")
+	page, err := os.ReadFile("../../docs/switch-clients.md")
 	fatal(t, err)
 	for _, kind := range kinds {
 		row := fmt.Sprintf("| %s | continues |", kind.title)
@@ -104,7 +104,7 @@ func TestClients_OthersAfterAFailover(t *testing.T) {
 			row = fmt.Sprintf("| %s | restart: %s |", kind.title, strings.Join(stuck, ", "))
 		}
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/client-behavior.md lacks the row %s", row)
+			t.Errorf("docs/switch-clients.md lacks the row %s", row)
 		}
 	}
 }

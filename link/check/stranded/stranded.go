@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -170,8 +171,9 @@ type Watcher struct {
 
 	searches map[searched][]Search // used by Run alone
 
-	mu     sync.Mutex // guards counts
+	mu     sync.Mutex // guards the fields below
 	counts map[stop]int64
+	reused map[stop][]apps.Reused
 }
 
 // stop identifies one failover or promotion of a topic.
@@ -247,10 +249,12 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 		stopped, searches[searchedOf(img, m.Rec)] = append(stopped, m), list
 	}
 	ends := src.Ends(ctx, asked)
+	reused := map[stop][]apps.Reused{}
 	for _, m := range stopped {
 		list := searches[searchedOf(img, m.Rec)]
 		before, known := w.Count(m.Rec)
 		n, err := count(ctx, src, m.Rec, list, ends[:len(list)])
+		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
 		ends = ends[len(list):]
 		switch {
 		case err == nil:
@@ -264,6 +268,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.reused = reused
 	w.searches, w.counts = searches, counts
 }
 

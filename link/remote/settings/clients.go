@@ -109,10 +109,13 @@ func (c Clients) SourceIDs() string {
 }
 
 // Confirms reports whether transaction.confirm.ids has an ID.
-func (c Clients) Confirms(id string) bool {
-	return slices.ContainsFunc(c.r.list(KeyConfirmIDs), func(entry string) bool {
+func (c Clients) Confirms(id string) bool { return isListed(c.r.list(KeyConfirmIDs), id) }
+
+// isListed reports whether a list has a name. An entry can end with *.
+func isListed(list []string, name string) bool {
+	return slices.ContainsFunc(list, func(entry string) bool {
 		prefix, open := strings.CutSuffix(entry, "*")
-		return entry == id || open && strings.HasPrefix(id, prefix)
+		return entry == name || open && strings.HasPrefix(name, prefix)
 	})
 }
 

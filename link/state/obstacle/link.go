@@ -9,6 +9,7 @@ const (
 	AnyRPO       Remedy = "ANY_RPO"
 	PresentState Remedy = "PRESENT_STATE" // instead of an earlier one
 	PasswordsSet Remedy = "PASSWORDS_SET"
+	NewSinkUIDs  Remedy = "NEW_SINK_UIDS"
 	NewClusterID Remedy = "NEW_CLUSTER_ID"
 )
 

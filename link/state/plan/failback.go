@@ -46,6 +46,8 @@ type Survey struct {
 	Unmirrored Unmirrored
 	Copy       bool // the target is not a known topic, but begins with records of this one
 	Restarted  bool // the target has lost all that an earlier push with translated offsets has written
+	// Marked says that readers can have stored the end of the gap, so the source must reach it even without records.
+	Marked bool `json:",omitempty"`
 }
 
 // PushFacts is what decides how a topic gets to the target.
@@ -151,7 +153,7 @@ func PlanPush(f PushFacts) PushPlan {
 // ChangesSource reports whether the source needs something from this cluster, or has another state than the applications had here.
 func (f PushFacts) ChangesSource() bool {
 	return f.LiveWins && f.Unmirrored().Keys > 0 || slices.ContainsFunc(f.Parts, func(s Survey) bool {
-		return s.Written || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
+		return s.Written || s.Marked && s.Target.End < s.End || s.intact() < s.Stop || s.Committed != kafka.NoOffset && !f.Whole
 	})
 }
 

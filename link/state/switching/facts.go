@@ -36,6 +36,7 @@ const (
 	AskReaders    Verb = "ask-readers"    // Refused
 
 	AskApplications Verb = "ask-applications" // Running
+	AskSinks        Verb = "ask-sinks"        // Sinks
 )
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
@@ -120,6 +121,7 @@ type Facts struct {
 	Settled      bool // all brokers of the source have the carried ACLs
 	Undeleted    []TopicText
 	Running      apps.Facts
+	Sinks        []string // of Flink, whose last checkpoint has a transaction
 }
 
 // NewFacts returns the facts at the beginning of a look.
@@ -184,6 +186,7 @@ type Seen struct {
 	Problem  string // why it does not follow its source, or does not reach its next state
 	RPO      *time.Duration
 	Stranded int64 // records that only the source has; 0 also if that is unknown
+	Reused   []apps.Reused
 
 	Backlog Backlog
 

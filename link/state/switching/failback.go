@@ -125,9 +125,11 @@ func (f *failback) plan() {
 	f.planSchemas()
 	f.planAccess()
 	f.planUsers()
+	f.Warnings.about(OffsetsReused, f.reused(f.Topics))
 	if !f.rq.Prepare {
 		f.Lines.add(Note{Kind: PausesFailback, Span: new(ReadOnlyMax)})
 		f.planApplications()
+		f.planSinks()
 	}
 	if replaced {
 		f.rec.Return = nil // its failbacks have written to the old cluster

@@ -243,6 +243,7 @@ func (f *failover) planLosses() {
 	f.Lines.about(OpensUnstoppable, unstoppable)
 	if f.agreed.Damaged {
 		f.Lines.add(Note{Kind: OpensDamaged, Names: damaged, N: partitions})
+		f.planGap(damaged)
 		f.planCut()
 		rpo := f.rpo(those(f.moving, func(t Topic) bool { return has(damaged, t.Name) }))
 		if slices.ContainsFunc(damaged, func(name string) bool { return len(f.Ends[name].Hidden) > 0 }) {
@@ -336,10 +337,9 @@ func (f *failover) emergency() {
 	f.riskAll(api.RiskLoss)
 	f.checkRPO(rpo)
 	f.Report.RPOMs = millis(rpo)
-	f.Lines.add(Note{Kind: Opens, Names: union(names(f.moving, every), f.Returning)})
-	if f.Settings.Gap == 0 {
-		f.Warnings.say(NoGap)
-	}
+	opening := union(names(f.moving, every), f.Returning)
+	f.Lines.add(Note{Kind: Opens, Names: opening})
+	f.planGap(opening)
 	f.planCut()
 	f.Warnings.each(CannotWrite, f.unwritable(f.moving))
 	if f.next.Record.Fence {

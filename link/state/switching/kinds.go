@@ -260,6 +260,14 @@ const (
 	ApplicationsUnknown
 	ClientsPinned
 	StreamsLoseState
+	LeavesGap
+	MarksGap
+	OffsetsReused
+	CommitsLost
+	CommitsUnproven
+	SinksPending
+	SinksUnknown
+	ResetsSinks
 
 	// A source that answers, but is damaged.
 

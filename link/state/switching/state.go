@@ -47,6 +47,9 @@ type Records struct {
 	Arrived bool
 	// Awaited has the topics of a deleted link that this one replaces. Plain has the topics of users without a mirror record.
 	Awaited, Plain []*meta.Topic
+	// GapFloor is the smallest gap of a failover now, and MarkedFloor that of the topics in Marked.
+	GapFloor, MarkedFloor int64
+	Marked                []string
 	// Began returns when the outage began whose first topic stopped at this time, in Unix ms.
 	Began func(stoppedMs int64) int64
 }

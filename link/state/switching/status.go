@@ -86,6 +86,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	}
 	if j.Live != api.LiveSource {
 		j.describeFailover()
+		j.judgeCheckpoints()
 	}
 	j.HasStandby = j.State == api.Protected || j.State == api.Prepared
 	return j.Status

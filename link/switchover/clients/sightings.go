@@ -55,6 +55,7 @@ func (s *Sightings) Wanted() bool {
 
 // Note remembers an act.
 func (s *Sightings) Note(act apps.Act, resource string) {
+	act = act.OfAnyCheckpoint()
 	for _, name := range []*string{&act.ID, &act.TransactionalID, &act.Principal, &act.Software.Name, &act.Software.Version, &resource} {
 		*name = printable(*name)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/txn"
 )
@@ -30,7 +31,8 @@ type lastWriter interface {
 var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.trace",
 	Here: func(_ context.Context, b *local.Broker, in traceAsked) (out traced, _ error) {
 		img := b.Metadata.Image()
-		for id := range img.Mirrors {
+		committed := map[kafka.TopicID]bool{} // by link
+		for id, rec := range img.Mirrors {
 			topic := img.Topics[id]
 			if topic == nil || kafka.IsInternal(topic.Name) { // the mirror of the source's offsets has transactions that a failover has removed
 				continue
@@ -39,9 +41,15 @@ var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.t
 				out.All++
 				if p := b.Partitions.Mirror(kafka.PartitionID{Topic: id, Partition: n}); p != nil {
 					out.Read++
-					out.Trace = out.Trace.And(traceOf(p, in))
+					one := traceOf(p, in)
+					one.Mirroring = one != txn.Trace{} && stored.NewMirror(rec, topic).State.Live()
+					committed[rec.Link] = committed[rec.Link] || one.SomeCommitted
+					out.Trace = out.Trace.And(one)
 				}
 			}
+		}
+		for link, is := range committed {
+			out.Trace.Drained = out.Trace.Drained || is && isDrained(img, link)
 		}
 		return out, nil
 	}}

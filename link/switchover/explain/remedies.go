@@ -35,7 +35,9 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.NamePrincipal:    {"--principal=User:NAME", "Name the user of the credentials with %."},
 	obstacle.AdminLogin:       {"--admin-config=FILE", "Correct that on the source, or name other credentials with %."},
 	obstacle.PasswordsSet:     {"--passwords-set", "Then add %."},
-	obstacle.NewClusterID:     {"--new-cluster-id=NAMES", "If the new cluster replaces the old one, add %."},
+	obstacle.NewSinkUIDs: {"--new-sink-uids", "Or stop it with a savepoint now, add %, and start it on the source with a new uid for its sink and " +
+		"--allowNonRestoredState."},
+	obstacle.NewClusterID: {"--new-cluster-id=NAMES", "If the new cluster replaces the old one, add %."},
 
 	obstacle.RunAgent:     {"hawser agent --link LINK --allow-writes", "To remove that limit, run '%' beside the source."},
 	obstacle.Protect:      {"hawser link update LINK --protect", "To mirror all topics of the source, run '%'."},
@@ -133,6 +135,7 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) strin
 	option("--new-cluster-id", rq.NewClusterID)
 	option("--principal", rq.SourcePrincipal)
 	flag("--passwords-set", rq.PasswordsSet)
+	flag("--new-sink-uids", rq.NewSinkUIDs)
 	flag("--no-lock", rq.NoLock)
 	flag("--accept-difference", rq.AcceptDifference)
 	option("--delete", rq.Delete...)

@@ -27,6 +27,13 @@ func Report(rec meta.Switchover) api.OutageReport {
 	return report
 }
 
+// AddLostCommits adds the commits that were refused in the present outage of a link.
+func AddLostCommits(report *api.OutageReport, img *meta.Image, link *meta.Link) {
+	if f := report.Failover; f != nil && report.Ended == "" {
+		f.Warnings = with(f.Warnings, messages(link.Name, sw.LostCommits(img.Outages[link.ID])...))
+	}
+}
+
 // reporting adds one change of a link to the report of its outage.
 type reporting struct {
 	api.OutageReport
@@ -59,6 +66,7 @@ func Record(s sw.State, c sw.Change, p sw.Plan, principal string) meta.Switchove
 		r.Failover.Writable = now
 	case c.Event == sw.HandedOver && r.Failback != nil:
 		r.copies()
+		AddLostCommits(&r.OutageReport, s.Image, s.Link) // the record of the outage ends with the failback
 	case c.Event == sw.Finished:
 		r.Ended = now
 		if r.Failback != nil && (s.Step == plan.StepOpening || s.Step == plan.StepReversing) {

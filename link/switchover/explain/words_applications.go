@@ -14,4 +14,20 @@ var applicationWords = map[sw.Kind]words{
 	sw.ClientsPinned:       {"", "Clients do not follow, because the link config client.target is not auto."},
 	sw.StreamsLoseState: {"", "After an outage this long, exactly-once Kafka Streams 4.1 can continue with empty or old state. Stop such applications " +
 		"before the failover, delete their local state, and start them afterwards. These have state: {{.First 20}}."},
+
+	sw.LeavesGap: {"Skip", "at least {{.Number `offset`}} in each partition{{if .Yes}}. If Spark reads topics, first list them in the link config " +
+		"failover.offset.gap.marked.topics{{end}}"},
+	sw.MarksGap: {"Skip", "at least {{.Number `offset`}} in each partition of {{.List}}, with a marker for Spark"},
+	sw.OffsetsReused: {"OFFSETS_REUSED", "The source has written beyond the gap, so these offsets are used twice: {{.First 20}}. A reader that has " +
+		"brought such a position from the source skips this cluster's records below it. Let it read these offsets again."},
+	sw.CommitsLost: {"COMMITS_LOST", "The failover has lost the last transaction of {{.First 50}}." + afterLostCommits},
+	sw.CommitsUnproven: {"COMMITS_UNPROVEN", "The last transaction of {{.First 50}} may be lost: the mirrored logs end with a commit, but the source " +
+		"can have more." + afterLostCommits},
+	sw.SinksPending: {"FLINK_TRANSACTIONS", "These Flink sinks would restart without end on the source, because their last checkpoint has a transaction " +
+		"of this cluster: {{.First 50}}. Stop the input of each job, wait for a checkpoint, stop it with a savepoint, and repeat this command."},
+	sw.ResetsSinks:  {"Restart", "{{.Count `Flink sink`}} with a new uid and --allowNonRestoredState, after a stop with a savepoint: {{.First 50}}"},
+	sw.SinksUnknown: {"", "Hawser cannot tell whether the checkpoints of Flink jobs have transactions of this cluster. {{.Sentence}}"},
 }
+
+const afterLostCommits = "{{if .N}} Hawser has stored only the first {{.Number `ID`}}.{{end}} {{if .Yes}}Flink does not write such records again. Once the " +
+	"source is back, '{{.Run `repair`}}' brings them.{{else}}Each producer has got an error for its commit.{{end}}"

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/link/switchover/clients"
 )
 
 func (r *Runner) addApplications(o *switching.Observed) {
@@ -16,6 +17,11 @@ func (r *Runner) addApplications(o *switching.Observed) {
 func (r *Runner) askApplications(ctx context.Context, job Job) error {
 	job.Facts.Running = r.Census.Count(ctx)
 	return nil
+}
+
+func (r *Runner) askSinks(ctx context.Context, job Job) (err error) {
+	job.Facts.Sinks, err = clients.PendingSinks(ctx, r.Broker, job.Topics)
+	return err
 }
 
 func (r *Runner) releaseMembers(ctx context.Context, _ Job) error {

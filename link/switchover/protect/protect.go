@@ -209,6 +209,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.CleanUp:        asAdmin((*Runner).cleanUp),
 
 	switching.AskApplications: (*Runner).askApplications,
+	switching.AskSinks:        (*Runner).askSinks,
 	switching.ReleaseMembers:  (*Runner).releaseMembers,
 }
 

@@ -30,6 +30,10 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	}
 	r := switching.Records{Image: img, Link: link, Settings: l.World.Settings(link),
 		Began: func(stoppedMs int64) int64 { return outage.Began(img, l.ID, stoppedMs) }}
+	gaps := settings.GapsOf(img, link)
+	r.GapFloor = gaps.Floor
+	r.MarkedFloor = gaps.MarkedFloor
+	r.Marked = gaps.Marked
 	if rec := img.Switchovers[l.ID]; rec != nil && plan.Step(rec.Step).Fences() {
 		report := explain.Report(*rec)
 		r.Arrived = report.Failback != nil || report.Failover != nil && report.Failover.Writable != ""

@@ -22,6 +22,7 @@ func (r *Runner) Report() (string, error) {
 		return "", errors.New("this broker has no key for reports")
 	}
 	report := explain.Report(*rec)
+	explain.AddLostCommits(&report, img, img.Links[r.ID])
 	report.Report = "outage"
 	report.ClusterID = img.Cluster.ID
 	report.LinkName = r.Name

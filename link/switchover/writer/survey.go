@@ -175,6 +175,7 @@ func (s *surveyor) readOurs() error {
 	if entry.Stop != nil {
 		s.found.Stop, s.found.Own = entry.Stop.Offset, max(entry.Stop.Offset, entry.Stop.GapEnd)
 		s.gap = max(entry.Stop.Offset, entry.Stop.Returned)
+		s.found.Marked = entry.Stop.Marked && entry.Stop.GapEnd > 0
 	}
 	// A push into this cluster ignores the gap, and a failback that changes offsets leaves records before a second one.
 	inGap, err := ours(s.ctx, s.log, s.gap, s.found.Own).First()

@@ -188,7 +188,8 @@ func (w *world) transactionOf(rq request) *transaction {
 	name := rq.options["--in"]
 	if name != "" && w.open[name] == nil {
 		w.serial++
-		w.open[name] = &transaction{side: rq.side, producer: rq.producer(rq.user(), fmt.Sprint(name, "-", w.serial))}
+		id := cmp.Or(rq.options["--id"], fmt.Sprint(name, "-", w.serial))
+		w.open[name] = &transaction{side: rq.side, producer: rq.producer(rq.user(), id)}
 	}
 	return w.open[name]
 }

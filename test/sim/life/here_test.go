@@ -55,7 +55,7 @@ func exchange(conn net.Conn, rq kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	resp := rq.ResponseKind()
-	if resp.IsFlexible() {
+	if resp.IsFlexible() && rq.Key() != kmsg.ApiVersions.Int16() {
 		frame = frame[1:]
 	}
 	return resp, resp.ReadFrom(frame[4:])

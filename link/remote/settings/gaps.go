@@ -1,0 +1,48 @@
+package settings
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
+)
+
+// KeyMarkedTopics names the topics whose gaps end with a marker.
+const KeyMarkedTopics = "failover.offset.gap.marked.topics"
+
+// The partitions of a link share gapBudget offsets as room for bursts, because a failback must fill them. None gets more than one of gapShares.
+// Marked topics have markedTimes as much to themselves.
+const (
+	gapBudget   = 1_000_000
+	gapShares   = 100
+	markedTimes = 10
+)
+
+// Gaps has the smallest gaps that a failover of a link leaves, in offsets.
+type Gaps struct {
+	Floor, MarkedFloor int64
+	Marked             []string // topics, sorted
+}
+
+// GapsOf divides the budget of a link among its present partitions.
+func GapsOf(img *meta.Image, link *meta.Link) (g Gaps) {
+	patterns := reader{v: config.Link.Values(link.Configs)}.list(KeyMarkedTopics)
+	var all, marked int64
+	for id, rec := range img.Mirrors {
+		t := img.Topics[id]
+		if rec.Link != link.ID || t == nil || kafka.IsInternal(t.Name) {
+			continue
+		}
+		all += int64(t.Partitions)
+		if isListed(patterns, t.Name) && rec.SourceTopic != config.SchemasTopic { // a registry waits for a record at the last offset
+			marked += int64(t.Partitions)
+			g.Marked = append(g.Marked, t.Name)
+		}
+	}
+	slices.Sort(g.Marked)
+	budget := min(OffsetGapMax(link), gapBudget)
+	g.Floor = max(OffsetGap(link), budget/max(all, gapShares))
+	g.MarkedFloor = max(OffsetGap(link), markedTimes*budget/max(marked, gapShares))
+	return g
+}

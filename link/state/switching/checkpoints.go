@@ -1,0 +1,77 @@
+package switching
+
+import (
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Flink and Spark keep offsets and transactions in checkpoints, which no link can change. These notes say what a switch means for them.
+
+// planGap says which gap a failover leaves in some topics. The list is sorted.
+func (f *failover) planGap(topics []string) {
+	if f.Settings.Gap == 0 {
+		f.Warnings.say(NoGap)
+		return
+	}
+	marked := those(f.Marked, func(name string) bool { return has(topics, name) })
+	if len(marked) < len(topics) && f.GapFloor > 0 {
+		f.Lines.add(Note{Kind: LeavesGap, N: f.GapFloor, Yes: len(f.Marked) == 0})
+	}
+	if len(marked) > 0 {
+		f.Lines.add(Note{Kind: MarksGap, Names: marked, N: f.MarkedFloor})
+	}
+}
+
+// planSinks names the Flink jobs that would ask the source to commit a transaction of this cluster.
+func (f *failback) planSinks() {
+	if f.needs(Action{Verb: AskSinks, Topics: f.topics.returning()}) {
+		return
+	}
+	switch {
+	case f.rq.NewSinkUIDs || f.options.Finish:
+		f.Lines.about(ResetsSinks, f.Sinks)
+	case len(f.Sinks) > 0:
+		f.block(Note{Kind: SinksPending, Names: f.Sinks}, obstacle.NewSinkUIDs)
+	}
+	if f.failed(AskSinks) {
+		f.Warnings.add(Note{Kind: SinksUnknown, Text: f.Results[AskSinks].Text})
+	}
+}
+
+func (o Observed) reused(topics []Topic) (ranges []string) {
+	for _, t := range topics {
+		for _, r := range o.Seen[t.Name].Reused {
+			ranges = append(ranges, r.String())
+		}
+	}
+	return ranges
+}
+
+func (j *judging) judgeCheckpoints() {
+	j.Warnings.about(OffsetsReused, j.reused(j.topics))
+	j.Warnings = append(j.Warnings, LostCommits(j.link.Image.Outages[j.link.Link.ID])...)
+}
+
+// LostCommits names the commits that this cluster has refused in an outage, which can be nil.
+func LostCommits(o *meta.Outage) (notes Notes) {
+	if o == nil {
+		return nil
+	}
+	for _, k := range []Kind{CommitsLost, CommitsUnproven} {
+		n := Note{Kind: k}
+		for _, c := range o.LostCommits {
+			if c.Maybe == (k == CommitsUnproven) {
+				n.Names = append(n.Names, c.ID)
+				n.Yes = n.Yes || c.Sink
+			}
+		}
+		if len(o.LostCommits) == meta.LostCommitsMax {
+			n.N = meta.LostCommitsMax
+		}
+		if len(n.Names) > 0 {
+			n.Names = union(n.Names, nil)
+			notes.add(n)
+		}
+	}
+	return notes
+}

@@ -1,0 +1,82 @@
+package clients
+
+import (
+	"context"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// isDrained reports whether this cluster has all that the source of a link has ever accepted. Only then is the last mirrored transaction of a
+// producer known to be its last one (rule P8).
+func isDrained(img *meta.Image, link kafka.TopicID) bool {
+	return !slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool {
+		return m.State != mirror.Stopped || !stoppedBehindFence(img, m) && !stoppedAtFrozenEnds(img, m)
+	})
+}
+
+func stoppedBehindFence(img *meta.Image, m stored.Mirror) bool {
+	s := img.Switchovers[m.Rec.Link]
+	fence := img.Fences[meta.FenceID(m.Rec.Link, m.Rec.SourceTopic)]
+	if s == nil || !s.Planned || !plan.Step(s.Step).Open() || s.Terms == nil || len(s.Missing) > 0 {
+		return false
+	}
+	fenced := fence != nil && plan.FenceState(fence.State) == plan.Fenced && s.Unfenced == "" && !s.Terms.FenceLater
+	inDrain := s.Terms.DrainMs != 0 && m.Rec.StateMs >= s.Terms.DrainMs
+	return fenced && inDrain && m.Rec.Gap == 0 && !s.Terms.MayLoseAny(m.Topic.Name)
+}
+
+func stoppedAtFrozenEnds(img *meta.Image, m stored.Mirror) bool {
+	reversal := m.Rec.RoleChange
+	entries := img.Partitions[m.Topic.ID]
+	return reversal != nil && reversal.Handed && !reversal.Over && entries != nil &&
+		slices.EqualFunc(entries.List, reversal.Ends, func(p meta.Partition, end kafka.Offset) bool { return p.Stop != nil && p.Stop.Offset == end })
+}
+
+// NameLostCommit stores a refused commit with each present outage, because an unmirrored transaction does not show its link. named is false
+// if there is none, or if older brokers could not read the record.
+func NameLostCommit(ctx context.Context, b *local.Broker, lost meta.LostCommit) (named bool, _ error) {
+	if len(b.Metadata.Image().Outages) == 0 {
+		return false, nil
+	}
+	trace, err := Trace(ctx, b, lost.Producer, lost.Epoch)
+	if err != nil || trace.Mirroring {
+		return false, err
+	}
+	if b.Require != nil {
+		switch err := b.Require(ctx, meta.NamesLostCommits); {
+		case kafka.CodeOf(err) == kafka.InvalidRequest:
+			return false, nil
+		case err != nil:
+			return false, err
+		}
+	}
+	lost.ID = printable(lost.ID)
+	lost.Maybe = trace.SomeCommitted && !trace.Unfinished
+	err = b.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+		changes, named = withLostCommit(img, lost)
+		return changes, nil
+	})
+	return named && err == nil, err
+}
+
+func withLostCommit(img *meta.Image, lost meta.LostCommit) (changes []meta.Change, named bool) {
+	same := func(c meta.LostCommit) bool { return c.Producer == lost.Producer && c.Epoch == lost.Epoch }
+	for link, o := range img.Outages {
+		if img.Links[link] == nil {
+			continue
+		}
+		named = true
+		if len(o.LostCommits) < meta.LostCommitsMax && !slices.ContainsFunc(o.LostCommits, same) {
+			next := *o
+			next.LostCommits = append(slices.Clip(o.LostCommits), lost)
+			changes = append(changes, meta.PutOutage(next))
+		}
+	}
+	return changes, named
+}
