@@ -43,12 +43,12 @@ type Release struct {
 func (a *app) linkRelease() *cobra.Command {
 	var address string
 	run := &switchRun{app: a}
-	cmd := &cobra.Command{Use: "release <link>", Short: "Make a prepared source live when hawser is lost", Args: exactArgs("<link>"),
-		Long: "Unlock the source of a failback, and give it the configs, ACLs and quotas of the outage. The command needs no hawser broker.\n" +
+	cmd := &cobra.Command{Use: "release <link>", Short: "Make the source live when hawser is lost", Args: exactArgs("<link>"),
+		Long: "Lift the fence or lock of the source. A prepared source also gets the configs, ACLs and quotas of the outage.\nThe command needs no hawser broker.\n" +
 			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.",
 		Example: "  hawser link release prod --source-bootstrap-server broker-1.example:9092 --admin-config admin.properties"}
 	cmd.Flags().StringVar(&address, "source-bootstrap-server", "", "`addresses` of the source, as host:port")
-	run.admin.bind(cmd, "Use those of the failback.")
+	run.admin.bind(cmd, "Use those of the failover or failback.")
 	cmd.Flags().BoolVar(&run.dryRun, "dry-run", false, "show the plan, and change nothing")
 	cmd.Flags().BoolVar(&run.yes, "yes", false, "do not ask for a confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -103,9 +103,11 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 	case r.format != "human":
 		return r.printData(plans)
 	case len(plans) == 0:
-		return r.say("The source was released before, and has nothing more to undo. If a later failover has fenced it, delete hawser's ACLs by hand.")
+		return r.say("The source was released before, and has nothing more to undo. If it still denies writes, see docs/failback.md.")
 	case r.dryRun:
 		return r.say("Nothing was changed.")
+	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
+		return r.say("No ACL was deleted. Review the plan above, and check that the source accepts writes.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
 		return r.say("The source is released. Review the commands above, then start the applications with its own address.")
 	}
@@ -133,7 +135,7 @@ func (p Release) lines() []string {
 		lines = append(lines, "The topic also asks for these changes. Save them, and run only those that you recognize:")
 	}
 	for _, command := range p.Commands {
-		lines = append(lines, "  "+command)
+		lines = append(lines, "  "+clean(command))
 	}
 	warn := func(names []string, text string) {
 		if len(names) > 0 {

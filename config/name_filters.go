@@ -163,6 +163,33 @@ func (f Filters) NamesLiterally(name string) bool {
 	})
 }
 
+// MatchesPrefix reports whether all names that begin with a prefix are sure to match.
+func (f Filters) MatchesPrefix(prefix string) (all bool) {
+	for _, one := range f.list {
+		begin, wide := one.prefix()
+		if one.FilterType != filterExclude {
+			all = all || wide && strings.HasPrefix(prefix, begin)
+		} else if strings.HasPrefix(begin, prefix) || (wide || one.PatternType == patternRegex) && strings.HasPrefix(prefix, begin) {
+			return false
+		}
+	}
+	return all
+}
+
+// prefix returns how all matching names begin, and whether anything may follow.
+func (f Filter) prefix() (begin string, wide bool) {
+	switch {
+	case f.PatternType == patternRegex:
+		if bare, err := regexp.Compile(f.Name); err == nil { // the anchors of f.expression can hide its prefix
+			begin, _ = bare.LiteralPrefix()
+		}
+		return begin, f.Name == regexp.QuoteMeta(begin)+".*"
+	case f.PatternType == patternLiteral && f.Name == "*":
+		return "", true
+	}
+	return f.Name, f.PatternType == patternPrefixed
+}
+
 func (f Filters) match(name string, of func(Filter) bool) bool {
 	included := false
 	for _, one := range f.list {

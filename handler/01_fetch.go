@@ -293,6 +293,9 @@ func (f *fetching) finish() *fetchAnswer {
 	plan, answer := f.plan, &fetchAnswer{FetchResponse: kmsg.NewPtrFetchResponse()}
 	for i := range f.parts {
 		part := &f.parts[i]
+		if i == 0 || part.id.Topic != f.parts[i-1].id.Topic {
+			f.noteBlind(part.id.Topic)
+		}
 		sent := part.sent()
 		plan.sent = append(plan.sent, sent)
 		if plan.session != nil && f.bytes > 0 && f.isQuiet(part) {

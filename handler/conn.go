@@ -105,6 +105,7 @@ func (c *conn) serve(ctx context.Context) {
 	defer c.close()
 	defer c.endLater()
 	defer c.endShares()
+	defer c.arriving.blind.Close()
 	log := c.server.Logger.With("listener", c.listener.Name, "client", c.host)
 	if err := c.handshake(ctx); err != nil {
 		c.server.noise.line(slog.LevelInfo, "TLS handshake failed", "listener", c.listener.Name, "client", c.host, "err", err)

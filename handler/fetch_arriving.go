@@ -24,6 +24,7 @@ type arrivingConsumer struct {
 	examined bool // a fetch has shown its positions
 	fetched  time.Time
 	hold     clients.Hold
+	blind    clients.Blind
 }
 
 func (c *call) consumer() clients.Consumer {

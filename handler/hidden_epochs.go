@@ -16,6 +16,13 @@ func (c *call) hidesEpochs(topic kafka.TopicID) bool {
 	return c.follows() && c.Clients.HidesEpochs(topic) && !c.software().NeedsRecordEpochs()
 }
 
+// noteBlind tells the links that the connection could not notice a truncation of a topic.
+func (c *call) noteBlind(topic kafka.TopicID) {
+	if c.conn != nil && c.hidesEpochs(topic) {
+		c.conn.arriving.blind.Reads(c.Clients.Arrivals(), c.consumer(), topic)
+	}
+}
+
 // forgetsLeaderEpoch reports whether the client also gets the leaders of a topic without epochs, because the topic is failing back.
 func (c *call) forgetsLeaderEpoch(topic kafka.TopicID) bool {
 	return c.course.OneWay && c.Clients.Returns(topic) && c.software().MustForgetEarly()

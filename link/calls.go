@@ -32,7 +32,7 @@ func (ls *Links) Calls() leaders.Table {
 	leaders.Serve(table, partOf(ls, func(r *runner) *forward.Forwarder { return r.forwarder }), forward.SurveyQuery, forward.BusyCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *clients.Bootstrap { return r.moving.bootstrap }), clients.StatusCall)
 	leaders.Serve(table, func(kafka.TopicID) (*clients.Courses, error) { return &ls.courses, nil }, clients.GuestsCall, clients.ReleaseCall)
-	leaders.Serve(table, func(kafka.TopicID) (*clients.Arrivals, error) { return &ls.arrivals, nil }, clients.JoinsCall)
+	leaders.Serve(table, func(kafka.TopicID) (*clients.Arrivals, error) { return &ls.arrivals, nil }, clients.JoinsCall, clients.BlindCall)
 	leaders.Serve(table, func(kafka.TopicID) (*clients.Sightings, error) { return &ls.sightings, nil }, clients.SeenCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *window.Keeper { return r.rewinder.Keeper }), window.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *guard.Guard { return r.guard }), guard.Methods()...)

@@ -99,6 +99,9 @@ func (r *runner) knownHere() readiness.Here {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
 	here.Locks = stored.Locks(img, r.id)
+	if f := stored.LinkFence(img, r.id); f != nil {
+		here.Undo = f.Undo
+	}
 	r.addUsers(&here, img)
 	if here.ClientListeners != nil {
 		here.Listeners = here.ClientListeners()

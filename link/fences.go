@@ -61,7 +61,7 @@ func (ls *Links) Fences(link string) ([]fence.Info, error) {
 func (ls *Links) CountFences() map[string]map[string]int {
 	img, counts := ls.env.Metadata.Image(), map[string]map[string]int{}
 	for _, f := range img.Fences {
-		if link := img.Links[f.Link]; link != nil {
+		if link := img.Links[f.Link]; link != nil && f.Name != meta.AllTopics {
 			if counts[link.Name] == nil {
 				counts[link.Name] = map[string]int{}
 			}

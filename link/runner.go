@@ -97,6 +97,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
 	r.pushes.Schemas = r.schemas
+	r.pushes.Blind = r.ls.arrivals.Blind
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}
 	r.checker = r.newChecker()
 	r.forwarder, r.moving = forward.New(ls.broker, procedures, rec.ID, rec.Name), r.newMoving()

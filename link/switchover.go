@@ -137,6 +137,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 		info := w.ls.mirrorInfo(img, link, m, h)
 		t := switching.Seen{RPO: new(time.Duration), Stranded: *cmp.Or(info.Stranded, new(int64))}
 		t.Reused = w.stranded.Reused(m.Rec)
+		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {
 			t.Backlog.Add(lag.AtLeast, lag.Backlog.RecordBytes, lag.Backlog.BytesPerSecond, lag.Traffic.BytesPerSecond)
 		}

@@ -9,6 +9,12 @@ import (
 // Fences is needed for fences.
 var Fences = Feature{2, "fences"}
 
+// LinkFences is needed for the fence AllTopics.
+var LinkFences = Feature{5, "fences of a whole link"}
+
+// AllTopics is the name of the fence of a whole link. It has no topic, and its ACLs have patterns.
+const AllTopics = "*"
+
 // Fence keeps producers from writing to the former source of a topic. It outlives the topic of this cluster, so that it can still be lifted.
 type Fence struct {
 	Link  kafka.TopicID `json:"link"`
@@ -20,6 +26,10 @@ type Fence struct {
 	Reader string `json:"reader,omitempty"` // the link's principal on the source; empty if unknown
 	// ACLs are those that the fence has created on the source. Each is stored before it is created.
 	ACLs []ACL `json:"acls,omitempty"`
+	// Undo is the topic on the source that says how to lift all fences of the link (rule F19). AllTopics has it, until the source is released.
+	// When a link is deleted, the fences of its topics keep it for the next one, with the ACLs of AllTopics in Patterns.
+	Undo     string `json:"undo,omitempty"`
+	Patterns []ACL  `json:"patterns,omitempty"`
 }
 
 // FenceID is the key of a fence in Image.Fences.

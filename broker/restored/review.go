@@ -71,7 +71,7 @@ func actionsOf(img *meta.Image, l *meta.Link) actions {
 	all := actions{}
 	for _, f := range img.Fences {
 		switch {
-		case f.Link != l.ID:
+		case f.Link != l.ID, f.Name == meta.AllTopics:
 		case plan.FenceState(f.State) == plan.FenceLifting:
 			all.add(api.WaitsFence, "lift the fence on the source", f.Name)
 		default:

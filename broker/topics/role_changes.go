@@ -2,9 +2,11 @@ package topics
 
 import (
 	"cmp"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
 // roleChangeState returns the state of a topic with a mirror record. is is false if it has none, or one of a newer version.
@@ -20,6 +22,9 @@ func (t *Topics) roleChangeState(id kafka.TopicID) (state mirror.State, is bool)
 // RefuseAppend returns an error if producers may not write to a topic because a reversal, a restore or a failback has started,
 // although its partitions still accept records (rule R5).
 func (t *Topics) RefuseAppend(id kafka.TopicID) error {
+	if err := outage.RefuseReleased(t.env.Metadata.Image(), id, kafka.NotEnoughReplicas); err != nil {
+		return err
+	}
 	switch state, is := t.roleChangeState(id); {
 	case !is:
 		return nil
@@ -38,7 +43,9 @@ func (t *Topics) RefuseAppend(id kafka.TopicID) error {
 // RefuseTransaction returns an error if a partition cannot be added to a transaction (rule R5).
 func (t *Topics) RefuseTransaction(tp kafka.TopicPartition) error {
 	id, _ := t.IDOf(tp.Topic)
-	return cmp.Or(stored.RefuseWrite(t.env.Metadata.Image(), id, kafka.CoordinatorLoadInProgress), t.RefuseAppend(id))
+	img := t.env.Metadata.Image()
+	const code = kafka.CoordinatorLoadInProgress
+	return cmp.Or(stored.RefuseWrite(img, id, code), outage.RefuseReleased(img, id, code), t.RefuseAppend(id))
 }
 
 // RefuseCommit returns an error if no offset may be committed for the partition. During a restore, members would commit positions in

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/config"
@@ -80,27 +79,32 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 	if err != nil {
 		return nil, fmt.Errorf("list the topics of the source: %w", err)
 	}
-	all, unread := undo.Find(ctx, cluster, topics)
+	found, err := undo.Find(ctx, cluster, topics, len(topics))
+	if err != nil {
+		return nil, err
+	}
 	var others []string
-	for _, u := range all {
+	for _, u := range found.Undos {
 		if u.Name == link {
 			own = append(own, u)
-		} else {
+		} else if u.Vouched {
 			others = append(others, u.Name)
 		}
 	}
 	switch {
 	case slices.ContainsFunc(own, undo.Undo.Credible):
 		return slices.DeleteFunc(own, func(u undo.Undo) bool { return !u.Credible() }), nil
+	case found.Unread != nil: // a forged undo must not stand in for it
+		return nil, found.Unread
 	case len(own) > 0:
 		return own, nil
-	case unread != nil:
-		return nil, unread
+	case found.Doubt != nil:
+		return nil, found.Doubt
 	case len(others) > 0:
-		return nil, fmt.Errorf("the source has no failback of link '%s', but of %s", link, brief.Quoted(others))
-	case slices.ContainsFunc(topics, func(t source.Topic) bool { return strings.HasPrefix(t.Name, plan.UndoPrefix) && !undo.Is(t.Name) }):
+		return nil, fmt.Errorf("the source has no undo of link '%s', but of %s", link, brief.Quoted(others))
+	case found.Released:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failback has stored how to unlock it. If hawser runs, use "+
+	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failover or failback has stored how to unlock it. If hawser runs, use "+
 		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, delete hawser's ACLs by hand: see docs/failback.md", plan.UndoPrefix)
 }

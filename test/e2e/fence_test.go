@@ -73,7 +73,7 @@ func TestFence_FromTheOutageToTheFailback(t *testing.T) {
 	h.says(0, "mirror failover --wait fenced")
 	h.says(1, "link fence east", "needs ALTER and DESCRIBE")
 	h.says(1, "link fence east other"+admin, "has no topic 'other'")
-	h.says(0, "link fence east --dry-run"+admin, "User:fenced-admin, User:fenced-app", "Super users of the source cannot be fenced")
+	h.says(0, "link fence east --dry-run"+admin, "User:*", "Super users of the source cannot be fenced")
 	h.says(0, "link fences east", "None found")
 
 	proxy.Refuse()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
 )
@@ -27,6 +28,7 @@ type leftLink struct {
 	t        *testing.T
 	h, other *Hawser // h is upgraded
 	written  []string
+	moves    *regexp.Regexp // finds the steps or stages in the log
 }
 
 var leftTopics = []string{"one", "two", "three"}
@@ -54,7 +56,7 @@ func TestLives_UpgradeAtEachStepOfALink(t *testing.T) {
 
 // upgradeAt reports whether the released version was killed in the step.
 func upgradeAt(t *testing.T, old, step, command string) bool {
-	l := &leftLink{t: t, h: newHawser(t, nil)}
+	l := &leftLink{t: t, h: newHawser(t, nil), moves: loggedStep}
 	l.other, _ = startSecured(t)
 	for _, b := range l.h.brokers() {
 		b.wrap = []string{"sh", "-c", "exec '" + old + `' "$@"`}
@@ -101,6 +103,77 @@ func upgradeAt(t *testing.T, old, step, command string) bool {
 	return hit
 }
 
+// stageRelease is the last release without a table of stages, and with a DENY for each topic and writer in its fence.
+const stageRelease = "20123ce7"
+
+// TestLives_UpgradeAtEachStageOfAFailback kills that release in each stage of a topic. This version must finish, and lift its fence and lock.
+func TestLives_UpgradeAtEachStageOfAFailback(t *testing.T) {
+	tier.Nightly(t, "builds a released version")
+	t.Parallel()
+	old := releasedBinary(t, stageRelease)
+	for _, row := range plan.StageTable() {
+		if row.Work == "" {
+			continue
+		}
+		t.Run(string(row.Stage), func(t *testing.T) {
+			t.Parallel()
+			for range 10 { // a short stage can end before the kill
+				if upgradeInStage(t, old, row.Stage) {
+					return
+				}
+			}
+			t.Error("no kill has hit the stage")
+		})
+	}
+}
+
+// upgradeInStage reports whether this version has found the stage.
+func upgradeInStage(t *testing.T, old string, stage plan.Stage) bool {
+	l := &leftLink{t: t, h: newHawser(t, nil), moves: regexp.MustCompile(`push_stage_changed.* topic=one .* to=(\w+)`)}
+	l.other, _ = startSecured(t)
+	for _, b := range l.h.brokers() {
+		b.wrap = []string{"sh", "-c", "exec '" + old + `' "$@"`}
+	}
+	l.h.Start()
+	for _, topic := range leftTopics {
+		CreateTopic(t, Client(t, l.other.Kafka), topic, 1, 1, nil)
+	}
+	l.other.says(0, "acl create --allow --principal User:app --operations WRITE --topic *")
+	acls, _ := l.other.CLI("acl", "list")
+	l.write(l.other)
+	l.h.says(0, "link create prod --protect --source-bootstrap-server "+l.other.Kafka+quickLink)
+	l.awaitEqual()
+	l.h.says(0, "link failover prod --yes")
+	l.write(l.h)
+	command := "link failback prod --yes"
+	switch stage {
+	case plan.Saving, plan.Deleting:
+		command += " --recreate one"
+	case plan.Canceling:
+		runProgram(t, exec.CommandContext(testContext(t), old, strings.Fields(command+" --prepare --url "+l.h.HTTP)...))
+		command = "link failback prod --cancel"
+	}
+	l.killAt(old, string(stage), command)
+	for _, b := range l.h.brokers() {
+		b.wrap = nil
+	}
+	l.h.Start()
+	if stage == plan.Canceling {
+		l.h.says(0, "link failback prod --yes")
+	}
+	l.awaitLive(api.LiveSource)
+	l.write(l.other)
+	l.awaitEqual()
+	eventually.Within(t, pushPatience, "the source has only its own ACLs", func() (bool, string) {
+		now, _ := l.other.CLI("acl", "list")
+		return now == acls, now
+	})
+	log, err := os.ReadFile(l.h.logPath())
+	fatal(t, err)
+	first := regexp.MustCompile(`push_stage_changed.* topic=one .* from=(\w+) .*cause=`).FindSubmatch(log) // the release logs no cause
+	return first != nil && string(first[1]) == string(stage)
+}
+
 func (l *leftLink) write(to *Hawser) {
 	n, producer := len(l.written), producerFor(l.t, to.Kafka)
 	for _, topic := range leftTopics {
@@ -123,7 +196,7 @@ var loggedStep = regexp.MustCompile(`link=prod from=\S+ to=(FENCING|PROMOTING|ST
 func (l *leftLink) steps() (list []string) {
 	log, err := os.ReadFile(l.h.logPath())
 	fatal(l.t, err)
-	for _, found := range loggedStep.FindAllSubmatch(log, -1) {
+	for _, found := range l.moves.FindAllSubmatch(log, -1) {
 		list = append(list, string(found[1]))
 	}
 	return list

@@ -72,7 +72,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 		return values["retention.ms"] + " " + values["compression.type"]
 	}
 	h.says(0, create)
-	h.says(1, release, "no failback has stored")
+	h.says(1, release, "no failover or failback has stored")
 	h.waitSays("acl list", "User:shop")
 	for _, topic := range []string{"in", "out", "events", "prices"} {
 		WaitCaughtUp(t, there, here, topic, 1, time.Minute)

@@ -125,6 +125,7 @@ type Here struct {
 	Protecting bool // the link is meant to be a standby
 	Shared     bool // as in config.Scope
 	Locks      map[plan.ACL]bool
+	Undo       string // the topic on the source that lists them
 	Route      BootstrapRoute
 }
 

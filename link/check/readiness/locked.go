@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -11,19 +12,25 @@ import (
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
-func readUndos(ctx context.Context, src Source, topics []source.Topic, there *There) (err error) {
-	there.Undos, err = undo.Find(ctx, src, topics)
-	return err
+func readUndos(ctx context.Context, src Source, topics []source.Topic, there *There) error {
+	const strangersMax = 4 // version 0.5 has written undos that no ACL names
+	found, err := undo.Find(ctx, src, topics, strangersMax)
+	there.Undos = found.Undos
+	return cmp.Or(err, found.Unread)
 }
 
 // leftLocked finds failbacks of other clusters. This one does not mirror the topics of its own.
 func (f *findings) leftLocked(here Here, there There) {
 	for _, u := range there.Undos {
 		names := slices.Collect(maps.Keys(u.Topics))
-		if !u.Credible() || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
+		shared := slices.ContainsFunc(names, func(name string) bool { // otherwise, it is the outage of another team
+			_, is := here.Mirrors[name]
+			return is
+		})
+		if !shared || !u.Credible() || u.Topic == here.Undo || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
 			continue
 		}
 		f.add(Error, "SOURCE_LOCKED", u.Topic, "if that cluster is lost, run "+shellword.Command("hawser link release", u.Name)+" with the address of the source",
-			"The failback of another hawser cluster has locked or changed %s on the source. If that cluster is lost, see 'hawser link release'.", brief.Quoted(names))
+			"The failover or failback of another hawser cluster has locked or changed %s on the source. If that cluster is lost, see 'hawser link release'.", brief.Quoted(names))
 	}
 }

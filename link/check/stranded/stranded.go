@@ -172,6 +172,7 @@ type Watcher struct {
 	searches map[searched][]Search // used by Run alone
 
 	mu     sync.Mutex // guards the fields below
+	fenced map[stop]fencedEnd
 	counts map[stop]int64
 	reused map[stop][]apps.Reused
 }
@@ -250,11 +251,13 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	}
 	ends := src.Ends(ctx, asked)
 	reused := map[stop][]apps.Reused{}
+	fenced := map[stop]fencedEnd{}
 	for _, m := range stopped {
 		list := searches[searchedOf(img, m.Rec)]
 		before, known := w.Count(m.Rec)
 		n, err := count(ctx, src, m.Rec, list, ends[:len(list)])
 		reused[stopOf(m.Rec)] = w.findReused(ctx, src, img, m, ends[:len(list)])
+		fenced[stopOf(m.Rec)] = w.behindFence(img, m.Rec, ends[:len(list)], n > 0)
 		ends = ends[len(list):]
 		switch {
 		case err == nil:
@@ -269,6 +272,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.reused = reused
+	w.fenced = fenced
 	w.searches, w.counts = searches, counts
 }
 

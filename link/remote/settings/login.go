@@ -24,8 +24,11 @@ func LoginName(id string) string { return loginPrefix + id }
 const AdminLogin = loginPrefix + "admin"
 
 // Admin returns those credentials, or nil. Never log them.
-func Admin(link *meta.Link) (configs map[string]string) {
-	if link == nil || json.Unmarshal([]byte(link.Secrets[AdminLogin].Reveal()), &configs) != nil {
+func Admin(link *meta.Link) map[string]string { return Login(link, AdminLogin) }
+
+// Login is Admin for the credentials with any name.
+func Login(link *meta.Link, name string) (configs map[string]string) {
+	if link == nil || json.Unmarshal([]byte(link.Secrets[name].Reveal()), &configs) != nil {
 		return nil
 	}
 	return configs

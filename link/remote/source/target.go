@@ -26,6 +26,8 @@ type Target interface {
 	// for the leader again.
 	Partition(ctx context.Context, tp kafka.TopicPartition, id kafka.TopicID, refresh bool) (Partition, error)
 
+	// Topics returns the topics with these names, or all for nil.
+	Topics(ctx context.Context, names []string) ([]Topic, error)
 	Describe(ctx context.Context, topics []string) (map[string]plan.Target, error)
 	// Copies lists the brokers that have a log of a topic: the leaders, then a follower of each partition, and so on.
 	Copies(ctx context.Context, topic string) ([]fetcher.Leaders, error)

@@ -11,9 +11,8 @@ func TestAFenceDeniesEveryWriter(t *testing.T) {
 		return ACL{ResourceType: aclTopic, Resource: "ord", PatternType: aclPrefixed, Principal: principal, Host: "*", Operation: operation, Permission: permission}
 	}
 	for want, existing := range map[string][]ACL{
-		"[DENY WRITE User:app DENY WRITE User:link DENY WRITE User:*]": {on("ALLOW", "ALL", "User:link"), on("ALLOW", "WRITE", "User:app"), on("ALLOW", "READ", "User:reader")},
-		"[DENY WRITE User:*]": {on("ALLOW", "WRITE", "User:app"), on("ALLOW", "WRITE", "User:*")},
-		"[ALLOW ALL User:link DENY WRITE User:link DENY WRITE User:*]": nil,
+		"[DENY WRITE User:*]":                     {on("ALLOW", "ALL", "User:link"), on("ALLOW", "WRITE", "User:app"), on("ALLOW", "WRITE", "User:*")},
+		"[ALLOW ALL User:link DENY WRITE User:*]": nil,
 		"[]": {on("ALLOW", "READ", "User:reader"), {ResourceType: aclTopic, Resource: "orders", PatternType: aclLiteral, Principal: everybody,
 			Host: "*", Operation: aclWrite, Permission: aclDeny}},
 	} {

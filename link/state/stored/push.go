@@ -142,6 +142,7 @@ func Locks(img *meta.Image, link kafka.TopicID) map[plan.ACL]bool {
 	}
 	for _, f := range img.Fences {
 		add(f.Link, f.ACLs)
+		add(f.Link, f.Patterns)
 	}
 	return locks
 }

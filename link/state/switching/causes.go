@@ -194,10 +194,15 @@ func (j *judging) held() {
 // oldSource says whether producers can still write there.
 func (j *judging) oldSource() {
 	rec := j.link.Record
+	written := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].PassesFence })
 	switch fenced, pending, _, problem := j.fences(); {
 	case pending > 0 || rec.Fence && j.link.Step == plan.StepHere:
 		j.Warnings.add(Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()})
+	case fenced > 0 && len(written) > 0:
+		j.Warnings.about(FencePassed, written)
+		j.undo()
 	case fenced > 0:
+		j.undo()
 		j.Says.add(Note{Kind: IsFenced, N: int64(fenced), Yes: fenced < j.TopicsHere})
 	case !j.link.Step.Open():
 		j.Warnings.say(NotFenced)

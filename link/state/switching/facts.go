@@ -47,6 +47,7 @@ const (
 	FenceTopics    Verb = "fence"       // fills Fencing.Refusal
 	LiftFences     Verb = "lift-fences"
 	ForgetFences   Verb = "forget-fences" // that have no ACL
+	MoveUncopied   Verb = "move-uncopied" // topics of the outage that a released source lacks
 	StopDrained    Verb = "stop-drained"  // without a gap
 	StopTopics     Verb = "stop"
 	StopAtCut      Verb = "stop-at-cut"
@@ -187,6 +188,8 @@ type Seen struct {
 	RPO      *time.Duration
 	Stranded int64 // records that only the source has; 0 also if that is unknown
 	Reused   []apps.Reused
+	// PassesFence says that the source has lately got records in spite of its fence.
+	PassesFence bool
 
 	Backlog Backlog
 

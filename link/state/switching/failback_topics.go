@@ -166,6 +166,9 @@ func (f *failback) planTopics() {
 	} else if len(all) > len(running) {
 		f.Lines.say(Locks)
 	}
+	if len(all) > len(running) {
+		f.planUndo()
+	}
 	f.rec.Rebuilt = f.rec.Rebuilt || f.looksRebuilt()
 	f.reportTopics()
 }

@@ -144,8 +144,11 @@ func (d *stepping) stayHere() {
 	d.Idle = true
 	stays := func(t Topic) bool { return !follows(t) && t.State != mirror.Failed }
 	switch {
-	case len(d.Topics) > 0 && !slices.ContainsFunc(d.Topics, stays):
-		d.finish()
+	case d.awaitsAside(names(d.Topics, neverCreated)):
+	case (len(d.Topics) > 0 || d.released()) && !slices.ContainsFunc(d.Topics, stays):
+		if !d.awaitsAside(d.away(nil).created) {
+			d.finish()
+		}
 	case d.awaitsFor(Abandon, names(d.Topics, func(t Topic) bool { return returnsWithLink(t) && !t.Failback.Stop })):
 	case d.Record.Fence:
 		if d.fenceWritable() {

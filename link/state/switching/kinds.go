@@ -242,6 +242,7 @@ const (
 	NotFenced
 	NotFencedYet
 	NotLocked
+	FencePassed
 	Stranded
 	Rewound
 	CompactionResumed
@@ -296,6 +297,8 @@ const (
 	PurgesThere
 	IsReleased
 	WasReleased
+	ReleasedInDrain
+	StoresUndo
 	TakesOverAgain
 	WasUnlocked
 	StandbyAge

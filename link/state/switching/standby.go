@@ -24,6 +24,17 @@ func (d *stepping) giveUpReleased() {
 	d.store(StaysHere)
 }
 
+// awaitsAside keeps topics for a repair that a released source lacks, and that this cluster therefore cannot mirror.
+func (d *stepping) awaitsAside(topics []string) bool {
+	return d.released() && d.Settings.Protects && d.awaitsFor(MoveUncopied, topics)
+}
+
+// neverCreated reports whether the failback of a topic has ended before it could create it on the source.
+func neverCreated(t Topic) bool {
+	p := t.Failback
+	return !t.mirrors() && stored.StageOf(p).Ended() && stored.PolicyOf(p).Creates && p.Target.ID.IsZero()
+}
+
 // takeOverReleased is a failover from such a source. Its records are not mirrored, so all since the release are lost.
 func (d *deciding) takeOverReleased(rq api.FailoverRequest) {
 	d.Mode = api.Emergency
@@ -35,13 +46,24 @@ func (d *deciding) takeOverReleased(rq api.FailoverRequest) {
 	d.Record.ReleasedMs = 0
 	d.Record.Return = nil
 	d.Record.Fence = !rq.NoFence
+	if d.Record.Fence {
+		d.Lines.say(FencesLater)
+		d.planUndo()
+	}
 	d.Change = &Change{Event: StaysHere, Record: d.Record}
+}
+
+// planUndo announces the undo, unless the source has it already.
+func (d *deciding) planUndo() {
+	if !d.Settings.TwoWay && stored.LinkFence(d.Image, d.Link.ID) == nil {
+		d.Lines.say(StoresUndo)
+	}
 }
 
 func (j *judging) judgeReleased() {
 	j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
 	j.Errors.say(WasReleased)
-	j.Switching = slices.ContainsFunc(j.topics, func(t Topic) bool {
+	j.Switching = j.link.Step.Fences() || slices.ContainsFunc(j.topics, func(t Topic) bool {
 		return t.Failback != nil && (!stored.StageOf(t.Failback).Ended() || t.Failback.Staging != "")
 	})
 	if !j.Switching {
@@ -75,9 +97,7 @@ func (j *judging) describeStandby() {
 		j.Says.add(Note{Kind: StandbyAge, Span: &age})
 		j.RPOMs = millis(&age)
 	}
-	if j.Standby.NoUndo != "" {
-		j.Warnings.add(Note{Kind: NoUndo, Text: j.Standby.NoUndo})
-	}
+	j.undo()
 	topics := those(j.topics, Topic.returns)
 	j.Warnings.about(KeysNotRepaired, names(topics, func(t Topic) bool { return t.Failback.Merged().Contested && !t.Failback.Standby.Repaired }))
 	expiring := Note{Kind: UnmirroredExpire}
@@ -94,6 +114,12 @@ func (j *judging) describeStandby() {
 	}
 	if len(expiring.Names) > 0 {
 		j.Warnings.add(expiring)
+	}
+}
+
+func (j *judging) undo() {
+	if j.Standby.NoUndo != "" {
+		j.Warnings.add(Note{Kind: NoUndo, Text: j.Standby.NoUndo})
 	}
 }
 

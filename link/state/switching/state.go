@@ -101,7 +101,7 @@ func Read(r Records, now time.Time) State {
 		}
 	}
 	for _, f := range img.Fences {
-		if f.Link == id {
+		if f.Link == id && f.Name != meta.AllTopics {
 			s.Fences = append(s.Fences, f)
 		}
 	}

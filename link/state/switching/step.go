@@ -53,6 +53,9 @@ func Step(s State, m Memory, f *Facts) Move {
 		d.stuck(Note{Kind: RestoreUnconfirmed, Text: meta.RestoreWaits})
 	} else if s.released() && s.Step.Returns() {
 		d.giveUpReleased()
+	} else if s.released() && s.Step == plan.StepFencing {
+		d.Change = withdrawal(s)
+		d.Change.Undone = &Note{Kind: ReleasedInDrain}
 	} else {
 		rowOf(s.Step).work(d)
 	}
@@ -123,6 +126,5 @@ func (d *stepping) finish(warnings ...Note) {
 	d.Record.Rebuilt = false
 	d.Record.LostACLs = false
 	d.Record.LostQuotas = false
-	d.Record.ReleasedMs = 0
 	d.store(Finished).Warnings = warnings
 }

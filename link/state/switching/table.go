@@ -91,9 +91,9 @@ func (c Change) Apply(nowMs int64) (meta.Switchover, error) {
 	case string(next) != rec.Step:
 		rec.Step = string(next)
 		rec.StepMs = nowMs
-		if next.Fences() { // a new failover overrules a release
-			rec.ReleasedMs = 0
-		}
+	}
+	if c.Event == PlannedAsked || c.Event == EmergencyAsked || next == plan.StepEnded { // a new failover overrules a release
+		rec.ReleasedMs = 0
 	}
 	return rec, nil
 }

@@ -32,6 +32,7 @@ type Arrivals struct {
 	joined consumerTimes // the last join
 	held   consumerTimes // the first hold after a failover
 	asked  time.Time     // other brokers
+	blind  map[*Blind]bool
 }
 
 // Consumer is all that a fetch and a join have in common.

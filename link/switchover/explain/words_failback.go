@@ -31,7 +31,7 @@ var failbackWords = map[sw.Kind]words{
 	sw.CreatesStreams: {"Create", "{{.Count `streams group`}} that the source lacks: {{.List}}"},
 	sw.CreatesLog:     {"Create", "{{.Text}}"},
 	sw.ChangesGroups:  {"Change", "the configs of {{.Count `group`}}: {{.List}}"},
-	sw.Locks:          {"Lock", "the source's topics with ACLs until the switch. A topic hawser.undo.ID there says how to unlock them"},
+	sw.Locks:          {"Lock", "the source's topics with ACLs until the switch"},
 	sw.Leaves:         {"Leave", "{{.Count `topic`}} on this cluster: {{.List}}"},
 	sw.LeavesOwn:      {"Leave", "{{.Count `topic`}} that only this cluster had before the outage: {{.List}}. 'hawser push create' copies a topic"},
 	sw.Deletes:        {"Delete", "{{.Count `topic`}} on the source, with all records: {{.List}}"},

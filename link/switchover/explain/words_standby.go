@@ -5,10 +5,13 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 // A source that stands by.
 var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
-	sw.IsReleased:  {"", "The source was released, and is live. This cluster leaves it alone, and does not mirror it."},
+	sw.IsReleased:  {"", "The source was released, and is live. This cluster refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
 		"again, 'hawser mirror replay --link {{.Link}}' gives it the records that it lacks."},
-	sw.TakesOverAgain: {"", "This cluster is live again. It lacks the records that the source has got since its release."},
+	sw.ReleasedInDrain: {"", "'hawser link release' has made the source live again."},
+	sw.StoresUndo:      {"Create", "a topic hawser.undo.ID on the source, and ACLs that protect it. 'hawser link release' needs them if hawser is lost"},
+	sw.FencePassed:     {"NOT_FENCED", "The source still gets records in {{.List}}. The fence does not stop super users, so stop those producers."},
+	sw.TakesOverAgain:  {"", "This cluster is live again. It lacks the records that the source has got since its release."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
 		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},
 	sw.StandbyAge: {"", "Its RPO is {{.Duration}}."},

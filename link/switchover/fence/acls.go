@@ -1,7 +1,6 @@
 package fence
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/hawserio/hawser/link/local/leaders"
@@ -17,8 +16,8 @@ type Target interface {
 	Describe(ctx context.Context, topics []string) (map[string]plan.Target, error)
 }
 
-// matchACLs creates the ACLs that are true in want, and deletes the others. It reports whether all brokers show that.
-func (k *Keeper) matchACLs(ctx context.Context, target Target, existing []plan.ACL, want map[plan.ACL]bool) (bool, error) {
+// MatchACLs creates the ACLs that are true in want, and deletes the others. It reports whether all brokers show that.
+func (k *Keeper) MatchACLs(ctx context.Context, target Target, existing []plan.ACL, want map[plan.ACL]bool) (bool, error) {
 	has, changes := plan.ACLSet(existing, true), map[bool][]plan.ACL{}
 	for a, wanted := range want {
 		if has[a] != wanted {
@@ -26,7 +25,10 @@ func (k *Keeper) matchACLs(ctx context.Context, target Target, existing []plan.A
 		}
 	}
 	err := leaders.Change(ctx, k.Broker, func() error {
-		return cmp.Or(target.CreateACLs(ctx, changes[true]), target.DeleteACLs(ctx, changes[false]))
+		if err := target.CreateACLs(ctx, changes[true]); err != nil { // they replace the others
+			return err
+		}
+		return target.DeleteACLs(ctx, changes[false])
 	})
 	if err != nil {
 		return false, err

@@ -63,8 +63,8 @@ func passFor(f *meta.Fence, principal string) (pass plan.ACL, needed bool) {
 	return pass, false
 }
 
-// passFences lets the principals of failbacks through their fences. The rest of each fence serves as the lock. If the failback is canceled, the
-// fence is PENDING, and closes again.
+// passFences lets the principals of failbacks through their fences. Their locks keep the others out. Without one, the fence does that
+// as far as it can. If the failback is canceled, the fence is PENDING, and closes again.
 func (k *Keeper) passFences(ctx context.Context, target Target, pushes []*meta.Push) (bool, error) {
 	byName := map[string]*meta.Push{}
 	pushes = slices.DeleteFunc(slices.Clone(pushes), func(rec *meta.Push) bool {
@@ -73,19 +73,24 @@ func (k *Keeper) passFences(ctx context.Context, target Target, pushes []*meta.P
 		return !stored.MethodOf(rec).Writes() && !closed
 	})
 	return k.withFences(target, pushes, func(target Target, list []*meta.Fence) (bool, error) {
-		list, err := k.storeFences(ctx, list, func(f *meta.Fence) bool {
+		existing, err := target.ACLs(ctx)
+		if err != nil {
+			return false, err
+		}
+		index := plan.IndexACLs(existing)
+		list, err = k.storeFences(ctx, list, func(f *meta.Fence) bool {
 			if stateOf(f) == plan.Fenced {
 				f.State = string(plan.FencePending)
 			}
 			if pass, needed := passFor(f, byName[f.Name].Principal); needed {
 				f.ACLs = withACLs(f.ACLs, pass)
 			}
+			if rec := byName[f.Name]; !Locks(rec) && len(index.Of(f.Name)) > 0 {
+				lock, _ := plan.Lock(index.Of(f.Name), f.Name, rec.Principal) // the operator has accepted that there may be none
+				f.ACLs = withACLs(f.ACLs, k.beyond(rec, lock)...)
+			}
 			return true
 		})
-		if err != nil {
-			return false, err
-		}
-		existing, err := target.ACLs(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -93,7 +98,7 @@ func (k *Keeper) passFences(ctx context.Context, target Target, pushes []*meta.P
 		for _, a := range aclsOf(list...) {
 			want[a] = !a.Shuts(byName[a.Resource].Principal)
 		}
-		return k.matchACLs(ctx, target, existing, want)
+		return k.MatchACLs(ctx, target, existing, want)
 	})
 }
 

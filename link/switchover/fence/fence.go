@@ -30,6 +30,10 @@ type Keeper struct {
 	Link    kafka.TopicID
 	Name    string // of the link
 	Connect logins.Connect
+	// MayFence is asked when the ACLs of fences are stored, before they are created. It gets those that the source has.
+	MayFence func(context.Context, source.Target, []plan.ACL) (bool, error)
+	// Patterns has the DENYs by pattern on which locks can rely.
+	Patterns []plan.ACL
 
 	tried, checked time.Time // when Step last looked at any fence, and at all
 
@@ -46,10 +50,10 @@ const (
 	fenceMax = time.Minute
 )
 
-// fences lists the fences of the link by name.
+// fences lists the fences of the link's topics by name.
 func (k *Keeper) fences(img *meta.Image) (list []*meta.Fence) {
 	for _, f := range img.Fences {
-		if f.Link == k.Link {
+		if f.Link == k.Link && f.Name != meta.AllTopics {
 			list = append(list, f)
 		}
 	}
@@ -196,12 +200,15 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 	if err != nil {
 		return err
 	}
+	if may, err := k.MayFence(ctx, target, existing); !may {
+		return err
+	}
 	for name := range removed {
 		k.Broker.Logger.Warn("someone has removed a fence", "link", k.Name, "topic", name)
 		k.noteOnFence(name, func(n *fenceNotes) { n.removed = true })
 	}
 	pending := slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return stateOf(f) == plan.Fenced && k.notesOn(f).tested })
-	if settled, err := k.matchACLs(ctx, target, existing, plan.ACLSet(aclsOf(list...), true)); !settled {
+	if settled, err := k.MatchACLs(ctx, target, existing, plan.ACLSet(aclsOf(list...), true)); !settled {
 		return err
 	}
 	k.testFences(ctx, target, pending)
@@ -303,7 +310,7 @@ func (k *Keeper) storeFences(ctx context.Context, list []*meta.Fence, change fun
 				if next.State != now.State {
 					moved[next.State] = append(moved[next.State], now.Name)
 				}
-				if next.State != now.State || len(next.ACLs) != len(now.ACLs) {
+				if next.State != now.State || len(next.ACLs) != len(now.ACLs) || next.Undo != now.Undo {
 					changes = append(changes, meta.PutFence(&next))
 				}
 			}

@@ -35,7 +35,7 @@ func CannotLock(topic, why string, remedies ...obstacle.Remedy) obstacle.Obstacl
 }
 
 // PlanLock returns the lock that a push must store, given the ACLs that its topic has. removed says that someone has deleted a part of it.
-func PlanLock(rec *meta.Push, existing []plan.ACL) (lock []meta.ACL, removed bool, none obstacle.Obstacle) {
+func (k *Keeper) PlanLock(rec *meta.Push, existing []plan.ACL) (lock []meta.ACL, removed bool, none obstacle.Obstacle) {
 	stage := stored.StageOf(rec)
 	own := stored.PlanACLs(rec.Target.Lock)
 	others := plan.WithoutACLs(existing, own)
@@ -54,7 +54,15 @@ func PlanLock(rec *meta.Push, existing []plan.ACL) (lock []meta.ACL, removed boo
 	removed = stage != plan.Locking && slices.ContainsFunc(own, func(a plan.ACL) bool {
 		return !slices.Contains(existing, a) && needs(rec, a) && (!a.IsReadLock() || stage == plan.Copying)
 	})
-	return withACLs(rec.Target.Lock, more...), removed, none
+	return withACLs(rec.Target.Lock, k.beyond(rec, more)...), removed, none
+}
+
+// beyond returns what a lock needs beside the patterns. A topic with fillers stays locked when a release removes those.
+func (k *Keeper) beyond(rec *meta.Push, lock []plan.ACL) []plan.ACL {
+	if !stored.PolicyOf(rec).Releasable || stored.FillStep(rec).Open() {
+		return lock
+	}
+	return plan.Beyond(k.Patterns, lock, rec.Target.Name)
 }
 
 // withACLs returns a copy of a list with the entries that it lacks.
@@ -79,7 +87,7 @@ func (k *Keeper) Lock(ctx context.Context, target Target, existing []plan.ACL, p
 		}
 	}
 	if len(want) > 0 {
-		if done, err := k.matchACLs(ctx, target, existing, want); !done {
+		if done, err := k.MatchACLs(ctx, target, existing, want); !done {
 			return false, err
 		}
 	}
@@ -88,20 +96,28 @@ func (k *Keeper) Lock(ctx context.Context, target Target, existing []plan.ACL, p
 
 // Unlock removes the locks of pushes, but no entry that a fence has too. It reports whether no broker has them any more.
 func (k *Keeper) Unlock(ctx context.Context, target Target, pushes []*meta.Push) (bool, error) {
-	var locks []plan.ACL
+	var locks, fences []plan.ACL
 	for _, rec := range pushes {
 		lock := stored.PlanACLs(rec.Target.Lock)
 		if f := Of(k.Broker.Metadata.Image(), rec); f != nil {
 			lock = plan.WithoutACLs(lock, aclsOf(f))
+			if len(lock) > 0 && !stored.Running(rec) && !lifts(k.Broker.Metadata.Image(), f) {
+				fences = append(fences, aclsOf(f)...)
+			}
 		}
 		locks = append(locks, lock...)
+	}
+	if len(fences) > 0 { // no writer may get in between a canceled lock and its fence
+		if done, err := k.MatchACLs(ctx, target, nil, plan.ACLSet(fences, true)); !done {
+			return false, err
+		}
 	}
 	return k.RemoveACLs(ctx, target, locks)
 }
 
 // Unlocked reports whether a push has locked its target, and none of those ACLs exists any more.
 func Unlocked(img *meta.Image, rec *meta.Push, exists map[plan.ACL]bool) bool {
-	lock := stored.PlanACLs(rec.Target.Lock)
+	lock := append(stored.PlanACLs(rec.Target.Lock), plan.Covering(Patterns(img, rec.Link), rec.Target.Name)...)
 	if f := Of(img, rec); f != nil {
 		lock = append(lock, aclsOf(f)...)
 	}

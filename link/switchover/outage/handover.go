@@ -13,7 +13,8 @@ import (
 
 // Records returns the large records of a topic that Retire and Adopt write, for Fitting.
 func Records(img *meta.Image, link *meta.Link, id kafka.TopicID) []any {
-	return []any{img.Histories[meta.HistoryID(id, link.RemoteClusterID)], img.Pushes[meta.PushID(link.ID, id)], img.Mirrors[id]}
+	return []any{img.Histories[meta.HistoryID(id, link.RemoteClusterID)], img.Pushes[meta.PushID(link.ID, id)], img.Mirrors[id],
+		stored.LinkFence(img, link.ID)}
 }
 
 // Retire returns the changes that remove the records which a link has of a topic. With keep, the topic's history gets them.
@@ -29,13 +30,23 @@ func Retire(img *meta.Image, link *meta.Link, id kafka.TopicID, keep bool) (chan
 	if m := img.Mirrors[id]; m != nil && m.Link == link.ID {
 		h.Mirror, changes = m, append(changes, meta.DeleteMirror(id))
 		if f := img.Fences[meta.FenceID(link.ID, m.SourceTopic)]; f != nil {
-			h.Fence, changes = f, append(changes, meta.DeleteFence(f))
+			h.Fence, changes = bequeath(img, f), append(changes, meta.DeleteFence(f))
 		}
 	}
 	if keep && topic != nil && !kafka.IsInternal(topic.Name) {
 		changes = append(changes, meta.PutHistory(h))
 	}
 	return changes
+}
+
+// bequeath returns the fence of a topic with what the next link needs to lift that of the whole link.
+func bequeath(img *meta.Image, f *meta.Fence) *meta.Fence {
+	next := *f
+	if whole := stored.LinkFence(img, f.Link); whole != nil {
+		next.Undo = whole.Undo
+		next.Patterns = whole.ACLs
+	}
+	return &next
 }
 
 // Orphan returns the mirror record that a topic gets from a link, if it was a mirror topic of that link's source over a deleted link.

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/quarantine"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -62,6 +63,7 @@ func LeftBehind(img *meta.Image, link kafka.TopicID, returning map[string]bool, 
 		switch {
 		case img.Links[link] != nil && Orphan(img, img.Links[link], t) != nil:
 			left.Stopped = append(left.Stopped, t.Name)
+		case RefuseReleased(img, id, kafka.InvalidRequest) != nil && img.Links[link] != nil && settings.Protecting(img.Links[link]): // a repair returns it
 		case t.CreatedMs >= sinceMs && img.Mirrors[id] == nil && !kafka.IsInternal(t.Name) && !quarantine.Is(t.Name):
 			left.Created = append(left.Created, t.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -83,4 +84,12 @@ func (r *Runner) forgetFences(ctx context.Context, _ Job) (err error) {
 		})
 	}
 	return err
+}
+
+func (r *Runner) moveUncopied(ctx context.Context, job Job) error {
+	var topics []*meta.Topic
+	for _, name := range job.Topics {
+		topics = append(topics, job.State.Image.TopicByName(name))
+	}
+	return aside.MoveUncopied(ctx, r.Broker, r.ID, job.State.Settings.Prefix, topics)
 }

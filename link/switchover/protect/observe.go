@@ -33,8 +33,8 @@ func (r *Runner) observe(_ context.Context, job Job) error {
 		o.FenceProblems[f.SourceTopic] = f.Problem.Text
 	}
 	o.Outlook = r.outlookOf(s)
+	o.Standby = r.Pushes.Standby()
 	if s.Step.Returns() {
-		o.Standby = r.Pushes.Standby()
 		o.ChangedUsers = slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(s.Image, r.ID))))
 	}
 	if clients.NeedsTransactionLog(s.Image, s.Link) {

@@ -179,6 +179,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.FenceTopics:    (*Runner).fence,
 	switching.LiftFences:     (*Runner).fence,
 	switching.ForgetFences:   (*Runner).forgetFences,
+	switching.MoveUncopied:   (*Runner).moveUncopied,
 	switching.MirrorTopics:   (*Runner).mirrorTopics,
 	switching.SyncBefore:     (*Runner).syncBefore,
 	switching.SyncLast:       (*Runner).syncLast,

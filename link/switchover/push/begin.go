@@ -73,6 +73,9 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		v.describe(c.assessment, c.out)
 	}
 	e.assessor.warnOfLeftovers(ctx, target, v, planned)
+	if err := e.refuseBlind(ctx, planned); err != nil {
+		return err
+	}
 	if err := e.checkGroups(ctx, target, planned); err != nil {
 		return err
 	}

@@ -141,13 +141,14 @@ func (r *Runner) Readers(ctx context.Context) (map[string]string, error) {
 		return nil, err
 	}
 	found, err := r.groups.Preview(ctx, img, target, r.carried(jobs))
+	blind, unasked := r.blindReaders(ctx, jobs)
 	readers := map[string]string{}
 	for i, b := range found {
-		if why := b.Problem(jobs[i].Target.Name); why != "" {
+		if why := cmp.Or(b.Problem(jobs[i].Target.Name), blind[jobs[i].Topic]); why != "" {
 			readers[jobs[i].topic.Name] = why
 		}
 	}
-	return readers, cmp.Or(err, ctx.Err())
+	return readers, cmp.Or(err, unasked, ctx.Err())
 }
 
 // syncACLsInTime copies ACLs to the target once in each acl.sync.ms, while topics are pushed.

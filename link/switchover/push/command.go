@@ -128,6 +128,8 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	if cmd.ValidateOnly {
 		return outcomes, nil
 	}
+	r.locker.storing.Add(1)
+	defer r.locker.storing.Add(-1)
 	if err := e.storeNewMirrors(ctx); err != nil {
 		return outcomes, err
 	}
@@ -262,6 +264,9 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	if err := plan.MayChange(rec.Target.Name); err != nil && a.asked != plan.DiscardWrites {
 		return nil, err
 	}
+	if a.asked == plan.DiscardWrites {
+		rec.Merge.Released = copiedUntilRelease(img, rec, old)
+	}
 	if old == nil {
 		return a, nil
 	}
@@ -287,9 +292,6 @@ func (a *assessment) continueAfter(old *meta.Push) {
 	rec.Merge.Overwritten = old.Merged().Overwritten
 	if len(parts) == 0 { // it ended before its own check
 		parts = old.Earlier
-	}
-	if a.asked == plan.DiscardWrites {
-		rec.Merge.Released = copiedUntilRelease(a.img, old)
 	}
 	switch method := stored.MethodOf(old); {
 	case method == plan.TranslateOffsets:

@@ -85,7 +85,9 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 		defer func() { _ = r.amend(ctx, changed, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }) }()
 	}
 	err := r.amend(ctx, changed, func(j *job, rec *meta.Push) {
+		lock := rec.Target.Lock // a narrower fence of the link may have added to it
 		rec.Target = targets[j]
+		rec.Target.Lock = lock
 		addTemporary(rec, changes[j.Target.Name])
 	})
 	if err == nil && undoOf(changed) != "" {

@@ -73,7 +73,7 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		return j.stage() != plan.Copying || !j.Finish || j.method().Writes() && !slices.Contains(caughtUp, j)
 	})
-	if ready, err = r.assessor.withoutReaders(ctx, target, ready); err != nil {
+	if ready, err = r.assessor.withoutReaders(ctx, target, r.withoutBlind(ctx, ready)); err != nil {
 		return nil, err
 	}
 	moves := on(plan.OnDone, ready, func(j *job, rec *meta.Push) {

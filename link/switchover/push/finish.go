@@ -19,6 +19,7 @@ import (
 // finisher gives the target back: in the stages HANDING_OVER and OPENING, or CANCELING.
 type finisher struct {
 	*tracker
+	locker  *locker
 	filler  *filler
 	prober  *prober
 	shaper  *shaper
@@ -42,13 +43,14 @@ func (r *copier) planDiscard(j *job, a *assessment, rec *meta.Push) {
 
 // handOver commits the group offsets on the target, and saves the records that a failback discards.
 func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
-	mayOpen := func(j *job) bool { return stored.MayOpen(r.broker.Metadata.Image(), j.Push) }
+	img := r.broker.Metadata.Image()
+	mayOpen := func(j *job) bool { return stored.MayOpen(img, j.Push) }
 	waiting, jobs := split(jobs, func(j *job) bool { return stored.Handed(j.Push) })
 	moves := on(plan.OnDone, where(waiting, mayOpen), nil)
 	if len(jobs) == 0 {
 		return moves, nil
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
+	jobs = r.filter(ctx, r.withoutBlind(ctx, jobs), func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.method() != plan.DiscardWrites || j.Quarantine == "" {
 			return true, nil
@@ -90,10 +92,16 @@ func tails(ranges []meta.OffsetRange) []meta.RestoreCut {
 
 // open gives the target's topic its final configs, and lets others write to it.
 func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
+	if err := r.standby.spareReleasedKeys(ctx, target, jobs); err != nil {
+		return nil, err
+	}
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.letLiveWin(ctx, j) })
 	jobs, err := r.restore(ctx, target, jobs, true)
 	if err != nil {
 		return nil, err
+	}
+	if err := r.locker.cover(ctx, jobs); err != nil {
+		return nil, unlessMoment(err)
 	}
 	if lifted, err := r.fences.Lift(ctx, target, recordsOf(jobs)); !lifted {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -112,6 +113,9 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0,
 			Quarantine: cmp.Or(rec.Quarantine, rec.Merged().Overwritten),
 			Error:      plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
+		if fence.Locks(rec) && stored.Running(rec) && !stage.Opened() && stored.LinkFence(img, link.ID) != nil {
+			info.Locked = info.Locked || stage != plan.Locking // patterns may be all of its lock
+		}
 		if !stage.HoldsCommits() && stage != plan.Complete {
 			info.TimeLeft = plan.TimeUnknown
 		}

@@ -3,6 +3,8 @@ package push
 import (
 	"context"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -15,6 +17,12 @@ import (
 type locker struct {
 	*tracker
 	standby *standby
+	storing atomic.Int32 // counts the commands that have stored only some of their topics
+
+	covered            string // what the fence of the link was last made for
+	coveredAt, retryAt time.Time
+	principals         map[string]string // by login
+	principalsOf       *meta.Link
 }
 
 // lock keeps other writers out.
@@ -54,7 +62,18 @@ func (r *locker) keepLocks(ctx context.Context, target source.Target, jobs []*jo
 }
 
 // applyLocks reports whether all brokers of the target keep out the other writers, and let the principals of the pushes in.
-func (r *locker) applyLocks(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
+func (r *locker) applyLocks(ctx context.Context, target source.Target, jobs []*job) (done bool, _ error) {
+	if len(jobs) == 0 {
+		return true, nil
+	}
+	if err := r.cover(ctx, nil); err != nil {
+		return false, unlessMoment(err)
+	}
+	return r.lockTopics(ctx, target, jobs)
+}
+
+// lockTopics is applyLocks without the fence of the link.
+func (r *locker) lockTopics(ctx context.Context, target source.Target, jobs []*job) (done bool, err error) {
 	for _, j := range jobs {
 		j.live.lockedFor, j.live.lockedAt = j.Principal, r.broker.Now()
 	}
@@ -81,7 +100,7 @@ const lockRemoved = "Someone has removed the lock on the other cluster, and haws
 func (r *locker) storeLocks(ctx context.Context, jobs []*job, existing plan.ACLIndex) error {
 	locks, warnings := map[*job][]meta.ACL{}, map[*job][]string{}
 	changed := r.filter(ctx, jobs, func(j *job) (bool, error) {
-		lock, removed, whyNot := fence.PlanLock(j.Push, existing.Of(j.Target.Name))
+		lock, removed, whyNot := r.fences.PlanLock(j.Push, existing.Of(j.Target.Name))
 		if whyNot.Blocks() {
 			return false, blocked(whyNot)
 		}
@@ -92,18 +111,19 @@ func (r *locker) storeLocks(ctx context.Context, jobs []*job, existing plan.ACLI
 		return len(lock) > len(j.Target.Lock) || warnings[j] != nil, nil
 	})
 	return r.amend(ctx, changed, func(j *job, rec *meta.Push) {
-		rec.Target.Lock, rec.Warnings = locks[j], withNew(rec.Warnings, warnings[j])
+		rec.Target.Lock, rec.Warnings = withNew(rec.Target.Lock, locks[j]), withNew(rec.Warnings, warnings[j])
 	})
 }
 
 // reviewFence says what a new failback does to its fence. A permission to write that only the fence denies is not missing.
 func reviewFence(a *assessment, out *Outcome) {
 	f := fence.Of(a.img, a.rec)
-	if f == nil {
-		return
+	denies := plan.Covering(fence.Patterns(a.img, a.rec.Link), a.rec.Target.Name)
+	if f != nil {
+		denies = append(denies, stored.PlanACLs(f.ACLs)...)
+		out.Changes = append(out.Changes, "Take over the fence, and lift it at the end. Meanwhile, it stops only writers that need an ACL.")
 	}
-	if fence.Closes(f, a.rec.Principal) || slices.ContainsFunc(stored.PlanACLs(f.ACLs), func(entry plan.ACL) bool { return entry.Shuts(a.rec.Principal) }) {
+	if fence.Closes(f, a.rec.Principal) || slices.ContainsFunc(denies, func(entry plan.ACL) bool { return entry.Shuts(a.rec.Principal) }) {
 		a.target.Denied = slices.DeleteFunc(slices.Clone(a.target.Denied), func(op string) bool { return op == string(source.Write) })
 	}
-	out.Changes = append(out.Changes, "Take over the fence, and lift it at the end. Meanwhile, it stops only writers that need an ACL.")
 }

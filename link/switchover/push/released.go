@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -43,12 +44,7 @@ func (r *standby) maySteer(ctx context.Context) bool {
 		r.mu.Unlock()
 	case len(jobs) == 0 || stored.StepOf(img, r.id) == plan.StepOpening || plant.On("release-unseen"):
 	case stored.Released(img, r.id):
-		// The release has set the configs for good. The locks are removed once more, because one may have arrived late.
-		jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil || j.Target.Deleted })
-		err = r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) {
-			rec.Target.Changed = nil
-			rec.Target.Deleted = false // a topic that the failback has created is live now, and must not be created again
-		})
+		err = r.endReleased(ctx, jobs)
 	case r.broker.Now().Sub(s.watchedAt) >= undo.WatchEvery:
 		err = r.watch(ctx, img, jobs)
 	}
@@ -62,7 +58,7 @@ func (r *standby) maySteer(ctx context.Context) bool {
 func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error {
 	ctx, cancel := context.WithTimeout(ctx, watchMax)
 	defer cancel()
-	s, now, name := &r.standbyState, r.broker.Now(), undoOf(jobs)
+	s, now, name := &r.standbyState, r.broker.Now(), r.undoName(img)
 	target, err := r.leader.Connect(logins.Login{Name: jobs[0].Login})
 	var found map[string]plan.Target
 	if err == nil && name != "" {
@@ -70,13 +66,13 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 	}
 	seen := signs{marker: found[undo.Marker(name)].Exists}
 	if err == nil && (seen.marker || now.Sub(s.watchedAt) >= awayAfter) {
-		err = seen.read(ctx, img, target, jobs)
+		err = seen.read(ctx, img, target, name, jobs)
 	}
 	switch {
 	case err != nil:
 		return err
-	case seen.released() && stored.StepOf(img, r.id).Open():
-		return cmp.Or(r.storeReleased(ctx), errUnlocked)
+	case (seen.released() || seen.mark && !slices.ContainsFunc(recordsOf(jobs), stored.Running)) && stored.StepOf(img, r.id).Open():
+		return cmp.Or(r.storeReleased(ctx, jobs), errUnlocked)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,6 +90,50 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 	s.watchedAt = now
 	s.heldAt = time.Time{}
 	return nil
+}
+
+// seesMarker reports whether a release may have begun while no failback watches the source.
+func (r *standby) seesMarker(ctx context.Context, target source.Target) bool {
+	img := r.broker.Metadata.Image()
+	name := r.undoName(img)
+	if name == "" || len(r.locking(img)) > 0 || r.broker.Now().Sub(r.markerAt) < undo.WatchEvery {
+		return false
+	}
+	r.markerAt = r.broker.Now()
+	found, err := target.Describe(ctx, []string{undo.Marker(name)})
+	return err != nil || found[undo.Marker(name)].Exists
+}
+
+// heedMark returns an error if the ACLs of the source say that it is being released (rule F19). Failbacks end when watch finds them unlocked.
+func (r *standby) heedMark(ctx context.Context, existing []plan.ACL) error {
+	img := r.broker.Metadata.Image()
+	step := stored.StepOf(img, r.id)
+	switch {
+	case !step.Open() || step == plan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):
+		return nil
+	case !slices.Contains(existing, undo.Mark(r.undoName(img))):
+		return nil
+	case len(r.locking(img)) > 0:
+		return errUnlocked
+	}
+	return cmp.Or(r.storeReleased(ctx, nil), errUnlocked)
+}
+
+// spareReleasedKeys keeps failbacks that open their source from overwriting what its producers have written since a release.
+func (r *standby) spareReleasedKeys(ctx context.Context, target source.Target, jobs []*job) error {
+	jobs = where(jobs, func(j *job) bool { return j.Merged().LiveWins && j.policy().Releasable })
+	if len(jobs) == 0 {
+		return nil
+	}
+	name := r.undoName(r.broker.Metadata.Image())
+	found, err := target.Describe(ctx, []string{undo.Marker(name)})
+	if err != nil || !found[undo.Marker(name)].Exists {
+		return err
+	}
+	if authority, err := undo.ReadAuthority(ctx, target); err != nil || !authority.Releases(name, true) {
+		return err
+	}
+	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) { rec.ChangeMerge(func(m *meta.PushMerge) { m.LiveWins = false }) })
 }
 
 // overruled reports whether the operator has repeated the failback since the source was found unlocked. It needs mu.
@@ -114,8 +154,7 @@ func (s *signs) released() bool {
 	return s.mark && (s.unlocked || s.dropped) || s.marker && s.unlocked && s.dropped
 }
 
-func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, jobs []*job) error {
-	name := undoOf(jobs)
+func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, name string, jobs []*job) error {
 	s.locks = slices.ContainsFunc(recordsOf(jobs), fence.Locks)
 	authority, err := undo.ReadAuthority(ctx, target)
 	if err != nil {
@@ -135,7 +174,7 @@ func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target,
 	return err
 }
 
-func (r *standby) storeReleased(ctx context.Context) error {
+func (r *standby) storeReleased(ctx context.Context, jobs []*job) error {
 	err := r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !stored.StepOf(img, r.id).Open() {
 			return nil, nil
@@ -143,28 +182,51 @@ func (r *standby) storeReleased(ctx context.Context) error {
 		rec := *img.Switchovers[r.id]
 		rec.ReleasedMs = r.broker.Now().UnixMilli()
 		rec.Fence = false
-		return []meta.Change{meta.PutSwitchover(rec)}, nil
+		changes := []meta.Change{meta.PutSwitchover(rec)}
+		if f := stored.LinkFence(img, r.id); f != nil {
+			next := *f
+			next.Undo = "" // the release removes it, and its mark must not end the next failover
+			changes = append(changes, meta.PutFence(&next))
+		}
+		return changes, nil
 	})
 	if err != nil {
 		return errcode.Local(fmt.Errorf("store that the source was released: %w", err))
 	}
-	r.broker.Logger.Warn("the source was released, so the failback ends", "link", r.name)
+	r.broker.Logger.Warn("the source was released, so this cluster refuses writes", "link", r.name)
 	if r.broker.Audit != nil {
 		r.broker.Audit(event.AuditEntry{Verb: "source-released", Link: r.name})
 	}
-	r.link.Wake()
-	return nil
+	defer r.link.Wake()
+	return r.endReleased(ctx, jobs)
 }
 
-// copiedUntilRelease returns meta.PushMerge.Released for the run after old.
-func copiedUntilRelease(img *meta.Image, old *meta.Push) []meta.PushPart {
+// endReleased leaves the configs that the release has set. The locks are removed once more, because one may have arrived late.
+func (r *standby) endReleased(ctx context.Context, jobs []*job) error {
+	jobs = where(jobs, func(j *job) bool { return stored.Running(j.Push) || j.Target.Changed != nil || j.Target.Deleted })
+	return r.interject(ctx, plan.OnReleased, jobs, func(_ *job, rec *meta.Push) {
+		rec.Target.Changed = nil
+		rec.Target.Deleted = false // a topic that the failback has created is live now, and must not be created again
+	})
+}
+
+// copiedUntilRelease returns meta.PushMerge.Released for a run. old is the one before it, or nil.
+func copiedUntilRelease(img *meta.Image, rec, old *meta.Push) (parts []meta.PushPart) {
 	switch {
-	case !stored.Released(img, old.Link):
+	case !stored.Released(img, rec.Link):
 		return nil
+	case old == nil:
 	case stored.MethodOf(old) == plan.DiscardWrites:
 		return old.Merged().Released
 	case stored.StageOf(old) == plan.PushFailed: // the source may have lost what was copied
 		return nil
+	case len(old.Parts) > 0:
+		return old.Parts
+	case len(old.Earlier) > 0:
+		return old.Earlier
 	}
-	return old.Parts
+	for _, entry := range cmp.Or(img.Partitions[rec.Topic], &meta.Partitions{}).List {
+		parts = append(parts, meta.PushPart{Tail: kafka.NoOffset, Local: cmp.Or(entry.Stop, &meta.StopPoint{}).Offset})
+	}
+	return parts
 }

@@ -187,6 +187,9 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 	switch {
 	case a.rec.NoLock:
 	case whyNot == "":
+		if stored.PolicyOf(a.rec).Releasable {
+			lock = plan.Beyond(fence.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
+		}
 		for _, entry := range lock {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
 		}

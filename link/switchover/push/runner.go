@@ -81,7 +81,8 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
 	prepares := &preparer{tracker: t, assessor: r.assessor, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager}
 	copies := &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
-	finishes := &finisher{tracker: t, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
+	finishes := &finisher{tracker: t, locker: r.locker, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
+	t.fences.MayFence = r.standby.mayFence
 	r.work = map[plan.Stage]work{plan.Locking: r.locker.lock, plan.Checking: prepares.check, plan.Saving: prepares.save,
 		plan.Deleting: prepares.deleteTargets, plan.Preparing: prepares.prepare, plan.Copying: copies.copy, plan.Draining: copies.drain,
 		plan.HandingOver: finishes.handOver, plan.Opening: finishes.open, plan.Fetching: r.stager.fetch, plan.Canceling: finishes.undo}
@@ -131,7 +132,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		return r.awaitRestore(ctx)
 	}
 	if !r.tidy(ctx) {
-		return r.fences.Step(ctx)
+		return r.locker.keepFences(ctx)
 	}
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(plan.Replacing))
@@ -154,7 +155,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.syncACLsInTime(ctx)
-	r.fences.Step(ctx)
+	r.locker.keepFences(ctx)
 	if r.busy {
 		return 0
 	}

@@ -25,8 +25,14 @@ import (
 type standby struct {
 	*tracker
 	standbyState
+
+	journal                          undo.Journal
+	admin                            string // the principal of the fences
+	noUndo                           string // why the undo cannot be written; guarded by tracker.mu
+	failingSince, openedAt, markerAt time.Time
 }
 
+// standbyState ends with the failbacks.
 type standbyState struct {
 	shown plan.Standby // guarded by tracker.mu
 
@@ -34,8 +40,7 @@ type standbyState struct {
 	takenAt time.Time
 	passed  map[kafka.TopicID]map[int32]kafka.Offset // the log starts of the last point that was reached
 
-	journal                undo.Journal
-	storedAt, failingSince time.Time // of the undo
+	storedAt time.Time // of the undo
 
 	// watchedAt is when the source was last seen to be still locked, and heldAt when it was first seen not to be. tracker.mu guards both.
 	watchedAt, heldAt time.Time
@@ -48,6 +53,7 @@ func (r *Runner) Standby() plan.Standby {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.standby.shown
+	s.NoUndo = r.standby.noUndo
 	s.Pending = s.At.IsZero()
 	s.Unlocked = !r.standby.heldAt.IsZero() && !r.standby.overruled(r.broker.Metadata.Image())
 	return s
@@ -77,6 +83,20 @@ func undoOf(jobs []*job) (name string) {
 	return name
 }
 
+// undoName returns the topic of the link's undo, or "".
+func (r *tracker) undoName(img *meta.Image) string {
+	if f := stored.LinkFence(img, r.id); f != nil {
+		return f.Undo
+	}
+	return undoOf(r.locking(img))
+}
+
+// newUndo returns a name that no application can foresee, and that no old release has marked.
+func (r *tracker) newUndo() string {
+	id := r.broker.NewID()
+	return fmt.Sprintf("%s%x", plan.UndoPrefix, id[:8])
+}
+
 // chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 	if len(list) == 0 || !stored.PolicyOf(list[0].rec).Standby {
@@ -89,9 +109,7 @@ func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 			return errcode.Local(err)
 		}
 	}
-	// A new name for each attempt, so that the marker of an old release cannot end it.
-	id := e.broker.NewID()
-	name := cmp.Or(undoOf(e.locking(e.broker.Metadata.Image())), fmt.Sprintf("%s%x", plan.UndoPrefix, id[:8]))
+	name := cmp.Or(e.undoName(e.broker.Metadata.Image()), e.newUndo())
 	for _, c := range list {
 		purges := c.plan.Method == plan.SameOffsets && plan.Purges(c.rec.Target.Name, c.target, c.topic.Configs, c.facts.Parts)
 		c.rec.Standby = meta.PushStandby{Undo: name, Purges: purges}

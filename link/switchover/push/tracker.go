@@ -26,6 +26,9 @@ import (
 
 // tracker owns the records of a link's pushes, and what is known beside them. All parts of the Runner share it, and it calls none of them.
 type tracker struct {
+	// Blind is clients.Arrivals.Blind, or nil.
+	Blind func(context.Context, []kafka.TopicID) (map[kafka.TopicID]string, error)
+
 	broker *local.Broker
 	leader *writer.Leader
 	fences *fence.Keeper

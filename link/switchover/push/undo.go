@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
 )
 
 // The source has a copy of what this cluster must undo there (rule F15). A failback also works without that copy, and the status then says so.
@@ -28,7 +29,9 @@ const (
 
 // storeLocksThere stores the locks and configs that are about to be set. It reports whether they need not wait for that any longer.
 func (r *standby) storeLocksThere(ctx context.Context, target source.Target) bool {
-	return r.noteUndo(r.writeUndo(ctx, target, r.shown.At))
+	ctx, cancel := context.WithTimeout(ctx, undoWait)
+	defer cancel()
+	return r.noteUndo(r.broker.Now(), r.writeUndo(ctx, target, r.shown.At))
 }
 
 // storeUndo also stores the ACLs and quotas of the outage. at is the last point that the source has reached.
@@ -38,19 +41,29 @@ func (r *standby) storeUndo(ctx context.Context, target source.Target, at time.T
 	if err == nil && r.journal.Topic != "" {
 		err = r.writeAccess(ctx, target)
 	}
-	r.noteUndo(err)
+	r.noteUndo(r.storedAt, err)
 }
 
-func (r *standby) noteUndo(err error) (settled bool) {
-	s, why := &r.standbyState, ""
-	if err == nil {
-		s.failingSince = time.Time{}
-	} else {
-		why = err.Error()
-		s.failingSince = cmp.Or(s.failingSince, r.broker.Now())
+// mayFence implements fence.Keeper.MayFence.
+func (r *standby) mayFence(ctx context.Context, target source.Target, existing []plan.ACL) (bool, error) {
+	if err := r.heedMark(ctx, existing); err != nil {
+		return false, err
 	}
-	r.showStandby(func(s *plan.Standby) { s.NoUndo = why })
-	return err == nil || errors.Is(err, errNoUndo) || undo.Refused(err) || r.broker.Now().Sub(s.failingSince) >= undoWait
+	return stored.LinkFence(r.broker.Metadata.Image(), r.id) == nil || r.storeLocksThere(ctx, target), nil
+}
+
+// noteUndo takes the result of a try that began at a time.
+func (r *standby) noteUndo(began time.Time, err error) (settled bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil {
+		r.noUndo = ""
+		r.failingSince = time.Time{}
+		return true
+	}
+	r.noUndo = err.Error()
+	r.failingSince = cmp.Or(r.failingSince, began)
+	return errors.Is(err, errNoUndo) || undo.Refused(err) || r.broker.Now().Sub(r.failingSince) >= undoWait
 }
 
 var errNoUndo = errors.New("the failback has begun beside an older version of hawser, so the source also has no retention. Cancel it, and prepare it again")
@@ -58,24 +71,38 @@ var errNoUndo = errors.New("the failback has begun beside an older version of ha
 func (r *standby) writeUndo(ctx context.Context, target source.Target, at time.Time) error {
 	img := r.broker.Metadata.Image()
 	jobs, journal := r.locking(img), &r.journal
-	if name := undoOf(jobs); name != journal.Topic {
+	// Without a copy, nothing is written that would show a lost topic or a foreign record.
+	if name := r.undoName(img); name != journal.Topic || len(jobs) == 0 && r.broker.Now().Sub(r.openedAt) >= awayAfter {
+		r.openedAt = r.broker.Now()
 		*journal = undo.Journal{Topic: name}
 	}
 	switch {
-	case len(jobs) == 0:
+	case len(jobs) == 0 && journal.Topic == "":
 		return nil
 	case journal.Topic == "":
 		return errNoUndo
 	}
-	link := undo.Link{Version: undo.Version, Name: r.name, AtMs: max(at.UnixMilli(), 0),
-		Users: slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(img, r.id))))}
-	records := map[string]any{undo.KeyLink: link}
+	link := undo.Link{Version: 1, Name: r.name, Users: slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(img, r.id))))}
+	replaced := "" // all that a canceled failback has left
+	if len(jobs) > 0 {
+		link.AtMs = max(at.UnixMilli(), 0)
+		replaced = undo.KeyTopic
+	}
+	records := map[string]any{}
+	like, principal := "", ""
 	for _, f := range img.Fences {
-		if f.Link == r.id {
+		switch {
+		case f.Link != r.id:
+		case f.Name == meta.AllTopics:
+			link.Version = undo.Version
+			records[undo.KeyPatterns] = f.ACLs
+			principal = r.admin
+		default:
 			records[undo.KeyTopic+f.Name] = undo.Topic{ACLs: f.ACLs}
+			like = max(like, f.Name)
 		}
 	}
-	like, principal := jobs[0], ""
+	records[undo.KeyLink] = link
 	for _, j := range jobs {
 		fenced, _ := records[undo.KeyTopic+j.Target.Name].(undo.Topic)
 		records[undo.KeyTopic+j.Target.Name] = undo.Topic{ID: j.Target.ID, ACLs: withNew(fenced.ACLs, j.Target.Lock), Changed: j.Target.Changed,
@@ -84,15 +111,15 @@ func (r *standby) writeUndo(ctx context.Context, target source.Target, at time.T
 		if fence.Locks(j.Push) {
 			principal = j.Principal
 		}
-		if like.Target.ID.IsZero() {
-			like = j
+		if like == "" || !j.Target.ID.IsZero() {
+			like = j.Target.Name
 		}
 	}
 	return leaders.Change(ctx, r.broker, func() error {
-		if err := journal.Open(ctx, target, like.Target.Name, principal); err != nil {
+		if err := journal.Open(ctx, target, cmp.Or(like, journal.Topic), principal, fence.Patterns(img, r.id)...); err != nil {
 			return err
 		}
-		return journal.Set(ctx, target, r.broker.Now(), undo.KeyTopic, records)
+		return journal.Set(ctx, target, r.broker.Now(), replaced, records)
 	})
 }
 
@@ -121,17 +148,25 @@ func (r *standby) writeAccess(ctx context.Context, target source.Target) error {
 func (r *standby) dropUndo(ctx context.Context, target source.Target, ending []*job) bool {
 	img, name := r.broker.Metadata.Image(), undoOf(ending)
 	uses := func(j *job) bool { return j.Standby.Undo == name }
-	// A release may still need it.
-	if name == "" || stored.Released(img, r.id) || len(where(r.locking(img), uses)) > len(where(ending, uses)) {
+	// A release may still need it, and the fence of the link removes its own.
+	if name == "" || stored.LinkFence(img, r.id) != nil || stored.Released(img, r.id) || len(where(r.locking(img), uses)) > len(where(ending, uses)) {
 		return true
 	}
-	r.journal = undo.Journal{}
-	err := leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
-	settled := r.noteUndo(err)
+	settled, err := r.drop(ctx, target, name)
 	if err != nil && settled {
 		ending[0].live.notes = withNew(ending[0].live.notes, []string{fmt.Sprintf("Delete topic '%s' on the source. Hawser could not: %v", name, err)})
 	}
 	return settled
+}
+
+func (r *standby) drop(ctx context.Context, target source.Target, name string) (settled bool, err error) {
+	r.journal = undo.Journal{}
+	err = leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
+	settled = r.noteUndo(r.broker.Now(), err)
+	if settled {
+		r.noteUndo(r.broker.Now(), nil) // the next undo gets its own time
+	}
+	return settled, err
 }
 
 // dropPurged deletes the fillers that canceled failbacks have written for deleted records (rule F12).

@@ -39,6 +39,7 @@ type Journal struct {
 	own       bool
 	voucher   plan.ACL
 	vouchedAt time.Time
+	patterns  []plan.ACL // that its lock relies on
 }
 
 func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, _ error) {
@@ -95,9 +96,10 @@ func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
 }
 
 // Open reads the topic, unless it has done so. It creates a missing one with as many replicas as another topic has. Unless
-// principal is empty, it keeps the writers of all topics out: their records would void the voucher.
-func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string) error {
-	if j.values != nil {
+// principal is empty, it keeps the writers of all topics out: their records would void the voucher. patterns may do that already.
+func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string, patterns ...plan.ACL) error {
+	patterns = plan.Covering(patterns, j.Topic)
+	if j.values != nil && slices.Equal(patterns, j.patterns) {
 		return nil
 	}
 	found, err := target.Describe(ctx, []string{j.Topic, Marker(j.Topic), like})
@@ -119,11 +121,12 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 		existing := authority.ACLs
 		lock, _ := plan.Lock(existing, j.Topic, principal)                                                         // where nothing can be locked, the operator has accepted that
 		own := slices.DeleteFunc(denials(existing, j.Topic), func(a plan.ACL) bool { return !a.Shuts(principal) }) // the credentials have changed
-		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(lock, j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
+		if err := cmp.Or(authority.Refusal, target.CreateACLs(ctx, denials(plan.Beyond(patterns, lock, j.Topic), j.Topic)), target.DeleteACLs(ctx, own)); err != nil {
 			return err
 		}
 	}
 	if exists, err := j.load(ctx, target); exists || err != nil {
+		j.patterns = patterns
 		j.own = authority.vouches(j.Topic, j.values)
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -29,19 +30,44 @@ type Cluster interface {
 	AlterQuotas(ctx context.Context, limits plan.Quotas) error
 }
 
-// Find returns those undos among some topics that have something to undo. Its error names the first that it cannot read.
-func Find(ctx context.Context, target source.Target, topics []source.Topic) (list []Undo, failure error) {
+// Found is what a source has of undos.
+type Found struct {
+	Undos []Undo // that have something to undo
+	// Unread names the first topic that cannot be read although an ACL names it, and Doubt another one. Any application may have created that.
+	Unread, Doubt error
+	Released      bool // an administrator has released the source before
+}
+
+// Find reads the undos among some topics, but at most strangersMax of those that no ACL names.
+func Find(ctx context.Context, target source.Target, topics []source.Topic, strangersMax int) (found Found, _ error) {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t source.Topic) bool { return !strings.HasPrefix(t.Name, plan.UndoPrefix) })
+	if len(topics) == 0 {
+		return found, nil
+	}
+	authority, err := ReadAuthority(ctx, target)
+	if err != nil {
+		return found, err
+	}
 	for _, t := range topics {
-		if !Is(t.Name) {
+		if name, is := strings.CutSuffix(t.Name, markerSuffix); is {
+			found.Released = found.Released || authority.Releases(name, true)
+		}
+		named := len(authority.vouchers(t.Name))+len(denials(slices.Clone(authority.ACLs), t.Name)) > 0
+		if !Is(t.Name) || !named && strangersMax == 0 {
 			continue
 		}
+		failure := &found.Unread
+		if !named {
+			strangersMax--
+			failure = &found.Doubt
+		}
 		if u, err := Read(ctx, target, t.Name); err != nil {
-			failure = cmp.Or(failure, fmt.Errorf("read topic '%s': %w", t.Name, err))
+			*failure = cmp.Or(*failure, fmt.Errorf("read topic '%s': %w", t.Name, err))
 		} else if len(u.Topics) > 0 {
-			list = append(list, u)
+			found.Undos = append(found.Undos, u)
 		}
 	}
-	return list, failure
+	return found, nil
 }
 
 // Release is an undo, and what follows from it for the topics as they are now.
@@ -59,7 +85,7 @@ func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 	if u.unlisted != nil {
 		return r, u.unlisted
 	}
-	found, err := c.Describe(ctx, slices.Sorted(maps.Keys(u.Topics)))
+	found, err := c.Describe(ctx, u.Where(func(t Topic) bool { return len(t.Changed)+len(t.Carried) > 0 || t.Purged }))
 	for name, t := range u.Topics {
 		now := found[name]
 		if slices.Contains(now.Denied, string(source.DescribeConfigs)) {

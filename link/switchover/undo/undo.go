@@ -1,8 +1,9 @@
-// Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost during a failback (rule F15).
+// Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost after a failover (rule F15).
 // Package push writes it, and 'hawser link release' applies it without a broker. docs/format/undo.md has the format.
 package undo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,13 +21,14 @@ import (
 
 // The keys of the records begin with these words.
 const (
-	KeyLink   = "link"
-	KeyTopic  = "topic/"
-	KeyAccess = "access/"
+	KeyLink     = "link"
+	KeyTopic    = "topic/"
+	KeyPatterns = "patterns"
+	KeyAccess   = "access/"
 )
 
-// Version is that of the format.
-const Version = 1
+// Version is that of the format. Version 1 lacks KeyPatterns.
+const Version = 2
 
 // Link is the record about the whole failback.
 type Link struct {
@@ -83,6 +85,7 @@ type Undo struct {
 	Vouched bool
 	// Locks has the ACLs that a release deletes. Doubted has those that it leaves, although they exist and the undo names them.
 	Locks, Doubted []plan.ACL
+	patterns       []meta.ACL
 	// unlisted is why the locks that it names cannot be seen.
 	unlisted error
 	// opened has the topics whose lock is gone. An application can have written what looks like a filler.
@@ -94,9 +97,10 @@ const markerSuffix = ".released"
 // Marker returns the name of the empty topic that makes hawser look for the Mark. Asking for it costs less than listing the ACLs.
 func Marker(topic string) string { return topic + markerSuffix }
 
-// Is reports whether a topic has the name of an undo.
+// Is reports whether a topic has the name of an undo. One with another dot could have the name of a statement, which its release would delete.
 func Is(topic string) bool {
-	return strings.HasPrefix(topic, plan.UndoPrefix) && !strings.HasSuffix(topic, markerSuffix)
+	id, is := strings.CutPrefix(topic, plan.UndoPrefix)
+	return is && !strings.Contains(id, ".")
 }
 
 // Read reads an undo. It has no Topics if it is missing, or if nothing is left to undo.
@@ -106,16 +110,16 @@ func Read(ctx context.Context, target source.Target, topic string) (Undo, error)
 	if exists, err := j.load(ctx, target); !exists {
 		return u, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(j.values)) {
-		if err := u.add(key, j.values[key]); err != nil {
-			return u, fmt.Errorf("decode record %.100q of topic '%s': %w", key, topic, err)
-		}
-	}
-	if u.Version > Version {
-		return u, fmt.Errorf("a newer version of hawser has written topic '%s'. Use that version", topic)
-	}
 	authority, err := ReadAuthority(ctx, target)
 	u.Vouched = authority.vouches(topic, j.values)
+	for _, key := range slices.Sorted(maps.Keys(j.values)) {
+		if u.add(key, j.values[key]) != nil { // one foreign record must not prevent the release
+			u.Vouched = false
+		}
+	}
+	if u.Vouched && u.Version > Version {
+		return u, fmt.Errorf("a newer version of hawser has written topic '%s'. Use that version", topic)
+	}
 	u.sortLocks(authority)
 	return u, err
 }
@@ -124,12 +128,16 @@ func (u *Undo) add(key string, value []byte) (err error) {
 	switch name, isTopic := strings.CutPrefix(key, KeyTopic); {
 	case key == KeyLink:
 		err = json.Unmarshal(value, &u.Link)
+	case key == KeyPatterns:
+		err = json.Unmarshal(value, &u.patterns)
 	case isTopic:
 		var t Topic
 		err = json.Unmarshal(value, &t)
-		u.Topics[name] = t
 		if slices.ContainsFunc(t.ACLs, func(a meta.ACL) bool { return a.ResourceType != "TOPIC" || a.Resource != name }) {
 			return errors.New("its lock has an ACL of another resource")
+		}
+		if err = cmp.Or(err, kafka.CheckTopicName(name)); err == nil {
+			u.Topics[name] = t
 		}
 	case strings.HasPrefix(key, KeyAccess):
 		var a Access
@@ -158,17 +166,22 @@ func (u *Undo) sortLocks(authority Authority) {
 	exists := plan.ACLSet(authority.ACLs, true)
 	shaped := plan.ShapedLikeLocks(authority.ACLs, u.Topic, claimed)
 	u.opened = map[string]bool{}
+	patterns := slices.DeleteFunc(stored.PlanACLs(u.patterns), func(a plan.ACL) bool { return granted[a] })
+	index := plan.IndexACLs(patterns)
+	all := patterns
 	for _, name := range names {
-		u.opened[name] = len(claimed[name]) > 0 && !slices.ContainsFunc(claimed[name], func(a plan.ACL) bool { return exists[a] })
-		for _, a := range claimed[name] {
-			if u.Vouched || shaped[a] {
-				u.Locks = append(u.Locks, a)
-			} else if exists[a] {
-				u.Doubted = append(u.Doubted, a)
-			}
+		lock := slices.Concat(claimed[name], index.Of(name))
+		u.opened[name] = len(lock) > 0 && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+		all = append(all, claimed[name]...)
+	}
+	for _, a := range all {
+		if u.Vouched || shaped[a] {
+			u.Locks = append(u.Locks, a)
+		} else if exists[a] {
+			u.Doubted = append(u.Doubted, a)
 		}
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return len(claimed[name]) > 0 }) && !authority.Open {
+	if len(all) > 0 && !authority.Open {
 		u.unlisted = authority.Refusal
 	}
 }

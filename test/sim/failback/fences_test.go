@@ -34,7 +34,7 @@ func TestManyFencesShareTheirRoundTrips(t *testing.T) {
 			w.process.runner.Step(w.process.ctx)
 			trips[topics] = w.trips
 			fenced := slices.DeleteFunc(w.process.runner.Fences(), func(f fence.Info) bool { return f.State != plan.Fenced })
-			w.same(fmt.Sprint(topics+1, 2*topics+2, false), len(fenced), len(w.kafka.acls)-before, w.kafka.lets(application, "more-1"))
+			w.same(fmt.Sprint(topics+1, topics+2, false), len(fenced), len(w.kafka.acls)-before, w.kafka.lets(application, "more-1"))
 
 			w.put(meta.PutSwitchover(meta.Switchover{Link: linkID, Step: string(plan.StepEnded)}))
 			w.idle()

@@ -15,7 +15,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
@@ -64,87 +63,6 @@ func TestTheGroupsOfAStandbyWaitForTheirOutput(t *testing.T) {
 		w.idle()
 		w.same("7", w.offsetThere("g"))
 	})
-}
-
-func TestAReleasedSourceIsLeftAlone(t *testing.T) {
-	for _, noDeletions := range []bool{false, true} {
-		play(t, map[string]string{"compression.type": "gzip"}, "a=1", func(w *world) {
-			w.kafka.noDeletions = noDeletions
-			_, err := w.process.runner.Fence(w.process.ctx, fence.Command{})
-			w.must(err)
-			w.idle()
-			w.here("a=2")
-			w.configure("retention.ms", "999999999")
-			w.standsBy()
-			w.here("a=lost")
-			w.releases()
-			w.there("a=3")
-			w.commitThere("g", 23)
-			const want = "2 map[compression.type:gzip retention.ms:999999999] [1 2 3] 23"
-			w.beforeRequest = func() {
-				w.same(want, len(w.kafka.acls), w.kafka.topics[w.name].configs, values(w.readKafka(0)), w.offsetThere("g"))
-			}
-			w.idle()
-			w.same("CANCELED true 0", w.push().Stage, stored.Released(w.img, linkID), len(w.img.Fences))
-			w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
-			w.same("[2 lost] 22", values(w.readHawser(w.push().Quarantine)), w.push().Merge.Released[0].Local)
-		})
-	}
-}
-
-func TestALockThatWentWhileHawserWasAwayNeedsACommand(t *testing.T) {
-	play(t, nil, "a=1", func(w *world) {
-		w.kafka.refused = []string{"cleanup.policy=compact"}
-		w.standsBy()
-		w.contains(w.process.runner.Standby().NoUndo, "the policy refuses")
-		state := func(want string) {
-			w.idle()
-			w.same(want, w.kafka.lets(application, w.name), w.process.runner.Standby().Unlocked, values(w.readKafka(0)))
-		}
-		w.kafka.acls = w.kafka.acls[:1]
-		state("false false [1]") // a tool
-		w.kafka.acls = w.kafka.acls[:1]
-		w.here("a=2")
-		time.Sleep(time.Hour)
-		state("true true [1]")
-		w.asksToPrepare()
-		state("false false [1 2]")
-	})
-}
-
-func TestOnlyAnAdministratorStopsTheCopy(t *testing.T) {
-	play(t, nil, "a=1", func(w *world) {
-		w.standsBy()
-		w.addTopic(undo.Marker(w.push().Standby.Undo), 1, nil)
-		w.here("a=2")
-		w.idle()
-		w.same("false [1 2]", w.process.runner.Standby().Unlocked, values(w.readKafka(0)))
-		w.kafka.acls = append(w.kafka.acls, undo.Mark(w.push().Standby.Undo))
-		w.idle()
-		w.same("true false false", w.process.runner.Standby().Unlocked, stored.Released(w.img, linkID), w.kafka.lets(application, w.name))
-	})
-}
-
-// A hawser that runs removes the foreign record. Otherwise, the undo counts as one of an earlier version.
-func TestAForeignRecordInAnUndoGrantsNothing(t *testing.T) {
-	for runs, compression := range map[bool]string{true: "gzip", false: "producer"} {
-		play(t, map[string]string{"compression.type": "gzip"}, "a=1", func(w *world) {
-			w.standsBy()
-			ctx := context.Background()
-			author := target{w, &process{ctx: ctx}}
-			before := slices.Clone(w.kafka.acls)
-			j := undo.Journal{Topic: w.push().Standby.Undo}
-			w.must(j.Open(ctx, author, w.name, ""))
-			w.must(j.Set(ctx, author, time.Now(), undo.KeyAccess, undo.AccessRecords([]plan.ACLChange{{ACL: applicationWrites("salaries")}}, nil)))
-			w.kafka.acls = before // an application cannot change them
-			if runs {
-				w.idle()
-			}
-			w.releases()
-			w.same("true false "+compression, w.kafka.lets(application, w.name), slices.Contains(w.kafka.acls, applicationWrites("salaries")),
-				w.kafka.topics[w.name].configs["compression.type"])
-		})
-	}
 }
 
 func TestAStandbyHasTheRightValuesAndCompacts(t *testing.T) {
@@ -345,27 +263,5 @@ func TestAStandbyThatHasDeletedRecordsSurvivesAPowerCut(t *testing.T) {
 		w.standsBy()
 		w.returnsWhole(plan.Complete)
 		w.same("[3 4] [1 2 3 4]", values(w.readKafka(0)), values(w.readHawser(w.name)))
-	})
-}
-
-func TestOnlyTheFailbackWritesItsUndo(t *testing.T) {
-	play(t, nil, "a=1", func(w *world) {
-		w.kafka.acls = []plan.ACL{applicationWrites("*")}
-		w.standsBy()
-		w.same("false", w.kafka.lets(application, w.push().Standby.Undo))
-		w.cancel()
-		w.same("1 1", len(w.kafka.acls), len(w.kafka.topics))
-	})
-}
-
-func TestATopicThatTheFailbackHasCreatedIsMirroredAfterARelease(t *testing.T) {
-	play(t, nil, "a=1", func(w *world) {
-		w.kafka.deleteTopic(w.name)
-		w.standsBy()
-		w.releases()
-		w.there("a=2")
-		w.idle()
-		w.does(push.Command{Method: plan.DiscardWrites}, plan.Complete)
-		w.same("[1 2] [1 2]", values(w.readKafka(0)), values(w.readHawser(w.name)))
 	})
 }

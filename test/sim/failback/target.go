@@ -139,6 +139,16 @@ func (t target) Configure(_ context.Context, configs map[string]map[string]*stri
 	})
 }
 
+func (t target) Topics(context.Context, []string) (list []source.Topic, _ error) {
+	err := t.ask("list topics", func() error {
+		for name := range t.kafka.topics {
+			list = append(list, source.Topic{Name: name})
+		}
+		return nil
+	})
+	return list, err
+}
+
 func (t target) ACLs(context.Context) (list []plan.ACL, _ error) {
 	err := t.ask("list ACLs", func() error {
 		list = slices.Clone(t.kafka.acls)

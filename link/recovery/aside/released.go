@@ -1,0 +1,43 @@
+package aside
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// MoveUncopied sets topics aside as a loss that were live here during an outage, and that a released source lacks. Otherwise, they would
+// accept writes beside it, and take the names of its own new topics (rule F19).
+func MoveUncopied(ctx context.Context, b *local.Broker, link kafka.TopicID, prefix string, topics []*meta.Topic) error {
+	if err := Require(ctx, b); err != nil {
+		return err
+	}
+	var mirrors []stored.Mirror
+	for _, t := range topics {
+		mirrors = append(mirrors, stored.NewMirror(&meta.Mirror{Topic: t.ID, Link: link, State: mirror.Failed.String(), StateMs: t.CreatedMs,
+			SourceTopic: strings.TrimPrefix(t.Name, prefix), StartSpec: "earliest"}, t))
+	}
+	list, err := Describe(ctx, b, mirrors)
+	for _, a := range list {
+		a.Cause = meta.CauseDeleted
+		a.Loss = true
+		err = cmp.Or(err, b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+			if !stored.Released(img, link) {
+				return nil, ErrChanged
+			}
+			mirrored, err := img.With([]meta.Change{meta.PutMirror(&a.Whole.Mirror)})
+			if err != nil {
+				return nil, err
+			}
+			return moving(mirrored, a)
+		}))
+		_, _ = reopenCall.All(ctx, b, a.Topic.ID) // as in Move
+	}
+	return err
+}

@@ -1,0 +1,146 @@
+package life
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/undo"
+)
+
+func releaseVerbs(w *world) {
+	w.verbs["release"] = func([]string) (string, error) {
+		w.watch(func() { w.unlocked = true })
+		return w.command(strings.Fields("link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes"))
+	}
+	w.act("here disconnect", func([]string) {
+		for _, conn := range w.hawser.conns {
+			conn.Close()
+		}
+		clear(w.hawser.conns)
+	})
+}
+
+func (w *world) undoTopic() string {
+	return stored.LinkFence(w.image(), w.image().LinkIDs[linkName]).Undo
+}
+
+func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
+	phases := []string{"link:FENCING", "link:PROMOTING", "link:HERE", "LOCKING", "CHECKING", "PREPARING", "COPYING", "DRAINING", "HANDING_OVER", "OPENING"}
+	for n := range tier.Size("HAWSER_RELEASES", 2, 30) * len(phases) {
+		phase, requests := phases[n%len(phases)], n/len(phases)*7%60
+		t.Run(fmt.Sprint(phase, "+", requests), func(t *testing.T) {
+			simulate(t, uint64(n), func(w *world) {
+				w.script("kafka create t 1 compression.type=gzip", "kafka write t a=1", "protect --config failover.offset.gap=20")
+				want := "[a=1 c=3 e=5]"
+				if strings.HasPrefix(phase, "link:") {
+					w.do("hawser link failover prod --yes --no-wait")
+				} else {
+					w.script("hawser link failover prod --yes", "here write t b=2", "hawser link failback prod --yes --no-wait")
+					want = "[a=1 b=2 c=3 e=5]"
+				}
+				w.do("until %s %d", phase, requests)
+				for phase == "link:FENCING" && w.kafka.Allows(app, "WRITE", "TOPIC", "t") {
+					w.do("pass 5ms")
+				}
+				w.script("stop", "try release", "kafka write t c=3", "start", "pass 20s")
+				if _, accepted := w.try("here write t d=4"); accepted {
+					w.fail("both clusters accept writes")
+				}
+				w.script("kafka write t e=5", "obey", "try hawser mirror replay --link prod")
+				if got := fmt.Sprint(slices.Sorted(strings.FieldsSeq(strings.Trim(w.do("kafka read t"), "[]")))); got != want {
+					w.fail("Kafka has %s, want %s", got, want)
+				}
+				w.shows("kafka configs t", "map[compression.type:gzip]")
+				if added := w.addedACLs(); len(added) > 1 {
+					w.fail("Kafka has more ACLs than the mark: %v", added)
+				}
+			})
+		})
+	}
+}
+
+func TestFenceAndLockDoNotMultiplyACLs(t *testing.T) {
+	const writers = 32
+	topics := tier.Size("HAWSER_FENCED_TOPICS", 20, 400)
+	simulate(t, 0, func(w *world) {
+		w.do("kafka create __CruiseControlMetrics 1")
+		for n := range topics {
+			w.do("kafka create %s-%d 1", []string{"orders", "payments"}[n%2], n)
+		}
+		for n := range writers - 1 {
+			w.do("kafka grant service-%d WRITE TOPIC *", n)
+		}
+		w.do("protect --config failover.offset.gap=20")
+		most := 0
+		w.watch(func() {
+			w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
+				if kmsg.Key(r.Key()) == kmsg.CreateACLs {
+					most = max(most, len(w.addedACLs()))
+				}
+			})
+		})
+		w.script("hawser link failover prod --yes", "here write orders-0 a=1", "hawser link failback prod --prepare --yes")
+		w.shows("kafka allows service-7 WRITE payments-1", "false")
+		w.script("hawser link failback prod --yes", "judge restored")
+		t.Logf("at most %d ACLs for %d topics", most, topics)
+		if most > topics+3*writers+2 { // two prefixes and the undo for each writer, and two vouchers
+			w.fail("fence and lock have had %d ACLs", most)
+		}
+	})
+}
+
+func TestOnlyAnAdministratorStopsTheCopy(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.script("link outage a=1", "hawser link failback prod --prepare --yes")
+		w.shows("kafka allows app WRITE "+w.undoTopic(), "false")
+		w.script("kafka create "+undo.Marker(w.undoTopic())+" 1", "pass 10s", "here write t b=2", "pass 10s")
+		w.shows("kafka read t", "[a=1 b=2]")
+		w.kafka.Grant(undo.Mark(w.undoTopic()))
+		w.script("pass 10s", "here write t c=3", "pass 10s")
+		w.shows("kafka read t", "[a=1 b=2]")
+		w.shows("kafka allows app WRITE t", "false")
+	})
+}
+
+// A hawser that runs removes the foreign records. Otherwise, the undo counts as one of an earlier version.
+func TestAForeignRecordInAnUndoGrantsNothing(t *testing.T) {
+	grant, _ := json.Marshal(undo.Access{ACL: stored.MetaACL(acls("ALLOW", strings.Fields("other READ TOPIC t"))[0], kafka.TopicID{})})
+	for _, c := range []struct{ value, then, shown string }{
+		{string(grant), "pass 30s", "The source is live"},
+		{string(grant), "stop", "kafka-acls.sh"},
+		{"junk", "stop", "kafka-acls.sh"},
+	} {
+		simulate(t, 0, func(w *world) {
+			w.script("link outage a=1", "hawser link failback prod --prepare --yes")
+			_, err := w.kafka.Write(stubtest.Admin, kafka.TopicPartition{Topic: w.undoTopic()}, batch.Record{Key: []byte(undo.KeyAccess), Value: []byte(c.value)})
+			w.must(err)
+			w.do("%s", c.then)
+			w.shows("release", c.shown)
+			w.shows("kafka allows other READ t", "false")
+		})
+	}
+}
+
+func TestAReleaseRemovesTheFillersOfPurgedRecords(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.script("kafka create a-repartition 1", "kafka write a-repartition a=1", "kafka trim a-repartition 1",
+			"protect --config failover.offset.gap=20", "hawser link failover prod --yes",
+			"here write a-repartition a=# --records=5000", "here write a-repartition b=last", "here trim a-repartition 5001", "network slow DeleteRecords 1h",
+			"hawser link failback prod --prepare --yes --no-wait", "until COPYING", "pass 3s", "stop", "network slow DeleteRecords 0s")
+		before := w.kafka.Partition(w.partition("a-repartition")).Bounds()
+		w.shows("release", "Empty    the partitions of a-repartition")
+		if after := w.kafka.Partition(w.partition("a-repartition")).Bounds(); before.Start == before.End || after.Start != before.End {
+			w.fail("the release has changed %+v to %+v", before, after)
+		}
+	})
+}
