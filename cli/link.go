@@ -20,7 +20,7 @@ func (a *app) link() *cobra.Command {
 	section := sectionsOf(link)
 	section("Protect", a.linkCreate(), a.linkStatus(), a.linkCheck())
 	section("In a disaster", a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport())
-	section("Repair or give up what the source has lost", a.linkFollow())
+	section("Repair or give up what the source has lost", a.linkRepair(), a.linkFollow())
 	section("Single steps of a switch", a.linkSwitch(), a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync())
 	section("Manage", a.linkList(), a.linkDescribe(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),

@@ -17,7 +17,7 @@ func (a *app) linkFollow() *cobra.Command {
 	var dryRun, yes bool
 	cmd := &cobra.Command{Use: "follow <link>", Short: "Delete what the source has lost or deleted, without waiting", Args: exactArgs("<link>"),
 		Long: "Delete the records, topics and ACLs that a protecting link keeps although its source has lost or deleted them.\n" +
-			"This can delete their last copy. The command shows its plan and asks first. To keep them, fail over or replay them instead.",
+			"This can delete their last copy. The command shows its plan and asks first. To keep them, run 'hawser link repair' instead.",
 		Example: "  hawser link follow prod --dry-run\n  hawser link follow prod --topics customers --yes"}
 	cmd.Flags().StringSliceVar(&rq.Topics, "topics", nil, "follow only for these `topics`, and skip their recovery window too (default: all that the status names)")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the plan, and change nothing")

@@ -235,7 +235,7 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	if err != nil || report.Ended == "" {
 		return errors.Join(err, r.end(status, false))
 	}
-	r.writeReturn(ctx, report)
+	r.writeReturn(report)
 	if status, err = settledStatus(ctx, r.c, r.link, protectPatience); err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 }
 
 // writeReturn says what was verified, and gives the warnings that the plan did not have.
-func (r *switchRun) writeReturn(ctx context.Context, report api.OutageReport) {
+func (r *switchRun) writeReturn(report api.OutageReport) {
 	back := report.Failback
 	if back == nil {
 		return
@@ -252,7 +252,7 @@ func (r *switchRun) writeReturn(ctx context.Context, report api.OutageReport) {
 		fmt.Fprintf(r.people(), "Topics returned: %d. Offsets copied and compared: %d. 'hawser link report' has the signed report.\n", back.Topics, *back.Compared)
 	}
 	if back.Unmirrored != nil && *back.Unmirrored > 0 {
-		fmt.Fprintf(r.people(), "Up to %s had not been mirrored. %s\n", numbered(*back.Unmirrored, "record"), replayAdvice(ctx, r.c, r.link))
+		fmt.Fprintf(r.people(), "Up to %s had not been mirrored.\n", numbered(*back.Unmirrored, "record"))
 	}
 	const warningsShown = 5
 	later := slices.DeleteFunc(slices.Clone(back.Warnings), func(text string) bool { return slices.Contains(r.warned, text) })

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -39,6 +37,7 @@ func (a *app) mirrorReplay() *cobra.Command {
 	var configs, files []string
 	cmd := &cobra.Command{Use: "replay [topic-1 topic-2 …]", Short: "Write records that only the old side of a failover has to the live topic",
 		Long: "Write committed records that only the old side of a failover has to the end of the live topic, once.\n" +
+			"They can land after newer records of their keys, and double exactly-once results. 'hawser link repair' avoids both.\n" +
 			"Name STOPPED topics, topics that have failed back, or quarantine topics. --link alone means all topics of the link.\n" +
 			"After a failback, the live topic is on the source, and the command writes there.\n" +
 			"The records keep their partition, key, value, headers and timestamp. A repeated command writes only what is still missing.",
@@ -213,16 +212,4 @@ func dataText(d *api.RecordData) string {
 		return strings.ToValidUTF8(d.Data[:dataShown], "") + "…"
 	}
 	return d.Data
-}
-
-// replayAdvice suggests a replay, unless a dry run finds nothing. The records may have been replayed during the outage, or aborted.
-func replayAdvice(ctx context.Context, c *client.Client, link string) string {
-	const patience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	found, err := c.Replay(ctx, api.ReplayRequest{LinkName: link}, mode(true))
-	if err == nil && len(found) == 0 {
-		return "Nothing is left to replay."
-	}
-	return fmt.Sprintf("Before the next failover, run 'hawser mirror replay --link %s --dry-run'.", shellword.Quote(link))
 }

@@ -18,7 +18,8 @@ func (t *tour) failBack(ctx context.Context) error {
 	t.say("east runs again, and lacks the orders since the failover")
 	err = t.until(ctx, 30*time.Second, "the link to find east", func(ctx context.Context) (bool, string, error) {
 		s, err := t.west.rest.LinkStatus(ctx, linkName, true)
-		return s.NextAction == api.ActionPrepare || s.NextAction == api.ActionFailback, fmt.Sprint(s.Summary, " ", s.Causes), err
+		ready := s.NextAction == api.ActionRepair || s.NextAction == api.ActionPrepare || s.NextAction == api.ActionFailback
+		return ready, fmt.Sprint(s.Summary, " ", s.Causes), err
 	})
 	if err != nil {
 		return err

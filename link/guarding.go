@@ -43,6 +43,7 @@ type Damage struct {
 	// Watches says that the link protects its source, and that this broker coordinates it. Only then there are Findings.
 	Watches  bool
 	Findings []loss.Finding
+	HeldBack int64 // records
 }
 
 // OwnDamage returns that of each link, by name.
@@ -57,6 +58,10 @@ func (ls *Links) OwnDamage() map[string]Damage {
 		d := Damage{Unsaved: r.partitions.Unsaved(), Watches: here && settings.Protecting(rec)}
 		if d.Watches {
 			d.Findings = r.guard.Findings()
+			img := ls.env.Metadata.Image()
+			for _, a := range stored.SetAside(img, id) {
+				d.HeldBack += a.Held(img)
+			}
 		}
 		all[rec.Name] = d
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Replay writes records that only the old side of a failover has to the live topics, or lists them. Any broker can run it.
@@ -30,6 +31,31 @@ func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outco
 	return outcomes, nil
 }
 
+// Repair gives the live side of a link what it lacks, or plans that. The broker that coordinates the link runs it.
+func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+	_, rec, err := ls.named(name)
+	if err != nil {
+		return api.Repair{}, err
+	}
+	if ls.env.Metadata.Image().Restore.Unconfirmed() && !cmd.ValidateOnly {
+		return api.Repair{}, badRequest("Nothing is repaired: %s.", meta.RestoreWaits)
+	}
+	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
+		return api.Repair{}, err
+	}
+	done, err := ls.replayer.Repair(ctx, rec, cmd)
+	switch {
+	case errors.As(err, new(replay.Refusal)):
+		return done, badRequest("%v", err)
+	case err != nil:
+		return done, refused(err)
+	}
+	if r := ls.runner(rec.ID); r != nil && !cmd.ValidateOnly {
+		r.tasks.Poke()
+	}
+	return done, nil
+}
+
 // Replayed counts the records that this broker has replayed since its start.
 func (ls *Links) Replayed() int64 { return ls.replayer.Replayed() }
 
@@ -47,8 +73,8 @@ func (ls *Links) replaySource(link kafka.TopicID) (source.Client, error) {
 }
 
 func (ls *Links) replayTarget(link kafka.TopicID, credentials map[string]string) (replay.Partitions, error) {
-	r, rec := ls.runner(link), ls.env.Metadata.Image().Links[link]
-	if r == nil || rec == nil {
+	rec := ls.env.Metadata.Image().Links[link]
+	if rec == nil {
 		return nil, errLinkStarts
 	}
 	if err := ls.checkCredentials(rec, credentials); err != nil {
@@ -56,6 +82,14 @@ func (ls *Links) replayTarget(link kafka.TopicID, credentials map[string]string)
 	}
 	if len(credentials) == 0 {
 		credentials = settings.Admin(rec)
+	}
+	return ls.connectAs(link, credentials)
+}
+
+func (ls *Links) connectAs(link kafka.TopicID, credentials map[string]string) (source.Target, error) {
+	r := ls.runner(link)
+	if r == nil {
+		return nil, errLinkStarts
 	}
 	return r.targets.Connect(logins.Login{Configs: credentials})
 }

@@ -22,6 +22,7 @@ type Tail struct {
 	Cut     kafka.Offset `json:"cut"`
 	End     kafka.Offset `json:"end"`
 	Records int64        `json:"records"`
+	Before  *BeforeCut   `json:"before,omitempty"`
 	Saved   bool         `json:"saved,omitempty"`    // the quarantine topic has them, durably
 	GivenUp bool         `json:"given_up,omitempty"` // only feature level 4 has stored it
 }

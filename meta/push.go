@@ -110,6 +110,9 @@ type PushMerge struct {
 	Passes []OffsetRange `json:"passes,omitempty"`
 	// Read says how many offsets of the unmirrored records some groups had read on the source.
 	Read map[string]int64 `json:"read,omitempty"`
+	// TailEnds has the ends of the unmirrored records, exclusive, by partition. Remembered says that Mirror.Unmirrored gets them.
+	TailEnds   []kafka.Offset `json:"tail_ends,omitempty"`
+	Remembered bool           `json:"remembered,omitempty"`
 	// Overwritten is the quarantine topic with the unmirrored records whose keys get the values of this cluster.
 	Overwritten string `json:"overwritten,omitempty"`
 	// Released has the partitions of the run that a release has ended, if this one discards the writes. A replay takes what that run had not copied.

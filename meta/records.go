@@ -309,6 +309,8 @@ type Mirror struct {
 	// Spared is set while a deletion of the source waits. Released has the offsets below which deletions wait no longer, by partition.
 	Spared   *Spared `json:"spared,omitempty"`
 	Released []Mark  `json:"released,omitempty"`
+	// Unmirrored has earlier outages whose records were neither repaired nor given up when the last failback ended, oldest first.
+	Unmirrored []Unmirrored `json:"unmirrored,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
 	Lost []int64 `json:"lost,omitempty"`
 	// CaughtUpMs is the Unix time in ms at which a mirror of a compacted topic was last caught up, or 0.

@@ -20,6 +20,16 @@ type Replay struct {
 	Done   ReplayMark    `json:"done"`
 	// Pending is stored before a batch is sent. That batch may have landed or not.
 	Pending *ReplayBatch `json:"pending,omitempty"`
+
+	// RepairedMs is the Unix time in ms at which a repair last reached the end of the origin. With Aside, the record ends with its origin.
+	RepairedMs int64 `json:"repaired_ms,omitempty"`
+	Aside      bool  `json:"aside,omitempty"`
+	// Rewound says that the groups have gone back to the cut.
+	Rewound bool `json:"rewound,omitempty"`
+	// Processed is how far an exactly-once application has got in the origin that would read the records again. It is exclusive.
+	Processed kafka.Offset `json:"processed,omitempty"`
+	// KeysMoved says that the live topic had another number of partitions, so newer records of a key can be in any of them.
+	KeysMoved bool `json:"keys_moved,omitempty"`
 }
 
 // ReplayMark is a position in the origin of a replay.
@@ -28,6 +38,11 @@ type ReplayMark struct {
 	Records int64        `json:"records"` // replayed below Next
 	// Last is the origin's batch with the last of them. It identifies these records in a copy of the origin.
 	Last Fingerprint `json:"last"`
+	// Batches counts those of a repair.
+	Batches int64 `json:"batches,omitempty"`
+	// For a deleted topic, Below counts the written records below the offsets of its groups. The live log has no others below Dense.
+	Below map[kafka.Offset]int64 `json:"below,omitempty"`
+	Dense kafka.Offset           `json:"dense,omitempty"`
 }
 
 // ReplayBatch is a batch that is being replayed.
@@ -36,6 +51,11 @@ type ReplayBatch struct {
 	// It lands at or after LiveEnd, on the source or on this cluster.
 	LiveEnd  kafka.Offset `json:"live_end"`
 	OnSource bool         `json:"on_source,omitempty"`
+	// Producer is set by a repair. The records that it writes end at Written in the origin. The others go to the topic HeldIn, from HeldFrom on.
+	Producer kafka.ProducerID `json:"producer,omitempty"`
+	Written  kafka.Offset     `json:"written,omitempty"`
+	HeldIn   kafka.TopicID    `json:"held_in,omitzero"`
+	HeldFrom kafka.Offset     `json:"held_from,omitempty"`
 }
 
 // ID is the key of the replay in Image.Replays.

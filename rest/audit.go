@@ -25,6 +25,7 @@ var orders = map[string]string{
 	"POST " + atLink + "/configs:alter":            "alter-link-configs",
 	"POST " + atLink + "/sync:resume":              "resume-sync",
 	"POST " + atLink + "/source:follow":            "follow-source",
+	"POST " + atLink + "/repairs":                  "repair-link",
 	"POST " + atLink + "/protection":               "protect-link",
 	"POST " + atLink + "/switchover:failover":      "failover-link",
 	"POST " + atLink + "/switchover:failback":      "failback-link",

@@ -13,7 +13,7 @@ import (
 // dryRuns are the names in the audit log of the commands that have a dry run, besides the routes that hasDryRun finds by their paths.
 var dryRuns = []string{"create-link", "delete-link", "compare-link-configs", "create-mirror", "create-topic", "reset-group-offsets",
 	"delete-group-offsets", "skip-lost-records", "fence", "unfence", "undelete-topic", "confirm-restore", "keep-restored", "resume-sync",
-	"import-users", "replay", "protect-link", "failover-link", "failback-link", "cancel-switchover", "try-failback", "follow-source"}
+	"import-users", "replay", "protect-link", "failover-link", "failback-link", "cancel-switchover", "try-failback", "follow-source", "repair-link"}
 
 func hasDryRun(rt route) bool {
 	return strings.HasSuffix(rt.path, ":alter") || strings.HasPrefix(rt.path, atMirrors+":") || strings.HasPrefix(rt.path, atPushes+":") ||

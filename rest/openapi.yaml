@@ -804,6 +804,23 @@ paths:
           description: What was given up, or would be
           content: {application/json: {schema: {$ref: '#/components/schemas/FollowPlan'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/repairs:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    post:
+      operationId: repairLink
+      summary: hawser only. Give the live cluster the records, topics and ACLs that it lacks
+      parameters:
+        - $ref: '#/components/parameters/validate_only'
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/RepairRequest'}}}
+      responses:
+        '200':
+          description: What was repaired, or would be
+          content: {application/json: {schema: {$ref: '#/components/schemas/Repair'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/fences:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -2630,7 +2647,7 @@ components:
               code: {type: string}
               severity: {type: string, enum: [ERROR, WARNING]}
               message: {type: string}
-        next_action: {type: string, enum: [PROTECT, FAILOVER, PREPARE, FAILBACK, OTHER]}
+        next_action: {type: string, enum: [PROTECT, FAILOVER, PREPARE, FAILBACK, REPAIR, OTHER]}
         next_command: {type: string}
         topics_here: {type: integer}
         topics_on_source: {type: integer}
@@ -3323,6 +3340,26 @@ components:
               client_id: {type: string}
               ip: {type: string, description: stands alone}
               limits: {type: object, description: null removes a limit, additionalProperties: {type: number, nullable: true}}
+    RepairRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        topics: {type: array, items: {type: string}, description: 'Repair only these, and bring them back if they were deleted'}
+        include_held: {type: array, items: {type: string}, description: Topics that also get their held-back records}
+        admin_configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace the stored ones}
+    Repair:
+      type: object
+      additionalProperties: false
+      required: [lines, warnings, errors, topics, written, held, derived]
+      properties:
+        lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
+        warnings: {type: array, items: {type: string}}
+        errors: {type: array, items: {type: string}, description: 'What was not repaired, and why'}
+        topics: {type: array, items: {type: string}}
+        written: {type: integer, format: int64}
+        held: {type: integer, format: int64}
+        derived: {type: integer, format: int64, description: Records that applications write again from their input}
+        more: {type: boolean, description: The request has used up its time. Send it again to continue}
     ReplayRequest:
       type: object
       additionalProperties: false

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/hawserio/hawser/link/switchover/replay"
@@ -13,6 +14,33 @@ import (
 // Replays writes records that only the old side of a failover has to the live topics.
 type Replays interface {
 	Replay(ctx context.Context, cmd replay.Command) ([]replay.Outcome, error)
+	Repair(ctx context.Context, link string, cmd replay.Repair) (api.Repair, error)
+}
+
+// repairLink shows no records, and needs no permission for single topics: ALTER on the cluster can grant each of them.
+func repairLink(c *call) (err error) {
+	var rq api.RepairRequest
+	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	c.audited.forced = len(rq.IncludeHeld) > 0
+	if rq.Topics != nil && len(rq.Topics) == 0 {
+		return badRequest("The field 'topics' is empty. Name topics, or leave it out to repair all that the status names.")
+	}
+	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld}
+	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
+		return err
+	}
+	if cmd.Configs, err = credentialsOf(rq.AdminConfigs); err != nil {
+		return err
+	}
+	done, err := c.Links.Repair(c.r.Context(), c.linkName(), cmd)
+	if err != nil {
+		return err
+	}
+	c.audited.topics = done.Topics[:min(len(done.Topics), auditedMax)]
+	c.audited.failed = cmp.Or(done.Errors...)
+	return c.json(http.StatusOK, done)
 }
 
 func replayRecords(c *call) (err error) {

@@ -127,6 +127,7 @@ var routes = []route{
 	{"POST", atRehearsal + "/report", alterCluster, aboutLink, ofRehearsal(endRehearsal)},
 	{"POST", atLink + "/sync:resume", alterCluster, aboutLink, resumeSync},
 	{"POST", atLink + "/source:follow", alterCluster, aboutLink, followSource},
+	{"POST", atLink + "/repairs", alterCluster, aboutLink, repairLink},
 	{"GET", atLink + "/fences", describeCluster, aboutLink, listFences},
 	{"POST", atLink + "/fences:create", alterCluster, aboutLink, fenceCommand(false)},
 	{"POST", atLink + "/fences:delete", alterCluster, aboutLink, fenceCommand(true)},

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/link/switchover/push"
+	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -39,6 +40,7 @@ type linkAsked struct {
 	Protect      *protect.Request   `json:",omitempty"`
 	Switch       *protect.Command   `json:",omitempty"`
 	Follow       *api.FollowRequest `json:",omitempty"`
+	Repair       *replay.Repair     `json:",omitempty"`
 	Refresh      bool               `json:",omitempty"`
 	Principal    string             `json:",omitempty"`
 	Request      *protocol.Request  `json:",omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -29,4 +30,17 @@ func (l *Links) FollowSource(ctx context.Context, name string, rq api.FollowRequ
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
 	return followCall(l.b).ask(ctx, linkAsked{Link: name, Follow: &rq, ValidateOnly: validateOnly})
+}
+
+func repairCall(b *Backend) linkCall[api.Repair] {
+	return linkCall[api.Repair]{b, "links.repair", true, func(ctx context.Context, a linkAsked) (api.Repair, error) {
+		return b.Links.Repair(ctx, a.Link, *a.Repair)
+	}}
+}
+
+// Repair implements rest.Replays.
+func (l *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+	ctx, cancel := context.WithTimeout(ctx, switchTime)
+	defer cancel()
+	return repairCall(l.b).ask(ctx, linkAsked{Link: name, Repair: &cmd})
 }

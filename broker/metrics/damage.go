@@ -17,6 +17,7 @@ var (
 	metricHoldEnd = desc("hawser_link_hold_end_timestamp_seconds", "When a protecting link next gives up topics, records or ACLs that its source has deleted. "+
 		"Absent if none wait.", "link")
 	metricCrowded   = desc("hawser_link_hold_shortened_topics", "Topics whose deleted records a protecting link gives up within 1 hour, for lack of space.", "link")
+	metricHeldBack  = desc("hawser_link_held_back_records", "Records that repairs have held back, until they are included or given up.", "link")
 	metricTruncated = desc("hawser_link_truncated_records_total", "Records that this broker has removed without a copy since its start, because the "+
 		"source had lost them. A protecting link saves them instead.", "link")
 )
@@ -35,6 +36,7 @@ func collectFindings(gauge emit, name string, d link.Damage) {
 		gauge(metricDamage, float64(loss.Sum(d.Findings, kind, true).Count), name, string(kind), api.SeverityError)
 		gauge(metricDamage, float64(loss.Sum(d.Findings, kind, false).Count), name, string(kind), api.SeverityWarning)
 	}
+	gauge(metricHeldBack, float64(d.HeldBack), name)
 	all := loss.SumAll(d.Findings)
 	gauge(metricCrowded, float64(len(all.Short)), name)
 	if all.Records != loss.Unknown {

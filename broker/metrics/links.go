@@ -28,7 +28,7 @@ var (
 		"comparison. Absent before the first.", "link")
 	metricSchemasSynced = desc("hawser_link_schema_sync_timestamp_seconds", "When the target registry last had all schemas of the source registry. "+
 		"Absent until this broker has seen that.", "link")
-	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed into live topics since its start.")
+	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed or repaired into live topics since its start.")
 	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
 		"status'. Only for links with the configs of --protect, or in an outage.", "link", "state")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
@@ -73,7 +73,7 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricProtected, metricApplications} {
+		metricTruncated, metricHeldBack, metricProtected, metricApplications} {
 		out <- d
 	}
 }

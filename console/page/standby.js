@@ -9,7 +9,7 @@ import { state } from "./state.js";
 /** @typedef {import("./types.js").LinkStatus} LinkStatus */
 
 /** @type {Record<string, string>} */
-export const actionNames = { protect: "Protect", failover: "Fail over", prepare: "Prepare the failback", failback: "Fail back", cancel: "Cancel" };
+export const actionNames = { protect: "Protect", failover: "Fail over", prepare: "Prepare the failback", failback: "Fail back", repair: "Repair", cancel: "Cancel" };
 
 /** @type {Map<string, string>} */
 const reportErrors = new Map(); // by link
@@ -50,13 +50,16 @@ export function actionLink(link, action, classes) {
   return node;
 }
 
+/** @param {LinkStatus} s */
+const repairable = (s) => s.state !== "SOURCE_DOWN" && s.causes.some((c) => ["RECORDS_HELD_BACK", "RECORDS_STRANDED", "SOURCE_TOPIC_DELETED", "SOURCE_TOPIC_REPLACED"].includes(c.code));
+
 // offered lists the actions beside the next one. The broker still checks each.
 /** @param {LinkStatus} s */
 function offered(s) {
   if (s.state === "UNKNOWN") return [];
   if (s.state === "FAILING_OVER") return ["failover", "cancel"]; // a planned failover can become an emergency
   if (s.state === "RETURNING" || s.state === "PREPARED") return ["cancel"];
-  return [...s.topics_on_source > 0 ? ["failover"] : [], ...s.topics_here > 0 ? ["failback"] : []];
+  return [...s.topics_on_source > 0 ? ["failover"] : [], ...s.topics_here > 0 ? ["failback"] : [], ...repairable(s) ? ["repair"] : []];
 }
 
 /** @param {import("./types.js").SwitchProgress} p */

@@ -5,6 +5,7 @@ import { sure } from "./dialog.js";
 import { make } from "./dom.js";
 import { attempt, button, card, focusTitle, message } from "./form.js";
 import { back } from "./list.js";
+import { repairPage } from "./repair.js";
 import { actionNames, drawStandby, statusOf } from "./standby.js";
 import { state } from "./state.js";
 import { decisions, failoverOptions, protectOptions, returnOptions } from "./switch_options.js";
@@ -57,6 +58,10 @@ function question(action, plan, request) {
 /** @param {any} box @param {string} rest the action and the link */
 export async function switchPage(box, rest) {
   const [name, ...parts] = rest.split("/"), link = parts.join("/"), returns = name === "prepare" || name === "failback";
+  if (name === "repair") {
+    await repairPage(box, link);
+    return;
+  }
   if (!Object.hasOwn(actions, name)) throw new Error("The console has no action " + name + ".");
   const action = actions[name], at = state.seen.root + "/" + encodeURIComponent(link);
   const options = name === "failover" ? failoverOptions() : returns ? returnOptions() : name === "protect" ? protectOptions() : null, decided = decisions();

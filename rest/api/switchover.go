@@ -29,6 +29,7 @@ const (
 const (
 	ActionProtect  = "PROTECT"
 	ActionFailover = "FAILOVER"
+	ActionRepair   = "REPAIR"
 	ActionPrepare  = "PREPARE"
 	ActionFailback = "FAILBACK"
 	ActionOther    = "OTHER" // only the command says what to do

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/switchover/replay"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Replay implements rest.Replays. The source of each named topic has one record.
@@ -22,4 +23,18 @@ func (ls *Links) Replay(_ context.Context, cmd replay.Command) (list []replay.Ou
 		list = append(list, one)
 	}
 	return list, nil
+}
+
+// Repair implements rest.Replays. Each named topic lacks one record.
+func (ls *Links) Repair(_ context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	done := api.Repair{Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}
+	for _, topic := range cmd.Topics {
+		done.Lines = append(done.Lines, api.PlanLine{Verb: "Write", Text: "1 lost record to " + topic})
+		done.Topics = append(done.Topics, topic)
+		done.Written++
+	}
+	_, err := ls.find(name)
+	return done, err
 }

@@ -279,9 +279,8 @@ func (f *findings) topics(here Here, there There) {
 	}
 	for _, s := range here.Stopped {
 		if s.Stranded > 0 {
-			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser mirror replay", s.Topic, "--dry-run"), "The topic is STOPPED, and its "+
+			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link), "The topic is STOPPED, and its "+
 				"source has up to %d records that it lacks. If applications still work there, fail it back.", s.Stranded)
-			f.forAll("hawser mirror replay --link " + shellword.Quote(here.Link) + " --dry-run")
 		}
 	}
 	claiming := 0

@@ -294,14 +294,21 @@ func problemOf(group string, err error) plan.Problem {
 
 // copies returns the offsets of a group that must be synced.
 func (o *Offsets) copies(r *round, group string, answer source.GroupOffsets) plan.OffsetPlan {
-	return plan.CopyOffsets(answer.List, func(tp kafka.TopicPartition) (plan.Bound, bool) {
+	bound := func(tp kafka.TopicPartition) (plan.Bound, bool) {
 		mirror, is := r.mirror[tp.Topic]
 		if !is {
 			return plan.Bound{}, false
 		}
 		b, is := r.bounds[kafka.TopicPartition{Topic: mirror, Partition: tp.Partition}]
 		return b, is
-	}, r.here[plan.GroupName(o.Prefix(), group)])
+	}
+	commits := slices.Clone(answer.List)
+	for i, c := range commits {
+		if b, _ := bound(c.TopicPartition); b.Cuts != nil {
+			commits[i].Offset = b.BeforeCuts(group, c.Offset, answer.EpochOf(c.TopicPartition))
+		}
+	}
+	return plan.CopyOffsets(commits, bound, r.here[plan.GroupName(o.Prefix(), group)])
 }
 
 func topicsOf(copies []plan.Commit) []string {

@@ -31,6 +31,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 		err = nil // the missing partitions are being created or deleted
 	}
 	bounds := Bounds{}
+	cuts := stored.Cuts(l.broker.Metadata.Image(), l.id) // a tail is stored before its partition is truncated
 	for topic, parts := range states {
 		for p, s := range parts {
 			if stored.Halted(img.Mirrors[topic], p, s.Generation) {
@@ -38,7 +39,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 			}
 			if s.Offline == "" && s.Role == role { // an offline partition would say that it is empty
 				tp := kafka.TopicPartition{Topic: img.Topics[topic].Name, Partition: p}
-				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation}
+				bounds[tp] = plan.Bound{Mirror: tp, Start: s.Start, End: s.Synced, Generation: s.Generation, Cuts: cuts[tp]}
 			}
 		}
 	}

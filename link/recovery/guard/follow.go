@@ -105,7 +105,9 @@ func (f *following) choose(ctx context.Context, topics []string) (err error) {
 		original, itself := named(a.Name), named(a.Topic.Name)
 		return f.named && !original && !itself
 	})
-	f.chosen = slices.DeleteFunc(f.mirrors(img), func(m stored.Mirror) bool { return !named(m.Topic.Name) && (f.named || m.Rec.Spared == nil) })
+	f.chosen = slices.DeleteFunc(f.mirrors(img), func(m stored.Mirror) bool {
+		return !named(m.Topic.Name) && (f.named || m.Rec.Spared == nil && stored.Unmirrored(img, m.Rec) == nil)
+	})
 	if i := slices.IndexFunc(topics, func(name string) bool { return !known[name] }); i >= 0 {
 		return refuse("Link '%s' protects no mirror topic '%s', and keeps none. Nothing was changed.", f.Name, topics[i])
 	}
@@ -172,6 +174,9 @@ func (f *following) plan() api.FollowPlan {
 		if n := f.deleted(m); n > 0 {
 			add("Delete", "%s of %s, which the source has deleted", loss.Records(n), m.Topic.Name)
 		}
+		if stored.Unmirrored(f.Broker.Metadata.Image(), m.Rec) != nil {
+			add("Forget", "the unmirrored records of %s, so that no repair delivers them", m.Topic.Name)
+		}
 		if configs := f.changed(m); len(configs) > 0 {
 			add("Set", "%s on %s", loss.Configs(configs), m.Topic.Name)
 		}
@@ -202,6 +207,7 @@ func (f *following) followTopic(ctx context.Context, m stored.Mirror) error {
 	}
 	parts := f.found[m.Topic.ID]
 	err := f.release(ctx, m, released{starts: starts(m, parts), configs: f.changed(m)}, func(rec *meta.Mirror) {
+		rec.Unmirrored = nil
 		if f.named && rec.Window != nil {
 			rec.Window = &meta.Window{SinceMs: f.Broker.Now().UnixMilli()}
 			for p := range m.Topic.Partitions {

@@ -21,7 +21,7 @@ func (p Partition) Find(ctx context.Context, log *partition.Partition, theirs so
 			return meta.Tail{}, err
 		}
 	}
-	return p.outline(log, cut), ctx.Err()
+	return p.outline(ctx, log, cut), ctx.Err()
 }
 
 // shared returns the exclusive end of the common history. In a compacted topic, it can be too low.

@@ -58,7 +58,7 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 			return "", err
 		}
 	}
-	tail := p.outline(log, cut)
+	tail := p.outline(ctx, log, cut)
 	if why := cmp.Or(p.fits(log, tail), aside.Require(ctx, p.Broker)); why != nil {
 		return "", errors.Join(why, p.halt(ctx, tail))
 	}

@@ -1,6 +1,8 @@
 package rescue
 
 import (
+	"context"
+
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -11,10 +13,11 @@ import (
 const lookBack = 100_000
 
 // outline returns what a truncation to cut removes, without reading the log.
-func (p Partition) outline(log *partition.Partition, cut kafka.Offset) meta.Tail {
+func (p Partition) outline(ctx context.Context, log *partition.Partition, cut kafka.Offset) meta.Tail {
 	at := log.Offsets()
 	tail := meta.Tail{Partition: p.ID.Partition, AtMs: p.Broker.Now().UnixMilli(), Generation: at.Generation, Cut: max(cut, at.LogStart), End: at.LogEnd}
 	tail.From = tail.Cut
+	tail.Before = p.before(ctx, log, cut)
 	rec := p.Broker.Metadata.Image().Mirrors[p.ID.Topic]
 	lacksOlder := rec != nil && rec.Spared != nil || log.SourceStart() > max(at.LogStart, log.Released())
 	if cut < log.CleanedTo() && lacksOlder { // the truncation empties the log (rule T2)

@@ -324,3 +324,11 @@ func ParseStart(spec string) (int64, error) {
 func Protects(link *meta.Link) bool {
 	return IsTrue(link.Configs[KeyAutoCreate]) && IsTrue(link.Configs[KeyOffsetSync]) && OffsetGap(link) > 0
 }
+
+// GroupPrefixOf returns what begins the names of a link's groups on this cluster.
+func GroupPrefixOf(link *meta.Link) string {
+	if IsTrue(link.Configs[KeyGroupPrefix]) {
+		return PrefixOf(link.Configs)
+	}
+	return ""
+}

@@ -36,8 +36,17 @@ var offsetKinds = []string{"", "consumer", StreamsKind}
 
 // GroupOffsets has the committed offsets of a group.
 type GroupOffsets struct {
-	Err  error // of the group or of some partitions; List has the others
-	List []plan.Commit
+	Err    error // of the group or of some partitions; List has the others
+	List   []plan.Commit
+	epochs map[kafka.TopicPartition]kafka.LeaderEpoch
+}
+
+// EpochOf returns the leader epoch that was committed with an offset, or kafka.NoEpoch.
+func (g GroupOffsets) EpochOf(tp kafka.TopicPartition) kafka.LeaderEpoch {
+	if epoch, is := g.epochs[tp]; is {
+		return epoch
+	}
+	return kafka.NoEpoch
 }
 
 // Groups returns the ids of all consumer groups, sorted. If some coordinators are unavailable, it returns an error and
@@ -150,7 +159,8 @@ func groupsOf(rq *kmsg.OffsetFetchRequest) []string {
 }
 
 func (c *Cluster) offsetsOf(group kmsg.OffsetFetchResponseGroup, wants func(topic string) bool) GroupOffsets {
-	g := GroupOffsets{Err: c.classify(kerr.ErrorForCode(group.ErrorCode), "coordinator of "+group.Group)}
+	g := GroupOffsets{Err: c.classify(kerr.ErrorForCode(group.ErrorCode), "coordinator of "+group.Group),
+		epochs: map[kafka.TopicPartition]kafka.LeaderEpoch{}}
 	for _, t := range group.Topics {
 		if !wants(t.Topic) {
 			continue
@@ -160,6 +170,7 @@ func (c *Cluster) offsetsOf(group kmsg.OffsetFetchResponseGroup, wants func(topi
 				name := cmp.Or(t.Topic, kafka.TopicID(t.TopicID).String())
 				g.Err = errors.Join(g.Err, answered(p.ErrorCode, "offset of group %s for %s-%d", group.Group, name, p.Partition))
 			} else if p.Offset >= 0 {
+				g.epochs[kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = kafka.LeaderEpoch(p.LeaderEpoch)
 				g.List = append(g.List, plan.Commit{
 					TopicPartition: kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition},
 					Offset:         kafka.Offset(p.Offset),

@@ -17,6 +17,33 @@ type Bound struct {
 	Mirror     kafka.TopicPartition
 	Start, End kafka.Offset // End is the high watermark, exclusive
 	Generation int64        // if it has changed, the offset must not be written (rule G1)
+	Cuts       []LostEnd    `json:"-"`
+}
+
+// LostEnd says that the source has lost the offsets from Offset to End, exclusive, and uses them again.
+type LostEnd struct {
+	Offset, End kafka.Offset
+	Epoch       kafka.LeaderEpoch       // of the last lost batch
+	Groups      map[string]kafka.Offset // as committed before the loss
+}
+
+// Stale reports whether a commit is about the lost records, so that its group would skip new ones (rule H3).
+func (c LostEnd) Stale(group string, offset kafka.Offset, epoch kafka.LeaderEpoch) bool {
+	if epoch >= 0 && c.Epoch >= 0 {
+		return offset > c.Offset && offset <= c.End && epoch <= c.Epoch
+	}
+	return offset > c.Offset && offset == c.Groups[group]
+}
+
+// BeforeCuts returns the offset at which a group must continue.
+func (b Bound) BeforeCuts(group string, offset kafka.Offset, epoch kafka.LeaderEpoch) kafka.Offset {
+	at := offset
+	for _, c := range b.Cuts {
+		if at < offset || c.Stale(group, offset, epoch) {
+			at = min(at, c.Offset)
+		}
+	}
+	return at
 }
 
 // OffsetPlan has the offsets to write for one group.

@@ -54,7 +54,6 @@ func (j *judging) judgeDamage() {
 	if loss.Damaged(j.Damage) {
 		j.State = api.SourceDamaged
 		j.Says = Notes{{Kind: IsDamaged, Yes: keeps}}
-		j.Next = obstacle.FailOver
 		checking := func(n Note) bool { return n.Kind == NotChecked || n.Kind == CheckingAgain } // a client would wait for that
 		j.Errors = slices.DeleteFunc(j.Errors, func(n Note) bool { return checking(n) || n.Kind == NoTopics })
 		j.Warnings = slices.DeleteFunc(j.Warnings, checking)

@@ -309,6 +309,11 @@ const (
 	FailbackTakes
 	FailbackTooSlow
 
+	// What the live cluster lacks.
+
+	Unrepaired
+	HeldBack
+
 	// Kinds follows the last kind.
 	Kinds
 )

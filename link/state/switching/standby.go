@@ -104,6 +104,7 @@ func (j *judging) describeStandby() {
 	for _, t := range topics {
 		unmirrored := slices.ContainsFunc(t.Failback.Parts, func(part meta.PushPart) bool { return part.Tail != kafka.NoOffset })
 		at := plan.Expiry(t.Topic.Configs, time.UnixMilli(t.Rec.StateMs))
+		unmirrored = unmirrored && !stored.RepairedSinceStop(j.link.Image, t.Rec)
 		if !unmirrored || at.IsZero() || !stored.StandsBy(t.Failback) || t.Failback.Merged().Overwritten != "" {
 			continue
 		}

@@ -214,7 +214,10 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 		case verdict != plan.Keep:
 			c.Group = key.group
 			if rereads && !s.Separate {
-				c.Offset = p.pass(t, c)
+				c.Offset = p.pass(t.passed(c.Partition), c)
+			}
+			if !s.Separate {
+				c.Offset = p.pass(t.repaired(v.img, c.Partition), c)
 			}
 			p.carried = append(p.carried, c)
 			delete(there, key)
@@ -337,7 +340,7 @@ func (p *GroupPlan) Warnings() (list []string) {
 	say(p.shareNames, "The offsets of the groups %s are not committed, because share groups have these names on the other cluster. Those continue "+
 		"where they stopped there.")
 	say(p.passed, "The groups %s continue after the records that only the other cluster has, so they do not read those.")
-	say(p.doubled, "The groups %s are still before transactions that only the source has. They read those, and again what their applications "+
+	say(p.doubled, "The groups %s are still before unmirrored records of the source. They read those, and again what applications or a repair "+
 		"have repeated. To avoid that, let them catch up here first.")
 	say(p.expired, "The groups %s have not read records that the source has deleted. To have those, let them catch up here before the failback "+
 		"finishes, or have it create the source's topic again.")

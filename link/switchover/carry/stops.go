@@ -112,10 +112,19 @@ func (t *Topic) passed(partition int32) (none meta.OffsetRange) {
 	return none
 }
 
-// pass returns the offset after the transactions that only the source has, if a group has read all records before them. Otherwise, it would read
-// results that are written again.
-func (p *GroupPlan) pass(t *Topic, c meta.PushCommit) kafka.Offset {
-	one := t.passed(c.Partition)
+// repaired returns the unmirrored records of the source that a repair has taken during the outage.
+func (t *Topic) repaired(img *meta.Image, partition int32) (none meta.OffsetRange) {
+	part := stored.PartOf(t.Push, partition)
+	done := stored.ReplayOf(img, t.Topic, partition, t.Target.ID, part.Kept).Done
+	if !t.Failback || t.method() != plan.SameOffsets || part.Tail == kafka.NoOffset || done.Batches == 0 {
+		return none
+	}
+	return meta.OffsetRange{From: part.Kept, To: done.Next}
+}
+
+// pass returns the offset after unmirrored records, if a group has read all records before them. Otherwise, it would read
+// records that are written again.
+func (p *GroupPlan) pass(one meta.OffsetRange, c meta.PushCommit) kafka.Offset {
 	if c.Offset < one.From {
 		p.doubled = append(p.doubled, c.Group)
 		return c.Offset

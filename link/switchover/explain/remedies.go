@@ -45,10 +45,13 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.ResumeTopics: {"hawser mirror resume ARGUMENTS", "To resume them, run '%'."},
 	obstacle.NoSchemaSync: {"hawser link update LINK --config schema.sync.enable=false", "To fail back without them, run '%'."},
 	obstacle.Follow:       {"hawser link follow LINK", "To delete here what the source no longer has, run '%'."},
+	obstacle.IncludeHeld:  {"hawser link repair LINK --include-held=TOPIC", "If those of a topic are events that only share a key, run '%'."},
+	obstacle.GiveUpHeld:   {"hawser link follow LINK --topics=QUARANTINE", "To give them up, run '%'."},
 	obstacle.Fence:        {"hawser link fence LINK", "To try a fence with the stored credentials, run '%'."},
 	// Its --accept-difference is for the parts of transactions that the failover has removed, and for deletions that the window has delayed.
 	obstacle.MirrorAgain: {"hawser mirror failback --pattern '.*' --link=LINK --discard-writes --accept-difference --wait",
 		"If your applications have stayed there, the next command keeps the source as it is, and mirrors it again."},
+	obstacle.Repair:       {typed: "hawser link repair LINK"},
 	obstacle.FailOver:     {typed: "hawser link failover LINK"},
 	obstacle.FailBack:     {typed: "hawser link failback LINK"},
 	obstacle.Prepare:      {typed: "hawser link failback LINK --prepare"},

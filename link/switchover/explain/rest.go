@@ -49,7 +49,7 @@ func lines(link string, notes sw.Notes) []api.PlanLine {
 // nextActions has the remedies that the console has a button for.
 var nextActions = map[obstacle.Remedy]string{obstacle.Protect: api.ActionProtect, obstacle.FailOver: api.ActionFailover,
 	obstacle.AcceptLoss: api.ActionFailover, obstacle.Prepare: api.ActionPrepare, obstacle.FailBack: api.ActionFailback,
-	obstacle.PlanFailback: api.ActionFailback}
+	obstacle.PlanFailback: api.ActionFailback, obstacle.Repair: api.ActionRepair}
 
 // Status returns the status of a link as the REST API shows it.
 func Status(s sw.Status) api.LinkStatus {

@@ -7,11 +7,10 @@ import (
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
-	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now. A failover keeps that{{else}}does not work " +
-		"completely. You can repair it, or fail over{{end}}."},
-	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until you " +
-		"delete them, also in a failover. 'hawser mirror replay --link {{.Link}}' appends them to the live topics, and says how to include " +
-		"compacted ones."},
+	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now{{else}}does not work " +
+		"completely. Correct that there, or fail over{{end}}."},
+	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until " +
+		"'{{.Run `repair`}}' gives them to the live cluster, or you give them up."},
 	sw.DeletedMost: {string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. " +
 		"'hawser link failover {{.Link}}' would continue with them here."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +

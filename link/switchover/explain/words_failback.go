@@ -15,11 +15,11 @@ var failbackWords = map[sw.Kind]words{
 	sw.Appends:           {"Append", "to {{.Count `topic`}}, at other offsets: {{.List}}"},
 	sw.ChangesTopics:     {"Change", "the configs or partitions of {{.Count `topic`}}: {{.List}}"},
 	sw.KeepsUnrelated: {"Keep", "up to {{.Number `record`}} that the source has in other topics of the same name: {{.List}}. Groups of this " +
-		"cluster can skip them, and no replay offers them"},
+		"cluster can skip them, and no repair offers them"},
 	sw.KeepsUnmirrored: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip " +
 		"them"},
 	sw.Repairs: {"Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what " +
-		"producers have written there since. Quarantine topics keep it for a replay"},
+		"producers have written there since. Quarantine topics keep it for a repair"},
 	sw.AppendsLost: {"Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}"},
 	sw.KeepsTransactions: {"Keep", "about {{.Number `record`}} of transactions that only the source has committed, in {{.Count `topic`}}: {{.List}}. " +
 		"If applications have repeated them, a reader of the whole history sees duplicates"},

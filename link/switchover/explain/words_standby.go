@@ -7,7 +7,7 @@ var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
 	sw.IsReleased:  {"", "The source was released, and is live. This cluster refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
-		"again, 'hawser mirror replay --link {{.Link}}' gives it the records that it lacks."},
+		"again, '{{.Run `repair`}}' gives it the records that it lacks."},
 	sw.ReleasedInDrain: {"", "'hawser link release' has made the source live again."},
 	sw.StoresUndo:      {"Create", "a topic hawser.undo.ID on the source, and ACLs that protect it. 'hawser link release' needs them if hawser is lost"},
 	sw.FencePassed:     {"NOT_FENCED", "The source still gets records in {{.List}}. The fence does not stop super users, so stop those producers."},
@@ -19,8 +19,8 @@ var standbyWords = map[sw.Kind]words{
 		"transaction can be the reason."},
 	sw.NoUndo:          {"NO_UNDO", "If this cluster is lost, 'hawser link release' may not unlock the source: {{.Sentence}}"},
 	sw.KeysNotRepaired: {"KEYS_NOT_REPAIRED", "Until the switch, the source keeps the values of unmirrored records, and does not compact: {{.List}}."},
-	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To see them, run 'hawser " +
-		"mirror replay --link {{.Link}} --dry-run'."},
+	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To keep them, run " +
+		"'{{.Run `repair`}}'."},
 	sw.FailbackTakes: {"", "A failback would copy about {{.Size}}{{if .Span}}, which takes at least {{.Duration}}{{end}}."},
 	sw.FailbackTooSlow: {"FAILBACK_TOO_SLOW", "A failback could not catch up with {{.List}}, unless the producers {{if .Yes}}commit less often" +
 		"{{else}}slow down or use more partitions{{end}}."},

@@ -56,9 +56,8 @@ var statusWords = map[sw.Kind]words{
 	sw.NotFencedYet: {"NOT_FENCED", "The source is not fenced yet, so keep producers away from it. {{if .Yes}}Hawser fences it when it answers, if " +
 		"it has an authorizer.{{else}}{{.Sentence}}{{end}}"},
 	sw.NotLocked: {"NOT_FENCED", "The source is not locked, so keep producers away from it. One foreign record ends the copy of its topic."},
-	sw.Rewound:   {"RECORDS_REWOUND", "The records that --as-of has removed are in {{.List}}. A replay takes them only if you name those topics."},
-	sw.Stranded: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To see them, run 'hawser mirror replay " +
-		"--link {{.Link}} --dry-run'."},
+	sw.Rewound:   {"RECORDS_REWOUND", "The records that --as-of has removed are in {{.List}}. A repair leaves them there."},
+	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, run '{{.Run `repair`}}'."},
 	sw.CompactionResumed: {"COMPACTION_RESUMED", "Compaction runs again since {{.Date}}. A failback of compacted topics can take longer, or need " +
 		"--recreate."},
 	sw.UsersChanged:    {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},

@@ -184,6 +184,7 @@ func (a *assessment) applyTo(rec *meta.Push) {
 		}
 		a.applyFill(m)
 		m.Passes = a.passes()
+		m.TailEnds = a.tailEnds()
 		m.Starts = nil
 		if rec.Failback && !a.creates() && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Target.Start > 0 }) {
 			for _, s := range a.facts.Parts {

@@ -62,6 +62,7 @@ func (e *execution) begin(ctx context.Context, list []*assessment, outcomes []*O
 		planned = append(planned, candidate{a, outcomes[i]})
 	}
 	rereadInputs(planned)
+	e.remember(ctx, planned)
 	if err := e.chooseStandby(ctx, planned); err != nil {
 		return err
 	}

@@ -127,6 +127,9 @@ func (r *stager) mirrorAgain(ctx context.Context, jobs []*job) {
 			return nil
 		}
 		to := stored.FailedBack(from, rec, r.broker.Now().UnixMilli())
+		if rec.Merged().Remembered {
+			to.Unmirrored = stored.WithUnmirrored(img, from, rec)
+		}
 		if rec.Stop {
 			to.Gap = rec.Gap
 		}

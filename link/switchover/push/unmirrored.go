@@ -54,6 +54,27 @@ func (a *assessment) unmirrored() []meta.OffsetRange {
 	return list
 }
 
+// remember lets new failbacks leave their unmirrored records in the status, unless the cluster has older brokers.
+func (e *execution) remember(ctx context.Context, list []candidate) {
+	if len(list) == 0 || e.cmd.ValidateOnly || e.broker.Require != nil && e.broker.Require(ctx, meta.LinkRepairs) != nil {
+		return
+	}
+	for _, c := range list {
+		c.rec.ChangeMerge(func(m *meta.PushMerge) { m.Remembered = c.rec.Failback })
+	}
+}
+
+// tailEnds returns meta.PushMerge.TailEnds.
+func (a *assessment) tailEnds() (ends []kafka.Offset) {
+	if !a.rec.Merged().Remembered || !a.facts.Known || a.facts.Unmirrored().Records == 0 {
+		return nil
+	}
+	for _, s := range a.facts.Parts {
+		ends = append(ends, s.Unmirrored.End)
+	}
+	return ends
+}
+
 // repairs reports whether the replacement must begin before the stop point, which older brokers would not do.
 func (a *assessment) repairs() bool {
 	return a.plan.Method == plan.SameOffsets && slices.ContainsFunc(a.plan.Parts, func(part plan.PushPart) bool { return part.Floor < part.Kept })

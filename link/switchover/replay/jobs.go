@@ -31,6 +31,8 @@ type job struct {
 	// offsetsOf is a source topic whose offsets the origin is known to share, so that each of its replays counts.
 	offsetsOf *kafka.TopicID
 	refusal   string // why its records are only counted
+	inTopic   bool   // the topic of this cluster has a copy of the source's records
+	keyed     bool   // some of the records have keys
 	spans     []span
 	held      []Part                  // were only counted, because of their transactions
 	earlier   map[int32][]meta.Replay // the topic's, of all origins
@@ -70,13 +72,7 @@ func planJobs(img *meta.Image, cmd Command) (jobs []*job) {
 			}
 		}
 	}
-	earlier := map[kafka.TopicID]map[int32][]meta.Replay{}
-	for _, rec := range img.Replays {
-		if earlier[rec.Topic] == nil {
-			earlier[rec.Topic] = map[int32][]meta.Replay{}
-		}
-		earlier[rec.Topic][rec.Partition] = append(earlier[rec.Topic][rec.Partition], *rec)
-	}
+	earlier := replaysByPartition(img)
 	seen := map[[2]string]bool{}
 	for _, name := range withRescued(img, cmd, names) {
 		j := &job{Outcome: Outcome{Topic: name}}
@@ -90,6 +86,17 @@ func planJobs(img *meta.Image, cmd Command) (jobs []*job) {
 		}
 	}
 	return jobs
+}
+
+func replaysByPartition(img *meta.Image) map[kafka.TopicID]map[int32][]meta.Replay {
+	earlier := map[kafka.TopicID]map[int32][]meta.Replay{}
+	for _, rec := range img.Replays {
+		if earlier[rec.Topic] == nil {
+			earlier[rec.Topic] = map[int32][]meta.Replay{}
+		}
+		earlier[rec.Topic][rec.Partition] = append(earlier[rec.Topic][rec.Partition], *rec)
+	}
+	return earlier
 }
 
 // returned returns the failback that has ended the last outage of a mirror topic, or nil.
@@ -126,7 +133,8 @@ func (j *job) plan(img *meta.Image, cmd Command, name string) error {
 	case j.Topic == config.SchemasTopic:
 		j.refusal = "a replay could give one schema ID to two schemas. Register the missing schemas again"
 	case plan.Compacts(j.topic.Configs["cleanup.policy"]) && !cmd.OverwriteKeys:
-		j.refusal = "the topic is compacted, so these records would replace newer values of their keys. To accept that, add --overwrite-keys"
+		j.refusal = "the topic is compacted, so these records would replace newer values of their keys. 'hawser link repair' writes only those that " +
+			"do not. --overwrite-keys writes all"
 	}
 	switch {
 	case j.Origin != "":
@@ -151,10 +159,10 @@ func (j *job) checkState(img *meta.Image, cmd Command) error {
 	case stored.Running(failback) && (stored.StageOf(failback).ReadOnly() || failback.Method == string(plan.Recreate) ||
 		!plan.Method(failback.Method).Writes() || j.Origin != "" && (j.Origin == failback.Staging || j.Origin == failback.Quarantine ||
 		j.Origin == failback.Merged().Overwritten)):
-		return errors.New("a failback of the topic is running. Replay when it is complete")
+		return errors.New("a failback of the topic is running. Run the command when it is complete")
 	}
 	if state := stored.NewMirror(j.mirror, nil).State; state != mirror.Stopped && state != mirror.Active && state != mirror.Paused {
-		return fmt.Errorf("the topic is %s. Replay when it is STOPPED or ACTIVE", mirror.Status(state, mirror.LinkUnknown, mirror.SourceReachable))
+		return fmt.Errorf("the topic is %s. Run the command when it is STOPPED or ACTIVE", mirror.Status(state, mirror.LinkUnknown, mirror.SourceReachable))
 	}
 	return nil
 }
@@ -217,7 +225,7 @@ func (j *job) planTails(failback *meta.Push) {
 // skipRecovered leaves out what an operator has removed with --as-of or --at-offset. The source's later records are often as bad.
 func (j *job) skipRecovered(cmd Command) {
 	w := j.mirror.Rewind
-	if w == nil || w.Consistent && w.AsOfMs == 0 {
+	if !stored.Recovered(j.mirror) {
 		return
 	}
 	for i, s := range j.spans {

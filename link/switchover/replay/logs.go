@@ -47,7 +47,7 @@ type localLog struct {
 	id     kafka.PartitionID
 }
 
-// logAsked appends Batch, or reads at From. With neither, it asks for the bounds.
+// logAsked appends Batch, or reads at From. With neither, it asks for the bounds. With both, it appends to a quarantine topic that ends at From.
 type logAsked struct {
 	Batch     []byte        `json:",omitempty"`
 	From      *kafka.Offset `json:",omitempty"`
@@ -82,6 +82,11 @@ func Methods() []leaders.Method[*local.Broker] { return []leaders.Method[*local.
 
 func answer(ctx context.Context, p *partition.Partition, in logAsked) (out logAnswer, _ error) {
 	switch {
+	case in.Batch != nil && in.From != nil:
+		if err := p.AppendMirrored(ctx, partition.Mirrored{Generation: p.Offsets().Generation, FetchedAt: *in.From, Batches: in.Batch}); err != nil {
+			return out, err
+		}
+		return logAnswer{Base: *in.From}, p.WaitSynced(ctx, p.Offsets().LogEnd)
 	case in.Batch != nil:
 		done, err := p.Append(ctx, in.Batch, nil)
 		if err != nil {

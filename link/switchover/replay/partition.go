@@ -27,6 +27,8 @@ type partitionRun struct {
 	found    Part
 	held     Part
 	warnings []string
+	// keyed says that a record had a key, and unfinished that an open transaction hides the end of the span.
+	keyed, unfinished bool
 }
 
 func (p *partitionRun) warn(format string, args ...any) {
@@ -64,7 +66,7 @@ func (p *partitionRun) openLive() (err error) {
 	case p.live != nil:
 		return nil
 	case p.job.OnSource:
-		p.live, err = p.remote(p.writes())
+		p.live, err = p.remote(p.writes() || p.repairs)
 	default:
 		p.live, err = p.local(p.job.topic.ID)
 	}
@@ -79,8 +81,8 @@ func (p *partitionRun) openOwn() (err error) {
 		return nil
 	}
 	var own *reader
-	if p.released && p.job.OnSource {
-		own, err = p.remote(false) // the mirror topic may still be fetching the whole outage
+	if (p.released || p.repairs && p.rescued) && p.job.OnSource {
+		own, err = p.remote(false) // the mirror topic may still be fetching
 	} else {
 		own, err = p.local(p.job.topic.ID)
 	}
@@ -90,24 +92,33 @@ func (p *partitionRun) openOwn() (err error) {
 	return err
 }
 
-func (p *partitionRun) work() (err error) {
-	if q := p.job.quarantine; q != nil {
-		p.origin, err = p.local(q.ID)
-	} else {
+func (p *partitionRun) openOrigin() (err error) {
+	switch {
+	case p.job.quarantine != nil:
+		p.origin, err = p.local(p.job.quarantine.ID)
+	case p.job.inTopic:
+		p.origin, err = p.local(p.job.topic.ID)
+	default:
 		p.origin, err = p.remote(false)
 	}
-	if err != nil {
+	return err
+}
+
+func (p *partitionRun) close() {
+	p.origin.Close()
+	if p.live != nil {
+		p.live.Close()
+	}
+	if p.own != nil {
+		p.own.Close()
+	}
+}
+
+func (p *partitionRun) work() error {
+	if err := p.openOrigin(); err != nil {
 		return err
 	}
-	defer func() {
-		p.origin.Close()
-		if p.live != nil {
-			p.live.Close()
-		}
-		if p.own != nil {
-			p.own.Close()
-		}
-	}()
+	defer p.close()
 	first, err := p.bound()
 	if err != nil || first >= p.to {
 		return err
@@ -167,7 +178,8 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 		}
 	}
 	if o.Stable < min(p.to, o.High) {
-		p.warn("a transaction is open on the source from offset %d on. Replay again when it has ended.", o.Stable)
+		p.warn("a transaction is open on the source from offset %d on. Run the command again when it has ended.", o.Stable)
+		p.unfinished = true
 	}
 	p.to, first = min(p.to, o.Stable), p.from
 	if !p.aborted {
@@ -183,8 +195,18 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 	return first, err
 }
 
-// takeBatch takes those records of a batch that the live topic lacks.
 func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
+	return p.lacking(b, from, func(record batch.Record) error {
+		if p.holds(b, record) {
+			return nil
+		}
+		p.keyed = p.keyed || record.Key != nil
+		return p.take(b, record)
+	})
+}
+
+// lacking passes on those records of a batch that the live topic lacks.
+func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch.Record) error) error {
 	if plan.Pushed(b) && !p.rescued { // a failback has copied it from the topic, which has it until the source loses it
 		return nil
 	}
@@ -199,8 +221,8 @@ func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
 				return err
 			}
 		}
-		if lacks && !p.holds(b, record) {
-			if err := p.take(b, record); err != nil {
+		if lacks {
+			if err := take(record); err != nil {
 				return err
 			}
 		}

@@ -41,6 +41,14 @@ func open(l log, late func() bool) (*reader, error) {
 	return &reader{log: l, Bounds: bounds, late: late}, nil
 }
 
+func never() bool { return false }
+
+// patient returns a reader for a short range, which could not be continued by the next command.
+func (r reader) patient() *reader {
+	r.late = never
+	return &r
+}
+
 // scan calls found with each batch that has offsets in a range, also with markers and aborted ones, until it returns false. It returns where it
 // has ended.
 func (r *reader) scan(from, to kafka.Offset, found func(batch.Batch) bool) (kafka.Offset, error) {

@@ -1,6 +1,8 @@
 // Package replay writes records that only the old side of a failover has to the live topic, once. They are on the source of a STOPPED
 // topic, before the gap of a topic that has failed back, or in a quarantine topic. Any broker can run a command: the metadata has the
 // progress, and the live partition refuses a second copy of a batch. See ADR 46.
+//
+// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See ADR 73.
 package replay
 
 import (
@@ -83,8 +85,13 @@ type Replayer struct {
 	// Source connects to the other cluster of a link for reading, and Target for writing.
 	Source func(link kafka.TopicID) (source.Client, error)
 	Target func(link kafka.TopicID, credentials map[string]string) (Partitions, error)
+	// Admin connects with exactly these credentials. Without any, they are the link's own.
+	Admin func(link kafka.TopicID, credentials map[string]string) (source.Target, error)
 
-	replayed atomic.Int64
+	replayed  atomic.Int64
+	repairing sync.Mutex
+	sieves    sieves
+	keysMax   int // replaces the constant in tests
 }
 
 // Replayed counts the records that this broker has replayed since its start.
@@ -94,7 +101,8 @@ func (r *Replayer) Replayed() int64 { return r.replayed.Load() }
 type run struct {
 	*Replayer
 	Command
-	until time.Time
+	until   time.Time
+	repairs bool
 
 	mu                 sync.Mutex // guards the fields below, and the outcomes
 	listed, listedSize int        // records of a dry run, and their bytes
@@ -134,7 +142,7 @@ func (r *Replayer) Run(ctx context.Context, cmd Command) ([]Outcome, error) {
 	return list, nil
 }
 
-// prepare also removes the records of topics that are gone.
+// prepare also removes the records of topics and quarantine topics that are gone.
 func (r *Replayer) prepare(ctx context.Context) error {
 	if require := r.Broker.Require; require != nil {
 		if err := require(ctx, meta.Replays); err != nil {
@@ -142,8 +150,9 @@ func (r *Replayer) prepare(ctx context.Context) error {
 		}
 	}
 	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
+		gone := func(id kafka.TopicID) bool { return img.Topics[id] == nil && img.Deletions[id] == nil }
 		for _, rec := range img.Replays {
-			if img.Topics[rec.Topic] == nil && img.Deletions[rec.Topic] == nil && len(changes) < stored.BatchMax {
+			if (gone(rec.Topic) || rec.Aside && gone(rec.Origin)) && len(changes) < stored.BatchMax {
 				changes = append(changes, meta.DeleteReplay(rec))
 			}
 		}
@@ -202,6 +211,7 @@ func (r *run) replaySpan(ctx context.Context, j *job, s span) {
 	if p.found.Records > 0 {
 		j.Parts = append(j.Parts, p.found)
 	}
+	j.keyed = j.keyed || p.keyed
 	if p.held.Records > 0 {
 		j.held = append(j.held, p.held)
 	}

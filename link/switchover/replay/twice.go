@@ -40,7 +40,7 @@ const transactionsHeld = "the records were written in transactions. An exactly-o
 	"such input, name the topic"
 
 // holds counts a record that the replay of a whole link leaves out: that of a transaction, and all later ones, so that they keep their order.
-// No application writes again what the source has lost while it was live.
+// What the source has lost while it was live only gets a warning.
 func (p *partitionRun) holds(b batch.Batch, record batch.Record) bool {
 	if p.held.Records == 0 {
 		if len(p.Topics) > 0 || p.rescued || p.job.refusal != "" || !b.IsTransactional() || record.Offset < p.again {
@@ -127,7 +127,14 @@ func (j *job) warnRead(read map[string]int64) {
 func (r *run) readTwice(ctx context.Context, j *job) (warnings []string) {
 	if slices.ContainsFunc(j.Parts, func(p Part) bool { return p.Transactional > 0 }) {
 		warnings = append(warnings, "Some records were written in transactions. If an application derives them from another topic, as Kafka "+
-			"Streams does, it writes them again. Replay only its input then.")
+			"Streams does, it writes them again, and has them twice. 'hawser link repair' avoids that.")
+	}
+	if j.keyed {
+		warnings = append(warnings, "The records have keys, and land after any newer records of those keys. That corrupts tables and change data. "+
+			"'hawser link repair' avoids that.")
+	}
+	if slices.ContainsFunc(j.spans, func(s span) bool { return s.rescued }) {
+		warnings = append(warnings, "Groups that had committed beyond the lost end skip new records. Only 'hawser link repair' moves them back.")
 	}
 	if !j.OnSource || j.quarantine != nil {
 		return warnings

@@ -68,8 +68,16 @@ func (p *partitionRun) store(before *meta.Replay, next meta.Replay) error {
 }
 
 func (p *partitionRun) storeOwn(done meta.ReplayMark, pending *meta.ReplayBatch) error {
+	return p.change(func(r *meta.Replay) {
+		r.Done = done
+		r.Pending = pending
+	})
+}
+
+// change stores the record of this origin.
+func (p *partitionRun) change(how func(*meta.Replay)) error {
 	next, before := p.stored, &p.stored
-	next.Done, next.Pending = done, pending
+	how(&next)
 	if !p.exists {
 		before = nil
 	}
@@ -113,11 +121,11 @@ func (p *partitionRun) search(rec meta.Replay) (landed bool, end kafka.Offset, e
 	}
 	// A failback gives the records another producer, and may give them other offsets.
 	returned := p.job.OnSource && !pending.OnSource
-	from, producer := pending.LiveEnd, producerOf(rec, pending.Done)
+	from, producer := pending.LiveEnd, cmp.Or(pending.Producer, producerOf(rec, pending.Done))
 	var last *batch.Record
 	if returned {
 		from = min(from, rec.From)
-		if last, err = p.recordBefore(pending.Done); err != nil {
+		if last, err = p.recordBefore(cmp.Or(pending.Written, pending.Done.Next), *pending); err != nil {
 			return false, from, err
 		}
 	}
@@ -131,7 +139,8 @@ func (p *partitionRun) search(rec meta.Replay) (landed bool, end kafka.Offset, e
 		}
 		return !landed
 	})
-	if !landed && err == nil && (p.live.Start > pending.LiveEnd || returned && last == nil) {
+	// A batch of a repair may have had only held-back records. Its keys keep a second copy from doing harm.
+	if !landed && err == nil && pending.Producer == 0 && (p.live.Start > pending.LiveEnd || returned && last == nil) {
 		p.warn("an earlier replay was interrupted, and it is too late to find out whether it has written the offsets %d to %d. They count as "+
 			"replayed.", rec.Done.Next, pending.Done.Next-1)
 		landed = true
@@ -140,12 +149,12 @@ func (p *partitionRun) search(rec meta.Replay) (landed bool, end kafka.Offset, e
 }
 
 // recordBefore returns the last record of a batch, or nil if the origin does not have it.
-func (p *partitionRun) recordBefore(done meta.ReplayMark) (last *batch.Record, _ error) {
+func (p *partitionRun) recordBefore(next kafka.Offset, of meta.ReplayBatch) (last *batch.Record, _ error) {
 	var failed error
-	_, err := p.origin.scan(done.Next-1, done.Next, func(b batch.Batch) bool {
+	_, err := p.origin.scan(next-1, next, func(b batch.Batch) bool {
 		var records []batch.Record
 		records, failed = recordsOf(b)
-		if n := countBelow(records, done.Next); n > 0 && fingerprint(b) == done.Last {
+		if n := countBelow(records, next); n > 0 && (of.Written > 0 || fingerprint(b) == of.Done.Last) {
 			last = &records[n-1]
 		}
 		return false
@@ -153,8 +162,8 @@ func (p *partitionRun) recordBefore(done meta.ReplayMark) (last *batch.Record, _
 	return last, cmp.Or(err, failed)
 }
 
-// take adds a record of a batch of the origin to the next batch.
-func (p *partitionRun) take(of batch.Batch, record batch.Record) error {
+// batchLimit is in bytes, before compression.
+func (p *partitionRun) batchLimit() int {
 	if p.limit == 0 {
 		most, err := strconv.Atoi(p.job.topic.Configs["max.message.bytes"])
 		if err != nil {
@@ -162,11 +171,20 @@ func (p *partitionRun) take(of batch.Batch, record batch.Record) error {
 		}
 		p.limit = max(min(most*3/4-batch.HeaderSize, batchBytes), 1) // compression can add some bytes
 	}
-	full := p.size+sizeOf(record) > p.limit
+	return p.limit
+}
+
+// full reports whether a record must begin a new batch.
+func (p *partitionRun) full(record batch.Record) bool {
 	if p.again > 0 {
-		full = record.Offset >= p.again
+		return record.Offset >= p.again
 	}
-	if full {
+	return p.size+sizeOf(record) > p.batchLimit()
+}
+
+// take adds a record of a batch of the origin to the next batch.
+func (p *partitionRun) take(of batch.Batch, record batch.Record) error {
+	if p.full(record) {
 		if err := p.flush(); err != nil {
 			return err
 		}
@@ -187,7 +205,7 @@ func (p *partitionRun) flush() error {
 		return nil
 	}
 	first, n := p.records[0].Offset, int64(len(p.records))
-	done := meta.ReplayMark{Next: p.records[n-1].Offset + 1, Records: p.mark().Records + n, Last: p.last}
+	done := meta.ReplayMark{Next: p.records[n-1].Offset + 1, Records: p.mark().Records + n, Last: p.last, Batches: p.mark().Batches}
 	if p.writes() {
 		if err := p.send(done); err != nil {
 			return fmt.Errorf("replay the offsets %d to %d: %w", first, done.Next-1, err)
@@ -201,11 +219,16 @@ func (p *partitionRun) flush() error {
 	return nil
 }
 
-func (p *partitionRun) send(done meta.ReplayMark) error {
-	for i := range p.records {
-		p.records[i].Offset = kafka.Offset(i)
+// build gives records consecutive offsets, and encodes them.
+func build(spec batch.Spec, records []batch.Record) (batch.Batch, error) {
+	for i := range records {
+		records[i].Offset = spec.BaseOffset + kafka.Offset(i)
 	}
-	b, err := batch.Build(batch.Spec{LeaderEpoch: kafka.NoEpoch, Codec: p.codec, ProducerID: producerOf(p.stored, done)}, p.records)
+	return batch.Build(spec, records)
+}
+
+func (p *partitionRun) send(done meta.ReplayMark) error {
+	b, err := build(batch.Spec{LeaderEpoch: kafka.NoEpoch, Codec: p.codec, ProducerID: producerOf(p.stored, done)}, p.records)
 	if err == nil {
 		err = p.openLive()
 	}

@@ -1,0 +1,71 @@
+// The page of a repair. It shows the plan, asks, and repeats the request until it needs no more time.
+import { send } from "./api.js";
+import { adminFields } from "./connection_form.js";
+import { sure } from "./dialog.js";
+import { make } from "./dom.js";
+import { count } from "./figures.js";
+import { attempt, button, card, focusTitle, message } from "./form.js";
+import { back } from "./list.js";
+import { drawStandby } from "./standby.js";
+import { state } from "./state.js";
+import { repairOptions } from "./switch_options.js";
+
+/** @typedef {{lines: {verb: string, text: string}[], warnings: string[], errors: string[], written: number, held: number, more?: boolean}} Repair */
+
+/** @param {string} mood @param {string[]} texts */
+const notices = (mood, texts) => texts.length > 0 ? [make("ul", "notice " + mood, ...texts.map((text) => make("li", "", text)))] : [];
+
+/** @param {Repair} r */
+const drawRepair = (r) => [make("dl", "plan", ...r.lines.flatMap((line) => [make("dt", "", line.verb), make("dd", "", line.text)])),
+  ...notices("wait", r.warnings), ...notices("bad", r.errors)];
+
+/** @param {Repair} a @param {Repair} b @returns {Repair} */
+const sum = (a, b) => ({ ...b, lines: [...a.lines, ...b.lines], warnings: [...new Set([...a.warnings, ...b.warnings])], written: a.written + b.written, held: a.held + b.held });
+
+/** @param {any} box @param {string} link */
+export async function repairPage(box, link) {
+  const at = state.seen.root + "/" + encodeURIComponent(link), options = repairOptions();
+  const admin = await adminFields(at, "A repair of the source needs a user that may write there. Without one, the link's stored credentials are used.");
+  const said = message(), shown = make("div"), go = make("span");
+  const form = make("div", "", admin.node, make("details", "", make("summary", "", "More options"), ...options.nodes));
+  const read = () => ({ ...options.read(), admin_configs: admin.read() });
+  /** @param {any} request @param {boolean} dry @returns {Promise<Repair>} */
+  const post = (request, dry) => send("POST", at + "/repairs?validate_only=" + dry, request, 300000);
+  /** @param {any} request */
+  const start = (request) => attempt(said, async () => {
+    if (!await sure("Repair link " + link + "?", ["The plan changes the live cluster. Records that it writes cannot be taken back."], "Repair")) return;
+    go.replaceChildren();
+    said.say("Repairing. Keep this page open …");
+    let done = await post(request, false);
+    while (done.more && whole.isConnected) {
+      said.say("Records written so far: " + count(done.written) + ". Keep this page open …");
+      done = sum(done, await post(request, false));
+    }
+    shown.replaceChildren(...drawRepair(done));
+    focusTitle(whole);
+    const result = "Records written: " + count(done.written) + ". Held back: " + count(done.held) + ".";
+    if (done.errors.length > 0) said.say(result + " Correct the errors, and check again.", "bad");
+    else said.say("The repair is complete. " + result);
+  });
+  const check = () => attempt(said, async () => {
+    go.replaceChildren();
+    const request = read();
+    said.say("Reading what the live cluster lacks. Nothing is changed …");
+    const plan = await post(request, true);
+    if (JSON.stringify(request) !== JSON.stringify(read())) return; // it would look like the plan of the new options
+    shown.replaceChildren(...drawRepair(plan));
+    said.say(plan.more ? "There are more records than the plan could read in its time." : plan.lines.length + plan.errors.length === 0 ? "There is nothing to repair." : "");
+    if (plan.lines.length > 0) go.append(button("Start the repair", () => start(request), "main"));
+  });
+  form.addEventListener("input", () => {
+    go.replaceChildren();
+    said.say("The options have changed. Check again to see their plan.");
+  });
+  const whole = card("Repair link " + link, shown, form, make("div", "buttons last", go, button("Check again", check)), said.node);
+  box.replaceChildren(back("", "All links"), whole);
+  if (!box.isConnected) return;
+  state.planning = true;
+  drawStandby();
+  focusTitle(whole);
+  await check();
+}

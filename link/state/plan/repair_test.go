@@ -1,0 +1,55 @@
+package plan
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/hawserio/hawser/kafka"
+)
+
+func TestALaterLossThatCutsDeeperSurroundsTheEarlierOne(t *testing.T) {
+	const all = math.MaxInt64
+	got := Pieces([]Break{{1, 80, true}, {2, 70, true}, {3, 90, false}})
+	if want := []Piece{{1, 80, 1, 90}, {0, all, 1, 70}, {1, all, 2, 90}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestTheFateOfALostTransaction(t *testing.T) {
+	at := func(ms int64) OffsetsTransaction {
+		return OffsetsTransaction{Epoch: 3, BeganMs: ms - 5, EndedMs: ms, Whole: true}
+	}
+	for name, c := range map[string]struct {
+		markers []int64
+		kept    []OffsetsTransaction
+		want    Fate
+	}{
+		"no commits":                 {[]int64{10_000}, nil, FateUnknown},
+		"only earlier ones":          {[]int64{10_000}, []OffsetsTransaction{at(5_000)}, CommitLost},
+		"and those after a restart":  {[]int64{10_000}, []OffsetsTransaction{at(5_000), at(40_000)}, CommitLost},
+		"compacted since":            {[]int64{10_000}, []OffsetsTransaction{{Epoch: 3, BeganMs: 4_000, EndedMs: 5_000}}, FateUnknown},
+		"its own":                    {[]int64{10_000}, []OffsetsTransaction{at(5_000), at(9_998)}, CommitSurvived},
+		"its own, or the one before": {[]int64{10_000}, []OffsetsTransaction{at(9_900), at(9_950)}, FateUnknown},
+		"of an earlier epoch":        {[]int64{10_000}, []OffsetsTransaction{{Epoch: 2, BeganMs: 9_990, EndedMs: 9_995}}, FateUnknown},
+		"still open":                 {[]int64{10_000}, []OffsetsTransaction{{Epoch: 3, BeganMs: 9_990, Whole: true}}, FateUnknown},
+		"that of a later one":        {[]int64{10_000, 12_000}, []OffsetsTransaction{at(11_900), at(12_000)}, CommitSurvived},
+	} {
+		if got := FateOf(c.markers, 0, 3, c.kept); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyCommitsFromBeforeALossGoBack(t *testing.T) {
+	b := Bound{Cuts: []LostEnd{{Offset: 100, End: 130, Epoch: 4, Groups: map[string]kafka.Offset{"g": 120}}}}
+	for _, c := range []struct {
+		offset kafka.Offset
+		epoch  kafka.LeaderEpoch
+		want   kafka.Offset
+	}{{120, -1, 100}, {125, -1, 125}, {125, 4, 100}, {120, 5, 120}, {90, 4, 90}} {
+		if got := b.BeforeCuts("g", c.offset, c.epoch); got != c.want {
+			t.Errorf("offset %d with epoch %d becomes %d, want %d", c.offset, c.epoch, got, c.want)
+		}
+	}
+}

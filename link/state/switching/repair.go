@@ -1,0 +1,71 @@
+package switching
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// judgeRepair names what the live cluster lacks. It advises a repair while that cluster accepts writes, and a failover only when the source
+// does not. Where a person must choose, it advises nothing.
+func (j *judging) judgeRepair() {
+	img := j.link.Image
+	unrepaired := names(j.topics, func(t Topic) bool { return j.Protects && len(stored.Unmirrored(img, t.Rec)) > 0 })
+	j.Warnings.about(Unrepaired, unrepaired)
+	owes := len(unrepaired) > 0
+	held := Note{Kind: HeldBack}
+	for _, a := range stored.SetAside(img, j.link.Link.ID) {
+		owes = owes || a.Owed(img)
+		if n := a.Held(img); n > 0 {
+			held.N += n
+			held.Names = union(held.Names, []string{a.Name})
+			held.Damage.Quarantines = append(held.Damage.Quarantines, a.Topic.Name)
+		}
+	}
+	if held.N > 0 {
+		held.Remedies = []obstacle.Remedy{obstacle.IncludeHeld, obstacle.GiveUpHeld}
+		j.Warnings.add(held)
+	}
+	switch j.State {
+	case api.SourceDamaged:
+		j.Fix = ""
+		j.Next = j.afterDamage(owes)
+	case api.Protected:
+		j.repairFirst(owes)
+	case api.NotProtected:
+		j.repairFirst(owes && j.sourceAnswers() && (j.Next == "" || j.Next == obstacle.Check) && j.Fix == "")
+	case api.FailedOver:
+		j.repairFirst(j.Live == api.LiveHere && (owes || j.Next == obstacle.Prepare && j.count(j.awaitsRepair) > 0))
+	}
+}
+
+func (j *judging) repairFirst(owes bool) {
+	if owes {
+		j.Next = obstacle.Repair
+	}
+}
+
+// awaitsRepair is false after one repair. A producer that has stayed on the source would otherwise keep the failback away forever.
+func (j *judging) awaitsRepair(t Topic) bool {
+	return j.Seen[t.Name].Stranded > 0 && !stored.Recovered(t.Rec) && !stored.RepairedSinceStop(j.link.Image, t.Rec)
+}
+
+func (j *judging) afterDamage(owes bool) obstacle.Remedy {
+	severe := func(kinds ...loss.Kind) bool {
+		return slices.ContainsFunc(j.Damage, func(f loss.Finding) bool { return f.Severe && slices.Contains(kinds, f.Kind) })
+	}
+	switch {
+	case severe(loss.NoLeader, loss.UnderMinISR):
+		return obstacle.FailOver
+	case severe(loss.NoController): // it accepts writes, but no changes
+		return ""
+	case !owes && !severe(loss.ACLsRemoved) && (!severe(loss.MassDeletion) || severe(loss.RecordsDeleted)): // no repair fills emptied topics
+		return ""
+	case j.Next == obstacle.ResumeLink:
+		return j.Next
+	}
+	return obstacle.Repair
+}

@@ -1,0 +1,290 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// Only __consumer_offsets tells which producers belong to exactly-once applications, and which commits have survived a loss (rule H2).
+
+const (
+	// commitsRead is how many offsets of each of its partitions a repair reads. They end commitsAfterMs after the last loss.
+	commitsRead    = 20_000
+	commitsAfterMs = 5_000
+	// markersRead is how many offsets at the end of a lost log are searched for COMMIT markers.
+	markersRead = 200_000
+)
+
+// history is what the source still has of the commits before a loss. It is empty if the link may not read them.
+type history struct {
+	transactions map[kafka.ProducerID][]plan.OffsetsTransaction
+	commits      map[kafka.TopicPartition][]commit // only of the topics of the repair. Those of one group are sorted by time
+}
+
+type commit struct {
+	plan.Commit
+	group         string
+	epoch         kafka.LeaderEpoch
+	atMs          int64
+	transactional bool
+}
+
+func newHistory() history {
+	return history{map[kafka.ProducerID][]plan.OffsetsTransaction{}, map[kafka.TopicPartition][]commit{}}
+}
+
+// offsetsLogs opens the partitions of __consumer_offsets, or of its mirror.
+type offsetsLogs struct {
+	partitions int32
+	open       func(partition int32) (log, error)
+}
+
+func (r *repairRun) readHistory(logs offsetsLogs, topics map[string]bool, untilMs int64) (_ history, err error) {
+	all := newHistory()
+	var mu sync.Mutex // guards all and err
+	leaders.AtOnce(r.Broker, int(logs.partitions), partitionsAtOnce, func(i int) {
+		one := commitReader{history: newHistory(), topics: topics, open: map[kafka.ProducerID][]commit{}}
+		failed := one.read(logs, int32(i), untilMs+commitsAfterMs)
+		mu.Lock()
+		defer mu.Unlock()
+		if failed != nil && kafka.CodeOf(failed) != kafka.TopicAuthorizationFailed {
+			err = fmt.Errorf("read partition %d of %s: %w", i, kafka.ConsumerOffsetsTopic, failed)
+		}
+		all.add(one.history)
+	})
+	if err != nil {
+		return newHistory(), err
+	}
+	return all, nil
+}
+
+// mirroredOffsets stands in for a source that is down.
+func (r *repairRun) mirroredOffsets(ctx context.Context) (none offsetsLogs) {
+	m, exists := stored.Hidden(r.img, stored.Offsets, r.link.ID)
+	if !exists {
+		return none
+	}
+	return offsetsLogs{m.Topic.Partitions, func(partition int32) (log, error) {
+		return localLog{ctx, r.Broker, kafka.PartitionID{Topic: m.Topic.ID, Partition: partition}}, nil
+	}}
+}
+
+// sourceOffsets has no partitions if no login may read them.
+func (r *repairRun) sourceOffsets(ctx context.Context) (none offsetsLogs, _ error) {
+	if _, err := r.Source(r.link.ID); err != nil {
+		return none, err
+	}
+	for _, credentials := range []map[string]string{nil, r.Configs} {
+		src, err := r.Admin(r.link.ID, credentials)
+		if err != nil {
+			return none, err
+		}
+		described, err := src.Describe(ctx, []string{kafka.ConsumerOffsetsTopic})
+		if topic := described[kafka.ConsumerOffsetsTopic]; err != nil || !slices.Contains(topic.Denied, "READ") {
+			return offsetsLogs{topic.Partitions, func(partition int32) (log, error) {
+				part, err := src.Partition(ctx, kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: partition}, topic.ID, false)
+				return remoteLog{part}, err
+			}}, err
+		}
+	}
+	r.warn("Without READ on %s, hawser cannot tell which records an exactly-once application has processed already.", kafka.ConsumerOffsetsTopic)
+	return none, nil
+}
+
+func (h history) add(other history) {
+	for id, list := range other.transactions {
+		if _, twice := h.transactions[id]; twice { // it commits for two groups, whose logs can lose different ends
+			list = nil
+		}
+		h.transactions[id] = list
+	}
+	for tp, list := range other.commits {
+		h.commits[tp] = append(h.commits[tp], list...)
+	}
+}
+
+// commitReader reads one partition of __consumer_offsets.
+type commitReader struct {
+	history
+	topics map[string]bool
+	open   map[kafka.ProducerID][]commit
+}
+
+func (c *commitReader) read(logs offsetsLogs, partition int32, untilMs int64) error {
+	part, err := logs.open(partition)
+	if err != nil {
+		return err
+	}
+	log, err := open(part, never)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	to, err := log.offsetAfter(untilMs)
+	if err != nil {
+		return err
+	}
+	var failed error
+	var holeMs int64
+	next := max(to-commitsRead, log.Start)
+	_, err = log.scan(next, to, func(b batch.Batch) bool {
+		if b.BaseOffset() > next || b.Count() == 0 {
+			holeMs = b.MaxTimestamp()
+		}
+		next = b.NextOffset()
+		failed = c.take(b)
+		return failed == nil
+	})
+	for _, list := range c.transactions {
+		for i := range list {
+			list[i].Whole = list[i].BeganMs >= holeMs && next >= to
+		}
+	}
+	return cmp.Or(err, failed)
+}
+
+// offsetAfter returns an offset shortly after the last batch up to a time.
+func (r *reader) offsetAfter(ms int64) (kafka.Offset, error) {
+	from := r.Start
+	to := r.High
+	for to-from > commitsRead/4 {
+		middle := from + (to-from)/2
+		later := true
+		_, err := r.scan(middle, to, func(b batch.Batch) bool {
+			later = b.MaxTimestamp() > ms
+			return false
+		})
+		switch {
+		case err != nil:
+			return 0, err
+		case later:
+			to = middle
+		default:
+			from = middle
+		}
+	}
+	return to, nil
+}
+
+func (c *commitReader) take(b batch.Batch) error {
+	id := b.ProducerID()
+	list, begun := c.open[id]
+	if b.IsControl() {
+		if marker, _, is := b.Marker(); is && begun {
+			c.end(id, marker, b.MaxTimestamp())
+		}
+		return nil
+	}
+	for record, err := range b.Records(plainMax) {
+		if err != nil {
+			return err
+		}
+		if one, is := commitOf(record); is && c.topics[one.TopicPartition.Topic] {
+			one.transactional = b.IsTransactional()
+			list = append(list, one)
+		}
+	}
+	if !b.IsTransactional() {
+		c.keep(list)
+		return nil
+	}
+	if !begun {
+		c.transactions[id] = append(c.transactions[id], plan.OffsetsTransaction{Epoch: b.ProducerEpoch(), BeganMs: b.MaxTimestamp()})
+	}
+	c.open[id] = list
+	return nil
+}
+
+func (c *commitReader) end(id kafka.ProducerID, marker batch.Marker, atMs int64) {
+	list := c.transactions[id]
+	if marker == batch.Commit {
+		list[len(list)-1].EndedMs = atMs
+		c.keep(c.open[id])
+	} else {
+		c.transactions[id] = list[:len(list)-1]
+	}
+	delete(c.open, id)
+}
+
+func (c *commitReader) keep(list []commit) {
+	for _, one := range list {
+		c.commits[one.TopicPartition] = append(c.commits[one.TopicPartition], one)
+	}
+}
+
+func commitOf(record batch.Record) (_ commit, is bool) {
+	var key kmsg.OffsetCommitKey
+	var value kmsg.OffsetCommitValue
+	if len(record.Key) < 2 || record.Key[0] != 0 || record.Key[1] > 1 || key.ReadFrom(record.Key) != nil || value.ReadFrom(record.Value) != nil {
+		return commit{}, false // keys of version 0 and 1 are commits
+	}
+	one := commit{group: key.Group, epoch: kafka.NoEpoch, atMs: record.Timestamp,
+		Commit: plan.Commit{TopicPartition: kafka.TopicPartition{Topic: key.Topic, Partition: key.Partition}, Offset: kafka.Offset(value.Offset)}}
+	if value.Version >= 3 {
+		one.epoch = kafka.LeaderEpoch(value.LeaderEpoch)
+	}
+	return one, true
+}
+
+// markers has the COMMIT markers of a producer in a lost log.
+type markers struct {
+	offsets []kafka.Offset
+	times   []int64
+}
+
+// judgeTransaction decides about the records of a batch, whatever their keys.
+func (p *pieceRun) judgeTransaction(b batch.Batch) (verdict, error) {
+	kept, hasInput := p.repair.history.transactions[b.ProducerID()]
+	switch kind := p.debt.kind; {
+	case !b.IsTransactional(), kind == heldBack, kind == deletedTopic && !p.repair.rereads, plant.On("repair-writes-derived-output"):
+		return written, nil
+	case kind == unmirrored && hasInput && !p.debt.torn:
+		return derived, nil
+	case kind != lostEnd || !hasInput || p.debt.torn:
+		return output, nil
+	}
+	if err := p.readMarkers(); err != nil {
+		return output, err
+	}
+	m := cmp.Or(p.markers[b.ProducerID()], &markers{})
+	i, _ := slices.BinarySearch(m.offsets, b.BaseOffset())
+	if i == len(m.offsets) {
+		return output, nil
+	}
+	switch fate := plan.FateOf(m.times, i, b.ProducerEpoch(), kept); {
+	case fate == plan.CommitSurvived:
+		return written, nil
+	case fate == plan.CommitLost && b.BaseOffset() >= p.origin.High-markersRead:
+		return derived, nil
+	}
+	return output, nil
+}
+
+func (p *pieceRun) readMarkers() error {
+	if p.markers != nil {
+		return nil
+	}
+	p.markers = map[kafka.ProducerID]*markers{}
+	_, err := p.origin.patient().scan(p.origin.High-markersRead, noEnd, func(b batch.Batch) bool {
+		if marker, _, is := b.Marker(); is && marker == batch.Commit {
+			m := cmp.Or(p.markers[b.ProducerID()], &markers{})
+			m.offsets = append(m.offsets, b.BaseOffset())
+			m.times = append(m.times, b.MaxTimestamp())
+			p.markers[b.ProducerID()] = m
+		}
+		return true
+	})
+	return err
+}

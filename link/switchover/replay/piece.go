@@ -1,0 +1,289 @@
+package replay
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// verdict is what a repair does with a record.
+type verdict int
+
+const (
+	written   verdict = iota
+	derived           // its application writes it again
+	outdated          // its key has a newer record. This and all below are held back
+	unproven          // its key may have had one
+	output            // of a transaction whose input may be read again
+	processed         // by an exactly-once application, whose results have survived
+	schema            // its ID may belong to another schema by now
+	verdicts
+)
+
+// judged is a record with the verdict that does not depend on the live log.
+type judged struct {
+	batch.Record
+	verdict verdict
+}
+
+// pieceRun repairs one piece of a partition. It selects records and stores its progress as a replay does.
+type pieceRun struct {
+	*partitionRun
+	plan.Piece
+	repair *repairRun
+	debt   *debt
+	owed   *owed
+
+	sieve   *sieve
+	chunk   []judged // for the next batch
+	markers map[kafka.ProducerID]*markers
+	// heldBefore counts the records of the chunk that an interrupted request has held back, by their content.
+	heldBefore map[uint64]int
+	counts     [verdicts]int64
+}
+
+func (p *pieceRun) inTime() error {
+	if p.late() {
+		return errTime
+	}
+	return nil
+}
+
+func (p *pieceRun) work() error {
+	if err := p.openOrigin(); err != nil {
+		return err
+	}
+	defer p.close()
+	next, err := p.begin()
+	for err == nil && next < p.to {
+		next, err = p.sift(next)
+	}
+	if errors.Is(err, errTime) && p.sieve != nil {
+		p.sieves.keep(p.sieve)
+	}
+	if err != nil {
+		return err
+	}
+	p.owed.planned = next
+	if !p.writes() {
+		return nil
+	}
+	if err := p.placeGroups(); err != nil {
+		return err
+	}
+	done := p.mark()
+	done.Next = max(done.Next, next)
+	return p.change(func(r *meta.Replay) {
+		r.Done = done
+		r.Pending = nil
+		r.Aside = p.debt.aside != nil && p.debt.aside.Topic.ID == r.Origin
+		if p.To == noEnd && !p.unfinished {
+			r.RepairedMs = p.Broker.Now().UnixMilli()
+		}
+	})
+}
+
+// begin finishes what an earlier request has left, and returns the next offset of the origin.
+func (p *pieceRun) begin() (next kafka.Offset, _ error) {
+	limit := p.to
+	first, err := p.bound()
+	if err != nil {
+		return 0, err
+	}
+	p.to = min(p.to, limit)
+	first = min(max(first, p.owed.first), p.to)
+	if p.owed.inPlace {
+		p.owed.since = p.to
+		p.owed.processed = p.readInPlace()
+	}
+	if err := cmp.Or(p.findOpen(), p.openLive()); err != nil {
+		return 0, err
+	}
+	for _, r := range p.job.earlier[p.partition] {
+		if b := r.Pending; b != nil && b.Producer != 0 && b.OnSource == p.job.OnSource && r.Origin == p.job.origin && p.writes() && p.debt.kind != heldBack {
+			if err := p.mend(b.LiveEnd, b.Producer); err != nil {
+				return 0, err
+			}
+		}
+	}
+	if next, err = p.resume(first); err != nil {
+		return 0, err
+	}
+	if next < min(p.origin.Start, p.to) && p.job.quarantine == nil {
+		p.warn("the offsets %d to %d are lost, because the source has deleted them.", next, min(p.origin.Start, p.to)-1)
+	}
+	p.to = min(p.to, max(p.To, p.again))
+	return max(next, p.owed.planned), cmp.Or(p.rewindGroups(), p.readHeld())
+}
+
+// sift repairs as many records as one sieve has keys for, and returns where they end.
+func (p *pieceRun) sift(next kafka.Offset) (kafka.Offset, error) {
+	id := sieveID{p.stored.ID(), p.AgeMs, p.owed.generation, min(p.owed.since, p.Later)}
+	since := max(id.since, p.mark().Dense)
+	s := cmp.Or(p.sieves.take(id, next), &sieve{of: id, from: next, to: next, scanned: since, checked: since, restated: p.owed.pushed})
+	p.sieve = s
+	if p.debt.kind == heldBack {
+		s.to = p.to
+		s.full = true
+	}
+	if err := p.collect(s); err != nil {
+		return next, err
+	}
+	to := min(s.to, p.to)
+	err := p.origin.committed(next, to).Batches(func(b batch.Batch) (bool, error) {
+		ofBatch, err := p.judgeTransaction(b)
+		if err != nil {
+			return false, err
+		}
+		return true, p.lacking(b, next, func(record batch.Record) error { return p.add(b, record, ofBatch) })
+	})
+	if err == nil {
+		err = p.flushChunk()
+	}
+	return to, err
+}
+
+func (p *pieceRun) add(of batch.Batch, record batch.Record, v verdict) error {
+	if p.full(record) {
+		if err := cmp.Or(p.flushChunk(), p.inTime()); err != nil {
+			return err
+		}
+	}
+	if v == written && record.Offset < max(p.stored.Processed, p.owed.processed) {
+		v = processed
+	}
+	p.chunk = append(p.chunk, judged{compare.Detached(record), v})
+	p.size += sizeOf(record)
+	p.codec = of.Codec()
+	p.last = fingerprint(of)
+	return nil
+}
+
+// judgeKey completes the verdict of a record.
+func (p *pieceRun) judgeKey(r judged) verdict {
+	switch {
+	case r.verdict != written, plant.On("repair-ignores-newer-keys"):
+		return r.verdict
+	case p.job.Topic == config.SchemasTopic && (p.sieve.newer || p.debt.kind == unmirrored):
+		return schema
+	case r.Key == nil:
+		return written
+	case p.sieve.marked(r.Key):
+		return outdated
+	case p.sieve.blind, p.stored.KeysMoved, p.owed.moved, p.rescued && r.Offset < p.mirrored: // the sieve begins at the cut
+		return unproven
+	}
+	return written
+}
+
+// flushChunk decides about the collected records after a last look at the live log, and carries that out.
+func (p *pieceRun) flushChunk() error {
+	p.again = 0
+	if len(p.chunk) == 0 {
+		return nil
+	}
+	if err := p.catchUp(p.sieve); err != nil {
+		return err
+	}
+	var write, hold []batch.Record
+	counts := p.counts
+	for _, r := range p.chunk {
+		if p.wasHeld(r.Record) {
+			continue
+		}
+		v := p.judgeKey(r)
+		counts[v]++
+		if v == written {
+			write = append(write, r.Record)
+		} else if v != derived {
+			hold = append(hold, r.Record)
+		}
+	}
+	if p.writes() {
+		done := p.markAfter(write)
+		if err := p.carryOut(done, write, hold); err != nil {
+			return fmt.Errorf("repair the offsets %d to %d: %w", p.chunk[0].Offset, done.Next-1, err)
+		}
+	}
+	p.counts = counts
+	p.chunk = p.chunk[:0]
+	p.size = 0
+	p.heldBefore = nil
+	return nil
+}
+
+func (p *pieceRun) markAfter(write []batch.Record) meta.ReplayMark {
+	done := p.mark()
+	done.Next = p.chunk[len(p.chunk)-1].Offset + 1
+	if p.debt.kind == deletedTopic && p.live.High == kafka.Offset(done.Records) {
+		done.Dense = p.live.High
+	}
+	below := map[kafka.Offset]int64{}
+	for _, c := range p.owed.groups {
+		if c.Offset < done.Next {
+			below[c.Offset] = done.Records + int64(countBelow(write, c.Offset))
+		}
+	}
+	if len(below) > 0 {
+		maps.Copy(below, done.Below)
+		done.Below = below
+	}
+	done.Records += int64(len(write))
+	done.Batches++
+	done.Last = p.last
+	return done
+}
+
+func (p *pieceRun) carryOut(done meta.ReplayMark, write, hold []batch.Record) error {
+	pending := meta.ReplayBatch{Done: done, LiveEnd: p.live.High, OnSource: p.job.OnSource, Producer: p.producer(done.Batches)}
+	if before := p.stored.Pending; before != nil && p.done == nil {
+		pending.Producer = cmp.Or(before.Producer, pending.Producer)
+		pending.HeldIn = before.HeldIn
+		pending.HeldFrom = before.HeldFrom
+	}
+	if len(write) > 0 {
+		pending.Written = write[len(write)-1].Offset + 1
+	}
+	if err := p.hold(&pending, hold); err != nil {
+		return err
+	}
+	if len(write) > 0 {
+		spec := batch.Spec{LeaderEpoch: kafka.NoEpoch, Codec: p.codec, ProducerID: pending.Producer, ProducerEpoch: repairEpoch}
+		base, err := p.appendLive(spec, write)
+		if err == nil && base != pending.LiveEnd && p.sieve.count > 0 {
+			err = p.mend(pending.LiveEnd, pending.Producer)
+		}
+		if err != nil {
+			return err
+		}
+		if base == p.sieve.scanned { // so the batch need not be read back
+			p.sieve.scanned += kafka.Offset(len(write))
+		}
+	}
+	p.done = &done
+	return nil
+}
+
+func (p *pieceRun) appendLive(spec batch.Spec, records []batch.Record) (base kafka.Offset, _ error) {
+	b, err := build(spec, records)
+	if err != nil {
+		return 0, err
+	}
+	err = leaders.Change(p.ctx, p.Broker, func() (err error) {
+		if err = p.repair.checkUnchanged(p.debt, p.owed); err == nil {
+			base, err = p.live.Append(b)
+		}
+		return err
+	})
+	return base, err
+}

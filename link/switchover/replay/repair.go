@@ -1,0 +1,332 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+const (
+	// repairsAtOnce partitions are repaired at the same time. Each has a sieve.
+	repairsAtOnce = 4
+	// repairMax limits a request, with what it does before and after its workTime.
+	repairMax = 4 * time.Minute
+)
+
+// Repair is a command that gives the live side of a link what it lacks. See api.RepairRequest.
+type Repair struct {
+	Topics, IncludeHeld []string
+	Configs             map[string]string
+	ValidateOnly        bool
+}
+
+// Refusal says why a repair has not begun.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+// repairRun is one request. The mutex of its run guards out, and the results of its debts.
+type repairRun struct {
+	*run
+	ledger
+	cmd Repair
+	out api.Repair
+
+	history history
+	// groups has the groups of a live source. groupPrefix begins their names on this cluster.
+	groups      sourceGroups
+	groupPrefix string
+	// rereads says that an application of which nothing is known reads a deleted topic again.
+	rereads bool
+	holding chan struct{} // is full while a topic for held-back records is created
+}
+
+// Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
+func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api.Repair, error) {
+	if !r.repairing.TryLock() {
+		return api.Repair{}, Refusal("Another repair is running. Run the command again when that has ended.")
+	}
+	defer r.repairing.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, repairMax)
+	defer cancel()
+	if len(cmd.Configs) == 0 {
+		cmd.Configs = settings.Admin(link)
+	}
+	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
+		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
+		out: api.Repair{Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
+	if err := one.check(ctx); err != nil {
+		return api.Repair{}, err
+	}
+	if err := one.repairAll(ctx); err != nil {
+		one.out.Errors = append(one.out.Errors, advised(err))
+	}
+	one.includeHeld(ctx)
+	one.shorten()
+	return one.out, nil
+}
+
+func (r *repairRun) check(ctx context.Context) error {
+	known := r.names()
+	for _, name := range slices.Concat(r.cmd.Topics, r.cmd.IncludeHeld) {
+		if !slices.Contains(known, name) {
+			return Refusal(fmt.Sprintf("Link '%s' has no topic '%s', and keeps no deleted one with that name. Nothing was changed.", r.link.Name, name))
+		}
+	}
+	if err := checkSettled(r.img, r.link.ID); err != nil || r.ValidateOnly {
+		return err
+	}
+	if require := r.Broker.Require; require != nil {
+		if err := require(ctx, meta.LinkRepairs); err != nil {
+			return err
+		}
+	}
+	return r.prepare(ctx)
+}
+
+// checkSettled refuses a link that has no single live side.
+func checkSettled(img *meta.Image, link kafka.TopicID) error {
+	switch step := stored.StepOf(img, link); {
+	case step.Fences(), step == plan.StepSwitching, step == plan.StepOpening:
+		return Refusal("The link is switching. Repair it when that has ended.")
+	case step.Open() && img.Switchovers[link].ReleasedMs != 0:
+		return Refusal("The source was released. First mirror it again, with the command that 'hawser link status' prints.")
+	}
+	return nil
+}
+
+// checkUnchanged keeps a repair from writing by an outdated plan.
+func (r *repairRun) checkUnchanged(d *debt, o *owed) error {
+	img := r.Broker.Metadata.Image()
+	if liveOnSource(img, r.link.ID, d.Topic) != d.OnSource || generationOf(img, d.topic.ID, o.partition) != o.generation {
+		return errors.New("the topic has switched or lost records meanwhile. Run the command again")
+	}
+	return checkSettled(img, r.link.ID)
+}
+
+func (r *repairRun) admin() (source.Target, error) { return r.Admin(r.link.ID, r.Configs) }
+
+func (r *repairRun) allDebts() (debts []*debt) {
+	names := distinct(r.cmd.Topics)
+	if len(names) == 0 {
+		names = r.names()
+	}
+	for _, name := range names {
+		debts = append(debts, r.debtsOf(name, len(r.cmd.Topics) > 0)...)
+	}
+	return debts
+}
+
+// repairAll creates DENYs first and ALLOWs last, so that no application gets a topic that it must not read, or that is incomplete.
+func (r *repairRun) repairAll(ctx context.Context) error {
+	debts, err := r.bringBack(ctx, r.allDebts())
+	if err != nil {
+		return err
+	}
+	debts = r.askStopped(ctx, debts)
+	denies, allows, err := r.lackingACLs(ctx, debts)
+	if err != nil {
+		return fmt.Errorf("read the ACLs of the source: %w", err)
+	}
+	if err := r.createACLs(ctx, denies); err != nil {
+		return err
+	}
+	if err := r.learn(ctx, debts); err != nil {
+		return err
+	}
+	r.restoreTopics(ctx, debts)
+	r.pay(ctx, debts)
+	if r.out.More && !r.ValidateOnly {
+		return nil
+	}
+	if err := r.createACLs(ctx, allows); err != nil {
+		return err
+	}
+	if err := r.settle(ctx, debts); err != nil {
+		return err
+	}
+	return r.endMassDeletion(ctx)
+}
+
+// askStopped keeps the STOPPED topics whose source has more records. A source that is down must not keep this cluster from being repaired.
+func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
+	stopped := func(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }
+	var jobs []*job
+	for _, d := range debts {
+		if stopped(d) {
+			jobs = append(jobs, d.job)
+		}
+	}
+	if _, err := r.Source(r.link.ID); err != nil && len(jobs) > 0 {
+		r.warn("Unmirrored records wait for a later repair, because %v.", err)
+		return slices.DeleteFunc(debts, stopped)
+	}
+	r.askSources(ctx, jobs)
+	for _, d := range debts {
+		if stopped(d) {
+			r.oweSpans(d)
+		}
+	}
+	return debts
+}
+
+// learn reads what the source knows of the groups. If this cluster is live, the repair can do with what was mirrored of that.
+func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
+	topics := map[string]bool{}
+	var lastMs int64
+	var needed bool
+	for _, d := range debts {
+		for _, o := range d.parts {
+			if d.Err == nil && d.mirror != nil {
+				topics[d.mirror.SourceTopic] = true
+				lastMs = max(lastMs, o.atMs, d.returnedMs)
+				needed = needed || d.OnSource
+			}
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	logs, err := r.sourceOffsets(ctx)
+	if err == nil {
+		r.history, err = r.readHistory(logs, topics, lastMs)
+	}
+	switch {
+	case err != nil && !needed:
+		r.history, err = r.readHistory(r.mirroredOffsets(ctx), topics, lastMs)
+	case err == nil && needed:
+		r.groups, err = r.readGroups(ctx, topics)
+	}
+	return err
+}
+
+// pay writes the records of debts, and reports the results.
+func (r *repairRun) pay(ctx context.Context, debts []*debt) {
+	r.until = r.Broker.Now().Add(workTime)
+	byTopic := map[string][]*debt{}
+	var names []string
+	for _, d := range debts {
+		if d.Err == nil {
+			byTopic[d.Topic] = append(byTopic[d.Topic], d)
+			names = append(names, d.Topic)
+		}
+	}
+	var chains [][]step
+	for _, name := range distinct(names) {
+		chains = append(chains, r.chains(name, byTopic[name])...)
+	}
+	earlier := replaysByPartition(r.Broker.Metadata.Image())
+	leaders.AtOnce(r.Broker, len(chains), repairsAtOnce, func(i int) {
+		var err error // newer records must not overtake older ones
+		for _, s := range chains[i] {
+			if err == nil {
+				err = r.runStep(ctx, s, earlier[s.debt.topic.ID][s.owed.partition])
+			}
+			r.noteError(s, err)
+		}
+	})
+	for _, d := range debts {
+		r.report(d)
+	}
+}
+
+func (r *repairRun) runStep(ctx context.Context, s step, others []meta.Replay) error {
+	j := r.jobOf(s, others)
+	p := &pieceRun{partitionRun: &partitionRun{run: r.run, ctx: ctx, job: j, span: s.owed.span}, Piece: s.Piece, repair: r, debt: s.debt, owed: s.owed}
+	if s.owed.inPlace && j.quarantine == nil {
+		p.to = min(p.to, s.Later) // a later loss has the rest
+	}
+	if s.debt.kind == deletedTopic && r.progress(s.debt, s.owed).RepairedMs != 0 {
+		return nil
+	}
+	if r.late() {
+		return errTime
+	}
+	err := p.work()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for v, n := range p.counts {
+		s.debt.counts[v] += n
+	}
+	s.debt.Warnings = append(s.debt.Warnings, p.warnings...)
+	return err
+}
+
+func (r *repairRun) progress(d *debt, o *owed) meta.Replay {
+	return stored.ReplayOf(r.Broker.Metadata.Image(), d.topic.ID, o.partition, d.origin, o.from)
+}
+
+// jobOf returns a job with the progress of the earlier steps, and with the replays that may have taken the same records from a copy.
+func (r *repairRun) jobOf(s step, others []meta.Replay) *job {
+	r.mu.Lock()
+	j := *s.debt.job
+	r.mu.Unlock()
+	own := r.progress(s.debt, s.owed)
+	img := r.Broker.Metadata.Image()
+	var list []meta.Replay
+	for _, other := range others {
+		saved := img.Topics[other.Origin]
+		copied := j.offsetsOf != nil && other.Origin == *j.offsetsOf && other.From == s.owed.mirrored ||
+			s.debt.kind == unmirrored && saved != nil && j.mirror.Rewind != nil && saved.Name == j.mirror.Rewind.Quarantine
+		if now := img.Replays[other.ID()]; copied && now != nil && other.ID() != own.ID() {
+			list = append(list, *now)
+		}
+	}
+	if img.Replays[own.ID()] != nil {
+		list = append(list, own)
+	}
+	j.earlier = map[int32][]meta.Replay{s.owed.partition: list}
+	return &j
+}
+
+func (r *repairRun) noteError(s step, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if errors.Is(err, errTime) {
+		s.debt.More = true
+	} else if err != nil {
+		s.debt.Err = cmp.Or(s.debt.Err, fmt.Errorf("partition %d: %w", s.owed.partition, err))
+	}
+}
+
+func (r *repairRun) settle(ctx context.Context, debts []*debt) error {
+	for _, d := range debts {
+		if d.aside == nil || d.Err != nil || d.More || r.ValidateOnly {
+			continue
+		}
+		if err := aside.Settle(ctx, r.Broker, r.link.ID, d.aside.Topic); err != nil {
+			return fmt.Errorf("store that topic '%s' is repaired: %w", d.Topic, err)
+		}
+	}
+	return nil
+}
+
+// includeHeld comes last, so that it also takes what this command has held back.
+func (r *repairRun) includeHeld(ctx context.Context) {
+	if len(r.cmd.IncludeHeld) == 0 || r.out.More && !r.ValidateOnly {
+		return
+	}
+	r.ledger = newLedger(r.Broker.Metadata.Image(), r.link)
+	var debts []*debt
+	for _, name := range distinct(r.cmd.IncludeHeld) {
+		debts = append(debts, r.heldDebts(name)...)
+	}
+	r.warn("Included records replace newer values of their keys, and can double the results of exactly-once applications.")
+	r.pay(ctx, debts)
+	if err := r.settle(ctx, debts); err != nil {
+		r.out.Errors = append(r.out.Errors, advised(err))
+	}
+}

@@ -1,0 +1,122 @@
+package replay
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// The sentences of a repair.
+
+// errorsMax keeps the errors of a source that fails for all topics on a screen.
+const errorsMax = 20
+
+var debtWords = map[debtKind]string{unmirrored: "unmirrored record", lostEnd: "lost record", deletedTopic: "deleted record", heldBack: "held-back record"}
+
+var verdictWords = [verdicts]string{
+	derived:   "an exactly-once application writes them again from its input",
+	outdated:  "their keys have newer records",
+	unproven:  "hawser cannot tell whether their keys have had newer records",
+	output:    "they are from transactions, and hawser cannot tell whether their application writes them again",
+	processed: "an exactly-once application has processed them, and would do that again",
+	schema:    "their schema IDs may be in use again",
+}
+
+func side(onSource bool) string {
+	if onSource {
+		return "the source"
+	}
+	return "this cluster"
+}
+
+func (r *repairRun) line(verb, format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.out.Lines = append(r.out.Lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, args...)})
+}
+
+func (r *repairRun) warn(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.out.Warnings = append(r.out.Warnings, fmt.Sprintf(format, args...))
+}
+
+// advised returns an error as sentences.
+func advised(err error) string {
+	text := strings.TrimSuffix(err.Error(), ".") + "."
+	switch kafka.CodeOf(err) {
+	case kafka.TopicAuthorizationFailed, kafka.GroupAuthorizationFailed, kafka.ClusterAuthorizationFailed:
+		return text + " Name credentials with that permission with --admin-config."
+	}
+	return text
+}
+
+func (r *repairRun) report(d *debt) {
+	before := len(r.out.Lines)
+	var held int64
+	for v, n := range d.counts {
+		records := explain.Count(int(n), debtWords[d.kind])
+		switch v := verdict(v); {
+		case n == 0:
+		case v == written && d.parts == nil: // they were not read
+			r.line("Write", "up to %s to %s on %s", records, d.Topic, side(d.OnSource))
+		case v == written:
+			r.line("Write", "%s to %s on %s", records, d.Topic, side(d.OnSource))
+		case v == derived:
+			r.line("Skip", "%s of %s, because %s", records, d.Topic, verdictWords[v])
+		case slices.Contains(r.cmd.IncludeHeld, d.Topic):
+			r.line("Include", "%s of %s, although %s", records, d.Topic, verdictWords[v])
+		default:
+			r.line("Hold back", "%s of %s, because %s", records, d.Topic, verdictWords[v])
+			held += n
+		}
+	}
+	switch {
+	case d.Err != nil:
+		r.out.Errors = append(r.out.Errors, d.Topic+": "+advised(d.Err))
+	case d.obsolete:
+		r.line("Skip", "the lost records of %s, because the source has deleted the topic since", d.Topic)
+	case len(r.out.Lines) > before:
+	case d.More:
+		r.line("Write", "the %ss of %s, which are not counted yet", debtWords[d.kind], d.Topic)
+	case len(d.parts) > 0:
+		r.line("Settle", "%s, which lacks no more %ss", d.Topic, debtWords[d.kind])
+	}
+	if len(r.out.Lines) > before {
+		r.out.Topics = append(r.out.Topics, d.Topic)
+	}
+	for _, text := range d.Warnings {
+		r.warn("%s: %s", d.Topic, text)
+	}
+	r.count(d, held)
+}
+
+func (r *repairRun) count(d *debt, held int64) {
+	n := d.counts[written]
+	r.out.Written += n
+	r.out.Held += held
+	r.out.Derived += d.counts[derived]
+	r.out.More = r.out.More || d.More && d.Err == nil
+	if n > 0 && d.kind != deletedTopic {
+		r.warn("The records go to the end of their topics. Groups that had read them get them again.")
+	}
+	if n+held > 0 && !r.ValidateOnly {
+		r.replayed.Add(n)
+		r.Broker.Events.Emit(event.TopicRepaired{Link: r.link.Name, Topic: d.Topic, Written: n, Held: held, OnSource: d.OnSource})
+	}
+}
+
+func (r *repairRun) shorten() {
+	for _, list := range []*[]string{&r.out.Warnings, &r.out.Errors, &r.out.Topics} {
+		slices.Sort(*list)
+		*list = slices.Compact(*list)
+	}
+	if more := len(r.out.Errors) - errorsMax; more > 0 {
+		r.out.Errors = append(r.out.Errors[:errorsMax], explain.Count(more, "more error")+".")
+	}
+}

@@ -1,0 +1,77 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/rest/api"
+	rest "github.com/hawserio/hawser/rest/client"
+)
+
+// failedOverPair returns a source and the hawser to which its topic rows has failed over.
+func failedOverPair(t *testing.T) (source, h *Hawser) {
+	source, h = StartHawser(t), StartHawser(t)
+	CreateTopic(t, Client(t, source.Kafka), "rows", 1, 1, nil)
+	h.CreateLink("east", source.Kafka, nil)
+	h.says(0, "mirror create rows --link east --wait")
+	h.says(0, "mirror failover rows --wait")
+	return source, h
+}
+
+// writeRows writes the keys from first to end, exclusive.
+func writeRows(t *testing.T, bootstrap, value string, first, end int) {
+	client := producerFor(t, bootstrap, kgo.ProducerLinger(20*time.Millisecond), kgo.MaxBufferedRecords(100_000))
+	defer client.Close()
+	done := kgo.AbortingFirstErrPromise(client)
+	for i := first; i < end; i++ {
+		client.Produce(t.Context(), &kgo.Record{Topic: "rows", Key: fmt.Append(nil, "row-", i), Value: []byte(value)}, done.Promise())
+	}
+	fatal(t, done.Err())
+}
+
+func TestRepair_HoldsBackOlderRecords(t *testing.T) {
+	t.Parallel()
+	source, h := failedOverPair(t)
+	writeRows(t, source.Kafka, "old", 0, 2)
+	writeRows(t, h.Kafka, "new", 1, 2)
+	h.waitSays("link status east", "Next: hawser link repair east")
+	h.says(0, "link repair east --yes", "Wrote 1 record, and held back 1.")
+	wantValues(t, h.Kafka, "rows", "new old")
+	h.says(1, "link status east", "held back 1 record of rows", "Next: hawser link failback")
+	h.says(0, "link repair east --yes --include-held rows -o json", `"written": 1`)
+	h.says(0, "link repair east --yes", "nothing to repair")
+	wantValues(t, h.Kafka, "rows", "new old old")
+}
+
+// One partition has all records, which is the slowest case. The live log has ten times as many keys, among them a tenth of the repaired ones.
+func TestRepair_LargeLogs(t *testing.T) {
+	tier.Bench(t) // it measures, so it runs alone
+	n := tier.Size("HAWSER_REPAIR_RECORDS", 1_000_000, 1_000_000)
+	source, h := failedOverPair(t)
+	writeRows(t, source.Kafka, "old", 0, n)
+	writeRows(t, h.Kafka, "new", n-n/10, 11*n-n/10)
+	c, err := rest.New(h.HTTP, rest.Options{})
+	fatal(t, err)
+	begun := time.Now()
+	var written, held int64
+	for more := true; more; {
+		done, err := c.Repair(t.Context(), "east", api.RepairRequest{}, rest.Do)
+		if err != nil || len(done.Errors) > 0 {
+			t.Fatal(err, done.Errors)
+		}
+		written += done.Written
+		held += done.Held
+		more = done.More
+	}
+	peak := statusKB(t, h.Pid, "VmHWM:") >> 10
+	t.Logf("%d records against %d live keys: %.1f s, with at most %d MiB", n, 10*n, time.Since(begun).Seconds(), peak)
+	if written != int64(n-n/10) || held != int64(n/10) || peak > 512_000_000>>20 {
+		t.Errorf("it has written %d records and held back %d, with %d MiB", written, held, peak)
+	}
+}

@@ -1,0 +1,213 @@
+package life
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/meta"
+)
+
+// shop is three applications that are judged by their results. The group audit reads the topic events. The topic rows is a table. The group
+// billing makes one of the invoices for each of the orders, exactly once.
+type shop struct {
+	*world
+	sent    map[string][]string // acknowledged values, by topic
+	rows    map[string]string   // as last acknowledged
+	audited map[string]bool
+	skipped map[string]bool // values at offsets that a repair has named
+	flushed map[kafka.TopicPartition]kafka.Offset
+	lines   int // that the operator has typed since the last accident
+	// stranded has the invoices that only Kafka had in a failover.
+	stranded map[invoice]bool
+}
+
+type invoice struct {
+	order string
+	atMs  int64
+}
+
+var shopTopics = []string{"events", "rows", "orders", "invoices"}
+
+func onlyPartition(topic string) kafka.TopicPartition { return kafka.TopicPartition{Topic: topic} }
+
+func shopVerbs(w *world) {
+	s := &shop{world: w, sent: map[string][]string{}, rows: map[string]string{}, audited: map[string]bool{}, skipped: map[string]bool{},
+		stranded: map[invoice]bool{}}
+	w.act("shop open", func(configs []string) {
+		w.script("kafka create events 1", "kafka create orders 1", "kafka create invoices 1", "kafka create rows 1 "+cmp.Or(configs...), "shop work")
+	})
+	w.act("shop write", func([]string) { s.write() })
+	w.act("shop read", func([]string) { s.read() })
+	w.act("shop work", func([]string) {
+		s.write()
+		s.read()
+		w.do("pass 3s")
+	})
+	w.act("shop obey", func(args []string) { s.obey(w.number(args, 0)) })
+	w.act("shop strand", func([]string) {
+		for _, r := range read(w.there(), onlyPartition("invoices")) {
+			if r.Offset >= s.flushed[onlyPartition("invoices")] {
+				s.stranded[invoice{string(r.Value), r.Timestamp}] = true
+			}
+		}
+	})
+	w.act("shop judge", func([]string) { s.judge() })
+	w.act("kafka flush", func([]string) { s.flush() })
+	w.act("kafka power-cut", s.powerCut)
+}
+
+func (s *shop) put(topic string, key, value []byte) bool {
+	_, err := s.live(topic).Write(app, onlyPartition(topic), batch.Record{Key: key, Value: value, Timestamp: time.Now().UnixMilli()})
+	s.note("%s %s=%s: %v", topic, key, value, err)
+	if err == nil {
+		s.sent[topic] = append(s.sent[topic], string(value))
+	}
+	return err == nil
+}
+
+func (s *shop) write() {
+	for range 1 + s.random.IntN(4) {
+		s.serial++
+		number := strconv.Itoa(s.serial)
+		key := fmt.Appendf(nil, "k%d", s.random.IntN(8))
+		s.put("events", pick(s.world, nil, key, []byte(number)), []byte("e"+number))
+		s.put("orders", pick(s.world, nil, []byte(number)), []byte("o"+number))
+		if value := pick(s.world, nil, []byte(number), []byte(number)); s.put("rows", key, value) {
+			s.rows[string(key)] = string(value)
+		}
+	}
+}
+
+func (s *shop) unread(group, topic string) []batch.Record {
+	at := s.live(topic)
+	from := at.Committed(group)[onlyPartition(topic)]
+	return slices.DeleteFunc(read(at, onlyPartition(topic)), func(r batch.Record) bool { return r.Offset < from })
+}
+
+func (s *shop) read() {
+	for _, r := range s.unread("audit", "events") {
+		if s.live("events").Commit(app, "audit", onlyPartition("events"), r.Offset+1) == nil {
+			s.audited[string(r.Value)] = true
+		}
+	}
+	orders := s.unread("billing", "orders")
+	if len(orders) == 0 {
+		return
+	}
+	p := s.live("orders").producer(app, "billing")
+	err := p.Commit("billing", onlyPartition("orders"), orders[len(orders)-1].Offset+1)
+	for _, r := range orders {
+		if err == nil {
+			_, err = p.Write(onlyPartition("invoices"), batch.Record{Value: r.Value, Timestamp: time.Now().UnixMilli()})
+		}
+	}
+	s.note("invoices %v up to offset %d: %v", texts(orders), orders[len(orders)-1].Offset, cmp.Or(err, p.End(err == nil)))
+}
+
+// flush notes how far the logs of Kafka have reached its disks.
+func (s *shop) flush() {
+	s.flushed = map[kafka.TopicPartition]kafka.Offset{}
+	for _, topic := range append(s.kafka.Topics(), kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic) {
+		for p := range s.kafka.Topic(topic).Partitions {
+			tp := kafka.TopicPartition{Topic: topic, Partition: p}
+			s.flushed[tp] = s.kafka.Partition(tp).Bounds().End
+		}
+	}
+}
+
+// powerCut takes the rest of some topics, or of all.
+func (s *shop) powerCut(topics []string) {
+	for tp, end := range s.flushed {
+		if len(topics) == 0 || slices.Contains(topics, tp.Topic) {
+			s.kafka.Partition(tp).Lose(end)
+		}
+	}
+	s.hangUp()
+	s.do("pass 5s")
+}
+
+var skippedLine = regexp.MustCompile(`Warning: (\w+): .* may have skipped the offsets (\d+) to (\d+)`)
+
+// noteSkipped reads the output of a command.
+func (s *shop) noteSkipped(shown string) {
+	for _, found := range skippedLine.FindAllStringSubmatch(shown, -1) {
+		for _, r := range read(s.live(found[1]), onlyPartition(found[1])) {
+			if int(r.Offset) >= s.number(found, 2) && int(r.Offset) <= s.number(found, 3) {
+				s.skipped[string(r.Value)] = true
+			}
+		}
+	}
+}
+
+// held returns the values of a topic that the status names as held back.
+func (s *shop) held(topic string) map[string]bool {
+	values := map[string]bool{}
+	for _, t := range s.image().Topics {
+		if t.Aside != nil && t.Aside.Cause == meta.CauseHeld && t.Aside.Name == topic {
+			for _, r := range read(s.here(), onlyPartition(t.Name)) {
+				values[string(r.Value)] = true
+			}
+		}
+	}
+	if len(values) > 0 {
+		s.shows("hawser link status prod", "held back", topic)
+	}
+	return values
+}
+
+func (s *shop) judge() {
+	s.read()
+	held := s.held("events")
+	for _, event := range s.sent["events"] {
+		if !s.audited[event] && !held[event] && !s.skipped[event] {
+			s.fail("event %s has not arrived, and hawser has not named it", event)
+		}
+	}
+	s.judgeRows()
+	s.judgeInvoices()
+	for _, topic := range shopTopics {
+		_, err := s.here().Write(app, onlyPartition(topic), batch.Record{Key: []byte("probe"), Timestamp: time.Now().UnixMilli()})
+		if err == nil || !s.kafka.Allows(app, "WRITE", "TOPIC", topic) {
+			s.fail("Kafka is not the one cluster that accepts writes to %s", topic)
+		}
+	}
+}
+
+func (s *shop) judgeRows() {
+	records := read(s.there(), onlyPartition("rows"))
+	got := map[string]string{}
+	for _, r := range records {
+		got[string(r.Key)] = string(r.Value)
+	}
+	for key, want := range s.rows {
+		if got[key] != want {
+			s.fail("row %s is %q, and not %q: %v", key, got[key], want, texts(records))
+		}
+	}
+}
+
+// judgeInvoices starts at the beginning, so it passes over the unmirrored invoices that a failback leaves before its gap, as groups do.
+func (s *shop) judgeInvoices() {
+	count := map[string]int{}
+	passed := map[string]bool{}
+	for _, r := range read(s.there(), onlyPartition("invoices")) {
+		if one := (invoice{string(r.Value), r.Timestamp}); s.stranded[one] && !passed[one.order] {
+			passed[one.order] = true
+		} else {
+			count[one.order]++
+		}
+	}
+	heldOrders := s.held("orders")
+	heldInvoices := s.held("invoices")
+	for _, order := range s.sent["orders"] {
+		if n := count[order]; n > 1 || n == 0 && !passed[order] && !heldOrders[order] && !heldInvoices[order] && !s.skipped[order] {
+			s.fail("order %s has %d invoices", order, n)
+		}
+	}
+}
