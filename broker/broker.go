@@ -432,6 +432,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		OffsetsPartitions: b.topics.OffsetsPartitions,
 		Bounds:            b.topics.Bounds,
 		Mirrored:          b.topics.Mirrored,
+		Marks:             link.Marks(b.meta),
 		Unsynced:          b.offsetsUnsynced,
 		TopicID:           b.topics.IDOf,
 		ConfirmTxn:        b.confirmTxn,

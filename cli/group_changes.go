@@ -99,8 +99,8 @@ func (a *app) noteOffsets(rows []offsetRow) error {
 		}
 		if by := text(row.Synced); by != "" && !warned[row.Group+"\n"+by] {
 			warned[row.Group+"\n"+by] = true
-			fmt.Fprintf(a.err, "Warning: link \"%s\" syncs the offsets of consumer group \"%s\" from the source, and will undo this change. Exclude the "+
-				"group first, for example with: hawser link update %s --sync-groups %s\n", clean(by), clean(row.Group), clean(by), shellword.Quote("*,!"+row.Group))
+			fmt.Fprintf(a.err, "Warning: link \"%s\" syncs the offsets of consumer group \"%s\" from the source, and can undo this change: it copies "+
+				"missing offsets, and those of a group that works there. To prevent that, exclude the group, for example with: hawser link update %s --sync-groups %s\n", clean(by), clean(row.Group), clean(by), shellword.Quote("*,!"+row.Group))
 		}
 	}
 	if notes > notesMax {

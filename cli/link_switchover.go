@@ -347,15 +347,15 @@ func (r *switchRun) agree(ctx context.Context, p api.SwitchPlan) (bool, error) {
 	return true, nil
 }
 
-func (r *switchRun) ask(ctx context.Context, question, want string) bool {
-	fmt.Fprint(r.err, question)
+func (a *app) ask(ctx context.Context, question, want string) bool {
+	fmt.Fprint(a.err, question)
 	var answer string
-	_, _ = fmt.Fscanln(interruptible{ctx, r.in()}, &answer) // without an answer, nothing is changed
+	_, _ = fmt.Fscanln(interruptible{ctx, a.in()}, &answer) // without an answer, nothing is changed
 	switch {
 	case ctx.Err() != nil:
-		fmt.Fprintln(r.err)
+		fmt.Fprintln(a.err)
 	case answer != want:
-		fmt.Fprintf(r.err, "The answer was %q, and not %q.\n", answer, want)
+		fmt.Fprintf(a.err, "The answer was %q, and not %q.\n", answer, want)
 	}
 	return answer == want
 }

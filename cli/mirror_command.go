@@ -71,7 +71,7 @@ type restorePartitionRow struct {
 
 func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
-	var dryRun, withPartitions, wait bool
+	var dryRun, withPartitions, wait, yes bool
 	var gap int64
 	var recovery recoveryFlags
 	command := client.MirrorCommand{Verb: v.name}
@@ -91,6 +91,9 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		failoverFlags(cmd, &command, &gap)
 		recovery.bindFailover(cmd)
 	}
+	if v.name == "promote" {
+		cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask if groups would miss records. Without a terminal, the command never asks.")
+	}
 	if v.changes() {
 		cmd.Flags().BoolVar(&wait, "wait", false, v.waitHelp())
 	}
@@ -108,6 +111,11 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 			}
 		}
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
+		if v.name == "promote" && !dryRun && !yes && isTerminal(a.in()) {
+			if err := a.confirmPromotion(cmd.Context(), c, link, topics); err != nil {
+				return err
+			}
+		}
 		done, err := recovery.send(cmd, c, link, command, gap, topics, mode(dryRun))
 		if err != nil {
 			return err

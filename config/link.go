@@ -133,7 +133,8 @@ func linkTaskKeys() []Key {
 				"missed deletions. If this is off, or if the disk has not enough space, the mirror only shows DELETIONS_MAY_BE_MISSING."},
 		{Name: "mirror.start.offset.spec", Type: String, Default: "earliest", Check: checkStartSpec,
 			Allowed: "earliest, latest, or a time such as 2024-05-01T12:00:00Z",
-			Doc:     "Start position in the source topic for new mirror topics."},
+			Doc: "Start position in the source topic for new mirror topics. With latest, auto-mirroring still copies all records of topics " +
+				"that the source creates later."},
 		{Name: "quota.sync.enable", Type: Bool, Default: "false",
 			Doc: "Syncs client quotas from the source. Quotas that were set on this cluster stay. If you turn this off, the synced quotas are kept."},
 		{Name: "quota.sync.factor", Type: Double, Default: "1", Check: checkQuotaFactor, Allowed: "0.001 to 1000",

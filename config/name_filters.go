@@ -190,6 +190,20 @@ func (f Filter) prefix() (begin string, wide bool) {
 	return f.Name, f.PatternType == patternPrefixed
 }
 
+// Examples returns a name for each INCLUDE. That of a pattern is its beginning with a suffix.
+func (f Filters) Examples(suffix string) (names []string) {
+	for _, one := range f.list {
+		name, wide := one.prefix()
+		if wide || one.PatternType == patternRegex {
+			name += suffix
+		}
+		if one.FilterType == filterInclude {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func (f Filters) match(name string, of func(Filter) bool) bool {
 	included := false
 	for _, one := range f.list {

@@ -74,7 +74,7 @@ func (e MirrorStopped) Line() Line {
 		slog.Int64("rpo_ms", rpoMs), slog.String("partitions", strings.Join(parts, ", ")))
 }
 
-// OffsetsReplaced means that a client has set offsets that a link will soon replace.
+// OffsetsReplaced means that a client has set offsets that a link can replace.
 type OffsetsReplaced struct {
 	Link, Topic, Group string
 	Every              time.Duration // the interval of the link's offset sync
@@ -82,7 +82,7 @@ type OffsetsReplaced struct {
 
 func (e OffsetsReplaced) String() string {
 	return fmt.Sprintf("A client set the position of group %s on mirror topic %s. Link %s syncs this group and will replace this position with the "+
-		"one on the source within %v. To keep it, first exclude the group in the group filters of the link.", e.Group, e.Topic, e.Link, e.Every)
+		"one on the source within %v, if the group runs or commits there.", e.Group, e.Topic, e.Link, e.Every)
 }
 
 func (e OffsetsReplaced) Line() Line {

@@ -49,6 +49,8 @@ type Env struct {
 	Mirrored func(topic string) bool
 	// Unsynced reports whether a link syncs the offsets of a group on a topic, but cannot now. They do not expire meanwhile. It may be nil.
 	Unsynced func(group, topic string) bool
+	// Marks reports whether a commit on a topic is stored as Own. marked says that the previous one was. It may be nil.
+	Marks func(topic string, marked bool) bool
 	// TopicID returns the current id of a topic, so that the commits of a deleted topic do not apply to a new topic with its name.
 	TopicID func(name string) (kafka.TopicID, bool)
 	// Refuse returns the reason why nobody can commit on the partition now (rules T8, R8, F5). nil if there is no such check.

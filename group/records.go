@@ -26,6 +26,8 @@ const (
 type commit struct {
 	offset   kafka.Offset
 	epoch    kafka.LeaderEpoch
+	own      bool // a client has committed it where a link copies offsets. See Own
+	base     kafka.Offset
 	metadata string
 	at       int64         // Unix ms of the commit
 	expires  int64         // Unix ms, from clients that set a retention time (v2-4); -1 if not set
@@ -44,7 +46,9 @@ func offsetKey(group string, tp kafka.TopicPartition) []byte {
 func offsetRecord(group string, tp kafka.TopicPartition, c commit) batch.Record {
 	value := kmsg.OffsetCommitValue{Version: 4, Offset: int64(c.offset), LeaderEpoch: int32(c.epoch),
 		Metadata: c.metadata, CommitTimestamp: c.at, TopicID: c.topic}
-	if c.expires >= 0 {
+	if c.own {
+		value.UnknownTags.Set(tagOwn, c.mark())
+	} else if c.expires >= 0 {
 		value.Version, value.ExpireTimestamp = 1, c.expires
 	}
 	return batch.Record{Key: offsetKey(group, tp), Value: value.AppendTo(make([]byte, 0, len(c.metadata)+48))} // all else takes at most 48
@@ -148,6 +152,7 @@ func (c *Coordinator) replayOffset(g *group, r batch.Record, by coordinator.Prod
 	if value.Version == 1 && value.ExpireTimestamp >= 0 {
 		committed.expires = value.ExpireTimestamp
 	}
+	value.UnknownTags.Each(committed.readMark)
 	if by.Transactional {
 		g.putPending(by, tp, committed)
 		g.shard.X.add(by, g.ID)

@@ -71,7 +71,7 @@ func (c *Coordinator) syncedRecord(g *group, want Synced, live func(kafka.TopicP
 	now := time.Now()
 	next := commit{offset: want.Offset, epoch: kafka.NoEpoch, metadata: want.Metadata,
 		at: now.UnixMilli(), expires: -1, topic: id}
-	if had, ok := c.committed(g, tp); ok && had.offset == next.offset && had.metadata == next.metadata && had.epoch == kafka.NoEpoch {
+	if had, ok := c.committed(g, tp); ok && !had.own && had.offset == next.offset && had.metadata == next.metadata && had.epoch == kafka.NoEpoch {
 		had.seen = next.at
 		g.put(tp, had)
 		return batch.Record{}, false

@@ -68,7 +68,11 @@ func (r *runner) newChecker() *readiness.Checker {
 	return &readiness.Checker{Here: r.knownHere, Schemas: r.schemas.Check, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
 		TryAdmin: func(ctx context.Context) error { return r.whole.TryStoredAdmin(ctx) },
 		Audit:    r.ls.env.Audit,
-		Limits:   (&limitCheck{runner: r}).run,
+		Topics: func(ctx context.Context, src readiness.Source) ([]plan.SourceTopic, error) {
+			return r.tasks.ListTopics(ctx, src)
+		},
+		Readers: r.checkedReaders,
+		Limits:  (&limitCheck{runner: r}).run,
 		Source: func() (readiness.Source, error) {
 			if problem, is := r.remote.Blocked(); is {
 				return nil, errors.New(problem.Text)
@@ -86,7 +90,7 @@ func (r *runner) newChecker() *readiness.Checker {
 
 func (r *runner) knownHere() readiness.Here {
 	img, set := r.ls.env.Metadata.Image(), r.remote.Settings()
-	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Prefix: set.Prefix, Quotas: img.Quotas,
+	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Selection: r.tasks.Selection(), Quotas: img.Quotas,
 		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
 		Users: map[string][]string{}, Certificate: r.ls.Certificates()[r.name],
 		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },

@@ -60,6 +60,9 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 			return nil, err
 		}
 	}
+	if r := ls.runner(rec.ID); r != nil && event == mirror.PromoteAsked && !cmd.ValidateOnly {
+		r.lastACLs(ctx)
+	}
 	if !cmd.ValidateOnly && len(e.failbacks) > 0 {
 		if err := e.abandonFailbacks(ctx); err != nil {
 			return nil, err
@@ -178,6 +181,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 	e.planRestores(ctx, img, names)
 	missing := e.listMissing(ctx, img, names)
 	unheard := e.askEnds(ctx, img, names)
+	readers := e.askReaders(ctx, img, names)
 	h := hear(e.ls, ReportAsked{Links: []kafka.TopicID{e.link.ID}})
 	for _, name := range names {
 		out := &Outcome{Topic: name}
@@ -192,7 +196,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 			e.showUnheard(m, out, unheard[m.Topic.ID], h)
 		}
 		out.Open, out.Released = open[m.Topic.ID], e.released[m.Topic.ID]
-		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m))
+		out.Missing, out.Warnings = missing[m.Topic.ID], slices.Concat(e.warnings(m), e.mayTear(m, states), e.disturbs(img, m), readers[name])
 		out.Warnings = append(out.Warnings, e.losesForwarded(out.Lags)...)
 		if name == names[0] { // it is about the link
 			out.Warnings = append(out.Warnings, e.notReady()...)

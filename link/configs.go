@@ -77,6 +77,9 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 		case !settings.IsTrue(now.Configs[settings.KeyPaused]):
 			next.PausedMs = ls.env.Now().UnixMilli()
 		}
+		if !settings.StartsLatest(next) {
+			next.Earlier = nil
+		}
 		next.Protected = next.Protected || remember
 		warnings = config.LinkWarnings(settings.All(next))
 		return []meta.Change{meta.PutLink(next)}, nil

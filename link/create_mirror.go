@@ -225,6 +225,9 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		}
 		c.ls.env.Logger.Warn("this cluster does not accept a config of the source topic", "link", c.name, "topic", name, "config", s.Name, "error", s.Err)
 	}
+	if link := c.ls.env.Metadata.Image().Links[c.id]; spec.Auto && link != nil && link.Earlier != nil && plan.IsNew(link.Earlier.Digests, topic.Name, topic.ID) {
+		set.StartSpec = "earliest"
+	}
 	starts, err := askStarts(ctx, src, topic, set.StartSpec)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package link
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -63,18 +62,6 @@ func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
 	}
 	if p.Facts.CaughtUp && p.Mirror.Rec.HeldMs == 0 {
 		p.Facts.CaughtUp, p.Facts.DataText = false, "writes are still forwarded"
-	}
-}
-
-// CheckOffsets implements failover.PromoteLink. With forwarding, consumers move before the promotion, so their groups do not block it.
-func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
-	l.Tasks.CheckOffsets(ctx, list)
-	for _, p := range list {
-		if p.Mirror.Rec.HeldMs != 0 {
-			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one plan.Problem) bool {
-				return one.Code == string(mirror.ConsumerGroupInUse)
-			})
-		}
 	}
 }
 

@@ -257,6 +257,8 @@ type Link struct {
 	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
 	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.
 	Brokers []KnownBrokers `json:"brokers,omitempty"`
+	// Earlier is nil unless mirror topics start at the end.
+	Earlier *EarlierTopics `json:"earlier,omitempty"`
 	// Schemas is nil until schema sync has run.
 	Schemas *SchemaSync `json:"schemas,omitempty"`
 }
@@ -296,6 +298,8 @@ type Mirror struct {
 	LastSourceFetchOffset []kafka.Offset `json:"last_source_fetch_offset,omitempty"`
 	// LastStop is what was known of the source when mirroring stopped last; nil where it never did, or where an older version stored that.
 	LastStop *LastStop `json:"last_stop,omitempty"`
+	// Promoted says that a promotion of this topic has stopped it, and no failover.
+	Promoted bool `json:"promoted,omitempty"`
 	// Gap is how many offsets the last failover leaves unused in each partition.
 	Gap int64 `json:"gap,omitempty"`
 	// HeldMs is the Unix time in ms since which a promotion holds the writes that the topic would forward, or 0 (rule W1).

@@ -118,5 +118,5 @@ func (s *Store) saveOne(ctx context.Context, g *groupState, u update) error {
 		return err
 	}
 	u.Snapshot = bounded(u.Snapshot)
-	return g.write(ctx, []ranges.Record{u.Record})
+	return g.write(ctx, []ranges.Record{s.marked(g, img.Topics[id.Topic].Name, u.Record)})
 }

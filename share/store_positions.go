@@ -40,7 +40,7 @@ func (s *Store) OnTopics(topics []string) map[string][]Position {
 }
 
 // Put replaces states of a group, and returns how many have changed. It does not look at members or logs, and skips partitions that do not
-// exist. live can be nil. Otherwise, it must accept each partition, under the lock that Clamp takes (rule G1).
+// exist. Only a sync sets live, which must accept each partition, under the lock that Clamp takes (rule G1).
 func (s *Store) Put(ctx context.Context, group string, list []Position, live func(kafka.TopicPartition) bool) (written int, err error) {
 	err = s.change(group, func(g *groupState) error {
 		var records []ranges.Record
@@ -55,9 +55,12 @@ func (s *Store) Put(ctx context.Context, group string, list []Position, live fun
 				records, begun[id.Topic] = append(records, g.undecided(img.Topics[id.Topic])...), true
 			}
 			want := bounded(p.Merge(ranges.Snapshot{Start: kafka.NoOffset}))
-			if had, is := g.records[id]; !is || !current(had, entry).Equal(want) {
-				records = append(records, ranges.Record{Key: g.key(id), LeaderEpoch: had.LeaderEpoch, Snapshot: want, Truncations: entry.Truncations,
-					Assigned: true})
+			if had, is := g.records[id]; !is || !current(had, entry).Equal(want) || had.Own && live != nil {
+				next := ranges.Record{Key: g.key(id), LeaderEpoch: had.LeaderEpoch, Snapshot: want, Truncations: entry.Truncations, Assigned: true}
+				if live == nil {
+					next = s.marked(g, p.Topic, next)
+				}
+				records = append(records, next)
 				written++
 			}
 		}

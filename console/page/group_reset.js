@@ -68,7 +68,7 @@ export function resetCard(at, lags, changed) {
       const would = /** @type {Changed[]} */ ((await request(true)).data), links = [...new Set(would.map((one) => one.synced_by_link).filter(Boolean))];
       const rows = would.slice(0, shownMost).map((one) => [one.topic_name, String(one.partition_id), offsetWords(one.current_offset), offsetWords(one.new_offset), one.error_message || one.note || ""]);
       result.replaceChildren(table("Preview", ["Topic", "#Partition", "#Current offset", "#New offset", "Note"], rows), would.length > shownMost ? make("p", "quiet", "Showing " + shownMost + " of " + count(would.length) + " partitions.") : "",
-        links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets with those of the source cluster. To keep them, exclude the group in consumer.offset.group.filters first.") : "",
+        links.length ? make("p", "why", "Link " + links.join(", ") + " syncs this group and will replace the new offsets if the group runs or commits on the source cluster.") : "",
         make("div", "buttons", button("Reset the offsets of " + count(would.length) + (would.length === 1 ? " partition" : " partitions"), apply, "grave main")));
     } catch (e) {
       said.say(e.message, "bad");

@@ -140,6 +140,8 @@ type Shares interface {
 	Clamp(ctx context.Context, topic string, ends []kafka.Offset) (lowered int, err error)
 	Claim(ctx context.Context, group string) error
 	Home(group string) kafka.TopicPartition
+	Uses() map[string]share.Use
+	Rebase(ctx context.Context, group string, list []share.Own) error
 }
 
 // StoredShares implements Shares.
@@ -156,13 +158,15 @@ func (s StoredShares) Claim(ctx context.Context, group string) error {
 // Home implements Shares.
 func (s StoredShares) Home(group string) kafka.TopicPartition { return s.States.Home(group) }
 
-// Streams is what links use of group.Coordinator for streams groups, and for the members of share groups.
+// Streams is what links use of group.Coordinator for streams groups, and to see what clients do in groups.
 type Streams interface {
 	Ensure(ctx context.Context, group string, kind group.Kind) error
 	Topology(group string) *kmsg.StreamsGroupHeartbeatRequestTopology
 	Dismiss(link kafka.TopicID) (threads int)
 	Readers(link kafka.TopicID) []group.Reader
 	InUse(names []string) []string
+	Uses(names []string) map[string]group.Use
+	Rebase(ctx context.Context, group string, list []group.Own, live func(kafka.TopicPartition) bool) error
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

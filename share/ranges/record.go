@@ -20,6 +20,7 @@ const (
 	tagFinished    = 0
 	tagTruncations = 10000
 	tagAssigned    = 10001
+	tagBase        = 10002
 )
 
 // Key names the state of a share group on one partition.
@@ -40,7 +41,13 @@ type Record struct {
 	Truncations int64
 	// Assigned says that a user or a link has set the snapshot, so that it can be ahead of the log. Only hawser stores it.
 	Assigned bool
+	// Own says that clients have changed a state which a link copies. Base is the Progress of the copy. Only hawser stores them.
+	Own  bool         `json:"-"`
+	Base kafka.Offset `json:"-"`
 }
+
+// Progress counts the finished offsets from 0 on, so that states compare like committed offsets. It is NoOffset without a position.
+func (s Snapshot) Progress() kafka.Offset { return s.Start + kafka.Offset(s.Finished()) }
 
 // ParseRecord reads a record of Kafka or hawser. known is false for a type or version that is newer than this code.
 func ParseRecord(key, value []byte) (r Record, known bool, err error) {
@@ -87,6 +94,9 @@ func (r *Record) readValue(in *wire.Reader) {
 			r.Truncations = int64(binary.BigEndian.Uint64(field))
 		case tag == tagAssigned:
 			r.Assigned = true
+		case tag == tagBase && len(field) == 8:
+			r.Own = true
+			r.Base = kafka.Offset(binary.BigEndian.Uint64(field))
 		}
 	})
 }
@@ -133,10 +143,16 @@ func (r *Record) Encode(nowMs int64) (key, value []byte) {
 	if r.Assigned {
 		tags++
 	}
+	if r.Own {
+		tags++
+	}
 	value = wire.AppendInt32(append(value, tags, tagFinished, 4), int32(min(r.Snapshot.Finished(), math.MaxInt32)))
 	value = wire.AppendInt64(append(binary.AppendUvarint(value, tagTruncations), 8), r.Truncations)
 	if r.Assigned {
 		value = append(binary.AppendUvarint(value, tagAssigned), 0)
+	}
+	if r.Own {
+		value = wire.AppendInt64(append(binary.AppendUvarint(value, tagBase), 8), int64(r.Base))
 	}
 	return key, value
 }

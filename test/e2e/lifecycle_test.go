@@ -273,7 +273,7 @@ func TestGroupInUseOnTheDestinationIsNotRewound(t *testing.T) {
 	if err := member.CommitUncommittedOffsets(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	commit(t, w.source, "c23-g", topic, 60)
+	commit(t, w.source, "c23-g", topic, 40)     // a reset, which must wait for the member
 	commit(t, w.source, "c23-other", topic, 33) // this shows that the task has run meanwhile
 	waitCommitted(t, w.mirror, "c23-other", topic, 33)
 	commit(t, w.source, "c23-other", topic, 34)

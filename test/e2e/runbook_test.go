@@ -158,8 +158,11 @@ func (s *shop) produce(bootstrap string) {
 // consume reads orders in the group, commits, and leaves the group.
 func (s *shop) consume(bootstrap string) {
 	s.t.Helper()
-	client := Client(s.t, bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	s.consumeWith(Client(s.t, bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())))
+}
+
+func (s *shop) consumeWith(client *kgo.Client) {
 	s.run("consumers", func(ctx context.Context) {
 		defer client.CloseAllowingRebalance()
 		for {
@@ -266,10 +269,14 @@ func TestRunbook_Migrate(t *testing.T) {
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
-	walk(t, "Migrate", k.Bootstrap(), h.Kafka, map[string]func(){
-		"Stop the producers":       do(func() { s.stop["producers"]() }, func() { s.settle(1) }),
-		"Stop the consumers":       func() { s.stop["consumers"]() },
-		"Start the consumers on B": func() { s.consume(h.Kafka) },
+	names := []string{"A=" + k.Bootstrap(), "B=" + h.Kafka, "TOPICS=orders", "TOPIC=orders", "GROUP=billing"}
+	walkWith(t, "Migrate", names, nil)
+	walkWith(t, "Move one consumer group", names, map[string]func(){
+		"Stop the group's consumers on A":  func() { s.stop["consumers"]() },
+		"Start the group's consumers on B": do(func() { s.consume(h.Kafka) }, s.reads),
+	})
+	walkWith(t, "Move a topic", names, map[string]func(){
+		"Stop the producers":       func() { s.stop["producers"]() },
 		"Start the producers on B": func() { s.produce(h.Kafka) },
 	})
 	s.reads()
@@ -293,24 +300,6 @@ func TestRunbook_FailOver(t *testing.T) {
 	s.reads()
 	s.stop["producers"]()
 	s.settle(2)
-}
-
-// TestRunbook_MoveOneConsumerGroup moves a group to the mirror topic while producers still write to the source.
-func TestRunbook_MoveOneConsumerGroup(t *testing.T) {
-	// Not parallel: the runbook fixes the names of its topic and its group on the shared Kafka.
-	k, h, s := runbookKafka(t), StartHawser(t), openShop(t)
-	s.produce(k.Bootstrap())
-	s.consume(k.Bootstrap())
-	s.reads()
-	walk(t, "Move one consumer group", k.Bootstrap(), h.Kafka, map[string]func(){
-		"Stop the group's consumers on A":  func() { s.stop["consumers"]() },
-		"Start the group's consumers on B": do(func() { s.consume(h.Kafka) }, s.reads),
-	})
-	s.stop["producers"]()
-	s.settle(1)
-	if m := h.Mirror("prod", "orders"); m.Status != "ACTIVE" {
-		t.Errorf("the mirror is %v", m.Raw)
-	}
 }
 
 // TestRunbook_Reverse reverses source and mirror, and reverses them back, with clients that go along.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -49,8 +50,10 @@ func (r Report) Open(severity string) (n int) {
 // Checker checks one link, on the broker that coordinates it. It keeps what it has last read of the source, for the time when that is down.
 type Checker struct {
 	// Source returns an error at once if the link knows that the source cannot be read.
-	Source func() (Source, error)
-	Here   func() Here
+	Source  func() (Source, error)
+	Here    func() Here
+	Topics  func(context.Context, Source) ([]plan.SourceTopic, error)
+	Readers func(context.Context) (Readers, error)
 	// Schemas samples the records of the mirror topics; nil for none.
 	Schemas func(context.Context) SchemaSample
 	// Limits tries the parts of a failover that depend on the size of the source; nil for none.
@@ -109,7 +112,7 @@ func (c *Checker) Check(ctx context.Context) Report {
 	if err != nil {
 		return c.compare(here, err)
 	}
-	there, err := read(bounded, src, here)
+	there, err := c.readSource(bounded, src, here)
 	if err == nil {
 		there.AdminProblem, err = c.adminProblem(ctx, src, here.Failback)
 	}

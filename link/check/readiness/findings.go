@@ -93,9 +93,9 @@ type Stopped struct {
 // Here is what a check knows without the source.
 type Here struct {
 	Broker
+	plan.Selection
 	Now         time.Time
 	Link        string
-	Prefix      string
 	Mirrors     map[string]Mirror  // by source topic
 	Stopped     map[string]Stopped // by source topic
 	SyncsGroup  func(string) bool
@@ -133,7 +133,9 @@ type Here struct {
 type There struct {
 	Limits Limits
 
-	Topics   []string            // without internal ones
+	Topics   []string // that the link must hold
+	Others   []plan.SourceTopic
+	Readers  Readers
 	Groups   map[string][]string // the topics of each group's offsets
 	Shares   map[string]ShareGroup
 	ACLs     []plan.ACL
@@ -191,8 +193,8 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 // Recall is Evaluate if only the findings of an earlier check are known of the source.
 func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 	outdated := func(one Finding) bool {
-		_, stopped := here.Stopped[one.Subject]
-		return !one.OfSource || slices.Contains(retired, one.Code) || one.Code == codeNotMirrored && (stopped || here.serves(one.Subject)) ||
+		covered := one.Code == codeNotMirrored && !here.Cover(plan.SourceTopic{Name: one.Subject}).Coverage.Gap()
+		return !one.OfSource || slices.Contains(retired, one.Code) || covered ||
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
 	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), outdated)...)
@@ -209,12 +211,15 @@ func find(here Here, there There) (f findings) {
 	f.bootstrapCertificates(here, there)
 	f.adminLogin(here, there)
 	f.leftLocked(here, there)
-	f.topics(here, there)
+	f.coverage(here, there)
+	f.readers(here, there.Readers)
+	f.topics(here)
 	f.groups(here, there)
 	f.shareGroups(here, there)
 	f.groupConfigs(here, there)
 	f.unsupported(there)
 	f.acls(here, there)
+	f.movedACLs(here, there)
 	f.listeners(here, there)
 	f.users(here, there)
 	f.quotas(here, there)
@@ -243,13 +248,7 @@ func (f findings) sorted(acknowledged []string) []Finding {
 
 // AcknowledgedBy reports whether one of the entries of check.acknowledged accepts the finding.
 func (f Finding) AcknowledgedBy(entries []string) bool {
-	return slices.ContainsFunc(entries, f.matches)
-}
-
-func (f Finding) matches(entry string) bool {
-	code, subject, narrow := strings.Cut(strings.TrimSpace(entry), ":")
-	prefix, open := strings.CutSuffix(subject, "*")
-	return code == f.Code && (!narrow || subject == f.Subject || open && strings.HasPrefix(f.Subject, prefix))
+	return plan.Acknowledges(entries, f.Code, f.Subject)
 }
 
 // serves reports whether applications would find a topic of the source under the name that this link gives it.
@@ -258,25 +257,7 @@ func (h Here) serves(name string) bool {
 	return is && (!m.OtherLink || m.Topic == name || m.Topic == h.Prefix+name)
 }
 
-func (f *findings) topics(here Here, there There) {
-	all := here.update("--auto-mirror", "*,"+config.SchemasTopic)
-	if here.Registries.Syncs {
-		all = here.update("--auto-mirror", "*")
-	}
-	for _, name := range there.Topics {
-		fix := shellword.Command("hawser mirror create", here.Prefix+name, "--link", here.Link)
-		switch _, stopped := here.Stopped[name]; {
-		case stopped, here.serves(name), name == config.SchemasTopic && here.Registries.Syncs:
-		case name == config.SchemasTopic:
-			f.add(Error, "SCHEMAS_NOT_MIRRORED", name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
-		case here.Mirrors[name].OtherLink:
-			f.add(Error, codeNotMirrored, name, fix, "The topic is only mirrored as '%s', by another link.", here.Mirrors[name].Topic)
-			f.forAll(all)
-		default:
-			f.add(Error, codeNotMirrored, name, fix, "The topic is not mirrored.")
-			f.forAll(all)
-		}
-	}
+func (f *findings) topics(here Here) {
 	for _, s := range here.Stopped {
 		if s.Stranded > 0 {
 			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link), "The topic is STOPPED, and its "+

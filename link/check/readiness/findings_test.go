@@ -15,6 +15,17 @@ import (
 )
 
 func ready() (Here, There) {
+	here, there := readyClusters()
+	here.Selection = plan.Selection{Manual: true, Taken: func(_, source string) plan.Taken {
+		if _, stopped := here.Stopped[source]; stopped || here.serves(source) {
+			return plan.Ours
+		}
+		return plan.Free
+	}}
+	return here, there
+}
+
+func readyClusters() (Here, There) {
 	acl := plan.ACL{Principal: "User:app", Permission: "ALLOW"}
 	quota := map[string]float64{"producer_byte_rate": 5}
 	now := time.Unix(1e9, 0)
@@ -48,6 +59,7 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 			h.Registries.Syncs, h.Mirrors["_schemas"] = true, Mirror{Topic: "_schemas", Status: "ACTIVE", RPO: new(time.Duration)}
 		},
 		"NOT_CHECKED:schemas": func(h *Here, s *There) {
+			h.SyncsSchemas = true
 			h.Registries.Syncs, s.Topics, s.Schemas.Unread = true, append(s.Topics, "_schemas"), "The registry is down."
 		},
 		"MIRROR_NOT_ACTIVE:o": func(h *Here, _ *There) { h.Mirrors["orders"] = Mirror{Topic: "o", Status: "PAUSED"} },

@@ -9,12 +9,17 @@ import (
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
 
-func readUndos(ctx context.Context, src Source, topics []source.Topic, there *There) error {
+func readUndos(ctx context.Context, src Source, topics []plan.SourceTopic, there *There) error {
 	const strangersMax = 4 // version 0.5 has written undos that no ACL names
-	found, err := undo.Find(ctx, src, topics, strangersMax)
+	named := make([]source.Topic, len(topics))
+	for i, t := range topics {
+		named[i].Name = t.Name
+	}
+	found, err := undo.Find(ctx, src, named, strangersMax)
 	there.Undos = found.Undos
 	return cmp.Or(err, found.Unread)
 }

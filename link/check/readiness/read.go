@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -27,14 +28,16 @@ const (
 // names learns that it does not exist.
 const probeName = "hawser.probe.none"
 
-func read(ctx context.Context, src Source, here Here) (There, error) {
+func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There, error) {
 	there := There{Groups: map[string][]string{}, Unread: map[string]string{}}
-	topics, err := src.Topics(ctx, nil)
+	topics, err := c.Topics(ctx, src)
 	if err != nil {
 		return there, err
 	}
 	for _, t := range topics {
-		if !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) {
+		if coverage := here.Cover(t).Coverage; coverage == plan.Ignored && t.Name != config.SchemasTopic || coverage == plan.Unselected {
+			there.Others = append(there.Others, t)
+		} else if !plan.ServiceTopic(t.Name) {
 			there.Topics = append(there.Topics, t.Name)
 		}
 	}
@@ -44,6 +47,8 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 		}
 	}
 	note("locks", readUndos(ctx, src, topics, &there))
+	there.Readers, err = c.Readers(ctx)
+	note(partGroups, err)
 	note(partGroups, readGroups(ctx, src, &there))
 	note("group configs", readGroupConfigs(ctx, src, here, &there))
 	there.ACLs, err = src.ACLs(ctx)
@@ -57,7 +62,7 @@ func read(ctx context.Context, src Source, here Here) (There, error) {
 		note("users", err)
 	}
 	if !there.Open {
-		note(partTopics, seesAllTopics(ctx, src, there))
+		note(partTopics, seesAllTopics(ctx, src, here.Selection, there))
 	}
 	there.Quotas, err = src.Quotas(ctx)
 	note("quotas", err)
@@ -92,8 +97,8 @@ func seesAllGroups(ctx context.Context, src Source) error {
 }
 
 // seesAllTopics also asks for the topics that ACLs name, because a DENY can hide some from a user that may see all others.
-func seesAllTopics(ctx context.Context, src Source, there There) error {
-	asked := map[string]string{probeName: ""}
+func seesAllTopics(ctx context.Context, src Source, selection plan.Selection, there There) error {
+	asked := map[string]string{}
 	for _, a := range there.ACLs {
 		switch {
 		case a.ResourceType != "TOPIC" || kafka.CheckTopicName(a.Resource) != nil || kafka.IsInternal(a.Resource):
@@ -104,13 +109,23 @@ func seesAllTopics(ctx context.Context, src Source, there There) error {
 			asked[a.Resource+probeName] = a.Resource + "*"
 		}
 	}
+	probes := []string{probeName}
+	if !selection.Manual {
+		maps.DeleteFunc(asked, func(name, _ string) bool { return !selection.Filters.Match(name) })
+		probes = selection.Filters.Examples(probeName)
+	}
+	for _, name := range probes {
+		if asked[name] == "" && name != config.SchemasTopic && kafka.CheckTopicName(name) == nil {
+			asked[name] = ""
+		}
+	}
 	for _, name := range there.Topics {
 		delete(asked, name)
 	}
 	found, err := src.Permissions(ctx, slices.Sorted(maps.Keys(asked)))
 	maps.DeleteFunc(asked, func(name, _ string) bool { return len(found[name].Missing(source.Read)) == 0 })
-	_, limited := asked[probeName]
-	delete(asked, probeName)
+	limited := len(asked) > 0
+	maps.DeleteFunc(asked, func(_, shown string) bool { return shown == "" })
 	switch {
 	case err != nil:
 		return err

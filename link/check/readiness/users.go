@@ -95,6 +95,9 @@ func (f *findings) importedUsers(here Here, there There) {
 		ofOtherLink := !s.Link.IsZero() && here.OtherLinks[s.Link]
 		switch {
 		case ofOtherLink:
+		case listed && usesSCRAM && len(there.Users[name]) == 0 && there.Readers.Moved.User(name):
+			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, "acknowledge this if it works here. Otherwise: "+remove,
+				"The source has deleted the user. It can still log in here, because it has access to topics or groups that have moved.")
 		case listed && s.Origin == auth.OriginReturned && !s.Plain && len(there.Users[name]) == 0: // no import prunes it
 			f.add(Warning, "USER_NOT_ON_SOURCE", "User:"+name, remove+", or acknowledge this if it uses PLAIN there",
 				"The user got its password here during an outage. The source has no SCRAM password for it.")

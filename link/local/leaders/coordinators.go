@@ -158,6 +158,7 @@ type Sync struct {
 	// Streams says that it is a streams group there. Shares replaces Copies for a share group.
 	Streams bool         `json:",omitempty"`
 	Shares  []plan.Share `json:",omitempty"`
+	Rebased []group.Own  `json:",omitempty"` // see group.Coordinator.Rebase
 }
 
 var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
@@ -167,6 +168,11 @@ var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.
 	}
 	if len(in.Kept) > 0 {
 		b.Groups.Renew(in.Group, in.Kept)
+	}
+	if len(in.Rebased) > 0 {
+		if err := b.Streams.Rebase(ctx, in.Group, in.Rebased, in.liveOn(b)); err != nil {
+			return 0, err
+		}
 	}
 	if len(in.Copies) == 0 {
 		return 0, nil

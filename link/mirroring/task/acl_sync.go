@@ -21,6 +21,7 @@ type ACLs struct {
 	FromHere    func(ctx context.Context) (func(plan.ACL) bool, error)
 	TopicPrefix func() string
 	GroupPrefix func() string
+	Moved       func(context.Context) (plan.Moved, error) // nil for nothing
 	// Review returns the changes to make instead of these; nil for the same.
 	Review func(context.Context, plan.ACLFacts, []plan.ACLChange) ([]plan.ACLChange, error)
 }
@@ -83,6 +84,14 @@ func (a *ACLs) compare(ctx context.Context, src Source, facts plan.ACLFacts) ([]
 	facts.FromHere = func(one plan.ACL) bool { return before(one) || after(one) || one.OfUndo() }
 	facts.Match = a.Match() // only now, because the sync may have been turned off during the requests
 	changes, problems := plan.SyncACLs(facts)
+	if a.Moved != nil && len(changes) > 0 {
+		moved, err := a.Moved(ctx)
+		if err != nil {
+			problems = append(problems, a.failed(err).Problems...)
+		}
+		facts = moved.Spare(facts, changes)
+		changes, _ = plan.SyncACLs(facts) // the problems are the same
+	}
 	if a.Review != nil {
 		changes, err = a.Review(ctx, facts, changes)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,8 +21,8 @@ type AutoCreate struct {
 	Prefix  func() string
 	Filters func() config.Filters
 	Cluster string // id of this cluster
-	// Listed gets the names of the source's topics that are not internal. It can be nil.
-	Listed func(names []string)
+	// Listed gets the topics of the source before any is created. It can be nil.
+	Listed func(context.Context, []plan.SourceTopic) error
 	AtOnce int // replaces createsAtOnce if it is higher
 }
 
@@ -33,38 +32,16 @@ func (a *AutoCreate) Run(ctx context.Context) Result {
 	if err != nil {
 		return a.failed(err)
 	}
-	topics, err := src.Topics(ctx, nil)
-	if err != nil {
-		return a.failed(fmt.Errorf("list the topics of the source cluster: %w", err))
-	}
-	if a.Listed != nil {
-		var listed []string
-		for _, t := range topics {
-			if !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) {
-				listed = append(listed, t.Name)
-			}
-		}
-		a.Listed(listed)
-	}
 	names := a.Here.Names()
-	facts := plan.AutoCreateFacts{Prefix: a.Prefix(), Filters: a.Filters(), Taken: names.Taken, Collides: names.Collides}
-	for _, t := range topics {
-		facts.Source = append(facts.Source, plan.SourceTopic{Name: t.Name, Internal: t.Internal, Denied: t.Err != nil})
+	selection := plan.Selection{Prefix: a.Prefix(), Filters: a.Filters(), Taken: names.Taken, Collides: names.Collides}
+	topics, unread, err := listTopics(ctx, src, selection, a.Cluster)
+	if err == nil && a.Listed != nil {
+		err = a.Listed(ctx, topics)
 	}
-	create, problems := plan.AutoCreate(facts)
-	// Topics that the source mirrors from this cluster are not mirrored back: their names exist here. With a prefix, links in a circle would
-	// create longer names each time, so mirror topics are excluded.
-	doubtful := takenNames(facts)
-	if facts.Prefix != "" {
-		doubtful = append(doubtful, create...)
+	if err != nil {
+		return a.failed(err)
 	}
-	var unread map[string]error
-	if len(doubtful) > 0 {
-		if unread, err = a.markMirrors(ctx, src, doubtful, facts.Source); err != nil {
-			return a.failed(fmt.Errorf("read which topics of the source cluster are mirror topics: %w", err))
-		}
-		create, problems = plan.AutoCreate(facts)
-	}
+	create, problems := plan.AutoCreate(selection, topics)
 	res := Result{Problems: problems}
 	for i, err := range a.createAll(ctx, create, unread) {
 		switch {
@@ -113,37 +90,6 @@ func (a *AutoCreate) createAll(ctx context.Context, names []string, unread map[s
 
 // topicsAtOnce is the number of topics in one request for configs.
 const topicsAtOnce = 500
-
-// takenNames returns the source topics that match the filters, but whose names belong to another topic here.
-func takenNames(facts plan.AutoCreateFacts) []string {
-	var names []string
-	for _, t := range facts.Source {
-		if !t.Denied && facts.Filters.Match(t.Name) && facts.Taken(facts.Prefix+t.Name, t.Name) == plan.Foreign {
-			names = append(names, t.Name)
-		}
-	}
-	return names
-}
-
-// markMirrors marks the names that are mirror topics on the source. A hawser reports that in the topic configs. It returns the error of each
-// topic whose configs it could not read.
-func (a *AutoCreate) markMirrors(ctx context.Context, src Source, names []string, topics []plan.SourceTopic) (map[string]error, error) {
-	mirrors, fromHere, unread := map[string]bool{}, map[string]bool{}, map[string]error{}
-	for chunk := range slices.Chunk(names, topicsAtOnce) {
-		configs, err := src.TopicConfigs(ctx, chunk)
-		if err != nil {
-			return nil, err
-		}
-		for name, one := range configs {
-			mirrors[name], unread[name] = plan.IsMirror(one.Values), one.Err
-			fromHere[name] = mirrors[name] && one.Values[plan.ConfigMirrorSourceCluster] == a.Cluster
-		}
-	}
-	for i := range topics {
-		topics[i].IsMirror, topics[i].FromHere = mirrors[topics[i].Name], fromHere[topics[i].Name]
-	}
-	return unread, nil
-}
 
 func (a *AutoCreate) failed(err error) Result {
 	return Result{Problems: []plan.Problem{{Code: errcode.Of(err), Text: err.Error()}}, Err: err}

@@ -34,7 +34,8 @@ type Offsets struct {
 	Count   func(OffsetCounts)
 	// Hurried reports whether producers may be waiting for a sync, as in a reversal. It then sends no request that it can do without. nil for never.
 	Hurried func() bool
-	Shares  sharesWriter // nil for a cluster without share groups
+	Shares  sharesWriter  // nil for a cluster without share groups
+	own     *ownPositions // nil if the source always wins
 }
 
 // OffsetCounts has the number of offsets in one run.
@@ -149,6 +150,9 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		}
 		if err := o.dropRecreated(ctx, src, round, writes, answers); err != nil {
 			return problems, counts, fmt.Errorf("list the topics of the source cluster: %w", err)
+		}
+		if o.own != nil {
+			problems = append(problems, o.own.spareOffsets(ctx, round, writes, answers)...)
 		}
 		problems = append(problems, o.writeAll(ctx, round, writes, &counts)...)
 	}

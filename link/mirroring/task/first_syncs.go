@@ -50,7 +50,7 @@ const (
 )
 
 // ReplacedOffsets is called when a client that is not a member has set the offsets of a group. If the link syncs the group, the
-// source's offsets soon replace them. Kafka's protocol has no warning for that, so it emits an event.
+// source's offsets can replace them. Kafka's protocol has no warning for that, so it emits an event.
 func (t *Tasks) ReplacedOffsets(group, topic string) {
 	if t.SyncsOffsets(group) && t.tellOnce(group+"\x00"+topic) {
 		t.broker.Events.Emit(event.OffsetsReplaced{Link: t.name, Topic: topic, Group: group, Every: t.link.Settings().Offsets.Period})

@@ -33,17 +33,29 @@ func (t *Tasks) syncGroupConfigs(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the configs of the source cluster's groups: %w", err)
 	}
+	var moved plan.Moved
 	synced := func(img *meta.Image, group string) (changes []meta.Change, entry event.AuditEntry) {
 		name := plan.GroupName(set.GroupPrefix, group)
 		before := stored.GroupConfigs(img, link.RemoteClusterID, name, there[group].Set)
-		next := plan.SyncGroupConfigs(before, outage.Of(img, t.id) != nil)
+		if moved.Group(name) && len(before.There) == 0 { // the source has cleaned up
+			return nil, entry
+		}
+		next := plan.SyncGroupConfigs(before, outage.Of(img, t.id) != nil || moved.Group(name))
 		return stored.PutGroupConfigs(img, link.RemoteClusterID, name, next), event.AuditEntry{Verb: "sync-group-configs", Link: t.name,
 			Groups: []string{name}, Configs: plan.GroupConfigs{Here: before.Here, There: next.Here}.Differing()}
 	}
-	changing := slices.DeleteFunc(slices.Sorted(maps.Keys(there)), func(group string) bool {
+	unchanged := func(group string) bool {
 		changes, _ := synced(img, group)
 		return there[group].Err != nil || len(changes) == 0
-	})
+	}
+	changing := slices.DeleteFunc(slices.Sorted(maps.Keys(there)), unchanged)
+	if len(changing) == 0 {
+		return nil
+	}
+	if moved, err = t.Moved(ctx); err != nil {
+		return err
+	}
+	changing = slices.DeleteFunc(changing, unchanged)
 	for some := range slices.Chunk(changing, stored.BatchMax/2-1) {
 		var entries []event.AuditEntry
 		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {

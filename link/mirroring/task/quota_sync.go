@@ -87,7 +87,15 @@ func (t *Tasks) compareQuotas(ctx context.Context) (plan.Quotas, error) {
 			others[plan.QuotaEntity(entity)] = q.Values
 		}
 	}
-	return plan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor), nil
+	changes := plan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.Factor)
+	if len(changes) == 0 {
+		return changes, nil
+	}
+	moved, err := t.Moved(ctx)
+	maps.DeleteFunc(changes, func(entity plan.QuotaEntity, limits map[string]float64) bool {
+		return moved.User(entity.User) && (len(limits) == 0 || copied[entity] == nil) // one of the clusters has removed it
+	})
+	return changes, err
 }
 
 // mayChange reports whether an entry is missing, or belongs to this link or to a deleted one.

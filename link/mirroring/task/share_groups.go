@@ -71,6 +71,10 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 		if err != nil {
 			return problems, fmt.Errorf("read the state of the source cluster's share groups: %w", err)
 		}
+		view := o.own.view(ctx, r, chunk, leaders.UsesWithShares)
+		if view.unread != nil {
+			return problems, view.unread
+		}
 		matches, crosses := o.Matches(), o.crosses()
 		written, failed := make([]int, len(chunk)), make([]*GroupProblem, len(chunk))
 		var all sync.WaitGroup
@@ -86,8 +90,10 @@ func (o *Offsets) syncShares(ctx context.Context, src Source, r *round, groups [
 			case len(copies) > 0:
 				name := plan.GroupName(o.Prefix(), g)
 				all.Go(func() {
-					n, err := o.Shares(ctx, name, copies, r.bounds)
-					written[i] = n
+					rest, err := view.spareShares(ctx, g, answer.List, copies)
+					if err == nil && len(rest) > 0 {
+						written[i], err = o.Shares(ctx, name, rest, r.bounds)
+					}
 					if err != nil {
 						failed[i] = &GroupProblem{shareProblem(name, err), topicsOfShares(copies)}
 					}

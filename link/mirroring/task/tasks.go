@@ -3,7 +3,6 @@ package task
 import (
 	"context"
 	"reflect"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,7 +70,7 @@ type Tasks struct {
 	first         firstSyncs
 	rest          offsetsRest
 	waiting       waitingConfigs
-	listed        atomic.Pointer[[]string] // the topics of the source, as auto-mirroring has last seen them
+	listed        atomic.Pointer[[]plan.SourceTopic]
 
 	mu     sync.Mutex // guards the fields below
 	counts OffsetCounts
@@ -108,6 +107,8 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Prefix:  func() string { return "" },
 		Count:   t.count,
 	}
+	t.offsets.own = &ownPositions{t, t.offsets, meta.RoleMirror}
+	t.remoteOffsets.own = &ownPositions{t, t.remoteOffsets, meta.RoleOpen}
 	if broker.Shares != nil {
 		t.offsets.Shares, t.remoteOffsets.Shares = t.sharesWriter(meta.RoleMirror), t.sharesWriter(meta.RoleOpen)
 	}
@@ -115,11 +116,11 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		Source: src, Here: here, AtOnce: broker.CreatesAtOnce,
 		Prefix:  func() string { return link.Settings().Prefix },
 		Filters: t.createFilters,
-		Listed:  func(names []string) { t.listed.Store(&names) },
+		Listed:  t.noteListed,
 		Cluster: broker.Metadata.Image().Cluster.ID,
 	}
 	t.acls = &ACLs{
-		Source: src, Here: here, Match: t.aclMatch, FromHere: t.aclsFromHere,
+		Source: src, Here: here, Match: t.aclMatch, FromHere: t.aclsFromHere, Moved: t.Moved,
 		TopicPrefix: func() string { return link.Settings().Prefix },
 		GroupPrefix: func() string { return link.Settings().Offsets.GroupPrefix },
 	}
@@ -156,14 +157,6 @@ func (t *Tasks) Poke() {
 	for _, r := range t.runners.all() {
 		r.Poke()
 	}
-}
-
-// SourceTopics returns the topics of the source that auto-mirroring has last seen, if it has run.
-func (t *Tasks) SourceTopics() []string {
-	if names := t.listed.Load(); names != nil {
-		return slices.Clone(*names)
-	}
-	return nil
 }
 
 // Info is the state of a task, and what its last run found.
@@ -276,6 +269,7 @@ func (t *Tasks) Reconfigured(before, now settings.Settings) {
 		before, now any
 	}{
 		{t.runners.autoCreate, before.AutoCreate, now.AutoCreate},
+		{t.runners.autoCreate, before.StartSpec, now.StartSpec},
 		{t.runners.offsets, before.Offsets, now.Offsets},
 		{t.runners.acls, before.ACLs, now.ACLs},
 		{t.runners.quotas, before.Quotas, now.Quotas},

@@ -131,39 +131,3 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []plan.ACLChange) e
 	}
 	return nil
 }
-
-func (l thisCluster) Names() Names { return newNames(l.broker.Metadata.Image(), l.id) }
-
-// names is the topic names in one image.
-type names struct {
-	img      *meta.Image
-	link     kafka.TopicID
-	collides map[string]string
-}
-
-func newNames(img *meta.Image, link kafka.TopicID) names {
-	n := names{img, link, make(map[string]string, len(img.TopicIDs))}
-	for name := range img.TopicIDs {
-		n.collides[kafka.CollisionKey(name)] = name
-	}
-	return n
-}
-
-func (n names) Taken(name, source string) plan.Taken {
-	id, is := n.img.TopicIDs[name]
-	if !is {
-		return plan.Free
-	}
-	if rec := n.img.Mirrors[id]; rec != nil && rec.Link == n.link && rec.SourceTopic == source {
-		return plan.Ours
-	}
-	return plan.Foreign
-}
-
-func (n names) Collides(name string) string {
-	other := n.collides[kafka.CollisionKey(name)]
-	if other == name {
-		return ""
-	}
-	return other
-}

@@ -42,6 +42,13 @@ func (t *Tasks) syncUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(here, func(c plan.ImportedCredential) bool { return c.Followed && !c.Disabled && len(there[c.User]) == 0 }) {
+		moved, err := t.Moved(ctx)
+		if err != nil {
+			return err
+		}
+		here = slices.DeleteFunc(here, func(c plan.ImportedCredential) bool { return moved.User(c.User) && len(there[c.User]) == 0 })
+	}
 	follow, disable := plan.FollowUsers(here, there)
 	if err := t.setUsers(ctx, img, follow, false); err != nil || len(disable) == 0 {
 		return err

@@ -303,6 +303,12 @@ const (
 	StartLatest   = -1
 )
 
+// StartsLatest reports whether new mirror topics of a link begin at the end of their sources.
+func StartsLatest(link *meta.Link) bool {
+	start, err := ParseStart(Value(link.Configs, KeyStartSpec))
+	return err == nil && start == StartLatest
+}
+
 // ParseStart reads mirror.start.offset.spec into a ListOffsets spec: -2 for earliest, -1 for latest, or Unix ms.
 func ParseStart(spec string) (int64, error) {
 	if strings.TrimSpace(spec) == "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // Client is what links use of Cluster. There is no other implementation, but tests can wrap it.
@@ -39,6 +40,7 @@ type Client interface {
 	Listed(kinds ...string) []string
 	KindOf(group string) string
 	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]TopicConfigs, error)
+	Members(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)
 	WatchCommits(ctx context.Context, changed func(groups []string)) error
 	ChangedShares(ctx context.Context) ([]string, error)
 

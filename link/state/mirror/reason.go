@@ -51,6 +51,11 @@ const (
 	ReleasedFromRestore        Reason = "PLEDGE_WITHDRAWN"
 	TargetDiffers              Reason = "TARGET_DIFFERS"
 	LinkNotReady               Reason = "LINK_NOT_READY"
+	ReadersLeft                Reason = "READERS_LEFT_BEHIND"
+	ReadersIdle                Reason = "READERS_NOT_MOVED"
+	GroupAhead                 Reason = "GROUP_AHEAD"
+	UnreadNotMirrored          Reason = "UNREAD_NOT_MIRRORED"
+	ACLsShared                 Reason = "ACLS_SHARED"
 	SavingRecords              Reason = "SAVING_RECORDS"
 	TransactionsMayTear        Reason = "TRANSACTIONS_MAY_TEAR"
 	PushedRecordsTruncated     Reason = "PUSHED_RECORDS_TRUNCATED"
@@ -135,7 +140,7 @@ var reasons = []Explained{
 	{LagNotZero, "The source has records that are not mirrored yet, or an open transaction. A promotion also waits until the source has " +
 		"had no new record for 5 s (promote.quiet.ms).",
 		"Stop the producers and end the transactions on the source cluster. To stop mirroring without waiting, use failover."},
-	{ConsumerGroupInUse, "The consumer group has members on this cluster, so its offsets are not synced. In a failback, it has members on the source.",
+	{ConsumerGroupInUse, "The group has members here, but still runs or was reset on the source. In a failback, it has members on the source.",
 		"Stop those consumers, or exclude the group in consumer.offset.group.filters."},
 	{PolicyViolation, "This cluster does not accept a config value of the source topic.",
 		"Change the value on the source, or leave the config out of topic.config.sync.include."},
@@ -169,6 +174,13 @@ var reasons = []Explained{
 	{NoBootstrapListener, "A command warns that no listener of this cluster can serve the bootstrap address.",
 		"Add a listener with the security protocol of the source, or correct `client.bootstrap.local.listener`."},
 	{LinkNotReady, "A dry run warns that the last check of the link has found errors.", "Run `hawser link check`, and fix or acknowledge them."},
+	{ReadersLeft, "A promotion warns that groups still run on the source, or may. They get no new records there.", "Move them to this cluster."},
+	{ReadersIdle, "The dry run of a promotion names groups that have offsets on the source, but no members.", "Start them on this cluster."},
+	{GroupAhead, "A group has read further on this cluster than on the source, and continues there.",
+		"If that was only a test, delete the group on this cluster. The link then syncs it again."},
+	{UnreadNotMirrored, "A group has not read records from before the start of the mirror topic.", "Let it catch up on the source first."},
+	{ACLsShared, "A promotion names ACLs that also apply to mirror topics, and so still follow the source.",
+		"Create them on this cluster before you delete them on the source."},
 	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},
 	{TransactionsMayTear, "A failover warns that transactions can end up committed in only some of their partitions.",
 		"Set `transaction.sync.enable`, and fail over with `--consistent`."},

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/plant"
@@ -71,4 +73,32 @@ func StillWritten(partitions []int32) Problem {
 	const shown = 10
 	which := fmt.Sprint(partitions[:min(len(partitions), shown)]) + brief.More(len(partitions), shown)
 	return Problem{codeLag, "the partitions " + which + " of the source have not been quiet for promote.quiet.ms yet. Stop its producers"}
+}
+
+// Readers are the groups of a source topic, sorted. Idle ones have only positions, as stopped applications and Flink have.
+type Readers struct{ Running, Idle []string }
+
+// FindReaders returns the readers of each topic. positions has an entry for each group.
+func FindReaders(positions map[string][]Commit, members map[string]TargetGroup) map[string]Readers {
+	all := map[string]Readers{}
+	for _, name := range slices.Sorted(maps.Keys(positions)) {
+		g := members[name]
+		topics := slices.Clone(g.Topics)
+		if len(topics) == 0 { // also during a rebalance
+			for _, c := range positions[name] {
+				topics = append(topics, c.TopicPartition.Topic)
+			}
+		}
+		slices.Sort(topics)
+		for _, topic := range slices.Compact(topics) {
+			r := all[topic]
+			if g.Active {
+				r.Running = append(r.Running, name)
+			} else {
+				r.Idle = append(r.Idle, name)
+			}
+			all[topic] = r
+		}
+	}
+	return all
 }

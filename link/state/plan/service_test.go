@@ -14,11 +14,12 @@ func TestServiceTopicsAreMirroredOnlyByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"__CruiseControlMetrics", "__amazon_msk_connect_offsets_a", "__debezium-heartbeat.db", "_confluent-ksql-a_command_topic", "heartbeats"}
-	f := AutoCreateFacts{Filters: filters, Taken: func(_, _ string) Taken { return Free }, Collides: func(string) string { return "" }}
+	var topics []SourceTopic
+	f := Selection{Filters: filters, Taken: func(_, _ string) Taken { return Free }, Collides: func(string) string { return "" }}
 	for _, name := range append([]string{"__remote_log_metadata", "__amazon_msk_canary_state", "_confluent-metrics", "__strimzi_canary"}, want...) {
-		f.Source = append(f.Source, SourceTopic{Name: name})
+		topics = append(topics, SourceTopic{Name: name})
 	}
-	if got, _ := AutoCreate(f); !slices.Equal(got, want) {
+	if got, _ := AutoCreate(f, topics); !slices.Equal(got, want) {
 		t.Errorf("mirrors %v, want %v", got, want)
 	}
 	if !ServiceGroup("amazon.msk.canary.group.broker-1") || ServiceGroup("_confluent-ksql-a_query_1") {

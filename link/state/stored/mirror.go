@@ -158,6 +158,7 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 	if next != state {
 		rec.State, rec.StateMs = next.String(), nowMs
 		rec.Paused, rec.HeldMs = false, 0
+		rec.Promoted = rec.Promoted && state == mirror.Stopping
 	}
 	if change == mirror.ReversalOver && rec.RoleChange != nil {
 		roleChange := *rec.RoleChange

@@ -100,11 +100,6 @@ func withdrawal(s State) *Change {
 
 func follows(t Topic) bool { return t.State.Follows() }
 
-// awaitsTopics mirrors the newest topics of the source. Those that refuse stay missing, as the plan has said of others.
-func (d *stepping) awaitsTopics() bool {
-	return d.awaits(Action{Verb: ListSource}) || len(d.Coming) > 0 && d.needs(Action{Verb: MirrorTopics, Topics: d.Coming})
-}
-
 // prepare reports whether all is done that does not need the fence. The source accepts writes meanwhile, so this has no limit.
 func (d *stepping) prepare(terms meta.Terms) bool {
 	if d.rests() || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {

@@ -20,7 +20,9 @@ const (
 	Observe       Verb = "observe"        // Observed, without the source
 	AskHere       Verb = "ask-here"       // Here
 	Probe         Verb = "probe"          // fails if the source does not answer
-	ListSource    Verb = "list-source"    // Missing, Coming
+	ListSource    Verb = "list-source"    // Missing, Coming, Taken
+	AskAhead      Verb = "ask-ahead"      // Ahead
+	AskUnread     Verb = "ask-unread"     // Unread
 	AskFence      Verb = "ask-fence"      // Fencing
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
 	AskEnds       Verb = "ask-ends"       // Ends
@@ -105,6 +107,8 @@ type Facts struct {
 	// Missing has the topics that only the source has, under the names that they would have here. Coming has those that the link is about to
 	// mirror, under their names there.
 	Missing, Coming []string
+	Taken           []string // topics that applications would mistake for those of the source
+	Ahead, Unread   []plan.GroupGap
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
@@ -147,6 +151,8 @@ type Observed struct {
 	Findings  []Finding
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing   []string
+	LastTaken     []string
+	Unselected    int               // topics of the source that the filters leave out
 	FenceProblems map[string]string // by source topic
 	ChangedUsers  []string          // have other passwords since the failover
 	Registry      Registry

@@ -109,6 +109,7 @@ func (f *failover) begin(inOutage bool) {
 		f.Warnings.about(LeftClientsMove, f.agreed.Leave)
 	}
 	f.planKept()
+	f.planAhead()
 	f.planRegistry()
 	f.planFindings()
 }
@@ -146,14 +147,11 @@ func (f *failover) planned() {
 		return
 	}
 	f.planFence()
+	f.planCoverage()
 	f.planLosses()
 	f.planObstacles()
-	missing := f.Missing
-	if f.failed(ListSource) {
-		missing = f.LastMissing
-	}
 	f.Lines.about(MirrorsFirst, f.Coming)
-	f.planMissing(those(missing, func(name string) bool { return !slices.Contains(f.Coming, strings.TrimPrefix(name, f.Settings.Prefix)) }))
+	f.planMissing(f.staysMissing())
 	restart := Note{Kind: RestartsOfTwo, Yes: f.Settings.HasAddress}
 	if !f.Settings.TwoWay && !f.needs(Action{Verb: AskGroups}) {
 		restart.Kind = Restarts
@@ -253,7 +251,7 @@ func (f *failover) planLosses() {
 		}
 		f.checkRPO(rpo)
 	}
-	losing := slices.Sorted(maps.Keys(lossy))
+	losing := union(slices.Collect(maps.Keys(lossy)), f.skipped())
 	f.risk(api.RiskLoss, losing)
 	switch {
 	case len(f.moving)+len(f.Returning) == 0:
@@ -261,7 +259,7 @@ func (f *failover) planLosses() {
 	case len(losing) > 0:
 		f.Summary.about(LosesSome, losing)
 	case !f.failed(AskEnds):
-		f.Summary.add(Note{Kind: LosesNothing, Yes: f.Warnings.has(CannotFence)})
+		f.Summary.add(Note{Kind: LosesNothing, Names: those(f.staysMissing(), not(f.Settings.Unneeded)), Yes: f.Warnings.has(CannotFence)})
 	}
 	if len(sound) == len(f.Topics) { // of the others, this command knows neither
 		f.Report.RPOMs = new(int64)
@@ -351,6 +349,7 @@ func (f *failover) emergency() {
 		f.riskAll(api.RiskNoFence)
 	}
 	f.planArrivals()
+	f.Warnings.about(NamesInUse, those(f.LastTaken, not(f.Settings.Unneeded)))
 	f.planMissing(f.LastMissing)
 }
 

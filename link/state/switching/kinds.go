@@ -34,6 +34,10 @@ const (
 	LeftClientsMove
 	MirrorsFirst
 	Misses
+	NamesInUse
+	SkipsUnread
+	GroupsAhead
+	AheadUnknown
 	Restarts
 	RestartsOfTwo
 	RestartsAll
@@ -195,6 +199,7 @@ const (
 	// The status of a link, and its causes.
 
 	IsProtected
+	LeavesUnselected
 	IsNotProtected
 	IsDown
 	IsFailingOver

@@ -36,6 +36,8 @@ type Settings struct {
 	Selects func(sourceTopic string) bool
 	// Unneeded reports whether nobody misses a topic that only the source has.
 	Unneeded func(topic string) bool
+	// MaySkip reports whether the operator has accepted that a group skips records which are not mirrored.
+	MaySkip func(group string) bool
 }
 
 // Records is all that is stored about a link.

@@ -152,6 +152,9 @@ func (j *judging) standingBy() {
 	}
 	if len(j.Errors) == 0 {
 		j.is(api.Protected, api.LiveSource, IsProtected, j.TopicsOnSource)
+		if j.Unselected > 0 {
+			j.Says.add(Note{Kind: LeavesUnselected, N: int64(j.Unselected)})
+		}
 		return
 	}
 	j.is(api.NotProtected, api.LiveSource, IsNotProtected, j.TopicsOnSource)

@@ -8,8 +8,8 @@ var failoverWords = map[sw.Kind]words{
 	sw.LiveAlready:    {"", "This cluster is live already."},
 	sw.OpeningAlready: {"", "The failover is decided, and the topics are being opened."},
 	sw.MovedOneByOne:  {"", "Commands for single topics have failed over all topics already."},
-	sw.LosesNothing: {"", "The source answers, and all of its logs can be read to their ends, so no record is lost{{if .Yes}} if its producers stay " +
-		"stopped{{end}}."},
+	sw.LosesNothing: {"", "The source answers, and all of its logs can be read to their ends, so no record{{if .Names}} of a mirror topic{{end}} " +
+		"is lost{{if .Yes}} if its producers stay stopped{{end}}."},
 	sw.LosesSome:          {"", "The source answers. Only {{.Count `topic`}} can lose records: {{.List}}."},
 	sw.SourceUnusable:     {"", "The link cannot use its source."},
 	sw.SourceSilent:       {"", "The source does not answer."},
@@ -62,6 +62,9 @@ var failoverWords = map[sw.Kind]words{
 	sw.RegistryBehind: {"", "That registry may lack the newest schemas. {{.Sentence}}"},
 	sw.RegistryClosed: {"", "Schema sync is off, so the registry {{.Text}} may stay in the mode IMPORT, which refuses producers. To open it, set " +
 		"schema.sync.enable=true."},
+	sw.GroupsAhead: {"", "These groups are {{.Number `offset`}} further here than on the source, and keep that position: {{.List}}. If that was " +
+		"only a test, their consumers skip those records. Then reset the offsets on this cluster before they start."},
+	sw.AheadUnknown:  {"", "Hawser cannot tell whether groups have read further here than on the source. {{.Sentence}}"},
 	sw.CheckHasFound: {"", "The last check of the link has found {{.List}}. 'hawser link check' says what that costs."},
 	sw.NotStored:     {"", "The topics fail over without a fence and a report. {{.Sentence}}"},
 }

@@ -115,9 +115,14 @@ func (c *Promotions) Check(ctx context.Context, mirrors []stored.Mirror) {
 		return
 	}
 	now := c.Broker.Now().UnixMilli()
+	marks := c.Broker.Require == nil || c.Broker.Require(ctx, meta.Moves) == nil // a promotion does not wait for the end of an upgrade
 	defer c.Link.Storing()()
-	err := c.Broker.UpdateMirrors(ctx, done, func(_ *meta.Image, rec *meta.Mirror) bool {
-		return leaders.Unchanged(rec, read[rec.Topic]) && stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now)
+	err := c.Broker.UpdateMirrors(ctx, done, func(img *meta.Image, rec *meta.Mirror) bool {
+		if !leaders.Unchanged(rec, read[rec.Topic]) || !stored.Step(rec, mirror.PendingStopped, mirror.ChecksPassed, now) {
+			return false
+		}
+		rec.Promoted = marks && !stored.StepOf(img, rec.Link).Open()
+		return true
 	})
 	if err != nil {
 		c.Broker.Logger.Warn("store that promotions passed their checks", "link", c.Name, "error", err)

@@ -40,7 +40,7 @@ func (r *Runner) observe(_ context.Context, job Job) error {
 	if clients.NeedsTransactionLog(s.Image, s.Link) {
 		o.TransactionLog = clients.TransactionLogText
 	}
-	r.addCheck(s, o)
+	r.addCheck(o)
 	r.addApplications(o)
 	return nil
 }
@@ -74,7 +74,7 @@ func (r *Runner) seen(s switching.State) map[string]switching.Seen {
 }
 
 // addCheck adds the errors of the last check that the operator has not accepted, and the topics that only the source had then or since.
-func (r *Runner) addCheck(s switching.State, o *switching.Observed) {
+func (r *Runner) addCheck(o *switching.Observed) {
 	r.mu.Lock()
 	o.Checking = r.checked != nil
 	r.mu.Unlock()
@@ -83,25 +83,17 @@ func (r *Runner) addCheck(s switching.State, o *switching.Observed) {
 		o.CheckedMs = last.Read.UnixMilli()
 	}
 	set := r.Remote.Settings()
-	lacks := func(topic string) bool {
-		return topic != "" && !plan.ServiceTopic(topic) && s.Image.TopicByName(set.Prefix+topic) == nil
-	}
-	topics := r.Tasks.SourceTopics()
+	l := r.lastLacks(last.Findings)
+	o.LastMissing = l.missing
+	o.LastTaken = l.taken
+	o.Unselected = l.unselected
 	for _, f := range last.Findings {
-		if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "SCHEMAS_NOT_MIRRORED" {
-			topics = append(topics, f.Subject)
-		}
-		if f.Code == "TOPIC_NOT_MIRRORED" && lacks(f.Subject) && len(coming(set, []plan.SourceTopic{{Name: f.Subject}})) > 0 {
+		if _, coming := slices.BinarySearch(l.coming, f.Subject); coming && f.Code == "TOPIC_NOT_MIRRORED" {
 			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
 			f.Fix = ""
 		}
 		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
 			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix})
-		}
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		if lacks(name) {
-			o.LastMissing = append(o.LastMissing, set.Prefix+name)
 		}
 	}
 }

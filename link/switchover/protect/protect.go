@@ -172,6 +172,8 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.AskOther:       (*Runner).askOther,
 	switching.Probe:          (*Runner).probe,
 	switching.ListSource:     (*Runner).listSource,
+	switching.AskAhead:       (*Runner).askAhead,
+	switching.AskUnread:      (*Runner).askUnread,
 	switching.AskHere:        (*Runner).askHere,
 	switching.AskEnds:        (*Runner).askEnds,
 	switching.AskGroups:      asAdmin((*Runner).askGroups),

@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
@@ -68,12 +69,13 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		PinsClients:       clients.Target() != config.TargetAuto,
 		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
-		Moved: func(topic string) bool { return accepted(api.Split, topic) },
+		Moved:   func(topic string) bool { return accepted(api.Split, topic) },
+		MaySkip: func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
 		},
 		Unneeded: func(topic string) bool {
-			topic = strings.TrimPrefix(topic, set.Prefix)
-			return topic == config.SchemasTopic && settings.IsTrue(link.Configs[settings.KeySchemaSync]) || accepted("TOPIC_NOT_MIRRORED", topic)
+			there := strings.TrimPrefix(topic, set.Prefix)
+			return accepted("TOPIC_NOT_MIRRORED", topic) || accepted("TOPIC_NOT_MIRRORED", there) || there == config.SchemasTopic && accepted("SCHEMAS_NOT_MIRRORED", there)
 		}}
 }

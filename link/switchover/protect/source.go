@@ -3,18 +3,13 @@ package protect
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
-	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -89,40 +84,4 @@ func (r *Runner) probe(ctx context.Context, _ Job) error {
 			return err
 		}
 	}
-}
-
-func (r *Runner) listSource(ctx context.Context, job Job) error {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	src, err := r.Remote.KnownSource()
-	if err != nil {
-		return err
-	}
-	topics, err := src.Topics(ctx, nil)
-	if err != nil {
-		return fmt.Errorf("list the topics of the source: %w", err)
-	}
-	img := r.image()
-	set := r.Remote.Settings()
-	var missing []plan.SourceTopic
-	for _, t := range topics {
-		ofUsers := !t.Internal && !kafka.IsInternal(t.Name) && !plan.ServiceTopic(t.Name) && !quarantine.Is(t.Name)
-		if ofUsers && img.TopicByName(set.Prefix+t.Name) == nil {
-			job.Facts.Missing = append(job.Facts.Missing, set.Prefix+t.Name)
-			missing = append(missing, plan.SourceTopic{Name: t.Name, Denied: t.Err != nil})
-		}
-	}
-	slices.Sort(job.Facts.Missing)
-	job.Facts.Coming = coming(set, missing)
-	return nil
-}
-
-// coming returns those of the missing topics that the link is about to mirror.
-func coming(set settings.Settings, missing []plan.SourceTopic) []string {
-	if !set.AutoCreate.Enabled {
-		return nil
-	}
-	list, _ := plan.AutoCreate(plan.AutoCreateFacts{Source: missing, Prefix: set.Prefix, Filters: set.AutoCreate.Filters, // the others stay missing
-		Taken: func(string, string) plan.Taken { return plan.Free }, Collides: func(string) string { return "" }})
-	return list
 }

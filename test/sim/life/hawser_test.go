@@ -53,7 +53,7 @@ func newMachine(w *world) *machine {
 	memory, err := meta.NewMemory()
 	w.must(err)
 	users := "org.apache.kafka.common.security.plain.PlainLoginModule required"
-	for _, user := range []string{stubtest.Admin, "hawser", "link", app, "other"} {
+	for _, user := range []string{stubtest.Admin, "hawser", "link", app, "other", "shop", "billing", "audit"} {
 		users += fmt.Sprintf(" user_%s=%q", user, password)
 	}
 	return &machine{w: w, dir: w.t.TempDir(), memory: memory, store: storetest.Crashables[[]string{"disk", "journal"}[w.seed%2]](),

@@ -237,3 +237,10 @@ func (c *connection) alterQuotas(req *kmsg.AlterClientQuotasRequest, resp *kmsg.
 		resp.Entries = append(resp.Entries, kmsg.AlterClientQuotasResponseEntry{ErrorCode: int16(code)})
 	}
 }
+
+// SetGroupConfigs replaces the configs of a group.
+func (c *Cluster) SetGroupConfigs(group string, set map[string]string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.groupConfigs[group] = set
+}

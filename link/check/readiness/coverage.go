@@ -1,0 +1,103 @@
+package readiness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// Readers is what the groups of a link's topics would miss.
+type Readers struct {
+	Ahead, Unread []plan.GroupGap
+	Left          map[string]plan.Readers // by STOPPED topic
+	Moved         plan.Moved
+}
+
+// coverage finds the topics that the link must hold, and does not.
+func (f *findings) coverage(here Here, there There) {
+	topics := slices.Clone(there.Others) // the filters may have changed since
+	for _, name := range there.Topics {
+		topics = append(topics, plan.SourceTopic{Name: name})
+	}
+	all := "*," + config.SchemasTopic
+	if here.Registries.Syncs {
+		all = "*"
+	}
+	for _, c := range here.CoverAll(topics) {
+		fix := shellword.Command("hawser mirror create", here.Prefix+c.Name, "--link", here.Link)
+		text := cmp.Or(c.Problem.Text, "The topic is not mirrored.")
+		switch {
+		case !c.Coverage.Gap():
+			continue
+		case c.Name == config.SchemasTopic:
+			f.add(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
+			continue
+		case c.Coverage == plan.NameTaken:
+			f.add(Error, codeNotMirrored, c.Name, "if nobody uses the topic of this cluster, delete it. If both topics are in use, acknowledge this",
+				"Another topic has its name here. After a failover, applications would find that one.")
+			continue
+		case here.Mirrors[c.Name].OtherLink:
+			text = fmt.Sprintf("The topic is only mirrored as '%s', by another link.", here.Mirrors[c.Name].Topic)
+		}
+		f.add(Error, codeNotMirrored, c.Name, fix, "%s", text)
+		if here.Manual {
+			f.forAll(here.update("--auto-mirror", all))
+		} else {
+			f.forAll(shellword.Command("hawser link task list", here.Link))
+		}
+	}
+}
+
+func (f *findings) readers(here Here, r Readers) {
+	for group, what := range gapsByGroup(r.Unread) {
+		f.add(Error, "UNREAD_NOT_MIRRORED", group, "let the group catch up on the source, or mirror the topic again from an earlier offset",
+			"The group has not read records from before the start of the mirror topic. It would skip %s.", what)
+	}
+	for group, what := range gapsByGroup(r.Ahead) {
+		f.add(Warning, "GROUP_AHEAD", group, "nothing, if the group has moved here. If that was a test: "+shellword.Command("hawser group delete", group),
+			"The group has read further here than on the source. Consumers that come from there would skip %s.", what)
+	}
+	left := map[string][]string{}
+	for _, s := range here.Stopped {
+		for _, group := range r.Left[s.Topic].Running {
+			left[group] = append(left[group], s.Topic)
+		}
+	}
+	for group, topics := range left {
+		slices.Sort(topics)
+		f.add(Warning, "READERS_LEFT_BEHIND", group, "restart its consumers on this cluster",
+			"The group still runs on the source, but the new records of %s are only here.", brief.Quoted(topics))
+	}
+}
+
+func gapsByGroup(gaps []plan.GroupGap) map[string]string {
+	const shown = 3
+	parts := map[string][]string{}
+	for _, gap := range gaps {
+		parts[gap.Group] = append(parts[gap.Group], fmt.Sprintf("%d offsets of '%s'", gap.Offsets, gap.Topic))
+	}
+	texts := map[string]string{}
+	for group, list := range parts {
+		texts[group] = brief.List(list, shown)
+	}
+	return texts
+}
+
+// movedACLs finds grants that the sync no longer copies. With a prefix, their names here are other ones.
+func (f *findings) movedACLs(here Here, there There) {
+	missing := map[string]int{}
+	for _, a := range there.ACLs {
+		if here.Prefix == "" && !a.Denies() && !here.ACLs[a] && here.SyncsACL(a) && there.Readers.Moved.Owns(a) {
+			missing[a.Principal]++
+		}
+	}
+	for principal, n := range missing {
+		f.add(Warning, "MOVED_ACLS_DIFFER", principal, "create them here with hawser acl create, or delete them on the source",
+			"%d of its ACLs on the source are missing here. They are not synced, because their topics or groups have moved here.", n)
+	}
+}

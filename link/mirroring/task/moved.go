@@ -1,0 +1,60 @@
+package task
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Moved returns what lives on this cluster. With an error, it counts all groups as moved, so that a sync leaves them for later.
+func (t *Tasks) Moved(ctx context.Context) (plan.Moved, error) {
+	f, err := t.movedFacts(ctx)
+	return plan.FindMoved(f), err
+}
+
+func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
+	img := t.broker.Metadata.Image()
+	acknowledged := t.link.Settings().Acknowledged
+	f.Topics = map[string]bool{}
+	for _, m := range stored.Mirrors(img, t.id) {
+		forGood := m.Rec.Promoted || plan.Acknowledges(acknowledged, api.Split, m.Topic.Name)
+		f.Topics[m.Topic.Name] = forGood && stored.SideOf(img, m.Rec) != plan.SideSource
+	}
+	f.ACLs = slices.Concat(thisCluster{t}.ACLs())
+	if f.Groups, err = leaders.UsesWithShares(ctx, t.broker, nil); err != nil {
+		f.GroupsUnknown = true
+		return f, fmt.Errorf("read which groups have moved to this cluster: %w", err)
+	}
+	return f, nil
+}
+
+// SharedACLs returns the ALLOWs that would still follow the source after the promotion of some topics, by topic.
+func (t *Tasks) SharedACLs(ctx context.Context, promoted []stored.Mirror) (map[string][]plan.ACL, error) {
+	if !t.link.Settings().ACLs.Enabled {
+		return nil, nil
+	}
+	f, err := t.movedFacts(ctx)
+	for _, m := range promoted {
+		f.Topics[m.Topic.Name] = true
+	}
+	groups := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(f.Groups)) {
+		for _, topic := range f.Groups[name].Topics {
+			groups[topic] = append(groups[topic], name)
+		}
+	}
+	moved := plan.FindMoved(f)
+	copied, _ := thisCluster{t}.ACLs()
+	copied = slices.DeleteFunc(copied, moved.Owns)
+	shared := map[string][]plan.ACL{}
+	for _, m := range promoted {
+		shared[m.Topic.Name] = plan.AllowsFor(copied, m.Topic.Name, groups[m.Topic.Name])
+	}
+	return shared, err
+}

@@ -1,0 +1,120 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// readersShown is how many groups or ACLs a warning names.
+const readersShown = 20
+
+// readerWarnings has what a command means for the applications of each topic.
+type readerWarnings map[string][]Coded
+
+func (w readerWarnings) about(topic string, code mirror.Reason, names []string, format string) {
+	if len(names) > 0 {
+		w[topic] = append(w[topic], Coded{string(code), fmt.Sprintf(format, brief.List(names, readersShown))})
+	}
+}
+
+func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []plan.GroupGap, format string) {
+	byTopic := map[string][]string{}
+	for _, gap := range gaps {
+		byTopic[gap.Topic] = append(byTopic[gap.Topic], fmt.Sprintf("%s (%d offsets)", gap.Group, gap.Offsets))
+	}
+	for topic, groups := range byTopic {
+		w.about(topic, code, groups, format)
+	}
+}
+
+// askReaders returns the warnings of a promotion, and of the dry run of another stop. A failover itself has no time for questions.
+func (e *execution) askReaders(ctx context.Context, img *meta.Image, names []string) readerWarnings {
+	r := e.ls.runner(e.link.ID)
+	promotes := e.event == mirror.PromoteAsked
+	if r == nil || !promotes && !(e.stops() && e.cmd.ValidateOnly) {
+		return nil
+	}
+	var list []stored.Mirror
+	for _, name := range names {
+		if m, err := mirrorNamed(img, e.link, name); err == nil && m.State.Live() {
+			list = append(list, m)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, dryAskMax)
+	defer cancel()
+	w := readerWarnings{}
+	ahead, err := r.tasks.Ahead(ctx)
+	w.aboutGaps(mirror.GroupAhead, ahead, "These groups have read further here than on the source, and keep that position: %s. If that was only a "+
+		"test, first delete them on this cluster.")
+	if !promotes {
+		return w
+	}
+	if problem, is := r.remote.Blocked(); is {
+		err = errors.New(problem.Text)
+	} else {
+		err = cmp.Or(e.warnOfPromotion(ctx, r.tasks, list, w), err)
+	}
+	if err != nil {
+		for _, m := range list {
+			w.about(m.Topic.Name, mirror.ReadersLeft, []string{err.Error()}, "Groups may still read the topic on the source. They cannot be listed: %s")
+		}
+	}
+	return w
+}
+
+func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list []stored.Mirror, w readerWarnings) error {
+	readers, err := tasks.Readers(ctx, list)
+	for topic, r := range readers {
+		w.about(topic, mirror.ReadersLeft, r.Running, "These groups still run on the source, where they get no new records after the promotion: %s. "+
+			"Move them to this cluster.")
+		if e.cmd.ValidateOnly {
+			w.about(topic, mirror.ReadersIdle, r.Idle, "These groups have no members on the source, and must continue on this cluster: %s.")
+		}
+	}
+	unread, unreadErr := tasks.Unread(ctx, list)
+	w.aboutGaps(mirror.UnreadNotMirrored, unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
+		"them here: %s. Let them catch up on the source first.")
+	shared, sharedErr := tasks.SharedACLs(ctx, list)
+	for topic, acls := range shared {
+		var texts []string
+		for _, a := range acls {
+			texts = append(texts, a.String())
+		}
+		slices.Sort(texts)
+		w.about(topic, mirror.ACLsShared, texts, "These ACLs still follow the source, because they also apply to what stays there: %s. To keep one, "+
+			"create it here with 'hawser acl create'.")
+	}
+	return cmp.Or(err, unreadErr, sharedErr)
+}
+
+// lastACLs syncs ACLs before a promotion makes them stay. ACL sync reports its own errors, and the check names the entries that are missing.
+func (r *runner) lastACLs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, dryAskMax)
+	defer cancel()
+	if err := r.tasks.SyncACLs(ctx); err != nil {
+		r.ls.env.Logger.Debug("cannot sync ACLs before a promotion", "link", r.name, "error", err)
+	}
+}
+
+// checkedReaders implements readiness.Checker.Readers.
+func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _ error) {
+	img := r.ls.env.Metadata.Image()
+	mirrors := stored.Mirrors(img, r.id)
+	var errs [4]error
+	found.Ahead, errs[0] = r.tasks.Ahead(ctx)
+	found.Unread, errs[1] = r.tasks.Unread(ctx, mirrors)
+	found.Moved, errs[2] = r.tasks.Moved(ctx)
+	found.Left, errs[3] = r.tasks.Readers(ctx, slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() }))
+	return found, cmp.Or(errs[:]...)
+}

@@ -1,0 +1,83 @@
+package switching
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// planCoverage blocks a planned failover unless the link is known to hold what applications need. Draining its mirror topics does not show that.
+func (f *failover) planCoverage() {
+	if f.needs(Action{Verb: AskUnread, Topics: names(f.moving, follows)}) {
+		return
+	}
+	if why := cmp.Or(f.Results[ListSource].Text, f.Results[AskUnread].Text); why != "" {
+		f.block(Note{Kind: CannotCompare, Text: why}, obstacle.Wait, obstacle.AcceptLoss)
+	}
+	if taken := f.takenNames(); len(taken) > 0 {
+		f.block(Note{Kind: NamesInUse, Names: taken}, obstacle.AcceptLoss)
+	}
+	if refused := those(f.Unread, func(gap plan.GroupGap) bool { return !f.Settings.MaySkip(gap.Group) }); len(refused) > 0 {
+		f.block(aboutGaps(SkipsUnread, refused), obstacle.AcceptLoss)
+	}
+}
+
+func (a *asking) takenNames() []string { return those(a.Taken, not(a.Settings.Unneeded)) }
+
+// skipped lists the topics of which groups skip records.
+func (f *failover) skipped() (topics []string) {
+	for _, gap := range f.Unread {
+		topics = append(topics, gap.Topic)
+	}
+	return topics
+}
+
+func (f *failover) staysMissing() []string {
+	return those(f.Missing, func(name string) bool { return !has(f.Coming, strings.TrimPrefix(name, f.Settings.Prefix)) })
+}
+
+// planAhead names the groups that have worked on the standby. Only a person knows whether they have moved, or were tried out.
+func (f *failover) planAhead() {
+	if f.needs(Action{Verb: AskAhead}) {
+		return
+	}
+	if f.failed(AskAhead) {
+		f.Warnings.add(Note{Kind: AheadUnknown, Text: f.Results[AskAhead].Text})
+	}
+	moving := names(f.moving, every)
+	if ahead := those(f.Ahead, func(gap plan.GroupGap) bool { return has(moving, gap.Topic) }); len(ahead) > 0 {
+		f.Warnings.add(aboutGaps(GroupsAhead, ahead))
+	}
+}
+
+func aboutGaps(k Kind, gaps []plan.GroupGap) Note {
+	n := Note{Kind: k}
+	for _, gap := range gaps {
+		n.Names = append(n.Names, gap.Group)
+		n.N += gap.Offsets
+	}
+	n.Names = union(n.Names, nil)
+	return n
+}
+
+// awaitsTopics mirrors the newest topics of the source, as the plan has promised.
+func (d *stepping) awaitsTopics() bool {
+	if d.awaits(Action{Verb: ListSource}) || len(d.Coming) > 0 && d.needs(Action{Verb: MirrorTopics, Topics: d.Coming}) {
+		return true
+	}
+	refused := those(d.Refused[MirrorTopics], func(t TopicText) bool {
+		name := d.Settings.Prefix + t.Topic
+		return d.Image.TopicByName(name) == nil && !d.Settings.Unneeded(name) // auto-mirroring may have been faster
+	})
+	switch taken := d.takenNames(); {
+	case len(taken) > 0:
+		d.wait(Note{Kind: NamesInUse, Names: taken}, obstacle.AcceptLoss)
+	case len(refused) > 0:
+		d.wait(aboutEach(Quoted, refused), obstacle.AcceptLoss)
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,82 @@
+package protect
+
+import (
+	"context"
+	"time"
+
+	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// aheadMax is how long a broker that does not answer can delay the plan of a failover.
+const aheadMax = time.Second
+
+// lacks sorts the topics of the source that this cluster has no copy of, as switching.Facts has them.
+type lacks struct {
+	missing, coming, taken []string
+	unselected             int
+}
+
+func (r *Runner) lacksOf(topics []plan.SourceTopic) (l lacks) {
+	selection := r.Tasks.Selection()
+	img := r.image()
+	for _, c := range selection.CoverAll(topics) {
+		name := selection.Prefix + c.Name
+		switch here := img.TopicByName(name); {
+		case c.Coverage == plan.Ignored, c.Coverage == plan.Covered:
+		case here == nil:
+			l.missing = append(l.missing, name)
+		case c.Coverage == plan.NameTaken:
+			l.taken = append(l.taken, name)
+		}
+		switch c.Coverage {
+		case plan.Coming:
+			l.coming = append(l.coming, c.Name)
+		case plan.Unselected:
+			l.unselected++
+		}
+	}
+	return l
+}
+
+func (r *Runner) listSource(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	src, err := r.Remote.KnownSource()
+	if err != nil {
+		return err
+	}
+	topics, err := r.Tasks.ListTopics(ctx, src)
+	l := r.lacksOf(topics)
+	job.Facts.Missing = l.missing
+	job.Facts.Coming = l.coming
+	job.Facts.Taken = l.taken
+	return err
+}
+
+// lastLacks does not ask the source. After a restart, only the stored findings tell of its topics.
+func (r *Runner) lastLacks(findings []readiness.Finding) lacks {
+	topics := r.Tasks.SourceTopics()
+	if topics == nil {
+		for _, f := range findings {
+			if f.Code == "TOPIC_NOT_MIRRORED" || f.Code == "SCHEMAS_NOT_MIRRORED" {
+				topics = append(topics, plan.SourceTopic{Name: f.Subject})
+			}
+		}
+	}
+	return r.lacksOf(topics)
+}
+
+func (r *Runner) askAhead(ctx context.Context, job Job) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, aheadMax)
+	defer cancel()
+	job.Facts.Ahead, err = r.Tasks.Ahead(ctx)
+	return err
+}
+
+func (r *Runner) askUnread(ctx context.Context, job Job) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, adminMax)
+	defer cancel()
+	job.Facts.Unread, err = r.Tasks.Unread(ctx, job.mirrors())
+	return err
+}
