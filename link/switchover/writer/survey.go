@@ -82,6 +82,17 @@ type surveyor struct {
 	gap       kafka.Offset // where the last gap begins
 }
 
+// bounds tells an open transaction from a batch that has landed between the requests for the stable offset and the high watermark.
+func (s *surveyor) bounds() (plan.Bounds, error) {
+	at, err := s.remote.Bounds()
+	if err != nil || at.Stable >= at.High {
+		return at, err
+	}
+	later, err := s.remote.Bounds()
+	at.Stable = min(later.Stable, at.High)
+	return at, err
+}
+
 func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err error) {
 	if s.log, err = logOf(part.MirrorPartition); err != nil {
 		return errcode.Local(err)
@@ -93,7 +104,7 @@ func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err err
 		return err
 	}
 	s.log = rationed{s.log, s.remote}
-	if s.found.Target, err = s.remote.Bounds(); err != nil {
+	if s.found.Target, err = s.bounds(); err != nil {
 		return err
 	}
 	if !s.Known {
