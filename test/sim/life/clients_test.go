@@ -165,7 +165,7 @@ func clientVerbs(w *world) {
 		return "", here{w}.trim(tp, kafka.Offset(w.number(args, 1)))
 	}
 	w.verbs["here aside"] = func([]string) (string, error) {
-		return fmt.Sprint(slices.Sorted(maps.Keys(w.onHawser(meta.QuarantinePrefix)))), nil
+		return fmt.Sprint(slices.Sorted(maps.Keys(w.onHawser(meta.QuarantinePrefix, kafka.ReadUncommitted)))), nil
 	}
 	w.verbs["here set"] = func(args []string) (string, error) {
 		shown, err := w.command([]string{"topic", "update", args[0], "--config", strings.Join(args[1:], ",")})

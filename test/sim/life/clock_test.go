@@ -17,6 +17,9 @@ import (
 // untilMax is how long "until" waits.
 const untilMax = 3 * time.Minute
 
+// maintainEvery is the number of seconds between two runs of Kafka's cleaner and its other timers.
+const maintainEvery = 5
+
 // clock lets time pass. A line can wait for a moment inside a failback, because each request to Kafka takes some time.
 type clock struct {
 	*world
@@ -126,7 +129,7 @@ func (c *clock) pass(d time.Duration, done func() bool) {
 		if time.Now().Before(second) {
 			continue
 		}
-		if second.Unix()%5 == 0 {
+		if second.Unix()%maintainEvery == 0 {
 			c.kafka.Maintain()
 		}
 		for _, name := range slices.Sorted(maps.Keys(c.each)) {

@@ -1,9 +1,11 @@
 package life
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -57,8 +59,56 @@ func (w *world) sparse(shapes []string) {
 		w.kafka.Partition(tp).Append(b)
 	}
 	w.do("mirror")
-	w.do("hawser mirror failover t --wait")
+	w.do("hawser mirror failover --pattern .* --link prod --wait")
 	w.do("hawser link delete prod --force")
+	w.topic("t").pushed = w.kafka.Topic("t").Configs
 	w.kafka.Delete("t")
 	w.do("hawser link create new --target-bootstrap-server KAFKA --config-file testdata/admin.properties")
+}
+
+// sparsePushes pushes a topic with fillers in a storm.
+func sparsePushes(w *world) {
+	w.do("sparse 300x%d 1x%d 300x3 20x2 20x5 10x%d", 2+w.random.IntN(8), pick(w, 1, 20_000), pick(w, 1, 9, 40))
+	w.do("hawser push create t --link new")
+	w.storm(nil, 25, func() {})
+	w.do("hawser push complete t --link new --wait")
+	w.do("judge")
+}
+
+func TestMarkersReplaceFillersThatCouldBeSeenOrWouldStay(t *testing.T) {
+	for warning, cause := range map[string]string{
+		"lets everybody read":   "kafka grant * READ TOPIC t",
+		"the topic has no lock": "kafka grant * WRITE TOPIC t",
+		"refuses to change":     "kafka refuse segment.ms=1",
+		"could not delete":      "kafka broker-config delete.topic.enable false",
+		"min.compaction.lag":    "here set t min.compaction.lag.ms=1000",
+		"":                      "kafka create t 1 cleanup.policy=compact",
+	} {
+		simulate(t, 0, func(w *world) {
+			w.script("sparse 510x2 1x2 1x2 1x2", cause, "hawser push create t --link new", "until COPYING")
+			w.shows("hawser push list -o json", warning)
+			w.shows("fillers t", "below 0,")
+		})
+	}
+}
+
+// Kafka Streams gives its records the time of their event. While segment.ms is 1, each commit would get a segment of its own.
+func TestFewRecordsAreWrittenWhileEachBeginsASegment(t *testing.T) {
+	const commits = 600
+	for want, stamp := range map[string]func(i int64) int64{
+		"below 1194, and a new segment by 1195": func(i int64) int64 { return 10 * i },
+		"below 20, and a new segment by 21":     func(i int64) int64 { return i + map[int64]int64{10: 2 * commits}[i] }, // one from the future
+		"below 0,":                              func(i int64) int64 { return map[int64]int64{10: 100, commits - 1: 101}[i] },
+	} {
+		simulate(t, 0, func(w *world) {
+			w.do("kafka create u 1 cleanup.policy=compact")
+			p := w.kafka.Producer(app, "streams")
+			for i := range int64(commits) {
+				_, err := p.Write(w.partition("u"), batch.Record{Key: fmt.Append(nil, i), Value: []byte("v"), Timestamp: time.Now().Add(-time.Hour).UnixMilli() + stamp(i)})
+				w.must(errors.Join(err, p.End(true)))
+			}
+			w.script("sparse", "kafka delete u", "hawser push create u --link new", "until COPYING")
+			w.shows("fillers u", want)
+		})
+	}
 }

@@ -40,6 +40,7 @@ type machine struct {
 type process struct {
 	m      *machine
 	broker *broker.Broker
+	meta   *meta.Meta
 	http   *http.Transport
 	conns  map[string]net.Conn // of clients, by user
 
@@ -98,10 +99,13 @@ func (m *machine) start() {
 	var err error
 	p.broker, err = broker.Start(w.t.Context(), broker.Config{Dir: m.dir, HTTP: "127.0.0.1:0", NodeID: 1, Settings: m.settings, Logger: slog.New(logger{p}),
 		Machine: broker.Machine{
-			Store:    disk{m.store, &m.full},
-			Metadata: func(cfg meta.Config) (*meta.Meta, error) { return m.memory.Open(cfg, p.commit) },
-			Listen:   func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
-			Dial:     p.dial,
+			Store: disk{m.store, &m.full},
+			Metadata: func(cfg meta.Config) (*meta.Meta, error) {
+				p.meta, err = m.memory.Open(cfg, p.commit)
+				return p.meta, err
+			},
+			Listen: func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
+			Dial:   p.dial,
 		}})
 	w.must(err)
 	m.process = p
@@ -163,6 +167,7 @@ func (p *process) write() error {
 		for conn := range p.dialed {
 			conn.Conn.Close()
 		}
+		p.meta.Close() // otherwise, writers would try again while they hold a mutex, which stops the clock
 		p.m.w.interrupt()
 	}
 	p.crashIn = max(p.crashIn-1, 0)

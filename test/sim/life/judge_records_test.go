@@ -77,7 +77,7 @@ func (w *world) onKafka() map[string]bool {
 // checkLastCopies wants each record to be readable on one of the clusters.
 func (w *world) checkLastCopies() {
 	has := w.onKafka()
-	maps.Copy(has, w.onHawser(""))
+	maps.Copy(has, w.onHawser("", kafka.ReadUncommitted))
 	for _, e := range w.needed() {
 		if !has[e.text] {
 			w.fail("no cluster has %s of %s", e.text, e.tp)

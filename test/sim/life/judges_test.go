@@ -81,7 +81,7 @@ func (w *world) checkLocks() {
 	for _, p := range img.Pushes {
 		name := p.Target.Name
 		locked := stored.Running(p) && stored.StageOf(p) != plan.Locking && !p.NoLock && !w.unlocked
-		if locked && p.Failback && opensHere(img, name) && w.kafka.Allows(app, "WRITE", "TOPIC", name) {
+		if locked && p.Failback && stored.MethodOf(p).Writes() && opensHere(img, name) && w.kafka.Allows(app, "WRITE", "TOPIC", name) {
 			w.fail("both clusters accept writes to %s in the stage %s", name, p.Stage)
 		}
 	}
@@ -147,6 +147,7 @@ func (w *world) checkRestored() {
 			}
 		}
 		maps.DeleteFunc(want, func(_, value string) bool { return value == "" })
+		maps.DeleteFunc(got, func(config, value string) bool { return want[config] == "" && t.pushed[config] == value })
 		if !maps.Equal(got, want) && !t.damaged {
 			w.fail("Kafka has topic %s with the configs %v, and not %v", name, got, want)
 		}

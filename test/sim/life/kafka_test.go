@@ -125,6 +125,7 @@ func damageVerbs(w *world) {
 	w.act("kafka controller", func(args []string) { k.Controller(args[0] == "up") })
 	w.act("kafka reset-acls", func([]string) {
 		w.watch(func() { w.unlocked = true })
+		w.resetACLs = true
 		k.Revoke(w.addedACLs()...)
 	})
 	w.act("kafka delete", func(args []string) {

@@ -22,7 +22,8 @@ type ledger struct {
 	groups  map[string]bool         // that consume
 	acls    []plan.ACL              // that Kafka's administrators want
 	// unlocked says that a tool or the operator has done without hawser's ACLs. See world.watch.
-	unlocked bool
+	unlocked  bool
+	resetACLs bool // it was a tool
 	// promised is set from a plan that loses no record, until its failover has ended.
 	promised bool
 	// accepted says that the operator has accepted a difference.
@@ -53,6 +54,7 @@ type transaction struct {
 
 type topicLedger struct {
 	configs, configsHere map[string]string // as set on each side
+	pushed               map[string]string // effective configs that a push sets on the topic that it creates
 	// damaged says that Kafka has lost something. With lasting, no failback brings that back.
 	damaged, lasting bool
 	intruded         bool // an application has written to Kafka during a copy
@@ -124,7 +126,7 @@ func (w *world) damage(topic string, deletes bool) {
 	t := w.topic(topic)
 	t.damaged = true
 	t.lasting = t.lasting || deletes || !opensHere(w.image(), topic)
-	has := w.onHawser(topic)
+	has := w.onHawser(topic, kafka.ReadCommitted)
 	for _, e := range w.entries {
 		if e.tp.Topic == topic {
 			e.held = e.held || has[e.text] && e.committed()
@@ -133,8 +135,8 @@ func (w *world) damage(topic string, deletes bool) {
 	}
 }
 
-// onHawser returns the records of all topics whose names have a prefix, also those of aborted transactions.
-func (w *world) onHawser(prefix string) map[string]bool {
+// onHawser returns the records of all topics whose names have a prefix.
+func (w *world) onHawser(prefix string, isolation kafka.Isolation) map[string]bool {
 	has := map[string]bool{}
 	for _, t := range w.image().Topics {
 		if w.hawser.process == nil || !strings.HasPrefix(t.Name, prefix) || kafka.IsInternal(t.Name) {
@@ -142,7 +144,7 @@ func (w *world) onHawser(prefix string) map[string]bool {
 		}
 		for n := range t.Partitions {
 			l, _ := w.here().log(kafka.TopicPartition{Topic: t.Name, Partition: n})
-			for _, r := range l.records(kafka.ReadUncommitted) {
+			for _, r := range l.records(isolation) {
 				has[textOf(r)] = true
 			}
 		}
@@ -169,7 +171,6 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		t.recreated = t.recreated || names("--recreate")
 	}
 	w.accepted = w.accepted || has("--accept-difference")
-	w.watch(func() { w.unlocked = w.unlocked || has("--no-lock") || has("release") })
 	if has("failover") {
 		w.promised = ok && strings.Contains(shown, "so no record is lost.")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hawserio/hawser/cli"
 	"github.com/hawserio/hawser/cli/release"
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -28,6 +29,9 @@ const (
 )
 
 var nextLine = regexp.MustCompile(`(?m)^Next: (hawser .*)$`)
+
+// toolsWork matches a choice that only a person can make: a lock is gone, but nobody has released Kafka.
+var toolsWork = regexp.MustCompile(`Otherwise, \w+ '(hawser [^']*)'`)
 
 func operatorVerbs(w *world) {
 	w.verbs["hawser"] = w.command
@@ -100,6 +104,14 @@ func (w *world) command(args []string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), commandMax)
 	defer cancel()
+	go func() {
+		for backoff.Sleep(ctx, maintainEvery*time.Second) {
+			w.kafka.Maintain()
+		}
+	}()
+	w.watch(func() {
+		w.unlocked = w.unlocked || slices.Contains(args, "--no-lock") || slices.Contains(args, "release")
+	})
 	var out strings.Builder
 	code := cli.Main(ctx, args, &out, &out, hooks)
 	w.typed(args, out.String(), code == 0)
@@ -140,6 +152,9 @@ func (w *world) obey() error {
 			return nil
 		}
 		w.note("the status is %s %v", status.State, status.Causes)
+		if choice := toolsWork.FindStringSubmatch(fmt.Sprint(status.Causes)); choice != nil && w.resetACLs {
+			w.follow(choice[1])
+		}
 		w.follow(status.NextCommand)
 		w.do("pass %v", rest)
 	}

@@ -78,7 +78,7 @@ func TestScenarios(t *testing.T) {
 }
 
 // varying matches what depends on the order of goroutines, or on random IDs.
-var varying = regexp.MustCompile(`\d\d:\d\d:\d\d|\d+\.\d+ s\b|\d{8}T[\d.]+Z|127\.0\.0\.1:\d+`)
+var varying = regexp.MustCompile(`\d\d:\d\d:\d\d|\d+\.\d+ s\b|(answered for |RPO is )\d+ s|\d{8}T[\d.]+Z|127\.0\.0\.1:\d+`)
 
 func (w *world) play(steps []*step) {
 	for _, s := range steps {
@@ -95,7 +95,7 @@ func (s *step) compare(shown string, ok bool) (wrong string) {
 	}
 	if len(s.marked) > 0 && strings.HasPrefix(s.marked[0], screenMark) {
 		var screen []string
-		for line := range strings.SplitSeq(strings.TrimRight(varying.ReplaceAllString(shown, "…"), "\n"), "\n") {
+		for line := range strings.SplitSeq(strings.TrimRight(varying.ReplaceAllString(shown, "${1}…"), "\n"), "\n") {
 			screen = append(screen, strings.TrimRight(screenMark+" "+line, " "))
 		}
 		if *rewrite {

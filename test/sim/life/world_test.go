@@ -3,6 +3,7 @@ package life
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,9 +79,17 @@ func TestMain(m *testing.M) {
 
 // simulate runs a story in a new world. If it fails, it prints what has happened.
 func simulate(t *testing.T, seed uint64, story func(*world)) {
+	var running atomic.Pointer[world]
+	// A loop that never waits stops the clock, and the timeout of the test would show no events.
+	stuck := time.Hour
+	if deadline, has := t.Deadline(); has {
+		stuck = max(time.Until(deadline)-2*time.Second, time.Second)
+	}
+	defer time.AfterFunc(stuck, func() { running.Load().printEvents(os.Stderr) }).Stop()
 	bubble.Alone(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 12, 26, 14, 0, 0, 0, time.UTC)))
 		w := &world{t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), verbs: map[string]verb{}, wake: make(chan struct{}, 1), ledger: newLedger()}
+		running.Store(w)
 		w.startKafka()
 		w.hawser = newMachine(w)
 		for _, add := range parts {
@@ -91,11 +101,15 @@ func simulate(t *testing.T, seed uint64, story func(*world)) {
 	})
 }
 
+func (w *world) printEvents(to io.Writer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	fmt.Fprintf(to, "The events of seed %d:\n%s\n", w.seed, strings.Join(w.trace, "\n"))
+}
+
 func (w *world) end() {
 	if w.t.Failed() || os.Getenv("HAWSER_TRACE") != "" {
-		w.mu.Lock()
-		w.t.Logf("The events of seed %d:\n%s", w.seed, strings.Join(w.trace, "\n"))
-		w.mu.Unlock()
+		w.printEvents(w.t.Output())
 	}
 	w.hawser.stop()
 }

@@ -228,3 +228,10 @@ func (c *connection) describeTransactions(req *kmsg.DescribeTransactionsRequest,
 			ErrorCode: int16(code), State: t.State.String(), ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch})
 	}
 }
+
+// Deliver appends a batch as if its request arrived now.
+func (c *Cluster) Deliver(tp kafka.TopicPartition, b batch.Batch) error {
+	defer c.lock()()
+	_, err := c.write(tp, b)
+	return err
+}

@@ -1,0 +1,132 @@
+package life
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// cell is a move of the stage table.
+type cell struct {
+	from  plan.Stage
+	event plan.Event
+}
+
+// story returns lines that take topic t to a stage, and cause an event there.
+func (c cell) story() []string {
+	method := ""
+	if c.from == plan.Saving || c.from == plan.Deleting || c.event == plan.OnRecreate {
+		method = " --recreate"
+	}
+	until := []string{"until " + string(c.from)}
+	if c.from == plan.Canceling {
+		until = []string{"until COPYING", "network down", "hawser mirror failover t"}
+	}
+	single := slices.Concat([]string{"outage a=1", "kafka write t x=9", "here write t a=2", "hawser mirror failback t --yes" + method}, until)
+	whole := slices.Concat([]string{"kafka create t 1", "kafka write t a=1", "protect --config failover.offset.gap=20", emergency, "pass 2s",
+		"here write t a=2", "hawser link failback prod --yes --no-wait" + strings.Replace(method, "recreate", "recreate=t", 1)}, until)
+	push := []string{"target t 1", "here write t a=1", "hawser push create t --link prod", "hawser push complete t --link prod", "until OPENING"}
+	idle := slices.Concat([]string{"kafka create u 1", "link outage a=1", "here write u b=1", "hawser link failback prod --yes --no-wait"}, until)
+	const foreign = "kafka write t x=# --records=30 --user=admin"
+	special := map[cell][]string{
+		{plan.Locking, plan.OnError}:     then(single, "as-service-topic"),
+		{plan.Preparing, plan.OnError}:   then(single, "kafka delete t", "kafka create t 1"),
+		{plan.HandingOver, plan.OnError}: {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
+		{plan.Preparing, plan.OnYielded}: then(idle, "network down", foreign, "pass 3s", "network up"),
+		{plan.Copying, plan.OnDiscarded}: then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
+	}
+	if lines := special[c]; lines != nil {
+		return lines
+	}
+	return map[plan.Event][]string{
+		plan.OnNoCopy:    {"outage a=1", "hawser mirror failback t"},
+		plan.OnBegun:     single[:4],
+		plan.OnDone:      then(single, "network up"),
+		plan.OnRecreate:  single,
+		plan.OnCanceled:  then(single, "network down", "hawser mirror failback t --cancel"),
+		plan.OnAbandoned: then(single, "network down", "hawser mirror failover t"),
+		plan.OnLost:      then(single, "kafka delete t"),
+		plan.OnError:     then(single, foreign),
+		plan.OnFailed:    then(single[:4], foreign),
+		plan.OnReopened:  then(single, "network down"),
+		plan.OnPushed:    push,
+		plan.OnPushLost:  then(push, "network down", "kafka delete t", "kafka create t 1", "pass 40s", "network up"),
+		plan.OnYielded:   then(idle, foreign),
+		plan.OnReleased: then(whole, "stop", "hawser link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes",
+			"start"),
+		plan.OnDiscarded: then(single, "restored", "hawser cluster confirm-restore --discard"),
+	}[c.event]
+}
+
+// watchCells notes the moves that hawser stores.
+func (w *world) watchCells(reached map[cell]bool) {
+	w.onLog = append(w.onLog, func(r slog.Record) {
+		attrs := map[string]string{}
+		for a := range r.Attrs {
+			attrs[a.Key] = a.Value.String()
+		}
+		reached[cell{plan.Stage(attrs["from"]), plan.Event(attrs["cause"])}] = true
+	})
+	w.onStored = append(w.onStored, func(before, after *meta.Image) {
+		for id, p := range after.Pushes {
+			if old := before.Pushes[id]; old != nil && old.Stage != p.Stage && reflect.DeepEqual(stored.Discarded(old, p.StageMs), p) {
+				reached[cell{stored.StageOf(old), plan.OnDiscarded}] = true // it has no line in the log
+			}
+		}
+	})
+}
+
+// TestEveryCellIsReached causes each event in each stage that it ends. No record may be lost by that.
+func TestEveryCellIsReached(t *testing.T) {
+	t.Parallel()
+	reached := map[cell]bool{}
+	for _, row := range slices.Backward(plan.StageTable()) { // the way to a late stage passes early cells
+		for _, event := range slices.Sorted(maps.Keys(row.Next)) {
+			if c := (cell{row.Stage, event}); row.Next[event] != row.Stage && !reached[c] {
+				t.Run(fmt.Sprint(c.from, " ", c.event), func(t *testing.T) { simulate(t, 0, func(w *world) { w.reach(c, reached) }) })
+			}
+		}
+	}
+}
+
+func (w *world) reach(c cell, reached map[cell]bool) {
+	w.watch(func() { w.watchCells(reached) })
+	w.act("restored", func([]string) { w.put(meta.PutRestore(&meta.Restore{AtMs: time.Now().UnixMilli()})) })
+	w.act("as-service-topic", func([]string) { w.changePush(func(rec *meta.Push) { rec.Target.Name = "__amazon_msk_canary" }) })
+	w.script(c.story()...)
+	done := false
+	for end := time.Now().Add(100 * time.Second); !done && time.Now().Before(end); w.watch(func() { done = reached[c] }) {
+		w.verbs["pass"]([]string{"1s"})
+	}
+	if !done {
+		w.fail("the stage %s has not seen the event %q", c.from, c.event)
+	}
+	w.script("network up", "pass 2s", "judge copies")
+}
+
+func then(first []string, more ...string) []string { return slices.Concat(first, more) }
+
+func TestANewSourceWaitsUntilTheRecordsAreReplaced(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.watch(func() {
+			w.onStored = append(w.onStored, func(before, _ *meta.Image) {
+				if slices.Contains(states(before), "t:FETCHING") && stored.StageOf(w.push("t")) == plan.Replacing {
+					w.hawser.full.Store(true)
+				}
+			})
+		})
+		w.script("outage a=1", "here write t a=2", "hawser mirror failback t", "until REPLACING", "kafka rebuild new")
+		w.shows("hawser link failback prod --new-cluster-id=new --yes", "is replacing the records of topic 't' here")
+		w.script("disk free", "until COMPLETE")
+		w.shows("here read t", "[a=1 a=2]")
+	})
+}
