@@ -82,14 +82,15 @@ type surveyor struct {
 	gap       kafka.Offset // where the last gap begins
 }
 
-// bounds tells an open transaction from a batch that has landed between the requests for the stable offset and the high watermark.
+// bounds asks again if a batch may have landed between its requests. That would look like an open transaction, or would not be compared.
 func (s *surveyor) bounds() (plan.Bounds, error) {
 	at, err := s.remote.Bounds()
-	if err != nil || at.Stable >= at.High {
+	if err != nil || at.Stable >= at.End {
 		return at, err
 	}
 	later, err := s.remote.Bounds()
-	at.Stable = min(later.Stable, at.High)
+	at.Stable = min(later.Stable, at.End)
+	at.High = min(later.High, at.End)
 	return at, err
 }
 
