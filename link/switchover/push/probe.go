@@ -52,7 +52,7 @@ func (r *prober) probe(ctx context.Context, target source.Target) error {
 	if verdict != nil && !errcode.IsFinal(verdict) {
 		return fmt.Errorf("probe the other cluster with topic '%s': %w", name, verdict)
 	}
-	if err := target.DeleteTopic(ctx, name, found[name].ID); err != nil {
+	if err := r.deleteProbe(ctx, target, found[name].ID); err != nil {
 		return err
 	}
 	r.probed = verdict == nil
@@ -111,7 +111,17 @@ func (r *prober) dropProbe(ctx context.Context, target source.Target, jobs []*jo
 	}
 	found, err := target.Describe(ctx, []string{r.probeTopic()})
 	if t := found[r.probeTopic()]; err == nil && t.Exists {
-		return target.DeleteTopic(ctx, r.probeTopic(), t.ID)
+		return r.deleteProbe(ctx, target, t.ID)
 	}
 	return err
+}
+
+// deleteProbe leaves the scratch topic on a target that deletes no topics. The push could otherwise neither begin nor be canceled.
+func (r *prober) deleteProbe(ctx context.Context, target source.Target, id kafka.TopicID) error {
+	err := target.DeleteTopic(ctx, r.probeTopic(), id)
+	if kafka.CodeOf(err) != kafka.TopicDeletionDisabled {
+		return err
+	}
+	r.broker.Logger.Warn("a scratch topic stays on the other cluster, which deletes no topics", "link", r.name, "topic", r.probeTopic())
+	return nil
 }
