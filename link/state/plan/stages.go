@@ -96,7 +96,7 @@ var stageTable = []StageRow{
 		moves{OnDone: Fetching, OnPushed: Complete, OnPushLost: Canceling, OnLost: Opening, OnAbandoned: Canceling, OnDiscarded: Canceled}},
 	{Fetching, "read the pushed records back", AcceptsNothing, false,
 		moves{OnDone: Replacing, OnLost: Fetching, OnAbandoned: Canceling, OnDiscarded: Canceled}},
-	{Replacing, "replace hawser's own records with them", AcceptsNothing, false, moves{OnDone: Complete, OnAbandoned: Replacing, OnDiscarded: Canceled}},
+	{Replacing, "replace hawser's own records with them", AcceptsNothing, false, moves{OnDone: Complete, OnAbandoned: Replacing}},
 	{Stage: Complete},
 	{Canceling, "restore the target's configs and ACLs", AcceptsAll, false,
 		moves{OnDone: Canceled, OnFailed: PushFailed, OnReleased: Canceling, OnDiscarded: Canceled}},

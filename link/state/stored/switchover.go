@@ -99,7 +99,7 @@ func UsesLogin(img *meta.Image, link kafka.TopicID, name string) bool {
 // Discarded returns a push that has ended without undoing anything on its target. Its runner still opens the topic and removes staged records.
 func Discarded(p *meta.Push, nowMs int64) *meta.Push {
 	next := *p
-	_ = Apply(&next, plan.OnDiscarded, nowMs) // only a push that has ended refuses it
+	_ = Apply(&next, plan.OnDiscarded, nowMs) // callers leave out a push that has ended or is REPLACING
 	next.Target.Lock, next.Target.Changed, next.Target.Deleted = nil, nil, false
 	return &next
 }
