@@ -168,6 +168,7 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 		return
 	}
 	now := f.broker.Now().UnixMilli()
+	before := f.broker.Metadata.Image()
 	err := f.broker.UpdateMirrors(ctx, slices.Collect(maps.Keys(failed)), func(_ *meta.Image, rec *meta.Mirror) bool {
 		if state, err := mirror.ParseState(rec.State); err != nil || !stored.Step(rec, state, mirror.SourceFailed, now) {
 			return false
@@ -179,7 +180,9 @@ func (f *Partitions) StoreFailed(ctx context.Context, mirrors []stored.Mirror) {
 		f.broker.Logger.Warn("cannot store that mirror topics failed", "link", f.name, "error", err)
 		return
 	}
-	f.link.Wake()
+	if f.broker.Metadata.Image() != before { // a promotion stays as it is, and the next look would come here again at once
+		f.link.Wake()
+	}
 }
 
 // guardTime is how long a protecting link may take to set a topic aside.
