@@ -42,6 +42,8 @@ type LostCommit struct {
 	Maybe bool `json:"maybe,omitempty"`
 	// Sink says that the producer looks like Flink's sink, which never writes the records again.
 	Sink bool `json:"sink,omitempty"`
+	// Repaired says that a repair of the whole link has finished since the refusal.
+	Repaired bool `json:"repaired,omitempty"`
 }
 
 // Access has the ACLs, the client quotas and the SCRAM users of a cluster.

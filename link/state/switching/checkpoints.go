@@ -2,6 +2,7 @@ package switching
 
 import (
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -33,6 +34,11 @@ func (f *failback) planSinks() {
 	case len(f.Sinks) > 0:
 		f.block(Note{Kind: SinksPending, Names: f.Sinks}, obstacle.NewSinkUIDs)
 	}
+	var owed []string
+	for _, c := range stored.OwedCommits(f.Image, f.Link.ID) {
+		owed = append(owed, c.ID)
+	}
+	f.Warnings.about(CommitsOwed, union(owed, nil))
 	if f.failed(AskSinks) {
 		f.Warnings.add(Note{Kind: SinksUnknown, Text: f.Results[AskSinks].Text})
 	}
@@ -57,10 +63,10 @@ func LostCommits(o *meta.Outage) (notes Notes) {
 	if o == nil {
 		return nil
 	}
-	for _, k := range []Kind{CommitsLost, CommitsUnproven} {
+	for _, k := range []Kind{CommitsLost, CommitsUnproven, CommitsRepaired} {
 		n := Note{Kind: k}
 		for _, c := range o.LostCommits {
-			if c.Maybe == (k == CommitsUnproven) {
+			if kindOfCommit(c) == k {
 				n.Names = append(n.Names, c.ID)
 				n.Yes = n.Yes || c.Sink
 			}
@@ -74,4 +80,14 @@ func LostCommits(o *meta.Outage) (notes Notes) {
 		}
 	}
 	return notes
+}
+
+func kindOfCommit(c meta.LostCommit) Kind {
+	switch {
+	case c.Repaired:
+		return CommitsRepaired
+	case c.Maybe:
+		return CommitsUnproven
+	}
+	return CommitsLost
 }

@@ -271,6 +271,8 @@ const (
 	OffsetsReused
 	CommitsLost
 	CommitsUnproven
+	CommitsRepaired
+	CommitsOwed
 	SinksPending
 	SinksUnknown
 	ResetsSinks

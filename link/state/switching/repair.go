@@ -38,7 +38,8 @@ func (j *judging) judgeRepair() {
 	case api.NotProtected:
 		j.repairFirst(owes && j.sourceAnswers() && (j.Next == "" || j.Next == obstacle.Check) && j.Fix == "")
 	case api.FailedOver:
-		j.repairFirst(j.Live == api.LiveHere && (owes || j.Next == obstacle.Prepare && j.count(j.awaitsRepair) > 0))
+		onSource := j.count(j.awaitsRepair) > 0 || len(stored.OwedCommits(img, j.link.Link.ID)) > 0
+		j.repairFirst(j.Live == api.LiveHere && (owes || j.Next == obstacle.Prepare && onSource))
 	}
 }
 

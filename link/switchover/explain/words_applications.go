@@ -23,6 +23,9 @@ var applicationWords = map[sw.Kind]words{
 	sw.CommitsLost: {"COMMITS_LOST", "The failover has lost the last transaction of {{.First 50}}." + afterLostCommits},
 	sw.CommitsUnproven: {"COMMITS_UNPROVEN", "The last transaction of {{.First 50}} may be lost: the mirrored logs end with a commit, but the source " +
 		"can have more." + afterLostCommits},
+	sw.CommitsRepaired: {"COMMITS_REPAIRED", "Hawser could not confirm the last transaction of {{.First 50}}. A repair has looked for its records since."},
+	sw.CommitsOwed: {"", "Run '{{.Run `repair`}}' first. After the failback, it cannot bring the records of these lost commits if the source has " +
+		"aborted them: {{.First 50}}."},
 	sw.SinksPending: {"FLINK_TRANSACTIONS", "These Flink sinks would restart without end on the source, because their last checkpoint has a transaction " +
 		"of this cluster: {{.First 50}}. Stop the input of each job, wait for a checkpoint, stop it with a savepoint, and repeat this command."},
 	sw.ResetsSinks:  {"Restart", "{{.Count `Flink sink`}} with a new uid and --allowNonRestoredState, after a stop with a savepoint: {{.First 50}}"},

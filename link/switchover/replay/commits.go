@@ -250,6 +250,8 @@ func (p *pieceRun) judgeTransaction(b batch.Batch) (verdict, error) {
 	switch kind := p.debt.kind; {
 	case !b.IsTransactional(), kind == heldBack, kind == deletedTopic && !p.repair.rereads, plant.On("repair-writes-derived-output"):
 		return written, nil
+	case !hasInput && p.repair.sinks.wrote(b):
+		return written, nil
 	case kind == unmirrored && hasInput && !p.debt.torn:
 		return derived, nil
 	case kind != lostEnd || !hasInput || p.debt.torn:

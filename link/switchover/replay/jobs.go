@@ -33,6 +33,7 @@ type job struct {
 	refusal   string // why its records are only counted
 	inTopic   bool   // the topic of this cluster has a copy of the source's records
 	keyed     bool   // some of the records have keys
+	hasSink   bool   // the topic has records of a lost commit
 	spans     []span
 	held      []Part                  // were only counted, because of their transactions
 	earlier   map[int32][]meta.Replay // the topic's, of all origins
@@ -293,7 +294,7 @@ func (j *job) narrow(ends []source.End) {
 			j.fail(nil)
 			j.warn("The topic was deleted and created again on the source. Its records there are not replayed.")
 			return
-		case end.Offset > done:
+		case end.Offset > done, j.hasSink && end.Offset == done:
 			kept = append(kept, s)
 		}
 	}

@@ -64,6 +64,7 @@ func (p *pieceRun) work() error {
 		return err
 	}
 	defer p.close()
+	p.origin.commitSinks(p.repair.sinks)
 	next, err := p.begin()
 	for err == nil && next < p.to {
 		next, err = p.sift(next)

@@ -46,6 +46,9 @@ type repairRun struct {
 	out api.Repair
 
 	history history
+	// sinksWait says that the source cannot give all records of the lost commits in sinks yet.
+	sinks     sinks
+	sinksWait bool
 	// groups has the groups of a live source. groupPrefix begins their names on this cluster.
 	groups      sourceGroups
 	groupPrefix string
@@ -136,6 +139,9 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.findSinks(ctx, debts); err != nil {
+		return err
+	}
 	debts = r.askStopped(ctx, debts)
 	denies, allows, err := r.lackingACLs(ctx, debts)
 	if err != nil {
@@ -158,6 +164,9 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err := r.settle(ctx, debts); err != nil {
 		return err
 	}
+	if err := r.settleSinks(ctx, debts); err != nil {
+		return err
+	}
 	return r.endMassDeletion(ctx)
 }
 
@@ -172,6 +181,7 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 	}
 	if _, err := r.Source(r.link.ID); err != nil && len(jobs) > 0 {
 		r.warn("Unmirrored records wait for a later repair, because %v.", err)
+		r.sinksWait = true
 		return slices.DeleteFunc(debts, stopped)
 	}
 	r.askSources(ctx, jobs)
@@ -261,6 +271,7 @@ func (r *repairRun) runStep(ctx context.Context, s step, others []meta.Replay) e
 	for v, n := range p.counts {
 		s.debt.counts[v] += n
 	}
+	r.sinksWait = r.sinksWait || p.unfinished
 	s.debt.Warnings = append(s.debt.Warnings, p.warnings...)
 	return err
 }
