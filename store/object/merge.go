@@ -58,7 +58,7 @@ const mergesInRound = 64
 
 // keepMerging pauses after each round, so objects that cannot be replaced yet are not copied without end.
 func (s *Store) keepMerging(ctx context.Context) {
-	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
+	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) && s.giveWay(ctx) == nil {
 		s.report(ctx, "merge objects", s.mergeRound(ctx))
 	}
 }
@@ -87,7 +87,7 @@ func (s *Store) mergeRound(ctx context.Context) error {
 
 // keepSorting runs once for each level, because a second sort takes as long as dozens of first ones.
 func (s *Store) keepSorting(ctx context.Context, to layout.Level) {
-	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) {
+	for backoff.Sleep(ctx, s.cfg.UpkeepInterval) && s.giveWay(ctx) == nil {
 		s.report(ctx, fmt.Sprintf("sort objects (level %d)", to), s.sort(ctx, to))
 	}
 }
@@ -171,8 +171,8 @@ func (s *Store) gather(ctx context.Context, sources map[layout.ObjectID]layout.O
 	g.SetLimit(min(aheadAtOnce, s.cfg.atOnce, 1+int(s.cfg.MergeMemory/(8*blockBytes))))
 	for _, id := range blocks {
 		g.Go(func() error {
-			if ctx.Err() != nil {
-				return ctx.Err()
+			if err := s.giveWay(ctx); err != nil {
+				return err
 			}
 			content, err := s.cache.readChecked(id, sources[parts[id][0].From].Size)
 			if err != nil {

@@ -69,3 +69,22 @@ func TestMergesThatAreDueRunTogether(t *testing.T) {
 		holds(t, st, partition(1), strings.Repeat("x", writes))
 	})
 }
+
+func TestMergesGiveWayToMovesForAWhile(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		cloud := storetest.NewCloud()
+		st, err := object.Open(t.Context(), object.Config{Stream: "1", Life: 1, CacheDir: t.TempDir()}, cloud, cloud)
+		check(t, err)
+		defer st.Close()
+		st.Hurry()
+		for range 100 {
+			write(t, st, partition(1), "x")
+		}
+		for _, want := range []int{0, 1} {
+			time.Sleep(20 * time.Second)
+			if runs := count(cloud, "run/"); runs != want {
+				t.Errorf("%d merges, want %d", runs, want)
+			}
+		}
+	})
+}

@@ -144,6 +144,7 @@ type Store struct {
 	uploads, uploaded atomic.Int64 // objects, and their bytes
 	usual             usualTime    // to upload records
 	hurried           atomic.Int32 // callers of Hurry that are not done
+	hurriedSince      atomic.Pointer[time.Time]
 	// stopUpkeep waits until the upkeep has ended.
 	stopUpkeep func()
 
