@@ -103,7 +103,7 @@ func (o *Offsets) SyncGroups(ctx context.Context, mirrors []Mirror, groups []str
 	if err != nil {
 		return groups, OffsetCounts{}, err
 	}
-	round := o.newRound(ctx, mirrors)
+	round := roundWithoutBounds(mirrors)
 	problems, counts, err := o.syncFrom(ctx, src, round, groups)
 	for _, p := range problems {
 		if err == nil && (p.Topics == nil || len(p.Topics) > 0) {
@@ -126,6 +126,9 @@ func (o *Offsets) syncFrom(ctx context.Context, src Source, round *round, groups
 		default:
 			committing = append(committing, g)
 		}
+	}
+	if len(shares) > 0 {
+		o.readBounds(ctx, round, round.sources)
 	}
 	for chunk := range slices.Chunk(committing, source.GroupsAtOnce) {
 		answers, err := src.GroupOffsets(ctx, chunk, round.sources)
@@ -219,13 +222,22 @@ type round struct {
 	mirror  map[string]string // by source topic
 	topics  map[string]Mirror // by mirror topic
 	bounds  Bounds
+	asked   map[string]bool                                 // the source topics whose bounds were read
 	unknown error                                           // why bounds are missing
 	here    map[string]map[kafka.TopicPartition]plan.Commit // by group on this cluster, for the groups that are being synced
 	behind  []string                                        // groups of the source with offsets above the end of a mirror
 }
 
 func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
+	r := roundWithoutBounds(mirrors)
+	o.readBounds(ctx, r, r.sources)
+	return r
+}
+
+func roundWithoutBounds(mirrors []Mirror) *round {
 	r := &round{
+		bounds: Bounds{},
+		asked:  map[string]bool{},
 		mirror: make(map[string]string, len(mirrors)),
 		topics: make(map[string]Mirror, len(mirrors)),
 	}
@@ -233,20 +245,44 @@ func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 		r.sources = append(r.sources, m.Source)
 		r.mirror[m.Source], r.topics[m.Topic] = m.Topic, m
 	}
-	r.bounds, r.unknown = o.Here.Bounds(ctx, mirrors)
 	return r
 }
 
-// readHere reads what the groups with offsets on the source have committed on this cluster.
+// readBounds adds the bounds of the mirrors of these source topics. Groups commit many times a second, and each names only a few.
+func (o *Offsets) readBounds(ctx context.Context, r *round, sources []string) {
+	var mirrors []Mirror
+	for _, name := range sources {
+		if topic, is := r.mirror[name]; is && !r.asked[name] {
+			r.asked[name] = true
+			mirrors = append(mirrors, r.topics[topic])
+		}
+	}
+	if len(mirrors) > 0 {
+		bounds, err := o.Here.Bounds(ctx, mirrors)
+		maps.Copy(r.bounds, bounds)
+		r.unknown = cmp.Or(r.unknown, err)
+	}
+}
+
+// readHere reads what the groups with offsets on the source have committed on this cluster, and the bounds of their topics.
 func (o *Offsets) readHere(ctx context.Context, r *round, answers map[string]source.GroupOffsets) {
 	prefix := o.Prefix()
-	var groups []string
+	var groups, topics []string
 	for group, answer := range answers {
 		if len(answer.List) > 0 {
 			groups = append(groups, plan.GroupName(prefix, group))
 		}
+		for _, c := range answer.List {
+			topics = append(topics, c.TopicPartition.Topic)
+		}
 	}
 	r.here = o.Here.Committed(ctx, groups)
+	for _, commits := range r.here { // a group can have own offsets in other topics
+		for tp := range commits {
+			topics = append(topics, r.topics[tp.Topic].Source)
+		}
+	}
+	o.readBounds(ctx, r, topics)
 }
 
 // write is the sync of one group, with its result.

@@ -1,6 +1,9 @@
 package fetcher
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A response for many quiet partitions has only a few of them, and building a fetch looks at all. So the loop amends its last fetch for a
 // while, which is longer the more there is to save. A long poll already uses positions that are older than that.
@@ -32,6 +35,7 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 	if l.frame.size != x.limit || l.frame.partitionMax(cfg, len(l.parts)) != x.basis.partitionMax {
 		return nil
 	}
+	changed := make([]int, 0, len(x.answers))
 	for i := range x.answers {
 		e, ok := x.index[x.answers[i].TopicPartition]
 		if !ok || e.q.line.Load() != l || e.q.notBefore.After(now) { // the counts are also equal if one has left while another waits
@@ -42,6 +46,30 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 		}
 		e.asked = e.q.asked
 		x.index[e.q.Source] = e
+		changed = append(changed, e.at)
 	}
-	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, amended: true}
+	slices.Sort(changed)
+	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, changed: changed}
+}
+
+// Kafka looks at all partitions of a session for each fetch, however few have changed. So the small fetches of a large session keep a
+// distance, which adds to the lag.
+const (
+	spacedFrom = 1000                  // partitions
+	spaceEach  = 10 * time.Microsecond // for each further one
+	spaceMost  = 50 * time.Millisecond
+)
+
+// spacing returns the pause between a response and the next fetch. A partition that is behind or that clients wait for allows none.
+func (l *loop) spacing(x *exchange) time.Duration {
+	pause := min(time.Duration(len(l.parts)-spacedFrom)*spaceEach, spaceMost) - x.elapsed
+	if pause <= 0 || l.at.preferred || l.inFlight != nil {
+		return 0
+	}
+	for i := range x.answers {
+		if behind(&x.answers[i]) > 0 {
+			return 0
+		}
+	}
+	return pause
 }

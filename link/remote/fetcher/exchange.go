@@ -23,7 +23,7 @@ type exchange struct {
 	limit int           // bytes
 
 	basis   basis
-	amended bool // it is an earlier exchange with some new positions
+	changed []int // not nil if it is an earlier exchange with new positions at these indexes of wants
 
 	session Session       // its session; the loop may have closed it meanwhile
 	done    chan struct{} // closed after the response, for a fetch that was sent ahead
@@ -121,7 +121,7 @@ func (l *loop) ask(x *exchange) {
 		return
 	}
 	cfg := l.pool.cfg.Load()
-	ask := Ask{MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: l.pool.paced(l.at, x.limit), Memory: x.memory}
+	ask := Ask{MaxWait: cfg.MaxWait, MinBytes: cfg.MinBytes, MaxBytes: l.pool.paced(l.at, x.limit), Memory: x.memory, Changed: x.changed}
 	if l.at.preferred {
 		ask.MaxWait, ask.MinBytes = min(ask.MaxWait, preferredPoll), 1
 	}
@@ -170,7 +170,7 @@ func fetchDated(ctx context.Context, s Session, wants []Want, ask Ask) (answers 
 // learn updates the loop from a response.
 func (l *loop) learn(x *exchange) {
 	// Skipping this makes the RPO longer than it is by at most amendMost.
-	if now := time.Now(); !x.amended || !now.Before(x.basis.expires) {
+	if now := time.Now(); x.changed == nil || !now.Before(x.basis.expires) {
 		if unheard := x.noteUnchanged(now); unheard {
 			l.renewed = time.Time{}
 		}

@@ -72,6 +72,8 @@ type Ask struct {
 	Pipelined bool
 	// Withheld, if not nil, is set if the source has left everything out of the response because of a quota.
 	Withheld *bool
+	// Changed, if not nil, has the indexes of the only wanted partitions whose positions can differ from the last Fetch, rising.
+	Changed []int
 }
 
 // PipelineMost is the maximum number of running fetches on one connection.

@@ -98,7 +98,7 @@ func (l *loop) run() {
 		}
 		l.learn(x)
 		l.fetchAhead(x)
-		pause := l.gather(x)
+		pause := max(l.gather(x), l.spacing(x))
 		l.handleAll(x)
 		if pause > 0 {
 			l.sleepFull(pause)

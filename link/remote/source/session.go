@@ -148,7 +148,7 @@ func (s *session) Fetch(ctx context.Context, wanted []fetcher.Want, ask fetcher.
 		s.reset()
 		return nil, nil
 	}
-	client, err := s.prepare(wanted)
+	client, err := s.prepare(wanted, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -297,7 +297,7 @@ func (s *incremental) reset() {
 
 // prepare returns the client to use. For a topic without an id, from before Kafka 2.8, it reconnects with versions that do not need
 // topic ids.
-func (s *session) prepare(wanted []fetcher.Want) (*kgo.Client, error) {
+func (s *session) prepare(wanted []fetcher.Want, ask fetcher.Ask) (*kgo.Client, error) {
 	if err := s.cluster.gate(); err != nil {
 		return nil, err
 	}
@@ -306,7 +306,7 @@ func (s *session) prepare(wanted []fetcher.Want) (*kgo.Client, error) {
 	if s.closed {
 		return nil, errClosed
 	}
-	if s.byName || !withoutID(wanted) {
+	if s.byName || ask.Changed != nil || !withoutID(wanted) {
 		return s.client, nil
 	}
 	versions := kversion.Stable()
@@ -344,11 +344,8 @@ func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.Fetc
 	req.MaxBytes = int32(min(ask.MaxBytes, math.MaxInt32))
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	var topic *kmsg.FetchRequestTopic
-	for i := range wanted {
+	for _, i := range s.changed(wanted, ask) {
 		w := &wanted[i]
-		if i < len(s.last) && s.last[i] == *w {
-			continue
-		}
 		old, ok := s.sent[w.TopicPartition]
 		if ok && old == *w {
 			continue
@@ -373,11 +370,27 @@ func (s *incremental) request(wanted []fetcher.Want, ask fetcher.Ask) *kmsg.Fetc
 		p.PartitionMaxBytes = int32(min(w.MaxBytes, math.MaxInt32))
 		topic.Partitions = append(topic.Partitions, p)
 	}
-	s.last = append(s.last[:0], wanted...)
 	if len(s.sent) > len(wanted) {
 		req.ForgottenTopics = s.forget(wanted)
 	}
 	return req
+}
+
+// changed returns the indexes of the wanted partitions that can differ from the last request, and remembers them for the next one.
+func (s *incremental) changed(wanted []fetcher.Want, ask fetcher.Ask) (list []int) {
+	if ask.Changed != nil && s.epoch > 1 { // the first request of a session can have another order, see inTurn
+		for _, i := range ask.Changed {
+			s.last[i] = wanted[i]
+		}
+		return ask.Changed
+	}
+	for i := range wanted {
+		if i >= len(s.last) || s.last[i] != wanted[i] {
+			list = append(list, i)
+		}
+	}
+	s.last = append(s.last[:0], wanted...)
+	return list
 }
 
 // forget removes partitions from the session that are no longer wanted.
