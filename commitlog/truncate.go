@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sort"
 
 	"github.com/hawserio/hawser/kafka"
 )
@@ -169,14 +170,13 @@ func (l *Log) snapshotOf(segs []*segment) *checkpoint {
 func (l *Log) truncationPoint(segs []*segment, offset kafka.Offset) (i int, at state, x *index, err error) {
 	i = slices.IndexFunc(segs, func(g *segment) bool { return g.next > offset })
 	g := segs[i]
-	f, err := g.acquire()
+	v, err := l.view(g, g.state)
 	if err != nil {
 		return 0, state{}, nil, err
 	}
-	defer f.release()
-	at = newState(g.base, g.created)
-	s := scanner{file: f, end: g.size, chunk: walkChunk, heads: true}
-	x = &index{}
+	defer v.file.release()
+	at, x = v.indexedBelow(offset)
+	s := scanner{file: v.file, pos: at.size, end: g.size, chunk: lookChunk, heads: true}
 	for interval := l.spacing(); ; {
 		b, n, err := s.next()
 		if errors.Is(err, io.EOF) {
@@ -190,6 +190,25 @@ func (l *Log) truncationPoint(segs []*segment, offset kafka.Offset) (i int, at s
 		}
 		at.add(b, n, interval, x)
 	}
+}
+
+// indexedBelow returns a copy of the index entries below an offset, and the state from which a scan continues with the batch of the last one.
+func (v *view) indexedBelow(offset kafka.Offset) (state, *index) {
+	at := newState(v.base, v.created)
+	n := sort.Search(len(v.offsets), func(i int) bool { return v.base+kafka.Offset(v.offsets[i].last) >= offset })
+	if n == 0 {
+		return at, &index{}
+	}
+	entry := v.offsets[n-1]
+	at.size = int64(entry.position)
+	// With each offset entry, the time index has got the largest time so far.
+	times := sort.Search(len(v.times), func(i int) bool { return v.times[i].last > entry.last })
+	if times > 0 {
+		at.maxTime = v.times[times-1].ms
+		at.maxTimeOffset = v.base + kafka.Offset(v.times[times-1].last)
+		at.lastTime = at.maxTime
+	}
+	return at, &index{offsets: slices.Clone(v.offsets[:n]), times: slices.Clone(v.times[:times])}
 }
 
 // truncateFiles removes the segments after the first one and truncates the first one.
