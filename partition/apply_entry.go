@@ -41,6 +41,7 @@ func (p *Partition) settleLog(entry meta.Partition) error {
 	defer p.syncing.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.near.content = nil // it may describe batches that are removed now
 	if err := p.switchLog(entry); err != nil {
 		return err
 	}

@@ -354,6 +354,7 @@ func (c *cleaning) finish(to kafka.Offset) error {
 	}
 	dropped := len(p.derived.aborted) - len(kept)
 	p.derived.aborted = kept
+	p.near.content = nil
 	p.visible.mu.Lock()
 	p.visible.aborted = kept
 	p.visible.mu.Unlock()

@@ -157,6 +157,7 @@ func (p *Partition) appendMirrored(m Mirrored, r run) error {
 	} else {
 		p.log.KeepCached(0)
 	}
+	p.takeNearSnapshot(m.Behind)
 	if err := p.write(r.bytes); err != nil {
 		return err
 	}

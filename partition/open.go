@@ -310,17 +310,36 @@ func (p *Partition) snapshotAfter(size int) int64 {
 	return min(snapshotEvery, max(store.RereadMax(p.log.Dir(), snapshotEvery), 32*int64(size)))
 }
 
+// dueSnapshot returns nil if no snapshot is due.
+func (p *Partition) dueSnapshot() (end kafka.Offset, content []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.shut:
+		return 0, nil
+	case p.unsaved >= p.snapshotDue:
+		end, content = p.takeSnapshot()
+	default:
+		end, content = p.near.end, p.near.content
+	}
+	p.near.content = nil
+	return end, content
+}
+
+// takeSnapshot needs mu.
+func (p *Partition) takeSnapshot() (end kafka.Offset, content []byte) {
+	content = p.derived.encode()
+	p.unsaved = 0
+	p.snapshotDue = p.snapshotAfter(len(content))
+	return p.derived.end, content
+}
+
 // saveSnapshotIfDue needs syncing, so that the log is not truncated meanwhile.
 func (p *Partition) saveSnapshotIfDue() {
-	p.mu.Lock()
-	if p.unsaved < p.snapshotDue || p.shut {
-		p.mu.Unlock()
+	end, content := p.dueSnapshot()
+	if content == nil {
 		return
 	}
-	p.unsaved = 0
-	end, content := p.derived.end, p.derived.encode()
-	p.snapshotDue = p.snapshotAfter(len(content))
-	p.mu.Unlock()
 	if err := p.saveSnapshot(end, content); err != nil {
 		// The log does not depend on it. Only the next start takes longer.
 		p.owner.cfg.Logger.Warn("cannot write a producer snapshot", "topic", p.name.Topic, "partition", p.name.Partition, "error", err)

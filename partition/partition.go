@@ -74,6 +74,7 @@ type Partition struct {
 	rest    restState
 	// snapshotDue is the number of these bytes at which the next snapshot is written.
 	snapshotDue int64
+	near        nearSnapshot
 	// at is the id under which the store has the log. replacement is the log of a copy, set while it may be about to replace log. Guarded
 	// by transition.
 	at          kafka.PartitionID

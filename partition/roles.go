@@ -147,7 +147,7 @@ func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
 // steps, so that it does not read a long log completely.
 func (p *Partition) endBelow(offset kafka.Offset) (kafka.Offset, error) {
 	start, end := p.log.StartOffset(), kafka.NoOffset
-	for back := kafka.Offset(64); ; back *= 16 {
+	for back := kafka.Offset(1); ; back *= 16 {
 		from := max(start, offset-back)
 		if from < p.log.EndOffset() {
 			err := p.log.Scan(from, true, func(b batch.Batch) error {
