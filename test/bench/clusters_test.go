@@ -192,7 +192,17 @@ func hawserBinary(t *testing.T) string {
 // startBinary is startHawser of another binary.
 func startBinary(t *testing.T, binary, bootstrap string, settings ...string) *hawser {
 	t.Helper()
-	h := &hawser{dir: t.TempDir()}
+	h := startIn(t, t.TempDir(), binary, settings...)
+	if bootstrap != "" {
+		h.link(t, bootstrap)
+	}
+	return h
+}
+
+// startIn starts a binary without a link in an empty directory.
+func startIn(t *testing.T, dir, binary string, settings ...string) *hawser {
+	t.Helper()
+	h := &hawser{dir: dir}
 	args := []string{"serve", "--data", filepath.Join(h.dir, "data"), "--kafka", "127.0.0.1:0", "--http", "127.0.0.1:0"}
 	for _, setting := range settings {
 		args = append(args, "--set", setting)
@@ -200,10 +210,6 @@ func startBinary(t *testing.T, binary, bootstrap string, settings ...string) *ha
 	h.process = startProcess(t, filepath.Join(h.dir, "log"), binary, args...)
 	h.ready(t)
 	h.client = client(t, h.kafka)
-	if bootstrap == "" {
-		return h
-	}
-	h.post(t, "/links?link_name=east", map[string]any{"configs": []map[string]string{{"name": "bootstrap.servers", "value": bootstrap}}})
 	return h
 }
 
@@ -268,7 +274,7 @@ func (h *hawser) remove() {
 
 // startMirrorMaker starts MirrorMaker 2 with the source named by the alias; the
 // topic is then alias.topic at the destination.
-func startMirrorMaker(t *testing.T, alias string, source, destination *kafkaBroker, topic, lingerMs string) *process {
+func startMirrorMaker(t *testing.T, alias string, source, destination *kafkaBroker, topic, lingerMs string, more ...string) *process {
 	t.Helper()
 	text, err := os.ReadFile("mm2.properties")
 	if err != nil {
@@ -277,7 +283,7 @@ func startMirrorMaker(t *testing.T, alias string, source, destination *kafkaBrok
 	dir := t.TempDir()
 	properties := filepath.Join(dir, "mm2.properties")
 	filled := strings.NewReplacer("@SOURCE@", alias, "@TOPIC@", topic, "@SOURCE_BOOTSTRAP@", source.bootstrap,
-		"@DESTINATION_BOOTSTRAP@", destination.bootstrap, "@LINGER_MS@", lingerMs).Replace(string(text))
+		"@DESTINATION_BOOTSTRAP@", destination.bootstrap, "@LINGER_MS@", lingerMs).Replace(string(text)) + strings.Join(more, "\n")
 	if err := os.WriteFile(properties, []byte(filled), 0o644); err != nil {
 		t.Fatal(err)
 	}

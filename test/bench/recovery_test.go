@@ -124,11 +124,23 @@ func TestRecoveryConsistent(t *testing.T) {
 	h.mirrorAll(t, names)
 	commitEverywhere(t, source.kafka, names, partitions, 2)
 	h.waitCaughtUp(t, len(names)*partitions)
+	h.tearTransactions(t, source, names)
+	if took := h.failOverConsistently(t, names); took > goal {
+		t.Errorf("the goal is %v", goal)
+	}
+}
+
+// tearTransactions kills the source after transactions that one topic in ten has missed. Each topic has 10 partitions.
+func (h *hawser) tearTransactions(t *testing.T, source *hawser, names []string) {
+	const partitions = 10
 	h.post(t, mirrorsPath+":pause", map[string]any{"mirror_topic_name_pattern": ".*0"})
 	commitEverywhere(t, source.kafka, names, partitions, 1)
 	h.waitCaughtUp(t, (len(names)-(len(names)+9)/10)*partitions)
 	source.kill()
 	syncDisk(t)
+}
+
+func (h *hawser) failOverConsistently(t *testing.T, names []string) time.Duration {
 	begun := time.Now()
 	defer h.profileAfter(t, 3*time.Second, "consistent")()
 	h.post(t, mirrorsPath+":recover", map[string]any{"mirror_topic_name_pattern": ".*", "recovery": api.Recovery{Consistent: true, DiscardTail: true}})
@@ -143,8 +155,9 @@ func TestRecoveryConsistent(t *testing.T) {
 		return strings.Count(list, `"mirror_status":"STOPPED"`) == len(names), ""
 	})
 	took, truncated := time.Since(begun), strings.Count(list, `"from_offset"`)
-	fmt.Printf("%d partitions, %d truncated: planned in %v, stopped in %v\n", len(names)*partitions, truncated, planned, took)
-	if took > goal || truncated == 0 {
-		t.Errorf("the goal is %v", goal)
+	fmt.Printf("%d topics, %d partitions truncated: planned in %v, stopped in %v\n", len(names), truncated, planned, took)
+	if truncated == 0 {
+		t.Error("nothing was truncated")
 	}
+	return took
 }

@@ -1,0 +1,186 @@
+//go:build bench
+
+package bench
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	mathrand "math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/hawserio/hawser/internal/backoff"
+)
+
+const (
+	steadyWidth       = 10 // partitions of a topic
+	steadyGroups      = 200
+	steadyCommitEvery = 5 * time.Second
+	steadyProbeEvery  = 20 // batches
+)
+
+// traffic is what applications do to a Kafka. The first topic has the records whose lag is measured, and the last one the transactions.
+type traffic struct {
+	source  *kafkaBroker
+	topics  []string
+	rate    int            // records per second, each sent without waiting for others
+	ends    []atomic.Int64 // by partition of all topics
+	records atomic.Int64   // outside of transactions
+	batches atomic.Int64
+	bytes   atomic.Int64
+}
+
+func newTraffic(t *testing.T, partitions int) *traffic {
+	at := here
+	at.more = "log.retention.check.interval.ms=60000\n"
+	tr := &traffic{source: startKafkaAt(t, "source", at), ends: make([]atomic.Int64, partitions)}
+	for n := range partitions / steadyWidth {
+		tr.topics = append(tr.topics, fmt.Sprintf("steady-%04d", n))
+	}
+	tr.createTopics(t, tr.source.client, "")
+	return tr
+}
+
+func (tr *traffic) named(prefix string) (names []string) {
+	for _, name := range tr.topics {
+		names = append(names, prefix+name)
+	}
+	return names
+}
+
+func (tr *traffic) createTopics(t *testing.T, c *kgo.Client, prefix string) {
+	for some := range slices.Chunk(tr.named(prefix), 50) {
+		if created, err := kadm.NewClient(c).CreateTopics(t.Context(), steadyWidth, 1, nil, some...); err != nil || created.Error() != nil {
+			t.Fatal(err, created.Error())
+		}
+	}
+	tr.await(t, c, prefix, 0)
+}
+
+// await waits until the end offsets of the topics without transactions have a sum.
+func (tr *traffic) await(t *testing.T, c *kgo.Client, prefix string, want int64) {
+	t.Helper()
+	eventuallyAsked(t, copyWithin, "all records have arrived", func(ctx context.Context) (bool, string) {
+		backoff.Sleep(ctx, time.Second)
+		list, err := kadm.NewClient(c).ListEndOffsets(ctx, tr.named(prefix)[:len(tr.topics)-1]...)
+		var sum int64
+		list.Each(func(o kadm.ListedOffset) { sum += o.Offset })
+		return err == nil && list.Error() == nil && sum >= want, fmt.Sprint(sum, " of ", want, err, list.Error())
+	})
+}
+
+// trim deletes the records of earlier runs, so that no copy begins with a backlog.
+func (tr *traffic) trim(t *testing.T) {
+	admin := kadm.NewClient(tr.source.client)
+	for some := range slices.Chunk(tr.topics, 50) {
+		list, err := admin.ListEndOffsets(t.Context(), some...)
+		deleted, again := admin.DeleteRecords(t.Context(), list.Offsets())
+		if err := errors.Join(err, again, deleted.Error()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// OnProduceBatchWritten is a hook of kgo.
+func (tr *traffic) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, m kgo.ProduceBatchMetrics) {
+	tr.batches.Add(1)
+	tr.bytes.Add(int64(m.UncompressedBytes))
+}
+
+func (tr *traffic) producer(t *testing.T, more ...kgo.Opt) *kgo.Client {
+	return client(t, tr.source.bootstrap, append(more, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.WithHooks(tr))...)
+}
+
+func (tr *traffic) send(t *testing.T, c *kgo.Client, partition int, value []byte) {
+	tr.records.Add(1)
+	record := &kgo.Record{Topic: tr.topics[partition/steadyWidth], Partition: int32(partition % steadyWidth), Value: value}
+	c.Produce(t.Context(), record, func(r *kgo.Record, err error) {
+		if err != nil {
+			t.Error(err)
+		}
+		tr.ends[partition].Store(r.Offset + 1)
+	})
+}
+
+// touchAll gives each partition a record, so that the copy has created its files before the measurement.
+func (tr *traffic) touchAll(t *testing.T, c *kgo.Client) {
+	for p := range len(tr.ends) - steadyWidth {
+		tr.send(t, c, p, []byte("first"))
+	}
+	if err := c.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// paced calls do at fixed times until ctx ends.
+func paced(ctx context.Context, every time.Duration, do func(n int)) {
+	began := time.Now()
+	for n := 0; ctx.Err() == nil; n++ {
+		do(n)
+		backoff.Sleep(ctx, time.Duration(n+1)*every-time.Since(began))
+	}
+}
+
+// run works until ctx ends. A tenth of the partitions gets almost half of the batches. Probes have the times since began, as ages needs them.
+func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, began time.Time) {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { tr.commit(ctx, t) })
+	beside.Go(func() { tr.transact(ctx, t) })
+	random, values := mathrand.New(mathrand.NewPCG(1, 2)), make([]byte, 16<<10)
+	rand.Read(values)
+	paced(ctx, time.Second/time.Duration(tr.rate), func(n int) {
+		if n%steadyProbeEvery > 0 {
+			p := steadyWidth + int(math.Pow(random.Float64(), 3)*float64(len(tr.ends)-2*steadyWidth))
+			tr.send(t, c, p, values[:int(1024*math.Pow(16, random.Float64()))])
+			return
+		}
+		probe := make([]byte, recordBytes)
+		binary.BigEndian.PutUint64(probe[8:], uint64(time.Since(began)))
+		tr.send(t, c, n/steadyProbeEvery%steadyWidth, probe)
+	})
+	if err := c.Flush(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+// commit lets each group commit the ends of one topic.
+func (tr *traffic) commit(ctx context.Context, t *testing.T) {
+	admin := kadm.NewClient(tr.source.client)
+	paced(ctx, steadyCommitEvery/steadyGroups, func(n int) {
+		var offsets kadm.Offsets
+		topic := n % steadyGroups % (len(tr.topics) - 1)
+		for p := range steadyWidth {
+			offsets.AddOffset(tr.topics[topic], int32(p), tr.ends[topic*steadyWidth+p].Load(), -1)
+		}
+		if err := admin.CommitAllOffsets(t.Context(), fmt.Sprint("group-", n%steadyGroups), offsets); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// transact commits a transaction over two partitions for every 200 batches.
+func (tr *traffic) transact(ctx context.Context, t *testing.T) {
+	c := tr.producer(t, kgo.TransactionalID("steady"), kgo.DefaultProduceTopic(tr.topics[len(tr.topics)-1]))
+	defer c.Close()
+	record := func(n int) *kgo.Record {
+		return &kgo.Record{Partition: int32(n % steadyWidth), Value: make([]byte, recordBytes)}
+	}
+	paced(ctx, 200*time.Second/time.Duration(tr.rate), func(n int) {
+		err := errors.Join(c.BeginTransaction(), c.ProduceSync(t.Context(), record(n), record(n+1)).FirstErr(), c.EndTransaction(t.Context(), kgo.TryCommit))
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}
