@@ -276,7 +276,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 	if b.values.Text("hawser.store.url") != "" {
 		return b.connectBucket(ctx)
 	}
-	st, err := b.cfg.Machine.openStore(filepath.Join(b.cfg.Dir, "data"))
+	st, err := b.cfg.Machine.openStore(filepath.Join(b.cfg.Dir, "data"), b.log)
 	if err != nil {
 		return fmt.Errorf("open data directory: %w", err)
 	}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"log/slog"
 	"net"
 
 	"github.com/hawserio/hawser/internal/descriptors"
@@ -20,11 +21,16 @@ type Machine struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-func (m Machine) openStore(dir string) (store.Store, error) {
+func (m Machine) openStore(dir string, log *slog.Logger) (store.Store, error) {
 	if m.Store != nil {
 		return m.Store, nil
 	}
-	return disk.Open(dir)
+	st, err := disk.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	st.LogTo(log)
+	return st, nil
 }
 
 func (m Machine) openMeta(ctx context.Context, cfg meta.Config) (*meta.Meta, error) {

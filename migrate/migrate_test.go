@@ -3,6 +3,7 @@ package migrate_test
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -113,6 +114,26 @@ func TestNoBrokerStartsOnAnUnfinishedMigration(t *testing.T) {
 	files, err := st.List(w.id)
 	if err != nil || len(files) != 2 || files[0].Name != firstSegment {
 		t.Errorf("the directory holds %v, %v", files, err)
+	}
+}
+
+func TestRecordsThatOnlyTheJournalHasAreMigrated(t *testing.T) {
+	w := newWorld(t, nil)
+	st, err := disk.Open(filepath.Join(w.cfg.Dir, "data"))
+	must(t, err)
+	defer st.Close()
+	d, err := st.Dir(w.id)
+	must(t, err)
+	f, err := d.Open(secondSegment)
+	must(t, err)
+	defer f.Close()
+	before, crashed := f.Size(), t.TempDir()
+	must(t, errors.Join(f.Sync(), f.Append(segment(t, 11)), f.Sync(), os.CopyFS(crashed, os.DirFS(w.cfg.Dir))))
+	must(t, os.Chmod(filepath.Join(crashed, "meta", "secret.key"), 0o600))
+	must(t, os.Truncate(filepath.Join(crashed, "data", w.id.String(), secondSegment), before)) // as after a power failure
+	w.cfg.Dir = crashed
+	if sum, err := migrate.ToBucket(t.Context(), w.cfg); err != nil || sum.Batches != 3 || len(sum.Damaged) > 0 {
+		t.Errorf("copied %+v: %v", sum, err)
 	}
 }
 

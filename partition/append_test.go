@@ -465,8 +465,8 @@ func TestUnsafeModeSyncsByTime(t *testing.T) {
 	s := b.Owner.syncer
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.lazy) != 3 || len(s.urgent)+len(s.rested) > 0 || s.lazyDue {
-		t.Errorf("%d wait for their time, %d and %d do not; due: %v", len(s.lazy), len(s.urgent), len(s.rested), s.lazyDue)
+	if len(s.lazy) != 3 || len(s.urgent)+len(s.ready) > 0 {
+		t.Errorf("%d wait for their time, %d and %d do not", len(s.lazy), len(s.urgent), len(s.ready))
 	}
 	if s.lazyBytes < unsafeBytes || s.maxBytes <= s.lazyBytes {
 		t.Errorf("a sync comes sooner at %d bytes, appends wait at %d", s.lazyBytes, s.maxBytes)

@@ -5,15 +5,22 @@ import (
 	"time"
 )
 
+// Each mark is a write to another file. So after many marks, the next ones wait longer.
+const (
+	markPause     = 20 * time.Millisecond // for each mark
+	markPauseMost = 15 * time.Second
+)
+
 // markWriter writes how far logs are synced, shortly after their syncs. Nobody waits for it. After a crash, this mark tells a torn write
 // from corruption. The high watermark does not depend on it.
 type markWriter struct {
 	delay time.Duration // 0: each sync also writes the mark
 
-	mu    sync.Mutex // guards the following fields, and owing of each partition
-	owing []*Partition
-	timer *time.Timer
-	ended bool
+	mu        sync.Mutex // guards the following fields, and owing of each partition
+	owing     []*Partition
+	timer     *time.Timer
+	ended     bool
+	notBefore time.Time // the end of the pause
 
 	paying sync.Mutex // held while marks are written
 }
@@ -25,7 +32,7 @@ func newMarkWriter(delay time.Duration) *markWriter {
 	return m
 }
 
-// owe writes the mark of p within the delay.
+// owe writes the mark of p after the delay or the pause.
 func (m *markWriter) owe(p *Partition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -35,7 +42,7 @@ func (m *markWriter) owe(p *Partition) {
 	p.owing = true
 	m.owing = append(m.owing, p)
 	if len(m.owing) == 1 {
-		m.timer.Reset(m.delay)
+		m.timer.Reset(max(m.delay, time.Until(m.notBefore)))
 	}
 }
 
@@ -46,6 +53,7 @@ func (m *markWriter) pay() {
 	m.mu.Lock()
 	owing := m.owing
 	m.owing = nil
+	m.notBefore = time.Now().Add(min(time.Duration(len(owing))*markPause, markPauseMost))
 	if m.ended {
 		owing = nil
 	}

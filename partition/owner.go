@@ -139,7 +139,7 @@ func NewOwner(cfg Config, st store.Store, stream Stream) *Owner {
 	if cfg.Workers == 0 {
 		cfg.Workers = store.AtOnce(st, syncWorkers)
 	}
-	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg, store.BufferOf(st)),
+	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg, st),
 		markWriter: newMarkWriter(cfg.MarkDelay), partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
 		sizes: map[kafka.TopicID]int{}}
 	o.pieces = make(chan struct{}, piecesAtOnce)

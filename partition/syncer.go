@@ -16,6 +16,13 @@ import (
 // mirrored partitions of 10 records per second each, the median delay was 72 ms with 4 workers and 18 ms with 24.
 const syncWorkers = 32
 
+// sharedSyncs is how many small syncs of a store.Sharer run in the place of one. Otherwise, a few busy partitions would keep all workers
+// waiting for the next write, while the records of the others are already durable.
+const sharedSyncs = 8
+
+// quietSyncs is how many syncs in a row can skip the delay. In the long run, all partitions together get one turn in each delay.
+const quietSyncs = 8
+
 // unsafeDelay is how long bytes can wait if nobody waits for their sync. The system itself also writes them after about this time.
 const unsafeDelay = 5 * time.Second
 
@@ -25,12 +32,13 @@ const unsafeBytes = 512 << 20
 
 // syncer is the group commit of all partitions. Appends that arrive during a sync of their partition are synced together afterwards.
 type syncer struct {
-	many       int  // number of workers
-	unsafeMode bool // nobody ever waits for a sync, which only limits what a crash can lose
-	delay      time.Duration
-	lazyBytes  int64         // unsynced bytes above which no partition waits
-	maxBytes   int64         // unsynced bytes above which appends wait
-	buffer     *store.Buffer // nil on a disk
+	many        int  // number of workers
+	unsafeMode  bool // nobody ever waits for a sync, which only limits what a crash can lose
+	delay       time.Duration
+	lazyBytes   int64         // unsynced bytes above which no partition waits
+	maxBytes    int64         // unsynced bytes above which appends wait
+	buffer      *store.Buffer // nil on a disk
+	sharedBelow int64         // 0 unless the store is a store.Sharer
 
 	mu sync.Mutex // guards the following fields, and dirty of each partition
 	// work signals that there may be work for a worker.
@@ -40,12 +48,13 @@ type syncer struct {
 	// reserved is the part of unsynced that is not appended yet.
 	reserved int64
 	// room is closed and replaced when unsynced has decreased while a caller waits for that.
-	room        chan struct{}
-	waiting     int
-	urgent      []*Partition
-	rested      []*Partition // partitions that can wait but were not synced for longer than the delay, so waiting would not collect more
-	lazy        []*Partition
-	lazyDue     bool // the delay has passed
+	room    chan struct{}
+	waiting int
+	urgent  []*Partition
+	ready   []*Partition // partitions that no request waits for, and whose turn has come
+	lazy    []*Partition // partitions that wait for the delay
+	// paidUntil moves ahead by one delay whenever partitions become ready. On a disk, each time costs a write of the journal.
+	paidUntil   time.Time
 	timer       *time.Timer
 	lazyRunning int
 	closed      bool
@@ -69,9 +78,13 @@ const (
 	atOnce
 )
 
-func newSyncer(cfg Config, buffer *store.Buffer) *syncer {
+func newSyncer(cfg Config, st store.Store) *syncer {
 	s := &syncer{many: cmp.Or(cfg.Workers, syncWorkers), delay: cfg.SyncDelay,
-		lazyBytes: cfg.SyncBytes, maxBytes: cfg.UnsyncedMax, buffer: buffer, room: make(chan struct{})}
+		lazyBytes: cfg.SyncBytes, maxBytes: cfg.UnsyncedMax, buffer: store.BufferOf(st), room: make(chan struct{})}
+	if sharer, is := st.(store.Sharer); is && s.many > 1 {
+		s.many *= sharedSyncs
+		s.sharedBelow = sharer.SharedBelow()
+	}
 	if cfg.Unsafe {
 		s.unsafeMode, s.delay = true, max(s.delay, unsafeDelay)
 		s.lazyBytes, s.maxBytes = max(s.lazyBytes, unsafeBytes), max(s.maxBytes, 2*unsafeBytes)
@@ -190,31 +203,32 @@ func (s *syncer) enqueue(p *Partition) {
 		s.work.Signal()
 		return
 	}
-	// The delay is for partitions with continuous appends. The record of a quiet partition is synced without it. If nobody waits for
-	// syncs, the delay always applies.
-	if !s.unsafeMode && time.Since(p.dirty.ended) >= s.delay {
-		s.rested = append(s.rested, p)
-		s.work.Signal()
-		return
-	}
 	s.lazy = append(s.lazy, p)
 	switch {
-	case s.lazyDue:
-		s.work.Signal()
+	case s.closed || s.waiting > 0 || s.unsynced >= s.lazyBytes || s.isQuiet(p):
+		s.hurry()
 	case len(s.lazy) == 1:
 		s.timer.Reset(s.delay)
 	}
 }
 
-// hurry syncs all partitions without a delay.
+// isQuiet reports whether waiting would probably collect nothing more, in this partition or in others. If nobody waits for syncs, the
+// delay always applies.
+func (s *syncer) isQuiet(p *Partition) bool {
+	now := time.Now()
+	return !s.unsafeMode && len(s.lazy) == 1 && now.Sub(p.dirty.ended) >= s.delay && s.paidUntil.Sub(now) < quietSyncs*s.delay
+}
+
+// hurry ends the delay of the partitions that wait now.
 func (s *syncer) hurry() {
-	if len(s.lazy) > 0 && !s.lazyDue {
-		s.lazyDue = true
-		// A bucket has a thousand workers, so only those that are needed wake up. The last one finds the list empty, and ends the hurry.
-		for range min(len(s.lazy)+1, s.many) {
-			s.work.Signal()
-		}
+	if len(s.lazy) == 0 {
+		return
 	}
+	now := time.Now()
+	s.paidUntil = now.Add(min(max(s.paidUntil.Sub(now), 0), (quietSyncs+1)*s.delay) + s.delay)
+	s.ready = append(s.ready, s.lazy...)
+	s.lazy = nil
+	s.work.Signal() // each worker that finds more wakes the next one
 }
 
 func (s *syncer) due() {
@@ -232,6 +246,9 @@ func (s *syncer) next() (p *Partition, how need, bytes int64) {
 		if p != nil {
 			bytes, p.dirty.bytes = p.dirty.bytes, 0
 			p.dirty.need, p.dirty.running = clean, true
+			if len(s.ready) > 0 {
+				s.work.Signal()
+			}
 			return p, how, bytes
 		}
 		if s.closed {
@@ -249,32 +266,23 @@ func (s *syncer) pick() (*Partition, need) {
 			return p, atOnce
 		}
 	}
-	if s.lazyRunning >= max(1, s.many/2) {
-		return nil, clean
-	}
-	if p := s.first(&s.rested); p != nil {
-		return p, soon
-	}
-	if s.lazyDue {
-		if p := s.first(&s.lazy); p != nil {
+	for len(s.ready) > 0 && s.lazyRunning < max(1, s.many/2) {
+		p := s.ready[0]
+		s.ready = s.ready[1:]
+		if !p.dirty.running && p.dirty.need == soon {
+			s.lazyRunning += s.weight(p.dirty.bytes)
 			return p, soon
 		}
-		s.lazyDue = false
 	}
 	return nil, clean
 }
 
-// first removes and returns the first partition of a list that still needs a sync.
-func (s *syncer) first(list *[]*Partition) *Partition {
-	for len(*list) > 0 {
-		p := (*list)[0]
-		*list = (*list)[1:]
-		if !p.dirty.running && p.dirty.need == soon {
-			s.lazyRunning++
-			return p
-		}
+// weight returns for how many workers a sync counts.
+func (s *syncer) weight(bytes int64) int {
+	if s.sharedBelow > 0 && bytes >= s.sharedBelow {
+		return sharedSyncs
 	}
-	return nil
+	return 1
 }
 
 func (s *syncer) done(p *Partition, how need, bytes int64) {
@@ -286,10 +294,7 @@ func (s *syncer) done(p *Partition, how need, bytes int64) {
 		s.enqueue(p)
 	}
 	if how == soon {
-		s.lazyRunning--
-		if len(s.lazy)+len(s.rested) > 0 {
-			s.work.Signal()
-		}
+		s.lazyRunning -= s.weight(bytes)
 	}
 }
 

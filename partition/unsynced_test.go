@@ -37,7 +37,8 @@ func TestWritesWaitWhileTooMuchIsUnsynced(t *testing.T) {
 func TestEachUploadMakesRoomWhileASyncStillWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var buffer store.Buffer
-		s := newSyncer(Config{Workers: 1, UnsyncedMax: 100}, &buffer)
+		s := newSyncer(Config{Workers: 1, UnsyncedMax: 100}, nil)
+		s.buffer = &buffer
 		defer s.close()
 		fits := func(n int) bool {
 			soon, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -84,6 +84,12 @@ func AtOnce(st Store, few int) int {
 	return few
 }
 
+// Sharer is a Store whose small syncs wait for the same write, however many they are.
+type Sharer interface {
+	// SharedBelow returns the bytes from which a sync is not small.
+	SharedBelow() int64
+}
+
 // Distant is a Dir that is read over a network, where small writes cost almost nothing.
 type Distant interface {
 	// RereadMax returns how many bytes of a log should be read again, at most, when it is opened after a crash.
@@ -175,7 +181,8 @@ type Store interface {
 type Dir interface {
 	// List returns the names and sizes, sorted by name. It omits temporary files of WriteAtomic.
 	List() ([]Info, error)
-	// Create creates an empty file to append to. It returns ErrExist if the name is in use.
+	// Create creates an empty file to append to. It returns ErrExist if the name is in use. If another file had the name, SyncDir
+	// must come before any Append that follows a Sync. The same holds after Rename.
 	Create(name string) (File, error)
 	// Open opens a file for reading, and for appending if the caller is the only writer. It can return ErrNotExist.
 	Open(name string) (File, error)

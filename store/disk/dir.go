@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/store"
 )
 
@@ -15,6 +17,8 @@ import (
 type node struct {
 	handles int
 	path    string // its current name, "" after it was removed
+	// moved is set before its name can belong to other bytes. It then stays out of the journal. It needs no lock.
+	moved atomic.Bool
 }
 
 // Dir is the directory of one partition.
@@ -80,8 +84,9 @@ func (d *Dir) open(name string, flags int) (store.File, error) {
 		d.store.release(n)
 		return nil, errors.Join(fmt.Errorf("open file: %w", err), f.Close())
 	}
-	file := &File{f: f, store: d.store, path: path, node: n}
+	file := &File{f: f, store: d.store, path: path, name: journalName(path), node: n, alone: true}
 	file.size.Store(info.Size())
+	file.syncedTo = info.Size()
 	return file, nil
 }
 
@@ -110,8 +115,44 @@ func (s *Store) release(n *node) {
 func (s *Store) nameless(path string) {
 	if n := s.nodes[path]; n != nil {
 		n.path = ""
+		n.moved.Store(true)
 		delete(s.nodes, path)
 	}
+}
+
+// journalName returns the path of a partition's file below the root.
+func journalName(path string) string {
+	dir := path[:strings.LastIndexByte(path, filepath.Separator)]
+	return path[strings.LastIndexByte(dir, filepath.Separator)+1:]
+}
+
+// holders keeps the files at these paths from adding to the journal, and returns those that it has bytes of.
+func (s *Store) holders(paths []string) []*File {
+	names := make([]string, len(paths))
+	s.mu.Lock()
+	for i, path := range paths {
+		names[i] = journalName(path)
+		if n := s.nodes[path]; n != nil {
+			n.moved.Store(true)
+		}
+	}
+	s.mu.Unlock()
+	return s.journal.holders(names)
+}
+
+// leaveJournal must succeed before files are cut, replaced, moved or removed. Otherwise, a replay would bring their bytes back. They are
+// synced first, because a crash can come before that change.
+func (s *Store) leaveJournal(paths ...string) error {
+	files := s.holders(paths)
+	for _, f := range files {
+		if plant.On("journal-canceled-early") {
+			break
+		}
+		if err := f.flush(); err != nil {
+			return err
+		}
+	}
+	return s.journal.cancel(files)
 }
 
 // ReadFile returns the content of a small file.
@@ -128,6 +169,9 @@ func (d *Dir) WriteAtomic(name string, content []byte) error {
 	d.store.changing.RLock()
 	defer d.store.changing.RUnlock()
 	path := d.join(name)
+	if err := d.store.leaveJournal(path); err != nil {
+		return fmt.Errorf("replace file: %w", err)
+	}
 	return errors.Join(WriteAtomic(path, content), d.store.hints.part(path))
 }
 
@@ -163,7 +207,7 @@ func writeTemp(path string, fill func(*os.File) error) error {
 	}
 	err = fill(f)
 	if err == nil {
-		err = f.Sync()
+		err = syncAll(f)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(temp))
@@ -240,6 +284,9 @@ func (d *Dir) Cut(name string, size int64) error {
 	if err := os.Remove(TempName(path)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("truncate file: %w", err)
 	}
+	if err := d.store.leaveJournal(path); err != nil {
+		return fmt.Errorf("truncate file: %w", err)
+	}
 	done, err := d.truncateUnused(path, size)
 	if err == nil && !done {
 		if err = truncateByCopy(path, size); err == nil {
@@ -263,13 +310,13 @@ func (d *Dir) truncateUnused(path string, size int64) (done bool, err error) {
 		return false, err
 	}
 	if pageInUse(f, size) {
-		err = dataSync(f) // the page may only be dirty
+		err = syncData(f) // the page may only be dirty
 	}
 	if err == nil {
 		done, err = d.truncateOpen(f, size)
 	}
 	if done && err == nil {
-		err = f.Sync()
+		err = syncAll(f)
 	}
 	return done, errors.Join(err, f.Close())
 }
@@ -304,9 +351,12 @@ func truncateByCopy(path string, size int64) error {
 func (d *Dir) Rename(from, to string) error {
 	d.store.changing.RLock()
 	defer d.store.changing.RUnlock()
+	source, target := d.join(from), d.join(to)
+	if err := d.store.leaveJournal(source, target); err != nil {
+		return fmt.Errorf("rename file: %w", err)
+	}
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
-	source, target := d.join(from), d.join(to)
 	if err := os.Rename(source, target); err != nil {
 		return fmt.Errorf("rename file: %w", notExist(err))
 	}
@@ -316,6 +366,7 @@ func (d *Dir) Rename(from, to string) error {
 	}
 	if n := d.store.nodes[source]; n != nil {
 		n.path = target
+		n.moved.Store(true)
 		d.store.nodes[target] = n
 		delete(d.store.nodes, source)
 	}
@@ -326,9 +377,12 @@ func (d *Dir) Rename(from, to string) error {
 func (d *Dir) Remove(name string) error {
 	d.store.changing.RLock()
 	defer d.store.changing.RUnlock()
+	path := d.join(name)
+	if err := d.store.leaveJournal(path); err != nil {
+		return fmt.Errorf("remove file: %w", err)
+	}
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
-	path := d.join(name)
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("remove file: %w", err)
 	}
@@ -350,7 +404,7 @@ func syncDir(path string) error {
 	if err != nil {
 		return fmt.Errorf("sync directory: %w", notExist(err))
 	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(syncAll(f), f.Close()); err != nil {
 		return fmt.Errorf("sync directory: %w", err)
 	}
 	return nil

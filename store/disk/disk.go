@@ -3,11 +3,10 @@
 // batches and offsets.
 //
 // The bytes of a file are durable after fdatasync, and its name after fsync of the directory. A file is replaced by writing,
-// syncing and renaming a new one, and fsync of the directory.
+// syncing and renaming a new one, and fsync of the directory. Small appends of all files share the syncs of one journal.
 package disk
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -23,12 +22,8 @@ import (
 )
 
 const (
-	// formatName is the file with the format version of the directory.
-	formatName    = "hawser-format"
-	formatVersion = 1
-	formatWords   = "hawser store format "
-	lockName      = "lock"
-	setAsideName  = "set-aside"
+	lockName     = "lock"
+	setAsideName = "set-aside"
 	// removedSuffix marks a directory that is being removed.
 	removedSuffix = ".removed"
 	tempSuffix    = ".tmp"
@@ -36,8 +31,9 @@ const (
 
 // Store is a directory of partitions. Its methods can be called concurrently.
 type Store struct {
-	root string
-	lock *os.File
+	root    string
+	lock    *os.File
+	journal *journal
 
 	room  atomic.Int64 // bytes that Room can grant without asking the system
 	space func(dir string) (total, free int64, err error)
@@ -75,37 +71,28 @@ func Open(root string) (*Store, error) {
 		return nil, fmt.Errorf("lock data directory %s: %w", root, err)
 	}
 	s := &Store{root: root, lock: lock, space: volumeSpace, names: volumeNames, nodes: map[string]*node{}, hints: newHints()}
-	if err := s.checkFormat(); err != nil {
-		return nil, errors.Join(err, s.Close())
+	if err := s.recover(); err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
-	// A killed process may have created names that are not durable yet. From now on, they count as durable.
-	if err := errors.Join(s.finishRemovals(), syncDir(root)); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
+	s.journal.keepUp()
 	return s, nil
 }
 
-func (s *Store) checkFormat() error {
-	path := filepath.Join(s.root, formatName)
-	content, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return WriteAtomic(path, fmt.Appendf(nil, "%s%d\n", formatWords, formatVersion))
-	}
+// recover finishes what a crash has interrupted.
+func (s *Store) recover() error {
+	format, err := readFormat(s.root)
 	if err != nil {
-		return fmt.Errorf("read format of data directory: %w", err)
+		return err
 	}
-	number, ok := bytes.CutPrefix(bytes.TrimSpace(content), []byte(formatWords))
-	version, err := strconv.Atoi(string(number))
-	if !ok || err != nil || version < 1 {
-		return fmt.Errorf("read format of data directory: %s does not contain a format version. "+
-			"If %s is a data directory of hawser, restore this file. It has one line, %q",
-			path, s.root, fmt.Sprint(formatWords, formatVersion))
+	// A killed process may have changed names that are not durable yet. From now on, they count as durable.
+	if err := syncDir(s.root); err != nil {
+		return err
 	}
-	if version > formatVersion {
-		return fmt.Errorf("data directory %s has format %d, and this version of hawser can read formats up to %d. "+
-			"Start the newer version that wrote it", s.root, version, formatVersion)
+	if err := s.finishRemovals(); err != nil {
+		return err
 	}
-	return nil
+	s.journal, err = openJournal(s, format)
+	return err
 }
 
 // finishRemovals finishes removals that a crash interrupted.
@@ -220,6 +207,12 @@ func (s *Store) Remove(id kafka.PartitionID) error {
 		return nil
 	}
 	if err == nil {
+		err = s.leaveJournal(files...)
+	}
+	if errors.Is(err, store.ErrFailed) { // a partition whose sync has failed can still be deleted
+		err = s.journal.cancel(s.holders(files))
+	}
+	if err == nil {
 		err = os.Rename(path, gone)
 	}
 	if err = errors.Join(err, s.hints.partAll(files)); err != nil {
@@ -247,6 +240,9 @@ func (s *Store) SetAside(id kafka.PartitionID) (string, error) {
 		return "", fmt.Errorf("move partition directory aside: %w", err)
 	}
 	files, err := s.forget(s.path(id))
+	if err == nil {
+		err = s.leaveJournal(files...)
+	}
 	if err == nil {
 		err = os.Rename(s.path(id), where)
 	}
@@ -290,9 +286,9 @@ func (s *Store) forget(dir string) (files []string, err error) {
 	return files, nil
 }
 
-// Close closes the open hint files and unlocks the directory.
+// Close empties the journal into the files, closes the open hint files and unlocks the directory.
 func (s *Store) Close() error {
-	if err := errors.Join(s.hints.close(), s.lock.Close()); err != nil {
+	if err := errors.Join(s.journal.close(), s.hints.close(), s.lock.Close()); err != nil {
 		return fmt.Errorf("close data directory: %w", err)
 	}
 	return nil

@@ -51,11 +51,11 @@ func TestDirectoriesAreNamedByTopicIDAndPartition(t *testing.T) {
 func TestNewerFormatIsRejected(t *testing.T) {
 	root := t.TempDir()
 	open(t, root).Close()
-	if err := os.WriteFile(filepath.Join(root, "hawser-format"), []byte("hawser store format 2\n"), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(root, "hawser-format"), []byte("hawser store format 3\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	_, err := disk.Open(root)
-	if err == nil || !strings.Contains(err.Error(), "has format 2, and this version of hawser can read formats up to 1. Start the newer version") {
+	if err == nil || !strings.Contains(err.Error(), "has format 3, and this version of hawser can read formats up to 2. Start the newer version") {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(root, "hawser-format"), []byte("something else"), 0o644); err != nil {

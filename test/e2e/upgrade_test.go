@@ -216,12 +216,12 @@ func TestNewerFormatsAreRefused(t *testing.T) {
 	file := filepath.Join(h.data(), "data", "hawser-format")
 	was, err := os.ReadFile(file)
 	fatal(t, err)
-	fatal(t, os.WriteFile(file, []byte(strings.Replace(string(was), "1", "2", 1)), 0o600))
+	fatal(t, os.WriteFile(file, []byte(strings.Replace(string(was), "1", "3", 1)), 0o600))
 	ctx, cancel := context.WithTimeout(testContext(t), 60*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, binary, h.args...).CombinedOutput()
 	var code *exec.ExitError
-	if !errors.As(err, &code) || ctx.Err() != nil || !strings.Contains(string(out), "has format 2, and this version of hawser can read formats up to 1") || !strings.Contains(string(out), "Start the newer version") {
+	if !errors.As(err, &code) || ctx.Err() != nil || !strings.Contains(string(out), "has format 3, and this version of hawser can read formats up to 2") || !strings.Contains(string(out), "Start the newer version") {
 		t.Errorf("a directory of a later version: %v\n%s", err, out)
 	}
 	fatal(t, os.WriteFile(file, was, 0o600))
