@@ -51,7 +51,7 @@ func describeRelease(r undo.Release, address string) cli.Release {
 		add(describeACL(plan.ACLChange{ACL: a, Remove: true}))
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Purged)) {
-		if r.Vouched {
+		if r.Empties(name) {
 			p.Changes = append(p.Changes, "Empty    the partitions of "+name+" that end with hawser's fillers")
 		} else {
 			p.MayEndWithFillers = append(p.MayEndWithFillers, name)

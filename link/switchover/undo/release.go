@@ -79,6 +79,9 @@ type Release struct {
 	unread error // of the configs of a topic
 }
 
+// Empties reports whether the release removes the fillers of a Purged topic, with all records before them.
+func (u Release) Empties(topic string) bool { return u.Vouched && !u.opened[topic] }
+
 // Plan changes nothing.
 func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 	r := Release{Undo: u, Configs: map[string]map[string]*string{}, Purged: map[string]plan.Target{}}
@@ -98,7 +101,7 @@ func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 		if final := t.finalConfigs(now); len(final) > 0 {
 			r.Configs[name] = final
 		}
-		if t.Purged && !t.Fillers && !u.opened[name] {
+		if t.Purged && !t.Fillers {
 			r.Purged[name] = now
 		}
 	}
@@ -159,7 +162,9 @@ func (u Release) Finish(ctx context.Context, c Cluster) error {
 // restoreTopics removes fillers, and sets the final configs. It returns those that were accepted.
 func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[string]*string, error) {
 	configs := maps.Clone(u.Configs)
-	failure := cmp.Or(DeleteFillers(ctx, c, u.Purged), u.unread)
+	purged := maps.Clone(u.Purged)
+	maps.DeleteFunc(purged, func(name string, _ plan.Target) bool { return !u.Empties(name) })
+	failure := cmp.Or(DeleteFillers(ctx, c, purged), u.unread)
 	refused, err := c.Configure(ctx, configs)
 	if err != nil {
 		return nil, err

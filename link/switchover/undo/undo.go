@@ -88,7 +88,7 @@ type Undo struct {
 	patterns       []meta.ACL
 	// unlisted is why the locks that it names cannot be seen.
 	unlisted error
-	// opened has the topics whose lock is gone. An application can have written what looks like a filler.
+	// opened has the topics without a lock. An application can have written what looks like a filler.
 	opened map[string]bool
 }
 
@@ -171,7 +171,7 @@ func (u *Undo) sortLocks(authority Authority) {
 	all := patterns
 	for _, name := range names {
 		lock := slices.Concat(claimed[name], index.Of(name))
-		u.opened[name] = len(lock) > 0 && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+		u.opened[name] = !authority.Open && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
 		all = append(all, claimed[name]...)
 	}
 	for _, a := range all {
