@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 func releaseVerbs(w *world) {
@@ -22,6 +23,14 @@ func releaseVerbs(w *world) {
 		w.watch(func() { w.unlocked = true })
 		return w.command(strings.Fields("link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes"))
 	}
+	w.act("obey all", func([]string) { // a protected link can still advise a repair
+		w.do("obey")
+		w.follow(w.status().NextCommand)
+		w.do("pass 10s")
+		if status := w.status(); status.State != api.Protected || status.NextCommand != "" {
+			w.fail("the link is %s, and advises %q", status.State, status.NextCommand)
+		}
+	})
 	w.act("here disconnect", func([]string) {
 		for _, conn := range w.hawser.conns {
 			conn.Close()
@@ -56,7 +65,7 @@ func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 				if _, accepted := w.try("here write t d=4"); accepted {
 					w.fail("both clusters accept writes")
 				}
-				w.script("kafka write t e=5", "obey", "try hawser mirror replay --link prod")
+				w.script("kafka write t e=5", "obey all")
 				if got := fmt.Sprint(slices.Sorted(strings.FieldsSeq(strings.Trim(w.do("kafka read t"), "[]")))); got != want {
 					w.fail("Kafka has %s, want %s", got, want)
 				}
