@@ -121,3 +121,8 @@ func shortened(all []Finding) []Finding {
 	return append(open[:savedMax:savedMax], Finding{Code: "NOT_CHECKED", Subject: "more findings", Severity: Warning, OfSource: true,
 		Text: fmt.Sprintf("The last check had %d more findings, which were not stored.", len(open)-savedMax), Fix: "check again when the source is back"})
 }
+
+// Moved reports whether the operator has acknowledged that a topic stays on this cluster for good.
+func Moved(acknowledged []string, topic string) bool {
+	return Finding{Code: api.Split, Subject: topic}.AcknowledgedBy(acknowledged)
+}

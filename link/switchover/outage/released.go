@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // RefuseReleased returns an error if a topic belongs to a link whose source was made live without this cluster (rule F19). Producers retry after
@@ -37,7 +36,7 @@ func belongs(img *meta.Image, s *meta.Switchover, id kafka.TopicID) bool {
 	}
 	set, err := settings.Read(link.Name, settings.All(link))
 	if rec != nil {
-		return !readiness.Finding{Code: api.Split, Subject: topic.Name}.AcknowledgedBy(set.Acknowledged)
+		return !readiness.Moved(set.Acknowledged, topic.Name)
 	}
 	name, prefixed := strings.CutPrefix(topic.Name, set.Prefix)
 	return err == nil && prefixed && set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(name) && !plan.ServiceTopic(name)

@@ -14,7 +14,6 @@ import (
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // read returns the present state. unstored stands in for the stored record, unless it is nil.
@@ -69,7 +68,7 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		PinsClients:       clients.Target() != config.TargetAuto,
 		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
-		Moved:   func(topic string) bool { return accepted(api.Split, topic) },
+		Moved:   func(topic string) bool { return readiness.Moved(set.Acknowledged, topic) },
 		MaySkip: func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
