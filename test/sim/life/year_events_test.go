@@ -1,0 +1,222 @@
+package life
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+type chore struct {
+	name string
+	do   func(*year)
+}
+
+// chores are drawn without replacement, so Kafka keeps its size.
+var chores = []chore{
+	{"create a topic", (*year).addTopic},
+	{"create another topic", (*year).addTopic},
+	{"delete a topic that was read", func(y *year) {
+		y.consumeAll("billing", y.teamTopics[0])
+		y.dropOldest()
+	}},
+	{"delete an unread topic", (*year).dropOldest},
+	{"create a topic again", func(y *year) { y.renew(pick(y.world, y.teamTopics...)) }},
+	{"scratch topics", func(y *year) {
+		a, b := y.newName("tmp"), y.newName("tmp")
+		y.create(a)
+		y.create(b)
+		y.settles()
+		y.drop(a)
+		y.drop(b)
+	}},
+	{"add partitions", func(y *year) { y.must(y.kafka.Widen(y.teamTopics[0], y.kafka.Topic(y.teamTopics[0]).Partitions+1)) }},
+	{"reset Kafka Streams", func(y *year) {
+		y.renew("app-store-changelog", "cleanup.policy=compact")
+		y.renew("app-key-repartition")
+	}},
+
+	{"lower the retention", func(y *year) { y.setRetention(3 * day) }},
+	{"raise the retention", func(y *year) { y.setRetention(longRetention) }},
+	{"begin compaction", func(y *year) { y.must(y.kafka.SetConfig(y.teamTopics[1], "cleanup.policy", "compact")) }},
+	{"delete records", func(y *year) { y.deleting("queue", longRetention, func() { y.purgeAll("queue") }) }},
+	{"purge a repartition topic", func(y *year) { y.purgeAll("app-key-repartition") }},
+	{"end an idle month", func(y *year) {
+		if time.Since(y.idleSince) > 30*day {
+			y.idleSince = time.Now()
+			y.fill("rare", 1, 10)
+		}
+	}},
+	{"load in bulk", func(y *year) { y.fill("orders", 50, 100) }},
+
+	{"short-lived producers", func(y *year) {
+		for range 10 {
+			_, err := y.kafka.Producer(app, "").Write(first("orders"), y.newRecord(10))
+			y.must(err)
+		}
+	}},
+	{"abandon a transaction", func(y *year) {
+		_, err := y.kafka.Producer(app, y.newName("job")).Write(first("payments"), y.newRecord(10))
+		y.must(err)
+	}},
+	{"forget a group until it expires", func(y *year) { y.consumeAll(y.newName("console"), "queue") }},
+	{"reset offsets", func(y *year) {
+		y.must(y.kafka.Commit(app, "billing", first("orders"), y.kafka.Partition(first("orders")).Bounds().Start))
+	}},
+	{"delete a group", func(y *year) { y.kafka.DeleteGroup("billing") }},
+
+	{"add a team", (*year).addTeam},
+	{"retire a team", func(y *year) {
+		y.do("kafka revoke %s READ,WRITE TOPIC %[1]s.*", y.teams[0])
+		y.retired[y.teams[0]] = time.Now().Add(holdTime)
+		y.teams = y.teams[1:]
+	}},
+	{"change a quota", func(y *year) {
+		y.kafka.SetQuota(plan.QuotaEntity{User: app}, "producer_byte_rate", float64(1e8+y.random.IntN(1e6)))
+	}},
+	{"rotate the password", (*year).rotatePassword},
+	{"lack READ for an hour", func(y *year) {
+		y.script("kafka revoke link READ TOPIC *", "pass 10s", "skip 1h", "pass 10s", "kafka grant link READ TOPIC *")
+	}},
+
+	{"upgrade Kafka", func(y *year) {
+		for _, id := range y.brokers {
+			y.kafka.Broker(id).Down()
+			y.do("pass 3s")
+			y.kafka.Broker(id).Up()
+			y.do("pass 1s")
+		}
+	}},
+	{"reassign a partition", func(y *year) { y.kafka.Partition(first("orders")).Elect(pick(y.world, y.brokers...)) }},
+	{"replace a broker", func(y *year) {
+		y.brokers = append(y.brokers[1:], y.kafka.Replace(y.brokers[0]).ID())
+		y.do("pass 20s")
+	}},
+	{"change the controller", func(y *year) { y.script("kafka controller down", "pass 5s", "kafka controller up") }},
+
+	{"crash hawser", func(y *year) { y.do("crash") }},
+	{"a day without network", func(y *year) {
+		y.script("network down", "skip 24h", "pass 10s")
+		y.renew(y.teamTopics[0])
+		y.do("network up")
+	}},
+	{"a drill", func(y *year) {
+		before := y.describeKafka()
+		y.script("hawser link failover prod --yes", "here write orders drill=#", "hawser link failback prod --yes")
+		y.settles()
+		if after := y.describeKafka(); after != before {
+			y.t.Fatalf("the drill has changed Kafka from\n%s\nto\n%s", before, after)
+		}
+	}},
+}
+
+// disasters end half of the years.
+var disasters = []chore{
+	{"power cut", func(y *year) { y.do("kafka lose orders 50%%") }},
+	{"most topics deleted", func(y *year) {
+		for _, topic := range y.kafka.Topics()[2:] {
+			y.kafka.Delete(topic)
+		}
+	}},
+	{"all topics emptied", func(y *year) {
+		for _, topic := range y.kafka.Topics() {
+			y.purgeAll(topic)
+		}
+	}},
+	{"rebuilt", func(y *year) { y.script("kafka rebuild", "kafka create orders 1") }},
+}
+
+func first(topic string) kafka.TopicPartition { return kafka.TopicPartition{Topic: topic} }
+
+func (y *year) newName(kind string) string {
+	y.serial++
+	return fmt.Sprintf("%s-%06d", kind, y.serial)
+}
+
+func (y *year) newRecord(bytes int) batch.Record {
+	return batch.Record{Key: []byte(y.newName("k")), Value: fmt.Appendf(nil, "%-*s", bytes, "v")}
+}
+
+func (y *year) fill(topic string, records, bytes int) {
+	for range records {
+		_, err := y.kafka.Write(app, first(topic), y.newRecord(bytes))
+		y.must(err)
+	}
+}
+
+func (y *year) create(topic string, configs ...string) {
+	y.must(y.kafka.CreateTopic(topic, 1, pairs(append(configs, fmt.Sprint("segment.ms=", day.Milliseconds())))))
+	y.fill(topic, 3, 10)
+}
+
+func (y *year) addTopic() {
+	y.teamTopics = append(y.teamTopics, y.newName("topic"))
+	y.create(y.teamTopics[len(y.teamTopics)-1], "retention.ms=-1")
+}
+
+func (y *year) addTeam() {
+	y.teams = append(y.teams, y.newName("team"))
+	y.do("kafka grant %s READ,WRITE TOPIC %[1]s.*", y.teams[len(y.teams)-1])
+}
+
+// deleting notes that hawser must keep the records that an act removes, within their retention.
+func (y *year) deleting(topic string, retention time.Duration, act func()) {
+	before := read(y.there(), first(topic))
+	act()
+	after := texts(read(y.there(), first(topic)))
+	for _, r := range before {
+		if !slices.Contains(after, textOf(r)) {
+			y.deleted[textOf(r)] = time.Now().Add(min(holdTime, retention-loss.Skew-time.Since(time.UnixMilli(r.Timestamp))))
+		}
+	}
+}
+
+func (y *year) drop(topic string) { y.deleting(topic, 1000*day, func() { y.kafka.Delete(topic) }) }
+
+func (y *year) dropOldest() {
+	y.drop(y.teamTopics[0])
+	y.teamTopics = y.teamTopics[1:]
+}
+
+func (y *year) renew(topic string, configs ...string) {
+	y.drop(topic)
+	y.create(topic, append(configs, "retention.ms=-1")...)
+}
+
+func (y *year) purgeAll(topic string) {
+	p := y.kafka.Partition(first(topic))
+	p.Trim(p.Bounds().Stable)
+}
+
+func (y *year) consumeAll(group, topic string) {
+	y.must(y.kafka.Commit(app, group, first(topic), y.kafka.Partition(first(topic)).Bounds().Stable))
+}
+
+func (y *year) setRetention(to time.Duration) {
+	y.kafka.Maintain()
+	y.deleting("clicks", longRetention, func() {
+		y.must(y.kafka.SetConfig("clicks", "retention.ms", fmt.Sprint(to.Milliseconds())))
+		y.kafka.Maintain()
+	})
+}
+
+func (y *year) rotatePassword() {
+	next := y.newName("secret")
+	y.script("kafka password "+next, "network down", "network up", "pass 5s")
+	var files []any
+	for _, name := range []string{"link.properties", "admin.properties"} {
+		text, err := os.ReadFile(filepath.Join("testdata", name))
+		y.must(err)
+		path := filepath.Join(y.dir, name)
+		y.must(os.WriteFile(path, []byte(strings.ReplaceAll(string(text), password, next)), 0o600))
+		files = append(files, path)
+	}
+	y.do("hawser link update prod --config-file %s --admin-config %s", files...)
+}

@@ -1,0 +1,283 @@
+package life
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+const (
+	day = 24 * time.Hour
+	// holdTime is the default of protection.hold.ms.
+	holdTime      = 7 * day
+	longRetention = 14 * day
+	yearEvents    = 1000
+	// calmMax is less than any alert that pages waits for a link that is not protected.
+	calmMax = 100 * time.Second
+)
+
+// year is an ordinary Kafka whose standby nobody watches. Hawser is shut down between events, because its timers would cost hours of CPU time.
+type year struct {
+	*world
+	dir               string
+	teamTopics, teams []string // oldest first
+	brokers           []int32
+	idleSince         time.Time
+	// deleted and retired say until when hawser must keep records, and the ACLs of teams.
+	deleted, retired map[string]time.Time
+	struck           bool // a disaster may page. See world.watch
+	months           [12]map[string]int64
+}
+
+// TestYears gives no command, except for drills and new passwords.
+func TestYears(t *testing.T) {
+	t.Parallel()
+	firstSeed, events := tier.Seed(t), tier.Size("HAWSER_YEAR_EVENTS", len(chores), yearEvents)
+	for n := range uint64(tier.Size("HAWSER_YEARS", 2, 6)) {
+		seed := firstSeed + n
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			t.Logf("HAWSER_SEED=%d HAWSER_YEARS=1 HAWSER_YEAR_EVENTS=%d go test ./test/sim/life -run TestYears", seed, events)
+			simulate(t, seed, func(w *world) {
+				y := newYear(w)
+				y.run(events)
+				if (seed+seed/2)%2 == 0 { // the seed's last bit chooses the store
+					y.endBadly(pick(w, disasters...))
+				}
+			})
+		})
+	}
+}
+
+func newYear(w *world) *year {
+	y := &year{world: w, dir: w.t.TempDir(), brokers: []int32{1, 2}, deleted: map[string]time.Time{}, retired: map[string]time.Time{}}
+	for _, topic := range []string{"orders", "payments", "clicks", "queue", "rare", "app-store-changelog", "app-key-repartition"} {
+		y.create(topic, fmt.Sprint("retention.ms=", longRetention.Milliseconds()))
+	}
+	for range 4 {
+		y.addTopic()
+		y.addTeam()
+	}
+	w.watch(func() { w.onStored = append(w.onStored, y.wakesNobody) })
+	w.do("start log.retention.check.interval.ms=3000 log.cleaner.backoff.ms=3000 offsets.retention.check.interval.ms=3000")
+	w.do("protect --config failover.offset.gap=20,recovery.window.ms=4000,recovery.checkpoint.interval.ms=2000")
+	return y
+}
+
+func (y *year) wakesNobody(_, img *meta.Image) {
+	failed := slices.ContainsFunc(states(img), func(state string) bool { return strings.HasSuffix(state, ":FAILED") })
+	if !y.struck && (failed || stored.HasLoss(img, img.LinkIDs[linkName])) {
+		y.fail("a chore pages: %s", states(img))
+	}
+}
+
+func (y *year) run(events int) {
+	begun := time.Now()
+	var deck []int
+	for n := range events {
+		if len(deck) == 0 {
+			deck = y.random.Perm(len(chores))
+		}
+		y.fill("orders", 1, 8000)
+		for _, topic := range []string{"payments", "clicks", "queue", "app-store-changelog", "app-key-repartition"} {
+			y.fill(topic, 1, 10)
+		}
+		y.consumeAll("billing", "orders")
+		y.settles()
+		y.note("EVENT %d: %s", n, chores[deck[0]].name)
+		chores[deck[0]].do(y)
+		deck = deck[1:]
+		y.do("pass 5s")
+		y.settles()
+		y.checkRecoverable()
+		y.measure(n * len(y.months) / yearEvents % len(y.months))
+		y.do("skip %v", max(time.Until(begun.Add(time.Duration(n+1)*(365*day/yearEvents))), time.Hour))
+	}
+	y.compareMonths(events)
+}
+
+// settles waits until the link is protected, and hawser matches Kafka.
+func (y *year) settles() {
+	var wrong string
+	for end := time.Now().Add(calmMax); time.Now().Before(end); {
+		y.do("pass 2s")
+		if wrong = y.difference(); wrong != "" {
+			continue
+		}
+		status := y.status()
+		if status.State == api.Protected && status.NextCommand == "" {
+			return
+		}
+		wrong = fmt.Sprint("the status is ", status.State, status.Causes)
+		if status.State == api.SourceDamaged {
+			break
+		}
+	}
+	y.t.Fatal(wrong)
+}
+
+func (y *year) difference() string {
+	img := y.image()
+	var names []string
+	for _, m := range stored.Mirrors(img, img.LinkIDs[linkName]) {
+		names = append(names, m.Topic.Name)
+		if wrong := y.differenceOf(m); wrong != "" {
+			return m.Topic.Name + " has other " + wrong
+		}
+	}
+	var copied []plan.ACL
+	for _, a := range img.ACLs {
+		copied = append(copied, stored.PlanACL(a))
+	}
+	quotas := plan.Quotas{}
+	for entity, q := range img.Quotas {
+		quotas[plan.QuotaEntity(entity)] = q.Values
+	}
+	switch {
+	case !slices.Equal(names, y.kafka.Topics()):
+		return fmt.Sprint("hawser mirrors ", names, ", and Kafka has ", y.kafka.Topics())
+	case !maps.Equal(plan.ACLSet(copied, true), plan.ACLSet(y.kafka.ACLs(), true)):
+		return fmt.Sprint("hawser has the ACLs ", copied)
+	case fmt.Sprint(quotas) != fmt.Sprint(y.kafka.Quotas()):
+		return fmt.Sprint("hawser has the quotas ", quotas)
+	}
+	for _, group := range y.kafka.Groups() {
+		ours := y.here().Committed(group)
+		for tp, offset := range y.kafka.Committed(group) {
+			if start := y.kafka.Partition(tp).Bounds().Start; max(ours[tp], start) != max(offset, start) {
+				return fmt.Sprint("group ", group, " is at ", ours[tp], " of ", tp, ", and not at ", offset)
+			}
+		}
+	}
+	return ""
+}
+
+// differenceOf allows older records and configs while their deletion waits.
+func (y *year) differenceOf(m stored.Mirror) string {
+	there := y.kafka.Topic(m.Topic.Name)
+	if there.ID != m.Rec.SourceTopicID || there.Partitions != m.Topic.Partitions {
+		return "partitions"
+	}
+	for _, name := range []string{"retention.ms", "cleanup.policy"} {
+		if value := there.Configs[name]; m.Topic.Configs[name] != value && (m.Rec.Spared == nil || m.Rec.Spared.Configs[name] != value) {
+			return name
+		}
+	}
+	theirs, _ := y.there().log(first(m.Topic.Name))
+	ours, _ := y.here().log(first(m.Topic.Name))
+	ours.batches = slices.DeleteFunc(ours.batches, func(b batch.Batch) bool { return b.NextOffset() <= theirs.start })
+	if !slices.EqualFunc(ours.batches, theirs.batches, func(a, b batch.Batch) bool { return string(a) == string(b) }) {
+		return "records"
+	}
+	return ""
+}
+
+func (y *year) checkRecoverable() {
+	over := func(_ string, until time.Time) bool { return time.Now().After(until) }
+	maps.DeleteFunc(y.deleted, over)
+	maps.DeleteFunc(y.retired, over)
+	has := y.onHawser("")
+	for _, r := range y.image().RemovedACLs {
+		has[strings.TrimPrefix(r.ACL.Principal, "User:")] = true
+	}
+	for _, promised := range []map[string]time.Time{y.deleted, y.retired} {
+		for what, until := range promised {
+			if !has[what] {
+				y.t.Fatalf("hawser has given up %s, %v early", what, time.Until(until))
+			}
+		}
+	}
+}
+
+func (y *year) describeKafka() string {
+	lines := []string{fmt.Sprint(y.kafka.Quotas())}
+	for _, name := range y.kafka.Topics() {
+		t := y.kafka.Topic(name)
+		lines = append(lines, fmt.Sprint(name, " ", t.ID, t.Partitions, t.Set))
+	}
+	for _, a := range y.kafka.ACLs() {
+		lines = append(lines, a.String())
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+// measure adds what hawser stores now to the sums of a month. The details only explain a failure.
+func (y *year) measure(month int) {
+	if y.months[month] == nil {
+		y.months[month] = map[string]int64{}
+	}
+	sums, img := y.months[month], y.image()
+	add := func(total, detail string, n int64) {
+		sums[total] += n
+		sums[total+" of "+detail] += n
+	}
+	sums["samples"]++
+	for field, value := range reflect.ValueOf(*img).Fields() {
+		if field.IsExported() && value.Kind() == reflect.Map && value.Len() > 0 {
+			add("keys", field.Name, int64(value.Len()))
+			text, _ := json.Marshal(value.Interface())
+			add("bytes", field.Name, int64(len(text)))
+		}
+	}
+	ids, err := y.hawser.store.Partitions()
+	y.must(err)
+	for _, id := range ids {
+		name := cmp.Or(img.Topics[id.Topic], &meta.Topic{Name: "none"}).Name
+		dir, err := y.hawser.store.Dir(id)
+		y.must(err)
+		files, err := dir.List()
+		y.must(err)
+		for _, f := range files {
+			add("bytes", name[:strings.IndexAny(name+".", ".-")], f.Size)
+		}
+	}
+}
+
+// compareMonths wants the last whole month to need at most 10 % more than the second.
+func (y *year) compareMonths(events int) {
+	last := min(events, yearEvents)*len(y.months)/yearEvents - 1
+	if last < 2 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(y.months[last])) {
+		then, now := y.months[1][name]/y.months[1]["samples"], y.months[last][name]/y.months[last]["samples"]
+		y.t.Logf("%s: %d in month 2, %d in month %d", name, then, now, last+1)
+		if (name == "keys" || name == "bytes") && now > then+then/10 {
+			y.t.Errorf("the stored %s grow from %d to %d", name, then, now)
+		}
+	}
+}
+
+// endBadly wants a disaster to page, and hawser to keep all that it has mirrored, also through a failover.
+func (y *year) endBadly(disaster chore) {
+	y.settles()
+	y.watch(func() { y.struck = true })
+	y.note("DISASTER: %s", disaster.name)
+	for _, topic := range slices.DeleteFunc(y.kafka.Topics(), loss.Purges) {
+		for _, r := range read(y.there(), first(topic)) {
+			if time.Since(time.UnixMilli(r.Timestamp)) < 2*day || y.kafka.Topic(topic).Configs["retention.ms"] == "-1" {
+				y.deleted[textOf(r)] = time.Now().Add(day)
+			}
+		}
+	}
+	disaster.do(y)
+	y.do("pass 90s")
+	y.shows("hawser link status prod", "SOURCE DAMAGED")
+	y.script("skip 12h", "pass 20s", "kafka down", "hawser link failover prod --yes --accept-loss", "here write orders after=1")
+	y.checkRecoverable()
+}
