@@ -131,6 +131,13 @@ func (n *notes) forgetProblems() {
 	clear(n.problems)
 }
 
+func (n *notes) forgetGone(img *meta.Image) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	stored.ForgetGone(img, n.problems)
+	stored.ForgetGone(img, n.uncopied)
+}
+
 // Explain notes why a topic is not copied again. An empty text clears that.
 func (n *notes) Explain(topic kafka.TopicID, why string) {
 	n.mu.Lock()

@@ -213,6 +213,7 @@ func (r *runner) reconcile(ctx context.Context) {
 		r.stopMirrors(ctx, img, mirrors)
 	}
 	r.pusher.Forget(img)
+	r.notes.forgetGone(r.ls.env.Metadata.Image())
 	r.targets.CloseUnused()
 	r.partitions.StoreLost(ctx)
 	r.partitions.LowerOffsets(ctx)

@@ -38,7 +38,7 @@ func waitStart(t *testing.T, client *kgo.Client, topic string, want int64) {
 	})
 }
 
-// One deletion is meant, and is followed. The others are mistakes, and a failover undoes them.
+// One deletion is meant, and is followed. Then all ACLs go, and a failover undoes that.
 func TestDamage_FollowOrFailOver(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
@@ -54,8 +54,8 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors 2 topics")
 
 	emptyPartition(t, there, "customers")
-	h.waitSays("link status prod", "SOURCE DAMAGED")
-	h.says(1, "link status prod", "5 records", "customers", "hawser link follow prod", "hawser link failover prod")
+	h.waitSays("link status prod", "5 records of customers")
+	h.says(0, "link status prod", "PROTECTED", "hawser link follow prod")
 	if n, _ := h.Metric("hawser_link_only_copy_records"); n != 5 {
 		t.Errorf("the metric has %v records", n)
 	}
@@ -71,8 +71,8 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 	acl(t, kadm.NewClient(there), "remove", application)
 	h.waitSays("link status prod", "User:bob")
 	h.waitSays("link status prod", "5 records")
-	sameText(t, "[]", fmt.Sprint(topicACLs(t, here, "orders")))
-	h.says(0, "link failover prod --yes", "Restore", "User:bob", "FAILED OVER")
+	h.says(1, "link status prod", "SOURCE DAMAGED", "hawser link failover prod")
+	h.says(0, "link failover prod --yes", "Keep", "User:bob", "FAILED OVER")
 	sameText(t, "[ALLOW User:bob READ ALLOW User:bob WRITE]", fmt.Sprint(topicACLs(t, here, "orders")))
 	waitStart(t, here, "orders", 0)
 	h.says(1, "link follow prod --yes", "has begun a failover")
@@ -84,7 +84,7 @@ func TestDamage_ADeletedTopicReturnsWithItsDenies(t *testing.T) {
 	h, _ := startSecured(t)
 	there := producerFor(t, source.Kafka)
 	lost := []string{"deleted", "recreated", "translated"}
-	for _, topic := range append([]string{"a", "b", "c", "d"}, lost...) {
+	for _, topic := range append([]string{"a"}, lost...) {
 		CreateTopic(t, there, topic, 1, 1, nil)
 		produce(t, there, texts(topic, "before", 0, 2)...)
 	}
@@ -95,6 +95,8 @@ func TestDamage_ADeletedTopicReturnsWithItsDenies(t *testing.T) {
 	for _, topic := range lost {
 		h.waitSays("acl list", topic)
 		WaitCaughtUp(t, there, Client(t, h.Kafka), topic, 1, time.Minute)
+	}
+	for _, topic := range lost {
 		source.says(0, "topic delete "+topic+" --force")
 		source.says(0, "acl delete --principal User:bob --topic "+topic)
 	}

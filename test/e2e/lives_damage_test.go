@@ -240,10 +240,10 @@ func (l *damagedLife) noticed() {
 	if l.chance(2) {
 		l.send()
 	}
-	l.until("the status is SOURCE DAMAGED", func() bool {
+	l.until("the status names the damage", func() bool {
 		out, _ := l.try("link status dr")
 		l.checkRule()
-		return strings.HasPrefix(out, "SOURCE DAMAGED")
+		return strings.HasPrefix(out, "SOURCE DAMAGED") || l.damage().cure == byRecreate && strings.Contains(out, "before their time")
 	})
 }
 
@@ -261,7 +261,7 @@ func (l *damagedLife) outage() {
 	l.strikes("failing over")
 	l.follows("failover", "")
 	l.live = l.away
-	l.insist("mirror replay --link dr")
+	l.insist("link repair dr --yes")
 	l.checkLive()
 	l.hasApplication(l.away)
 

@@ -67,7 +67,8 @@ type Checker struct {
 	TryAdmin func(context.Context) error
 
 	due     atomic.Bool
-	reading sync.Mutex // held during a check. It guards busiest
+	prepare sync.Once
+	reading chan struct{} // full during a check, and guards busiest. Waiting for a mutex would stop a simulated clock
 	busiest busiest
 
 	mu    sync.Mutex // guards the fields below
@@ -102,8 +103,9 @@ func (c *Checker) Hurry() { c.due.Store(true) }
 
 // Check reads the source, and compares it with this cluster. If the source cannot be read, it compares what it has read before.
 func (c *Checker) Check(ctx context.Context) Report {
-	c.reading.Lock()
-	defer c.reading.Unlock()
+	c.prepare.Do(func() { c.reading = make(chan struct{}, 1) })
+	c.reading <- struct{}{}
+	defer func() { <-c.reading }()
 	c.due.Store(false)
 	bounded, cancel := context.WithTimeout(ctx, readMax)
 	defer cancel()

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -93,6 +94,7 @@ func (c *Runner) Run(ctx context.Context, wakes <-chan struct{}) {
 
 // Look does what there is to do now. It reports whether there is more to do soon.
 func (c *Runner) Look(ctx context.Context) (busy bool) {
+	c.forget(c.broker.Metadata.Image())
 	allowed, fetches := c.link.Copies()
 	want := map[kafka.TopicPartition]target{}
 	var going []stored.Mirror
@@ -126,6 +128,12 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 		busy = c.takePlaces(ctx, m) || busy
 	}
 	return busy
+}
+
+func (c *Runner) forget(img *meta.Image) {
+	stored.ForgetGone(img, c.resting)
+	stored.ForgetGone(img, c.warned)
+	maps.DeleteFunc(c.compared, func(id kafka.PartitionID, _ compared) bool { return img.Partitions[id.Topic] == nil })
 }
 
 // decides reports whether this broker begins and ends the copying of a topic. In a cluster, the leader of its first partition does, and each

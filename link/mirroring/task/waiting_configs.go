@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -72,7 +73,7 @@ func (w *waitingConfigs) forget(img *meta.Image) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.byTopic) > len(img.Mirrors) {
-		maps.DeleteFunc(w.byTopic, func(id kafka.TopicID, _ []WaitingConfig) bool { return img.Mirrors[id] == nil })
+		stored.ForgetGone(img, w.byTopic)
 	}
 }
 

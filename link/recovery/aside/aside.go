@@ -4,6 +4,7 @@ package aside
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
@@ -83,5 +84,19 @@ func Erase(ctx context.Context, b *local.Broker, a stored.Aside) error {
 	if _, is := stored.AsideOf(b.Metadata.Image(), a.Link, a.Topic.ID); !is {
 		return nil
 	}
-	return b.DeleteTopic(ctx, a.Topic.ID)
+	if err := b.DeleteTopic(ctx, a.Topic.ID); err != nil {
+		return err
+	}
+	var replays []meta.Change
+	for _, r := range b.Metadata.Image().Replays {
+		if r.Origin == a.Topic.ID || r.Topic == a.Topic.ID {
+			replays = append(replays, meta.DeleteReplay(r))
+		}
+	}
+	for some := range slices.Chunk(replays, stored.BatchMax) {
+		if err := b.Metadata.Update(ctx, func(*meta.Image) ([]meta.Change, error) { return some, nil }); err != nil {
+			return err
+		}
+	}
+	return nil
 }

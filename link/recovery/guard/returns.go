@@ -79,7 +79,8 @@ func (g *Guard) BringBack(ctx context.Context, asOfMs int64) error {
 func (g *Guard) rename(ctx context.Context, all []comeback) error {
 	errs := make([]error, len(all))
 	leaders.AtOnce(g.Broker, len(all), aside.AtOnce, func(i int) {
-		if errs[i] = aside.Return(ctx, g.Broker, all[i].Aside, all[i].successor); errs[i] == nil {
+		errs[i] = aside.Return(ctx, g.Broker, all[i].Aside, all[i].successor)
+		if errs[i] == nil {
 			g.audit("restore-topic", all[i].Name, all[i].Topic.Name)
 		}
 	})

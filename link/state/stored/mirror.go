@@ -4,6 +4,7 @@ package stored
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -176,4 +177,9 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 func Follows(img *meta.Image, link, topic kafka.TopicID) bool {
 	rec := img.Mirrors[topic]
 	return rec != nil && rec.Link == link && img.Topics[topic] != nil && NewMirror(rec, img.Topics[topic]).State.Follows()
+}
+
+// ForgetGone removes the entries of topics that have no mirror record any more.
+func ForgetGone[V any](img *meta.Image, byTopic map[kafka.TopicID]V) {
+	maps.DeleteFunc(byTopic, func(id kafka.TopicID, _ V) bool { return img.Mirrors[id] == nil })
 }

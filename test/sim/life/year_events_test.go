@@ -162,7 +162,9 @@ func (y *year) addTopic() {
 }
 
 func (y *year) addTeam() {
-	y.teams = append(y.teams, y.newName("team"))
+	y.teams = append(y.teams, fmt.Sprint("team", y.joined%teamLogins))
+	y.joined++
+	delete(y.retired, y.teams[len(y.teams)-1])
 	y.do("kafka grant %s READ,WRITE TOPIC %[1]s.*", y.teams[len(y.teams)-1])
 }
 

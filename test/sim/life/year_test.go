@@ -26,6 +26,8 @@ const (
 	holdTime      = 7 * day
 	longRetention = 14 * day
 	yearEvents    = 1000
+	// teamLogins is how many teams have a password on hawser. New teams take them in turn.
+	teamLogins = 40
 	// calmMax is less than any alert that pages waits for a link that is not protected.
 	calmMax = 100 * time.Second
 )
@@ -35,6 +37,7 @@ type year struct {
 	*world
 	dir               string
 	teamTopics, teams []string // oldest first
+	joined            int      // teams so far
 	brokers           []int32
 	idleSince         time.Time
 	// deleted and retired say until when hawser must keep records, and the ACLs of teams.
@@ -73,6 +76,10 @@ func newYear(w *world) *year {
 		y.addTeam()
 	}
 	w.watch(func() { w.onStored = append(w.onStored, y.wakesNobody) })
+	const logins = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
+	for n := range teamLogins {
+		w.hawser.settings[logins] = fmt.Sprintf("%s user_team%d=%q;", strings.TrimSuffix(w.hawser.settings[logins], ";"), n, password)
+	}
 	w.do("start log.retention.check.interval.ms=3000 log.cleaner.backoff.ms=3000 offsets.retention.check.interval.ms=3000")
 	w.do("protect --config failover.offset.gap=20,recovery.window.ms=4000,recovery.checkpoint.interval.ms=2000")
 	return y
