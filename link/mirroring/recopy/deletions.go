@@ -41,7 +41,9 @@ func NewDeletions(broker *local.Broker, link Lags, name string) *Deletions {
 // Watch notes when mirror topics of compacted sources are caught up with them, and stores a warning for those that catch up again after the source may have
 // removed tombstones (rule T3). Such a topic continues, and is copied again beside its present logs. Watch reports whether it stored anything.
 func (d *Deletions) Watch(ctx context.Context, mirrors []stored.Mirror) bool {
-	stored.ForgetGone(d.broker.Metadata.Image(), d.caughtUp)
+	if len(d.caughtUp) > len(mirrors) {
+		stored.ForgetGone(d.broker.Metadata.Image(), d.caughtUp)
+	}
 	now := d.broker.Now()
 	store := map[kafka.TopicID]caughtUpFound{}
 	var ids []kafka.TopicID

@@ -59,7 +59,8 @@ func TestOnlyTheLostAccessOfItsOwnLinkReturns(t *testing.T) {
 		rebuilt, lost, stored bool
 	}{
 		"one was revoked":            {left: 3},
-		"the application lost all":   {left: 2, granted: 2, lost: true},
+		"a team has retired":         {left: 2},
+		"most were deleted":          {left: 1, granted: 3, lost: true},
 		"a part has returned":        {left: 3, granted: 1, quotas: 1, stored: true},
 		"the source was built again": {granted: 4, quotas: 1, rebuilt: true},
 	} {

@@ -105,11 +105,16 @@ var chores = []chore{
 	{"a day without network", func(y *year) {
 		y.script("network down", "skip 24h", "pass 10s")
 		y.renew(y.teamTopics[0])
-		y.do("network up")
+		y.script("network up", "pass 5m") // compacted topics may lack tombstones, and are copied again after the recovery window
 	}},
 	{"a drill", func(y *year) {
 		before := y.describeKafka()
-		y.script("hawser link failover prod --yes", "here write orders drill=#", "hawser link failback prod --yes")
+		y.do("hawser link failover prod --yes")
+		record := y.newRecord(10)
+		_, err := y.here().Write(app, first("orders"), record)
+		y.must(err)
+		y.do("hawser link failback prod --yes")
+		y.shows("kafka read orders", textOf(record))
 		y.settles()
 		if after := y.describeKafka(); after != before {
 			y.t.Fatalf("the drill has changed Kafka from\n%s\nto\n%s", before, after)
@@ -141,7 +146,7 @@ func (y *year) newName(kind string) string {
 }
 
 func (y *year) newRecord(bytes int) batch.Record {
-	return batch.Record{Key: []byte(y.newName("k")), Value: fmt.Appendf(nil, "%-*s", bytes, "v")}
+	return batch.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(y.newName("k")), Value: fmt.Appendf(nil, "%-*s", bytes, "v")}
 }
 
 func (y *year) fill(topic string, records, bytes int) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/internal/tier"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -81,7 +82,7 @@ func newYear(w *world) *year {
 		w.hawser.settings[logins] = fmt.Sprintf("%s user_team%d=%q;", strings.TrimSuffix(w.hawser.settings[logins], ";"), n, password)
 	}
 	w.do("start log.retention.check.interval.ms=3000 log.cleaner.backoff.ms=3000 offsets.retention.check.interval.ms=3000")
-	w.do("protect --config failover.offset.gap=20,recovery.window.ms=4000,recovery.checkpoint.interval.ms=2000")
+	w.do("protect --config failover.offset.gap=20,recovery.window.ms=300000")
 	return y
 }
 
@@ -122,7 +123,8 @@ func (y *year) settles() {
 	var wrong string
 	for end := time.Now().Add(calmMax); time.Now().Before(end); {
 		y.do("pass 2s")
-		if wrong = y.difference(); wrong != "" {
+		wrong = y.difference()
+		if wrong != "" {
 			continue
 		}
 		status := y.status()
@@ -180,7 +182,7 @@ func (y *year) differenceOf(m stored.Mirror) string {
 		return "partitions"
 	}
 	for _, name := range []string{"retention.ms", "cleanup.policy"} {
-		if value := there.Configs[name]; m.Topic.Configs[name] != value && (m.Rec.Spared == nil || m.Rec.Spared.Configs[name] != value) {
+		if value := there.Configs[name]; m.Topic.Configs[name] != value && !plan.DeletesMore(name, m.Topic.Configs[name], value) {
 			return name
 		}
 	}
@@ -197,7 +199,7 @@ func (y *year) checkRecoverable() {
 	over := func(_ string, until time.Time) bool { return time.Now().After(until) }
 	maps.DeleteFunc(y.deleted, over)
 	maps.DeleteFunc(y.retired, over)
-	has := y.onHawser("")
+	has := y.onHawser("", kafka.ReadUncommitted)
 	for _, r := range y.image().RemovedACLs {
 		has[strings.TrimPrefix(r.ACL.Principal, "User:")] = true
 	}
@@ -234,6 +236,7 @@ func (y *year) measure(month int) {
 		sums[total+" of "+detail] += n
 	}
 	sums["samples"]++
+	sums["size"] += int64(4*len(y.kafka.Topics()) + len(y.kafka.ACLs())) // a mirror topic has 4 keys
 	for field, value := range reflect.ValueOf(*img).Fields() {
 		if field.IsExported() && value.Kind() == reflect.Map && value.Len() > 0 {
 			add("keys", field.Name, int64(value.Len()))
@@ -244,7 +247,7 @@ func (y *year) measure(month int) {
 	ids, err := y.hawser.store.Partitions()
 	y.must(err)
 	for _, id := range ids {
-		name := cmp.Or(img.Topics[id.Topic], &meta.Topic{Name: "none"}).Name
+		name := cmp.Or(img.Topics[id.Topic], &meta.Topic{Name: "recopied"}).Name
 		dir, err := y.hawser.store.Dir(id)
 		y.must(err)
 		files, err := dir.List()
@@ -261,9 +264,13 @@ func (y *year) compareMonths(events int) {
 	if last < 2 {
 		return
 	}
+	mean := func(month int, name string) int64 { return y.months[month][name] / y.months[month]["samples"] }
 	for _, name := range slices.Sorted(maps.Keys(y.months[last])) {
-		then, now := y.months[1][name]/y.months[1]["samples"], y.months[last][name]/y.months[last]["samples"]
+		then, now := mean(1, name), mean(last, name)
 		y.t.Logf("%s: %d in month 2, %d in month %d", name, then, now, last+1)
+		if name == "keys" { // for a Kafka of the same size
+			now -= mean(last, "size") - mean(1, "size")
+		}
 		if (name == "keys" || name == "bytes") && now > then+then/10 {
 			y.t.Errorf("the stored %s grow from %d to %d", name, then, now)
 		}

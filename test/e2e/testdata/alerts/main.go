@@ -18,28 +18,30 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-const (
-	step  = 15 * time.Second // between two scrapes, and two evaluations
-	steps = 120              // half an hour
-)
+const step = 15 * time.Second // between two scrapes, and two evaluations
+
+var steps = 120 // half an hour, unless more were recorded
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: alerts FILE")
+	if len(os.Args) < 2 {
+		fmt.Fprintln(os.Stderr, "usage: alerts FILE [SCRAPES]")
 		os.Exit(2)
 	}
-	if err := check(os.Args[1]); err != nil {
+	if err := check(os.Args[1], os.Args[2:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func check(file string) error {
+func check(file string, scrapes []string) error {
 	groups, errs := rulefmt.ParseFile(file, false, model.UTF8Validation, parser.NewParser(parser.Options{}))
 	if len(errs) > 0 {
 		return fmt.Errorf("parse %s: %v", file, errs)
 	}
 	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e6, Timeout: time.Minute, EnableAtModifier: true, Parser: parser.NewParser(parser.Options{})})
+	if len(scrapes) > 0 {
+		return printFiring(engine, groups, scrapes[0])
+	}
 	n := 0
 	for _, group := range groups.Groups {
 		for _, rule := range group.Rules {
@@ -74,7 +76,7 @@ func check(file string) error {
 func fires(engine *promql.Engine, rule rulefmt.Rule, sets []series) (bool, error) {
 	start := time.Unix(1_000_000, 0)
 	ctx := context.Background()
-	query, err := engine.NewRangeQuery(ctx, held{sets, start}, nil, rule.Expr, start, start.Add((steps-1)*step), step)
+	query, err := engine.NewRangeQuery(ctx, held{sets, start}, nil, rule.Expr, start, start.Add(time.Duration(steps-1)*step), step)
 	if err != nil {
 		return false, err
 	}

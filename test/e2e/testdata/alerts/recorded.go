@@ -1,0 +1,71 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/rulefmt"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
+)
+
+// printFiring prints the severity and name of each alert that fires over scrapes. Their file has the values by series, for each step.
+func printFiring(engine *promql.Engine, groups *rulefmt.RuleGroups, file string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	var scrapes []map[string]float64
+	if err := json.Unmarshal(text, &scrapes); err != nil {
+		return err
+	}
+	sets, err := seriesOf(scrapes)
+	if err != nil {
+		return err
+	}
+	steps = max(steps, len(scrapes))
+	for _, group := range groups.Groups {
+		for _, rule := range group.Rules {
+			fired, err := fires(engine, rule, sets)
+			if err != nil {
+				return fmt.Errorf("%s: %w", rule.Alert, err)
+			}
+			if fired {
+				fmt.Println(rule.Labels["severity"], rule.Alert)
+			}
+		}
+	}
+	return nil
+}
+
+func seriesOf(scrapes []map[string]float64) (sets []series, _ error) {
+	all := map[string]bool{}
+	for _, scrape := range scrapes {
+		for text := range scrape {
+			all[text] = true
+		}
+	}
+	for text := range all {
+		set, err := parser.NewParser(parser.Options{}).ParseMetric(text)
+		if err != nil {
+			return nil, err
+		}
+		s := series{name: set.Get("__name__")}
+		set.Range(func(l labels.Label) {
+			if l.Name != "__name__" {
+				s.labels = append(s.labels, l.Name, l.Value)
+			}
+		})
+		for _, scrape := range scrapes {
+			value, is := scrape[text]
+			if !is {
+				value = gone
+			}
+			s.values = append(s.values, value)
+		}
+		sets = append(sets, s)
+	}
+	return sets, nil
+}
