@@ -225,6 +225,14 @@ func TestAReplayNeedsThePermissionsOfItsTopics(t *testing.T) {
 	}
 }
 
+func TestWhoMayRepairALink(t *testing.T) {
+	for user, want := range map[string]int{"operator": 200, "reader": 403} {
+		if got := as(t, guarded(t), user, "POST", base+"/links/live/repairs", `{"topics":["plain"]}`); got.status != want {
+			t.Errorf("%s: %d %s", user, got.status, got.body)
+		}
+	}
+}
+
 func TestWhoMayCheckALink(t *testing.T) {
 	c := guarded(t)
 	for user, want := range map[string]int{"checks": 200, "operator": 200, "reader": 403} {

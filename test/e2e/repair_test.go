@@ -49,6 +49,22 @@ func TestRepair_HoldsBackOlderRecords(t *testing.T) {
 	wantValues(t, h.Kafka, "rows", "new old old")
 }
 
+func TestConsole_Repair(t *testing.T) {
+	t.Parallel()
+	source, h := failedOverPair(t)
+	writeRows(t, source.Kafka, "old", 0, 2)
+	writeRows(t, h.Kafka, "new", 1, 2)
+	person := atPage(t, h.HTTP)
+	person.sees("Next: hawser link repair east")
+	person.clicks("Repair: link east")
+	person.sees("their keys have newer records")
+	person.inspects("repair-plan")
+	person.clicks("Start the repair")
+	person.clicks("Repair")
+	person.sees("The repair is complete. Records written: 1. Held back: 1.")
+	wantValues(t, h.Kafka, "rows", "new old")
+}
+
 // One partition has all records, which is the slowest case. The live log has ten times as many keys, among them a tenth of the repaired ones.
 func TestRepair_LargeLogs(t *testing.T) {
 	tier.Bench(t) // it measures, so it runs alone

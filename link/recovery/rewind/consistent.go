@@ -249,6 +249,7 @@ func (c *consistent) setGroups(decided cut.Cut) {
 		partition int32
 	}
 	bySource := map[string]map[key]window.Commit{}
+	names := map[string]string{}
 	for _, m := range c.mirrors {
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
 		if old, is := c.synced.Topics[m.Topic.ID]; is {
@@ -260,10 +261,14 @@ func (c *consistent) setGroups(decided cut.Cut) {
 			offsets[key{commit.Group, commit.Partition}] = commit
 		}
 		bySource[m.Rec.SourceTopic] = offsets
+		names[m.Rec.SourceTopic] = m.Topic.Name
 	}
+	lost := stored.Cuts(c.Broker.Metadata.Image(), c.Link)
 	for p, one := range c.commits {
 		part := decided.Parts[kafka.TopicPartition{Topic: kafka.ConsumerOffsetsTopic, Partition: p}]
 		for _, l := range one.staying(part) {
+			bound := plan.Bound{Cuts: lost[kafka.TopicPartition{Topic: names[l.Topic], Partition: l.Partition}]}
+			l.Offset = bound.BeforeCuts(l.Group, l.Offset, l.NextEpoch-1)
 			l.Group = plan.GroupName(set.GroupPrefix, l.Group)
 			if syncs(l.Commit) {
 				bySource[l.Topic][key{l.Group, l.Partition}] = l.Commit

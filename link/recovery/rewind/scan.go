@@ -204,6 +204,8 @@ type logged struct {
 	Topic string       `json:"t"`
 	At    kafka.Offset `json:"a"`
 	Run   int          `json:"r"` // -1 outside of transactions
+	// NextEpoch is 1 more than the committed leader epoch, so that 0 means none, as from older brokers.
+	NextEpoch kafka.LeaderEpoch `json:"e,omitempty"`
 }
 
 type commitsLog struct {
@@ -284,6 +286,9 @@ func readCommit(r batch.Record) (logged, error) {
 	if err == nil && r.Value != nil {
 		err = value.ReadFrom(r.Value)
 	}
+	if value.Version < 3 {
+		value.LeaderEpoch = int32(kafka.NoEpoch)
+	}
 	return logged{Commit: window.Commit{Group: key.Group, Partition: key.Partition, Offset: kafka.Offset(value.Offset), Metadata: value.Metadata},
-		Topic: key.Topic}, err
+		Topic: key.Topic, NextEpoch: kafka.LeaderEpoch(value.LeaderEpoch) + 1}, err
 }

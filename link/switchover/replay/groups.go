@@ -126,18 +126,28 @@ func (p *pieceRun) rewindTo(cut plan.LostEnd) error {
 	}
 	for _, group := range slices.Sorted(maps.Keys(commits)) {
 		c := commits[group]
-		switch stale := cut.Stale(group, c.Offset, c.epoch) || p.job.OnSource && c.Offset > p.live.High; {
+		switch stale := p.stale(cut, group, c); {
 		case stale && p.job.OnSource && p.repair.groups.described[group].Active:
 			p.nameSkipped(group, cut.Offset, c.Offset)
 		case stale && !plant.On("group-stays-beyond-cut"):
 			if err := p.rewind(c, min(cut.Offset, p.Later)); err != nil {
 				return err
 			}
-		case c.epoch < 0 && cut.Groups[group] > cut.Offset && c.Offset > cut.Groups[group]: // with epochs, a consumer finds the cut itself
+		case c.epoch < 0 && min(cut.Groups[group], c.Offset) > cut.Offset: // with epochs, a consumer finds the cut itself
 			p.nameSkipped(group, cut.Offset, cut.Groups[group])
 		}
 	}
 	return nil
+}
+
+// stale reports whether a group has not moved since the loss.
+func (p *pieceRun) stale(cut plan.LostEnd, group string, c commit) bool {
+	if p.job.OnSource {
+		return cut.Stale(group, c.Offset, c.epoch) || c.Offset > p.live.High
+	}
+	before := p.owed.tail.Before
+	movedBack := before != nil && before.Groups[group] == c.Offset // by the failover, so it has read up to here again
+	return !movedBack && cut.Stale(group, c.Offset, c.epoch)
 }
 
 func (p *pieceRun) rewind(c commit, to kafka.Offset) error {

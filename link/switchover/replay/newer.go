@@ -79,8 +79,9 @@ func (p *pieceRun) catchUp(s *sieve) (err error) {
 	s.blind = s.blind || p.live.Start > s.scanned
 	rest := p.live.committed(s.scanned, p.live.High)
 	err = rest.Batches(func(b batch.Batch) (_ bool, err error) {
+		follows := b.BaseOffset() == s.restated || p.released && !s.newer // a release can end a copy anywhere
 		switch {
-		case plan.Pushed(b) && b.BaseOffset() == s.restated && b.MaxTimestamp() <= p.debt.returnedMs:
+		case plan.Pushed(b) && follows && b.MaxTimestamp() <= p.debt.returnedMs:
 			s.restated = b.NextOffset()
 		case !p.older(b):
 			s.newer = true

@@ -174,8 +174,10 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 	stopped := func(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }
 	var jobs []*job
+	earlier := replaysByPartition(r.img)
 	for _, d := range debts {
 		if stopped(d) {
+			d.earlier = earlier[d.topic.ID]
 			jobs = append(jobs, d.job)
 		}
 	}

@@ -99,7 +99,16 @@ var accidents = []func(*world){
 		w.perhaps("shop work")
 		w.script("start", "pass 30s")
 	},
+	func(w *world) { // hawser finds a loss late
+		w.script("kafka flush", "shop work", "stop", "kafka power-cut "+pick(w, "", "events rows", "orders", "invoices"))
+		w.script("shop "+pick(w, "write", "work"), "start", "pass 20s")
+	},
+	func(w *world) { // Kafka loses records, and then fails for some time
+		w.script("kafka flush", "shop work", "kafka power-cut "+pick(w, shopTopics...), "shop write", "pass 3s", "network down", "shop write")
+		w.script("kafka down", "network up", "pass 40s", "shop obey 2", "shop work", "kafka up", "pass 40s")
+	},
 	func(w *world) { // a mass deletion
+		w.perhaps("kafka flush", "shop work", "kafka power-cut rows")
 		w.perhaps("shop write", "pass 3s")
 		for _, topic := range shopTopics {
 			w.do("kafka delete %s", topic)
@@ -111,7 +120,7 @@ var accidents = []func(*world){
 // TestTheObedientOperator types only Next: lines after random accidents.
 func TestTheObedientOperator(t *testing.T) {
 	first := tier.Seed(t)
-	for i := range uint64(tier.Size("HAWSER_OBEDIENT_SEEDS", 12, 2000)) {
+	for i := range uint64(tier.Size("HAWSER_OBEDIENT_SEEDS", 16, 2000)) {
 		seed := first + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, seed, func(w *world) {
