@@ -67,7 +67,7 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 		if fence.Locks(j.Push) {
 			c.login = j.Login
 			c.Admin = j.Principal
-			closed[j.Target.Name] = closed[j.Target.Name] || j.policy().Releasable
+			closed[j.Target.Name] = closed[j.Target.Name] || j.policy().Releasable && !j.awaitsMembers()
 		}
 		if slices.ContainsFunc(opening, func(one *job) bool { return one.Run == j.Run }) {
 			closed[j.Target.Name] = false

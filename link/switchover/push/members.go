@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 )
 
 // rejoinTime is how long a consumer that still runs needs to join its group again: two heartbeats.
@@ -18,8 +19,7 @@ const rejoinTime = 10 * time.Second
 // awaitMembers returns the jobs that may lock their topic. A failback of a whole link is accepted although groups that have gone on here still have
 // members on the source. It removes those once, and waits if they come back: they would process the pushed records a second time.
 func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []*job) ([]*job, error) {
-	waits := func(j *job) bool { return j.policy().Leads && !j.live.unread }
-	waiting := where(jobs, waits)
+	waiting := where(jobs, (*job).awaitsMembers)
 	if len(waiting) == 0 {
 		return jobs, nil
 	}
@@ -48,5 +48,10 @@ func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []
 			r.broker.Audit(event.AuditEntry{Verb: "failback-remove-members", Link: r.name, Groups: expired})
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(jobs), waits), nil
+	return slices.DeleteFunc(slices.Clone(jobs), (*job).awaitsMembers), nil
+}
+
+// awaitsMembers reports whether applications may still run on the source. No lock stops them meanwhile.
+func (j *job) awaitsMembers() bool {
+	return j.stage() == plan.Locking && j.policy().Leads && !j.live.unread
 }
