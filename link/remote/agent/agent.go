@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
@@ -35,6 +36,7 @@ type Config struct {
 	AllowWrites         bool
 	Bootstrap           Bootstrap
 	Logger              *slog.Logger
+	Dial                func(ctx context.Context, network, address string) (net.Conn, error) // nil: net.Dialer
 }
 
 type agent struct {
@@ -99,6 +101,7 @@ func (a *agent) connect(configs map[string]string) (set settings.Settings, _ *so
 		return set, nil, err
 	}
 	set.Source.Logger, set.Source.Security.OAuth.Allowed.All = a.Logger, true
+	set.Source.Dial = a.Dial
 	cluster, err := source.Dial(set.Source)
 	return set, cluster, err
 }

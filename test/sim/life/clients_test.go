@@ -145,6 +145,10 @@ func clientVerbs(w *world) {
 			}
 			return "none", nil
 		},
+		"read-uncommitted": func(rq request) (any, error) {
+			l, err := rq.log(rq.tp)
+			return texts(l.records(kafka.ReadUncommitted)), err
+		},
 		"bounds": func(rq request) (any, error) {
 			l, err := rq.log(rq.tp)
 			return fmt.Sprintf("from %d to %d in %d batches", l.start, l.end, len(l.batches)), err

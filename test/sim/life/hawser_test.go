@@ -224,7 +224,7 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 	if p.left != nil {
 		conn.Close()
 	}
-	c := &linkConn{conn, p}
+	c := &linkConn{&farConn{Conn: conn, weather: &p.m.w.weather}, p}
 	p.dialed[c] = true
 	return c, nil
 }

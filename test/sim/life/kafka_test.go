@@ -106,6 +106,7 @@ func kafkaVerbs(w *world) {
 	w.act("kafka password", func(args []string) { k.Password(args[0]) })
 	w.act("kafka join", func(args []string) { k.Join(args[0], true, args[1:]...) })
 	w.act("kafka delete-group", func(args []string) { k.DeleteGroup(args[0]) })
+	w.act("kafka dead-member", func(args []string) { k.Join(args[0], false, args[1:]...) })
 	w.act("kafka leave", func(args []string) { k.Leave(args[0]) })
 	w.verbs["kafka configs"] = func(args []string) (string, error) { return fmt.Sprint(k.Topic(args[0]).Set), nil }
 	w.verbs["kafka topics"] = func([]string) (string, error) { return fmt.Sprint(k.Topics()), nil }

@@ -14,7 +14,8 @@ import (
 
 // weather is what happens to requests on their way to Kafka.
 type weather struct {
-	cut atomic.Bool
+	cut       atomic.Bool
+	roundTrip atomic.Int64 // see farConn
 
 	mu       sync.Mutex // guards the fields below
 	distance time.Duration
