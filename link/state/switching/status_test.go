@@ -13,7 +13,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// The scenario files of test/sim/links have the plans, and the usual statuses. These are the ones that pass too quickly there.
+// The scenario files of test/sim/life have the plans, and the usual statuses. These are the ones that pass too quickly there.
 
 // judged returns the status of a link in a step, with a topic for each of the facts.
 func judged(step plan.Step, state mirror.State, down bool, seen ...Seen) Status {

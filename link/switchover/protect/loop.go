@@ -40,7 +40,7 @@ type Job struct {
 	Facts *switching.Facts  // gets what it finds
 }
 
-// World carries out the actions of a link. Runner does that for real clusters, and the simulator for models of them.
+// World carries out the actions of a link. Runner implements it.
 type World interface {
 	Settings(link *meta.Link) switching.Settings
 	Do(ctx context.Context, job Job) error
@@ -49,7 +49,7 @@ type World interface {
 }
 
 // Loop runs package switching for one link: it collects the facts that a decision asks for, stores the decision, and acts. Only one Look or one
-// Command that changes something may run at a time. It starts no goroutine, so the simulator can repeat it.
+// Command that changes something may run at a time. It starts no goroutine.
 type Loop struct {
 	Broker *local.Broker
 	ID     kafka.TopicID // the link's

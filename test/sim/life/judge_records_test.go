@@ -104,16 +104,18 @@ func (w *world) checkTransactions() {
 // checkReturned wants Kafka to have the records of the live side: once, in order, and at their offsets unless those were translated.
 func (w *world) checkReturned(tp kafka.TopicPartition) {
 	t := w.topic(tp.Topic)
+	copies := map[string]int{}
 	at := map[string]kafka.Offset{}
 	for _, r := range slices.Backward(read(w.there(), tp)) {
 		text := textOf(r)
-		_, twice := at[text]
+		copies[text]++
 		at[text] = r.Offset
 		switch e := w.byText[text]; {
 		case t.compacted() && r.Key != nil && r.Value == nil: // a failback deletes keys that only Kafka had
 		case e == nil || e.tp != tp || !e.committed():
 			w.fail("Kafka has %q at offset %d of %s, which nobody has committed there", text, r.Offset, tp)
-		case twice && !t.compacted():
+		case copies[text] == 2 && e.unmirrored && w.repaired:
+		case copies[text] > 1 && !t.compacted():
 			w.fail("Kafka has %s twice in %s", text, tp)
 		}
 	}

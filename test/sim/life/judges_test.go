@@ -142,7 +142,7 @@ func (w *world) checkRestored() {
 		got := maps.Clone(w.kafka.Topic(name).Set)
 		for config, value := range t.configsHere {
 			want[config] = value
-			if t.discarded {
+			if t.discarded || t.keepsConfigs {
 				want[config] = got[config]
 			}
 		}

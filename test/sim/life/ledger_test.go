@@ -28,6 +28,8 @@ type ledger struct {
 	promised bool
 	// accepted says that the operator has accepted a difference.
 	accepted bool
+	// repaired says that a repair may have written unmirrored records once more, for the groups that have skipped them.
+	repaired bool
 }
 
 // entry is an acknowledged record.
@@ -60,6 +62,7 @@ type topicLedger struct {
 	intruded         bool // an application has written to Kafka during a copy
 	// The operator has asked for these methods.
 	translated, discarded, recreated bool
+	keepsConfigs                     bool // a plan has said that those of Kafka stay
 	wasHere                          bool // hawser was live at the last look
 }
 
@@ -168,8 +171,10 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		}
 		t.translated = t.translated || names("--translate-offsets")
 		t.discarded = t.discarded || names("--discard-writes")
+		t.keepsConfigs = t.keepsConfigs || strings.Contains(shown, name+": The source's configs replace")
 		t.recreated = t.recreated || names("--recreate")
 	}
+	w.repaired = w.repaired || has("repair")
 	w.accepted = w.accepted || has("--accept-difference")
 	if has("failover") {
 		w.promised = ok && strings.Contains(shown, "so no record is lost.")
