@@ -167,7 +167,8 @@ func (y *year) difference() string {
 	for _, group := range y.kafka.Groups() {
 		ours := y.here().Committed(group)
 		for tp, offset := range y.kafka.Committed(group) {
-			if start := y.kafka.Partition(tp).Bounds().Start; max(ours[tp], start) != max(offset, start) {
+			own, _ := y.here().log(tp)
+			if start := max(own.start, y.kafka.Partition(tp).Bounds().Start); max(ours[tp], start) != max(offset, start) {
 				return fmt.Sprint("group ", group, " is at ", ours[tp], " of ", tp, ", and not at ", offset)
 			}
 		}
@@ -189,8 +190,12 @@ func (y *year) differenceOf(m stored.Mirror) string {
 	theirs, _ := y.there().log(first(m.Topic.Name))
 	ours, _ := y.here().log(first(m.Topic.Name))
 	ours.batches = slices.DeleteFunc(ours.batches, func(b batch.Batch) bool { return b.NextOffset() <= theirs.start })
+	keptMs := int64(y.number([]string{there.Configs["retention.ms"]}, 0))
+	theirs.batches = slices.DeleteFunc(theirs.batches, func(b batch.Batch) bool { // in a drill, hawser applies the retention to its own segments
+		return b.NextOffset() <= ours.start && keptMs >= 0 && b.MaxTimestamp() < time.Now().UnixMilli()-keptMs
+	})
 	if !slices.EqualFunc(ours.batches, theirs.batches, func(a, b batch.Batch) bool { return string(a) == string(b) }) {
-		return "records"
+		return fmt.Sprintf("records: from %d to %d, and not from %d to %d", ours.start, ours.end, theirs.start, theirs.end)
 	}
 	return ""
 }
