@@ -54,6 +54,9 @@ func (o Observed) reused(topics []Topic) (ranges []string) {
 }
 
 func (j *judging) judgeCheckpoints() {
+	if j.Switching { // a command that waits shows each warning as its reason
+		return
+	}
 	j.Warnings.about(OffsetsReused, j.reused(j.topics))
 	j.Warnings = append(j.Warnings, LostCommits(j.link.Image.Outages[j.link.Link.ID])...)
 }
