@@ -24,8 +24,9 @@ type groupMember struct {
 	mayGetMarkers bool
 
 	t       *testing.T
-	stop    func()   // commits, leaves the group and waits for the end
-	process *process // nil if it runs in this one
+	stop    func()    // commits, leaves the group and waits for the end
+	process *process  // nil if it runs in this one
+	input   io.Writer // of that process
 
 	mu    sync.Mutex
 	owned []int32
@@ -49,7 +50,7 @@ func (m *groupMember) keys() map[string]int {
 	if m.wrong != "" {
 		m.t.Fatal(m.wrong)
 	}
-	if m.read[commitMarkerKey] > 0 && !m.mayGetMarkers {
+	if m.read[commitMarkerKey]+m.read[gapMarkerKey] > 0 && !m.mayGetMarkers {
 		m.t.Fatal("the client has delivered a marker as a record")
 	}
 	return maps.Clone(m.read)
@@ -79,7 +80,7 @@ func (m *groupMember) own(partitions []int32) {
 func (m *groupMember) got(partition int32, offset int64, key, value string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if value != valueOf(key) && key != commitMarkerKey && m.wrong == "" {
+	if value != valueOf(key) && key != commitMarkerKey && key != gapMarkerKey && m.wrong == "" {
 		m.wrong = fmt.Sprintf("the value of %s, partition %d offset %d, is %q", key, partition, offset, value)
 	}
 	m.read[key]++
@@ -135,6 +136,7 @@ func joinBy(t *testing.T, line func(*groupMember, string), cmd *exec.Cmd) *group
 		t.Fatal(err)
 	}
 	m.process = p
+	m.input = in
 	var readers sync.WaitGroup
 	readers.Go(func() {
 		for s := bufio.NewScanner(out); s.Scan(); {

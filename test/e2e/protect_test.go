@@ -52,6 +52,7 @@ func TestProtect_TheCommandsOfTheREADME(t *testing.T) {
 
 	status, failover, failback := readmeCommand(t, "link status"), readmeCommand(t, "link failover")+" --yes", readmeCommand(t, "link failback")+" --yes"
 	h.says(0, strings.Replace(readmeCommand(t, "link create"), "broker-1:9092", k.Bootstrap(), 1), "a gap of 1000 to 1000000 offsets", "no authorizer")
+	h.alter("prod", map[string]string{"failover.offset.gap.max": "100000"}) // without room for bursts, which takes time to fill
 	h.waitSays(status, "PROTECTED. The source is live. This cluster mirrors 2 topics")
 	h.says(0, status)
 	waitCommitted(t, here, "billing", "orders", 3)
