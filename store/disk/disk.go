@@ -34,6 +34,8 @@ type Store struct {
 	root    string
 	lock    *os.File
 	journal *journal
+	// uncanceled has the files of removed directories that the journal still has bytes of, by the path of the directory.
+	uncanceled sync.Map
 
 	room  atomic.Int64 // bytes that Room can grant without asking the system
 	space func(dir string) (total, free int64, err error)
@@ -183,6 +185,9 @@ func (s *Store) dir(id kafka.PartitionID) (*Dir, error) {
 	s.changing.RLock()
 	defer s.changing.RUnlock()
 	path := s.path(id)
+	if err := s.cancelRemoved(path); err != nil {
+		return nil, err
+	}
 	err := os.Mkdir(path, 0o755)
 	if err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, err
@@ -199,6 +204,9 @@ func (s *Store) Remove(id kafka.PartitionID) error {
 	defer s.changing.RUnlock()
 	path := s.path(id)
 	gone := path + removedSuffix
+	if err := s.cancelRemoved(path); err != nil {
+		return fmt.Errorf("remove partition directory: %w", err)
+	}
 	if err := os.RemoveAll(gone); err != nil {
 		return fmt.Errorf("remove partition directory: %w", err)
 	}
@@ -209,11 +217,12 @@ func (s *Store) Remove(id kafka.PartitionID) error {
 	if err == nil {
 		err = s.leaveJournal(files...)
 	}
-	if errors.Is(err, store.ErrFailed) { // a partition whose sync has failed can still be deleted
-		err = s.journal.cancel(s.holders(files))
-	}
-	if err == nil {
+	if err == nil || errors.Is(err, store.ErrFailed) { // a partition whose sync has failed can still be deleted
 		err = os.Rename(path, gone)
+	}
+	if held := s.holders(files); err == nil && len(held) > 0 {
+		s.uncanceled.Store(path, held)
+		err = s.cancelRemoved(path)
 	}
 	if err = errors.Join(err, s.hints.partAll(files)); err != nil {
 		return fmt.Errorf("remove partition directory: %w", err)
@@ -224,6 +233,23 @@ func (s *Store) Remove(id kafka.PartitionID) error {
 	if err := os.RemoveAll(gone); err != nil {
 		return fmt.Errorf("remove partition directory: %w", err)
 	}
+	return nil
+}
+
+// cancelRemoved must succeed before the name of a directory is used again. If its files could not be synced, the journal has the only
+// copy of their bytes, and keeps it until the removal is durable.
+func (s *Store) cancelRemoved(path string) error {
+	files, is := s.uncanceled.Load(path)
+	if !is {
+		return nil
+	}
+	if err := syncDir(s.root); err != nil {
+		return err
+	}
+	if err := s.journal.cancel(files.([]*File)); err != nil {
+		return err
+	}
+	s.uncanceled.Delete(path)
 	return nil
 }
 

@@ -99,10 +99,23 @@ func TestAFailedFileKeepsTheJournalUntilItIsDeleted(t *testing.T) {
 	if err := r.files[2].f.Append([]byte("x")); !errors.Is(err, store.ErrFailed) {
 		t.Errorf("an append returns %v", err)
 	}
+	r.checks = func() bool { return true }
 	do("delete:2 upkeep")
 	if hasJournal(r.root) {
 		t.Error("the journal stays")
 	}
+}
+
+func TestTheNameOfAHalfRemovedDirectoryGetsNoOldBytes(t *testing.T) {
+	r, do := journaled(t)
+	r.checks = func() bool { return true }
+	r.fault = func(string, string) error { return syscall.EIO }
+	if err := r.step("delete:2"); err == nil {
+		t.Fatal("the removal has not failed")
+	}
+	r.fault = nil
+	r.files[2].broken = false
+	do("write:2 write:2")
 }
 
 // Versions without a journal open only format 1.
