@@ -8,8 +8,8 @@ var failoverWords = map[sw.Kind]words{
 	sw.LiveAlready:    {"", "This cluster is live already."},
 	sw.OpeningAlready: {"", "The failover is decided, and the topics are being opened."},
 	sw.MovedOneByOne:  {"", "Commands for single topics have failed over all topics already."},
-	sw.LosesNothing: {"", "The source answers, and all of its logs can be read to their ends, so no record{{if .Names}} of a mirror topic{{end}} " +
-		"is lost{{if .Yes}} if its producers stay stopped{{end}}."},
+	sw.LosesNothing: {"", "The source answers, and all of its logs can be read to their ends, so no record is lost" +
+		"{{if .Names}} in the mirrored topics{{end}}{{if .Yes}} if its producers stay stopped{{end}}."},
 	sw.LosesSome:          {"", "The source answers. Only {{.Count `topic`}} can lose records: {{.List}}."},
 	sw.SourceUnusable:     {"", "The link cannot use its source."},
 	sw.SourceSilent:       {"", "The source does not answer."},

@@ -177,7 +177,7 @@ func (w *world) typed(args []string, shown string, ok bool) {
 	w.repaired = w.repaired || has("repair")
 	w.accepted = w.accepted || has("--accept-difference")
 	if has("failover") {
-		w.promised = ok && strings.Contains(shown, "so no record is lost.")
+		w.promised = ok && (strings.Contains(shown, "so no record is lost.") || strings.Contains(shown, "lost in the mirrored topics."))
 	}
 }
 
