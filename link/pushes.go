@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/protocol"
@@ -38,7 +39,7 @@ func (ls *Links) Push(ctx context.Context, link string, cmd push.Command) ([]pus
 	if err := ls.checkConfirmed(rec); err != nil && cmd.Verb != push.CancelFailback && cmd.Verb != push.Delete {
 		return nil, err
 	}
-	if cmd.Topics, err = selected(cmd.Topics, cmd.Pattern, pushable(img, rec, cmd.Verb)); err != nil {
+	if cmd.Topics, err = selected(cmd.Topics, cmd.Pattern, candidates(img, rec, cmd)); err != nil {
 		return nil, err
 	}
 	r := ls.runner(rec.ID)
@@ -144,13 +145,25 @@ func pushable(img *meta.Image, link *meta.Link, verb push.Verb) func(*regexp.Reg
 	}
 }
 
+// candidates is pushable. A pattern that discards the writes of a link's failover spares the topics that have moved for good, as that did.
+func candidates(img *meta.Image, link *meta.Link, cmd push.Command) func(*regexp.Regexp) []string {
+	all := pushable(img, link, cmd.Verb)
+	if cmd.Method != plan.DiscardWrites || !stored.StepOf(img, link.ID).Open() {
+		return all
+	}
+	acknowledged := settings.Acknowledged(link)
+	return func(pattern *regexp.Regexp) []string {
+		return slices.DeleteFunc(all(pattern), func(name string) bool { return readiness.Moved(acknowledged, name) })
+	}
+}
+
 // Pushable lists the topics that the pattern of a command selects, so that a caller can check the user's permissions for each of them.
 func (ls *Links) Pushable(link string, cmd push.Command) ([]string, error) {
 	img, rec, err := ls.named(link)
 	if err != nil {
 		return nil, err
 	}
-	return selected(nil, cmd.Pattern, pushable(img, rec, cmd.Verb))
+	return selected(nil, cmd.Pattern, candidates(img, rec, cmd))
 }
 
 // Pushes lists the pushes and failbacks of a link, or of all links for "".

@@ -44,3 +44,8 @@ func HoldOf(link *meta.Link) Hold {
 	r := reader{v: config.Link.Values(link.Configs)}
 	return Hold{Time: r.millis(KeyHoldMs, 72*time.Hour), Bytes: r.number(KeyHoldBytes, -1)}
 }
+
+// Acknowledged returns Settings.Acknowledged.
+func Acknowledged(link *meta.Link) []string {
+	return config.Link.Values(link.Configs).List("check.acknowledged")
+}
