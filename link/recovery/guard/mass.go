@@ -30,7 +30,7 @@ func (g *Guard) judgeTopics(ctx context.Context, moves []stored.Aside, spared ma
 	lives := map[kafka.TopicID]loss.Life{}
 	for _, m := range stored.Mirrors(img, g.ID) {
 		lostMs := emptiedMs(cmp.Or(spared[m.Topic.ID], m.Rec.Spared))
-		if !loss.Purges(m.Topic.Name) {
+		if m.State.Live() && !loss.Purges(m.Topic.Name) { // nothing watches the source of a promoted topic
 			lives[m.Topic.ID] = loss.Life{CreatedMs: m.Topic.CreatedMs, LostMs: lostMs, Exists: true, Noticed: lostMs != emptiedMs(m.Rec.Spared)}
 		}
 	}

@@ -52,7 +52,9 @@ func (g *Guard) watchTopics(ctx context.Context) time.Duration {
 	if g.protecting(img) == nil {
 		return lookLeast
 	}
-	if err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.whileLooking(ctx, g.resumeFound), g.renewHidden(ctx)); err != nil {
+	err := cmp.Or(g.lookUnlessSound(ctx, g.mirrors(img)), g.whileLooking(ctx, g.resumeFound), g.renewHidden(ctx), g.moveAfterRelease(ctx),
+		g.reopenRepaired(ctx))
+	if err != nil {
 		g.Broker.Logger.Debug("cannot read the condition of the source", "link", g.Name, "error", err)
 	}
 	var pause time.Duration
