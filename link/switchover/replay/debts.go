@@ -98,20 +98,38 @@ func (l ledger) debtsOf(name string, named bool) (list []*debt) {
 		switch {
 		case wasDeleted(a):
 			into = nil
-			if a.Owed(l.img) || named && !deleted && !a.Settled {
+			if a.Owed(l.img) || named && !deleted && (!a.Settled || l.lacksHere(name)) {
 				into = l.wholeDebt(a)
 				list = append(list, into)
 			}
 			deleted = true
 			obsolete = into == nil && !a.Settled
-		case a.Cause == meta.CauseLostEnd && a.Owed(l.img):
-			list = append(list, l.lostDebt(a, into, obsolete))
+		case a.Cause == meta.CauseLostEnd && (a.Owed(l.img) || l.wasSkipped(a, into)):
+			deletedHere := l.lacksHere(name) && l.img.Topics[a.Original] == nil
+			list = append(list, l.lostDebt(a, into, obsolete || deletedHere))
 		}
 	}
 	slices.Reverse(list)
+	return append(list, l.outageDebts(name)...)
+}
+
+// lacksHere reports whether this cluster is live without a topic.
+func (l ledger) lacksHere(name string) bool {
+	return l.img.TopicByName(name) == nil && !liveOnSource(l.img, l.link.ID, name)
+}
+
+// wasSkipped reports whether a lost log end was settled unwritten, because its topic was deleted. into brings that topic back, or is nil.
+func (l ledger) wasSkipped(a stored.Aside, into *debt) bool {
+	return into != nil && a.Settled && a.Original == into.quarantine.ID && !slices.ContainsFunc(a.Tails, func(t meta.Tail) bool {
+		return stored.ReplayOf(l.img, a.Original, t.Partition, a.Topic.ID, 0).Done.Next > 0
+	})
+}
+
+// outageDebts returns the unmirrored records of a topic.
+func (l ledger) outageDebts(name string) (list []*debt) {
 	rec := l.img.Mirrors[l.img.TopicIDs[name]]
 	if rec == nil || rec.Link != l.link.ID {
-		return list
+		return nil
 	}
 	outages := stored.Unmirrored(l.img, rec)
 	if p := returned(l.img, rec); p != nil && !p.Merged().Remembered { // an earlier version has completed it
@@ -218,6 +236,14 @@ func (l ledger) lostDebt(a stored.Aside, into *debt, obsolete bool) *debt {
 		l.owe(d, owed{span: s, first: t.From, cut: t.Reused(), since: t.Reused(), atMs: t.AtMs, tail: t})
 	}
 	return d
+}
+
+// undone reports whether an operator has returned the topic to a state from before its log end was lost.
+func (d *debt) undone() bool {
+	if d.kind != lostEnd || d.mirror == nil || !stored.Recovered(d.mirror) {
+		return false
+	}
+	return d.mirror.Rewind.AsOfMs < d.atMs && d.atMs < d.mirror.Rewind.SinceMs
 }
 
 func (l ledger) stoppedDebt(name string, rec *meta.Mirror) *debt {

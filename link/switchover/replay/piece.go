@@ -27,6 +27,7 @@ const (
 	output            // of a transaction whose input may be read again
 	processed         // by an exactly-once application, whose results have survived
 	schema            // its ID may belong to another schema by now
+	rewound           // a failover has returned to an earlier time
 	verdicts
 )
 
@@ -177,6 +178,8 @@ func (p *pieceRun) judgeKey(r judged) verdict {
 		return r.verdict
 	case p.job.Topic == config.SchemasTopic && (p.sieve.newer || p.debt.kind == unmirrored):
 		return schema
+	case p.debt.undone():
+		return rewound
 	case r.Key == nil:
 		return written
 	case p.sieve.marked(r.Key):

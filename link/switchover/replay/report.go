@@ -25,6 +25,7 @@ var verdictWords = [verdicts]string{
 	output:    "they are from transactions, and hawser cannot tell whether their application writes them again",
 	processed: "an exactly-once application has processed them, and would do that again",
 	schema:    "their schema IDs may be in use again",
+	rewound:   "the failover has returned to an earlier time",
 }
 
 func side(onSource bool) string {
@@ -52,6 +53,8 @@ func advised(err error) string {
 	switch kafka.CodeOf(err) {
 	case kafka.TopicAuthorizationFailed, kafka.GroupAuthorizationFailed, kafka.ClusterAuthorizationFailed:
 		return text + " Name credentials with that permission with --admin-config."
+	case kafka.InvalidTimestamp:
+		return text + " The records keep their timestamps, so raise message.timestamp.before.max.ms of the topic until they are repaired."
 	}
 	return text
 }
@@ -80,7 +83,7 @@ func (r *repairRun) report(d *debt) {
 	case d.Err != nil:
 		r.out.Errors = append(r.out.Errors, d.Topic+": "+advised(d.Err))
 	case d.obsolete:
-		r.line("Skip", "the lost records of %s, because the source has deleted the topic since", d.Topic)
+		r.line("Skip", "the lost records of %s, because the topic was deleted since", d.Topic)
 	case len(r.out.Lines) > before:
 	case d.More:
 		r.line("Write", "the %ss of %s, which are not counted yet", debtWords[d.kind], d.Topic)
