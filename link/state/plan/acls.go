@@ -92,7 +92,7 @@ func SyncACLs(f ACLFacts) (changes []ACLChange, problems []Problem) {
 	}
 	for _, a := range f.Copied {
 		have[a] = true
-		if !want[a] && f.Match(f.unname(a)) {
+		if !want[a] && f.Match(f.Unname(a)) {
 			changes = append(changes, ACLChange{a, true})
 		}
 	}
@@ -192,8 +192,8 @@ func (f ACLFacts) rename(a ACL) (ACL, bool) {
 	return a, true
 }
 
-// unname is the inverse of rename. An entry that was copied before groups got the prefix already has its name on the source.
-func (f ACLFacts) unname(a ACL) ACL {
+// Unname is the inverse of rename. An entry that was copied before groups got the prefix already has its name on the source.
+func (f ACLFacts) Unname(a ACL) ACL {
 	a.Resource = strings.TrimPrefix(a.Resource, f.prefixFor(a))
 	if a.Resource == "" {
 		a.Resource, a.PatternType = aclEvery, aclLiteral

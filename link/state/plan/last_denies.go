@@ -14,7 +14,7 @@ func (f ACLFacts) lastDenies(want map[ACL]bool) (denies []ACL) {
 	if len(f.Orphans) == 0 {
 		return nil
 	}
-	going := slices.DeleteFunc(slices.Concat(f.Copied, f.Removed), func(a ACL) bool { return want[a] || !f.Match(f.unname(a)) })
+	going := slices.DeleteFunc(slices.Concat(f.Copied, f.Removed), func(a ACL) bool { return want[a] || !f.Match(f.Unname(a)) })
 	staying := slices.AppendSeq(slices.Clone(f.Others), maps.Keys(want))
 	for _, topic := range f.Orphans {
 		before := len(denies)

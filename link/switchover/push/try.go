@@ -71,16 +71,13 @@ func (c candidate) lostReplicas() bool {
 	return stored.PolicyOf(c.rec).Rebuilds && !c.target.Exists && c.rec.Target.Configs == nil && c.topic.ReplicationFactor < 2 && len(stored.Ancestors(c.img, c.topic)) > 0
 }
 
-// safeReplicas returns how many replicas such topics get, or 0 for the default. That is 1 on a Kafka that was just built, also with three brokers.
+// safeReplicas returns how many replicas such topics get, or 0 for the default.
 func safeReplicas(ctx context.Context, target source.Target, list []candidate) (int16, error) {
 	i := slices.IndexFunc(list, candidate.lostReplicas)
-	for replicas := int16(3); i >= 0 && replicas > 1; replicas-- {
-		name := list[i].rec.Target.Name
-		if failed, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: replicas}}); err != nil || failed[name] == nil {
-			return replicas, err
-		}
+	if i < 0 {
+		return 0, nil
 	}
-	return 0, nil
+	return source.SafeReplicas(ctx, target, list[i].rec.Target.Name)
 }
 
 // design returns the topic to create, or none. It names what the target will not have of the original.

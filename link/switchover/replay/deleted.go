@@ -22,6 +22,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // A repair brings back deleted topics, and their ACLs.
@@ -75,7 +76,7 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 	var wanted []plan.ACL
 	mass := len(r.cmd.Topics) == 0 && stored.MassDeletion(r.img, r.link.ID) != nil && !stored.StepOf(r.img, r.link.ID).Open()
 	if mass {
-		wanted = stored.ACLsBefore(r.img, r.link.ID)
+		wanted = r.withoutMoved(stored.ACLsBefore(r.img, r.link.ID))
 	}
 	for _, d := range debts {
 		if d.kind == deletedTopic && d.OnSource && !mass {
@@ -92,7 +93,9 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 	present, err := target.ACLs(ctx)
 	has := map[plan.ACL]bool{}
 	maps.Copy(has, plan.ACLSet(present, true))
+	names := plan.ACLFacts{TopicPrefix: settings.PrefixOf(r.link.Configs), GroupPrefix: r.groupPrefix}
 	for _, a := range wanted {
+		a = names.Unname(a)
 		if !has[a] && a.Denies() {
 			denies = append(denies, a)
 		} else if !has[a] {
@@ -101,6 +104,20 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 		has[a] = true
 	}
 	return denies, allows, err
+}
+
+// withoutMoved leaves out the ALLOWs for topics that have moved here for good. ACL sync has kept those after the source revoked them.
+func (r *repairRun) withoutMoved(list []plan.ACL) []plan.ACL {
+	acknowledged := settings.Acknowledged(r.link)
+	topics := map[string]bool{}
+	for name := range r.asides {
+		topics[name] = false
+	}
+	for _, m := range stored.Mirrors(r.img, r.link.ID) {
+		topics[m.Topic.Name] = !m.State.Live() && (m.Rec.Promoted || plan.Acknowledges(acknowledged, api.Split, m.Topic.Name))
+	}
+	moved := plan.FindMoved(plan.MovedFacts{Topics: topics})
+	return slices.DeleteFunc(list, func(a plan.ACL) bool { return !a.Denies() && moved.Owns(a) })
 }
 
 // aclsOf returns the ACLs of one topic that came from the source. After a mass deletion, that may also lack DENYs that this cluster still has.
@@ -206,14 +223,21 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 		return there, err
 	}
 	r.line("Create", "topic %s on the source, with %s, its configs and group offsets", name, explain.Count(len(d.parts), "partition"))
+	replicas, err := source.SafeReplicas(ctx, target, name)
+	if err != nil {
+		return there, err
+	}
+	if replicas > 0 {
+		r.warn("A topic that is created again gets %d replicas. Check the configs that were not synced, above all min.insync.replicas.", replicas)
+	}
 	const sourceDefault = -1
-	topic := plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: sourceDefault,
+	topic := plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: cmp.Or(replicas, sourceDefault),
 		Configs: plan.CarriedConfigs(nil, d.quarantine.Configs, settings.SyncedConfigs(r.link))}
 	if r.ValidateOnly {
 		refused, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: topic})
 		return there, cmp.Or(err, refused[name])
 	}
-	err := leaders.Change(ctx, r.Broker, func() error { return target.CreateTopic(ctx, name, topic.Partitions, topic.Replicas, topic.Configs) })
+	err = leaders.Change(ctx, r.Broker, func() error { return target.CreateTopic(ctx, name, topic.Partitions, topic.Replicas, topic.Configs) })
 	if err != nil {
 		return there, err
 	}
