@@ -17,11 +17,11 @@ func TestOnlyLargeSessionsThatAreCaughtUpPause(t *testing.T) {
 		parts     int
 		end       kafka.Offset
 		preferred bool
-		wantMs    time.Duration
+		wantMs    int64
 	}{{1000, 1, false, 0}, {3000, 1, false, 15}, {100_000, 1, false, 45}, {3000, 2, false, 0}, {3000, 1, true, 0}} {
 		l := &loop{parts: make([]*part, c.parts), at: slot{preferred: c.preferred}}
 		x := &exchange{elapsed: 5 * time.Millisecond, answers: []Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}}
-		if got := l.spacing(x); got != c.wantMs*time.Millisecond {
+		if got := l.spacing(x); got != time.Duration(c.wantMs)*time.Millisecond {
 			t.Errorf("%+v: a pause of %v", c, got)
 		}
 	}

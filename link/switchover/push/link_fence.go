@@ -192,7 +192,7 @@ func (r *locker) storeLinkFence(ctx context.Context, c closing, authority undo.A
 			err = r.broker.Require(ctx, meta.LinkFences)
 		}
 		if authority.Refusal != nil || kafka.CodeOf(err) == kafka.InvalidRequest {
-			return false, nil
+			return false, nil //nolint:nilerr // the fences of its topics work without this one
 		} else if err != nil {
 			return false, errcode.Local(err)
 		}

@@ -22,7 +22,7 @@ func TestDamageReachesTheClient(t *testing.T) {
 		defer client.Close()
 		same := func(want string, got ...any) {
 			t.Helper()
-			if fmt.Sprint(got) != want {
+			if fmt.Sprintf("%v", got) != want {
 				t.Errorf("got %v, want %s", got, want)
 			}
 		}
