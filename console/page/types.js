@@ -24,7 +24,7 @@
  * @typedef {{as_of_ms?: number, removed: {from_offset: number, to_offset: number}[], group_offsets?: {group_id: string}[]}} Recovered
  * @typedef {{bytes: number, bytes_per_second: number, left_ms: number | null}} Backlog
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
- * @typedef {{link_name: string, state: string, live: string, summary: string, causes: {severity: string, message: string}[], has_standby?: boolean,
+ * @typedef {{link_name: string, state: string, live: string, summary: string, causes: {code: string, severity: string, message: string}[], has_standby?: boolean,
  *   next_action?: string, next_command?: string, topics_here?: number, topics_on_source?: number, protects?: boolean, has_admin?: boolean,
  *   switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, failover_ms?: number, has_report?: boolean, applications?: Applications}} LinkStatus
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
