@@ -59,6 +59,7 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 			c.lifting = append(c.lifting, stored.PlanACLs(f.ACLs)...)
 		}
 	}
+	patterns := plan.IndexACLs(fence.Patterns(img, r.id))
 	for _, j := range r.closedFailbacks(img) {
 		c.opens = c.opens || j.stage() == plan.Opening
 		if j.method().Writes() {
@@ -68,6 +69,8 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 			c.login = j.Login
 			c.Admin = j.Principal
 			closed[j.Target.Name] = closed[j.Target.Name] || j.policy().Releasable && !j.awaitsMembers()
+		} else if !j.NoLock && j.policy().Leads && len(patterns.Of(j.Target.Name)) > 0 { // it has yielded to a writer, and keeps its lock
+			closed[j.Target.Name] = true
 		}
 		if slices.ContainsFunc(opening, func(one *job) bool { return one.Run == j.Run }) {
 			closed[j.Target.Name] = false

@@ -50,9 +50,10 @@ const slack = 20 * time.Second
 // judgeWriters wants one cluster to accept writes: never both during a copy, and neither only for a limited time.
 func judgeWriters(w *world) {
 	w.onStored = append(w.onStored, w.checkStep)
+	writers := map[kafka.TopicID]bool{}
 	w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
 		if key := kmsg.Key(r.Key()); key == kmsg.DeleteACLs || key == kmsg.Produce {
-			w.checkLocks()
+			w.checkLocks(writers)
 		}
 	})
 	var closed time.Time
@@ -76,12 +77,14 @@ func judgeWriters(w *world) {
 	})
 }
 
-func (w *world) checkLocks() {
+// checkLocks adds the runs that write to writers. They keep their lock if they yield later.
+func (w *world) checkLocks(writers map[kafka.TopicID]bool) {
 	img := w.image()
 	for _, p := range img.Pushes {
 		name := p.Target.Name
+		writers[p.Run] = writers[p.Run] || stored.MethodOf(p).Writes()
 		locked := stored.Running(p) && stored.StageOf(p) != plan.Locking && !p.NoLock && !w.unlocked
-		if locked && p.Failback && stored.MethodOf(p).Writes() && opensHere(img, name) && w.kafka.Allows(app, "WRITE", "TOPIC", name) {
+		if locked && p.Failback && writers[p.Run] && opensHere(img, name) && w.kafka.Allows(app, "WRITE", "TOPIC", name) {
 			w.fail("both clusters accept writes to %s in the stage %s", name, p.Stage)
 		}
 	}
