@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -184,5 +185,27 @@ func (r *finisher) dropPurged(ctx context.Context, target source.Target, jobs []
 			delete(found, j.Target.Name)
 		}
 	}
-	return leaders.Change(ctx, r.broker, func() error { return undo.DeleteFillers(ctx, target, found) })
+	limits, err := r.fillerLimits(ctx, where(jobs, func(j *job) bool { return j.NoLock }), found)
+	if err != nil {
+		return err
+	}
+	return leaders.Change(ctx, r.broker, func() error { return undo.DeleteFillers(ctx, target, found, limits) })
+}
+
+// fillerLimits returns the log starts of this cluster, where true fillers end. Without a lock, an application can write what looks like one.
+func (r *finisher) fillerLimits(ctx context.Context, jobs []*job, found map[string]plan.Target) (map[kafka.TopicPartition]kafka.Offset, error) {
+	var ranges []leaders.Range
+	for _, j := range jobs {
+		if j.topic != nil {
+			ranges = append(ranges, leaders.Range{Topic: j.Topic, End: j.topic.Partitions})
+		}
+	}
+	logs, err := leaders.AwaitStates(ctx, r.broker, ranges)
+	limits := map[kafka.TopicPartition]kafka.Offset{}
+	for _, j := range jobs {
+		for p := range found[j.Target.Name].Partitions {
+			limits[kafka.TopicPartition{Topic: j.Target.Name, Partition: p}] = logs[j.Topic][p].Start
+		}
+	}
+	return limits, err
 }

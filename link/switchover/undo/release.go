@@ -164,7 +164,7 @@ func (u Release) restoreTopics(ctx context.Context, c Cluster) (map[string]map[s
 	configs := maps.Clone(u.Configs)
 	purged := maps.Clone(u.Purged)
 	maps.DeleteFunc(purged, func(name string, _ plan.Target) bool { return !u.Empties(name) })
-	failure := cmp.Or(DeleteFillers(ctx, c, purged), u.unread)
+	failure := cmp.Or(DeleteFillers(ctx, c, purged, nil), u.unread)
 	refused, err := c.Configure(ctx, configs)
 	if err != nil {
 		return nil, err
@@ -223,8 +223,9 @@ func Filler(n int, ms int64) (batch.Batch, error) {
 	return batch.Filled(0, []batch.Record{{Offset: kafka.Offset(n - 1), Timestamp: ms, Headers: []batch.Header{{Key: []byte(fillerHeader)}}}}, batch.CodecZstd)
 }
 
-// DeleteFillers moves the log start of partitions that end with fillers. Their writer was stopped before it could do that.
-func DeleteFillers(ctx context.Context, target source.Target, topics map[string]plan.Target) error {
+// DeleteFillers moves the log start of partitions that end with fillers. Their writer was stopped before it could do that. A partition stays
+// as it is if it has a limit, and ends after it.
+func DeleteFillers(ctx context.Context, target source.Target, topics map[string]plan.Target, limits map[kafka.TopicPartition]kafka.Offset) error {
 	var parts []kafka.TopicPartition
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		for p := range topics[name].Partitions {
@@ -235,7 +236,8 @@ func DeleteFillers(ctx context.Context, target source.Target, topics map[string]
 	source.Waves{InOrder: true}.Run(ctx, len(parts), func(i int, open source.Open) {
 		remote, err := open(target, parts[i], topics[parts[i].Topic].ID, false)
 		if err == nil {
-			err = deleteFillers(remote)
+			limit, limited := limits[parts[i]]
+			err = deleteFillers(remote, limit, limited)
 		}
 		if err != nil {
 			errs[i] = fmt.Errorf("remove the fillers of partition %s: %w", parts[i], err)
@@ -244,9 +246,9 @@ func DeleteFillers(ctx context.Context, target source.Target, topics map[string]
 	return cmp.Or(errs...)
 }
 
-func deleteFillers(remote source.Partition) error {
+func deleteFillers(remote source.Partition, limit kafka.Offset, limited bool) error {
 	bounds, err := remote.Bounds()
-	if err != nil || bounds.Start >= bounds.Stable {
+	if err != nil || bounds.Start >= bounds.Stable || limited && bounds.Stable > limit {
 		return err
 	}
 	filled := false

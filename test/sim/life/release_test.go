@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/rest/api"
@@ -150,6 +152,29 @@ func TestAReleaseRemovesTheFillersOfPurgedRecords(t *testing.T) {
 		w.shows("release", "Empty    the partitions of a-repartition")
 		if after := w.kafka.Partition(w.partition("a-repartition")).Bounds(); before.Start == before.End || after.Start != before.End {
 			w.fail("the release has changed %+v to %+v", before, after)
+		}
+	})
+}
+
+func TestACancelWithoutALockRemovesOnlyItsOwnFillers(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.script("link outage a=1", "hawser topic create fresh --partitions 2", "here write fresh b=2",
+			"here write fresh/1 a=# --records=5000", "here trim fresh/1 5000", "network next DeleteRecords"+strings.Repeat(" lost", 3),
+			"hawser link failback prod --prepare --yes --no-lock --no-wait", "until fresh:COPYING")
+		purged := w.kafka.Partition(w.partition("fresh/1"))
+		for i := 0; i < 1000 && (purged.Bounds().End < 5000 || w.do("kafka read fresh") != "[b=2]"); i++ {
+			w.do("pass 2ms")
+		}
+		w.do("network down")
+		before := purged.Bounds()
+		filler, err := undo.Filler(1, time.Now().UnixMilli())
+		w.must(err)
+		filler.Stamp(plan.PushProducer, 1)
+		w.must(w.kafka.Deliver(w.partition("fresh"), filler))
+		w.script("hawser link failback prod --cancel --no-wait", "network up", "until fresh:CANCELED")
+		w.shows("kafka read fresh", "b=2")
+		if after := purged.Bounds(); before.Start == before.End || after.Start != after.End {
+			w.fail("the cancel has changed %+v to %+v", before, after)
 		}
 	})
 }
