@@ -77,6 +77,8 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 	d := &deciding{asking: asking{State: s, Facts: f}, cmd: cmd}
 	switch {
 	case d.needs(Action{Verb: Observe}):
+	case s.released() && cmd.Failback != nil && len(s.promoted()) > 0:
+		d.block(Note{Kind: MayHaveMoved, Names: s.promoted()})
 	case s.released() && cmd.Failback != nil:
 		d.block(Note{Kind: WasReleased}, obstacle.MirrorAgain)
 	case s.released() && cmd.Failover != nil && !slices.ContainsFunc(s.Topics, not(Topic.isHere)):

@@ -167,7 +167,7 @@ func (f *failback) planTopics() {
 		f.Lines.say(Locks)
 	}
 	if len(all) > len(running) {
-		f.planUndo()
+		f.planUndo(StoresUndo)
 	}
 	f.rec.Rebuilt = f.rec.Rebuilt || f.looksRebuilt()
 	f.reportTopics()

@@ -184,13 +184,13 @@ func (f *failover) planFence() {
 		f.next.Unfenced = &Note{Kind: FenceNeedsPrincipal, Text: f.Fencing.Refusal}
 	case f.Fencing.NoController:
 		f.agreed.FenceLater = true
-		f.planUndo()
+		f.planUndo(StoresUndo)
 		f.Warnings.add(Note{Kind: CannotFence, Cause: &Note{Kind: NoController}})
 		f.riskAll(api.RiskNoFence)
 		return
 	default:
 		f.Lines.say(Fences)
-		f.planUndo()
+		f.planUndo(StoresUndo)
 		if !f.stopsProducers() {
 			f.Lines.add(Note{Kind: Pauses, Span: new(f.agreed.Pause())})
 		}
@@ -344,7 +344,7 @@ func (f *failover) emergency() {
 	f.Warnings.each(CannotWrite, f.unwritable(f.moving))
 	if f.next.Record.Fence {
 		f.Lines.say(FencesLater)
-		f.planUndo()
+		f.planUndo(StoresUndoLater)
 	} else {
 		f.riskAll(api.RiskNoFence)
 	}

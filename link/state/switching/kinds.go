@@ -304,8 +304,10 @@ const (
 	PurgesThere
 	IsReleased
 	WasReleased
+	MayHaveMoved
 	ReleasedInDrain
 	StoresUndo
+	StoresUndoLater
 	TakesOverAgain
 	WasUnlocked
 	StandbyAge

@@ -48,15 +48,15 @@ func (d *deciding) takeOverReleased(rq api.FailoverRequest) {
 	d.Record.Fence = !rq.NoFence
 	if d.Record.Fence {
 		d.Lines.say(FencesLater)
-		d.planUndo()
+		d.planUndo(StoresUndoLater)
 	}
 	d.Change = &Change{Event: StaysHere, Record: d.Record}
 }
 
 // planUndo announces the undo, unless the source has it already.
-func (d *deciding) planUndo() {
+func (d *deciding) planUndo(k Kind) {
 	if !d.Settings.TwoWay && stored.LinkFence(d.Image, d.Link.ID) == nil {
-		d.Lines.say(StoresUndo)
+		d.Lines.add(Note{Kind: k, Yes: d.NoAuthorizer})
 	}
 }
 
@@ -66,9 +66,16 @@ func (j *judging) judgeReleased() {
 	j.Switching = j.link.Step.Fences() || slices.ContainsFunc(j.topics, func(t Topic) bool {
 		return t.Failback != nil && (!stored.StageOf(t.Failback).Ended() || t.Failback.Staging != "")
 	})
-	if !j.Switching {
+	if promoted := j.link.promoted(); len(promoted) > 0 {
+		j.Errors.about(MayHaveMoved, promoted)
+	} else if !j.Switching {
 		j.Next = obstacle.MirrorAgain
 	}
+}
+
+// promoted lists the topics that were live here before the outage. Only a person knows whether they are to follow a released source.
+func (s State) promoted() []string {
+	return names(s.Topics, func(t Topic) bool { return t.Rec.Promoted && t.isHere() })
 }
 
 func (j *judging) judgeUnlocked() {

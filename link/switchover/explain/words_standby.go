@@ -8,8 +8,12 @@ var standbyWords = map[sw.Kind]words{
 	sw.IsReleased:  {"", "The source was released, and is live. This cluster refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
 		"again, '{{.Run `repair`}}' gives it the records that it lacks."},
+	sw.MayHaveMoved: {"SOURCE_RELEASED", "These were promoted before the outage, and refuse writes since the release: {{.List}}. If one has moved for good, " +
+		"run '{{.Run `check` `--acknowledge` (print `SPLIT:` .Name)}}'. To return it, run 'hawser mirror failback {{.Name}} --discard-writes'."},
 	sw.ReleasedInDrain: {"", "'hawser link release' has made the source live again."},
-	sw.StoresUndo:      {"Create", "a topic hawser.undo.ID on the source, and ACLs that protect it. 'hawser link release' needs them if hawser is lost"},
+	sw.StoresUndo: {"Create", "a topic hawser.undo.ID on the source{{if not .Yes}}, and ACLs that protect it{{end}}. 'hawser link release' needs " +
+		"{{if .Yes}}it{{else}}them{{end}} if hawser is lost"},
+	sw.StoresUndoLater: {"Create", "a topic hawser.undo.ID and its ACLs with that fence. 'hawser link release' needs them if hawser is lost"},
 	sw.FencePassed:     {"NOT_FENCED", "The source still gets records in {{.List}}. The fence does not stop super users, so stop those producers."},
 	sw.TakesOverAgain:  {"", "This cluster is live again. It lacks the records that the source has got since its release."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
