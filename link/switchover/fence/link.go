@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -15,16 +17,25 @@ import (
 
 // The fence of a whole link names its undo, and has the DENYs by pattern. They close new topics, and serve as the lock of the others (rule F20).
 
-// Closed returns the fences of topics that are to stay, and those that are being lifted.
+// Closed returns the fences of topics that are to stay, and those that are being lifted. That of a moved topic counts only if it brings an undo.
 func (k *Keeper) Closed(img *meta.Image) (staying, lifting []*meta.Fence) {
 	for _, f := range k.fences(img) {
 		if lifts(img, f) {
 			lifting = append(lifting, f)
-		} else {
+		} else if f.Undo != "" || !OfMoved(img, f) {
 			staying = append(staying, f)
 		}
 	}
 	return staying, lifting
+}
+
+// OfMoved reports whether the topic of a fence has moved here for good before the outage. It stays live here, so a release leaves that fence.
+func OfMoved(img *meta.Image, f *meta.Fence) bool {
+	topic, rec, link, s := img.Topics[f.Topic], img.Mirrors[f.Topic], img.Links[f.Link], img.Switchovers[f.Link]
+	if topic == nil || rec == nil || link == nil || s == nil || rec.StateMs >= s.FailoverMs {
+		return false
+	}
+	return !stored.NewMirror(rec, topic).State.Live() && !inFailback(img, f) && readiness.Moved(settings.Acknowledged(link), topic.Name)
 }
 
 // Patterns returns the DENYs by pattern that a link has stored.

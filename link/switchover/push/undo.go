@@ -93,7 +93,7 @@ func (r *standby) writeUndo(ctx context.Context, target source.Target, at time.T
 	like, principal := "", ""
 	for _, f := range img.Fences {
 		switch {
-		case f.Link != r.id:
+		case f.Link != r.id, fence.OfMoved(img, f):
 		case f.Name == meta.AllTopics:
 			link.Version = undo.Version
 			records[undo.KeyPatterns] = f.ACLs
