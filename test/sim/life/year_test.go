@@ -167,7 +167,7 @@ func (y *year) difference() string {
 	for _, group := range y.kafka.Groups() {
 		ours := y.here().Committed(group)
 		for tp, offset := range y.kafka.Committed(group) {
-			own, _ := y.here().log(tp)
+			own, _ := y.here().log(tp) // differenceOf has checked that only expired records are below its start. See testdata/retention.txt
 			if start := max(own.start, y.kafka.Partition(tp).Bounds().Start); max(ours[tp], start) != max(offset, start) {
 				return fmt.Sprint("group ", group, " is at ", ours[tp], " of ", tp, ", and not at ", offset)
 			}
