@@ -411,7 +411,7 @@ func (r *switchRun) follow(ctx context.Context, enough func(api.LinkStatus) bool
 				reason := strings.Join(strings.FieldsFunc(cause.Message[strings.LastIndex(cause.Message, ": ")+1:], unicode.IsDigit), "")
 				if !said[reason] && len(said) < 20 && time.Since(shown) >= progressEvery/2 {
 					said[reason] = true
-					fmt.Fprintln(r.people(), "  Waiting:", clean(cause.Message))
+					fmt.Fprintln(r.people(), progressLabel(cause), clean(cause.Message))
 				}
 			}
 		case ctx.Err() == nil && (time.Since(heard) > brokerPatience || client.NotFound(err)):
@@ -421,6 +421,14 @@ func (r *switchRun) follow(ctx context.Context, enough func(api.LinkStatus) bool
 			return status, errors.New("stopped waiting. The command stays in effect: see 'hawser link status', or end it with --cancel")
 		}
 	}
+}
+
+// progressLabel tells what holds up a switch from the other warnings of its link.
+func progressLabel(cause api.Cause) string {
+	if cause.Severity == api.SeverityError || cause.Code == "WAITING" {
+		return "  Waiting:"
+	}
+	return "  Warning:"
 }
 
 func (r *switchRun) end(status api.LinkStatus, reached bool) error {
