@@ -74,6 +74,7 @@ func (r *repairRun) run(ctx context.Context) error {
 	if err := r.confirm(ctx); err != nil {
 		return err
 	}
+	r.rq.PlanID = planned.PlanID
 	done, err := r.repeat(ctx)
 	writeRepair(people, api.Repair{Warnings: done.Warnings, Errors: done.Errors}, planned)
 	if err != nil {

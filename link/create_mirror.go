@@ -71,6 +71,9 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 			made.topic.ShownID = kafka.TopicID{}
 		}
 	}
+	if spec.Auto && stored.WasPaused(ls.env.Metadata.Image(), made.mirror.Link, name) {
+		made.mirror.State = mirror.Paused.String()
+	}
 	defer r.creation.begin(made.topic.ID)()
 	if err := r.creation.store(ctx, made); err != nil {
 		return MirrorInfo{}, err

@@ -36,6 +36,15 @@ type Aside struct {
 	ACLs []ACL `json:"acls,omitempty"`
 	// Whole is set if the quarantine topic is the original under another name, with its ID, configs and share groups.
 	Whole *WholeTopic `json:"whole,omitempty"`
+	// Awaited has what a repair has written to the source, until it is mirrored. So long, this topic is still the last safe copy.
+	Awaited []Landing `json:"awaited,omitempty"`
+}
+
+// Landing is where the repaired records of a partition end in a source topic.
+type Landing struct {
+	Source    kafka.TopicID `json:"source"`
+	Partition int32         `json:"partition"`
+	End       kafka.Offset  `json:"end"` // exclusive
 }
 
 // WholeTopic is what a mirror topic needs to return under its name.
@@ -58,6 +67,8 @@ type GroupOffset struct {
 type MassDeletion struct {
 	SinceMs int64 `json:"since_ms"` // all deletions from then on belong to it
 	FoundMs int64 `json:"found_ms"`
+	// Revoked has the keys of ALLOW ACLs that have outlived it, and were removed later. A repair leaves them out.
+	Revoked []kafka.TopicID `json:"revoked,omitempty"`
 }
 
 // RenameTopic writes a topic whose name was another one, which becomes free.

@@ -3346,12 +3346,14 @@ components:
       properties:
         topics: {type: array, items: {type: string}, description: 'Repair only these, and bring them back if they were deleted'}
         include_held: {type: array, items: {type: string}, description: Topics that also get their held-back records}
+        plan_id: {type: string, description: That of a dry run. The request fails if there is more to repair than that has shown}
         admin_configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: Credentials that replace the stored ones}
     Repair:
       type: object
       additionalProperties: false
       required: [lines, warnings, errors, topics, written, held, derived]
       properties:
+        plan_id: {type: string}
         lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         warnings: {type: array, items: {type: string}}
         errors: {type: array, items: {type: string}, description: 'What was not repaired, and why'}

@@ -27,7 +27,7 @@ func repairLink(c *call) (err error) {
 	if rq.Topics != nil && len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is empty. Name topics, or leave it out to repair all that the status names.")
 	}
-	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld}
+	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID}
 	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import { drawStandby } from "./standby.js";
 import { state } from "./state.js";
 import { repairOptions } from "./switch_options.js";
 
-/** @typedef {{lines: {verb: string, text: string}[], warnings: string[], errors: string[], written: number, held: number, more?: boolean}} Repair */
+/** @typedef {{lines: {verb: string, text: string}[], warnings: string[], errors: string[], written: number, held: number, more?: boolean, plan_id?: string}} Repair */
 
 /** @param {string} mood @param {string[]} texts */
 const notices = (mood, texts) => texts.length > 0 ? [make("ul", "notice " + mood, ...texts.map((text) => make("li", "", text)))] : [];
@@ -55,7 +55,7 @@ export async function repairPage(box, link) {
     if (JSON.stringify(request) !== JSON.stringify(read())) return; // it would look like the plan of the new options
     shown.replaceChildren(...drawRepair(plan));
     said.say(plan.more ? "There are more records than the plan could read in its time." : plan.lines.length + plan.errors.length === 0 ? "There is nothing to repair." : "");
-    if (plan.lines.length > 0) go.append(button("Start the repair", () => start(request), "main"));
+    if (plan.lines.length > 0) go.append(button("Start the repair", () => start({ ...request, plan_id: plan.plan_id }), "main"));
   });
   form.addEventListener("input", () => {
     go.replaceChildren();

@@ -27,7 +27,10 @@ func Methods() []leaders.Method[*local.Broker] {
 	return []leaders.Method[*local.Broker]{sizeQuery, reopenCall}
 }
 
-type size struct{ Records, Bytes int64 }
+type size struct {
+	Records, Bytes int64
+	End            kafka.Offset
+}
 
 var sizeQuery = leaders.Query[*local.Broker, leaders.None, size]{Name: "aside.size",
 	Here: func(_ context.Context, _ *local.Broker, led []leaders.Led, _ leaders.None) ([]size, error) {
@@ -36,7 +39,7 @@ var sizeQuery = leaders.Query[*local.Broker, leaders.None, size]{Name: "aside.si
 				return size{Records: loss.Unknown}
 			}
 			at := l.Offsets()
-			return size{int64(at.LogEnd - at.LogStart), at.Size}
+			return size{int64(at.LogEnd - at.LogStart), at.Size, at.LogEnd}
 		}), nil
 	}}
 

@@ -48,6 +48,9 @@ func (g *Guard) MayRemove(ctx context.Context, lacking []plan.ACL) (bool, error)
 		return true, nil
 	}
 	img := g.Broker.Metadata.Image()
+	if err := g.noteRevoked(ctx, img, lacking); err != nil {
+		return false, fmt.Errorf("store the revoked ACLs: %w", err)
+	}
 	if sinceMs, is := g.massOfACLs(img, lacking); is {
 		return false, g.storeMass(ctx, sinceMs)
 	}

@@ -173,7 +173,7 @@ func (g *Guard) Round(ctx context.Context) error {
 		return errors.Join(g.dropHolds(ctx), g.forgetACLs(ctx, g.Broker.Now()))
 	}
 	hold := settings.HoldOf(link)
-	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx))
+	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx), aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp))
 	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == plan.StepHere { // a crash may have interrupted a repair
 		err = errors.Join(err, aside.Finish(ctx, g.Broker, g.ID, aside.Opening(g.Broker)))
 	}

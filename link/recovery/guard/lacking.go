@@ -63,7 +63,7 @@ func (g *Guard) reopenRepaired(ctx context.Context) error {
 	}
 	var repaired []stored.Mirror
 	for name, a := range newest {
-		if a.Settled && img.TopicByName(name) == nil && !g.switching(img) {
+		if (a.Settled || len(a.Awaited) > 0) && img.TopicByName(name) == nil && !g.switching(img) {
 			repaired = append(repaired, stored.NewMirror(&a.Whole.Mirror, a.Topic))
 		}
 	}
@@ -71,6 +71,7 @@ func (g *Guard) reopenRepaired(ctx context.Context) error {
 	for _, m := range list {
 		err = cmp.Or(err, aside.Update(ctx, g.Broker, g.ID, m.Topic.ID, func(_ *meta.Image, a *stored.Aside) {
 			a.Settled = false
+			a.Awaited = nil
 			a.SinceMs = g.Broker.Now().UnixMilli()
 		}))
 	}

@@ -72,6 +72,46 @@ func (g *Guard) massOfACLs(img *meta.Image, lacking []plan.ACL) (sinceMs int64, 
 	return sinceMs, len(lacking) > 0 && loss.MassOfACLs(gone, left)
 }
 
+// noteRevoked stores the lacking ALLOWs that the source was seen to have 10 minutes after its last loss, unless they are most of those.
+func (g *Guard) noteRevoked(ctx context.Context, img *meta.Image, lacking []plan.ACL) error {
+	mass := stored.MassDeletion(img, g.ID)
+	if mass == nil {
+		return nil
+	}
+	lastMs := mass.FoundMs
+	for _, a := range stored.SetAside(img, g.ID) {
+		if a.Loss {
+			lastMs = max(lastMs, a.AtMs)
+		}
+	}
+	g.mu.Lock()
+	held, seenMs := g.access.held, g.access.heldMs
+	g.mu.Unlock()
+	gone := without(lacking, held)
+	if len(gone) == 0 || seenMs <= lastMs+loss.Together.Milliseconds() || loss.MassOfACLs(gone, without(stored.ACLsBefore(img, g.ID), lacking)) {
+		return nil
+	}
+	return g.updateLink(ctx, func(l *meta.Link) {
+		if l.MassDeletion == nil {
+			return
+		}
+		next := *l.MassDeletion
+		next.Revoked = slices.Clone(next.Revoked)
+		for _, a := range gone {
+			if key := stored.MetaACL(a, g.ID).Key(); !a.Denies() && !slices.Contains(next.Revoked, key) {
+				next.Revoked = append(next.Revoked, key)
+			}
+		}
+		l.MassDeletion = &next
+	})
+}
+
+// without is plan.WithoutACLs for two long lists.
+func without(list, some []plan.ACL) []plan.ACL {
+	set := plan.ACLSet(some, true)
+	return slices.DeleteFunc(slices.Clone(list), func(a plan.ACL) bool { return set[a] })
+}
+
 func (g *Guard) storeMass(ctx context.Context, sinceMs int64) error {
 	img := g.Broker.Metadata.Image()
 	if known := stored.MassDeletion(img, g.ID); known != nil && known.SinceMs <= sinceMs || stored.HasLeftSource(img, g.ID) {

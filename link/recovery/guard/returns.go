@@ -44,6 +44,9 @@ func (g *Guard) withSuccessors(ctx context.Context, img *meta.Image, list []stor
 // comebacks chooses the topics that a failover brings back. Applications have gone on with a successor that has records, so that keeps the
 // name, and a repair adds the older records to it.
 func (g *Guard) comebacks(ctx context.Context, asOfMs int64) ([]comeback, error) {
+	if err := aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp); err != nil {
+		return nil, err
+	}
 	img := g.Broker.Metadata.Image()
 	all, err := g.withSuccessors(ctx, img, stored.Returnable(img, g.ID, asOfMs))
 	return slices.DeleteFunc(all, func(c comeback) bool {
@@ -72,6 +75,11 @@ func (g *Guard) BringBack(ctx context.Context, asOfMs int64) error {
 		if c.successor != nil && c.successor.Whole.Records != 0 { // the source may never return
 			c.successor.SinceMs = 0
 		}
+		if len(c.Awaited) > 0 && !c.Loss { // ACL sync may not have seen the repair either
+			if err := aside.PutACLs(ctx, g.Broker, g.ID, c.OwnACLs(g.Broker.Metadata.Image())); err != nil {
+				return err
+			}
+		}
 	}
 	return cmp.Or(g.rename(ctx, all), aside.Finish(ctx, g.Broker, g.ID, nil), err)
 }
@@ -99,6 +107,9 @@ func (g *Guard) resumeFound(ctx context.Context) error {
 	}))
 	return cmp.Or(err, g.rename(ctx, all), aside.Finish(ctx, g.Broker, g.ID, func(rec *meta.Mirror) {
 		rec.State = mirror.Active.String() // the fetchers compare its logs first
+		if t := g.Broker.Metadata.Image().Topics[rec.Topic]; t != nil && t.Aside != nil && t.Aside.Whole.Mirror.State == mirror.Paused.String() {
+			rec.State = mirror.Paused.String()
+		}
 		stored.ClearError(rec)
 	}))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -157,14 +158,25 @@ func ACLsBefore(img *meta.Image, link kafka.TopicID) []plan.ACL {
 	return slices.Compact(list)
 }
 
+// WasPaused reports whether the last mirror topic with a name was paused when it was set aside.
+func WasPaused(img *meta.Image, link kafka.TopicID, name string) bool {
+	for _, a := range slices.Backward(SetAside(img, link)) {
+		if a.Name == name && a.Whole != nil {
+			return a.Whole.Mirror.State == mirror.Paused.String()
+		}
+	}
+	return false
+}
+
 // ExistedAt reports whether a whole topic was a mirror topic at a time.
 func (a Aside) ExistedAt(ms int64) bool { return a.Topic.CreatedMs <= ms && ms < a.AtMs }
 
-// Returnable lists the topics that a failover may bring back, one for each name: those that existed at asOfMs, and those of an open loss.
+// Returnable lists the topics that a failover may bring back, one for each name: those that existed at asOfMs, those of an open loss,
+// and those whose repair is not mirrored yet.
 func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside) {
 	taken := map[string]bool{}
 	for _, a := range SetAside(img, link) {
-		wanted := a.ExistedAt(asOfMs) || a.Owed(img) && (asOfMs == 0 || a.AtMs <= asOfMs)
+		wanted := a.ExistedAt(asOfMs) || (a.Owed(img) || len(a.Awaited) > 0) && (asOfMs == 0 || a.AtMs <= asOfMs)
 		if a.Whole != nil && a.Cause != meta.CauseSwitch && wanted && !taken[a.Name] {
 			taken[a.Name] = true
 			list = append(list, a)

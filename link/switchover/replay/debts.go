@@ -90,19 +90,18 @@ func wasDeleted(a stored.Aside) bool {
 	return a.Whole != nil && (a.Cause == meta.CauseDeleted || a.Cause == meta.CauseReplaced)
 }
 
-// debtsOf returns the debts of a topic. named adds its last deletion.
-func (l ledger) debtsOf(name string, named bool) (list []*debt) {
+// debtsOf returns the debts of a topic. wanted is a deleted topic to bring back, or the zero ID.
+func (l ledger) debtsOf(name string, wanted kafka.TopicID) (list []*debt) {
 	var into *debt
-	var deleted, obsolete bool
+	var obsolete bool
 	for _, a := range slices.Backward(l.asides[name]) {
 		switch {
 		case wasDeleted(a):
 			into = nil
-			if a.Owed(l.img) || named && !deleted && (!a.Settled || l.lacksHere(name)) {
+			if a.Owed(l.img) || a.Topic.ID == wanted && (!a.Settled || l.lacksHere(name)) {
 				into = l.wholeDebt(a)
 				list = append(list, into)
 			}
-			deleted = true
 			obsolete = into == nil && !a.Settled
 		case a.Cause == meta.CauseLostEnd && (a.Owed(l.img) || l.wasSkipped(a, into)):
 			deletedHere := l.lacksHere(name) && l.img.Topics[a.Original] == nil

@@ -83,6 +83,7 @@ func (r *repairRun) lackingACLs(ctx context.Context, debts []*debt) (denies, all
 			wanted = append(wanted, r.aclsOf(*d.aside)...)
 		}
 	}
+	wanted = r.withoutUnwanted(wanted, debts)
 	if len(wanted) == 0 {
 		return nil, nil, nil
 	}

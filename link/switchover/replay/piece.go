@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
@@ -83,6 +84,9 @@ func (p *pieceRun) work() error {
 	if err := p.placeGroups(); err != nil {
 		return err
 	}
+	if err := p.awaitMirror(); err != nil {
+		return err
+	}
 	done := p.mark()
 	done.Next = max(done.Next, next)
 	return p.change(func(r *meta.Replay) {
@@ -93,6 +97,18 @@ func (p *pieceRun) work() error {
 			r.RepairedMs = p.Broker.Now().UnixMilli()
 		}
 	})
+}
+
+// awaitMirror keeps the origin until this cluster has the repaired records too. Of an empty topic, it must have the topic.
+func (p *pieceRun) awaitMirror() error {
+	if p.debt.aside == nil || !p.job.OnSource || p.mark().Records == 0 && (p.debt.kind != deletedTopic || p.partition > 0) {
+		return nil
+	}
+	at, err := p.live.log.Bounds()
+	if err != nil {
+		return err
+	}
+	return aside.Await(p.ctx, p.Broker, *p.debt.aside, meta.Landing{Source: p.job.mirror.SourceTopicID, Partition: p.partition, End: at.High})
 }
 
 // begin finishes what an earlier request has left, and returns the next offset of the origin.

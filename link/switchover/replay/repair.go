@@ -30,6 +30,7 @@ const (
 type Repair struct {
 	Topics, IncludeHeld []string
 	Configs             map[string]string
+	PlanID              string
 	ValidateOnly        bool
 }
 
@@ -70,11 +71,13 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api
 	}
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
-		out: api.Repair{Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
+		out: api.Repair{PlanID: planPrefix, Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
 	if err := one.check(ctx); err != nil {
 		return api.Repair{}, err
 	}
-	if err := one.repairAll(ctx); err != nil {
+	if err := one.repairAll(ctx); errors.Is(err, errOutgrown) {
+		return api.Repair{}, err
+	} else if err != nil {
 		one.out.Errors = append(one.out.Errors, advised(err))
 	}
 	one.includeHeld(ctx)
@@ -84,7 +87,7 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api
 
 func (r *repairRun) check(ctx context.Context) error {
 	known := r.names()
-	for _, name := range slices.Concat(r.cmd.Topics, r.cmd.IncludeHeld) {
+	for _, name := range slices.Concat(r.namedTopics(), r.cmd.IncludeHeld) {
 		if !slices.Contains(known, name) {
 			return Refusal(fmt.Sprintf("Link '%s' has no topic '%s', and keeps no deleted one with that name. Nothing was changed.", r.link.Name, name))
 		}
@@ -122,30 +125,18 @@ func (r *repairRun) checkUnchanged(d *debt, o *owed) error {
 
 func (r *repairRun) admin() (source.Target, error) { return r.Admin(r.link.ID, r.Configs) }
 
-func (r *repairRun) allDebts() (debts []*debt) {
-	names := distinct(r.cmd.Topics)
-	if len(names) == 0 {
-		names = r.names()
-	}
-	for _, name := range names {
-		debts = append(debts, r.debtsOf(name, len(r.cmd.Topics) > 0)...)
-	}
-	return debts
-}
-
 // repairAll creates DENYs first and ALLOWs last, so that no application gets a topic that it must not read, or that is incomplete.
 func (r *repairRun) repairAll(ctx context.Context) error {
-	debts, err := r.bringBack(ctx, r.allDebts())
+	debts, err := r.chooseDebts(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.findSinks(ctx, debts); err != nil {
-		return err
-	}
-	debts = r.askStopped(ctx, debts)
 	denies, allows, err := r.lackingACLs(ctx, debts)
 	if err != nil {
 		return fmt.Errorf("read the ACLs of the source: %w", err)
+	}
+	if err := cmp.Or(r.coverACLs(denies), r.coverACLs(allows)); err != nil {
+		return err
 	}
 	if err := r.createACLs(ctx, denies); err != nil {
 		return err
@@ -170,9 +161,10 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	return r.endMassDeletion(ctx)
 }
 
+func stopped(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }
+
 // askStopped keeps the STOPPED topics whose source has more records. A source that is down must not keep this cluster from being repaired.
 func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
-	stopped := func(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }
 	var jobs []*job
 	earlier := replaysByPartition(r.img)
 	for _, d := range debts {

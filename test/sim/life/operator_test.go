@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/cli/release"
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -96,6 +97,10 @@ func (w *world) command(args []string) (string, error) {
 	args = slices.Clone(args)
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "KAFKA", strings.Join(w.kafka.Bootstrap(), ","))
+		if topic, is := strings.CutPrefix(args[i], "ASIDE:"); is {
+			list := stored.SetAside(w.image(), w.image().LinkIDs[linkName])
+			args[i] = list[slices.IndexFunc(list, func(a stored.Aside) bool { return a.Name == topic })].Topic.Name
+		}
 	}
 	hooks := cli.Hooks{In: strings.NewReader(password + "\n"), HTTP: &http.Transport{DialContext: w.network.Dial}, Release: release.Hook(w.network.Dial)}
 	if p := w.hawser.process; p != nil {
