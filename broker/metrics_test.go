@@ -280,8 +280,7 @@ func metricsOfDamage(t *testing.T) map[string]family {
 		return len(scrape(t, b)["hawser_mirror_recovery_window_seconds"].samples) > 0, nil
 	})
 	var ends kadm.Offsets
-	ends.AddOffset("orders", 0, -1, -1)
-	ends.AddOffset("orders", 1, -1, -1)
+	ends.AddOffset("orders", 0, 40, -1) // all records would be a mass deletion, after which nothing expires
 	if _, err := kadm.NewClient(manual(t, source)).DeleteRecords(within(t), ends); err != nil {
 		t.Fatal(err)
 	}
@@ -289,10 +288,10 @@ func metricsOfDamage(t *testing.T) map[string]family {
 	eventually.Within(t, 2*time.Minute, "the deleted records are kept", func() (bool, any) {
 		now := scrape(t, b)
 		for _, name := range []string{"hawser_link_source_damage", "hawser_link_only_copy_records", "hawser_link_hold_end_timestamp_seconds",
-			"hawser_link_hold_shortened_topics"} {
+			"hawser_link_hold_shortened_topics", "hawser_link_held_back_records"} {
 			found[name] = now[name]
 		}
-		return found["hawser_link_only_copy_records"].samples[`link="east"`] == 100 && len(found["hawser_link_hold_end_timestamp_seconds"].samples) == 1, found
+		return found["hawser_link_only_copy_records"].samples[`link="east"`] == 40 && len(found["hawser_link_hold_end_timestamp_seconds"].samples) == 1, found
 	})
 	return found
 }
