@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -62,6 +63,19 @@ func (r *runner) checkForwarded(ctx context.Context, p *failover.Promotion) {
 	}
 	if p.Facts.CaughtUp && p.Mirror.Rec.HeldMs == 0 {
 		p.Facts.CaughtUp, p.Facts.DataText = false, "writes are still forwarded"
+	}
+}
+
+// CheckOffsets implements failover.PromoteLink. With forwarding, consumers move before the promotion, so their groups do not block it. Rule G6
+// does not cover a group that has moved before its first sync.
+func (l procedureLink) CheckOffsets(ctx context.Context, list []*failover.Promotion) {
+	l.Tasks.CheckOffsets(ctx, list)
+	for _, p := range list {
+		if p.Mirror.Rec.HeldMs != 0 {
+			p.Facts.OffsetProblems = slices.DeleteFunc(p.Facts.OffsetProblems, func(one plan.Problem) bool {
+				return one.Code == string(mirror.ConsumerGroupInUse)
+			})
+		}
 	}
 }
 
