@@ -7,9 +7,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -59,52 +56,20 @@ func (a *trialApps) startConnect() {
 	fatal(a.t, err)
 	a.worker = fmt.Sprint("http://127.0.0.1:", ports[0])
 	text := "bootstrap.servers=" + a.address + "\nlisteners=" + a.worker + `
-group.id=connect
 exactly.once.source.support=enabled
-plugin.discovery=service_load
-key.converter=org.apache.kafka.connect.storage.StringConverter
-value.converter=org.apache.kafka.connect.storage.StringConverter
-config.storage.topic=connect-configs
-offset.storage.topic=connect-offsets
-status.storage.topic=connect-status
-offset.storage.partitions=1
-status.storage.partitions=1
-scheduled.rebalance.max.delay.ms=0
-session.timeout.ms=20000
-task.shutdown.graceful.timeout.ms=20000
 producer.transaction.timeout.ms=20000
 `
 	for _, prefix := range []string{"", "producer.", "consumer.", "admin."} {
 		text += a.login("connect", prefix)
 	}
-	fatal(a.t, os.MkdirAll(filepath.Join(a.shell.dir, "plugin/META-INF/services"), 0o755))
-	a.write("plugin/META-INF/services/org.apache.kafka.connect.source.SourceConnector", "Ticks\n")
-	cmd := javaProgram(a.t, "Ticks", a.write("worker.properties", text))
-	cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + filepath.Join(a.shell.dir, "plugin")
-	a.connect = startWatched(a.t, cmd)
+	a.connect = startWorker(a.t, text)
 }
 
 // relabel creates the connector or changes its config, which Connect keeps in a compacted topic.
 func (a *trialApps) relabel(label string) {
 	a.label = label
 	body := fmt.Sprintf(`{"connector.class": "Ticks", "exactly.once.support": "required", "topic": "connect-ticks", "label": %q}`, label)
-	a.until("Connect accepts the connector", func() error {
-		rq, err := http.NewRequestWithContext(testContext(a.t), http.MethodPut, a.worker+"/connectors/ticks/config", strings.NewReader(body))
-		fatal(a.t, err)
-		rq.Header.Set("Content-Type", "application/json")
-		rs, err := http.DefaultClient.Do(rq)
-		if a.connect.process.ended() {
-			a.t.Fatalf("Connect has ended: %s", a.connect.lastLines())
-		}
-		if err != nil {
-			return err
-		}
-		defer rs.Body.Close()
-		if rs.StatusCode/100 != 2 {
-			return fmt.Errorf("%s: %s", rs.Status, a.connect.lastLines())
-		}
-		return nil
-	})
+	a.connect.putConnector(a.worker+"/connectors/ticks/config", body)
 }
 
 func (w *watched) lastLines() string {
