@@ -63,13 +63,15 @@ func (r *round) isOld(b batch.Batch) bool {
 
 // drain waits until at most keep batches have no response.
 func (r *round) drain(keep int) error {
-	for ; len(r.flight) > keep; r.flight = r.flight[1:] {
+	for len(r.flight) > keep {
+		want := r.flight[0]
+		r.flight = r.flight[1:] // also after an error, because each response comes only once
 		base, err := r.remote.Landed()
 		if err != nil {
 			return err
 		}
-		if base != r.flight[0] {
-			return errcode.Differs("the batch for offset %d has landed at offset %d, so someone else has written to the topic", r.flight[0], base)
+		if base != want {
+			return errcode.Differs("the batch for offset %d has landed at offset %d, so someone else has written to the topic", want, base)
 		}
 	}
 	return nil
