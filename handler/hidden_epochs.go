@@ -9,7 +9,7 @@ import (
 	"github.com/hawserio/hawser/store"
 )
 
-// This file keeps the leader epochs of an outage from consumers, who would not find them on the source (ADR 0065).
+// This file keeps the leader epochs of an outage from consumers, who would not find them on the source (ADR 0040).
 
 // hidesEpochs reports whether the client gets the records and offsets of a topic without leader epochs.
 func (c *call) hidesEpochs(topic kafka.TopicID) bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// This file lets idempotent producers of librdkafka survive a failback (ADR 0065).
+// This file lets idempotent producers of librdkafka survive a failback (ADR 0040).
 //
 // The source remembers their sequence numbers from before the outage, and answers OUT_OF_ORDER_SEQUENCE_NUMBER. Other libraries then begin a
 // new epoch, but librdkafka ends. It begins one after UNKNOWN_PRODUCER_ID, provided that this is the first error of the batch.

@@ -28,7 +28,7 @@ const (
 	vouchMax = 7 * 24 * time.Hour
 )
 
-// Bootstrap is the bootstrap address at the site of the source (ADR 0066).
+// Bootstrap is the bootstrap address at the site of the source (ADR 0040).
 type Bootstrap struct {
 	// Listener is where it is bound, or "". Servers are the brokers that it leads to, with commas, or "" for those of the agent.
 	Listener, Servers string

@@ -1,5 +1,5 @@
 // Package agent implements `hawser agent`. It runs beside any Kafka, and opens the connections of a link that cannot reach that Kafka. For any
-// link, it can also write the copies of failbacks and pushes (ADR 0047), and offer the bootstrap address (ADR 0066).
+// link, it can also write the copies of failbacks and pushes (ADR 0047), and offer the bootstrap address (ADR 0040).
 // It stores nothing, so several agents can serve one link (ADR 0012).
 package agent
 

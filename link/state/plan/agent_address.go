@@ -11,7 +11,7 @@ type AgentLook struct {
 	Vouched bool
 }
 
-// AgentAddress decides whether the bootstrap address of an agent leads to the source beside it (ADR 0066). The zero value is that of an agent
+// AgentAddress decides whether the bootstrap address of an agent leads to the source beside it (ADR 0040). The zero value is that of an agent
 // that has just started.
 type AgentAddress struct {
 	Open bool

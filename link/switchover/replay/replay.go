@@ -2,7 +2,7 @@
 // topic, before the gap of a topic that has failed back, or in a quarantine topic. Any broker can run a command: the metadata has the
 // progress, and the live partition refuses a second copy of a batch. See ADR 46.
 //
-// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See ADR 73.
+// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See ADR 46.
 package replay
 
 import (
