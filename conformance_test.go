@@ -137,7 +137,7 @@ func TestConformance_EverySentenceIsInOneList(t *testing.T) {
 	for _, n := range missing {
 		lacking += n
 	}
-	t.Logf("%d sentences, %d of them promises, %d missing: %v", sentences, len(promises), lacking, missing)
+	t.Logf("%d sentences with %d promises, %d missing: %v", sentences, len(promises), lacking, missing)
 }
 
 func testsInTree(t *testing.T) map[string]bool {
