@@ -3,6 +3,7 @@ package guard
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/loss"
@@ -11,12 +12,17 @@ import (
 	"github.com/hawserio/hawser/partition"
 )
 
-// divergedQuery tells whether the source has another history of each partition.
+// missingMax is how long the source may lack an internal topic. A broker that is starting knows too few topics.
+const missingMax = 30 * time.Second
+
+// divergedQuery tells whether the source has another history of each partition, or none: Kafka creates these topics at their first use.
 var divergedQuery = leaders.Query[*Guard, leaders.None, bool]{Name: "guard.diverged",
 	Here: func(_ context.Context, g *Guard, led []leaders.Led, _ leaders.None) ([]bool, error) {
 		list := make([]bool, len(led))
 		return list, g.each(led, func(i int, m stored.Mirror, _ *partition.Partition) error {
-			list[i] = slices.Contains([]plan.Fault{plan.TopicIDChanged, plan.Truncated, plan.EpochWentBack}, g.Link.Status(m, led[i].ID.Partition).Fault)
+			status := g.Link.Status(m, led[i].ID.Partition)
+			missing := status.Fault == plan.TopicMissing && g.Broker.Now().Sub(status.Since) >= missingMax
+			list[i] = missing || slices.Contains([]plan.Fault{plan.TopicIDChanged, plan.Truncated, plan.EpochWentBack}, status.Fault)
 			return nil
 		})
 	}}
