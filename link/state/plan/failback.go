@@ -234,8 +234,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 	for n, s := range f.Parts {
 		if s.Target.Stable < s.Target.High && (method.Writes() || s.Target.Stable < s.Stop) {
 			return obstacle.New(obstacle.OpenTransaction, "Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. "+
-				"If it outlasts its timeout, see 'kafka-transactions.sh find-hanging'. Stop its producer, and wait until it has ended.", n, f.Topic,
-				s.Target.Stable).With(obstacle.Wait)
+				"Stop its producer, and wait until it has ended. If 'kafka-transactions.sh find-hanging' lists it, its marker is lost, and only "+
+				"'kafka-transactions.sh abort --topic %[2]s --partition %[1]d --start-offset %[3]d' ends it.", n, f.Topic, s.Target.Stable).With(obstacle.Wait)
 		}
 		switch why := f.difference(method, s); {
 		case why == "" || method == TranslateOffsets:
