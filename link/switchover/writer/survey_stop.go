@@ -42,8 +42,9 @@ func (s *surveyor) findLost(last batch.Batch) error {
 	}
 	if !plan.Pushed(last) {
 		// The comparison cannot tell a new record in a hole from one that compaction has removed, or from a transaction that has committed.
+		// It sees neither markers nor aborted records.
 		at := min(last.LastOffset(), f.Stop-1)
-		doubted := f.Lost > 0 || f.Committed != kafka.NoOffset || at < last.LastOffset()
+		doubted := f.Lost > 0 || f.Committed != kafka.NoOffset || at < last.LastOffset() || last.IsTransactional() && at >= max(f.Start, f.CleanedTo)
 		if doubted && last.LeaderEpoch() != s.epochAt(at) {
 			f.Diverged = fmt.Sprintf("the source has lost offset %d, which was mirrored, and has used it again", at)
 		}
