@@ -158,6 +158,7 @@ func damageVerbs(w *world) {
 		}
 	}
 	onLog("elect", func(tp kafka.TopicPartition, broker int) { k.Partition(tp).Elect(int32(broker)) })
+	onLog("abort", func(tp kafka.TopicPartition, start int) { w.note("%v", k.Partition(tp).Abort(kafka.Offset(start))) })
 	onLog("lose", func(tp kafka.TopicPartition, end int) {
 		w.damage(tp.Topic, false)
 		k.Partition(tp).Lose(kafka.Offset(end))

@@ -159,6 +159,9 @@ func singleTopics(w *world) {
 		}
 	})
 	w.endTransactions()
+	for _, topic := range []string{"orders", "payments"} {
+		w.try("in %[1]s:CANCELING until %[1]s:CANCELED,%[1]s:FAILED", topic)
+	}
 	for _, flags := range []string{method, "", "--translate-offsets", "--translate-offsets --accept-difference", "--recreate --accept-difference"} {
 		for _, topic := range []string{"orders", "payments"} {
 			w.try("in %s:STOPPED hawser mirror failback %s --yes --wait %s", topic, topic, flags)

@@ -34,6 +34,11 @@ var nextLine = regexp.MustCompile(`(?m)^Next: (hawser .*)$`)
 // toolsWork matches a choice that only a person can make: a lock is gone, but nobody has released Kafka.
 var toolsWork = regexp.MustCompile(`Otherwise, \w+ '(hawser [^']*)'`)
 
+var (
+	hanging  = regexp.MustCompile(`kafka-transactions.sh abort --topic (\S+) --partition (\d+) --start-offset (\d+)`)
+	recreate = regexp.MustCompile(`add (--recreate=(\w+)(?:,\w+)*)`)
+)
+
 func operatorVerbs(w *world) {
 	w.verbs["hawser"] = w.command
 	w.act("protect", func(args []string) {
@@ -171,11 +176,27 @@ func (w *world) obey() error {
 func (w *world) follow(command string) {
 	for tries := 0; command != "" && tries < 3; tries++ {
 		shown, ok := w.try("%s", confirmed(command))
-		command = ""
-		if next := nextLine.FindStringSubmatch(shown); next != nil && !ok {
+		if ok {
+			return
+		}
+		if next := nextLine.FindStringSubmatch(shown); next != nil {
 			command = next[1]
+		} else {
+			command = w.choose(command, shown)
 		}
 	}
+}
+
+// choose makes a choice that a refusal leaves to a person, and returns the command to type. Only damage of Kafka may need one.
+func (w *world) choose(command, shown string) string {
+	if found := hanging.FindStringSubmatch(shown); found != nil && w.topic(found[1]).damaged {
+		w.do("kafka abort %s/%s %s", found[1], found[2], found[3])
+		return command
+	}
+	if found := recreate.FindStringSubmatch(shown); found != nil && w.topic(found[2]).damaged {
+		return command + " " + found[1]
+	}
+	return ""
 }
 
 // confirmed adds the flags with which a command neither asks nor waits.

@@ -134,6 +134,17 @@ func (q *part) records(broker int32, isolation kafka.Isolation) (list []batch.Re
 	return slices.DeleteFunc(list, func(r batch.Record) bool { return r.Offset < q.start })
 }
 
+// Abort ends the transaction that begins at an offset, as kafka-transactions.sh does.
+func (p *Partition) Abort(start kafka.Offset) kafka.ErrorCode {
+	defer p.c.lock()()
+	for id, open := range p.part().producers {
+		if open.open == start {
+			return p.part().mark(plan.Marker{Producer: id, Epoch: open.epoch, CoordinatorEpoch: max(open.coordinatorEpoch, 0)}, false)
+		}
+	}
+	return kafka.InvalidTxnState
+}
+
 // Elect makes a broker the leader in the next epoch. With -1, the partition has none until the next call.
 func (p *Partition) Elect(broker int32) {
 	defer p.c.lock()()
