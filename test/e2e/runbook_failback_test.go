@@ -37,7 +37,7 @@ func TestRunbook_FailBack(t *testing.T) {
 		s.reads()
 	}
 	back := func(method string) string {
-		out := walkWith(t, "Fail back", []string{"A=" + k.Bootstrap(), "B=" + h.Kafka, "METHOD=" + method}, map[string]func(){
+		out := walkWith(t, "Fail back", runbookVariables(k.Bootstrap(), h, "METHOD=" + method), map[string]func(){
 			"Stop the consumers on B":  stop("consumers"),
 			"Stop the producers on B":  stop("producers"),
 			"Start the consumers on A": func() { s.consume(k.Bootstrap()) },
@@ -89,7 +89,7 @@ func TestRunbook_FailBack(t *testing.T) {
 	h.says(0, "mirror failover orders --wait")
 	produce(t, a, texts("orders", "tail7", 0, 7)...)
 	produce(t, b, texts("orders", "mistake", 0, 2)...)
-	if saved := quarantined(walk(t, "Undo a failover", k.Bootstrap(), h.Kafka, nil)); !slices.Equal(saved, []string{"mistake-0", "mistake-1"}) {
+	if saved := quarantined(walk(t, "Undo a failover", k.Bootstrap(), h, nil)); !slices.Equal(saved, []string{"mistake-0", "mistake-1"}) {
 		t.Errorf("the quarantine topic has %v", saved)
 	}
 	WaitCaughtUp(t, a, b, "orders", 1, pushPatience)
@@ -107,7 +107,8 @@ func moveToAnotherKafka(t *testing.T, k *Kafka) {
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
-	walkWith(t, "Move to another Kafka", []string{"A=" + k.Bootstrap(), "B=" + h.Kafka, "C=" + other.Bootstrap()}, map[string]func(){
+	walk(t, "Mirror a topic", k.Bootstrap(), h, nil)
+	walkWith(t, "Move to another Kafka", runbookVariables(k.Bootstrap(), h, "C=" + other.Bootstrap()), map[string]func(){
 		"Stop the producers":       func() { s.stop["producers"]() },
 		"Stop the consumers":       func() { s.stop["consumers"]() },
 		"Start the consumers on C": func() { s.consume(other.Bootstrap()) },

@@ -63,9 +63,14 @@ func readWalk(t *testing.T, page, title string) []runbookStep {
 // walk runs the commands of a section of the runbook. For a manual step, it calls the function with that name.
 //
 // It returns the output of the commands.
-func walk(t *testing.T, title, a, b string, byHand map[string]func()) string {
+func walk(t *testing.T, title, a string, b *Hawser, byHand map[string]func()) string {
 	t.Helper()
-	return walkWith(t, title, []string{"A=" + a, "B=" + b}, byHand)
+	return walkWith(t, title, runbookVariables(a, b), byHand)
+}
+
+// runbookVariables returns those that the top of the runbook exports, and more.
+func runbookVariables(a string, b *Hawser, more ...string) []string {
+	return append([]string{"A=" + a, "B=" + b.Kafka, "HAWSER_REST_URL=" + b.HTTP}, more...)
 }
 
 // walkWith is walk with any variables.
@@ -269,7 +274,7 @@ func TestRunbook_Migrate(t *testing.T) {
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
-	names := []string{"A=" + k.Bootstrap(), "B=" + h.Kafka, "TOPICS=orders", "TOPIC=orders", "GROUP=billing"}
+	names := runbookVariables(k.Bootstrap(), h, "TOPICS=orders", "TOPIC=orders", "GROUP=billing")
 	walkWith(t, "Migrate", names, nil)
 	walkWith(t, "Move one consumer group", names, map[string]func(){
 		"Stop the group's consumers on A":  func() { s.stop["consumers"]() },
@@ -292,7 +297,8 @@ func TestRunbook_FailOver(t *testing.T) {
 	s.produce(a.Kafka)
 	s.consume(a.Kafka)
 	s.reads()
-	walk(t, "Fail over", a.Kafka, b.Kafka, map[string]func(){
+	walk(t, "Mirror a topic", a.Kafka, b, nil)
+	walk(t, "Fail over", a.Kafka, b, map[string]func(){
 		"Make sure that A is down": do(s.reads, a.Kill, func() { s.stop["producers"]() }, func() { s.stop["consumers"]() }),
 		"Start the consumers on B": do(func() { s.keepOnly(b.Kafka) }, func() { s.consume(b.Kafka) }),
 		"Start the producers on B": func() { s.produce(b.Kafka) },
@@ -310,7 +316,8 @@ func TestRunbook_Reverse(t *testing.T) {
 	s.produce(a.Kafka)
 	s.consume(a.Kafka)
 	s.reads()
-	walk(t, "Reverse", a.Kafka, b.Kafka, map[string]func(){
+	walk(t, "Link two hawser clusters", a.Kafka, b, nil)
+	walk(t, "Reverse", a.Kafka, b, map[string]func(){
 		"Move the producers to B": do(func() { s.stop["producers"]() }, func() { s.produce(b.Kafka) }),
 		"Move the consumers to B": do(func() { s.stop["consumers"]() }, func() { s.consume(b.Kafka) }, s.reads),
 		"Move the producers to A": do(func() { s.stop["producers"]() }, func() { s.produce(a.Kafka) }),
@@ -347,7 +354,8 @@ func TestRunbook_Restore(t *testing.T) {
 	b, s := StartHawser(t), openShop(t)
 	CreateTopic(t, Client(t, a.Kafka), "orders", 1, 1, nil)
 	s.produce(a.Kafka)
-	printed := walk(t, "Restore", links, b.Kafka, map[string]func(){
+	walk(t, "Link two hawser clusters", links, b, nil)
+	printed := walk(t, "Restore", links, b, map[string]func(){
 		"A is down": func() {
 			s.stop["producers"]()
 			WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)

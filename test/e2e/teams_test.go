@@ -90,7 +90,7 @@ func TestRunbook_ThreeTeams(t *testing.T) {
 		m.deploy(k.Logins())
 	}
 	owner.write(k.Logins(), "events", teams...)
-	with := func(more ...string) []string { return append(more, "A="+k.Bootstrap(), "B="+h.Kafka) }
+	with := func(more ...string) []string { return runbookVariables(k.Bootstrap(), h, more...) }
 	moveTopic := func(m movingTeam, topic string, readers ...movingTeam) {
 		walkWith(t, "Move a topic", with("TOPIC="+topic), map[string]func(){
 			"Stop the producers":       m.stop[topic],
