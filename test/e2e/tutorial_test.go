@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,8 +19,10 @@ import (
 var (
 	// tutorialStep is a command with its output, or something that the reader does to Kafka.
 	tutorialStep = regexp.MustCompile("(?m)^\\$ (.+)\n((?:[^$`\n].*\n|\n)*)|\\*\\*(Stop Kafka|Start Kafka again)\\*\\*")
-	// tutorialFacts are the parts of an output that must stay. Times, IDs and wording can change.
-	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b`)
+	// tutorialFacts are the parts of an output that must stay. Times and warnings depend on the speed of the machine.
+	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b|(?m)^Next: .+`)
+	// tutorialPlan is a line that says what a command does. Warnings have a colon after their first word.
+	tutorialPlan  = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
 	tutorialNoise = regexp.MustCompile(`SLF4J: .*\n`) // the tests run Kafka's tools without a logger
 	tutorialLooks = regexp.MustCompile(`^hawser \w+ (list|describe|status)`)
 )
@@ -58,7 +61,7 @@ func TestTutorial(t *testing.T) {
 		eventually.Within(t, 2*time.Minute, command, func() (bool, string) {
 			got, err := run(command)
 			step = fmt.Sprintf("$ %s\n%s", command, got)
-			same := (err == nil || strings.HasPrefix(want, "SOURCE DOWN")) && (update || got == want || !strings.HasPrefix(command, "hawser consume"))
+			same := (err == nil || strings.HasPrefix(want, "SOURCE DOWN")) && (update || sameInTutorial(command, got, want))
 			for _, fact := range tutorialFacts.FindAllString(want, -1) {
 				same = same && strings.Contains(got, fact)
 			}
@@ -73,4 +76,12 @@ func TestTutorial(t *testing.T) {
 	if update {
 		fatal(t, os.WriteFile(path, []byte(written), 0o644))
 	}
+}
+
+// sameInTutorial compares records and plans in full, so that the page can neither lack a line nor keep an old one.
+func sameInTutorial(command, got, want string) bool {
+	if strings.HasPrefix(command, "hawser consume") {
+		return got == want
+	}
+	return slices.Equal(tutorialPlan.FindAllString(got, -1), tutorialPlan.FindAllString(want, -1))
 }
