@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/cluster/recovery"
 )
 
-// backupCollector has the metrics of the broker that makes the scheduled backups. docs/cluster.md lists them.
+// backupCollector has the metrics of the broker that makes the scheduled backups. docs/metrics.md lists them.
 type backupCollector struct{ schedule *recovery.Schedule }
 
 var (

@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/store/object"
 )
 
-// bucketCollector has the metrics of a store in a bucket. docs/cluster.md lists them.
+// bucketCollector has the metrics of a store in a bucket. docs/metrics.md lists them.
 type bucketCollector struct {
 	store  *object.Store
 	damage *damage.Watcher

@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 )
 
-// clusterCollector has the metrics of several brokers with one bucket. Each broker shows the same values. docs/cluster.md lists them.
+// clusterCollector has the metrics of several brokers with one bucket. Each broker shows the same values. docs/metrics.md lists them.
 type clusterCollector struct{ env *Env }
 
 var (

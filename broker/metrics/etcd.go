@@ -6,7 +6,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// etcdCollector has the metrics of an external etcd. docs/cluster.md lists them.
+// etcdCollector has the metrics of an external etcd. docs/metrics.md lists them.
 type etcdCollector struct{ meta *meta.Meta }
 
 var (

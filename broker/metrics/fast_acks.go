@@ -7,7 +7,7 @@ import (
 	"github.com/hawserio/hawser/store/object"
 )
 
-// fastAcksCollector has the metrics of a broker with fast acknowledgements. docs/cluster.md lists them.
+// fastAcksCollector has the metrics of a broker with fast acknowledgements. docs/metrics.md lists them.
 type fastAcksCollector struct {
 	store  *object.Store
 	budget *meta.NoteBudget

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestBucket_BackupAsDocumented follows "Backup and restore" in docs/cluster.md. The broker keeps its data directory, whose cache is
+// TestBucket_BackupAsDocumented follows "Copy with other tools" in docs/backups.md. The broker keeps its data directory, whose cache is
 // newer than the backup.
 func TestBucket_BackupAsDocumented(t *testing.T) {
 	t.Parallel()
