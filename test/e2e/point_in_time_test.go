@@ -186,7 +186,7 @@ func TestRunbook_RecoverFromAMistake(t *testing.T) {
 	produce(t, source, texts("orders", "good", 0, 5)...)
 	// The time is found while the procedure runs, so each of its shells reads it from a file.
 	fatal(t, os.WriteFile(file, nil, 0o600))
-	walkWith(t, "Recover from a mistake", runbookVariables(a.Kafka, b, "BASH_ENV=" + file), map[string]func(){
+	walkWith(t, "Recover from a mistake", runbookVariables(a.Kafka, b, "BASH_ENV="+file), map[string]func(){
 		"Stop the applications on A": func() {},
 		"Find a time before the mistake": func() {
 			fatal(t, os.WriteFile(file, []byte("TIME="+b.checkpointed("prod")), 0o600))

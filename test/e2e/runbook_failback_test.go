@@ -37,7 +37,7 @@ func TestRunbook_FailBack(t *testing.T) {
 		s.reads()
 	}
 	back := func(method string) string {
-		out := walkWith(t, "Fail back", runbookVariables(k.Bootstrap(), h, "METHOD=" + method), map[string]func(){
+		out := walkWith(t, "Fail back", runbookVariables(k.Bootstrap(), h, "METHOD="+method), map[string]func(){
 			"Stop the consumers on B":  stop("consumers"),
 			"Stop the producers on B":  stop("producers"),
 			"Start the consumers on A": func() { s.consume(k.Bootstrap()) },
@@ -108,7 +108,7 @@ func moveToAnotherKafka(t *testing.T, k *Kafka) {
 	s.consume(k.Bootstrap())
 	s.reads()
 	walk(t, "Mirror a topic", k.Bootstrap(), h, nil)
-	walkWith(t, "Move to another Kafka", runbookVariables(k.Bootstrap(), h, "C=" + other.Bootstrap()), map[string]func(){
+	walkWith(t, "Move to another Kafka", runbookVariables(k.Bootstrap(), h, "C="+other.Bootstrap()), map[string]func(){
 		"Stop the producers":       func() { s.stop["producers"]() },
 		"Stop the consumers":       func() { s.stop["consumers"]() },
 		"Start the consumers on C": func() { s.consume(other.Bootstrap()) },
