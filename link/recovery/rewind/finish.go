@@ -149,7 +149,7 @@ func (r *Rewinder) Finish(ctx context.Context, stopping []stored.Mirror) (ready 
 		code := mirror.InternalError
 		if errors.Is(err, errSaving) {
 			code = mirror.SavingRecords
-			r.Wake()
+			time.AfterFunc(savePause, r.Wake)
 		} else if !leaders.Moving(err) {
 			r.Broker.Logger.Error("mirror is not stopped yet", "topics", len(byCommand[since]), "error", err)
 		}
@@ -212,6 +212,8 @@ const (
 	savesAtOnce = 8
 	// saveTime is how long records are copied before the link looks at its other topics again. A plain failover must not wait for the copy.
 	saveTime = 2 * time.Second
+	// savePause keeps the link from spinning while the records wait for their sync.
+	savePause = 5 * time.Millisecond
 )
 
 // save copies the records above the cuts to quarantine topics. It returns the topics as they are stored afterwards.
