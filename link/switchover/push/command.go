@@ -82,6 +82,8 @@ type execution struct {
 	cmd       Command
 	login     logins.Login
 	principal string // of those credentials on the other cluster; empty if unknown
+	// overrules says that the source was found unlocked. Canceled failbacks wait for this command then, so it cannot wait for them.
+	overrules bool
 	// changes decides about the record of each topic that accepts the command, once more when it is stored.
 	changes map[*Outcome]func(*meta.Image) (*meta.Push, error)
 }
@@ -94,7 +96,8 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	if e.principal == "" && (cmd.Verb == Failback || cmd.Verb == Create || cmd.Verb == Complete) { // the others must not wait for that cluster
 		e.principal = r.Principal(ctx, e.login.Configs)
 	}
-	if cmd.Whole != nil {
+	e.overrules = cmd.Whole != nil && r.Standby().Unlocked
+	if cmd.Whole != nil && !e.overrules {
 		r.awaitCanceled(ctx)
 	}
 	outcomes := make([]Outcome, len(cmd.Topics))
@@ -204,6 +207,7 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 		return nil, nil
 	case (verb == Abandon || verb == CancelFailback) && !stored.Running(old) && stage != plan.Complete:
 		return nil, nil
+	case stage == plan.Canceling && e.overrules:
 	case stage == plan.Canceling:
 		return nil, fmt.Errorf("The last %s of topic '%s' is still undoing its changes on the other cluster. Wait until it has ended. "+
 			"If 'hawser push list' shows that its credentials are refused, cancel it again with others.", kind, topic)
