@@ -234,8 +234,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 	for n, s := range f.Parts {
 		if s.Target.Stable < s.Target.High && (method.Writes() || s.Target.Stable < s.Stop) {
 			return obstacle.New(obstacle.OpenTransaction, "Partition %d of topic '%s' has an open transaction on the other cluster, from offset %d on. "+
-				"Stop its producer, and wait until it has ended. If 'kafka-transactions.sh find-hanging' lists it, its marker is lost, and only "+
-				"'kafka-transactions.sh abort --topic %[2]s --partition %[1]d --start-offset %[3]d' ends it.", n, f.Topic, s.Target.Stable).With(obstacle.Wait)
+				"Stop its producer, and wait until it has ended. %s.", n, f.Topic, s.Target.Stable,
+				IfHanging(f.Topic, int32(n), s.Target.Stable)).With(obstacle.Wait)
 		}
 		switch why := f.difference(method, s); {
 		case why == "" || method == TranslateOffsets:
@@ -248,6 +248,12 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 		}
 	}
 	return obstacle.Obstacle{}
+}
+
+// IfHanging says how to end a transaction that its coordinator no longer knows.
+func IfHanging(topic string, partition int32, start kafka.Offset) string {
+	return fmt.Sprintf("If 'kafka-transactions.sh find-hanging' lists it, its marker is lost, and only 'kafka-transactions.sh abort --topic %s "+
+		"--partition %d --start-offset %d' ends it", topic, partition, start)
 }
 
 // difference says why an offset of the partition would have two meanings. It is empty if none would.

@@ -211,7 +211,8 @@ func (r *round) resume() error {
 	}
 	switch {
 	case r.bounds.Stable < r.bounds.High:
-		return kafka.Errorf(kafka.ConcurrentTransactions, "the target has an open transaction from offset %d on", r.bounds.Stable)
+		return kafka.Errorf(kafka.ConcurrentTransactions, "the target has an open transaction from offset %d on. %s", r.bounds.Stable,
+			plan.IfHanging(r.rec.Target.Name, r.partition, r.bounds.Stable))
 	case !r.bounds.AtRest() || found.HighBefore != r.bounds.End:
 		return errMoving
 	case r.bounds.End < r.Compared.Target:

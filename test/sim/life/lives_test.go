@@ -26,6 +26,18 @@ func TestLives(t *testing.T) {
 	}
 }
 
+// These faults need an exact moment, which their seeds hit.
+func TestLivesThatHaveFailed(t *testing.T) {
+	t.Parallel()
+	for name, seed := range map[string]uint64{
+		"a canceled failback waits for the operator": 9300107,
+		"a marker is lost during the copy":           9300251,
+		"a failover waits for a sync":                9302755,
+	} {
+		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
+	}
+}
+
 // populate gives Kafka topics that share transactions. The one named table is compacted.
 func (w *world) populate(names ...string) (all []kafka.TopicPartition) {
 	for _, name := range names {

@@ -165,6 +165,7 @@ func (w *world) obey() error {
 		if choice := toolsWork.FindStringSubmatch(fmt.Sprint(status.Causes)); choice != nil && w.resetACLs {
 			w.follow(choice[1])
 		}
+		w.abortHanging(fmt.Sprint(status.Causes))
 		w.follow(status.NextCommand)
 		w.do("pass %v", rest)
 	}
@@ -189,14 +190,22 @@ func (w *world) follow(command string) {
 
 // choose makes a choice that a refusal leaves to a person, and returns the command to type. Only damage of Kafka may need one.
 func (w *world) choose(command, shown string) string {
-	if found := hanging.FindStringSubmatch(shown); found != nil && w.topic(found[1]).damaged {
-		w.do("kafka abort %s/%s %s", found[1], found[2], found[3])
+	if w.abortHanging(shown) {
 		return command
 	}
 	if found := recreate.FindStringSubmatch(shown); found != nil && w.topic(found[2]).damaged {
 		return command + " " + found[1]
 	}
 	return ""
+}
+
+func (w *world) abortHanging(shown string) bool {
+	found := hanging.FindStringSubmatch(shown)
+	if found == nil || !w.topic(found[1]).damaged {
+		return false
+	}
+	w.do("kafka abort %s/%s %s", found[1], found[2], found[3])
+	return true
 }
 
 // confirmed adds the flags with which a command neither asks nor waits.
