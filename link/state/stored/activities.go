@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -28,12 +29,17 @@ func Activities(img *meta.Image, topic *meta.Topic) mirror.Activities {
 	} else if strings.HasPrefix(topic.Name, QuarantinePrefix) {
 		a.Add(mirror.Quarantine, "")
 		for _, p := range img.Pushes {
-			if Running(p) && (p.Staging == topic.Name || p.Quarantine == topic.Name) {
+			if Running(p) && (p.Staging == topic.Name && needsStaging(p) || p.Quarantine == topic.Name) {
 				a.Add(mirror.Staging, "")
 			}
 		}
 	}
 	return a
+}
+
+// needsStaging reports whether a failback counts on its staging topic. Before, that only saves time, and the failback deletes it if it is unfit.
+func needsStaging(p *meta.Push) bool {
+	return StageOf(p) == plan.Replacing || StageOf(p) == plan.Fetching && p.Ranges != nil
 }
 
 // addState adds what the topic itself is doing.

@@ -16,7 +16,7 @@ func TestRecordsDecideWhatATopicAllows(t *testing.T) {
 	held := &meta.Mirror{State: "STOPPED", Hold: &meta.Hold{ID: "R", Cluster: "A"}}
 	frozen := &meta.Mirror{State: "STOPPED", RoleChange: &meta.RoleChange{ID: "frozen"}}
 	failback := func(stage string) *meta.Push {
-		return &meta.Push{Failback: true, Stage: stage, Staging: "hawser.cut.used"}
+		return &meta.Push{Failback: true, Stage: stage, Staging: "hawser.cut.used", Ranges: []meta.OffsetRange{{To: 1}}}
 	}
 	const allowed = "<nil> []"
 	for _, c := range []struct {
@@ -45,6 +45,7 @@ func TestRecordsDecideWhatATopicAllows(t *testing.T) {
 		{"hawser.cut.t", nil, nil, mirror.Grow, "quarantine topic"},
 		{"hawser.cut.t", nil, failback("FETCHING"), mirror.Delete, allowed},
 		{"hawser.cut.used", nil, failback("FETCHING"), mirror.Delete, "a failback is using"},
+		{"hawser.cut.used", nil, failback("COPYING"), mirror.Delete, ""},
 		{kafka.ConsumerOffsetsTopic, nil, nil, mirror.Push, "is internal"},
 	} {
 		img := &meta.Image{Links: map[kafka.TopicID]*meta.Link{link: {Name: "l"}}, Mirrors: map[kafka.TopicID]*meta.Mirror{id: c.rec},
