@@ -45,7 +45,13 @@ func linksTo(target string, links []imported) ([]imported, error) {
 	case target != "" && !targets[target]:
 		return nil, fmt.Errorf("the file has no enabled direction to target cluster %q. Its target clusters: %s", target, names)
 	}
-	return slices.DeleteFunc(links, func(l imported) bool { return target != "" && l.Target != target }), nil
+	links = slices.DeleteFunc(links, func(l imported) bool { return target != "" && l.Target != target })
+	for i, l := range links {
+		for n := 2; slices.Contains(namesOf(links[:i]), links[i].Name); n++ { // several connectors can read one source
+			links[i].Name = fmt.Sprint(l.Name, "-", n)
+		}
+	}
+	return links, nil
 }
 
 // enabledFlows returns the enabled directions, in the order of the clusters.
@@ -68,7 +74,7 @@ func importConnector(set map[string]string) imported {
 	flat := map[string]string{"clusters": f.source + "," + f.target}
 	for key, value := range set {
 		switch {
-		case key == "source.cluster.alias":
+		case key == "source.cluster.alias", key == "target.cluster.alias":
 			flat[key] = value
 		case strings.HasPrefix(key, "source.cluster."):
 			flat[f.source+"."+strings.TrimPrefix(key, "source.cluster.")] = value
@@ -118,8 +124,8 @@ func importFlow(set map[string]string, f flow) imported {
 	l := imported{Name: linkNameOf(f.source), Target: f.target, Configs: map[string]string{}, Notes: []importNote{}}
 	m := &mm2{set: set, flow: f, read: map[string]bool{"clusters": true, f.arrow() + ".enabled": true}, link: &l}
 	m.connection()
-	m.naming()
-	m.topics()
+	returning := m.naming()
+	m.topics(returning)
 	m.groups()
 	m.rights()
 	m.start()
@@ -146,30 +152,12 @@ func (m *mm2) connection() {
 	}
 }
 
-// naming converts how topics are named on the target.
-func (m *mm2) naming() {
-	class := m.get("replication.policy.class", "org.apache.kafka.connect.mirror.DefaultReplicationPolicy")
-	separator := m.get("replication.policy.separator", ".")
-	alias := m.get("source.cluster.alias", m.flow.source) // users keep their names with an empty alias and separator
-	switch class[strings.LastIndexByte(class, '.')+1:] {
-	case "DefaultReplicationPolicy":
-		if alias+separator != "" {
-			m.link.Configs["cluster.link.prefix"] = alias + separator
-		}
-	case "IdentityReplicationPolicy":
-	default:
-		m.link.note(m.key("replication.policy.class"), class,
-			"hawser does not support the names of this class. Mirror topics keep the source topic names unless you set --config "+
-				"cluster.link.prefix=…")
-	}
-}
-
-func (m *mm2) topics() {
+func (m *mm2) topics(returning []string) {
 	m.link.note("topics", "", "topics that MirrorMaker created are regular topics here. Delete such a topic before you create a mirror topic with the "+
 		"same name")
 	filters := m.filters("topics", topicsExclude)
 	// MirrorMaker never copies these topics, whatever its filters say.
-	for _, expression := range internalTopics {
+	for _, expression := range slices.Concat(internalTopics, returning) {
 		if made, _ := filtersOf([]string{expression}, excludes); !slices.Contains(filters, made[0]) {
 			filters = append(filters, made[0])
 		}

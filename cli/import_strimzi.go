@@ -104,12 +104,15 @@ func (r strimziResource) links() (links []imported, err error) {
 	return links, err
 }
 
-// link follows Strimzi's order: the clusters and patterns replace what the config of a connector says, also its source.cluster.alias.
+// link follows Strimzi's order: the config of a connector replaces that of the clusters, and the patterns replace both.
 func (m strimziMirror) link() imported {
 	ofGroups := func(key string) bool {
 		return strings.HasPrefix(key, "sync.group.") || strings.HasPrefix(key, "groups")
 	}
-	set := map[string]string{}
+	set := map[string]string{"target.cluster.alias": m.TargetCluster}
+	for key, value := range m.Source.configs() {
+		set["source.cluster."+key] = value
+	}
 	maps.Copy(set, m.Records.Config)
 	maps.DeleteFunc(set, func(key, _ string) bool { return ofGroups(key) })
 	for key, value := range m.Checkpoints.Config {
@@ -123,11 +126,13 @@ func (m strimziMirror) link() imported {
 			set[key] = *pattern
 		}
 	}
-	for key, value := range m.Source.configs() {
-		set["source.cluster."+key] = value
-	}
-	set["target.cluster.alias"] = m.TargetCluster
 	l := importConnector(set)
+	l.Name = linkNameOf(m.Source.Alias)
+	l.Target = m.TargetCluster
+	if alias := set["source.cluster.alias"]; alias != m.Source.Alias {
+		l.note("source.cluster.alias", alias, "older versions of Strimzi ignore this config, and use %q. If your topics begin with that, set --config "+
+			"cluster.link.prefix=…", m.Source.Alias)
+	}
 	if m.Source.TLS != nil || m.Source.Authentication.Type != "" {
 		l.note("authentication", m.Source.Authentication.Type, "passwords and certificates are in Kubernetes Secrets. Add them with --config")
 	}

@@ -71,6 +71,7 @@ func TestLinkImportGivesTheNamesOfMirrorMaker(t *testing.T) {
 	const strimzi = "apiVersion: kafka.strimzi.io/v1beta2\nkind: "
 	const maker = strimzi + "KafkaMirrorMaker2\nspec:\n  clusters: [{alias: a, bootstrapServers: 'a:1', tls: {}}]\n  mirrors:\n" +
 		"  - sourceCluster: a\n    targetCluster: b\n    sourceConnector: "
+	const router = maker + "{config: {transforms: r, transforms.r.type: org.apache.kafka.connect.transforms.RegexRouter, transforms.r."
 	url := resttest.New(t).Serve(t)
 	for _, c := range [][2]string{
 		{properties, "a."},
@@ -79,7 +80,11 @@ func TestLinkImportGivesTheNamesOfMirrorMaker(t *testing.T) {
 		{connector, ""},
 		{strimzi + "KafkaConnector\nspec: {class: x.MirrorSourceConnector, config: " + connector + "}", ""},
 		{strimzi + "Kafka\nspec: {config: [1]}\n---\n" + maker + "{config: {replication.factor: -1}}", "a."},
-		{maker + "{config: " + connector + "}", "a"},
+		{maker + "{config: " + connector + "}", ""},
+		{router + `regex: 'a\.(.*)', transforms.r.replacement: $1}}`, ""},
+		{router + `regex: '^a.(.+)$', transforms.r.replacement: dr-$1}}`, "dr-"},
+		{router + `regex: '(.*)', transforms.r.replacement: dr.$1}}`, "dr.a."},
+		{router + `regex: 'a.shop(.*)', transforms.r.replacement: $1}}`, "a."},
 		{maker + "{config: {replication.policy.class: io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy}}", ""},
 		{strimzi + "KafkaMirrorMaker2\nspec: {target: {alias: b}, mirrors: [{source: {alias: east, bootstrapServers: 'a:1'}, sourceConnector: {}}]}", "east."},
 	} {
@@ -92,6 +97,14 @@ func TestLinkImportGivesTheNamesOfMirrorMaker(t *testing.T) {
 		if err != nil || len(links) != 1 || links[0].Configs["cluster.link.prefix"] != c[1] || links[0].Configs["bootstrap.servers"] != "a:1" {
 			t.Errorf("%s\ngives %v, %v. Want the prefix %q", c[0], links, err, c[1])
 		}
+	}
+}
+
+func TestLinkImportGivesEachConnectorALink(t *testing.T) {
+	const connector = "---\napiVersion: kafka.strimzi.io/v1\nkind: KafkaConnector\n" +
+		"spec: {class: MirrorSourceConnector, config: {source.cluster.alias: a, source.cluster.bootstrap.servers: 'a:1'}}\n"
+	if got := imports(t, connector+connector); !strings.Contains(got, `Link "a" `) || !strings.Contains(got, `Link "a-2" `) {
+		t.Errorf("printed\n%s", got)
 	}
 }
 
@@ -146,11 +159,12 @@ func TestLinkImportRefusesWhatItCannotRead(t *testing.T) {
 func TestLinkImportKeepsExclusions(t *testing.T) {
 	url := resttest.New(t).Serve(t)
 	for file, names := range map[string]map[string]bool{
-		"exclusions.properties": {"orders.eu": true, "orders-internal": false, "orders.replica": false, "orders": true, "pay": false},
-		"connector.json":        {"orders": true, "payments.eu": true, "payments.replica": false, "payments-internal": false, "__x": false},
+		"exclusions.properties":                  {"orders.eu": true, "orders-internal": false, "orders.replica": false, "orders": true, "pay": false},
+		"active-active.properties --target west": {"orders": true, "west.orders": false, "north.west.orders": false, "northwest.orders": true, "a.west": true},
+		"connector.json":                         {"orders": true, "payments.eu": true, "payments.replica": false, "payments-internal": false, "__x": false},
 	} {
 		var links []struct{ Configs map[string]string }
-		if err := json.Unmarshal([]byte(ok(t, url, "link", "import", filepath.Join("testdata/import", file), "-o", "json")), &links); err != nil {
+		if err := json.Unmarshal([]byte(ok(t, url, strings.Fields("link import -o json testdata/import/"+file)...)), &links); err != nil {
 			t.Fatal(err)
 		}
 		filters, err := config.ParseTopicFilters(links[0].Configs["auto.create.mirror.topics.filters"])
