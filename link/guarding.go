@@ -44,6 +44,8 @@ type Damage struct {
 	Watches  bool
 	Findings []loss.Finding
 	HeldBack int64 // records
+	// LostCommits counts those that wait for a repair, if this broker coordinates the link.
+	LostCommits int
 }
 
 // OwnDamage returns that of each link, by name.
@@ -56,6 +58,9 @@ func (ls *Links) OwnDamage() map[string]Damage {
 		}
 		_, here := ls.coordinator(id)
 		d := Damage{Unsaved: r.partitions.Unsaved(), Watches: here && settings.Protecting(rec)}
+		if here {
+			d.LostCommits = len(stored.OwedCommits(ls.env.Metadata.Image(), id))
+		}
 		if d.Watches {
 			d.Findings = r.guard.Findings()
 			img := ls.env.Metadata.Image()

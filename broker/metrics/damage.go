@@ -20,11 +20,14 @@ var (
 	metricHeldBack  = desc("hawser_link_held_back_records", "Records that repairs have held back, until they are included or given up.", "link")
 	metricTruncated = desc("hawser_link_truncated_records_total", "Records that this broker has removed without a copy since its start, because the "+
 		"source had lost them. A protecting link saves them instead.", "link")
+	metricLostCommits = desc("hawser_link_lost_commits", "Commits of Flink sinks that this cluster has refused after a failover, until a repair has "+
+		"looked for their records. One broker counts them.", "link")
 )
 
 func (c linkCollector) collectDamage(out chan<- prometheus.Metric) {
 	for name, d := range c.links.OwnDamage() {
 		emitter(out, prometheus.CounterValue)(metricTruncated, float64(d.Unsaved), name)
+		emitter(out, prometheus.GaugeValue)(metricLostCommits, float64(d.LostCommits), name)
 		if d.Watches {
 			collectFindings(emitter(out, prometheus.GaugeValue), name, d)
 		}

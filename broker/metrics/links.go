@@ -73,7 +73,7 @@ type linkCollector struct{ links *link.Links }
 func (c linkCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricLinks, metricTasks, metricTaskError, metricFetches, metricLent, metricFindings, metricRehearsed,
 		metricSchemasMissing, metricSchemasSynced, metricReplayed, metricDamage, metricOnlyHere, metricHoldEnd, metricCrowded,
-		metricTruncated, metricHeldBack, metricProtected, metricApplications} {
+		metricTruncated, metricHeldBack, metricLostCommits, metricProtected, metricApplications} {
 		out <- d
 	}
 }
