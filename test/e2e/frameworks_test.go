@@ -8,10 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/internal/eventually"
@@ -33,6 +35,8 @@ type frameworks struct {
 
 	sent          map[string][]string // values by topic
 	output        []*kgo.Record       // of Flink, as a reader gets it that follows hawser back to Kafka
+	checkpoint    map[string]int64    // by topic, how far the jobs had read on Kafka when it was lost
+	again         map[string][]string // by topic, the values that the plan of the repair names for such jobs
 	table         map[string]string
 	changes, file string // the log of the table
 }
@@ -96,7 +100,13 @@ func (f *frameworks) loseKafka() {
 	f.work("lost", burst, 30)
 	f.flink.do("checkpoint")
 	f.await("Flink has committed", func() bool { return len(visible(f.t, f.live, "out", 0)) == len(f.sent["in"]) })
+	f.await("Flink has committed its offsets", f.groupIsAtEnd)
 	f.stop("cancel")
+	f.checkpoint = map[string]int64{}
+	for _, topic := range []string{"in", "clicks"} {
+		records := visible(f.t, f.live, topic, 0)
+		f.checkpoint[topic] = records[len(records)-1].Offset + 1
+	}
 	f.send("in", "unread", 10)
 	f.send("clicks", "unread", 10)
 	f.k.KillAll()
@@ -112,9 +122,18 @@ func (f *frameworks) loseKafka() {
 	f.h.waitSays("link status prod", "has lost the last transaction of enrich-0-")
 }
 
+func (f *frameworks) groupIsAtEnd() bool {
+	client := Client(f.t, f.live)
+	defer client.Close()
+	offsets, err := kadm.NewClient(client).FetchOffsets(testContext(f.t), "enrich")
+	_, end := Ends(f.t, client, "in", 0)
+	return err == nil && offsets["in"][0].At == end
+}
+
 func (f *frameworks) repairAndReturn() {
 	f.k.Start(f.t, 1)
 	f.h.waitSays("link status prod", "Next: hawser link repair prod")
+	f.readPlan(f.h.says(0, "link repair prod --dry-run", "Flink or Spark, gets those again", "get those again: 'enrich' 10."))
 	f.h.says(0, "link repair prod --yes")
 	f.work("repaired", 20, 5)
 	f.h.says(1, "link failback prod --yes", "Stop the input of each job, wait for a checkpoint")
@@ -129,6 +148,19 @@ func (f *frameworks) repairAndReturn() {
 	f.stop("savepoint")
 	last := f.output[len(f.output)-1].Offset
 	f.output = append(f.output, slices.DeleteFunc(visible(f.t, f.live, "out", 0), func(r *kgo.Record) bool { return r.Offset <= last })...)
+}
+
+// readPlan compares the offsets that a repair names with the checkpoints, as an operator would.
+func (f *frameworks) readPlan(plan string) {
+	f.again = map[string][]string{}
+	for topic, position := range f.checkpoint {
+		var first, last int64
+		_, err := fmt.Sscanf(regexp.MustCompile(`\d+ to \d+ of `+topic+`-0`).FindString(plan), "%d to %d", &first, &last)
+		fatal(f.t, err)
+		f.again[topic] = valuesOf(slices.DeleteFunc(visible(f.t, f.k.Bootstrap(), topic, 0), func(r *kgo.Record) bool {
+			return r.Offset < first || r.Offset > last || r.Offset >= position
+		}))
+	}
 }
 
 // start moves the applications to a cluster, before any producer.
@@ -192,26 +224,29 @@ func (f *frameworks) await(what string, done func() bool) {
 	eventually.Within(f.t, frameworkPatience, what, func() (bool, string) { return done(), f.flink.lastLines() + f.connect.lastLines() })
 }
 
-// tally allows a second copy only of the unmirrored records that an application has read on Kafka.
-func (f *frameworks) tally(sent, got []string) string {
-	times := map[string]int{}
+// tally wants each sent value once, those in again once more, and no others.
+func (f *frameworks) tally(sent, again, got []string) string {
+	surplus := map[string]int{}
 	for _, value := range got {
-		times[strings.TrimPrefix(value, "value ")]++
+		surplus[strings.TrimPrefix(value, "value ")]++
 	}
-	for _, value := range sent {
-		if n := times[value]; n != 1 && (n != 2 || !strings.HasPrefix(value, "lost-")) {
-			f.t.Fatalf("the output has %s %d times", value, n)
+	for _, value := range slices.Concat(sent, again) {
+		surplus[value]--
+	}
+	for value, n := range surplus {
+		if n != 0 {
+			f.t.Fatalf("the output has %+d copies of %s", n, value)
 		}
 	}
-	return fmt.Sprintf("all %d records, %d of them twice", len(sent), len(got)-len(sent))
+	return fmt.Sprintf("all %d records | the %d unmirrored ones that it had read on Kafka", len(sent), len(again))
 }
 
 func (f *frameworks) compare() {
 	const begins = "<!-- made by TestClients_FlinkSparkAndConnect -->\n"
-	table := "| Application | Final output |\n|---|---|\n" +
-		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], valuesOf(f.output)) + " |\n" +
-		"| Spark 3.5.1, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.spark.said("value ")) + " |\n" +
-		fmt.Sprintf("| Kafka Connect %s, source of keyed changes | all %d rows have their last value |\n", kafkaVersion(f.t), len(f.table))
+	table := "| Application | Final output | Twice, as the repair's plan says |\n|---|---|---|\n" +
+		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], f.again["in"], valuesOf(f.output)) + " |\n" +
+		"| Spark 3.5.1, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again["clicks"], f.spark.said("value ")) + " |\n" +
+		fmt.Sprintf("| Kafka Connect %s, source of keyed changes | all %d rows have their last value | none |\n", kafkaVersion(f.t), len(f.table))
 	page, err := os.ReadFile(runningPage)
 	fatal(f.t, err)
 	before, rest, _ := strings.Cut(string(page), begins)

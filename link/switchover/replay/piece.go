@@ -235,6 +235,7 @@ func (p *pieceRun) flushChunk() error {
 			return fmt.Errorf("repair the offsets %d to %d: %w", p.chunk[0].Offset, done.Next-1, err)
 		}
 	}
+	p.owed.noteWritten(write)
 	p.counts = counts
 	p.chunk = p.chunk[:0]
 	p.size = 0

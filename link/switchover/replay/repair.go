@@ -242,6 +242,8 @@ func (r *repairRun) pay(ctx context.Context, debts []*debt) {
 			r.noteError(s, err)
 		}
 	})
+	r.tellAgain(ctx, debts)
+	r.tellHeldOutput(debts)
 	for _, d := range debts {
 		r.report(d)
 	}

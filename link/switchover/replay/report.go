@@ -105,9 +105,6 @@ func (r *repairRun) count(d *debt, held int64) {
 	r.out.Held += held
 	r.out.Derived += d.counts[derived]
 	r.out.More = r.out.More || d.More && d.Err == nil
-	if n > 0 && d.kind != deletedTopic {
-		r.warn("The records go to the end of their topics. Groups that had read them get them again.")
-	}
 	if n+held > 0 && !r.ValidateOnly {
 		r.replayed.Add(n)
 		r.Broker.Events.Emit(event.TopicRepaired{Link: r.link.Name, Topic: d.Topic, Written: n, Held: held, OnSource: d.OnSource})

@@ -61,7 +61,7 @@ public class FlinkCopy {
             config.setString("execution.state-recovery.path", saved);
         }
         var text = new SimpleStringSchema();
-        var source = KafkaSource.<String>builder().setBootstrapServers(bootstrap).setTopics("in").setValueOnlyDeserializer(text);
+        var source = KafkaSource.<String>builder().setBootstrapServers(bootstrap).setTopics("in").setGroupId("enrich").setValueOnlyDeserializer(text);
         var sink = KafkaSink.<String>builder().setBootstrapServers(bootstrap).setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE)
             .setTransactionalIdPrefix("enrich").setProperty("transaction.timeout.ms", "900000")
             .setRecordSerializer(KafkaRecordSerializationSchema.<String>builder().setTopic("out").setValueSerializationSchema(text).build());
