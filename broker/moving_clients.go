@@ -46,6 +46,10 @@ func (m mirrored) Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (
 	return m.b.links.Trace(ctx, id, epoch)
 }
 
+func (m mirrored) Drained(ctx context.Context, id kafka.TopicID) bool {
+	return m.b.links.Drained(ctx, id)
+}
+
 func (m mirrored) Confirms(id string) bool { return m.b.links.Confirms(id) }
 
 // serveBootstrap has a listener serve a connection to the bootstrap address of a link.

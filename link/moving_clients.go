@@ -267,6 +267,12 @@ func (ls *Links) Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (t
 	return clients.Trace(ctx, ls.broker, id, epoch)
 }
 
+// Drained implements txn.Mirrored.
+func (ls *Links) Drained(ctx context.Context, link kafka.TopicID) bool {
+	r := ls.runner(link)
+	return r != nil && clients.Drained(ctx, ls.env.Metadata.Image(), link, r.remote.KnownSource)
+}
+
 // NameLostCommit stores a commit that this cluster refuses, and reports whether the status of a link shows it.
 func (ls *Links) NameLostCommit(ctx context.Context, lost meta.LostCommit) (bool, error) {
 	return clients.NameLostCommit(ctx, ls.broker, lost)

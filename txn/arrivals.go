@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -18,6 +19,8 @@ type Mirrored interface {
 	Linked() bool
 	// Trace reads all partitions that are or were mirrors.
 	Trace(ctx context.Context, id kafka.ProducerID, epoch int16) (Trace, error)
+	// Drained reports whether this cluster has all that the source of a link has ever accepted. It can ask that source.
+	Drained(ctx context.Context, link kafka.TopicID) bool
 	// Confirms reports whether a transactional ID is in transaction.confirm.ids.
 	Confirms(transactionalID string) bool
 }
@@ -31,8 +34,8 @@ type Trace struct {
 	Committed bool `json:",omitempty"`
 	// SomeCommitted means that a COMMIT marker has the same epoch. Before KIP-890, that may be the marker of an earlier transaction.
 	SomeCommitted bool `json:",omitempty"`
-	// Drained means that such a marker is the last one of the source too, because that was closed and then mirrored to its end.
-	Drained bool `json:",omitempty"`
+	// Link has mirrored such a marker.
+	Link kafka.TopicID `json:",omitzero"`
 	// Mirroring means that the producer has written to a topic that is still a mirror topic, so its commit can still succeed on the source.
 	Mirroring bool  `json:",omitempty"`
 	LastMs    int64 `json:",omitempty"` // when the producer wrote last, in Unix ms
@@ -55,7 +58,7 @@ func TraceOf(epoch int16, last partition.LastWrite) Trace {
 // And combines the traces of two sets of partitions.
 func (t Trace) And(other Trace) Trace {
 	return Trace{t.Superseded || other.Superseded, t.Unfinished || other.Unfinished, t.Committed || other.Committed,
-		t.SomeCommitted || other.SomeCommitted, t.Drained || other.Drained, t.Mirroring || other.Mirroring, max(t.LastMs, other.LastMs)}
+		t.SomeCommitted || other.SomeCommitted, cmp.Or(t.Link, other.Link), t.Mirroring || other.Mirroring, max(t.LastMs, other.LastMs)}
 }
 
 // arrival is the producer of another cluster that has taken a transactional ID over. It is not stored.
@@ -138,7 +141,7 @@ func (c *Coordinator) endArrived(ctx context.Context, id string, who identity, c
 	switch {
 	case commit && finished && trace.Committed:
 		return identity{who.producer, who.epoch + 1}, kafka.None // as the other coordinator has answered
-	case commit && finished && trace.SomeCommitted && (trace.Drained || c.env.Mirrored.Confirms(id)):
+	case commit && finished && trace.SomeCommitted && (c.env.Mirrored.Confirms(id) || c.env.Mirrored.Drained(ctx, trace.Link)):
 		return who, kafka.None
 	case !commit && version >= 2:
 		return c.takeOver(ctx, id, who, trace, 0) // such a client expects its next identity in the response

@@ -20,6 +20,8 @@ type mirroredLogs struct {
 func (m *mirroredLogs) Linked() bool         { return true }
 func (m *mirroredLogs) Confirms(string) bool { return m.listed }
 
+func (m *mirroredLogs) Drained(context.Context, kafka.TopicID) bool { return false }
+
 func (m *mirroredLogs) Trace(_ context.Context, _ kafka.ProducerID, epoch int16) (all Trace, _ error) {
 	for _, last := range m.last {
 		all = all.And(TraceOf(epoch, last))

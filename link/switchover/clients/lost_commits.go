@@ -3,21 +3,57 @@ package clients
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
-// isDrained reports whether this cluster has all that the source of a link has ever accepted. Only then is the last mirrored transaction of a
+// endsMax is how long a repeated commit waits for the source. Producers wait 30 s for a response.
+const endsMax = 10 * time.Second
+
+// Drained reports whether this cluster has all that the source of a link has ever accepted. Only then is the last mirrored transaction of a
 // producer known to be its last one (rule P8).
-func isDrained(img *meta.Image, link kafka.TopicID) bool {
-	return !slices.ContainsFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool {
-		return m.State != mirror.Stopped || !stoppedBehindFence(img, m) && !stoppedAtFrozenEnds(img, m)
-	})
+func Drained(ctx context.Context, img *meta.Image, link kafka.TopicID, connect func() (source.Client, error)) bool {
+	var fenced []stored.Mirror
+	for _, m := range stored.Mirrors(img, link) {
+		switch {
+		case m.State != mirror.Stopped:
+			return false
+		case stoppedAtFrozenEnds(img, m):
+		case stoppedBehindFence(img, m):
+			fenced = append(fenced, m)
+		default:
+			return false
+		}
+	}
+	if len(fenced) == 0 {
+		return true
+	}
+	src, err := connect()
+	return err == nil && endsAtStops(ctx, img, src, fenced)
+}
+
+// endsAtStops reports whether the source of some topics has got nothing since they stopped. No fence keeps its super users out.
+func endsAtStops(ctx context.Context, img *meta.Image, src source.Client, topics []stored.Mirror) bool {
+	var asked []kafka.TopicPartition
+	var stops []kafka.Offset
+	for _, m := range topics {
+		for n, p := range img.Partitions[m.Topic.ID].List {
+			if p.Stop != nil { // the others were added here
+				asked = append(asked, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)})
+				stops = append(stops, p.Stop.Offset)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, endsMax)
+	defer cancel()
+	return slices.EqualFunc(src.Ends(ctx, asked), stops, func(end source.End, stop kafka.Offset) bool { return end.Err == nil && end.Offset == stop })
 }
 
 func stoppedBehindFence(img *meta.Image, m stored.Mirror) bool {

@@ -31,7 +31,6 @@ type lastWriter interface {
 var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.trace",
 	Here: func(_ context.Context, b *local.Broker, in traceAsked) (out traced, _ error) {
 		img := b.Metadata.Image()
-		committed := map[kafka.TopicID]bool{} // by link
 		for id, rec := range img.Mirrors {
 			topic := img.Topics[id]
 			if topic == nil || kafka.IsInternal(topic.Name) { // the mirror of the source's offsets has transactions that a failover has removed
@@ -43,13 +42,12 @@ var TraceCall = leaders.Call[*local.Broker, traceAsked, traced]{Name: "clients.t
 					out.Read++
 					one := traceOf(p, in)
 					one.Mirroring = one != txn.Trace{} && stored.NewMirror(rec, topic).State.Live()
-					committed[rec.Link] = committed[rec.Link] || one.SomeCommitted
+					if one.SomeCommitted {
+						one.Link = rec.Link
+					}
 					out.Trace = out.Trace.And(one)
 				}
 			}
-		}
-		for link, is := range committed {
-			out.Trace.Drained = out.Trace.Drained || is && isDrained(img, link)
 		}
 		return out, nil
 	}}
