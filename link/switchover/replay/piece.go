@@ -229,13 +229,13 @@ func (p *pieceRun) flushChunk() error {
 			hold = append(hold, r.Record)
 		}
 	}
+	p.owed.noteWritten(write) // a new batch numbers them from 0
 	if p.writes() {
 		done := p.markAfter(write)
 		if err := p.carryOut(done, write, hold); err != nil {
 			return fmt.Errorf("repair the offsets %d to %d: %w", p.chunk[0].Offset, done.Next-1, err)
 		}
 	}
-	p.owed.noteWritten(write)
 	p.counts = counts
 	p.chunk = p.chunk[:0]
 	p.size = 0
