@@ -119,7 +119,17 @@ func (t *Topic) repaired(img *meta.Image, partition int32) (none meta.OffsetRang
 	if !t.Failback || t.method() != plan.SameOffsets || part.Tail == kafka.NoOffset || done.Batches == 0 {
 		return none
 	}
-	return meta.OffsetRange{From: part.Kept, To: done.Next}
+	states := img.Partitions[t.Topic]
+	if states == nil || states.List[partition].Stop == nil {
+		return none
+	}
+	// A repair also steps over what an earlier failback has pushed. Only in the gap are there no such records.
+	stop := states.List[partition].Stop
+	end := min(done.Next, stop.GapEnd)
+	if ends := t.Merged().TailEnds; int(partition) < len(ends) { // a push into this cluster ignores the gap
+		end = min(end, ends[partition])
+	}
+	return meta.OffsetRange{From: max(part.Kept, stop.Returned), To: end}
 }
 
 // pass returns the offset after unmirrored records, if a group has read all records before them. Otherwise, it would read
