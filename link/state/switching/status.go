@@ -262,7 +262,9 @@ func (j *judging) copying() {
 	ready := j.count(func(t Topic) bool { return j.Seen[t.Name].KeepsUp && j.Seen[t.Name].Problem == "" })
 	allReady := ready > 0 && ready == j.count(j.copied) && ready >= j.TopicsHere
 	j.is(api.Returning, api.LiveHere, IsCopying, ready)
-	if allReady && !finish && j.wait.Kind == None && !j.sourceIsDown() && j.standsBy() {
+	if allReady && j.link.Step != plan.StepCopying { // failbacks of single topics make no standby, and can wait for a command
+		j.Switching = j.count(func(t Topic) bool { return stored.Running(t.Failback) && t.Failback.Finish }) > 0
+	} else if allReady && !finish && j.wait.Kind == None && !j.sourceIsDown() && j.standsBy() {
 		j.Switching = false
 		j.is(api.Prepared, api.LiveHere, IsPrepared, ready)
 		if options != nil && options.NoLock {
