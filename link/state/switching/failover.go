@@ -41,10 +41,11 @@ func (d *deciding) failOver(rq api.FailoverRequest) {
 	f.moving = those(d.Topics, func(t Topic) bool { return !t.isHere() && !has(f.agreed.Leave, t.Name) })
 	unknown := without(rq.Leave, names(slices.Concat(d.Topics, d.LeftOut), in(mirror.Active, mirror.Paused, mirror.Failed)))
 	inOutage := d.Step == plan.StepHere || d.Step == plan.StepCopying
+	repeats := d.terms().AsOfMs != 0 && rq.AsOfMs >= d.terms().AsOfMs // a time such as 15m is later at each repetition
 	switch {
 	case len(unknown) > 0:
 		d.Mistake = Note{Kind: LeavesUnknown, Names: unknown}
-	case rq.AsOfMs != 0 && d.terms().AsOfMs == 0 && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
+	case rq.AsOfMs != 0 && !repeats && d.Step.Open() && !slices.ContainsFunc(f.moving, Topic.mirrors):
 		d.Mistake = Note{Kind: RewindsLive}
 	case d.Step == plan.StepSwitching, d.Step == plan.StepCopying && d.Record.Return.Finish && len(f.moving) == 0:
 		d.Summary.say(StillLive)
