@@ -121,3 +121,9 @@ func writeStages(b *strings.Builder) {
 		}
 	}
 }
+
+func TestASmallSizeHasNoExponent(t *testing.T) {
+	if got := Size(70); got != "1 KiB" {
+		t.Errorf("70 bytes are %s", got)
+	}
+}

@@ -46,6 +46,9 @@ func Duration(d *time.Duration) string {
 
 // Size returns a number of bytes for people.
 func Size(bytes int64) string {
+	if bytes < 1<<20 {
+		return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
+	}
 	if bytes < 1<<30 {
 		return fmt.Sprintf("%.4g MiB", float64(bytes)/(1<<20))
 	}
