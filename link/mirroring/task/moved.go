@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // Moved returns what lives on this cluster. With an error, it counts all groups as moved, so that a sync leaves them for later.
@@ -23,7 +23,7 @@ func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
 	acknowledged := t.link.Settings().Acknowledged
 	f.Topics = map[string]bool{}
 	for _, m := range stored.Mirrors(img, t.id) {
-		forGood := m.Rec.Promoted || plan.Acknowledges(acknowledged, api.Split, m.Topic.Name)
+		forGood := m.Rec.Promoted || readiness.Moved(acknowledged, m.Topic.Name)
 		f.Topics[m.Topic.Name] = forGood && stored.SideOf(img, m.Rec) != plan.SideSource
 	}
 	f.ACLs = slices.Concat(thisCluster{t}.ACLs())

@@ -6,11 +6,10 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/recovery/aside"
-	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // A live source can also lack topics that nothing mirrors.
@@ -40,7 +39,7 @@ func (g *Guard) moveAfterRelease(ctx context.Context) error {
 	set := g.Link.Settings()
 	list, err := g.lacking(ctx, slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
 		p := img.FailbackOf(m.Topic.ID)
-		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || m.Rec.Promoted || plan.Acknowledges(set.Acknowledged, api.Split, m.Topic.Name)
+		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || m.Rec.Promoted || readiness.Moved(set.Acknowledged, m.Topic.Name)
 	}))
 	if len(list) == 0 {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -22,7 +23,6 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // A repair brings back deleted topics, and their ACLs.
@@ -115,7 +115,7 @@ func (r *repairRun) withoutMoved(list []plan.ACL) []plan.ACL {
 		topics[name] = false
 	}
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
-		topics[m.Topic.Name] = !m.State.Live() && (m.Rec.Promoted || plan.Acknowledges(acknowledged, api.Split, m.Topic.Name))
+		topics[m.Topic.Name] = !m.State.Live() && (m.Rec.Promoted || readiness.Moved(acknowledged, m.Topic.Name))
 	}
 	moved := plan.FindMoved(plan.MovedFacts{Topics: topics})
 	return slices.DeleteFunc(list, func(a plan.ACL) bool { return !a.Denies() && moved.Owns(a) })
