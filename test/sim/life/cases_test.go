@@ -220,3 +220,17 @@ func TestACommandSurvivesALateChangeOfTheRecord(t *testing.T) {
 		w.script("hawser link failback prod --yes", "judge")
 	})
 }
+
+func TestDamageInAPlannedFailover(t *testing.T) {
+	first := tier.Seed(t)
+	for n := range uint64(tier.Size("HAWSER_DAMAGE_ROUNDS", 4, 300)) {
+		simulate(t, first+n, func(w *world) {
+			all := w.populate("orders", "payments")
+			w.endTransactions()
+			w.script("protect", "kafka write orders a=# --batches=5", "hawser link failover prod --yes --no-wait "+pick(w, "", "--no-fence"))
+			w.do("pass %dms", w.random.IntN(5000))
+			w.storm(all, 2, func() { w.harm(pick(w, all...)) })
+			w.script("pass 15s", "judge copies")
+		})
+	}
+}

@@ -141,7 +141,7 @@ func TestASlowTopicAtMostDoublesTheTimeOfAnother(t *testing.T) {
 }
 
 func TestABacklogLargerThanTheMemoryTakesTurns(t *testing.T) {
-	const partitions, size = 70, 600_000
+	const partitions, size, lanes = 70, 600_000, 8
 	far(t, partitions, func(w *world) {
 		for n := range partitions {
 			w.do("here write t/%d a=# --bytes=%d", n, size)
@@ -154,8 +154,8 @@ func TestABacklogLargerThanTheMemoryTakesTurns(t *testing.T) {
 				wave = 0
 			}
 			wave += len(b)
-			if wave >= partitions*size {
-				w.fail("all %d bytes are on their way at once", wave)
+			if wave > 32<<20+lanes*(size+100) { // the last batch of each connection can exceed its share
+				w.fail("%d bytes are on their way at once", wave)
 			}
 		})
 		w.do("hawser mirror failback t --prepare --wait")
@@ -204,7 +204,7 @@ func TestABurstInTheLastRoundDelaysTheFreeze(t *testing.T) {
 
 func TestAnAgentCopiesTenTimesAsFastAsAnApplicationCommits(t *testing.T) {
 	const commits, every = 600, 100 * time.Millisecond
-	far(t, 2, func(w *world) {
+	far(t, 4, func(w *world) {
 		w.do("agent")
 		w.commits("t", commits)
 		w.script("hawser mirror failback t", "until COPYING")

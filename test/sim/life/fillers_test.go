@@ -70,6 +70,11 @@ func (w *world) sparse(shapes []string) {
 func sparsePushes(w *world) {
 	w.do("sparse 300x%d 1x%d 300x3 20x2 20x5 10x%d", 2+w.random.IntN(8), pick(w, 1, 20_000), pick(w, 1, 9, 40))
 	w.do("hawser push create t --link new")
+	if w.chance(2) {
+		w.storm(nil, 1+w.random.IntN(6), func() {})
+		w.script("in t:FILLING hawser push delete t --link new", "in t:SEALING hawser push delete t --link new", "in t:ROLLING hawser push delete t --link new",
+			"pass 15s", "try hawser push create t --link new") // a late batch would end the next push
+	}
 	w.storm(nil, 25, func() {})
 	w.do("hawser push complete t --link new --wait")
 	w.do("judge")
@@ -88,6 +93,7 @@ func TestMarkersReplaceFillersThatCouldBeSeenOrWouldStay(t *testing.T) {
 			w.script("sparse 510x2 1x2 1x2 1x2", cause, "hawser push create t --link new", "until COPYING")
 			w.shows("hawser push list -o json", warning)
 			w.shows("fillers t", "below 0,")
+			w.script("hawser push complete t --link new --wait", "judge records")
 		})
 	}
 }

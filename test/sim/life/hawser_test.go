@@ -15,6 +15,7 @@ import (
 
 	"github.com/hawserio/hawser/broker"
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/store"
@@ -31,6 +32,7 @@ type machine struct {
 	memory   *meta.Memory
 	store    storetest.Crashable
 	full     atomic.Bool
+	oldLevel atomic.Int64 // the feature level of another broker, or 0
 	// otherWriter runs once, before the next write of metadata. See world.watch.
 	otherWriter func()
 	*process    // nil while hawser is stopped
@@ -90,6 +92,14 @@ func hawserVerbs(w *world) {
 	})
 	w.act("disk full", func([]string) { m.full.Store(true) })
 	w.act("disk free", func([]string) { m.full.Store(false) })
+	w.act("old-broker", func(args []string) { m.oldLevel.Store(int64(w.number(args, 0))) })
+}
+
+func (m *machine) require(_ context.Context, f meta.Feature) error {
+	if level := int(m.oldLevel.Load()); level != 0 && level < f.Level {
+		return kafka.Errorf(kafka.InvalidRequest, "Broker 2 does not support %s.", f.Name)
+	}
+	return nil
 }
 
 func (m *machine) start() {
@@ -104,8 +114,9 @@ func (m *machine) start() {
 				p.meta, err = m.memory.Open(cfg, p.commit)
 				return p.meta, err
 			},
-			Listen: func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
-			Dial:   p.dial,
+			Listen:  func(address string) (net.Listener, error) { return w.network.Listen("tcp", address) },
+			Dial:    p.dial,
+			Require: m.require,
 		}})
 	w.must(err)
 	m.process = p

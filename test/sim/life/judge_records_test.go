@@ -16,6 +16,7 @@ func judgeRecords(w *world) {
 	w.judges = append(w.judges, w.checkLastCopies, w.checkTransactions, func() {
 		for _, tp := range w.partitions() {
 			w.checkReturned(tp)
+			w.checkValues(tp)
 			w.checkMirror(tp)
 		}
 	})
@@ -30,9 +31,11 @@ func (w *world) checkFailovers() {
 			continue
 		}
 		has := map[string]bool{}
+		ends := map[int32]kafka.Offset{}
 		for n := range w.image().TopicByName(name).Partitions {
 			for _, r := range read(w.here(), kafka.TopicPartition{Topic: name, Partition: n}) {
 				has[textOf(r)] = true
+				ends[n] = r.Offset + 1
 			}
 		}
 		for _, e := range w.needed() {
@@ -42,8 +45,12 @@ func (w *world) checkFailovers() {
 		}
 		for _, e := range w.entries {
 			if e.tp.Topic == name {
-				e.held = e.held || has[e.text]
-				e.unmirrored = e.unmirrored || !has[e.text] && !e.here
+				mirrored := has[e.text]
+				if e.text == e.key { // the tombstones of a key look alike
+					mirrored = e.held || !e.unmirrored && e.offset < ends[e.tp.Partition]
+				}
+				e.held = e.held || mirrored
+				e.unmirrored = e.unmirrored || !mirrored && !e.here
 			}
 		}
 	}
@@ -104,6 +111,7 @@ func (w *world) checkTransactions() {
 // checkReturned wants Kafka to have the records of the live side: once, in order, and at their offsets unless those were translated.
 func (w *world) checkReturned(tp kafka.TopicPartition) {
 	t := w.topic(tp.Topic)
+	rewritten := w.rewritten(tp) || t.compacted() && t.damaged
 	copies := map[string]int{}
 	at := map[string]kafka.Offset{}
 	for _, r := range slices.Backward(read(w.there(), tp)) {
@@ -115,7 +123,7 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 		case e == nil || e.tp != tp || !e.committed():
 			w.fail("Kafka has %q at offset %d of %s, which nobody has committed there", text, r.Offset, tp)
 		case copies[text] == 2 && e.unmirrored && w.repaired:
-		case copies[text] > 1 && !t.compacted():
+		case copies[text] > 1 && !rewritten:
 			w.fail("Kafka has %s twice in %s", text, tp)
 		}
 	}
@@ -127,13 +135,44 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 		case e.unmirrored && (t.recreated || t.compacted() || t.damaged):
 		case !has:
 			w.fail("Kafka lacks %s of %s", e.text, tp)
-		case t.compacted() || !e.here: // a failback writes values again
+		case rewritten || !e.here && (e.unmirrored || t.damaged):
 		case offset != e.offset && !t.translated && !t.damaged:
-			w.fail("Kafka has %s at offset %d of %s, and hawser has acknowledged %d", e.text, offset, tp, e.offset)
+			w.fail("Kafka has %s at offset %d of %s, and its producer was told %d", e.text, offset, tp, e.offset)
 		case offset < last:
 			w.fail("Kafka has %s of %s before an older record", e.text, tp)
 		default:
 			last = offset
+		}
+	}
+}
+
+// checkValues wants each key of a compacted topic to have the last value of the live side. A repair can bring a later one.
+func (w *world) checkValues(tp kafka.TopicPartition) {
+	t := w.topic(tp.Topic)
+	if !t.compacted() || t.damaged || t.discarded || t.intruded {
+		return
+	}
+	allowed := map[string][]string{} // the key alone means that it has no value
+	for _, e := range w.entries {
+		if e.tp != tp || !e.committed() {
+			continue
+		}
+		if allowed[e.key] == nil {
+			allowed[e.key] = []string{e.key}
+		}
+		switch {
+		case e.gone:
+			allowed[e.key] = []string{e.key, e.text}
+		case !e.unmirrored:
+			allowed[e.key] = []string{e.text}
+		case w.repaired || !w.liveWins:
+			allowed[e.key] = append(allowed[e.key], e.text)
+		}
+	}
+	values := table(read(w.there(), tp))
+	for key, want := range allowed {
+		if got := cmp.Or(values[key], key); !slices.Contains(want, got) {
+			w.fail("the key %s of %s ends with %s on Kafka, and not with one of %s", key, tp, got, want)
 		}
 	}
 }

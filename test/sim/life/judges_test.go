@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,8 +23,8 @@ import (
 func judgeGroups(w *world) {
 	w.judges = append(w.judges, func() {
 		for group := range w.groups {
-			for tp, offset := range w.kafka.Committed(group) {
-				w.checkGroup(group, tp, offset)
+			for _, tp := range w.partitions() {
+				w.checkGroup(group, tp, w.kafka.Committed(group)[tp]) // without a commit, it reads all again
 			}
 		}
 	})
@@ -30,15 +32,18 @@ func judgeGroups(w *world) {
 
 func (w *world) checkGroup(group string, tp kafka.TopicPartition, next kafka.Offset) {
 	t := w.topic(tp.Topic)
+	if t.damaged || w.rewritten(tp) {
+		return
+	}
 	repeats := t.intruded || t.discarded
 	for _, r := range read(w.there(), tp) {
 		switch e := w.byText[textOf(r)]; {
-		case e == nil || t.damaged || t.compacted():
+		case e == nil || r.Value == nil:
 		case e.unmirrored:
 			repeats = repeats || r.Offset >= next && t.translated // the group goes back to it
 		case r.Offset < next && e.readers[group] == nil:
 			w.fail("group %s is at offset %d of %s, and has skipped %s at %d", group, next, tp, e.text, r.Offset)
-		case r.Offset >= next && e.here && e.readers[group] == w.here() && !repeats:
+		case r.Offset >= next && e.readers[group] == w.here() && !repeats:
 			w.fail("group %s is at offset %d of %s, and reads %s at %d again", group, next, tp, e.text, r.Offset)
 		}
 	}
@@ -49,7 +54,7 @@ const slack = 20 * time.Second
 
 // judgeWriters wants one cluster to accept writes: never both during a copy, and neither only for a limited time.
 func judgeWriters(w *world) {
-	w.onStored = append(w.onStored, w.checkStep)
+	w.onStored = append(w.onStored, w.checkStep, w.checkGaps)
 	writers := map[kafka.TopicID]bool{}
 	w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
 		if key := kmsg.Key(r.Key()); key == kmsg.DeleteACLs || key == kmsg.Produce {
@@ -57,9 +62,12 @@ func judgeWriters(w *world) {
 		}
 	})
 	var closed time.Time
+	var step plan.Step
 	w.afterLine = append(w.afterLine, func() {
 		limit := w.pauseLimit()
-		if limit == 0 || w.hawser.process == nil {
+		before := step
+		step = stored.StepOf(w.image(), w.image().LinkIDs[linkName])
+		if limit == 0 || step != before || w.hawser.process == nil {
 			closed = time.Now()
 		} else if time.Since(closed) > limit+slack {
 			w.fail("S2: no cluster has accepted writes for %v: %s", time.Since(closed), states(w.image()))
@@ -110,6 +118,21 @@ func (w *world) checkStep(before, after *meta.Image) {
 	}
 }
 
+// checkGaps wants a fence or a gap for each topic that the failover of a link opens.
+func (w *world) checkGaps(before, after *meta.Image) {
+	for id, m := range after.Mirrors {
+		step := stored.StepOf(after, m.Link)
+		t := after.Topics[id]
+		if step != plan.StepPromoting && step != plan.StepStopping || t == nil || opensHere(before, t.Name) || !opensHere(after, t.Name) {
+			continue
+		}
+		stop := after.Partitions[id].List[0].Stop
+		if stop != nil && stop.GapEnd == 0 && !w.unlocked && !w.promotes && w.kafka.Allows(app, "WRITE", "TOPIC", m.SourceTopic) {
+			w.fail("S3: %s has neither a fence nor a gap", t.Name)
+		}
+	}
+}
+
 // pauseLimit returns how long the present step may keep both clusters closed, or 0 if it does not close them.
 func (w *world) pauseLimit() time.Duration {
 	for _, s := range w.image().Switchovers {
@@ -117,7 +140,7 @@ func (w *world) pauseLimit() time.Duration {
 		case step == plan.StepSwitching:
 			return switching.ReadOnlyMax
 		case step == plan.StepPromoting, step == plan.StepStopping:
-			return 2 * time.Minute
+			return time.Minute
 		case step == plan.StepFencing && s.Terms != nil && len(w.addedACLs()) > 0:
 			return s.Terms.Pause()
 		}
@@ -129,6 +152,24 @@ func (w *world) pauseLimit() time.Duration {
 func judgeRestored(w *world) {
 	w.act("judge restored", func([]string) { w.checkRestored() })
 	w.judges = append(w.judges, w.checkRestored)
+	failed := map[string]string{}
+	w.onStored = append(w.onStored, func(_, after *meta.Image) {
+		for _, p := range after.Pushes {
+			if stored.StageOf(p) == plan.PushFailed && stored.MethodOf(p).Writes() {
+				failed[p.Target.Name] = p.ErrorText
+			}
+		}
+	})
+	w.judges = append(w.judges, func() { w.watch(func() { w.checkFailures(failed) }) })
+}
+
+// checkFailures wants a cause for each copy that has failed. Otherwise, an operator who repeats the command would hide the fault.
+func (w *world) checkFailures(failed map[string]string) {
+	for name, why := range failed {
+		if t := w.topic(name); !t.intruded && !t.damaged && !w.refuses {
+			w.fail("the copy of %s has failed without a foreign write or damage: %s", name, why)
+		}
+	}
 }
 
 func (w *world) checkRestored() {
@@ -155,4 +196,28 @@ func (w *world) checkRestored() {
 			w.fail("Kafka has topic %s with the configs %v, and not %v", name, got, want)
 		}
 	}
+}
+
+// Kafka changes behind the back of the ledger, as if a failback had done it.
+func TestTheJudgesObject(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.script("kafka create u 1", "kafka create table 1 cleanup.policy=compact", "link outage a=1", "kafka write table k=old", "here write table k=new",
+			"here write t a=2 a=3", "here write u b=1", "here consume t g 1", "here consume t h 1", "hawser link failback prod --yes", "judge", "network down")
+		w.kafka.Write(app, w.partition("table"), batch.Record{Key: []byte("k"), Value: []byte("old")})
+		w.kafka.Write(app, w.partition("t"), batch.Record{Key: []byte("a"), Value: []byte("3")})
+		w.kafka.Commit(app, "g", w.partition("t"), 23)
+		w.kafka.DeleteGroup("h")
+		w.kafka.Partition(w.partition("u")).Lose(0)
+		w.kafka.SetConfig("t", "retention.ms", "-1")
+		w.kafka.Grant(acls("DENY", strings.Fields("app WRITE TOPIC t"))...)
+		var verdicts strings.Builder
+		w.watch(func() { w.verdicts = &verdicts })
+		w.do("judge")
+		for _, want := range []string{"ends with k=old", "a=3 twice", "has skipped a=3", "group h is at offset 0", "Kafka lacks b=1", "the mirror of u-0",
+			"retention.ms:-1", "DENY User:app"} {
+			if !strings.Contains(verdicts.String(), want) {
+				w.t.Errorf("no judge says %q:\n%s", want, &verdicts)
+			}
+		}
+	})
 }

@@ -86,6 +86,7 @@ func kafkaVerbs(w *world) {
 	})
 	w.act("kafka broker-config", func(args []string) { k.SetBrokerConfig(args[0], args[1]) })
 	w.act("kafka refuse", func(refused []string) {
+		w.refuses = true
 		k.Policy(func(_ string, configs map[string]string) error {
 			for name, value := range configs {
 				if slices.Contains(refused, name+"="+value) {

@@ -24,10 +24,16 @@ type ledger struct {
 	// unlocked says that a tool or the operator has done without hawser's ACLs. See world.watch.
 	unlocked  bool
 	resetACLs bool // it was a tool
+	// promotes says that single topics were promoted, which get no gap. See world.watch.
+	promotes bool
+	// refuses says that Kafka has had a policy against some configs.
+	refuses bool
 	// promised is set from a plan that loses no record, until its failover has ended.
 	promised bool
 	// accepted says that the operator has accepted a difference.
 	accepted bool
+	// liveWins says that a command has asked for the keys of hawser.
+	liveWins bool
 	// repaired says that a repair may have written unmirrored records once more, for the groups that have skipped them.
 	repaired bool
 }
@@ -67,6 +73,11 @@ type topicLedger struct {
 }
 
 func (t *topicLedger) compacted() bool { return plan.Compacts(t.configs["cleanup.policy"]) }
+
+// rewritten reports whether a failback may have written values of a partition again, because Kafka had others.
+func (l *ledger) rewritten(tp kafka.TopicPartition) bool {
+	return l.topic(tp.Topic).compacted() && slices.ContainsFunc(l.entries, func(e *entry) bool { return e.tp == tp && e.unmirrored })
+}
 
 func newLedger() ledger {
 	return ledger{byText: map[string]*entry{}, topics: map[string]*topicLedger{}, open: map[string]*transaction{}, groups: map[string]bool{}}
@@ -174,6 +185,8 @@ func (w *world) typed(args []string, shown string, ok bool) {
 		t.keepsConfigs = t.keepsConfigs || strings.Contains(shown, name+": The source's configs replace")
 		t.recreated = t.recreated || names("--recreate")
 	}
+	w.watch(func() { w.promotes = w.promotes || has("promote") })
+	w.liveWins = w.liveWins || has("--live-wins") || has("link") && has("failback")
 	w.repaired = w.repaired || has("repair")
 	w.accepted = w.accepted || has("--accept-difference")
 	if has("failover") {

@@ -26,7 +26,7 @@ func outcome(t *testing.T, seed uint64) (lines, end []string) {
 	return lines, end
 }
 
-// The ends are only counted, because Go orders the goroutines of one instant.
+// A few ends may differ, because Go orders the goroutines of one instant.
 func TestASeedRepeatsItsEvents(t *testing.T) {
 	t.Parallel()
 	first := tier.Seed(t)
@@ -43,6 +43,9 @@ func TestASeedRepeatsItsEvents(t *testing.T) {
 		}
 	}
 	t.Logf("%d of %d seeds end with the same records and offsets twice", same, runs)
+	if same < runs*3/4 {
+		t.Fail()
+	}
 }
 
 // A testing.B cannot run a simulated clock.

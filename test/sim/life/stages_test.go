@@ -31,18 +31,19 @@ func (c cell) story() []string {
 	if c.from == plan.Canceling {
 		until = []string{"until COPYING", "network down", "hawser mirror failover t"}
 	}
-	single := slices.Concat([]string{"outage a=1", "kafka write t x=9", "here write t a=2", "hawser mirror failback t --yes" + method}, until)
+	single := slices.Concat([]string{"outage a=1", "kafka write t y=9", "here write t a=2", "hawser mirror failback t --yes" + method}, until)
 	whole := slices.Concat([]string{"kafka create t 1", "kafka write t a=1", "protect --config failover.offset.gap=20", emergency, "pass 2s",
 		"here write t a=2", "hawser link failback prod --yes --no-wait" + strings.Replace(method, "recreate", "recreate=t", 1)}, until)
 	push := []string{"target t 1", "here write t a=1", "hawser push create t --link prod", "hawser push complete t --link prod", "until OPENING"}
 	idle := slices.Concat([]string{"kafka create u 1", "link outage a=1", "here write u b=1", "hawser link failback prod --yes --no-wait"}, until)
 	const foreign = "kafka write t x=# --records=30 --user=admin"
 	special := map[cell][]string{
-		{plan.Locking, plan.OnError}:     then(single, "as-service-topic"),
-		{plan.Preparing, plan.OnError}:   then(single, "kafka delete t", "kafka create t 1"),
-		{plan.HandingOver, plan.OnError}: {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
-		{plan.Preparing, plan.OnYielded}: then(idle, "network down", foreign, "pass 3s", "network up"),
-		{plan.Copying, plan.OnDiscarded}: then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
+		{plan.Locking, plan.OnError}:      then(single, "as-service-topic"),
+		{plan.Preparing, plan.OnError}:    then(single, "kafka delete t", "kafka create t 1"),
+		{plan.HandingOver, plan.OnError}:  {"outage a=1", "here commit t g 0", "hawser mirror failback t", "until HANDING_OVER", "network down"},
+		{plan.Preparing, plan.OnYielded}:  then(idle, "network down", foreign, "pass 3s", "network up"),
+		{plan.Canceling, plan.OnReleased}: then(whole[:7], "until COPYING", "network down", "hawser link failback prod --cancel", "until CANCELING", "stop", "release", "start"),
+		{plan.Copying, plan.OnDiscarded}:  then(whole, "kafka rebuild new", "hawser link failback prod --new-cluster-id=new --yes --no-wait", "obey"),
 	}
 	if lines := special[c]; lines != nil {
 		return lines
@@ -61,8 +62,7 @@ func (c cell) story() []string {
 		plan.OnPushed:    push,
 		plan.OnPushLost:  then(push, "network down", "kafka delete t", "kafka create t 1", "pass 40s", "network up"),
 		plan.OnYielded:   then(idle, foreign),
-		plan.OnReleased: then(whole, "stop", "hawser link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes",
-			"start"),
+		plan.OnReleased:  then(whole, "stop", "release", "start"),
 		plan.OnDiscarded: then(single, "restored", "hawser cluster confirm-restore --discard"),
 	}[c.event]
 }
@@ -85,7 +85,7 @@ func (w *world) watchCells(reached map[cell]bool) {
 	})
 }
 
-// TestEveryCellIsReached causes each event in each stage that it ends. No record may be lost by that.
+// TestEveryCellIsReached causes each event in each stage that it ends. No record may be lost by that, and the advice must end a failback well.
 func TestEveryCellIsReached(t *testing.T) {
 	t.Parallel()
 	reached := map[cell]bool{}
@@ -111,19 +111,67 @@ func (w *world) reach(c cell, reached map[cell]bool) {
 		w.fail("the stage %s has not seen the event %q", c.from, c.event)
 	}
 	w.script("network up", "pass 2s", "judge copies")
+	if rec := w.push("t"); rec == nil || !rec.Failback {
+		return
+	}
+	w.script("obey", "pass 2s")
+	if c.event == plan.OnDiscarded || c.event == plan.OnReleased { // they leave a lock, or the mark of a release, to the operator
+		w.do("kafka reset-acls")
+	}
+	for _, name := range w.kafka.Topics() {
+		if strings.HasSuffix(name, ".released") {
+			w.kafka.Delete(name)
+		}
+	}
+	if c.event == plan.OnDiscarded {
+		w.do("kafka reset-configs t")
+	}
+	w.do("judge")
+}
+
+// An event that leaves the stage as it is has no line in the log. So each case shows its effect.
+func TestEveryCellThatKeepsItsStage(t *testing.T) {
+	t.Parallel()
+	effects := map[plan.Event][]string{
+		plan.OnYielded:   {"hawser push list -o json", "So the topic is mirrored as the source has it"},
+		plan.OnLost:      {"hawser push list", "the source has lost the topic"},
+		plan.OnAbandoned: {"states", "t:COMPLETE t:STOPPED"},
+		plan.OnReleased:  {"hawser link status prod", "released"},
+	}
+	for _, row := range plan.StageTable() {
+		for event, next := range row.Next {
+			if next != row.Stage {
+				continue
+			}
+			t.Run(fmt.Sprint(next, " ", event), func(t *testing.T) {
+				simulate(t, 0, func(w *world) {
+					if next == plan.Replacing {
+						w.fillDiskAtReplacing()
+					}
+					w.script(then(cell{next, event}.story(), "disk free", "network up", "pass 45s", "judge copies")...)
+					w.shows(effects[event][0], effects[event][1])
+				})
+			})
+		}
+	}
+}
+
+// fillDiskAtReplacing keeps the failback of t in a stage that would take no time.
+func (w *world) fillDiskAtReplacing() {
+	w.watch(func() {
+		w.onStored = append(w.onStored, func(before, _ *meta.Image) {
+			if slices.Contains(states(before), "t:FETCHING") && stored.StageOf(w.push("t")) == plan.Replacing {
+				w.hawser.full.Store(true)
+			}
+		})
+	})
 }
 
 func then(first []string, more ...string) []string { return slices.Concat(first, more) }
 
 func TestANewSourceWaitsUntilTheRecordsAreReplaced(t *testing.T) {
 	simulate(t, 0, func(w *world) {
-		w.watch(func() {
-			w.onStored = append(w.onStored, func(before, _ *meta.Image) {
-				if slices.Contains(states(before), "t:FETCHING") && stored.StageOf(w.push("t")) == plan.Replacing {
-					w.hawser.full.Store(true)
-				}
-			})
-		})
+		w.fillDiskAtReplacing()
 		w.script("outage a=1", "here write t a=2", "hawser mirror failback t", "until REPLACING", "kafka rebuild new")
 		w.shows("hawser link failback prod --new-cluster-id=new --yes", "is replacing the records of topic 't' here")
 		w.script("disk free", "until COMPLETE")

@@ -62,6 +62,7 @@ type world struct {
 	watching   sync.Mutex    // is held while they run
 	wake       chan struct{} // ends a wait early
 	unseen     string        // a line that runs while the operator reads the next plan
+	verdicts   io.Writer     // if set, it gets the broken rules, and the test does not fail
 	depth      int           // of lines that other lines run
 
 	mu    sync.Mutex // guards trace
@@ -208,7 +209,9 @@ func (w *world) note(format string, args ...any) {
 
 // fail reports the first broken rule. Any goroutine may call it.
 func (w *world) fail(format string, args ...any) {
-	if !w.t.Failed() {
+	if w.verdicts != nil {
+		fmt.Fprintf(w.verdicts, format+"\n", args...)
+	} else if !w.t.Failed() {
 		w.note("FAILURE: "+format, args...)
 		w.t.Errorf(format, args...)
 	}
