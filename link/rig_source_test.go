@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/bubble"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/fetcher"
@@ -197,6 +198,9 @@ type fakePool struct {
 	looks    int // how often a status was asked for
 	closed   bool
 }
+
+func (p *fakePool) Prefer(kafka.TopicPartition) {}
+func (p *fakePool) Times() event.Times          { return event.Times{} }
 
 func (p *fakePool) Assign(list []fetcher.Assignment) {
 	p.mu.Lock()

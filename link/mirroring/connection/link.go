@@ -171,10 +171,7 @@ func (c *Cluster) FindGroups(ctx context.Context, topic string) ([]string, error
 	}
 	offsets, err := src.GroupOffsets(ctx, all, []string{topic})
 	all = slices.DeleteFunc(all, func(group string) bool { return offsets[group].Err == nil && len(offsets[group].List) == 0 })
-	if cluster, is := src.(*source.Cluster); is { // their sync finds out which of them read the topic
-		all = append(all, cluster.Listed(source.ShareKind)...)
-	}
-	return all, err
+	return append(all, src.Listed(source.ShareKind)...), err // the sync of share groups finds out which of them read the topic
 }
 
 // Start asks where a partition of the source begins.

@@ -39,7 +39,7 @@ func (f *Partitions) NoteAcknowledged(m stored.Mirror, p int32, records int32, e
 
 // Prefer fetches a partition before the backlog of others.
 func (f *Partitions) Prefer(m stored.Mirror, p int32) {
-	if pool, is := f.current().(interface{ Prefer(kafka.TopicPartition) }); is {
+	if pool := f.current(); pool != nil {
 		pool.Prefer(kafka.TopicPartition{Topic: m.Topic.Name, Partition: p})
 	}
 }

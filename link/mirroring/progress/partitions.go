@@ -40,6 +40,8 @@ type Pool interface {
 	Reconfigure(cfg fetcher.Config)
 	Status(mirror kafka.TopicPartition) fetcher.Status
 	CaughtUp(ctx context.Context, topics []fetcher.Checked) []fetcher.Verdict
+	Prefer(mirror kafka.TopicPartition)
+	Times() event.Times
 	Close()
 }
 
@@ -247,10 +249,10 @@ func unknown() fetcher.Status {
 	return fetcher.Status{SourceEnd: -1, SourceStart: -1, LastFetched: -1, LagRecords: -1}
 }
 
-// Times is how long fetches took. It is empty if the pool does not count that.
+// Times is how long fetches took. It is empty while the link has no pool.
 func (f *Partitions) Times() event.Times {
-	if counting, is := f.current().(interface{ Times() event.Times }); is {
-		return counting.Times()
+	if pool := f.current(); pool != nil {
+		return pool.Times()
 	}
 	return event.Times{}
 }

@@ -32,9 +32,6 @@ func Methods() []leaders.Method[*Guard] {
 func (g *Guard) workers() *errgroup.Group {
 	var all errgroup.Group
 	all.SetLimit(partitionsAtOnce)
-	if g.Broker.InOrder {
-		all.SetLimit(1)
-	}
 	return &all
 }
 

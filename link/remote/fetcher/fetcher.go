@@ -116,6 +116,7 @@ type Target interface {
 	Epochs() []kafka.EpochStart
 	EpochEnd(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset)
 	RefineEpochs(generation int64, starts []kafka.EpochStart) error
+	Compacts() bool
 	LastBatch() (batch.Batch, error)
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 }

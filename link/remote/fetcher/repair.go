@@ -143,9 +143,7 @@ func (q *part) gather() (plan.Histories, error) {
 		return f, errors.Join(err, partition.ErrStale)
 	}
 	f.LastBase = last.BaseOffset()
-	if target, is := q.Target.(interface{ Compacts() bool }); is {
-		f.Compacted = target.Compacts()
-	}
+	f.Compacted = q.Target.Compacts()
 	// Ask the source for the end of one epoch after another.
 	err = plan.FindShared(&f, q.Target, func(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset, error) {
 		return q.pool.src.EpochEnd(q.ctx, q.Source, leader.Epoch, epoch)

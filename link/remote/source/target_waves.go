@@ -32,7 +32,7 @@ const (
 // Waves runs the code of many partitions so that they share their round trips. Each runs as a coroutine until it needs a response. When all
 // partitions on a connection wait, their requests go out together: that is a wave.
 type Waves struct {
-	// InOrder runs one partition at a time, so that a simulator can repeat a schedule.
+	// InOrder runs one partition at a time.
 	InOrder bool
 	// Over reports whether partitions that still wait for memory should give up. nil: never.
 	Over func() bool

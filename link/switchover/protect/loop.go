@@ -40,20 +40,12 @@ type Job struct {
 	Facts *switching.Facts  // gets what it finds
 }
 
-// World carries out the actions of a link. Runner implements it.
-type World interface {
-	Settings(link *meta.Link) switching.Settings
-	Do(ctx context.Context, job Job) error
-	// Entered says that a new step is stored.
-	Entered(step plan.Step)
-}
-
 // Loop runs package switching for one link: it collects the facts that a decision asks for, stores the decision, and acts. Only one Look or one
 // Command that changes something may run at a time. It starts no goroutine.
 type Loop struct {
 	Broker *local.Broker
 	ID     kafka.TopicID // the link's
-	World  World
+	runner *Runner
 
 	mu     sync.Mutex // guards memory
 	memory switching.Memory
@@ -73,7 +65,7 @@ func (l *Loop) do(ctx context.Context, job Job) error {
 	bounded, cancel := context.WithTimeout(ctx, cmp.Or(job.Within, actionMax))
 	defer cancel()
 	begun := l.Broker.Now()
-	err := l.World.Do(bounded, job)
+	err := actions[job.Verb](l.runner, bounded, job)
 	result := switching.Result{Took: l.Broker.Now().Sub(begun)}
 	if err != nil {
 		result.Problem = plan.Problem{Code: errcode.Of(err), Text: err.Error()}
@@ -260,7 +252,7 @@ func (l *Loop) store(ctx context.Context, s switching.State, c switching.Change,
 	}
 	if step != s.Step {
 		l.Broker.Events.Emit(event.LinkSwitched{Link: s.Link.Name, From: string(s.Step), To: rec.Step})
-		l.World.Entered(step)
+		l.runner.entered(step)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ type Mirrors interface {
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }
 
-// Runner is the World of a real link. It runs the Loop, and lets its commands and looks take turns.
+// Runner carries out the actions of a link. It runs the Loop, and lets its commands and looks take turns.
 type Runner struct {
 	Broker     *local.Broker
 	ID         kafka.TopicID // the link's
@@ -75,7 +75,7 @@ type Runner struct {
 
 // Init must be called before any other method.
 func (r *Runner) Init() *Runner {
-	r.loop = &Loop{Broker: r.Broker, ID: r.ID, World: r}
+	r.loop = &Loop{Broker: r.Broker, ID: r.ID, runner: r}
 	r.wakes = make(chan struct{}, 1)
 	r.checks = make(chan struct{}, 1)
 	r.turn = make(chan struct{}, 1)
@@ -153,8 +153,8 @@ func (r *Runner) look(ctx context.Context) (rest time.Duration) {
 	return r.loop.Look(ctx)
 }
 
-// Entered implements World.
-func (r *Runner) Entered(step plan.Step) {
+// entered is called once a new step is stored.
+func (r *Runner) entered(step plan.Step) {
 	r.Pushes.Wake()
 	if step == plan.StepFencing || step == plan.StepEnded {
 		r.Tasks.Poke()
@@ -215,9 +215,6 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.AskSinks:        (*Runner).askSinks,
 	switching.ReleaseMembers:  (*Runner).releaseMembers,
 }
-
-// Do implements World.
-func (r *Runner) Do(ctx context.Context, job Job) error { return actions[job.Verb](r, ctx, job) }
 
 // Refuse notes that the action has not worked for a topic.
 func (j Job) Refuse(topic, text string) {

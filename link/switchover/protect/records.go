@@ -28,7 +28,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 			return s, err
 		}
 	}
-	r := switching.Records{Image: img, Link: link, Settings: l.World.Settings(link),
+	r := switching.Records{Image: img, Link: link, Settings: l.runner.settings(link),
 		Began: func(stoppedMs int64) int64 { return outage.Began(img, l.ID, stoppedMs) }}
 	gaps := settings.GapsOf(img, link)
 	r.GapFloor = gaps.Floor
@@ -51,8 +51,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 	return switching.Read(r, l.Broker.Now()), nil
 }
 
-// Settings implements World.
-func (r *Runner) Settings(link *meta.Link) switching.Settings {
+func (r *Runner) settings(link *meta.Link) switching.Settings {
 	return SettingsOf(link, r.Remote.Settings())
 }
 

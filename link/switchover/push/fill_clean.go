@@ -98,7 +98,7 @@ func (r *filler) awaitCleaner(j *job, dirty []replica) error {
 // withFillers returns the replicas that still have the last filler of their partition, or do not have its offset yet.
 func (r *filler) withFillers(ctx context.Context, j *job, list []replica) (dirty []replica, _ error) {
 	clean, errs := make([]bool, len(list)), make([]error, len(list))
-	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, len(list), func(i int, open source.Open) {
+	source.Waves{}.Run(ctx, len(list), func(i int, open source.Open) {
 		remote, err := open(list[i].on, kafka.TopicPartition{Topic: j.Target.Name, Partition: list[i].partition}, j.Target.ID, true)
 		if err == nil {
 			clean[i], err = writer.LacksRecord(remote, stored.FillPart(j.Push, list[i].partition).Filled-1)

@@ -202,7 +202,7 @@ func (r *preparer) prepare(ctx context.Context, target source.Target, jobs []*jo
 func (r *tracker) allBounds(ctx context.Context, target source.Target, topic string, id kafka.TopicID, first, end int) ([]plan.Bounds, error) {
 	n := max(end-first, 0)
 	list, errs := make([]plan.Bounds, n), make([]error, n)
-	source.Waves{InOrder: r.broker.InOrder}.Run(ctx, n, func(i int, open source.Open) {
+	source.Waves{}.Run(ctx, n, func(i int, open source.Open) {
 		remote, err := open(target, kafka.TopicPartition{Topic: topic, Partition: int32(first + i)}, id, true)
 		if err == nil {
 			list[i], err = remote.Bounds()

@@ -14,7 +14,7 @@ import (
 // CheckOnlyCopy returns an error unless the push has written all that the target's topic has.
 func (l *Leader) CheckOnlyCopy(ctx context.Context, target source.Brokers, rec *meta.Push, t plan.Target) error {
 	errs := make([]error, t.Partitions)
-	source.Waves{InOrder: l.Broker.InOrder}.Run(ctx, len(errs), func(p int, open source.Open) {
+	source.Waves{}.Run(ctx, len(errs), func(p int, open source.Open) {
 		var found source.Producing
 		remote, err := open(target, kafka.TopicPartition{Topic: rec.Target.Name, Partition: int32(p)}, t.ID, true)
 		if err == nil {

@@ -21,7 +21,6 @@ type dial func(login logins.Login, target meta.PushTarget, partition int32, refr
 // first.
 func inWaves[P, V any](ctx context.Context, l *Leader, parts []P, waves source.Waves, do func(P, dial) V) []V {
 	values := make([]V, len(parts))
-	waves.InOrder = l.Broker.InOrder
 	waves.Run(ctx, len(parts), func(i int, open source.Open) {
 		values[i] = do(parts[i], func(login logins.Login, target meta.PushTarget, partition int32, refresh bool) (source.Partition, error) {
 			cluster, err := l.Connect(login)

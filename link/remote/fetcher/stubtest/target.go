@@ -60,6 +60,9 @@ func (t *Target) Offsets() partition.Offsets {
 	return t.o
 }
 
+// Compacts is false: the partition has no cleaner.
+func (t *Target) Compacts() bool { return false }
+
 // OpenFrom simulates a transaction that is open since offset, until JumpTo ends it.
 func (t *Target) OpenFrom(offset kafka.Offset) {
 	t.mu.Lock()
