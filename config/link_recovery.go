@@ -6,7 +6,8 @@ const windowMax = 3650 * 86_400_000
 func linkRecoveryKeys() []Key {
 	return []Key{
 		{Name: "protection.enable", Type: Bool, Unset: true,
-			Doc: "Keeps what the source loses, and raises alerts while the link is no standby. If it is not set, it is true once the link has got --protect."},
+			Doc: "Keeps what the source loses, and raises alerts while the link is no standby. If it is not set, it is true once the link has got --protect, " +
+				"or has auto-mirroring, offset sync and a gap."},
 		Key{Name: "protection.hold.bytes", Type: Long, Default: "-1",
 			Doc: "Size of the deleted topics and records that a protecting link keeps for protection.hold.ms. Above it, the largest stay for 1 more " +
 				"hour. -1: as long as the disk has room."}.with(atLeast(-1)),
