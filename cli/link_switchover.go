@@ -325,7 +325,9 @@ func (r *switchRun) show(p api.SwitchPlan) error {
 	if !r.begun {
 		fmt.Fprintln(out, "Nothing was changed.")
 	}
-	if p.NextCommand != "" {
+	if p.NeedsChoice {
+		fmt.Fprintln(out, "If you choose that, run:", clean(p.NextCommand))
+	} else if p.NextCommand != "" {
 		fmt.Fprintln(out, "Next:", clean(p.NextCommand))
 	}
 	return errQuiet

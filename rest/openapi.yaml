@@ -2809,6 +2809,7 @@ components:
               remedies: {type: array, items: {type: string}}
               passing: {type: boolean, description: It usually ends by itself}
         next_command: {type: string}
+        needs_choice: {type: boolean, description: A person must decide whether the options of next_command are right}
         topics: {type: array, items: {$ref: '#/components/schemas/PushOutcome'}}
         acls: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
     SignedOutageReport:

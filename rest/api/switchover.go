@@ -202,8 +202,9 @@ type SwitchPlan struct {
 	Obstacles []Obstacle `json:"obstacles"`
 	// Risks goes into Confirmed, to make the plan binding. It is nil only from a broker that does not know that field.
 	Risks []Risk `json:"risks,omitzero"`
-	// NextCommand is the command with the options that the obstacles need.
+	// NextCommand is the command with the options that the obstacles need. With NeedsChoice, a person must decide whether these are right.
 	NextCommand string `json:"next_command,omitempty"`
+	NeedsChoice bool   `json:"needs_choice,omitempty"`
 	// Topics and ACLs have each change that a failback makes on the source.
 	Topics []PushOutcome `json:"topics,omitempty"`
 	ACLs   []PlanLine    `json:"acls,omitempty"`

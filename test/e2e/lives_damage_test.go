@@ -323,7 +323,7 @@ func (l *damagedLife) follows(verb, mode string) {
 	var flags string
 	l.until(verb+" "+mode, func() bool {
 		out, ok := l.try("link %s dr --yes --timeout 2m %s %s", verb, mode, flags)
-		_, next, named := strings.Cut(strings.ReplaceAll(out, "'", ""), "Next: hawser link "+verb+" dr --")
+		_, next, named := strings.Cut(strings.NewReplacer("'", "", "If you choose that, run:", "Next:").Replace(out), "Next: hawser link "+verb+" dr --")
 		next, _, _ = strings.Cut(next, "\n")
 		switch {
 		case ok:

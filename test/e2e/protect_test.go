@@ -173,7 +173,7 @@ func TestProtect_WithCredentialsForTheFence(t *testing.T) {
 		return end.Offset == 2, fmt.Sprint(ends, err)
 	})
 
-	h.says(1, "link failback prod --yes", "carol", "--delete NAME", "Next: hawser link failback prod --passwords-set")
+	h.says(1, "link failback prod --yes", "carol", "--delete NAME", "If you choose that, run: hawser link failback prod --passwords-set")
 	h.says(0, "link failback prod --yes --passwords-set --delete drafts", "Grant    1 ACL", "Revoke   1 ACL", "Delete   1 topic",
 		"no SCRAM credentials for carol")
 	sameText(t, seen(visible(t, h.Kafka, "orders", 0)), seen(visible(t, k.Bootstrap(), "orders", 0)))
@@ -210,7 +210,7 @@ func TestProtect_TheSourceIsBuiltAgain(t *testing.T) {
 	}
 	fatal(t, os.RemoveAll(a.data()))
 	a.Start()
-	_, next, _ := strings.Cut(b.says(1, "link failback prod --yes", "--new-cluster-id"), "Next: hawser ")
+	_, next, _ := strings.Cut(b.says(1, "link failback prod --yes", "--new-cluster-id"), "If you choose that, run: hawser ")
 	b.says(0, next+" --yes", "Create   1 topic", "PROTECTED")
 	idOn := func(h *Hawser) string {
 		topics, err := kadm.NewClient(Client(t, h.Kafka)).ListTopics(testContext(t), "orders")

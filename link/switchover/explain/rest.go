@@ -34,6 +34,7 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 	}
 	if cmd.Failback != nil {
 		out.NextCommand = nextFailback(link, *cmd.Failback, p.Obstacles)
+		out.NeedsChoice = out.NextCommand != "" && out.NextCommand != Typed(link, obstacle.MirrorAgain, sw.Note{})
 	}
 	return out
 }

@@ -31,6 +31,9 @@ const (
 
 var nextLine = regexp.MustCompile(`(?m)^Next: (hawser .*)$`)
 
+// offeredLine also matches the options that a person must choose.
+var offeredLine = regexp.MustCompile(`(?m)^(?:Next|If you choose that, run): (hawser .*)$`)
+
 // toolsWork matches a choice that only a person can make: a lock is gone, but nobody has released Kafka.
 var toolsWork = regexp.MustCompile(`Otherwise, \w+ '(hawser [^']*)'`)
 
@@ -173,14 +176,14 @@ func (w *world) obey() error {
 	return fmt.Errorf("the link is not protected after %v:\n%s", obeyMax, shown)
 }
 
-// follow types a command, and the Next: lines of its refusals.
+// follow types a command, and those that its refusals offer.
 func (w *world) follow(command string) {
 	for tries := 0; command != "" && tries < 3; tries++ {
 		shown, ok := w.try("%s", confirmed(command))
 		if ok {
 			return
 		}
-		if next := nextLine.FindStringSubmatch(shown); next != nil {
+		if next := offeredLine.FindStringSubmatch(shown); next != nil {
 			command = next[1]
 		} else {
 			command = w.choose(command, shown)
