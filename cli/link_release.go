@@ -16,6 +16,7 @@ import (
 type ReleaseOptions struct {
 	Link   string
 	Source map[string]string // the configs of the connection
+	Topics []string          // whose fences have no undo; none for the whole link
 	// Confirm gets what would be changed, and says whether to do it. It is not called if there is nothing to release.
 	Confirm func(Release) (bool, error)
 	// Amend gets the final plan. A hawser that still ran may have added to the confirmed one.
@@ -42,16 +43,21 @@ type Release struct {
 
 func (a *app) linkRelease() *cobra.Command {
 	var address string
+	var topics []string
 	run := &switchRun{app: a}
 	cmd := &cobra.Command{Use: "release <link>", Short: "Make the source live when hawser is lost", Args: exactArgs("<link>"),
 		Long: "Lift the fence or lock of the source. A prepared source also gets the configs, ACLs and quotas of the outage.\nThe command needs no hawser broker.\n" +
 			"The source lacks the last records of hawser, so use 'hawser link failback' while hawser works.",
 		Example: "  hawser link release prod --source-bootstrap-server broker-1.example:9092 --admin-config admin.properties"}
 	cmd.Flags().StringVar(&address, "source-bootstrap-server", "", "`addresses` of the source, as host:port")
+	cmd.Flags().StringSliceVar(&topics, "topics", nil, "lift the fences of these source `topics`, if they were fenced singly or by a bidirectional link")
 	run.admin.bind(cmd, "Use those of the failover or failback.")
 	cmd.Flags().BoolVar(&run.dryRun, "dry-run", false, "show the plan, and change nothing")
 	cmd.Flags().BoolVar(&run.yes, "yes", false, "do not ask for a confirmation")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkNotEmpty(cmd, "topics"); err != nil {
+			return err
+		}
 		set, err := readLinkConfigs(a.err, nil, run.admin.values)
 		if err != nil {
 			return fmt.Errorf("--admin-config: %w", err)
@@ -62,12 +68,12 @@ func (a *app) linkRelease() *cobra.Command {
 			return errors.New("the address of the source is missing. Set --source-bootstrap-server HOST:PORT")
 		}
 		run.link = args[0]
-		return run.release(cmd.Context(), set)
+		return run.release(cmd.Context(), set, topics)
 	}
 	return cmd
 }
 
-func (r *switchRun) release(ctx context.Context, set map[string]string) error {
+func (r *switchRun) release(ctx context.Context, set map[string]string, topics []string) error {
 	if r.hooks.Release == nil {
 		return errors.New("this program cannot release a source")
 	}
@@ -85,7 +91,7 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 			}
 		}
 	}
-	err := r.hooks.Release(ctx, ReleaseOptions{Link: r.link, Source: set, Amend: amend, Confirm: func(p Release) (bool, error) {
+	err := r.hooks.Release(ctx, ReleaseOptions{Link: r.link, Source: set, Topics: topics, Amend: amend, Confirm: func(p Release) (bool, error) {
 		plans = append(plans, p)
 		fmt.Fprintln(to, dryRunMark(r.dryRun)+strings.Join(p.lines(), "\n"))
 		switch {
@@ -103,7 +109,7 @@ func (r *switchRun) release(ctx context.Context, set map[string]string) error {
 	case r.format != "human":
 		return r.printData(plans)
 	case len(plans) == 0:
-		return r.say("The source was released before, and has nothing more to undo. If it still denies writes, see docs/failback.md.")
+		return r.say("The source was released before, and has nothing more to undo. If topics still have a fence, name them with --topics.")
 	case r.dryRun:
 		return r.say("Nothing was changed.")
 	case !slices.ContainsFunc(plans, func(p Release) bool { return p.Vouched || len(p.Locks) > 0 }):
@@ -126,13 +132,17 @@ func (p Release) lines() []string {
 	for _, lock := range p.Locks {
 		lines = append(lines, "  Delete   "+clean(lock))
 	}
-	lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and an ACL that mark the release")
-	if !p.Vouched {
+	asks := "These ACLs can also keep writers out. Remove only those of hawser:"
+	if p.Undo != "" {
+		asks = "The topic also asks for these changes. Save them, and run only those that you recognize:"
+		lines = append(lines, "  Replace  topic "+clean(p.Undo)+" and its ACLs by an empty topic and an ACL that mark the release")
+	}
+	if p.Undo != "" && !p.Vouched {
 		lines = append(lines, "Warning: No ACL vouches for that topic, so an earlier version of hawser or any application may have written it. "+
 			"The release deletes only ACLs that have the shape of hawser's lock.")
 	}
 	if len(p.Commands) > 0 {
-		lines = append(lines, "The topic also asks for these changes. Save them, and run only those that you recognize:")
+		lines = append(lines, asks)
 	}
 	for _, command := range p.Commands {
 		lines = append(lines, "  "+clean(command))

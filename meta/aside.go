@@ -38,6 +38,10 @@ type Aside struct {
 	Whole *WholeTopic `json:"whole,omitempty"`
 	// Awaited has what a repair has written to the source, until it is mirrored. So long, this topic is still the last safe copy.
 	Awaited []Landing `json:"awaited,omitempty"`
+	// Missed has the landings that were not mirrored completely, so that their records are owed again.
+	Missed []Landing `json:"missed,omitempty"`
+	// Disputed says that a repair has left the topic deleted, because its name has new readers. A person must choose.
+	Disputed bool `json:"disputed,omitempty"`
 }
 
 // Landing is where the repaired records of a partition end in a source topic.
@@ -45,6 +49,8 @@ type Landing struct {
 	Source    kafka.TopicID `json:"source"`
 	Partition int32         `json:"partition"`
 	End       kafka.Offset  `json:"end"` // exclusive
+	// Mirrored is how far this cluster has got with a missed one.
+	Mirrored kafka.Offset `json:"mirrored,omitempty"`
 }
 
 // WholeTopic is what a mirror topic needs to return under its name.
@@ -53,6 +59,8 @@ type WholeTopic struct {
 	ShownID kafka.TopicID `json:"shown_id,omitzero"`
 	Records int64         `json:"records"` // at most; -1 if unknown
 	Offsets []GroupOffset `json:"offsets,omitempty"`
+	// Emptied is set if the source still has the topic, and lacks only the records below these offsets, by partition.
+	Emptied []kafka.Offset `json:"emptied,omitempty"`
 }
 
 // GroupOffset is a committed offset on a topic that was set aside.

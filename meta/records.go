@@ -300,6 +300,8 @@ type Mirror struct {
 	LastStop *LastStop `json:"last_stop,omitempty"`
 	// Promoted says that a promotion of this topic has stopped it, and no failover.
 	Promoted bool `json:"promoted,omitempty"`
+	// UnfencedMs is the Unix time in ms at which a release of this single topic was found. It counts until the state changes.
+	UnfencedMs int64 `json:"unfenced_ms,omitempty"`
 	// Gap is how many offsets the last failover leaves unused in each partition.
 	Gap int64 `json:"gap,omitempty"`
 	// HeldMs is the Unix time in ms since which a promotion holds the writes that the topic would forward, or 0 (rule W1).

@@ -2,7 +2,9 @@
 package release
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -42,8 +44,11 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 	}
 	defer cluster.Close()
 	list, err := undosOf(ctx, cluster, o.Link)
-	if err != nil {
-		return err
+	if len(o.Topics) > 0 {
+		return releaseTopics(ctx, cluster, list, o)
+	}
+	if len(list) == 0 {
+		return cmp.Or(askForTopics(ctx, cluster, err), err)
 	}
 	for _, u := range list {
 		if err := releaseOne(ctx, cluster, u, o); err != nil {
@@ -51,6 +56,40 @@ func release(ctx context.Context, dial Dial, o cli.ReleaseOptions) error {
 		}
 	}
 	return nil
+}
+
+// askForTopics adds the topics with a fence to the error of a source without an undo. Only a person knows whose fences those are.
+func askForTopics(ctx context.Context, cluster *source.Cluster, why error) error {
+	if why == nil {
+		return nil
+	}
+	authority, _ := undo.ReadAuthority(ctx, cluster) // the first error matters more
+	if topics := authority.Fenced(); len(topics) > 0 {
+		return fmt.Errorf("%w. These topics have a fence: %s", why, brief.Quoted(topics))
+	}
+	return nil
+}
+
+func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Undo, o cli.ReleaseOptions) error {
+	if slices.ContainsFunc(undos, undo.Undo.Credible) {
+		return errors.New("the whole link has fenced or locked the source. Run the command without --topics first")
+	}
+	authority, err := undo.ReadAuthority(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	u, err := authority.OfTopics(o.Topics)
+	if err != nil {
+		return err
+	}
+	shown := describeRelease(undo.Release{Undo: u}, o.Source["bootstrap.servers"])
+	for _, mark := range u.Marks() {
+		shown.Changes = append(shown.Changes, "Create   "+mark.String()+", which marks the release")
+	}
+	if agreed, err := o.Confirm(shown); !agreed {
+		return err
+	}
+	return u.ReleaseTopics(ctx, cluster)
 }
 
 func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli.ReleaseOptions) error {
@@ -106,5 +145,5 @@ func undosOf(ctx context.Context, cluster *source.Cluster, link string) (own []u
 		return nil, nil
 	}
 	return nil, fmt.Errorf("the source shows these credentials no topic %sID, so no failover or failback has stored how to unlock it. If hawser runs, use "+
-		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, delete hawser's ACLs by hand: see docs/failback.md", plan.UndoPrefix)
+		"'hawser link failback --cancel' and 'hawser link unfence'. Otherwise, name the fenced topics of this link with --topics", plan.UndoPrefix)
 }

@@ -1,6 +1,12 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
+
+// FenceAgain is the time between two looks at a fence, for removed ACLs, new writers and a release.
+const FenceAgain = 5 * time.Second
 
 // FenceState is how far a fence is.
 type FenceState string
@@ -21,13 +27,20 @@ func Fence(existing []ACL, topic, reader string) (fence []ACL, whyNot string) {
 			return nil, "the topic has no ACL, so the first one could shut the link out, and " + whyNot
 		}
 	}
-	all := ACL{ResourceType: aclTopic, Resource: topic, PatternType: aclLiteral, Principal: everybody, Host: aclEvery, Operation: aclWrite,
-		Permission: aclDeny}
-	if !slices.Contains(existing, all) {
+	if all := DenyAll(topic); !slices.Contains(existing, all) {
 		fence = append(fence, all)
 	}
 	return fence, ""
 }
+
+// DenyAll returns the entry that each fence of a topic has.
+func DenyAll(topic string) ACL {
+	return ACL{ResourceType: aclTopic, Resource: topic, PatternType: aclLiteral, Principal: everybody, Host: aclEvery, Operation: aclWrite,
+		Permission: aclDeny}
+}
+
+// ReleaseMark returns the ACL that says that an administrator has released the fence of a single topic.
+func ReleaseMark(topic string) ACL { return Statement(UndoPrefix+"topic", topic+".is-released") }
 
 // Unlisted reports whether no ACL applies to a topic. With allow.everyone.if.no.acl.found, it is open to everybody.
 func Unlisted(existing []ACL, topic string) bool {

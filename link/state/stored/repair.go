@@ -1,9 +1,11 @@
 package stored
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -163,4 +165,24 @@ func Cuts(img *meta.Image, link kafka.TopicID) map[kafka.TopicPartition][]plan.L
 		}
 	}
 	return cuts
+}
+
+// NoPushAfterStop reports whether no push has written to the source of a partition beyond its stop. Kafka lets any application use a push's producer ID.
+func NoPushAfterStop(img *meta.Image, rec *meta.Mirror, partition int32) bool {
+	topic, link, states := img.Topics[rec.Topic], img.Links[rec.Link], img.Partitions[rec.Topic]
+	if topic == nil || link == nil || states == nil || states.List[partition].Stop == nil {
+		return false
+	}
+	stop := states.List[partition].Stop
+	last := cmp.Or(img.FailbackOf(rec.Topic), img.HistoryOf(topic, link.RemoteClusterID).Push)
+	if last == nil {
+		return stop.Returned == 0
+	}
+	mirrored := int(partition) < len(last.Parts) && last.Parts[partition].Target <= stop.Offset
+	return mirrored && stop.Returned == 0 && StageOf(last) == plan.Complete && MethodOf(last).Writes()
+}
+
+// Unfenced reports whether the source of a STOPPED topic was made live by a release of single topics (rule F19).
+func Unfenced(rec *meta.Mirror) bool {
+	return rec != nil && rec.UnfencedMs != 0 && rec.UnfencedMs >= rec.StateMs && rec.State == mirror.Stopped.String()
 }

@@ -83,6 +83,8 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 		d.block(Note{Kind: WasReleased}, obstacle.MirrorAgain)
 	case s.released() && cmd.Failover != nil && !slices.ContainsFunc(s.Topics, not(Topic.isHere)):
 		d.takeOverReleased(*cmd.Failover)
+	case cmd.Failback != nil && len(s.unfenced()) > 0:
+		d.block(Note{Kind: TopicsReleased, Names: s.unfenced()})
 	case cmd.Failover != nil:
 		d.failOver(*cmd.Failover)
 	case cmd.Cancel:

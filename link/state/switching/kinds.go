@@ -322,6 +322,8 @@ const (
 
 	Unrepaired
 	HeldBack
+	Disputed
+	TopicsReleased
 
 	// Kinds follows the last kind.
 	Kinds

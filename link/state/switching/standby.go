@@ -2,6 +2,7 @@ package switching
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -76,6 +77,30 @@ func (j *judging) judgeReleased() {
 // promoted lists the topics that were live here before the outage. Only a person knows whether they are to follow a released source.
 func (s State) promoted() []string {
 	return names(s.Topics, func(t Topic) bool { return t.Rec.Promoted && t.isHere() })
+}
+
+// unfenced lists the topics that were released singly.
+func (s State) unfenced() []string {
+	return names(s.Topics, func(t Topic) bool { return stored.Unfenced(t.Rec) })
+}
+
+// judgeUnfenced advises to mirror those again. Any other failback would put older records over those of the live source.
+func (j *judging) judgeUnfenced() {
+	topics := j.link.unfenced()
+	if len(topics) == 0 || j.link.released() {
+		return
+	}
+	if len(topics) == j.TopicsHere {
+		j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
+		j.Errors = nil
+		j.Warnings = nil
+	}
+	j.Errors.about(TopicsReleased, topics)
+	j.Next = ""
+	j.Fix = ""
+	if !j.Switching && j.sourceAnswers() {
+		j.Fix = "hawser mirror failback " + strings.Join(topics, " ") + " --discard-writes --accept-difference --wait"
+	}
 }
 
 func (j *judging) judgeUnlocked() {

@@ -81,6 +81,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	j.judgeDamage()
 	j.registries()
 	j.judgeRepair()
+	j.judgeUnfenced()
 	j.givenUp()
 	if f.Census != nil {
 		j.Applications = apps.Locate(*f.Census)

@@ -90,6 +90,9 @@ func (k *Keeper) Command(ctx context.Context, img *meta.Image, cmd Command, logi
 	if !cmd.Lift {
 		err = k.preview(ctx, cmd, fences, list)
 	}
+	if err == nil && !cmd.Lift && !cmd.ValidateOnly {
+		err = k.storeReleased(ctx, fences, false)
+	}
 	if err != nil || cmd.ValidateOnly {
 		return list, err
 	}
@@ -175,7 +178,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 		reader = "" // readerOf asks the source, which may be down now
 	}
 	for _, m := range stored.Mirrors(img, k.Link) {
-		if stored.StaysOnSource(img, m.Rec.Link, m.Rec.SourceTopic) {
+		if stored.StaysOnSource(img, m.Rec.Link, m.Rec.SourceTopic) || stored.Unfenced(m.Rec) && len(cmd.Topics) == 0 {
 			continue
 		}
 		// A topic that forwards writes to its source until it stops.

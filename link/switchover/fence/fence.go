@@ -43,9 +43,8 @@ type Keeper struct {
 }
 
 const (
-	// fenceRetry is the time between tries while a fence is not done, and fenceAgain that between looks for removed ACLs and new writers.
+	// fenceRetry is the time between tries while a fence is not done.
 	fenceRetry = 500 * time.Millisecond
-	fenceAgain = 5 * time.Second
 	// fenceMax limits the time for the fences with the same credentials.
 	fenceMax = time.Minute
 )
@@ -93,7 +92,7 @@ func mirrors(state mirror.State) bool { return state.Follows() || state == mirro
 
 // lifts reports whether a fence must go: by a command, or because its topic mirrors the source again, which producers must then write to.
 func lifts(img *meta.Image, f *meta.Fence) bool {
-	if stored.Released(img, f.Link) && !OfMoved(img, f) {
+	if stored.Released(img, f.Link) && !OfMoved(img, f) || released(img, f) {
 		return true
 	}
 	if rec := img.Mirrors[fenced(img, f)]; rec != nil && rec.Link == f.Link {
@@ -110,14 +109,14 @@ func (k *Keeper) Step(ctx context.Context) time.Duration {
 	if wait := k.tried.Add(fenceRetry).Sub(now); wait > 0 {
 		return wait
 	}
-	all, byLogin := now.Sub(k.checked) >= fenceAgain, map[string][]*meta.Fence{}
+	all, byLogin := now.Sub(k.checked) >= plan.FenceAgain, map[string][]*meta.Fence{}
 	for _, f := range k.fences(img) {
 		if !inFailback(img, f) && (all || stateOf(f) != plan.Fenced || lifts(img, f)) {
 			byLogin[f.Login] = append(byLogin[f.Login], f)
 		}
 	}
 	if len(byLogin) == 0 {
-		return fenceAgain
+		return plan.FenceAgain
 	}
 	problems := map[string]plan.Problem{}
 	for _, login := range slices.Sorted(maps.Keys(byLogin)) {
@@ -175,6 +174,9 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 	}
 	existing, err := target.ACLs(ctx)
 	if err != nil {
+		return err
+	}
+	if list, err = k.withoutReleased(ctx, target, list, existing); err != nil {
 		return err
 	}
 	index := plan.IndexACLs(existing)
@@ -341,7 +343,7 @@ func (k *Keeper) inBatches(list []*meta.Fence, store func([]*meta.Fence) error) 
 
 // lift removes fences, and reports whether they are gone.
 func (k *Keeper) lift(ctx context.Context, target Target, list []*meta.Fence) (bool, error) {
-	if gone, err := k.RemoveACLs(ctx, target, aclsOf(list...)); !gone {
+	if gone, err := k.RemoveACLs(ctx, target, append(aclsOf(list...), k.marksOf(list)...)); !gone {
 		return false, err
 	}
 	_, err := k.storeFences(ctx, list, func(*meta.Fence) bool { return false })

@@ -15,12 +15,14 @@ import (
 // RefuseReleased returns an error if a topic belongs to a link whose source was made live without this cluster (rule F19). Producers retry after
 // it, so those of the bootstrap address take their records there.
 func RefuseReleased(img *meta.Image, id kafka.TopicID, code kafka.ErrorCode) error {
+	released := stored.Unfenced(img.Mirrors[id]) && img.Topics[id] != nil
 	for _, s := range img.Switchovers {
-		if s.ReleasedMs != 0 && stored.Released(img, s.Link) && belongs(img, s, id) {
-			return kafka.Errorf(code, "Topic '%s' is read-only here, because 'hawser link release' has made its source live.", img.Topics[id].Name)
-		}
+		released = released || s.ReleasedMs != 0 && stored.Released(img, s.Link) && belongs(img, s, id)
 	}
-	return nil
+	if !released {
+		return nil
+	}
+	return kafka.Errorf(code, "Topic '%s' is read-only here, because 'hawser link release' has made its source live.", img.Topics[id].Name)
 }
 
 // belongs reports whether a failback of the whole link would take a topic.

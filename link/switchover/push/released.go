@@ -213,7 +213,7 @@ func (r *standby) endReleased(ctx context.Context, jobs []*job) error {
 // copiedUntilRelease returns meta.PushMerge.Released for a run. old is the one before it, or nil.
 func copiedUntilRelease(img *meta.Image, rec, old *meta.Push) (parts []meta.PushPart) {
 	switch {
-	case !stored.Released(img, rec.Link):
+	case !stored.Released(img, rec.Link) && !stored.Unfenced(img.Mirrors[rec.Topic]):
 		return nil
 	case old == nil:
 	case stored.MethodOf(old) == plan.DiscardWrites:

@@ -21,9 +21,9 @@ import (
 )
 
 func releaseVerbs(w *world) {
-	w.verbs["release"] = func([]string) (string, error) {
+	w.verbs["release"] = func(flags []string) (string, error) {
 		w.watch(func() { w.unlocked = true })
-		return w.command(strings.Fields("link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes"))
+		return w.command(append(strings.Fields("link release prod --source-bootstrap-server KAFKA --admin-config testdata/admin.properties --yes"), flags...))
 	}
 	w.act("obey all", func([]string) { // a protected link can still advise a repair
 		w.do("obey")
@@ -32,6 +32,16 @@ func releaseVerbs(w *world) {
 		if status := w.status(); status.State != api.Protected || status.NextCommand != "" {
 			w.fail("the link is %s, and advises %q", status.State, status.NextCommand)
 		}
+	})
+	w.act("here join", func(args []string) {
+		joined := ask[*kmsg.JoinGroupResponse](here{w}, app, &kmsg.JoinGroupRequest{Version: 2, Group: args[0], SessionTimeoutMillis: 45_000,
+			RebalanceTimeoutMillis: 45_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}})
+		w.must(refusal(joined.ErrorCode))
+	})
+	w.act("kafka forge", func(args []string) {
+		b, err := batch.Build(batch.Spec{ProducerID: plan.PushProducer}, []batch.Record{{Key: []byte("forged"), Value: []byte("1"), Timestamp: time.Now().UnixMilli()}})
+		w.must(err)
+		w.must(w.kafka.Deliver(w.partition(args[0]), b))
 	})
 	w.act("here disconnect", func([]string) {
 		for _, conn := range w.hawser.conns {
@@ -106,6 +116,30 @@ func TestFenceAndLockDoNotMultiplyACLs(t *testing.T) {
 		t.Logf("at most %d ACLs for %d topics", most, topics)
 		if most > topics+3*writers+2 { // two prefixes and the undo for each writer, and two vouchers
 			w.fail("fence and lock have had %d ACLs", most)
+		}
+	})
+}
+
+// Only a lock needs a DENY for each writer and prefix, because it must let hawser through.
+func TestTopicsOfOthersDoNotMultiplyAFence(t *testing.T) {
+	const writers = 32
+	topics := tier.Size("HAWSER_FENCED_TOPICS", 20, 400)
+	simulate(t, 0, func(w *world) {
+		var others []string
+		for n := range topics {
+			w.script(fmt.Sprintf("kafka create team%d.own 1", n), fmt.Sprintf("kafka create team%d.foreign 1", n))
+			others = append(others, fmt.Sprintf("!team%d.foreign", n))
+		}
+		for n := range writers - 1 {
+			w.do("kafka grant service-%d WRITE TOPIC *", n)
+		}
+		w.script("protect --auto-mirror *,"+strings.Join(others, ","), "hawser link failover prod --yes", "pass 10s")
+		w.shows("kafka allows service-7 WRITE team1.own", "false")
+		w.shows("kafka allows service-7 WRITE team1.foreign", "true")
+		n := len(w.addedACLs())
+		t.Logf("%d ACLs for %d topics", n, topics)
+		if n > 2*(topics+writers+1) {
+			w.fail("the fence has %d ACLs", n)
 		}
 	})
 }

@@ -1,0 +1,67 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/link/state/plan"
+)
+
+// The fences of single topics, of bidirectional links and of version 0.5 have no undo. So the administrator names their topics.
+
+// Fenced returns the sorted names of the topics that have the DENY of a fence.
+func (a Authority) Fenced() (topics []string) {
+	for _, one := range a.ACLs {
+		if one == plan.DenyAll(one.Resource) && !one.OfUndo() {
+			topics = append(topics, one.Resource)
+		}
+	}
+	slices.Sort(topics)
+	return topics
+}
+
+// OfTopics returns an undo without a Topic that lifts their fences. Other ACLs that keep writers out are Doubted, because anybody may own them.
+func (a Authority) OfTopics(topics []string) (Undo, error) {
+	u := Undo{Topics: map[string]Topic{}}
+	if a.Refusal != nil {
+		return u, fmt.Errorf("list the ACLs of the source: %w", a.Refusal)
+	}
+	has := plan.ACLSet(a.ACLs, true)
+	index := plan.IndexACLs(a.ACLs)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if !has[plan.DenyAll(name)] && !has[plan.ReleaseMark(name)] {
+			return u, fmt.Errorf("topic '%s' has no fence on the source, so nothing was changed. If it denies writes, see docs/failback.md", name)
+		}
+		u.Topics[name] = Topic{}
+		u.Locks = append(u.Locks, plan.DenyAll(name))
+		rest := plan.WithoutACLs(index.Of(name), []plan.ACL{plan.DenyAll(name)})
+		for _, one := range rest {
+			closes := len(rest) == 1 && one.Operation == "ALL" // the link's own ALLOW, on a topic that had no ACL
+			if one.Resource == name && (closes || one.Denies() && one.Operation == "WRITE") {
+				u.Doubted = append(u.Doubted, one)
+			}
+		}
+	}
+	return u, nil
+}
+
+// Marks returns the ACLs that tell hawser of the release of such an undo.
+func (u Undo) Marks() (list []plan.ACL) {
+	for _, lock := range u.Locks {
+		list = append(list, plan.ReleaseMark(lock.Resource))
+	}
+	return list
+}
+
+// ReleaseTopics lifts the fences, after a hawser that still runs has had the time to refuse writes.
+func (u Undo) ReleaseTopics(ctx context.Context, c Cluster) error {
+	if err := c.CreateACLs(ctx, u.Marks()); err != nil {
+		return fmt.Errorf("nothing was unlocked, because the release cannot be stored: %w", err)
+	}
+	if !backoff.Sleep(ctx, 2*plan.FenceAgain) {
+		return ctx.Err()
+	}
+	return u.unlock(ctx, c, nil)
+}
