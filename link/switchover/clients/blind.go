@@ -1,8 +1,10 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -58,7 +60,8 @@ var BlindCall = leaders.Call[*Arrivals, leaders.None, map[kafka.TopicID]string]{
 		return found, nil
 	}}
 
-// Blind names a connected consumer for each of some topics that one reads without leader epochs.
+// Blind names a consumer for each of some topics that one reads without leader epochs. A member of a group counts also while it is
+// disconnected, because it keeps its position until its session ends. Other topics with hidden epochs get an empty name.
 func (a *Arrivals) Blind(ctx context.Context, topics []kafka.TopicID) (map[kafka.TopicID]string, error) {
 	img := a.Broker.Metadata.Image()
 	topics = slices.DeleteFunc(topics, func(id kafka.TopicID) bool { return EpochsHiddenSince(img, id) == 0 })
@@ -74,5 +77,13 @@ func (a *Arrivals) Blind(ctx context.Context, topics []kafka.TopicID) (map[kafka
 			found[id] = max(found[id], share[id])
 		}
 	}
-	return found, err
+	groups, unasked := leaders.Uses(ctx, a.Broker, nil)
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		for _, topic := range groups[name].Topics {
+			if id := img.TopicIDs[topic]; groups[name].Members && found[id] == "" && slices.Contains(topics, id) {
+				found[id] = fmt.Sprintf("group '%s'", printable(name))
+			}
+		}
+	}
+	return found, cmp.Or(err, unasked)
 }

@@ -38,14 +38,17 @@ func (r *tracker) blindReaders(ctx context.Context, jobs []*job) (map[kafka.Topi
 func (e *execution) refuseBlind(ctx context.Context, list []candidate) error {
 	var jobs []*job
 	for _, c := range list {
-		if !e.cmd.Prepare && slices.ContainsFunc(c.facts.Parts, func(s plan.Survey) bool { return s.Written }) {
+		if slices.ContainsFunc(c.facts.Parts, func(s plan.Survey) bool { return s.Written }) {
 			jobs = append(jobs, c.planned())
 		}
 	}
 	found, err := e.blindReaders(ctx, jobs)
 	for _, c := range list {
-		if why := found[c.topic.ID]; why != "" {
+		if why, hidden := found[c.topic.ID]; why != "" && !e.cmd.Prepare {
 			c.out.refuse(obstacle.New(obstacle.GroupsInUse, "%s", why))
+		} else if hidden {
+			c.out.warn("Hawser cannot see a consumer without a group that is disconnected now. If one has read the topic here, reset its position " +
+				"afterwards, or it skips records without an error.")
 		}
 	}
 	return err
