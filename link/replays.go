@@ -93,3 +93,9 @@ func (ls *Links) connectAs(link kafka.TopicID, credentials map[string]string) (s
 	}
 	return r.targets.Connect(logins.Login{Configs: credentials})
 }
+
+func (ls *Links) mirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
+	if r := ls.runner(was.Link); r != nil {
+		guardedLink{r}.MirrorAgain(ctx, name, was)
+	}
+}

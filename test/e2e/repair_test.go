@@ -4,11 +4,16 @@ package e2e
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/rest/api"
 	rest "github.com/hawserio/hawser/rest/client"
@@ -47,6 +52,16 @@ func TestRepair_HoldsBackOlderRecords(t *testing.T) {
 	h.says(0, "link repair east --yes --include-held rows -o json", `"written": 1`)
 	h.says(0, "link repair east --yes", "nothing to repair")
 	wantValues(t, h.Kafka, "rows", "new old old")
+	var audit []byte
+	for _, b := range h.brokers() {
+		log, _ := os.ReadFile(filepath.Join(b.data(), "audit.log")) // another broker may have all entries
+		audit = append(audit, log...)
+	}
+	for _, end := range []string{`}`, `,"dry_run":true}`, `,"forced":true}`} {
+		if want := `"verb":"repair-link","link":"east","topics":["rows"]` + end; !strings.Contains(string(audit), want) {
+			t.Errorf("the audit log lacks %s: %s", want, audit)
+		}
+	}
 }
 
 func TestConsole_Repair(t *testing.T) {
@@ -75,6 +90,7 @@ func TestRepair_LargeLogs(t *testing.T) {
 	c, err := rest.New(h.HTTP, rest.Options{})
 	fatal(t, err)
 	begun := time.Now()
+	cpu := cpuSeconds(t, h.Pid)
 	var written, held int64
 	for more := true; more; {
 		done, err := c.Repair(t.Context(), "east", api.RepairRequest{}, rest.Do)
@@ -86,8 +102,34 @@ func TestRepair_LargeLogs(t *testing.T) {
 		more = done.More
 	}
 	peak := statusKB(t, h.Pid, "VmHWM:") >> 10
-	t.Logf("%d records against %d live keys: %.1f s, with at most %d MiB", n, 10*n, time.Since(begun).Seconds(), peak)
+	t.Logf("%d records against %d live keys: %.1f s, %.1f CPU s, with at most %d MiB", n, 10*n, time.Since(begun).Seconds(), cpuSeconds(t, h.Pid)-cpu, peak)
 	if written != int64(n-n/10) || held != int64(n/10) || peak > 512_000_000>>20 {
 		t.Errorf("it has written %d records and held back %d, with %d MiB", written, held, peak)
 	}
+}
+
+func TestRelease_BetweenTwoHawsers(t *testing.T) {
+	tier.Nightly(t, "a release waits 10 s")
+	t.Parallel()
+	a := StartHawser(t, "--set", "authorizer.class.name="+config.StandardAuthorizer, "--set", "allow.everyone.if.no.acl.found=true")
+	b := StartHawser(t)
+	a.says(0, "topic create rows --partitions 1")
+	acl(t, kadm.NewClient(Client(t, a.Kafka)), "add", may("ANONYMOUS", "*", kadm.OpAll))
+	writeRows(t, a.Kafka, "before", 0, 1)
+	a.says(0, "link create prod --remote-bootstrap-server "+b.Kafka+quickLink)
+	b.says(0, "link create prod --protect --remote-bootstrap-server "+a.Kafka+quickLink)
+	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "rows", 1, time.Minute)
+	b.says(0, "link failover prod --yes --accept-loss")
+	b.says(0, "link fence prod --wait")
+	writeRows(t, b.Kafka, "outage", 1, 2)
+	b.Kill()
+	a.says(0, "link release prod --yes --topics rows --source-bootstrap-server "+a.Kafka, "The source is live")
+	writeRows(t, a.Kafka, "after", 2, 3)
+	b.Start()
+	const mirrorAgain = "mirror failback rows --discard-writes --accept-difference --wait"
+	b.waitSays("link status prod", "Next: hawser "+mirrorAgain)
+	b.says(0, mirrorAgain)
+	b.waitSays("link status prod", "Next: hawser link repair prod")
+	b.says(0, "link repair prod --yes")
+	wantValues(t, a.Kafka, "rows", "before after outage")
 }

@@ -41,6 +41,8 @@ type Search struct {
 	Found bool         // there is one at Next
 	// Pushed is how many offsets after it a canceled failback has used, at least.
 	Pushed kafka.Offset
+
+	unpushed bool // see stored.NoPushAfterStop
 }
 
 // Count returns how many records are stranded at most, if the source has this end.
@@ -58,7 +60,8 @@ func NewSearch(img *meta.Image, id kafka.PartitionID) (_ Search, ok bool) {
 		return Search{}, false
 	}
 	if entry := states.List[id.Partition]; entry.Role == meta.RoleOpen && entry.Stop != nil {
-		return Search{Next: entry.Stop.Offset}, true
+		rec := img.Mirrors[id.Topic]
+		return Search{Next: entry.Stop.Offset, unpushed: rec != nil && stored.NoPushAfterStop(img, rec, id.Partition)}, true
 	}
 	return Search{}, false
 }
@@ -74,7 +77,7 @@ func (s *Search) skipReplayed(img *meta.Image, rec *meta.Mirror, partition int32
 	}
 	id := (&meta.Replay{Topic: rec.Topic, Partition: partition, Origin: rec.SourceTopicID, From: start.Next}).ID()
 	if replay := img.Replays[id]; replay != nil && replay.Done.Next > s.Next {
-		*s = Search{Next: replay.Done.Next}
+		*s = Search{Next: replay.Done.Next, unpushed: s.unpushed}
 	}
 }
 
@@ -104,7 +107,7 @@ func (s *Search) Continue(ctx context.Context, src Source, rec *meta.Mirror, par
 		}
 		s.take(page)
 	}
-	if !s.Found {
+	if !s.Found || s.unpushed {
 		return nil
 	}
 	from, err := PushedFrom(remote, s.Next, bounds.Stable)
@@ -147,7 +150,7 @@ func PushedFrom(remote source.Partition, from, to kafka.Offset) (kafka.Offset, e
 
 func (s *Search) take(page compare.Page) {
 	for _, b := range page.Batches {
-		if !plan.Pushed(b) {
+		if s.unpushed || !plan.Pushed(b) {
 			s.Next, s.Found = max(s.Next, b.BaseOffset()), true
 			return
 		}

@@ -65,7 +65,7 @@ func receiver(img *meta.Image, a stored.Aside, later []stored.Aside) (m stored.M
 }
 
 // unreached returns the landings that a topic has not mirrored. That is not known while it switches.
-func unreached(ctx context.Context, b *local.Broker, m stored.Mirror, list []meta.Landing) (_ []meta.Landing, known bool) {
+func unreached(ctx context.Context, b *local.Broker, m stored.Mirror, list []meta.Landing) (missed []meta.Landing, known bool) {
 	ends := map[int32]kafka.Offset{}
 	switch {
 	case m.Rec.SourceTopicID != list[0].Source:
@@ -82,20 +82,24 @@ func unreached(ctx context.Context, b *local.Broker, m stored.Mirror, list []met
 		}
 		known = sizes.Every(m.Topic, func(s size) bool { return s.Records != loss.Unknown })
 	}
-	return slices.DeleteFunc(slices.Clone(list), func(l meta.Landing) bool { return ends[l.Partition] >= l.End }), known
+	for _, l := range list {
+		l.Mirrored = ends[l.Partition]
+		if l.Mirrored < l.End {
+			missed = append(missed, l)
+		}
+	}
+	return missed, known
 }
 
 // endWait lets the next repair begin again with the partitions that were missed.
 func endWait(ctx context.Context, b *local.Broker, seen stored.Aside, missed []meta.Landing) error {
-	for some := range slices.Chunk(missed, stored.BatchMax) {
+	for some := range slices.Chunk(missed, stored.BatchMax/3) {
 		err := b.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 			now, _ := stored.AsideOf(img, seen.Link, seen.Topic.ID)
 			for _, l := range some {
-				if r := stored.ReplayOf(img, img.TopicIDs[seen.Name], l.Partition, seen.Topic.ID, 0); r.Done.Next > 0 && slices.Contains(now.Awaited, l) {
-					r.Done = meta.ReplayMark{Batches: r.Done.Batches} // a producer ID is used only once
-					r.Pending = nil
-					r.RepairedMs = 0
-					changes = append(changes, meta.PutReplay(r))
+				l.Mirrored = 0
+				if slices.Contains(now.Awaited, l) {
+					changes = append(changes, restart(img, seen, l)...)
 				}
 			}
 			return changes, nil
@@ -110,9 +114,24 @@ func endWait(ctx context.Context, b *local.Broker, seen stored.Aside, missed []m
 		}
 		a.Awaited = nil
 		if len(missed) > 0 {
+			a.Missed = missed
 			a.Settled = false
 			a.Loss = a.Cause != meta.CauseHeld
 			a.SinceMs = 0
 		}
 	})
+}
+
+// restart forgets the progress of a repair. That of a lost log end, a deleted topic and an emptied one have different keys.
+func restart(img *meta.Image, a stored.Aside, l meta.Landing) (changes []meta.Change) {
+	id := a.Topic.ID
+	for _, key := range [][2]kafka.TopicID{{img.TopicIDs[a.Name], id}, {id, l.Source}, {id, id}} {
+		if r := stored.ReplayOf(img, key[0], l.Partition, key[1], 0); r.Done.Next > 0 {
+			r.Done = meta.ReplayMark{Batches: r.Done.Batches} // a producer ID is used only once
+			r.Pending = nil
+			r.RepairedMs = 0
+			changes = append(changes, meta.PutReplay(r))
+		}
+	}
+	return changes
 }

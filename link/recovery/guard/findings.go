@@ -43,6 +43,9 @@ func inQuarantine(img *meta.Image, link kafka.TopicID, hold settings.Hold) (list
 		case f.Severe && a.Cause == meta.CauseLostEnd:
 			f.Kind = loss.RecordsLost
 			addTails(&f, a.Unreplayed(img))
+		case f.Severe && a.Whole != nil && a.Whole.Emptied != nil:
+			f.Kind = loss.RecordsLost
+			f.Records = a.Whole.Mirror.Spared.Records
 		case isDeletion(a), a.Cause == meta.CauseSwitch && a.Whole != nil && a.SinceMs == 0:
 			f.Records = a.Whole.Records
 		default:

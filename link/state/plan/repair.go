@@ -93,3 +93,16 @@ func FateOf(markers []int64, i int, epoch int16, kept []OffsetsTransaction) Fate
 	}
 	return FateUnknown
 }
+
+// Orphaned reports whether a partition has a COMMIT marker whose transaction __consumer_offsets lacks. markers has the times of those of one
+// producer, and kept its transactions. Both are sorted.
+func Orphaned(markers []int64, kept []OffsetsTransaction) bool {
+	for _, at := range markers {
+		i := slices.IndexFunc(kept, func(t OffsetsTransaction) bool { return t.EndedMs >= at-sameMs })
+		if i < 0 || kept[i].EndedMs > at+sameMs {
+			return true
+		}
+		kept = kept[i+1:]
+	}
+	return false
+}

@@ -16,15 +16,20 @@ func (j *judging) judgeRepair() {
 	unrepaired := names(j.topics, func(t Topic) bool { return j.Protects && len(stored.Unmirrored(img, t.Rec)) > 0 })
 	j.Warnings.about(Unrepaired, unrepaired)
 	owes := len(unrepaired) > 0
+	var disputed []string
 	held := Note{Kind: HeldBack}
 	for _, a := range stored.SetAside(img, j.link.Link.ID) {
-		owes = owes || a.Owed(img)
+		owes = owes || a.Owed(img) && !a.Disputed
+		if a.Owed(img) && a.Disputed {
+			disputed = append(disputed, a.Topic.Name)
+		}
 		if n := a.Held(img); n > 0 {
 			held.N += n
 			held.Names = union(held.Names, []string{a.Name})
 			held.Damage.Quarantines = append(held.Damage.Quarantines, a.Topic.Name)
 		}
 	}
+	j.Warnings.about(Disputed, disputed)
 	if held.N > 0 {
 		held.Remedies = []obstacle.Remedy{obstacle.IncludeHeld, obstacle.GiveUpHeld}
 		j.Warnings.add(held)
@@ -63,7 +68,7 @@ func (j *judging) afterDamage(owes bool) obstacle.Remedy {
 		return obstacle.FailOver
 	case severe(loss.NoController): // it accepts writes, but no changes
 		return ""
-	case !owes && !severe(loss.ACLsRemoved) && (!severe(loss.MassDeletion) || severe(loss.RecordsDeleted)): // no repair fills emptied topics
+	case !owes && !severe(loss.ACLsRemoved, loss.MassDeletion, loss.RecordsDeleted):
 		return ""
 	case j.Next == obstacle.ResumeLink:
 		return j.Next

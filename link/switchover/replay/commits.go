@@ -29,6 +29,7 @@ const (
 
 // history is what the source still has of the commits before a loss. It is empty if the link may not read them.
 type history struct {
+	readable     bool
 	transactions map[kafka.ProducerID][]plan.OffsetsTransaction
 	commits      map[kafka.TopicPartition][]commit // only of the topics of the repair. Those of one group are sorted by time
 }
@@ -39,10 +40,11 @@ type commit struct {
 	epoch         kafka.LeaderEpoch
 	atMs          int64
 	transactional bool
+	producer      kafka.ProducerID
 }
 
 func newHistory() history {
-	return history{map[kafka.ProducerID][]plan.OffsetsTransaction{}, map[kafka.TopicPartition][]commit{}}
+	return history{transactions: map[kafka.ProducerID][]plan.OffsetsTransaction{}, commits: map[kafka.TopicPartition][]commit{}}
 }
 
 // offsetsLogs opens the partitions of __consumer_offsets, or of its mirror.
@@ -53,6 +55,7 @@ type offsetsLogs struct {
 
 func (r *repairRun) readHistory(logs offsetsLogs, topics map[string]bool, untilMs int64) (_ history, err error) {
 	all := newHistory()
+	all.readable = logs.partitions > 0
 	var mu sync.Mutex // guards all and err
 	leaders.AtOnce(r.Broker, int(logs.partitions), partitionsAtOnce, func(i int) {
 		one := commitReader{history: newHistory(), topics: topics, open: map[kafka.ProducerID][]commit{}}
@@ -62,6 +65,7 @@ func (r *repairRun) readHistory(logs offsetsLogs, topics map[string]bool, untilM
 		if failed != nil && kafka.CodeOf(failed) != kafka.TopicAuthorizationFailed {
 			err = fmt.Errorf("read partition %d of %s: %w", i, kafka.ConsumerOffsetsTopic, failed)
 		}
+		all.readable = all.readable && failed == nil
 		all.add(one.history)
 	})
 	if err != nil {
@@ -83,8 +87,8 @@ func (r *repairRun) mirroredOffsets(ctx context.Context) (none offsetsLogs) {
 
 // sourceOffsets has no partitions if no login may read them.
 func (r *repairRun) sourceOffsets(ctx context.Context) (none offsetsLogs, _ error) {
-	if _, err := r.Source(r.link.ID); err != nil {
-		return none, err
+	if _, err := r.Source(r.link.ID); err != nil || r.down != nil {
+		return none, cmp.Or(r.down, err)
 	}
 	for _, credentials := range []map[string]string{nil, r.Configs} {
 		src, err := r.Admin(r.link.ID, credentials)
@@ -99,7 +103,8 @@ func (r *repairRun) sourceOffsets(ctx context.Context) (none offsetsLogs, _ erro
 			}}, err
 		}
 	}
-	r.warn("Without READ on %s, hawser cannot tell which records an exactly-once application has processed already.", kafka.ConsumerOffsetsTopic)
+	r.warn("Without READ on %s, hawser cannot tell which records an exactly-once application has processed, so it can hold back more. "+
+		"Name credentials with that permission with --admin-config.", kafka.ConsumerOffsetsTopic)
 	return none, nil
 }
 
@@ -193,6 +198,7 @@ func (c *commitReader) take(b batch.Batch) error {
 		}
 		if one, is := commitOf(record); is && c.topics[one.TopicPartition.Topic] {
 			one.transactional = b.IsTransactional()
+			one.producer = id
 			list = append(list, one)
 		}
 	}

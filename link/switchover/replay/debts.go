@@ -45,6 +45,7 @@ type debt struct {
 type owed struct {
 	span
 	first kafka.Offset // no record below is owed
+	base  kafka.Offset // the log start of an emptied topic
 	// The live log went on without the records at cut. What it has from since on is newer. With inPlace, since is the end of the span.
 	cut, since kafka.Offset
 	inPlace    bool
@@ -138,7 +139,7 @@ func (l ledger) outageDebts(name string) (list []*debt) {
 	for _, u := range outages {
 		list = append(list, l.returnedDebt(name, u))
 	}
-	if rec.State == mirror.Stopped.String() && !stored.Recovered(rec) {
+	if rec.State == mirror.Stopped.String() && !stored.Recovered(rec) && !stored.Unfenced(rec) {
 		list = append(list, l.stoppedDebt(name, rec))
 	}
 	return list
@@ -211,6 +212,7 @@ func (l ledger) wholeDebt(a stored.Aside) *debt {
 	for p := range a.Topic.Partitions {
 		l.owe(d, owed{span: span{partition: p, to: noEnd, rescued: true}, groups: groups[p]})
 	}
+	d.beginAt(a.Whole.Emptied)
 	return d
 }
 

@@ -151,9 +151,10 @@ func (r *repairRun) createACLs(ctx context.Context, list []plan.ACL) error {
 	})
 }
 
-// endMassDeletion leaves one open that has also emptied topics. Only a failover or 'link follow' decides about those.
+// endMassDeletion leaves one open that has emptied more topics meanwhile.
 func (r *repairRun) endMassDeletion(ctx context.Context) error {
-	emptied := slices.ContainsFunc(stored.Mirrors(r.img, r.link.ID), func(m stored.Mirror) bool { return m.Rec.Spared.Lost() })
+	lost := func(m stored.Mirror) bool { return m.Rec.Spared.Lost() }
+	emptied := !r.ValidateOnly && slices.ContainsFunc(stored.Mirrors(r.Broker.Metadata.Image(), r.link.ID), lost)
 	if emptied || len(r.cmd.Topics)+len(r.out.Errors) > 0 || stored.MassDeletion(r.img, r.link.ID) == nil || stored.StepOf(r.img, r.link.ID).Open() {
 		return nil
 	}
@@ -177,6 +178,9 @@ func (r *repairRun) restoreTopics(ctx context.Context, debts []*debt) {
 		if d.into.parts == nil {
 			d.parts = nil
 		}
+		for _, o := range d.parts {
+			o.base = d.into.parts[o.partition].base
+		}
 	}
 }
 
@@ -197,8 +201,9 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 	if err != nil {
 		return err
 	}
-	d.origin = there.ID // a topic that is deleted once more needs all records again
-	d.mirror.SourceTopicID = there.ID
+	if err := r.aimAt(ctx, target, d, there.ID); err != nil {
+		return err
+	}
 	used, err := r.usedByOthers(ctx, d, there.Partitions)
 	if err == nil {
 		err = r.judgeReaders(ctx, d, used, used && there.Partitions != d.quarantine.Partitions)
@@ -211,6 +216,22 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 		d.counts[written] = max(d.aside.Whole.Records, 0)
 	}
 	return err
+}
+
+// aimAt chooses the records that a source topic lacks. One that is deleted once more needs all again.
+func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, id kafka.TopicID) error {
+	d.mirror.SourceTopicID = id
+	if d.emptied() && id == d.aside.Whole.Mirror.SourceTopicID {
+		return r.setEmptiedAside(ctx, target, d)
+	}
+	if d.aside.Topic.Aside == nil {
+		return errors.New("the source has deleted the topic meanwhile. Run the command again")
+	}
+	d.origin = id
+	for _, o := range d.parts {
+		o.base = 0
+	}
+	return nil
 }
 
 func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *debt) (there plan.Target, _ error) {
@@ -290,8 +311,12 @@ func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt,
 func (r *repairRun) usedByOthers(ctx context.Context, d *debt, partitions int32) (used bool, _ error) {
 	for partition := range partitions {
 		own := r.progress(d, &owed{span: span{partition: partition}})
+		var base kafka.Offset
+		if int(partition) < len(d.parts) {
+			base = d.parts[partition].base
+		}
 		if own.RepairedMs != 0 {
-			used = used || len(d.parts[partition].groups) > 0 && own.Done.Dense < kafka.Offset(own.Done.Records)
+			used = used || len(d.parts[partition].groups) > 0 && own.Done.Dense < base+kafka.Offset(own.Done.Records)
 			continue
 		}
 		if own.Pending != nil {
@@ -302,7 +327,7 @@ func (r *repairRun) usedByOthers(ctx context.Context, d *debt, partitions int32)
 			return false, err
 		}
 		p.live.Close()
-		used = used || p.live.High > kafka.Offset(own.Done.Records)
+		used = used || p.live.High > base+kafka.Offset(own.Done.Records)
 	}
 	return used, nil
 }
@@ -313,6 +338,7 @@ func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool)
 	for _, o := range d.parts {
 		tp := kafka.TopicPartition{Topic: d.aside.Whole.Mirror.SourceTopic, Partition: o.partition}
 		o.moved = moved
+		r.updateGroups(d, o, tp)
 		for _, c := range o.groups {
 			group := strings.TrimPrefix(c.Group, r.groupPrefix)
 			now, reads := r.groups.commits[tp][group]

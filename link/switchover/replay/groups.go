@@ -116,7 +116,11 @@ func (p *pieceRun) readCut() (cut plan.LostEnd, processed kafka.Offset, err erro
 			processed = max(processed, c.Offset)
 		}
 	}
-	return cut, processed, cmp.Or(err, failed)
+	doubted, unknown := p.lostOnlyCommit(cut, last, lostMs)
+	if doubted {
+		processed = tail.End
+	}
+	return cut, processed, cmp.Or(err, failed, unknown)
 }
 
 func (p *pieceRun) rewindTo(cut plan.LostEnd) error {
@@ -143,7 +147,8 @@ func (p *pieceRun) rewindTo(cut plan.LostEnd) error {
 // stale reports whether a group has not moved since the loss.
 func (p *pieceRun) stale(cut plan.LostEnd, group string, c commit) bool {
 	if p.job.OnSource {
-		return cut.Stale(group, c.Offset, c.epoch) || c.Offset > p.live.High
+		provable := c.epoch >= 0 || p.repair.history.readable // otherwise, it may have read up to the same offset again
+		return provable && cut.Stale(group, c.Offset, c.epoch) || c.Offset > p.live.High
 	}
 	before := p.owed.tail.Before
 	movedBack := before != nil && before.Groups[group] == c.Offset // by the failover, so it has read up to here again
@@ -239,21 +244,21 @@ func (p *pieceRun) placeGroups() (err error) {
 		return err
 	}
 	done := p.mark()
-	if done.Dense, err = p.live.patient().scan(done.Dense, noEnd, p.older); err != nil {
+	if done.Dense, err = p.live.patient().scan(max(done.Dense, p.owed.base), noEnd, p.older); err != nil {
 		return err
 	}
 	p.done = &done
 	tp := p.sourcePartition()
 	for _, c := range p.owed.groups {
 		group := strings.TrimPrefix(c.Group, p.repair.groupPrefix)
-		if _, reads := p.repair.groups.commits[tp][group]; reads {
+		if now, reads := p.repair.groups.commits[tp][group]; reads && (!p.debt.emptied() || now.Offset > p.owed.base) {
 			continue
 		}
 		below, is := done.Below[c.Offset]
 		if !is {
 			below = done.Records
 		}
-		offset := max(min(kafka.Offset(below), done.Dense), p.live.Start)
+		offset := max(min(p.owed.base+kafka.Offset(below), done.Dense), p.live.Start)
 		running, err := p.commit(group, plan.Commit{TopicPartition: tp, Offset: offset, Metadata: c.Metadata})
 		if err != nil {
 			return err

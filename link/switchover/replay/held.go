@@ -104,23 +104,30 @@ func (p *pieceRun) readHeld() error {
 		return errRaced
 	}
 	p.heldBefore = map[uint64]int{}
-	rest := log.committed(pending.HeldFrom, min(log.High, pending.HeldFrom+batchBytes))
-	err = rest.Batches(func(b batch.Batch) (bool, error) {
-		return true, rest.Records(b, func(record batch.Record) { p.heldBefore[contentOf(record)]++ })
-	})
-	if err != nil || !p.writes() {
+	if err := log.countContents(pending.HeldFrom, p.heldBefore); err != nil || !p.writes() {
 		return err
 	}
 	return p.countHeld(pending.HeldIn, log.High)
 }
 
+// contentsMax is more than the records of a batch.
+const contentsMax = batchBytes
+
+func (r *reader) countContents(from kafka.Offset, counts map[uint64]int) error {
+	rest := r.committed(from, min(r.High, from+contentsMax))
+	return rest.Batches(func(b batch.Batch) (bool, error) {
+		return true, rest.Records(b, func(record batch.Record) { counts[contentOf(record)]++ })
+	})
+}
+
 func (p *pieceRun) wasHeld(record batch.Record) bool {
-	if len(p.heldBefore) == 0 {
-		return false
+	for _, counts := range []map[uint64]int{p.heldBefore, p.heldEarlier} {
+		if len(counts) > 0 && counts[contentOf(record)] > 0 {
+			counts[contentOf(record)]--
+			return true
+		}
 	}
-	content := contentOf(record)
-	p.heldBefore[content]--
-	return p.heldBefore[content] >= 0
+	return false
 }
 
 func contentOf(r batch.Record) uint64 {

@@ -55,6 +55,8 @@ type span struct {
 	undecided bool
 	// untilPush ends the span at the first batch of a failback. With needsPush, it is empty without one.
 	untilPush, needsPush bool
+	// unpushed says that no batch is from a failback, whatever its producer ID.
+	unpushed bool
 }
 
 // fail ends a job before it begins. err can be nil.
@@ -174,7 +176,7 @@ func (j *job) planStopped(img *meta.Image) {
 	for p, entry := range img.Partitions[j.topic.ID].List {
 		if stop := entry.Stop; entry.Role == meta.RoleOpen && stop != nil {
 			j.spans = append(j.spans, span{partition: int32(p), from: stop.Offset, to: noEnd, shared: stop.Offset, mirrored: stop.Offset,
-				aborted: true, untilPush: pushing && stop.Returned == 0})
+				aborted: true, untilPush: pushing && stop.Returned == 0, unpushed: stored.NoPushAfterStop(img, j.mirror, int32(p))})
 		}
 	}
 }

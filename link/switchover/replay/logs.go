@@ -78,7 +78,9 @@ var logQuery = leaders.Query[*local.Broker, logAsked, logAnswer]{Name: "replay.l
 	}}
 
 // Methods lists the calls of this package.
-func Methods() []leaders.Method[*local.Broker] { return []leaders.Method[*local.Broker]{logQuery} }
+func Methods() []leaders.Method[*local.Broker] {
+	return []leaders.Method[*local.Broker]{logQuery, resultsQuery}
+}
 
 func answer(ctx context.Context, p *partition.Partition, in logAsked) (out logAnswer, _ error) {
 	switch {

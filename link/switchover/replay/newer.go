@@ -42,9 +42,12 @@ func writtenWith(b batch.Batch, epoch int16) bool {
 	return b.ProducerID() >= repairProducer && b.ProducerEpoch() == epoch && !b.IsTransactional()
 }
 
+// ageOf returns the age of a repaired batch, in Unix seconds.
+func ageOf(b batch.Batch) int64 { return int64(b.ProducerID()-repairProducer) >> counterBits }
+
 // older reports whether a batch of the live log has records from before the piece, although it was written later.
 func (p *pieceRun) older(b batch.Batch) bool {
-	return writtenWith(b, repairEpoch) && int64(b.ProducerID()-repairProducer)>>counterBits <= p.AgeMs/1000 || b.ProducerID() == plan.RepairProducer
+	return writtenWith(b, repairEpoch) && ageOf(b) <= p.AgeMs/1000 || b.ProducerID() == plan.RepairProducer
 }
 
 // collect reads the keys of the next records of the origin.

@@ -207,7 +207,8 @@ func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
 
 // lacking passes on those records of a batch that the live topic lacks.
 func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch.Record) error) error {
-	if plan.Pushed(b) && !p.rescued { // a failback has copied it from the topic, which has it until the source loses it
+	if plan.Pushed(b) && !p.rescued && (!p.unpushed || b.BaseOffset() < p.mirrored) {
+		// A failback has copied it from the topic, which has it until the source loses it.
 		return nil
 	}
 	records, err := recordsOf(b)

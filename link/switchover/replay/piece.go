@@ -51,7 +51,10 @@ type pieceRun struct {
 	markers map[kafka.ProducerID]*markers
 	// heldBefore counts the records of the chunk that an interrupted request has held back, by their content.
 	heldBefore map[uint64]int
-	counts     [verdicts]int64
+	// heldEarlier is the same for a whole repair that was not mirrored.
+	heldEarlier map[uint64]int
+	doubted     kafka.Offset // see findDoubted
+	counts      [verdicts]int64
 }
 
 func (p *pieceRun) inTime() error {
@@ -141,12 +144,15 @@ func (p *pieceRun) begin() (next kafka.Offset, _ error) {
 		p.warn("the offsets %d to %d are lost, because the source has deleted them.", next, min(p.origin.Start, p.to)-1)
 	}
 	p.to = min(p.to, max(p.To, p.again))
-	return max(next, p.owed.planned), cmp.Or(p.rewindGroups(), p.readHeld())
+	if next, err = p.skipMirrored(max(next, p.owed.planned)); err != nil {
+		return 0, err
+	}
+	return next, cmp.Or(p.rewindGroups(), p.findDoubted(), p.readHeld())
 }
 
 // sift repairs as many records as one sieve has keys for, and returns where they end.
 func (p *pieceRun) sift(next kafka.Offset) (kafka.Offset, error) {
-	id := sieveID{p.stored.ID(), p.AgeMs, p.owed.generation, min(p.owed.since, p.Later)}
+	id := sieveID{p.stored.ID(), p.AgeMs, p.owed.generation, max(min(p.owed.since, p.Later), p.owed.base)}
 	since := max(id.since, p.mark().Dense)
 	s := cmp.Or(p.sieves.take(id, next), &sieve{of: id, from: next, to: next, scanned: since, checked: since, restated: p.owed.pushed})
 	p.sieve = s
@@ -159,6 +165,9 @@ func (p *pieceRun) sift(next kafka.Offset) (kafka.Offset, error) {
 	}
 	to := min(s.to, p.to)
 	err := p.origin.committed(next, to).Batches(func(b batch.Batch) (bool, error) {
+		if p.hasOriginal(b) {
+			return true, nil
+		}
 		ofBatch, err := p.judgeTransaction(b)
 		if err != nil {
 			return false, err
@@ -177,7 +186,7 @@ func (p *pieceRun) add(of batch.Batch, record batch.Record, v verdict) error {
 			return err
 		}
 	}
-	if v == written && record.Offset < max(p.stored.Processed, p.owed.processed) {
+	if v == written && (record.Offset < max(p.stored.Processed, p.owed.processed) || record.Offset >= p.doubted) {
 		v = processed
 	}
 	p.chunk = append(p.chunk, judged{compare.Detached(record), v})
@@ -246,7 +255,7 @@ func (p *pieceRun) flushChunk() error {
 func (p *pieceRun) markAfter(write []batch.Record) meta.ReplayMark {
 	done := p.mark()
 	done.Next = p.chunk[len(p.chunk)-1].Offset + 1
-	if p.debt.kind == deletedTopic && p.live.High == kafka.Offset(done.Records) {
+	if p.debt.kind == deletedTopic && p.live.High == p.owed.base+kafka.Offset(done.Records) {
 		done.Dense = p.live.High
 	}
 	below := map[kafka.Offset]int64{}

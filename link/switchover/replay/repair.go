@@ -24,6 +24,8 @@ const (
 	repairsAtOnce = 4
 	// repairMax limits a request, with what it does before and after its workTime.
 	repairMax = 4 * time.Minute
+	// reachMax is how long a repair of this cluster waits for the source.
+	reachMax = 15 * time.Second
 )
 
 // Repair is a command that gives the live side of a link what it lacks. See api.RepairRequest.
@@ -47,6 +49,7 @@ type repairRun struct {
 	out api.Repair
 
 	history history
+	down    error // why the source cannot be read, if that is known
 	// sinksWait says that the source cannot give all records of the lost commits in sinks yet.
 	sinks     sinks
 	sinksWait bool
@@ -56,6 +59,9 @@ type repairRun struct {
 	// rereads says that an application of which nothing is known reads a deleted topic again.
 	rereads bool
 	holding chan struct{} // is full while a topic for held-back records is created
+	// results has the COMMIT markers up to some Unix times in ms. surveying is full while they are used.
+	results   map[int64][]results
+	surveying chan struct{}
 }
 
 // Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
@@ -71,7 +77,8 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api
 	}
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
-		out: api.Repair{PlanID: planPrefix, Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
+		surveying: make(chan struct{}, 1),
+		out:       api.Repair{PlanID: planPrefix, Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
 	if err := one.check(ctx); err != nil {
 		return api.Repair{}, err
 	}
@@ -173,7 +180,11 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 			jobs = append(jobs, d.job)
 		}
 	}
-	if _, err := r.Source(r.link.ID); err != nil && len(jobs) > 0 {
+	if len(jobs) == 0 {
+		return debts
+	}
+	if err := r.reachSource(ctx); err != nil {
+		r.down = err
 		r.warn("Unmirrored records wait for a later repair, because %v.", err)
 		r.sinksWait = true
 		return slices.DeleteFunc(debts, stopped)
@@ -185,6 +196,20 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 		}
 	}
 	return debts
+}
+
+// reachSource also fails for a source that has died so recently that the link does not know it yet.
+func (r *repairRun) reachSource(ctx context.Context) error {
+	src, err := r.Source(r.link.ID)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachMax)
+	defer cancel()
+	if _, err := src.Topics(ctx, nil); err != nil {
+		return fmt.Errorf("the source cannot be read: %w", err)
+	}
+	return nil
 }
 
 // learn reads what the source knows of the groups. If this cluster is live, the repair can do with what was mirrored of that.
@@ -311,6 +336,11 @@ func (r *repairRun) noteError(s step, err error) {
 
 func (r *repairRun) settle(ctx context.Context, debts []*debt) error {
 	for _, d := range debts {
+		if r.disputes(d) && !r.ValidateOnly {
+			if err := aside.Update(ctx, r.Broker, r.link.ID, d.aside.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Disputed = true }); err != nil {
+				return fmt.Errorf("store that topic '%s' has new readers: %w", d.Topic, err)
+			}
+		}
 		if d.aside == nil || d.Err != nil || d.More || r.ValidateOnly {
 			continue
 		}

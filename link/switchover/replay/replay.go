@@ -87,6 +87,8 @@ type Replayer struct {
 	Target func(link kafka.TopicID, credentials map[string]string) (Partitions, error)
 	// Admin connects with exactly these credentials. Without any, they are the link's own.
 	Admin func(link kafka.TopicID, credentials map[string]string) (source.Target, error)
+	// MirrorAgain creates the successor of a mirror topic that was set aside.
+	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
 
 	replayed  atomic.Int64
 	repairing sync.Mutex

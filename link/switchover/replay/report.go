@@ -1,12 +1,14 @@
 package replay
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -23,7 +25,7 @@ var verdictWords = [verdicts]string{
 	outdated:  "their keys have newer records",
 	unproven:  "hawser cannot tell whether their keys have had newer records",
 	output:    "they are from transactions, and hawser cannot tell whether their application writes them again",
-	processed: "an exactly-once application has processed them, and would do that again",
+	processed: "an exactly-once application may have processed them, and would do that again",
 	schema:    "their schema IDs may be in use again",
 	rewound:   "the failover has returned to an earlier time",
 }
@@ -56,6 +58,9 @@ func advised(err error) string {
 	case kafka.InvalidTimestamp:
 		return text + " The records keep their timestamps, so raise message.timestamp.before.max.ms of the topic until they are repaired."
 	}
+	if errors.As(err, new(*source.Error)) {
+		return text + " If the source stays down, follow 'hawser link status'."
+	}
 	return text
 }
 
@@ -80,6 +85,8 @@ func (r *repairRun) report(d *debt) {
 		}
 	}
 	switch {
+	case r.disputes(d):
+		r.line("Skip", "%s, because %v", d.Topic, d.Err)
 	case d.Err != nil:
 		r.out.Errors = append(r.out.Errors, d.Topic+": "+advised(d.Err))
 	case d.obsolete:

@@ -43,7 +43,11 @@ func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 		if d.aside != nil {
 			tails = len(d.aside.Tails)
 		}
-		if err := r.cover(d.kind, d.Topic, d.atMs, d.OnSource, tails); err != nil {
+		atMs := d.atMs
+		if d.emptied() { // the other time is that of the repair
+			atMs = d.aside.Whole.Mirror.Spared.EmptiedMs
+		}
+		if err := r.cover(d.kind, d.Topic, atMs, d.OnSource, tails); err != nil {
 			return err
 		}
 	}
@@ -59,6 +63,9 @@ func (r *repairRun) coverACLs(list []plan.ACL) error {
 
 // chooseDebts returns the debts whose records must be written. It brings back the topics that only need their names.
 func (r *repairRun) chooseDebts(ctx context.Context) (debts []*debt, err error) {
+	if err := r.addEmptied(ctx); err != nil {
+		return nil, err
+	}
 	names := r.namedTopics()
 	if len(names) == 0 {
 		names = r.names()
@@ -124,7 +131,7 @@ func (r *repairRun) wantedDeletion(name string) (none kafka.TopicID) {
 func (r *repairRun) checkReaders(ctx context.Context, debts []*debt) (err error) {
 	bySide := map[bool][]plan.ACL{}
 	for _, d := range debts {
-		if d.kind != deletedTopic || d.Err != nil || slices.Contains(r.cmd.Topics, d.aside.Topic.Name) {
+		if d.kind != deletedTopic || d.emptied() || d.Err != nil || slices.Contains(r.cmd.Topics, d.aside.Topic.Name) {
 			continue
 		}
 		if !slices.ContainsFunc(d.aside.ACLs, func(a meta.ACL) bool { return a.Link == r.link.ID }) { // its readers are unknown
@@ -145,6 +152,11 @@ func (r *repairRun) checkReaders(ctx context.Context, debts []*debt) (err error)
 		}
 	}
 	return nil
+}
+
+// disputes reports whether a topic is left to a person, without an error. Only a command that names it fails.
+func (r *repairRun) disputes(d *debt) bool {
+	return len(r.cmd.Topics) == 0 && errors.Is(d.Err, errOtherReaders)
 }
 
 func (r *repairRun) liveACLs(ctx context.Context, onSource bool) (list []plan.ACL, _ error) {

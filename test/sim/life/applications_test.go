@@ -42,6 +42,9 @@ func shopVerbs(w *world) {
 	w.act("shop open", func(configs []string) {
 		w.script("kafka create events 1", "kafka create orders 1", "kafka create invoices 1", "kafka create rows 1 "+cmp.Or(configs...), "shop work")
 	})
+	w.act("shop hide-commits", func([]string) {
+		w.script("kafka deny link READ TOPIC __consumer_offsets", "kafka deny hawser READ TOPIC __consumer_offsets")
+	})
 	w.act("shop write", func([]string) { s.write() })
 	w.act("shop read", func([]string) { s.read() })
 	w.act("shop work", func([]string) {

@@ -115,6 +115,28 @@ var accidents = []func(*world){
 		}
 		w.do("pass 90s")
 	},
+	func(w *world) { // most topics are emptied
+		w.perhaps("shop write", "pass 3s")
+		for _, topic := range shopTopics {
+			w.do(pick(w, "kafka trim %s 100%%", "kafka trim %s 100%%", "kafka delete %s"), topic)
+		}
+		w.do("pass 90s")
+	},
+	func(w *world) { // the output survives its input and its commit
+		w.script("kafka flush", "shop work", "kafka power-cut orders __consumer_offsets")
+		w.perhaps("shop work")
+	},
+	func(w *world) { // the groups lag through an outage
+		w.script("shop write", "pass 3s", "network down", "shop write", "kafka down", "network up", "pass 40s", "shop obey 1", "kafka up", "pass 40s")
+		w.perhaps("shop write")
+	},
+	func(w *world) { // Kafka dies before a repair is mirrored
+		topic := pick(w, shopTopics...)
+		w.script("kafka flush", "shop work", "kafka power-cut "+topic, "hawser mirror pause "+topic, "hawser link repair prod --yes")
+		w.script("kafka down", "pass 40s", "shop obey 1")
+		w.perhaps("hawser link repair prod --yes")
+		w.script("shop work", "kafka up", "pass 40s")
+	},
 }
 
 // TestTheObedientOperator types only Next: lines after random accidents.
@@ -125,6 +147,9 @@ func TestTheObedientOperator(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, seed, func(w *world) {
 				w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))
+				if w.chance(4) {
+					w.do("shop hide-commits")
+				}
 				w.script("protect --config failover.offset.gap=100", "pass 5s")
 				for _, accident := range []func(*world){accidents[seed%uint64(len(accidents))], pick(w, accidents...)} {
 					w.do("shop work")
