@@ -31,11 +31,11 @@ func (w *world) checkFailovers() {
 			continue
 		}
 		has := map[string]bool{}
-		ends := map[int32]kafka.Offset{}
+		offsets := map[int32][]kafka.Offset{}
 		for n := range w.image().TopicByName(name).Partitions {
 			for _, r := range read(w.here(), kafka.TopicPartition{Topic: name, Partition: n}) {
 				has[textOf(r)] = true
-				ends[n] = r.Offset + 1
+				offsets[n] = append(offsets[n], r.Offset)
 			}
 		}
 		for _, e := range w.needed() {
@@ -47,7 +47,7 @@ func (w *world) checkFailovers() {
 			if e.tp.Topic == name {
 				mirrored := has[e.text]
 				if e.text == e.key { // the tombstones of a key look alike
-					mirrored = e.held || !e.unmirrored && e.offset < ends[e.tp.Partition]
+					mirrored = e.held || !e.unmirrored && slices.Contains(offsets[e.tp.Partition], e.offset)
 				}
 				e.held = e.held || mirrored
 				e.unmirrored = e.unmirrored || !mirrored && !e.here
