@@ -169,7 +169,7 @@ func (d *deciding) cancelFailback() {
 		fill := t.Failback.Merged().Fill
 		return fill != nil && plan.FillStep(fill.Step).MayShow()
 	}))
-	d.Warnings.about(IncompleteCopies, names(running, func(t Topic) bool { return t.Failback.Target.Deleted }))
+	d.Warnings.about(IncompleteCopies, names(running, func(t Topic) bool { return t.Failback.Target.Deleted || plan.Stage(t.Failback.Stage) == plan.Deleting }))
 	d.Record.Return = nil
 	d.Record.Undone = ""
 	d.Change = &Change{Event: StaysHere, Record: d.Record}

@@ -26,6 +26,7 @@ import (
 // assessment finds out how a topic can get to the target. It changes nothing.
 type assessment struct {
 	rec     *meta.Push // stored or not. Its target has the ID of the topic that is expected
+	old     *meta.Push // the run that a new one continues, or nil
 	topic   *meta.Topic
 	asked   plan.Method
 	prepare bool
@@ -210,6 +211,10 @@ func (a *assessment) applyTo(rec *meta.Push) {
 func (a *assessment) createsLost() {
 	if stored.PolicyOf(a.rec).Rebuilds && a.rec.Stage == "" && a.asked != plan.Recreate && !a.target.Exists {
 		a.asked, a.rec.Whole = plan.Recreate, &meta.PushWhole{Creates: true}
+	}
+	if a.old != nil && stored.MethodOf(a.old) == plan.Recreate && len(a.old.Parts) > 0 && a.asked == plan.Recreate && !a.target.Exists {
+		a.rec.Target.Deleted = true // that run has ended before it could store its deletion
+		a.continueAfter(a.old)
 	}
 }
 

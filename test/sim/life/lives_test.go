@@ -33,6 +33,7 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a canceled failback waits for the operator": 9300107,
 		"a marker is lost during the copy":           9300251,
 		"a failover waits for a sync":                9302755,
+		"a cancel follows the deletion of a topic":   31120121,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
 	}
