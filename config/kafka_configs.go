@@ -55,13 +55,17 @@ var kafkaConfigs = sync.OnceValue(func() map[string]KafkaConfig {
 	return all
 })
 
+var sortedKafkaConfigs = sync.OnceValue(func() []KafkaConfig {
+	return slices.SortedFunc(maps.Values(kafkaConfigs()), func(a, b KafkaConfig) int { return strings.Compare(a.Name, b.Name) })
+})
+
 // TreatmentOf returns "" for a name that no Kafka from 2.8 to 4.4 has.
 func TreatmentOf(name string) Treatment { return kafkaConfigs()[name].Treatment }
 
 // KafkaConfigs lists the configs with one of these treatments, by name.
 func KafkaConfigs(treatments ...Treatment) (list []KafkaConfig) {
-	for _, name := range slices.Sorted(maps.Keys(kafkaConfigs())) {
-		if c := kafkaConfigs()[name]; slices.Contains(treatments, c.Treatment) {
+	for _, c := range sortedKafkaConfigs() {
+		if slices.Contains(treatments, c.Treatment) {
 			list = append(list, c)
 		}
 	}

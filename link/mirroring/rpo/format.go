@@ -112,7 +112,7 @@ func checkHead(in io.Reader) error {
 // scan reads entries to the end.
 func scan(f io.Reader, take func(Entry)) (damaged int, err error) {
 	slot := make([]byte, entrySize)
-	for in := bufio.NewReaderSize(f, 256<<10); ; {
+	for in := bufio.NewReaderSize(f, 32<<10); ; {
 		switch _, err := io.ReadFull(in, slot); {
 		case errors.Is(err, io.EOF):
 			return damaged, nil

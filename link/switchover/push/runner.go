@@ -134,6 +134,8 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	if !r.tidy(ctx) {
 		return r.locker.keepFences(ctx)
 	}
+	hasWork := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
+	idle := !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), hasWork) // the records of a drill stay for good
 	r.thaw(ctx)
 	r.stager.replace(ctx, r.jobs(plan.Replacing))
 	if !r.standby.maySteer(ctx) {
@@ -155,9 +157,12 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.syncACLsInTime(ctx)
-	r.locker.keepFences(ctx)
-	if r.busy {
+	rest = r.locker.keepFences(ctx)
+	switch {
+	case r.busy:
 		return 0
+	case idle:
+		return rest
 	}
 	return restIdle
 }
