@@ -60,15 +60,36 @@ func (o *Owner) StopMirrors(ctx context.Context, topics []kafka.TopicID, link st
 	return errors.Join(append(missing, o.carryOut(ctx, transitions))...)
 }
 
+// neededLineage leaves out the round trips from a source and back of which the log has no records, because each drill makes one. Other stops
+// stay: their source may still ask about them (rule R1).
+func neededLineage(all []meta.Lineage, start kafka.Offset) (needed []meta.Lineage) {
+	for _, l := range all {
+		n := len(needed)
+		returnsTo := func(i int) bool {
+			return i >= 0 && l.Epoch == kafka.NoEpoch && needed[i].Epoch == l.Epoch && needed[i].Cluster == l.Cluster
+		}
+		switch {
+		case returnsTo(n - 1):
+		case returnsTo(n-2) && (l.Start <= start || l.Start == needed[n-1].Start):
+			needed = needed[:n-1]
+		default:
+			needed = append(needed, l)
+		}
+	}
+	return needed
+}
+
 // stopTransition returns the transition that stops one mirror partition, with at most this many of its last batches in the stop point.
 func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) *transition {
 	var stop meta.StopPoint
+	var start kafka.Offset
 	random := p.owner.cfg.Random()
 	w := &transition{p: p, stops: true, prepare: func() (err error) {
 		entry := p.Entry()
 		if entry.Role == meta.RoleOpen && !plant.On("stop-recomputed") {
 			return errNothingToDo // the stored stop point stays; its markers were written before the partition accepted writes
 		}
+		start = p.Offsets().LogStart
 		if entry.Frozen == nil {
 			stop, err = p.stopPoint(link, fingerprints, rule)
 		}
@@ -87,7 +108,7 @@ func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) 
 		now.Generation++
 		now.Epoch = jumpEpoch(max(now.Epoch, stop.Epoch), random)
 		now.Stop, now.Replacing = &stop, nil
-		now.Lineage = append(slices.Clip(now.Lineage), meta.Lineage{Start: stop.Offset, Epoch: now.Epoch, Cluster: p.owner.cfg.ClusterID})
+		now.Lineage = append(neededLineage(now.Lineage, start), meta.Lineage{Start: stop.Offset, Epoch: now.Epoch, Cluster: p.owner.cfg.ClusterID})
 		return now, nil
 	}
 	return w

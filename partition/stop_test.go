@@ -453,3 +453,15 @@ func TestReadOnlyPartitionBecomesMirror(t *testing.T) {
 	}
 	b.mustMirror(0, made{base: 10}.build(t))
 }
+
+func TestTheLineageForgetsOnlyRoundTripsWithoutRecords(t *testing.T) {
+	own := func(start kafka.Offset) meta.Lineage { return meta.Lineage{Start: start, Epoch: 4096, Cluster: "own"} }
+	from := func(cluster string, start kafka.Offset) meta.Lineage {
+		return meta.Lineage{Start: start, Epoch: kafka.NoEpoch, Cluster: cluster}
+	}
+	all := []meta.Lineage{own(1), from("a", 2), own(3), from("a", 4), own(5), from("b", 6), own(7), from("b", 9), own(10), from("b", 10), from("b", 11)}
+	want := []meta.Lineage{own(1), from("a", 2), own(5), from("b", 6), own(7), from("b", 9)}
+	if got := neededLineage(all, 8); !slices.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
+}
