@@ -106,9 +106,14 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 		case plan.RecopyBegin:
 			if f.Damaged || c.decides(m) {
 				c.begin(ctx, m, !f.Warned || !f.Allowed)
-				busy = true
+				rec := c.broker.Metadata.Image().Mirrors[m.Topic.ID]
+				busy = busy || rec != nil && rec.Recopy != nil // it may wait for days
 			}
 		case plan.RecopyContinue:
+			if m.Rec.Spared != nil && !f.Damaged && !f.Repairs { // it would keep its space, and the turn of other topics
+				c.drop(ctx, m, "")
+				continue
+			}
 			going = append(going, m)
 		case plan.RecopyDrop:
 			c.drop(ctx, m, "")
@@ -200,13 +205,18 @@ func (c *Runner) begin(ctx context.Context, m stored.Mirror, damaged bool) {
 	c.broker.Logger.Warn("a mirror is copied from its source again", "link", c.name, "topic", m.Topic.Name, "why", why, "copy", id.String())
 }
 
-// waitsForWindow reports whether a copy must not begin yet, because it lacks what the source has compacted (rule K1).
+// waitsForWindow reports whether a copy must not begin yet, because it lacks what the source has compacted or deleted (rules K1 and L2).
 func (c *Runner) waitsForWindow(m stored.Mirror, now time.Time) bool {
 	link := c.broker.Metadata.Image().Links[c.id]
 	if link == nil {
 		return false
 	}
 	c.warned[m.Topic.ID] = cmp.Or(c.warned[m.Topic.ID], now)
+	if m.Rec.Spared != nil {
+		c.link.Explain(m.Topic.ID, "it is copied again when it no longer keeps records that the source has deleted. To delete those now, run "+
+			"'hawser link follow "+c.name+" --topics "+m.Topic.Name+"'")
+		return true
+	}
 	if now.Sub(c.warned[m.Topic.ID]) >= settings.Window(link) && !stored.Rehearsing(link, now.UnixMilli()) {
 		return false
 	}
