@@ -9,4 +9,6 @@ type KnownBrokers struct {
 	Route     string   `json:"route"`
 	Addresses []string `json:"addresses"`
 	AtMs      int64    `json:"at_ms"` // Unix ms
+	// Bootstrap has the bootstrap servers that the cluster has ever advertised, with the Unix ms since which it no longer does, or 0.
+	Bootstrap map[string]int64 `json:"bootstrap,omitempty"`
 }

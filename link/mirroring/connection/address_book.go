@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -18,6 +20,8 @@ const (
 	addressesLast = 7 * 24 * time.Hour
 	// addressesRenewed is how often unchanged addresses are stored.
 	addressesRenewed = 24 * time.Hour
+	// retiredAfter is longer than a restart. The brokers of a cluster that shuts down leave it one by one, and any of them may return first.
+	retiredAfter = time.Hour
 	// routesMax has room for the link's login, the admin login, and those of commands.
 	routesMax = 8
 )
@@ -28,19 +32,51 @@ type AddressBook struct {
 	Link   kafka.TopicID
 
 	mu    sync.Mutex
-	heard map[string][]string // by route, since the last store
+	heard map[string]source.Advertised // by route, since the last store
 }
 
 // Addresses implements source.AddressBook.
 func (b *AddressBook) Addresses(route string) []string {
-	if link := b.Broker.Metadata.Image().Links[b.Link]; link != nil {
+	if known := knownOn(b.Broker.Metadata.Image().Links[b.Link], route); b.age(known) < addressesLast {
+		return known.Addresses
+	}
+	return nil
+}
+
+// Retired implements source.AddressBook.
+func (b *AddressBook) Retired(route, address string) bool {
+	return retired(knownOn(b.Broker.Metadata.Image().Links[b.Link], route), address)
+}
+
+// retired counts only up to the last response of the cluster, so an outage retires nobody.
+func retired(known meta.KnownBrokers, address string) bool {
+	leftMs := known.Bootstrap[address]
+	return leftMs != 0 && known.AtMs-leftMs >= retiredAfter.Milliseconds()
+}
+
+func knownOn(link *meta.Link, route string) meta.KnownBrokers {
+	if link != nil {
 		for _, known := range link.Brokers {
-			if known.Route == route && b.age(known) < addressesLast {
-				return known.Addresses
+			if known.Route == route && settings.Protecting(link) {
+				return known
 			}
 		}
 	}
-	return nil
+	return meta.KnownBrokers{Route: route}
+}
+
+// updated also reports whether the new record is worth a write.
+func updated(old meta.KnownBrokers, heard source.Advertised, nowMs int64) (next meta.KnownBrokers, differs bool) {
+	next = meta.KnownBrokers{Route: old.Route, Addresses: heard.Some, AtMs: nowMs, Bootstrap: map[string]int64{}}
+	for address, leftMs := range old.Bootstrap {
+		next.Bootstrap[address] = cmp.Or(leftMs, nowMs)
+		differs = differs || retired(next, address) != retired(old, address)
+	}
+	for _, address := range heard.Bootstrap {
+		next.Bootstrap[address] = 0
+	}
+	same := slices.Equal(next.Addresses, old.Addresses) && maps.Equal(next.Bootstrap, old.Bootstrap)
+	return next, differs || !same || nowMs-old.AtMs >= addressesRenewed.Milliseconds()
 }
 
 func (b *AddressBook) age(known meta.KnownBrokers) time.Duration {
@@ -48,13 +84,13 @@ func (b *AddressBook) age(known meta.KnownBrokers) time.Duration {
 }
 
 // Note implements source.AddressBook.
-func (b *AddressBook) Note(route string, addresses []string) {
+func (b *AddressBook) Note(route string, brokers source.Advertised) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.heard == nil {
-		b.heard = map[string][]string{}
+		b.heard = map[string]source.Advertised{}
 	}
-	b.heard[route] = addresses
+	b.heard[route] = brokers
 }
 
 // store writes what has changed. After an error, the next metadata of the source notes it again.
@@ -76,19 +112,15 @@ func (b *AddressBook) store(ctx context.Context) error {
 	return b.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return b.changes(img, heard), nil })
 }
 
-func (b *AddressBook) changes(img *meta.Image, heard map[string][]string) []meta.Change {
+func (b *AddressBook) changes(img *meta.Image, heard map[string]source.Advertised) []meta.Change {
 	link := img.Links[b.Link]
 	if link == nil || !settings.Protecting(link) {
 		return nil
 	}
-	kept := slices.DeleteFunc(slices.Clone(link.Brokers), func(known meta.KnownBrokers) bool {
-		now, is := heard[known.Route]
-		return b.age(known) >= addressesLast || is && (b.age(known) >= addressesRenewed || !slices.Equal(now, known.Addresses))
-	})
-	changed := len(kept) < len(link.Brokers)
+	kept, changed := slices.Clone(link.Brokers), false
 	for _, route := range slices.Sorted(maps.Keys(heard)) {
-		if len(heard[route]) > 0 && !slices.ContainsFunc(kept, func(known meta.KnownBrokers) bool { return known.Route == route }) {
-			kept = append(kept, meta.KnownBrokers{Route: route, Addresses: heard[route], AtMs: b.Broker.Now().UnixMilli()})
+		if next, differs := updated(knownOn(link, route), heard[route], b.Broker.Now().UnixMilli()); differs {
+			kept = append(slices.DeleteFunc(kept, func(known meta.KnownBrokers) bool { return known.Route == route }), next)
 			changed = true
 		}
 	}

@@ -38,12 +38,28 @@ func TestALinkOutlivesItsBootstrapServer(t *testing.T) {
 		}
 	}
 	reaches(true, "at first", nil)
-	stub.Broker(1).Stop()
+	stub.Broker(1).Down()
+	reaches(true, "during a shutdown", nil)
+	stub.Broker(2).Down()
+	now = now.Add(2 * retiredAfter)
+	stub.Broker(1).Up()
+	reaches(true, "when the broker that has stopped first returns alone", nil)
+	stub.Broker(2).Up()
+	reaches(true, "after the restart", nil)
+	stub.Broker(1).Down()
 	for range 3 {
 		now = now.Add(addressesLast / 2)
 		reaches(true, "after the retirement", nil)
 	}
 	reaches(false, "with other addresses", map[string]string{"a:1": "b:1"})
+	stub.Broker(2).Down()
+	stub.Broker(1).Up() // before the login, it looks like any other cluster
+	before := stub.Broker(1).Accepted()
+	reaches(false, "while only the retired address answers", nil)
+	stub.Broker(2).Up()
 	now = now.Add(addressesLast)
 	reaches(false, "after a long pause", nil)
+	if n := stub.Broker(1).Accepted() - before; n > 0 {
+		t.Errorf("the retired address has got %d connections", n)
+	}
 }

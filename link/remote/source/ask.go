@@ -212,6 +212,7 @@ func worse(a, b error) error {
 func (c *Cluster) candidates() []string {
 	const brokersAsked = 4
 	remembered := c.remembered()
+	bootstrap := slices.DeleteFunc(slices.Clone(c.cfg.Bootstrap), func(address string) bool { return len(remembered) > 0 && c.retired(address) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var list []string
@@ -228,7 +229,7 @@ func (c *Cluster) candidates() []string {
 			break
 		}
 	}
-	for _, address := range slices.Concat(remembered, c.cfg.Bootstrap) {
+	for _, address := range slices.Concat(remembered, bootstrap) {
 		add(address)
 	}
 	// A bootstrap server that the cluster does not advertise comes last. If it is retired, another cluster may have its address.

@@ -43,6 +43,10 @@ func newDialer(cfg Config) (dialer, error) {
 
 // open connects to a broker of the expected cluster.
 func (c *Cluster) open(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.retired(address) {
+		return nil, &Error{Class: Refused, Address: address, Err: errors.New("this broker has left the cluster, so it gets no login"),
+			Hint: "Set bootstrap.servers to the present brokers."}
+	}
 	conn, err := c.dialer.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
