@@ -411,6 +411,7 @@ func (b *Broker) groupConfig(v config.Values) group.Config {
 		SessionMax:       v.Millis("group.max.session.timeout.ms"),
 		InitialDelay:     v.Millis("group.initial.rebalance.delay.ms"),
 		MaxSize:          int(v.Int("group.max.size")),
+		OffsetsCheck:     min(time.Duration(v.Int("offsets.retention.check.interval.ms")), math.MaxInt64/time.Millisecond) * time.Millisecond,
 		OffsetsRetention: min(time.Duration(v.Int("offsets.retention.minutes")), math.MaxInt64/time.Minute) * time.Minute,
 		MetadataMaxBytes: int(v.Int("offset.metadata.max.bytes")),
 		ConsumerMaxSize:  int(v.Int("group.consumer.max.size")),

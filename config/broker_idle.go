@@ -62,7 +62,6 @@ var idleDocs = map[string]string{
 	"num.recovery.threads.per.data.dir":        noThreads,
 	"offsets.commit.timeout.ms":                "No effect. Accepted for compatibility with Kafka. A commit is acknowledged when it is synced to disk.",
 	"offsets.load.buffer.size":                 noSuchBuffer,
-	"offsets.retention.check.interval.ms":      noSuchTimer,
 	"offsets.topic.replication.factor":         noFollowers,
 	"offsets.topic.segment.bytes":              "No effect. Accepted for compatibility with Kafka. This topic has the same segment size as other topics.",
 	"preallocate":                              "No effect. Accepted for compatibility with Kafka. Files grow as records are written.",

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hawserio/hawser/coordinator"
@@ -9,7 +10,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 )
 
-// expireEvery is Kafka's offsets.retention.check.interval.ms.
+// expireEvery is the default of offsets.retention.check.interval.ms.
 const expireEvery = 10 * time.Minute
 
 // expireRegularly starts the check for expired offsets, once.
@@ -20,7 +21,7 @@ func (c *Coordinator) expireRegularly() {
 }
 
 func (c *Coordinator) expireForEver() {
-	ticker := time.NewTicker(min(expireEvery, max(c.config().OffsetsRetention/2, time.Second)))
+	ticker := time.NewTicker(min(cmp.Or(c.config().OffsetsCheck, expireEvery), max(c.config().OffsetsRetention/2, time.Second)))
 	defer ticker.Stop()
 	for {
 		select {

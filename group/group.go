@@ -20,6 +20,7 @@ type Config struct {
 	InitialDelay           time.Duration // group.initial.rebalance.delay.ms
 	MaxSize                int           // group.max.size
 	OffsetsRetention       time.Duration // offsets.retention.minutes
+	OffsetsCheck           time.Duration // offsets.retention.check.interval.ms; 0: its default
 	MetadataMaxBytes       int           // offset.metadata.max.bytes
 	ConsumerMaxSize        int           // group.consumer.max.size; no limit where zero
 	ShareMaxSize           int           // group.share.max.size; no limit where zero

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -14,7 +15,13 @@ import (
 
 func (r *runner) newOutages() *outage.Keeper {
 	return &outage.Keeper{Broker: r.ls.broker, Link: r.id, Require: r.ls.requireOutages, Answers: r.sourceAnswers, Resumed: r.tasks.Poke,
-		Placed: r.tasks.HasPlaced, Wakes: make(chan struct{}, 1)}
+		Placed: r.tasks.HasPlaced, Forgotten: r.sourceLacksGroup, Wakes: make(chan struct{}, 1)}
+}
+
+func (r *runner) sourceLacksGroup(group string) bool {
+	src, err := r.remote.KnownSource()
+	name, synced := strings.CutPrefix(group, r.remote.Settings().Offsets.GroupPrefix)
+	return err == nil && synced && src.Unlisted(name)
 }
 
 // requireOutages returns an error while the cluster has brokers that would not understand the records of an outage.

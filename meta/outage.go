@@ -91,7 +91,12 @@ type TopicAtStop struct {
 	Configs map[string]string `json:"configs,omitempty"`
 	// Groups has committed offsets by group and partition. It lacks groups that had members here, and those that were too many.
 	Groups map[string]map[int32]kafka.Offset `json:"groups,omitempty"`
+	// Forgotten has those of them that the source no longer had at a planned failover, sorted.
+	Forgotten []string `json:"forgotten,omitempty"`
 }
+
+// NamesForgottenGroups is needed for TopicAtStop.Forgotten.
+var NamesForgottenGroups = Feature{5, "records of groups that a source has forgotten"}
 
 // HistoryID is the key of a history in Image.Histories.
 func HistoryID(topic kafka.TopicID, cluster string) kafka.TopicID {

@@ -38,6 +38,7 @@ type Client interface {
 	LogEnds(ctx context.Context, list []kafka.TopicPartition) []End
 
 	Listed(kinds ...string) []string
+	Unlisted(group string) bool
 	KindOf(group string) string
 	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]TopicConfigs, error)
 	Members(ctx context.Context, groups []string) (map[string]plan.TargetGroup, error)

@@ -115,6 +115,8 @@ func (c *Cluster) Unsupported(ctx context.Context, configs config.Described) (u 
 func (c *Cluster) noteListed(byKind map[string][]string, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	before := c.kinds
+	c.listed = complete
 	if complete || c.kinds == nil {
 		c.kinds = map[string]string{}
 	}
@@ -123,6 +125,19 @@ func (c *Cluster) noteListed(byKind map[string][]string, complete bool) {
 			c.kinds[name] = kind
 		}
 	}
+	for name := range before {
+		if _, is := c.kinds[name]; !is && c.router != nil {
+			c.router.gone++
+		}
+	}
+}
+
+// Unlisted reports whether the last listing was complete, and lacked a group. It sends no request.
+func (c *Cluster) Unlisted(group string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, is := c.kinds[group]
+	return c.listed && !is
 }
 
 // Listed returns the groups with these protocol types that Groups has last found, sorted. It sends no request.

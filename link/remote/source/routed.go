@@ -23,6 +23,7 @@ const coordinatorWait = 3 * time.Second
 type router struct {
 	client   *kgo.Client
 	requests sync.WaitGroup
+	gone     int // groups that have left the listing in its time. Cluster.mu guards it
 }
 
 // routed is a request for the router. It reports whether a coordinator or the controller did not respond, and returns its errors.
@@ -57,7 +58,7 @@ func (c *Cluster) routeOnce(ctx context.Context, request func(context.Context, *
 	case asked.Err() != nil: // other requests wait on the same connection; see drop
 		c.retire(r)
 		r.client.Close()
-	case lost && c.retire(r):
+	case (lost || c.bloated(r)) && c.retire(r):
 		go func() {
 			r.requests.Wait() // those to other brokers can still succeed
 			r.client.Close()
@@ -85,6 +86,14 @@ func (c *Cluster) useRouter() (*router, error) {
 	}
 	c.router.requests.Add(1)
 	return c.router, nil
+}
+
+// bloated reports whether most coordinators that a router remembers are those of deleted groups. It never forgets one.
+func (c *Cluster) bloated(r *router) bool {
+	const goneLeast = 4
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return r.gone > max(len(c.kinds), goneLeast)
 }
 
 // retire makes later requests use a new router. It reports whether they still used this one.

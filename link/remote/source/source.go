@@ -90,6 +90,7 @@ type Cluster struct {
 	topics  map[string]cachedTopic
 	listing listing
 	kinds   map[string]string // the protocol types of the listed groups
+	listed  bool              // all brokers have answered the last listing of groups
 	lookup  *lookup           // metadata request that collects topics
 	denied  error             // last failed authentication, and the time of the next try
 	until   time.Time

@@ -103,6 +103,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 	names = slices.DeleteFunc(distinct(names), func(name string) bool { return others[name].Share })
 	v.present, err = target.GroupOffsets(ctx, names, targetNames(topics))
 	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
+	v.dropForgotten()
 	return v, err
 }
 

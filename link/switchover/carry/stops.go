@@ -3,12 +3,14 @@ package carry
 import (
 	"context"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -61,6 +63,22 @@ func (p *GroupPlan) forgotten(atStop map[string]map[int32]kafka.Offset, prefix s
 		}
 	}
 	return kept
+}
+
+// dropForgotten leaves out the groups that the source had deleted before the failover, unless they have worked on either cluster since.
+// Each drill would otherwise begin their retention again.
+func (v groupView) dropForgotten() {
+	needed := map[string]bool{}
+	for t, commits := range v.own {
+		stop := outage.AtStop(v.img, v.img.Mirrors[t.Topic])
+		for _, c := range commits {
+			forgotten := t.Failback && stop != nil && slices.Contains(stop.Forgotten, c.Group) && offsetIn(stop.Groups[c.Group], c.Partition) == c.Offset
+			needed[c.Group] = needed[c.Group] || !forgotten || len(v.present[v.nameThere(c.Group)].List) > 0
+		}
+	}
+	for t, commits := range v.own {
+		v.own[t] = slices.DeleteFunc(commits, func(c meta.PushCommit) bool { return !needed[c.Group] })
+	}
 }
 
 // lastDrop returns when the last such failback of a link began, in Unix ms, or 0.

@@ -34,6 +34,8 @@ type Keeper struct {
 	Answers func(context.Context) bool
 	// Placed reports whether a share group of this cluster is known to have begun on a topic with its state of the source.
 	Placed func(group, topic string) bool
+	// Forgotten reports whether the source is known to lack a group of this cluster. It sends no request.
+	Forgotten func(group string) bool
 	// Resumed is called when the tasks may follow the source again.
 	Resumed func()
 	Wakes   chan struct{} // room for one

@@ -18,11 +18,12 @@ import (
 
 // snapshot is this cluster before some topics opened. It can be stored later, because nothing in it changes.
 type snapshot struct {
-	img      *meta.Image
-	cluster  string // the ID of the source
-	stopping []stored.Mirror
-	groups   map[string]map[string]map[int32]kafka.Offset // by topic
-	sizes    map[string]int
+	img       *meta.Image
+	cluster   string // the ID of the source
+	stopping  []stored.Mirror
+	groups    map[string]map[string]map[int32]kafka.Offset // by topic
+	sizes     map[string]int
+	forgotten map[string][]string // groups by topic
 	// access is nil unless the stop begins an outage. pages has the same, and keys their IDs if there are several.
 	access *meta.Access
 	pages  []*meta.AccessPage
@@ -77,6 +78,7 @@ func (k *Keeper) take(ctx context.Context, stopping []stored.Mirror) *snapshot {
 	defer cancel()
 	positions, _ := leaders.Positions(ctx, k.Broker, s.stopping)                         // a group that is missing counts as having moved here
 	s.groups, s.sizes = byTopic(append(positions, k.sharePositions(ctx, s.stopping)...)) // all kinds of groups have one namespace
+	s.forgotten = k.forgottenGroups(ctx, s)
 	if Of(img, k.Link) == nil && len(k.unwritten) == 0 {
 		s.access = accessOf(img)
 		s.pages = pagesOf(k.Link, s.access)
@@ -87,6 +89,24 @@ func (k *Keeper) take(ctx context.Context, stopping []stored.Mirror) *snapshot {
 		}
 	}
 	return s
+}
+
+// forgottenGroups trusts only the source of a planned failover, whose groups were just synced. A damaged one must get its groups back.
+func (k *Keeper) forgottenGroups(ctx context.Context, s *snapshot) map[string][]string {
+	if rec := s.img.Switchovers[k.Link]; rec == nil || !rec.Planned || !stored.StepOf(s.img, k.Link).Open() || stored.HasLoss(s.img, k.Link) {
+		return nil
+	}
+	if k.Broker.Require != nil && k.Broker.Require(ctx, meta.NamesForgottenGroups) != nil {
+		return nil
+	}
+	found := map[string][]string{}
+	for topic, groups := range s.groups {
+		found[topic] = slices.DeleteFunc(slices.Sorted(maps.Keys(groups)), func(name string) bool { return !k.Forgotten(name) })
+		for _, name := range found[topic] {
+			s.sizes[topic] += len(name)
+		}
+	}
+	return found
 }
 
 // hasOldBrokers reports whether a feature was refused. Other errors pass.
@@ -206,7 +226,8 @@ func (k *Keeper) writeTopics(ctx context.Context, s *snapshot) error {
 			return k.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
 				for _, m := range some {
 					if s.lacks(img, m) {
-						stop := &meta.TopicAtStop{Outage: k.Link, AtMs: m.Rec.StateMs, Configs: m.Topic.Configs, Groups: s.groups[m.Topic.Name]}
+						stop := &meta.TopicAtStop{Outage: k.Link, AtMs: m.Rec.StateMs, Configs: m.Topic.Configs, Groups: s.groups[m.Topic.Name],
+							Forgotten: s.forgotten[m.Topic.Name]}
 						changes = append(changes, meta.PutHistory(meta.History{Topic: m.Topic.ID, Name: m.Topic.Name, Cluster: s.cluster, Stop: stop}))
 					}
 				}
