@@ -311,6 +311,13 @@ func (k *Kafka) Move(t *testing.T, id int) {
 	t.Helper()
 	k.Stop(t, id)
 	node := k.nodes[id-1]
+	node.movePort(t, &node.port)
+	k.Start(t, id)
+}
+
+// movePort changes one of the ports of a stopped broker.
+func (node *kafkaNode) movePort(t *testing.T, port *int) {
+	t.Helper()
 	ports, err := freePorts(1)
 	if err != nil {
 		t.Fatal(err)
@@ -319,12 +326,11 @@ func (k *Kafka) Move(t *testing.T, id int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	moved := strings.ReplaceAll(string(text), fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", node.port), fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", ports[0]))
+	moved := strings.ReplaceAll(string(text), fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", *port), fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", ports[0]))
 	if err := os.WriteFile(node.properties, []byte(moved), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	node.port = ports[0]
-	k.Start(t, id)
+	*port = ports[0]
 }
 
 func (k *Kafka) running() int {

@@ -8,10 +8,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -33,51 +35,77 @@ import (
 func TestYear(t *testing.T) {
 	tier.Nightly(t, "takes 30 minutes")
 	t.Parallel()
-	for _, brokers := range []int{1, 3} {
-		t.Run(fmt.Sprint(brokers), func(t *testing.T) {
-			t.Parallel()
-			y := newKafkaYear(t, brokers)
-			firing := y.recordAlerts()
-			random := rand.New(rand.NewPCG(tier.Seed(t), 0))
-			end := time.Now().Add(time.Duration(tier.Size("HAWSER_YEAR_MINUTES", 0, 30)) * time.Minute)
-			for more := true; more; more = time.Now().Before(end) {
-				for _, n := range random.Perm(len(yearChores)) {
-					t.Log(time.Now().Format(time.TimeOnly), yearChores[n].name)
-					y.write("orders", "queue", "clicks", "app-key-repartition")
-					yearChores[n].do(y)
-					y.settles()
-				}
-			}
-			y.until("all that was set aside has expired", func() (bool, string) {
-				out, _ := y.h.CLI("topic", "list")
-				return !strings.Contains(out, "hawser.cut."), out
-			})
-			y.drop("team-1")
-			y.settles()
-			if alerts := firing(); strings.Contains(alerts, "critical") || !strings.Contains(alerts, "warning HawserDeletionWaits") {
-				t.Errorf("these alerts have fired:\n%s", alerts)
-			}
-			y.drop("team-2")
-			before := y.describe(y.source.Bootstrap(), true)
-			y.h.says(0, "link failover prod --yes")
-			y.h.says(0, "link failback prod --yes")
-			y.until("Kafka is as before the drill:\n"+before, func() (bool, string) {
-				after := y.describe(y.source.Bootstrap(), true)
-				return after == before, after
-			})
+	y := newKafkaYear(t)
+	var recordings []func() string
+	for _, h := range y.standbys {
+		recordings = append(recordings, y.recordAlerts(h))
+	}
+	y.doChores(time.Duration(tier.Size("HAWSER_YEAR_MINUTES", 0, 30)) * time.Minute)
+	for _, h := range y.standbys {
+		y.until("all that was set aside has expired", func() (bool, string) {
+			out, code := h.CLI("topic", "list")
+			return code == 0 && !strings.Contains(out, "hawser.cut."), out
 		})
+	}
+	y.drop("team-1")
+	y.settles()
+	for _, firing := range recordings {
+		if alerts := firing(); strings.Contains(alerts, "critical") || !strings.Contains(alerts, "warning HawserDeletionWaits") {
+			t.Errorf("these alerts have fired:\n%s", alerts)
+		}
+	}
+	y.each((*Hawser).Stop) // one standby would take the fence of the other for a chore
+	for n, h := range y.standbys {
+		y.standbys = []*Hawser{h}
+		h.Start()
+		y.drop(fmt.Sprint("team-", 2+n))
+		y.drill(h)
+		h.Stop()
 	}
 }
 
+const (
+	yearKafkaBrokers = 3
+	// yearListener begins the configs of Kafka's listener for logins, which has TLS despite its name.
+	yearListener = "listener.name.sasl_plaintext."
+)
+
 type kafkaYear struct {
-	t       *testing.T
-	source  *Kafka
-	brokers int // of Kafka
-	h       *Hawser
-	client  *kgo.Client
-	admin   *kadm.Client
-	serial  int
-	users   []string // of the link. It has the first
+	t        *testing.T
+	source   *Kafka
+	standbys []*Hawser
+	client   *kgo.Client
+	admin    *kadm.Client
+	files    string // the directory of the certificates
+	serial   int
+	replaced int      // brokers so far
+	users    []string // of the link. It has the first
+}
+
+// doChores does each at least once.
+func (y *kafkaYear) doChores(d time.Duration) {
+	random, end := rand.New(rand.NewPCG(tier.Seed(y.t), 0)), time.Now().Add(d)
+	var deck []int
+	for n := 0; n < len(yearChores) || time.Now().Before(end); n++ {
+		if n == len(deck) {
+			deck = append(deck, random.Perm(len(yearChores))...)
+		}
+		y.t.Log(time.Now().Format(time.TimeOnly), yearChores[deck[n]].name)
+		y.write("orders", "queue", "clicks", "app-key-repartition")
+		yearChores[deck[n]].do(y)
+		y.settles()
+		backoff.Sleep(y.t.Context(), d/120) // alerts would take chores without a pause for one long outage
+	}
+}
+
+func (y *kafkaYear) drill(h *Hawser) {
+	before := y.describe(y.source.Bootstrap(), true)
+	h.says(0, "link failover prod --yes")
+	h.says(0, "link failback prod --yes")
+	y.until("Kafka is as before the drill:\n"+before, func() (bool, string) {
+		after := y.describe(y.source.Bootstrap(), true)
+		return after == before, after
+	})
 }
 
 var yearChores = []struct {
@@ -101,7 +129,7 @@ var yearChores = []struct {
 	}},
 	{"lower the retention, and raise it", func(y *kafkaYear) {
 		alterTopic(y.t, y.client, "clicks", "retention.ms", "5000")
-		y.h.waitSays("link status prod", "retention.ms=5000")
+		y.statusSays("retention.ms=5000")
 		alterTopic(y.t, y.client, "clicks", "retention.ms", "604800000")
 	}},
 	{"delete records", func(y *kafkaYear) {
@@ -132,31 +160,47 @@ var yearChores = []struct {
 	}},
 	{"rotate the link's login", func(y *kafkaYear) {
 		slices.Reverse(y.users)
-		y.h.alter("prod", loginConfigs("PLAIN", y.users[0], "secret"))
+		y.each(func(h *Hawser) { h.alter("prod", y.login(y.users[0])) })
 	}},
+	{"renew all certificates", (*kafkaYear).renewCertificates},
 	{"READ is missing", func(y *kafkaYear) {
 		read := may(y.users[0], "*", kadm.OpRead)
 		acl(y.t, y.admin, "remove", read)
-		y.h.waitSays("link status prod", "NOT PROTECTED")
+		y.statusSays("NOT PROTECTED")
 		acl(y.t, y.admin, "add", read)
 	}},
 	{"restart a broker of Kafka, with its controller", func(y *kafkaYear) {
-		y.source.Stop(y.t, 1+y.serial%y.brokers)
-		y.source.Start(y.t, 1+y.serial%y.brokers)
+		y.restart(1+y.serial%yearKafkaBrokers, func(*kafkaNode) {})
+	}},
+	{"replace a broker", func(y *kafkaYear) {
+		y.restart(1+y.replaced%yearKafkaBrokers, y.replace) // the first is the only bootstrap server
+		y.replaced++
+	}},
+	{"reassign a partition", func(y *kafkaYear) {
+		replicas := []int32{int32(1 + y.serial%yearKafkaBrokers), int32(1 + (y.serial+1)%yearKafkaBrokers)}
+		moved, err := y.admin.AlterPartitionAssignments(y.t.Context(), kadm.AlterPartitionAssignmentsReq{"orders": {0: replicas}})
+		fatal(y.t, cmp.Or(err, moved.Error()))
 	}},
 	{"a topic is created again while hawser is down", func(y *kafkaYear) {
 		y.settles()
-		y.h.Stop()
+		y.each((*Hawser).Stop)
 		y.must(y.admin.DeleteTopic(y.t.Context(), "team-0"))
 		y.create("team-0", nil)
-		y.h.Start()
+		y.each((*Hawser).Start)
 	}},
 }
 
-func newKafkaYear(t *testing.T, brokers int) *kafkaYear {
-	y := &kafkaYear{t: t, brokers: tier.Size("HAWSER_YEAR_KAFKA_BROKERS", 1, 3), users: []string{"link1", "link2"}}
-	y.source = NewKafka(t, KafkaOptions{Brokers: y.brokers, Quorum: true, Guarded: []plainUser{{"admin", "secret"}, {"link1", "secret"}, {"link2", "secret"}},
-		Properties: []string{"super.users=User:ANONYMOUS;User:admin", "log.initial.task.delay.ms=1000"}})
+func newKafkaYear(t *testing.T) *kafkaYear {
+	y := &kafkaYear{t: t, files: t.TempDir(), users: []string{"link1", "link2"}}
+	y.issueCertificates()
+	properties := []string{"super.users=User:ANONYMOUS;User:admin", "log.initial.task.delay.ms=1000", "replica.lag.time.max.ms=30000",
+		"broker.session.timeout.ms=18000", "log.cleaner.backoff.ms=5000", yearListener + "ssl.client.auth=required",
+		"listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_SSL"}
+	for name, value := range y.stores("broker") {
+		properties = append(properties, yearListener+name+"="+value)
+	}
+	y.source = NewKafka(t, KafkaOptions{Brokers: yearKafkaBrokers, Quorum: true, Properties: properties,
+		Guarded: []plainUser{{"admin", "secret"}, {"link1", "secret"}, {"link2", "secret"}}})
 	y.client = producerFor(t, y.source.Bootstrap())
 	y.admin = kadm.NewClient(y.client)
 	for _, user := range y.users {
@@ -169,18 +213,98 @@ func newKafkaYear(t *testing.T, brokers int) *kafkaYear {
 	for n := range 12 { // the chores of 10 minutes must concern less than half of the topics
 		y.create(fmt.Sprint("team-", n), nil)
 	}
-	l := newLife(t, &lifeServices{s3: startS3(t)}, y.source, 0, brokers == 3)
-	y.h = l.h
-	for _, b := range y.h.brokers() {
+	y.protect(newLife(t, &lifeServices{}, y.source, 0, false))
+	y.protect(newLife(t, &lifeServices{s3: startS3(t)}, y.source, 0, true))
+	y.settles()
+	return y
+}
+
+func (y *kafkaYear) protect(l *life) {
+	for _, b := range l.h.brokers() {
 		if os.Getenv("HAWSER_OLD_BIN") != "" {
 			b.wrap = []string{"sh", "-c", `exec "$HAWSER_OLD_BIN" "$@"`}
 		}
 	}
-	y.h.Start()
-	l.create("link create prod --protect --source-bootstrap-server %s%s,protection.hold.ms=45000,check.acknowledged=NO_CREDENTIALS --config-file %s --admin-config %s",
-		y.source.Logins(), quickLink, l.file("link", loginConfigs("PLAIN", "link1", "secret")), l.file("admin", loginConfigs("PLAIN", "admin", "secret")))
-	y.settles()
-	return y
+	l.h.Start()
+	l.create("link create prod --protect --source-bootstrap-server %s --config %s --config-file %s --admin-config %s", y.source.Logins(),
+		"failover.offset.gap=1000,protection.hold.ms=45000,check.acknowledged=NO_CREDENTIALS", l.file("link", y.login("link1")), l.file("admin", y.login("admin")))
+	y.standbys = append(y.standbys, l.h)
+}
+
+func (y *kafkaYear) each(do func(*Hawser)) {
+	for _, h := range y.standbys {
+		do(h)
+	}
+}
+
+func (y *kafkaYear) statusSays(text string) {
+	for _, h := range y.standbys {
+		y.until("the status says "+text, func() (bool, string) {
+			status, _ := h.CLI("link", "status", "prod")
+			return strings.Contains(status, text), status
+		})
+	}
+}
+
+func (y *kafkaYear) stores(owner string) map[string]string {
+	return map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": filepath.Join(y.files, owner+".both"),
+		"ssl.truststore.type": "PEM", "ssl.truststore.location": filepath.Join(y.files, "ca.pem")}
+}
+
+func (y *kafkaYear) login(user string) map[string]string {
+	configs := withConfigs(loginConfigs("PLAIN", user, "secret"), "security.protocol", "SASL_SSL")
+	maps.Copy(configs, y.stores("link"))
+	return configs
+}
+
+// issueCertificates uses a new authority, so that a link with any of the old files cannot connect.
+func (y *kafkaYear) issueCertificates() {
+	f := newPEMFiles(y.t)
+	f.server("broker")
+	f.client("link")
+	for _, name := range []string{"ca.pem", "broker.both", "link.both"} {
+		fatal(y.t, os.Rename(f.path(name), filepath.Join(y.files, name)))
+	}
+}
+
+// renewCertificates tells only Kafka about the new files. A restarted broker then needs new connections.
+func (y *kafkaYear) renewCertificates() {
+	y.issueCertificates()
+	var configs []kadm.AlterConfig
+	for name, value := range y.stores("broker") {
+		configs = append(configs, kadm.AlterConfig{Name: yearListener + name, Value: &value})
+	}
+	for _, node := range y.source.nodes {
+		altered, err := y.admin.AlterBrokerConfigs(y.t.Context(), configs, int32(node.id))
+		fatal(y.t, err)
+		fatal(y.t, altered[0].Err)
+	}
+	y.restart(1+y.serial%yearKafkaBrokers, func(*kafkaNode) {})
+}
+
+func (y *kafkaYear) restart(id int, meanwhile func(*kafkaNode)) {
+	y.source.Stop(y.t, id)
+	meanwhile(y.source.nodes[id-1])
+	y.source.Start(y.t, id)
+	y.until("all replicas are in sync", func() (bool, string) {
+		topics, err := y.admin.ListTopicsWithInternal(y.t.Context())
+		lacking := 0
+		topics.EachPartition(func(p kadm.PartitionDetail) { lacking += len(p.Replicas) - len(p.ISR) })
+		return err == nil && lacking == 0, fmt.Sprint(lacking, err)
+	})
+	y.must(y.admin.ElectLeaders(y.t.Context(), kadm.ElectPreferredReplica, nil))
+}
+
+// replace gives a broker another address for logins, and an empty disk. Its controller stays.
+func (y *kafkaYear) replace(node *kafkaNode) {
+	files, err := filepath.Glob(filepath.Join(y.source.dir, fmt.Sprint("data-", node.id), "*"))
+	fatal(y.t, err)
+	for _, file := range files {
+		if !slices.Contains([]string{"__cluster_metadata-0", "meta.properties", "bootstrap.checkpoint"}, filepath.Base(file)) {
+			fatal(y.t, os.RemoveAll(file))
+		}
+	}
+	node.movePort(y.t, &node.guarded)
 }
 
 func (y *kafkaYear) must(_ any, err error) {
@@ -191,7 +315,7 @@ func (y *kafkaYear) must(_ any, err error) {
 func (y *kafkaYear) until(what string, test func() (bool, string)) {
 	y.t.Helper()
 	eventually.Within(y.t, lifePatience, what, func() (bool, string) {
-		backoff.Sleep(y.t.Context(), time.Second) // each test costs both clusters many requests
+		backoff.Sleep(y.t.Context(), 2*time.Second) // each test costs both clusters many requests
 		return test()
 	})
 }
@@ -209,14 +333,14 @@ func (y *kafkaYear) write(topics ...string) {
 func (y *kafkaYear) create(topic string, configs map[string]string) {
 	client := Client(y.t, y.source.Bootstrap()) // another one may know the topic's predecessor
 	defer client.Close()
-	CreateTopic(y.t, client, topic, 1, int16(y.brokers), configs)
+	CreateTopic(y.t, client, topic, 1, yearKafkaBrokers, configs)
 	y.write(topic)
 }
 
 func (y *kafkaYear) drop(topic string) {
 	y.settles()
 	y.must(y.admin.DeleteTopic(y.t.Context(), topic))
-	y.h.waitSays("link status prod", topic)
+	y.statusSays(topic)
 }
 
 func (y *kafkaYear) renew(topic string, configs map[string]string) {
@@ -226,11 +350,16 @@ func (y *kafkaYear) renew(topic string, configs map[string]string) {
 
 func (y *kafkaYear) settles() {
 	y.t.Helper()
-	y.until("the link is protected, and hawser matches Kafka", func() (bool, string) {
-		status, code := y.h.CLI("link", "status", "prod")
-		here, there := y.describe(y.h.Kafka, false), y.describe(y.source.Bootstrap(), false)
-		return code == 0 && here == there, status + here + "\nKafka has:\n" + there
-	})
+	for _, h := range y.standbys {
+		y.until(fmt.Sprint("the link is protected, and the hawser of ", len(h.brokers()), " matches Kafka"), func() (bool, string) {
+			status, code := h.CLI("link", "status", "prod")
+			if code != 0 {
+				return false, status
+			}
+			here, there := y.describe(h.Kafka, false), y.describe(y.source.Bootstrap(), false)
+			return here == there, status + here + "\nKafka has:\n" + there
+		})
+	}
 }
 
 // describe returns the topics, ACLs and quotas of a cluster, with the configs of its topics or with their ends.
@@ -268,9 +397,9 @@ func (y *kafkaYear) describe(address string, withConfigs bool) string {
 }
 
 // recordAlerts scrapes the brokers as Prometheus does. The returned function ends that, and lists the alerts that have fired.
-func (y *kafkaYear) recordAlerts() (firing func() string) {
+func (y *kafkaYear) recordAlerts(h *Hawser) (firing func() string) {
 	var urls []string
-	for _, b := range y.h.brokers() {
+	for _, b := range h.brokers() {
 		urls = append(urls, b.HTTP+"/metrics")
 	}
 	ctx, cancel := context.WithCancel(y.t.Context())

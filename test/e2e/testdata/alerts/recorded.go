@@ -25,7 +25,7 @@ func printFiring(engine *promql.Engine, groups *rulefmt.RuleGroups, file string)
 	if err != nil {
 		return err
 	}
-	steps = max(steps, len(scrapes))
+	steps += len(scrapes) // the last state lasts, so that its alerts have the time to fire
 	for _, group := range groups.Groups {
 		for _, rule := range group.Rules {
 			fired, err := fires(engine, rule, sets)
