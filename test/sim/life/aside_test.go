@@ -64,6 +64,12 @@ func (w *world) metric(name string) (samples string) {
 	return samples
 }
 
+func (w *world) restClient() *rest.Client {
+	c, err := rest.New("http://"+w.hawser.broker.HTTPAddress(), rest.Options{HTTP: &http.Client{Transport: w.hawser.process}, User: stubtest.Admin, Password: password})
+	w.must(err)
+	return c
+}
+
 func (w *world) setAside() []stored.Aside {
 	return stored.SetAside(w.image(), w.image().LinkIDs[linkName])
 }
@@ -170,8 +176,7 @@ func TestFollowDeletesOnlyWhatItsPlanHas(t *testing.T) {
 	t.Parallel()
 	simulate(t, 0, func(w *world) {
 		w.protectThree()
-		c, err := rest.New("http://"+w.hawser.broker.HTTPAddress(), rest.Options{HTTP: &http.Client{Transport: w.hawser.process}, User: stubtest.Admin, Password: password})
-		w.must(err)
+		c := w.restClient()
 		w.script("kafka trim a 1", "pass 5s")
 		p, err := c.FollowSource(w.t.Context(), linkName, api.FollowRequest{}, rest.ValidateOnly)
 		w.must(err)

@@ -33,7 +33,7 @@ var chores = []chore{
 		a, b := y.newName("tmp"), y.newName("tmp")
 		y.create(a)
 		y.create(b)
-		y.settles()
+		y.matches()
 		y.drop(a)
 		y.drop(b)
 	}},
@@ -83,13 +83,15 @@ var chores = []chore{
 	}},
 	{"rotate the password", (*year).rotatePassword},
 	{"lack READ for an hour", func(y *year) {
-		y.script("kafka revoke link READ TOPIC *", "pass 10s", "skip 1h", "pass 10s", "kafka grant link READ TOPIC *")
+		y.do("kafka revoke link READ TOPIC *")
+		y.rest(time.Hour)
+		y.script("pass 11s", "kafka grant link READ TOPIC *") // longer than cluster.link.retry.timeout.ms
 	}},
 
 	{"upgrade Kafka", func(y *year) {
 		for _, id := range y.brokers {
 			y.kafka.Broker(id).Down()
-			y.do("pass 3s")
+			y.do("pass 2s")
 			y.kafka.Broker(id).Up()
 			y.do("pass 1s")
 		}
@@ -97,25 +99,27 @@ var chores = []chore{
 	{"reassign a partition", func(y *year) { y.kafka.Partition(first("orders")).Elect(pick(y.world, y.brokers...)) }},
 	{"replace a broker", func(y *year) {
 		y.brokers = append(y.brokers[1:], y.kafka.Replace(y.brokers[0]).ID())
-		y.do("pass 20s")
+		y.fill("orders", 1, 10)
 	}},
-	{"change the controller", func(y *year) { y.script("kafka controller down", "pass 5s", "kafka controller up") }},
+	{"change the controller", func(y *year) { y.script("kafka controller down", "pass 3s", "kafka controller up") }},
 
 	{"crash hawser", func(y *year) { y.do("crash") }},
-	{"a day without network", func(y *year) {
-		y.script("network down", "skip 24h", "pass 10s")
-		y.renew(y.teamTopics[0])
-		y.script("network up", "pass 5m") // compacted topics may lack tombstones, and are copied again after the recovery window
-	}},
+	{"a day without network", (*year).loseNetwork},
 	{"a drill", func(y *year) {
-		before := y.describeKafka()
+		if at := y.kafka.Partition(first("payments")).Bounds(); at.Stable < at.End { // a planned failover rightly gives up before its timeout
+			y.rest(time.Hour)
+			y.settles()
+		}
+		before, groups := y.describeKafka(), y.kafka.Groups()
 		y.do("hawser link failover prod --yes")
 		record := y.newRecord(10)
 		_, err := y.here().Write(app, first("orders"), record)
 		y.must(err)
 		y.do("hawser link failback prod --yes")
 		y.shows("kafka read orders", textOf(record))
-		y.settles()
+		if now := y.kafka.Groups(); slices.ContainsFunc(now, func(g string) bool { return !slices.Contains(groups, g) }) {
+			y.t.Fatalf("the drill has changed the groups from %s to %s", groups, now)
+		}
 		if after := y.describeKafka(); after != before {
 			y.t.Fatalf("the drill has changed Kafka from\n%s\nto\n%s", before, after)
 		}
@@ -157,7 +161,8 @@ func (y *year) fill(topic string, records, bytes int) {
 }
 
 func (y *year) create(topic string, configs ...string) {
-	y.must(y.kafka.CreateTopic(topic, 1, pairs(append(configs, fmt.Sprint("segment.ms=", day.Milliseconds())))))
+	configs = append(configs, fmt.Sprint("segment.ms=", day.Milliseconds()), fmt.Sprint("delete.retention.ms=", holdTime.Milliseconds())) // outlasts a rest
+	y.must(y.kafka.CreateTopic(topic, 1, pairs(configs)))
 	y.fill(topic, 3, 10)
 }
 
@@ -175,6 +180,10 @@ func (y *year) addTeam() {
 
 // deleting notes that hawser must keep the records that an act removes, within their retention.
 func (y *year) deleting(topic string, retention time.Duration, act func()) {
+	if !loss.Purges(topic) {
+		y.deletions++
+	}
+	y.await(func() string { return y.differenceIn(topic) }) // only mirrored records can be kept
 	before := read(y.there(), first(topic))
 	act()
 	after := texts(read(y.there(), first(topic)))
@@ -214,9 +223,30 @@ func (y *year) setRetention(to time.Duration) {
 	})
 }
 
+// loseNetwork outlasts the tombstones of a topic once in a year. That is copied again after the recovery window, which costs as much as 50 events.
+func (y *year) loseNetwork() {
+	if !y.recopied {
+		y.must(y.kafka.CreateTopic("table", 1, map[string]string{"cleanup.policy": "compact", "retention.ms": "-1"}))
+		y.fill("table", 3, 10)
+		y.matches()
+		y.do("pass 2s")
+	}
+	y.do("network down")
+	y.rest(day)
+	y.do("pass 3s")
+	y.renew(y.teamTopics[0])
+	y.do("network up")
+	if !y.recopied {
+		y.recopied = true
+		y.do("pass 5m")
+		y.settles()
+		y.drop("table")
+	}
+}
+
 func (y *year) rotatePassword() {
 	next := y.newName("secret")
-	y.script("kafka password "+next, "network down", "network up", "pass 5s")
+	y.script("kafka password "+next, "network down", "network up", "pass 3s")
 	var files []any
 	for _, name := range []string{"link.properties", "admin.properties"} {
 		text, err := os.ReadFile(filepath.Join("testdata", name))

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -29,17 +31,23 @@ const (
 	yearEvents    = 1000
 	// teamLogins is how many teams have a password on hawser. New teams take them in turn.
 	teamLogins = 40
+	// shiftEvents is how many events a running hawser gets at most, and shiftDeletions how many topics they may delete. More could be a mass deletion.
+	shiftEvents    = 10
+	shiftDeletions = 3
 	// calmMax is less than any alert that pages waits for a link that is not protected.
 	calmMax = 100 * time.Second
 )
 
-// year is an ordinary Kafka whose standby nobody watches. Hawser is shut down between events, because its timers would cost hours of CPU time.
+// year is an ordinary Kafka whose standby nobody watches. Its events come in shifts, and each must heal while hawser runs. Between two shifts,
+// hawser is shut down, because its timers would cost a day of CPU time.
 type year struct {
 	*world
 	dir               string
 	teamTopics, teams []string // oldest first
 	joined            int      // teams so far
 	brokers           []int32
+	deletions         int // in this shift
+	recopied          bool
 	idleSince         time.Time
 	// deleted and retired say until when hawser must keep records, and the ACLs of teams.
 	deleted, retired map[string]time.Time
@@ -51,7 +59,7 @@ type year struct {
 func TestYears(t *testing.T) {
 	t.Parallel()
 	firstSeed, events := tier.Seed(t), tier.Size("HAWSER_YEAR_EVENTS", len(chores), yearEvents)
-	for n := range uint64(tier.Size("HAWSER_YEARS", 2, 6)) {
+	for n := range uint64(tier.Size("HAWSER_YEARS", 2, 100)) {
 		seed := firstSeed + n
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -81,8 +89,8 @@ func newYear(w *world) *year {
 	for n := range teamLogins {
 		w.hawser.settings[logins] = fmt.Sprintf("%s user_team%d=%q;", strings.TrimSuffix(w.hawser.settings[logins], ";"), n, password)
 	}
-	w.do("start log.retention.check.interval.ms=3000 log.cleaner.backoff.ms=3000 offsets.retention.check.interval.ms=3000")
-	w.do("protect --config failover.offset.gap=20,recovery.window.ms=300000")
+	w.do("start log.retention.check.interval.ms=8000 log.cleaner.backoff.ms=8000 offsets.retention.check.interval.ms=8000")
+	w.do("protect --config failover.offset.gap=20,recovery.window.ms=300000,cluster.link.retry.timeout.ms=9000")
 	return y
 }
 
@@ -94,40 +102,66 @@ func (y *year) wakesNobody(_, img *meta.Image) {
 }
 
 func (y *year) run(events int) {
-	begun := time.Now()
+	begun, inShift := time.Now(), 0
 	var deck []int
+	y.settles()
 	for n := range events {
 		if len(deck) == 0 {
 			deck = y.random.Perm(len(chores))
 		}
-		y.fill("orders", 1, 8000)
-		for _, topic := range []string{"payments", "clicks", "queue", "app-store-changelog", "app-key-repartition"} {
-			y.fill(topic, 1, 10)
-		}
-		y.consumeAll("billing", "orders")
-		y.settles()
-		y.note("EVENT %d: %s", n, chores[deck[0]].name)
-		chores[deck[0]].do(y)
+		y.undergo(n, chores[deck[0]])
 		deck = deck[1:]
-		y.do("pass 5s")
-		y.settles()
-		y.checkRecoverable()
-		y.measure(n * len(y.months) / yearEvents % len(y.months))
-		y.do("skip %v", max(time.Until(begun.Add(time.Duration(n+1)*(365*day/yearEvents))), time.Hour))
+		inShift++
+		if inShift == shiftEvents || y.deletions >= shiftDeletions || n == events-1 {
+			y.do("pass 5s") // a late false alarm shows
+			y.measure(n * len(y.months) / yearEvents % len(y.months))
+			y.rest(max(time.Until(begun.Add(time.Duration(n+1)*(365*day/yearEvents))), time.Hour))
+			y.do("pass 1s")
+			inShift = 0
+		}
 	}
 	y.compareMonths(events)
 }
 
-// settles waits until the link is protected, and hawser matches Kafka.
+// undergo does a chore after some traffic, and judges the result.
+func (y *year) undergo(n int, c chore) {
+	y.fill("orders", 1, 2000)
+	for _, topic := range []string{"payments", "clicks", "queue", "app-store-changelog", "app-key-repartition"} {
+		y.fill(topic, 1, 10)
+	}
+	y.do("pass 100ms")
+	y.note("EVENT %d: %s", n, c.name)
+	c.do(y)
+	y.settles()
+	y.checkRecoverable()
+}
+
+func (y *year) rest(d time.Duration) {
+	y.must(os.RemoveAll(filepath.Join(y.hawser.dir, "events.jsonl"))) // only the console shows it, and it is most of the cost of a start
+	y.consumeAll("billing", "orders")
+	y.do("skip %v", d)
+	y.deletions = 0
+}
+
+// matches waits until hawser has all that Kafka has.
+func (y *year) matches() { y.await(y.difference) }
+
+func (y *year) await(wrong func() string) {
+	for end := time.Now().Add(calmMax); wrong() != ""; y.do("pass 1s") {
+		if time.Now().After(end) {
+			y.t.Fatal(wrong())
+		}
+	}
+}
+
+// settles waits until hawser matches Kafka, and the link is protected.
 func (y *year) settles() {
 	var wrong string
-	for end := time.Now().Add(calmMax); time.Now().Before(end); {
-		y.do("pass 2s")
-		wrong = y.difference()
-		if wrong != "" {
-			continue
-		}
-		status := y.status()
+	y.do("pass 100ms")
+	for end := time.Now().Add(calmMax); time.Now().Before(end); y.do("pass 2s") {
+		y.matches()
+		status, err := y.restClient().LinkStatus(y.t.Context(), linkName, true)
+		y.must(err)
 		if status.State == api.Protected && status.NextCommand == "" {
 			return
 		}
@@ -142,7 +176,8 @@ func (y *year) settles() {
 func (y *year) difference() string {
 	img := y.image()
 	var names []string
-	for _, m := range stored.Mirrors(img, img.LinkIDs[linkName]) {
+	mirrors := stored.Mirrors(img, img.LinkIDs[linkName])
+	for _, m := range mirrors {
 		names = append(names, m.Topic.Name)
 		if wrong := y.differenceOf(m); wrong != "" {
 			return m.Topic.Name + " has other " + wrong
@@ -167,16 +202,24 @@ func (y *year) difference() string {
 	for _, group := range y.kafka.Groups() {
 		ours := y.here().Committed(group)
 		for tp, offset := range y.kafka.Committed(group) {
-			own, _ := y.here().log(tp) // differenceOf has checked that only expired records are below its start. See testdata/retention.txt
+			if ours[tp] == offset {
+				continue
+			}
+			own, _ := y.here().log(tp) // differenceIn checks that only expired records are below its start. See testdata/retention.txt
 			if start := max(own.start, y.kafka.Partition(tp).Bounds().Start); max(ours[tp], start) != max(offset, start) {
 				return fmt.Sprint("group ", group, " is at ", ours[tp], " of ", tp, ", and not at ", offset)
 			}
 		}
 	}
+	for _, m := range mirrors { // last, because it costs the most
+		if wrong := y.differenceIn(m.Topic.Name); wrong != "" {
+			return m.Topic.Name + " has other " + wrong
+		}
+	}
 	return ""
 }
 
-// differenceOf allows older records and configs while their deletion waits.
+// differenceOf allows older configs while their deletion waits.
 func (y *year) differenceOf(m stored.Mirror) string {
 	there := y.kafka.Topic(m.Topic.Name)
 	if there.ID != m.Rec.SourceTopicID || there.Partitions != m.Topic.Partitions {
@@ -187,10 +230,15 @@ func (y *year) differenceOf(m stored.Mirror) string {
 			return name
 		}
 	}
-	theirs, _ := y.there().log(first(m.Topic.Name))
-	ours, _ := y.here().log(first(m.Topic.Name))
+	return ""
+}
+
+// differenceIn allows older records.
+func (y *year) differenceIn(topic string) string {
+	theirs, _ := y.there().log(first(topic))
+	ours, _ := y.here().log(first(topic))
 	ours.batches = slices.DeleteFunc(ours.batches, func(b batch.Batch) bool { return b.NextOffset() <= theirs.start })
-	keptMs := int64(y.number([]string{there.Configs["retention.ms"]}, 0))
+	keptMs := int64(y.number([]string{y.kafka.Topic(topic).Configs["retention.ms"]}, 0))
 	theirs.batches = slices.DeleteFunc(theirs.batches, func(b batch.Batch) bool { // in a drill, hawser applies the retention to its own segments
 		return b.NextOffset() <= ours.start && keptMs >= 0 && b.MaxTimestamp() < time.Now().UnixMilli()-keptMs
 	})
@@ -242,6 +290,9 @@ func (y *year) measure(month int) {
 	}
 	sums["samples"]++
 	sums["size"] += int64(4*len(y.kafka.Topics()) + len(y.kafka.ACLs())) // a mirror topic has 4 keys
+	for _, topic := range y.kafka.Topics() {
+		sums["size in bytes"] += int64(len(y.kafka.Partition(first(topic)).Bytes()))
+	}
 	for field, value := range reflect.ValueOf(*img).Fields() {
 		if field.IsExported() && value.Kind() == reflect.Map && value.Len() > 0 {
 			add("keys", field.Name, int64(value.Len()))
@@ -273,8 +324,8 @@ func (y *year) compareMonths(events int) {
 	for _, name := range slices.Sorted(maps.Keys(y.months[last])) {
 		then, now := mean(1, name), mean(last, name)
 		y.t.Logf("%s: %d in month 2, %d in month %d", name, then, now, last+1)
-		if name == "keys" { // for a Kafka of the same size
-			now -= mean(last, "size") - mean(1, "size")
+		if size := map[string]string{"keys": "size", "bytes": "size in bytes"}[name]; size != "" { // for a Kafka of the same size
+			now -= mean(last, size) - mean(1, size)
 		}
 		if (name == "keys" || name == "bytes") && now > then+then/10 {
 			y.t.Errorf("the stored %s grow from %d to %d", name, then, now)
