@@ -153,7 +153,7 @@ func candidates(img *meta.Image, link *meta.Link, cmd push.Command) func(*regexp
 	}
 	acknowledged := settings.Acknowledged(link)
 	return func(pattern *regexp.Regexp) []string {
-		return slices.DeleteFunc(all(pattern), func(name string) bool { return readiness.Moved(acknowledged, name) })
+		return slices.DeleteFunc(all(pattern), func(name string) bool { return readiness.SplitOff(acknowledged, name) })
 	}
 }
 

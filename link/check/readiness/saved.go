@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -122,7 +123,12 @@ func shortened(all []Finding) []Finding {
 		Text: fmt.Sprintf("The last check had %d more findings, which were not stored.", len(open)-savedMax), Fix: "check again when the source is back"})
 }
 
-// Moved reports whether the operator has acknowledged that a topic stays on this cluster for good.
-func Moved(acknowledged []string, topic string) bool {
+// Moved reports whether the applications of a stopped topic have left the source, so that its cleanups must not reach them (rule G7).
+func Moved(acknowledged []string, m stored.Mirror) bool {
+	return m.Rec.Promoted || SplitOff(acknowledged, m.Topic.Name)
+}
+
+// SplitOff reports whether the operator has accepted that a topic has no standby, so that it no longer switches with its link.
+func SplitOff(acknowledged []string, topic string) bool {
 	return Finding{Code: api.Split, Subject: topic}.AcknowledgedBy(acknowledged)
 }

@@ -23,8 +23,7 @@ func (t *Tasks) movedFacts(ctx context.Context) (f plan.MovedFacts, err error) {
 	acknowledged := t.link.Settings().Acknowledged
 	f.Topics = map[string]bool{}
 	for _, m := range stored.Mirrors(img, t.id) {
-		forGood := m.Rec.Promoted || readiness.Moved(acknowledged, m.Topic.Name)
-		f.Topics[m.Topic.Name] = forGood && stored.SideOf(img, m.Rec) != plan.SideSource
+		f.Topics[m.Topic.Name] = readiness.Moved(acknowledged, m) && stored.SideOf(img, m.Rec) != plan.SideSource
 	}
 	f.ACLs = slices.Concat(thisCluster{t}.ACLs())
 	if f.Groups, err = leaders.UsesWithShares(ctx, t.broker, nil); err != nil {

@@ -39,7 +39,7 @@ func (g *Guard) moveAfterRelease(ctx context.Context) error {
 	set := g.Link.Settings()
 	list, err := g.lacking(ctx, slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
 		p := img.FailbackOf(m.Topic.ID)
-		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || m.Rec.Promoted || readiness.Moved(set.Acknowledged, m.Topic.Name)
+		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || readiness.Moved(set.Acknowledged, m)
 	}))
 	if len(list) == 0 {
 		return err

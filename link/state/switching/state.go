@@ -30,8 +30,8 @@ type Settings struct {
 	Hold                     time.Duration // of compaction after a failover
 	HoldBytes                int64
 
-	// Moved reports whether the operator has accepted that a topic stays on this cluster for good.
-	Moved func(topic string) bool
+	// SplitOff reports whether the operator has accepted that a topic stays on this cluster for good.
+	SplitOff func(topic string) bool
 	// Selects reports whether the link would mirror a topic of the source with this name.
 	Selects func(sourceTopic string) bool
 	// Unneeded reports whether nobody misses a topic that only the source has.
@@ -95,7 +95,7 @@ func Read(r Records, now time.Time) State {
 		t := Topic{Mirror: m, Name: m.Topic.Name, Side: stored.SideOf(img, m.Rec), Failback: img.FailbackOf(m.Topic.ID),
 			Fence: img.Fences[meta.FenceID(id, m.Rec.SourceTopic)]}
 		switch {
-		case !t.mirrors() && r.Settings.Moved(t.Name):
+		case !t.mirrors() && r.Settings.SplitOff(t.Name):
 		case stored.LeftOut(img, m.Rec):
 			s.LeftOut = append(s.LeftOut, t)
 		default:
@@ -204,5 +204,5 @@ func (s State) writable() (list []string) {
 			list = append(list, t.Name)
 		}
 	}
-	return slices.DeleteFunc(union(list, nil), s.Settings.Moved)
+	return slices.DeleteFunc(union(list, nil), s.Settings.SplitOff)
 }

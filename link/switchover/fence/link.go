@@ -35,7 +35,7 @@ func OfMoved(img *meta.Image, f *meta.Fence) bool {
 	if topic == nil || rec == nil || link == nil || s == nil || rec.StateMs >= s.FailoverMs {
 		return false
 	}
-	return !stored.NewMirror(rec, topic).State.Live() && !inFailback(img, f) && readiness.Moved(settings.Acknowledged(link), topic.Name)
+	return !stored.NewMirror(rec, topic).State.Live() && !inFailback(img, f) && readiness.SplitOff(settings.Acknowledged(link), topic.Name)
 }
 
 // Patterns returns the DENYs by pattern that a link has stored.

@@ -38,7 +38,7 @@ func belongs(img *meta.Image, s *meta.Switchover, id kafka.TopicID) bool {
 	}
 	set, err := settings.Read(link.Name, settings.All(link))
 	if rec != nil {
-		return !readiness.Moved(set.Acknowledged, topic.Name)
+		return !readiness.SplitOff(set.Acknowledged, topic.Name)
 	}
 	name, prefixed := strings.CutPrefix(topic.Name, set.Prefix)
 	return err == nil && prefixed && set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(name) && !plan.ServiceTopic(name)

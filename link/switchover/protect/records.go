@@ -67,8 +67,8 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		PinsClients:       clients.Target() != config.TargetAuto,
 		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
-		Moved:   func(topic string) bool { return readiness.Moved(set.Acknowledged, topic) },
-		MaySkip: func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
+		SplitOff: func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
+		MaySkip:  func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
 		},

@@ -115,7 +115,7 @@ func (r *repairRun) withoutMoved(list []plan.ACL) []plan.ACL {
 		topics[name] = false
 	}
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
-		topics[m.Topic.Name] = !m.State.Live() && (m.Rec.Promoted || readiness.Moved(acknowledged, m.Topic.Name))
+		topics[m.Topic.Name] = !m.State.Live() && readiness.Moved(acknowledged, m)
 	}
 	moved := plan.FindMoved(plan.MovedFacts{Topics: topics})
 	return slices.DeleteFunc(list, func(a plan.ACL) bool { return !a.Denies() && moved.Owns(a) })
