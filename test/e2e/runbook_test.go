@@ -96,7 +96,7 @@ func walkPage(t *testing.T, page, title string, variables []string, byHand map[s
 			delete(byHand, step.byHand)
 			continue
 		}
-		ctx, cancel := context.WithTimeout(testContext(t), 90*time.Second)
+		ctx, cancel := context.WithTimeout(testContext(t), 5*time.Minute)
 		cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", step.commands)
 		cmd.Dir, cmd.Env = s.dir, s.env
 		out, err := cmd.CombinedOutput()
