@@ -64,7 +64,24 @@ func (d *Dir) List() ([]store.Info, error) {
 func (d *Dir) Create(name string) (store.File, error) {
 	d.store.changing.RLock()
 	defer d.store.changing.RUnlock()
+	if err := d.cancelVanished(d.join(name)); err != nil {
+		return nil, fmt.Errorf("create file: %w", err)
+	}
 	return d.open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
+}
+
+// cancelVanished keeps a replay from writing the bytes of a file that somebody has removed by hand into its successor.
+func (d *Dir) cancelVanished(path string) error {
+	if len(d.store.journal.holders([]string{journalName(path)})) == 0 {
+		return nil
+	}
+	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if err := errors.Join(d.SyncDir(), syncDir(d.store.root)); err != nil {
+		return err
+	}
+	return d.store.journal.cancel(d.store.holders([]string{path}))
 }
 
 // Open opens a file.

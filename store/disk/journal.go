@@ -16,9 +16,10 @@ const roundMost = 16 << 20
 //
 // The order of locks is upkeep, File.syncing, File.mu, mu.
 type journal struct {
-	root  string
-	room  func(n int64) error
-	limit int64 // bytes in the active file at which it is retired
+	root    string
+	room    func(n int64) error
+	reserve func(n int64) error
+	limit   int64 // bytes in the active file at which it is retired
 
 	upkeep sync.Mutex   // held while the journal starts, stops or retires a file. It guards the next two fields
 	spare  *journalFile // empty, unless its retirement runs or has failed
@@ -105,15 +106,26 @@ func (j *journal) writeRound() {
 	file := j.active
 	j.writing = true
 	j.mu.Unlock()
-	frame, err := file.write(frame, j.room)
+	// A full volume ends the appends, but cancellations must go on: the journal cannot be removed while it has the bytes of a failed file.
+	var full error
+	frame, err := file.write(frame, func(n int64) error {
+		full = j.room(n)
+		if full != nil {
+			return j.reserve(n)
+		}
+		return nil
+	})
 	j.mu.Lock()
 	j.writing = false
 	j.free = frame
 	r.over = true
 	r.durable = err == nil || plant.On("journal-ignores-failure")
 	j.roundOver.Broadcast()
+	j.writable = j.writable && err == nil
+	if err == nil && j.accepting {
+		err = full
+	}
 	if err != nil {
-		j.writable = false
 		j.refuse(err)
 	}
 	if err != nil || j.used < j.limit && file.end >= j.limit {

@@ -118,6 +118,30 @@ func TestTheNameOfAHalfRemovedDirectoryGetsNoOldBytes(t *testing.T) {
 	do("write:2 write:2")
 }
 
+func TestADirectoryThatWasRemovedByHandGetsNoOldBytes(t *testing.T) {
+	for _, steps := range []string{"write:2 write:2", "bulk:2 bulk:2 sync:2"} {
+		t.Run(steps, func(t *testing.T) {
+			r, do := journaled(t)
+			f := r.files[2]
+			must(t, r.wholeDir(f, func() error { return errors.Join(os.RemoveAll(r.st.path(f.id)), syncDir(r.root)) }))
+			r.checks = func() bool { return true }
+			do(steps)
+		})
+	}
+}
+
+// The journal stays after a failed sync. A failover must still truncate the other partitions, also on a full volume.
+func TestAFailedFileAndAFullVolumeLetOthersBeCut(t *testing.T) {
+	r, do := journaled(t)
+	r.fault = func(_, path string) error { return map[string]error{"2.log": syscall.EIO}[filepath.Base(path)] }
+	do("upkeep")
+	r.fault = nil
+	r.st.room.Store(0)
+	r.st.space = func(string) (total, free int64, err error) { return 1 << 30, roomKept, nil }
+	r.checks = func() bool { return true }
+	do("cut:0 remove:1 write:0 delete:2 upkeep")
+}
+
 // Versions without a journal open only format 1.
 func TestOnlyACrashLeavesTheNewFormat(t *testing.T) {
 	r, _ := journaled(t)

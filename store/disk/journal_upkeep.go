@@ -38,7 +38,8 @@ func openJournal(s *Store, format int) (*journal, error) {
 	if err := removeJournal(s.root); err != nil {
 		return nil, fmt.Errorf("remove the replayed journal: %w", err)
 	}
-	j := &journal{root: s.root, room: s.Room, limit: journalMost, log: slog.New(slog.DiscardHandler), next: &round{}, holds: map[string]hold{}}
+	j := &journal{root: s.root, room: s.Room, reserve: s.RoomInReserve, limit: journalMost, log: slog.New(slog.DiscardHandler),
+		next: &round{}, holds: map[string]hold{}}
 	if total, _, err := s.space(s.root); err == nil && total > 0 {
 		j.limit = min(j.limit, total/journalShare)
 	}
