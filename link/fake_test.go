@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -271,6 +272,11 @@ func (p *fakeParts) open(_ context.Context, id kafka.TopicID) error {
 	}
 	return nil
 }
+
+// Turnover always rises, because tests change the partitions directly.
+func (p *fakeParts) Turnover() uint64 { return fakeTurnover.Add(1) }
+
+var fakeTurnover atomic.Uint64
 
 func (p *fakeParts) Mirror(id kafka.PartitionID) MirrorPartition {
 	if part := p.get(id); part != nil {

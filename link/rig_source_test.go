@@ -227,6 +227,13 @@ func (p *fakePool) fetches(topic string) int {
 	return n
 }
 
+func (p *fakePool) Heard(tp kafka.TopicPartition) time.Time {
+	if s := p.Status(tp); s.SourceEnd >= 0 {
+		return s.LastContact
+	}
+	return time.Time{}
+}
+
 func (p *fakePool) Reconfigure(cfg fetcher.Config) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -67,7 +67,9 @@ func (r *runner) view(img *meta.Image, m stored.Mirror, h *heard) view {
 	}
 	now, limits := r.ls.env.Now(), r.partitions.Limits()
 	var faults []plan.PartitionFault
-	for p, one := range r.partViews(img, m, h) {
+	v.parts = r.partViews(img, m, h)
+	for p := range v.parts {
+		one := &v.parts[p]
 		if one.status.Fault != plan.NoFault {
 			f := progress.PartitionFault(int32(p), one.status)
 			one.fault = plan.JudgeFault(f, now, limits)
@@ -80,7 +82,6 @@ func (r *runner) view(img *meta.Image, m stored.Mirror, h *heard) view {
 			Fault: one.status.Fault != plan.NoFault || v.health.State == mirror.LinkFailed || v.health.State == mirror.LinkUnavailable,
 			Final: one.fault.Judgement == plan.Fail, Contacted: !one.status.LastContact.IsZero(), Lag: one.status.LagRecords,
 		})
-		v.parts = append(v.parts, one)
 	}
 	v.judged = plan.JudgeFaults(faults, now, limits)
 	return v

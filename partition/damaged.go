@@ -45,7 +45,7 @@ func (o *Owner) replaceDamaged(ctx context.Context, p, c *Partition, copied kafk
 	if o.closed {
 		return errors.New("replace a damaged partition: the owner is closed")
 	}
-	o.partitions[p.id] = again
+	o.put(p.id, again)
 	return again.Err()
 }
 
@@ -68,7 +68,7 @@ func (p *Partition) takeLogOf(c *Partition) error {
 	}
 	o := p.owner
 	o.mu.Lock()
-	delete(o.partitions, c.id)
+	o.takeOut(c.id)
 	o.mu.Unlock()
 	taken = c.Entry()
 	now := &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) {

@@ -68,7 +68,7 @@ func (o *Owner) SkipLost(ctx context.Context, id kafka.PartitionID) ([]commitlog
 	o.mu.Lock()
 	current := !o.closed && o.partitions[id] == p
 	if current {
-		o.partitions[id] = again
+		o.put(id, again)
 	}
 	o.mu.Unlock()
 	if !current {

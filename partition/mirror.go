@@ -17,6 +17,7 @@ type Mirrored struct {
 	FetchedAt  kafka.Offset  // offset of the fetch; must still be LogEnd (rule D3)
 	Batches    batch.Batches // complete batches; the caller owns them again afterwards
 	Behind     int64         // estimated bytes that the source has after them
+	More       bool          // appends to other partitions follow at once, and can share its sync
 }
 
 // Errors of AppendMirrored. Fetchers distinguish them with errors.Is.
@@ -68,7 +69,7 @@ func (p *Partition) AppendMirrored(ctx context.Context, m Mirrored) error {
 		p.owner.syncer.release(int64(len(r.bytes)))
 		return err
 	}
-	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed())
+	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), m.More)
 	return nil
 }
 

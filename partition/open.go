@@ -70,7 +70,7 @@ func (o *Owner) open(topic *meta.Topic, states *meta.Partitions, cfg TopicConfig
 	}
 	o.sizes[topic.ID] = int(topic.Partitions)
 	for _, p := range todo {
-		o.partitions[p.id] = p
+		o.put(p.id, p)
 	}
 	return nil
 }

@@ -107,6 +107,7 @@ type Owner struct {
 	withheld   map[kafka.PartitionID]error // why a partition must not be opened; guarded by mu
 	sizes      map[kafka.TopicID]int       // number of partitions of each topic, on all brokers; guarded by mu
 	closed     bool
+	turnover   uint64 // guarded by mu
 	// opening is held by Open and Delete, by a byte of the topic id. So only one caller opens or deletes a topic, but several topics
 	// are processed at once.
 	opening [256]sync.Mutex
@@ -153,6 +154,25 @@ func (o *Owner) Get(id kafka.PartitionID) *Partition {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	return o.partitions[id]
+}
+
+// Turnover rises whenever Get would return something else for any partition.
+func (o *Owner) Turnover() uint64 {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	return o.turnover
+}
+
+// put needs mu.
+func (o *Owner) put(id kafka.PartitionID, p *Partition) {
+	o.partitions[id] = p
+	o.turnover++
+}
+
+// takeOut needs mu.
+func (o *Owner) takeOut(id kafka.PartitionID) {
+	delete(o.partitions, id)
+	o.turnover++
 }
 
 // Withhold keeps a partition offline with an error: Open does not open or create it. This is for a partition that would look intact
@@ -249,7 +269,7 @@ func (o *Owner) Delete(topic kafka.TopicID, partitions int32) error {
 		id := kafka.PartitionID{Topic: topic, Partition: n}
 		o.mu.Lock()
 		p := o.partitions[id]
-		delete(o.partitions, id)
+		o.takeOut(id)
 		delete(o.withheld, id)
 		o.mu.Unlock()
 		g.Go(func() error {

@@ -55,7 +55,7 @@ func (o *Owner) OpenCopy(id kafka.PartitionID, copied kafka.TopicID, entry meta.
 	if o.closed {
 		return errors.New("open a copy: the owner is closed")
 	}
-	o.partitions[at] = p
+	o.put(at, p)
 	return p.Err()
 }
 
@@ -318,7 +318,7 @@ func (o *Owner) dropCopy(ctx context.Context, id kafka.PartitionID, copied kafka
 	}
 	o.mu.Lock()
 	c := o.partitions[at]
-	delete(o.partitions, at)
+	o.takeOut(at)
 	o.mu.Unlock()
 	if c != nil {
 		c.discard(kafka.Errorf(kafka.UnknownTopicOrPartition, "The copy was dropped."))

@@ -35,7 +35,7 @@ func (o *Owner) Release(ids []kafka.PartitionID) (closed []kafka.PartitionID, er
 	defer o.mu.Unlock()
 	var failed []error
 	for _, id := range ids {
-		delete(o.partitions, id)
+		o.takeOut(id)
 		if e := errs[id]; e != nil && *e != nil {
 			failed = append(failed, *e)
 			continue
@@ -60,7 +60,7 @@ func (o *Owner) Forget(ids []kafka.PartitionID) {
 	for _, id := range ids {
 		o.mu.Lock()
 		p := o.partitions[id]
-		delete(o.partitions, id)
+		o.takeOut(id)
 		o.mu.Unlock()
 		if p != nil {
 			p.discard(moved)

@@ -46,6 +46,25 @@ func TestManyQuietPartitionsAreSyncedTogether(t *testing.T) {
 	})
 }
 
+func TestAResponseIsSyncedOnceAndWithoutDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const partitions = 5
+		b := newBedOver(t, meta.RoleMirror, partitions, storetest.NewMemory())
+		b.Owner.syncer.delay = time.Hour
+		for n := range int32(partitions) {
+			more := n < partitions-1
+			b.must(b.p(n).AppendMirrored(t.Context(), Mirrored{Generation: b.p(n).Offsets().Generation, Batches: join(made{}.build(t)), More: more}))
+			synctest.Wait()
+			for earlier := range n + 1 {
+				if synced := b.p(earlier).Offsets().HighWatermark == 1; synced == more {
+					t.Errorf("after append %d, partition %d is synced: %v", n, earlier, synced)
+				}
+			}
+		}
+		b.must(b.Owner.Close())
+	})
+}
+
 func TestAMirrorWithAWindowHasASnapshotNearItsEnd(t *testing.T) {
 	b := newBedOver(t, meta.RoleMirror, 1, storetest.NewMemory())
 	b.Config.Kept = func(kafka.PartitionID) (Kept, bool) { return Kept{}, true }

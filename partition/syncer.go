@@ -53,6 +53,7 @@ type syncer struct {
 	urgent  []*Partition
 	ready   []*Partition // partitions that no request waits for, and whose turn has come
 	lazy    []*Partition // partitions that wait for the delay
+	bursts  int          // how many of them had no more appends after theirs
 	// paidUntil moves ahead by one delay whenever partitions become ready. On a disk, each time costs a write of the journal.
 	paidUntil   time.Time
 	timer       *time.Timer
@@ -67,6 +68,7 @@ type dirtiness struct {
 	need    need
 	running bool      // a worker syncs it; need then applies to the next sync
 	ended   time.Time // of its last sync
+	more    bool      // of its last append
 }
 
 // need says how soon a partition must be synced.
@@ -163,8 +165,8 @@ func (s *syncer) free(n int64) {
 	}
 }
 
-// appended notes that n reserved bytes are now in the log of p.
-func (s *syncer) appended(p *Partition, n int, how need) {
+// appended notes that n reserved bytes are now in the log of p. more is Mirrored.More.
+func (s *syncer) appended(p *Partition, n int, how need, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unsafeMode {
@@ -172,6 +174,7 @@ func (s *syncer) appended(p *Partition, n int, how need) {
 	}
 	s.reserved -= int64(n)
 	p.dirty.bytes += int64(n)
+	p.dirty.more = more
 	s.raise(p, how)
 	if s.unsynced >= s.lazyBytes {
 		s.hurry()
@@ -204,6 +207,9 @@ func (s *syncer) enqueue(p *Partition) {
 		return
 	}
 	s.lazy = append(s.lazy, p)
+	if !p.dirty.more {
+		s.bursts++
+	}
 	switch {
 	case s.closed || s.waiting > 0 || s.unsynced >= s.lazyBytes || s.isQuiet(p):
 		s.hurry()
@@ -215,8 +221,11 @@ func (s *syncer) enqueue(p *Partition) {
 // isQuiet reports whether waiting would probably collect nothing more, in this partition or in others. If nobody waits for syncs, the
 // delay always applies.
 func (s *syncer) isQuiet(p *Partition) bool {
+	if s.unsafeMode || p.dirty.more || s.bursts > 1 {
+		return false
+	}
 	now := time.Now()
-	return !s.unsafeMode && len(s.lazy) == 1 && now.Sub(p.dirty.ended) >= s.delay && s.paidUntil.Sub(now) < quietSyncs*s.delay
+	return now.Sub(p.dirty.ended) >= s.delay && s.paidUntil.Sub(now) < quietSyncs*s.delay
 }
 
 // hurry ends the delay of the partitions that wait now.
@@ -228,6 +237,7 @@ func (s *syncer) hurry() {
 	s.paidUntil = now.Add(min(max(s.paidUntil.Sub(now), 0), (quietSyncs+1)*s.delay) + s.delay)
 	s.ready = append(s.ready, s.lazy...)
 	s.lazy = nil
+	s.bursts = 0
 	s.work.Signal() // each worker that finds more wakes the next one
 }
 
@@ -335,7 +345,7 @@ func (p *Partition) syncForClient(n int) {
 	if !p.owner.cfg.Unsafe {
 		p.log.Expedite()
 	}
-	p.owner.syncer.appended(p, n, atOnce)
+	p.owner.syncer.appended(p, n, atOnce, false)
 }
 
 // syncLog makes appended batches durable. The mark is written now or soon.

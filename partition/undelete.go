@@ -15,7 +15,7 @@ func (o *Owner) Shelve(topic kafka.TopicID) error {
 	o.mu.Lock()
 	delete(o.sizes, topic)
 	for _, p := range list {
-		delete(o.partitions, p.id)
+		o.takeOut(p.id)
 	}
 	o.mu.Unlock()
 	return o.inParallel(list, func(p *Partition) error { return p.close(errDeleted(topic)) })

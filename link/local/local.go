@@ -88,6 +88,8 @@ type Metadata interface {
 type Partitions interface {
 	// Mirror finds an open partition. It returns nil if the partition is not here.
 	Mirror(id kafka.PartitionID) MirrorPartition
+	// Turnover rises whenever a partition is opened, replaced or closed.
+	Turnover() uint64
 	StopMirrors(ctx context.Context, topics []kafka.TopicID, link string) error
 	Freeze(ctx context.Context, topic kafka.TopicID, change string) ([]kafka.Offset, error)
 	Refreeze(ctx context.Context, topic kafka.TopicID, from, to string) error

@@ -132,7 +132,7 @@ func (q Query[S, In, V]) answer(ctx context.Context, site S, in json.RawMessage)
 
 func (q Query[S, In, V]) here(ctx context.Context, site S, asked selection[In]) (Parts[V], error) {
 	b, _ := site.Site()
-	var led []Led
+	led := make([]Led, 0, min(Count(asked.Ranges), 1<<16)) // the ranges can be from another broker
 	for _, r := range asked.Ranges {
 		for p := r.First; p < r.End; p++ {
 			id := kafka.PartitionID{Topic: r.Topic, Partition: p}
@@ -156,6 +156,14 @@ func (q Query[S, In, V]) here(ctx context.Context, site S, asked selection[In]) 
 		answer[l.ID.Topic][l.ID.Partition] = values[i]
 	}
 	return answer, nil
+}
+
+// Count returns the number of partitions in the ranges.
+func Count(ranges []Range) (n int) {
+	for _, r := range ranges {
+		n += int(max(r.End-r.First, 0))
+	}
+	return n
 }
 
 // Each returns a value for each partition.

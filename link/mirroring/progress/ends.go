@@ -241,8 +241,10 @@ func (f *Partitions) askEnds(ctx context.Context, mirrors []stored.Mirror, since
 			continue
 		}
 		for p := range m.Topic.Partitions {
-			part := f.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p})
-			if part != nil && !f.heard(m, p).After(since) {
+			if f.heardSince(m, p, since) {
+				continue
+			}
+			if part := f.broker.Partitions.Mirror(kafka.PartitionID{Topic: m.Topic.ID, Partition: p}); part != nil {
 				list = append(list, kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p})
 				of = append(of, question{m, part.Offsets().HighWatermark})
 			}
@@ -267,20 +269,14 @@ func (f *Partitions) askEnds(ctx context.Context, mirrors []stored.Mirror, since
 	return failures
 }
 
-// heard is when the source last stated a partition's end.
-func (f *Partitions) heard(m stored.Mirror, p int32) time.Time {
+// heardSince reports whether the source has stated a partition's end after a moment.
+func (f *Partitions) heardSince(m stored.Mirror, p int32, since time.Time) bool {
 	tp := kafka.TopicPartition{Topic: m.Topic.Name, Partition: p}
-	f.mu.Lock()
-	pool := f.pool
-	_, assigned := f.assigned[tp]
-	f.mu.Unlock()
-	k, _ := f.ends.of(m.Topic.ID, tp)
-	if assigned && pool != nil {
-		if s := pool.Status(tp); s.SourceEnd >= 0 && s.LastContact.After(k.heard) {
-			return s.LastContact
-		}
+	if pool := f.current(); pool != nil && pool.Heard(tp).After(since) {
+		return true
 	}
-	return k.heard
+	k, _ := f.ends.of(m.Topic.ID, tp)
+	return k.heard.After(since)
 }
 
 // noteEnd notes an end that the source stated. An end below the mirror partition's own end, or of another topic of that name, belongs to another

@@ -39,6 +39,7 @@ type Pool interface {
 	Assign(list []fetcher.Assignment)
 	Reconfigure(cfg fetcher.Config)
 	Status(mirror kafka.TopicPartition) fetcher.Status
+	Heard(mirror kafka.TopicPartition) time.Time
 	CaughtUp(ctx context.Context, topics []fetcher.Checked) []fetcher.Verdict
 	Prefer(mirror kafka.TopicPartition)
 	Times() event.Times
@@ -73,10 +74,19 @@ type Partitions struct {
 	ends        ends
 	followed    followed
 
-	mu       sync.Mutex // guards the fields below
-	pool     Pool       // nil while there is no connection
-	assigned map[kafka.TopicPartition]assignment
+	mu       sync.Mutex                          // guards the fields below
+	pool     Pool                                // nil while there is no connection
+	assigned map[kafka.TopicPartition]assignment // replaced, and never changed
+	basis    basis                               // of assigned
 	shared   func(fetcher.Config) fetcher.Config // reduces the limits while topics are copied again; nil otherwise
+}
+
+// basis is all that the assignments depend on.
+type basis struct {
+	img      *meta.Image
+	pool     Pool
+	turnover uint64
+	mayFetch bool
 }
 
 // assignment has the values of a partition whose change requires a new Assign.
@@ -163,24 +173,31 @@ func (f *Partitions) share(cfg fetcher.Config) fetcher.Config {
 	return f.shared(cfg)
 }
 
-// Assign gives the pool the partitions that must be fetched now. When it returns, nothing more is appended to any other partition.
+// Assign gives the pool the partitions that must be fetched now. When it returns, nothing more is appended to any other partition. mirrors are
+// those of img.
 func (f *Partitions) Assign(img *meta.Image, mirrors []stored.Mirror) {
 	defer f.followed.reach(img.Revision)
-	f.noteMoves(img, mirrors)
 	pool := f.current()
+	now := basis{img, pool, f.broker.Partitions.Turnover(), f.link.MayFetch()}
+	f.mu.Lock()
+	before, same := f.assigned, f.basis == now
+	f.basis = now
+	f.mu.Unlock()
+	if same {
+		f.findings.keep(before)
+		return
+	}
+	f.noteMoves(img, mirrors)
 	if pool == nil {
 		return
 	}
-	want := map[kafka.TopicPartition]assignment{}
-	if f.link.MayFetch() {
+	want := make(map[kafka.TopicPartition]assignment, len(before))
+	if now.mayFetch {
 		for _, m := range mirrors {
 			f.wanted(img, m, want)
 		}
 	}
 	f.findings.keep(want)
-	f.mu.Lock()
-	before := f.assigned
-	f.mu.Unlock()
 	if maps.Equal(want, before) {
 		return
 	}

@@ -84,3 +84,41 @@ func TestAMoveLowersNoOffsetsThatWereCommittedAfterAStop(t *testing.T) {
 		}
 	}
 }
+
+type reopened struct {
+	local.Partitions
+	Pool
+	turnover         uint64
+	lookups, assigns int
+}
+
+func (r *reopened) Turnover() uint64            { return r.turnover }
+func (r *reopened) Assign([]fetcher.Assignment) { r.assigns++ }
+
+func (r *reopened) Mirror(kafka.PartitionID) local.MirrorPartition {
+	r.lookups++
+	return onePart{at: partition.Offsets{Generation: int64(r.turnover)}}
+}
+
+func TestPartitionsAreLookedUpOnlyAfterAChange(t *testing.T) {
+	topic, r := &meta.Topic{ID: kafka.NewTopicID(), Name: "t", Partitions: 1}, &reopened{}
+	img := &meta.Image{Partitions: map[kafka.TopicID]*meta.Partitions{topic.ID: {List: []meta.Partition{{Role: meta.RoleMirror}}}}}
+	f := New(&local.Broker{Partitions: r, Metadata: oneImage{img: img}, Now: time.Now}, fetches{}, kafka.TopicID{}, "l", nil, nil)
+	f.pool = r
+	for want := 1; want <= 2; want++ {
+		for range 3 {
+			f.Assign(img, []stored.Mirror{{Topic: topic, Rec: &meta.Mirror{}, State: mirror.Active}})
+		}
+		if r.lookups != want || r.assigns != want {
+			t.Errorf("%d lookups and %d assignments, want %d of each", r.lookups, r.assigns, want)
+		}
+		r.turnover++
+	}
+}
+
+type oneImage struct {
+	local.Metadata
+	img *meta.Image
+}
+
+func (o oneImage) Image() *meta.Image { return o.img }

@@ -77,7 +77,7 @@ func (f *Partitions) saveLoop(ctx context.Context) {
 // mirrored any more.
 func (f *Partitions) changed(written map[kafka.PartitionID]rpo.Entry, idle time.Duration) []rpo.Entry {
 	f.mu.Lock()
-	pool, fetched := f.pool, maps.Clone(f.assigned)
+	pool, fetched := f.pool, f.assigned
 	f.mu.Unlock()
 	if pool == nil {
 		return nil

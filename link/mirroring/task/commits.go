@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
@@ -120,6 +121,8 @@ func (t *Tasks) watch(ctx context.Context, found *committed) error {
 // errors.
 func (t *Tasks) syncCommitted(ctx context.Context, found *committed) {
 	var ahead []string
+	var mirrors []Mirror
+	var listed *meta.Image // mirrors are at least as new
 	for ctx.Err() == nil {
 		if len(ahead) == 0 {
 			select {
@@ -140,9 +143,13 @@ func (t *Tasks) syncCommitted(ctx context.Context, found *committed) {
 		bounded, cancel := context.WithTimeout(ctx, commitsSyncMax)
 		// An error means that bounded ended before the sync began.
 		late := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) {
+			if img := t.broker.Metadata.Image(); img != listed {
+				listed = img
+				mirrors = thisCluster{t}.Mirrors()
+			}
 			var counts OffsetCounts
 			var err error
-			ahead, counts, err = t.offsets.SyncGroups(ctx, thisCluster{t}.Mirrors(), groups)
+			ahead, counts, err = t.offsets.SyncGroups(ctx, mirrors, groups)
 			t.rest.followed(err)
 			t.syncRemoteGroups(ctx, groups)
 			t.count(counts)

@@ -236,10 +236,10 @@ func (o *Offsets) newRound(ctx context.Context, mirrors []Mirror) *round {
 
 func roundWithoutBounds(mirrors []Mirror) *round {
 	r := &round{
-		bounds: Bounds{},
-		asked:  map[string]bool{},
-		mirror: make(map[string]string, len(mirrors)),
-		topics: make(map[string]Mirror, len(mirrors)),
+		sources: make([]string, 0, len(mirrors)),
+		asked:   map[string]bool{},
+		mirror:  make(map[string]string, len(mirrors)),
+		topics:  make(map[string]Mirror, len(mirrors)),
 	}
 	for _, m := range mirrors {
 		r.sources = append(r.sources, m.Source)
@@ -259,7 +259,11 @@ func (o *Offsets) readBounds(ctx context.Context, r *round, sources []string) {
 	}
 	if len(mirrors) > 0 {
 		bounds, err := o.Here.Bounds(ctx, mirrors)
-		maps.Copy(r.bounds, bounds)
+		if len(r.bounds) == 0 {
+			r.bounds = bounds
+		} else {
+			maps.Copy(r.bounds, bounds)
+		}
 		r.unknown = cmp.Or(r.unknown, err)
 	}
 }

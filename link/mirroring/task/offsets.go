@@ -30,7 +30,7 @@ func (l thisCluster) bounds(ctx context.Context, mirrors []Mirror, role meta.Rol
 	if l.broker.Cluster == nil {
 		err = nil // the missing partitions are being created or deleted
 	}
-	bounds := Bounds{}
+	bounds := make(Bounds, leaders.Count(ranges))
 	cuts := stored.Cuts(l.broker.Metadata.Image(), l.id) // a tail is stored before its partition is truncated
 	for topic, parts := range states {
 		for p, s := range parts {

@@ -6,28 +6,39 @@ import (
 )
 
 // A response for many quiet partitions has only a few of them, and building a fetch looks at all. So the loop amends its last fetch for a
-// while, which is longer the more there is to save. A long poll already uses positions that are older than that.
+// while, which is longer the more there is to save. A long poll already uses positions that are as old as that.
 const (
-	amendEach = 100 * time.Microsecond // for each partition
-	amendMost = 100 * time.Millisecond
+	amendEach = 200 * time.Microsecond // for each partition
+	amendMost = 500 * time.Millisecond
 )
 
 // basis is what the positions of an exchange depend on, apart from responses.
 type basis struct {
 	changes      int64 // Pool.changes
+	parts        int   // of the loop
 	partitionMax int
+	due          time.Time // of a partition that was left out; zero for none
 	expires      time.Time // zero if the exchange cannot be amended
 }
 
-func (l *loop) basis(changes int64) basis {
+func (l *loop) basis(x *exchange, changes int64, now time.Time) basis {
 	n := len(l.parts)
-	return basis{changes, l.frame.partitionMax(l.pool.cfg.Load(), n), time.Now().Add(min(amendEach*time.Duration(n), amendMost))}
+	lasts := min(amendEach*time.Duration(n), amendMost)
+	b := basis{changes: changes, parts: n, partitionMax: l.frame.partitionMax(l.pool.cfg.Load(), n)}
+	switch {
+	case len(x.wants) == n:
+		b.expires = now.Add(lasts)
+	case x.wait > turnWait: // a partition with a lasting fault must not make every fetch expensive
+		b.expires = now.Add(min(lasts, x.wait))
+		b.due = now.Add(x.wait)
+	}
+	return b
 }
 
 // amend returns the handled exchange x as the next one, with new positions for the partitions of its response. It returns nil if the next
 // one must be built.
 func (l *loop) amend(x *exchange, now time.Time) *exchange {
-	if x == nil || x.err != nil || !now.Before(x.basis.expires) || x.basis.changes != l.pool.changes.Load() || len(x.wants) != len(l.parts) {
+	if x == nil || x.err != nil || !now.Before(x.basis.expires) || x.basis.changes != l.pool.changes.Load() || x.basis.parts != len(l.parts) {
 		return nil
 	}
 	cfg := l.pool.cfg.Load()
@@ -38,7 +49,7 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 	changed := make([]int, 0, len(x.answers))
 	for i := range x.answers {
 		e, ok := x.index[x.answers[i].TopicPartition]
-		if !ok || e.q.line.Load() != l || e.q.notBefore.After(now) { // the counts are also equal if one has left while another waits
+		if !ok || e.q.line.Load() != l || e.q.notBefore.After(now) || e.q.slot(cfg) != l.at {
 			return nil
 		}
 		if x.wants[e.at], ok = e.q.want(l, cfg); !ok {
@@ -49,7 +60,8 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 		changed = append(changed, e.at)
 	}
 	slices.Sort(changed)
-	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, changed: changed}
+	return &exchange{wants: x.wants, index: x.index, limit: x.limit, session: x.session, basis: x.basis, changed: changed,
+		wait: max(x.basis.due.Sub(now), 0)}
 }
 
 // Kafka looks at all partitions of a session for each fetch, however few have changed. So the small fetches of a large session keep a

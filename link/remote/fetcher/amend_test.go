@@ -26,3 +26,39 @@ func TestOnlyLargeSessionsThatAreCaughtUpPause(t *testing.T) {
 		}
 	}
 }
+
+func TestAFetchIsAmendedUntilAWaitingPartitionIsDue(t *testing.T) {
+	pool := New(nil, Config{}, nil)
+	defer pool.Close()
+	l := &loop{pool: pool, parts: make([]*part, 3000)}
+	l.size(pool.cfg.Load())
+	const ms = time.Millisecond
+	now := time.Now()
+	for _, c := range []struct {
+		wants       int
+		wait, after time.Duration
+		amended     bool
+	}{{3000, 0, 499 * ms, true}, {3000, 0, 500 * ms, false}, {2999, 50 * ms, 20 * ms, true}, {2999, 50 * ms, 50 * ms, false},
+		{2999, turnWait, 0, false}, {2999, 0, 0, false}} {
+		x := &exchange{wants: make([]Want, c.wants), wait: c.wait, limit: l.frame.size}
+		x.basis = l.basis(x, pool.changes.Load(), now)
+		if next := l.amend(x, now.Add(c.after)); (next != nil) != c.amended || c.amended && next.wait != max(c.wait-c.after, 0) {
+			t.Errorf("%+v: the next fetch is wrong", c)
+		}
+	}
+}
+
+func TestSmallResponsesShareABufferUntilTheLoopIsIdle(t *testing.T) {
+	var l loop
+	for _, c := range []struct {
+		bytes int
+		kept  bool
+	}{{200 << 10, true}, {100, true}, {0, false}, {4 << 20, true}, {200 << 10, false}} {
+		x := &exchange{limit: 8 << 20, memory: l.takeMemory()}
+		x.memory.Take(c.bytes)
+		l.returnMemory(x, c.bytes)
+		if kept := len(l.memory) > 0; kept != c.kept {
+			t.Errorf("after %d bytes, the buffer is kept: %v", c.bytes, kept)
+		}
+	}
+}

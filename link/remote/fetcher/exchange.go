@@ -13,6 +13,8 @@ import (
 const (
 	// aheadLeast is the smallest response, in bytes, for which the next fetch is sent before its append ends.
 	aheadLeast = 1 << 20
+	// turnWait is the wait of a mirror while another one of the same source partition is fetched.
+	turnWait = time.Millisecond
 )
 
 // exchange is a fetch and its response.
@@ -80,7 +82,7 @@ func (l *loop) build(now time.Time) *exchange {
 		}
 		other, taken := x.index[q.Source]
 		if taken {
-			later(time.Millisecond) // a session can have a partition only once, so two mirrors of it take turns
+			later(turnWait) // a session can have a partition only once, so two mirrors of it take turns
 			if other.q.served <= q.served {
 				continue
 			}
@@ -265,6 +267,7 @@ func (l *loop) handleAll(x *exchange) {
 		if e, ok := x.index[f.TopicPartition]; ok && l.current(e) {
 			e.q.asked = e.asked
 			e.q.served++
+			f.more = i < len(x.answers)-1 && bytes < aheadLeast
 			l.handle(e.q, f)
 		}
 	}

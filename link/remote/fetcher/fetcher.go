@@ -104,6 +104,7 @@ type Fetched struct {
 
 	asOf   time.Time // the source made the response at this time or later
 	walked *parsed   // result of parse, after the first call
+	more   bool      // other partitions of the response are appended next
 }
 
 // Target is the mirror partition. partition.Partition implements it.

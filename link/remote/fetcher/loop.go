@@ -83,7 +83,7 @@ func (l *loop) run() {
 			if x == nil {
 				continue
 			}
-			x.basis = l.basis(changes)
+			x.basis = l.basis(x, changes, time.Now())
 			l.askNow(x)
 		}
 		if errors.Is(x.err, errRegroup) {

@@ -29,11 +29,17 @@ func (l *loop) takeMemory() *Memory {
 }
 
 // returnMemory takes the memory of a response back after all of it is stored. It drops a buffer that is larger
-// than two current responses or was mostly empty, so that idle loops keep no memory.
+// than two current responses, or that is large and was mostly empty. Idle loops keep no memory.
 func (l *loop) returnMemory(x *exchange, bytes int) {
-	if bytes >= aheadLeast && cap(x.memory.bytes) <= 2*x.limit {
+	size := cap(x.memory.bytes)
+	switch {
+	case bytes == 0 || size > 2*x.limit:
+		l.memory = nil
+	case bytes >= aheadLeast:
 		l.memory = append(l.memory, x.memory)
-	} else {
+	case size <= aheadLeast:
+		l.memory = []*Memory{x.memory}
+	default:
 		l.memory = nil
 	}
 	x.memory = nil

@@ -194,6 +194,17 @@ func (p *Pool) Status(mirror kafka.TopicPartition) Status {
 	return q.statusNow()
 }
 
+// Heard returns when the source last showed the end of a partition, or the zero time. It costs much less than Status.
+func (p *Pool) Heard(mirror kafka.TopicPartition) time.Time {
+	p.mu.Lock()
+	q := p.parts[mirror]
+	p.mu.Unlock()
+	if q == nil {
+		return time.Time{}
+	}
+	return q.report.endHeard()
+}
+
 // Times returns how long the fetches with records took, from the request to the end of the response.
 func (p *Pool) Times() event.Times { return p.times.Read() }
 

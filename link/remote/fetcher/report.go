@@ -64,6 +64,15 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 	return s
 }
 
+func (r *report) endHeard() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.status.SourceEnd < 0 {
+		return time.Time{}
+	}
+	return r.lastHeard()
+}
+
 // lastHeard returns the time of the last response that showed the end of the source. It needs mu.
 func (r *report) lastHeard() time.Time { return extended(r.status.LastContact, r.omitted.Load()) }
 

@@ -244,7 +244,7 @@ func (q *part) append(f *Fetched, c parsed) bool {
 	put := func(bs batch.Batches) error {
 		return q.target(func() error {
 			return q.Target.AppendMirrored(q.ctx, partition.Mirrored{Generation: q.asked.generation, FetchedAt: q.asked.offset, Batches: bs,
-				Behind: behind})
+				Behind: behind, More: f.more})
 		})
 	}
 	gaps := q.epochGaps(c.whole, c.last)

@@ -431,8 +431,13 @@ func (s *incremental) took(answer *kmsg.FetchResponse) {
 
 // read converts a response. It drops partitions that were not requested.
 func (s *incremental) read(answer *kmsg.FetchResponse) []fetcher.Fetched {
-	seen := make(map[kafka.TopicPartition]struct{})
-	var list []fetcher.Fetched
+	count := 0
+	for i := range answer.Topics {
+		count += len(answer.Topics[i].Partitions)
+	}
+	count = min(count, len(s.sent))
+	seen := make(map[kafka.TopicPartition]struct{}, count)
+	list := make([]fetcher.Fetched, 0, count)
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		name := t.Topic
