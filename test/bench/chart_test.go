@@ -11,11 +11,8 @@ import (
 
 const chartFile = "../../docs/img/mirrormaker.svg"
 
-// writeChart draws the results of hawser and MirrorMaker 2 for the manual, if HAWSER_UPDATE is set.
+// writeChart draws the results of hawser and MirrorMaker 2 for the manual.
 func writeChart(t *testing.T, ours, theirs result) {
-	if os.Getenv("HAWSER_UPDATE") == "" {
-		return
-	}
 	const left, longest, panelHeight, rowHeight = 130, 430, 90, 26
 	var svg strings.Builder
 	svg.WriteString(`<svg xmlns="http://www.w3.org/2000/svg" width="640" height="284" font-family="sans-serif" font-size="14" fill="#1f2933">

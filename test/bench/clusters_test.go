@@ -199,7 +199,7 @@ func startBinary(t *testing.T, binary, bootstrap string, settings ...string) *ha
 	return h
 }
 
-// startIn starts a binary without a link in an empty directory.
+// startIn starts a binary without a link in a directory.
 func startIn(t *testing.T, dir, binary string, settings ...string) *hawser {
 	t.Helper()
 	h := &hawser{dir: dir}

@@ -23,7 +23,7 @@ var bothVersions = []string{thisVersion, oldVersion}
 // TestSteadyProducers has one batch of 1 KiB with acks=all on its way to each of 1,000 partitions, from 10 producers.
 func TestSteadyProducers(t *testing.T) {
 	const rate = "batches a second"
-	m := sideBySide(t, bothVersions, func(t *testing.T, program string) (f figures) {
+	m := sideBySide(t, bothVersions, []string{rate}, func(t *testing.T, program string) (f figures) {
 		h, partitions := startBinary(t, binaryOf(t, program), ""), int32(shrunk(t, 1000))
 		createTopic(t, h.client, "produced", partitions, nil)
 		var producers [10]*kgo.Client
@@ -48,7 +48,7 @@ func TestSteadyProducers(t *testing.T) {
 			return float64(acked.Load()) / time.Since(began).Seconds()
 		}
 		produce(time.Second) // creates the files
-		f.add(rate, produce(time.Duration(envInt(t, "HAWSER_BENCH_SECONDS", 20))*time.Second))
+		f.add(rate, produce(window(t, 10*time.Second)))
 		return f
 	})
 	atMost(t, "rate of the other binary's producers, against ours", 1/m.ratio(rate, oldVersion), 0.5)
@@ -56,35 +56,44 @@ func TestSteadyProducers(t *testing.T) {
 
 // TestSteadyAlone measures work that has nobody to share a sync with: a bulk copy, and one producer.
 func TestSteadyAlone(t *testing.T) {
+	const ack = "acknowledgement p50 ms"
 	source := startKafka(t, "source")
 	bulk := fillTopic(t, source, bulkTopic, int64(shrunk(t, envInt(t, "HAWSER_BENCH_MB", 1024)))<<20)
 	hawserRun(t, source, bulk) // the source's code is compiled from here on
-	m := sideBySide(t, bothVersions, func(t *testing.T, program string) figures {
+	m := sideBySide(t, bothVersions, []string{ack, "bulk MB/s"}, func(t *testing.T, program string) (f figures) {
 		syncDisk(t)
 		h := startBinary(t, binaryOf(t, program), source.bootstrap)
-		f := latency(t, broker{program, h.client, h.kafka, h.pid(), nil}, "alone", 100, 1)
+		f.add(ack, latency(t, broker{program, h.client, h.kafka, h.pid(), nil}, "alone", 100, 1).values[0])
 		f.add("bulk MB/s", h.copyRun(t, source, bulk).mbs)
 		return f
 	})
 	atMost(t, "time of a bulk copy, against the other binary", 1/m.ratio("bulk MB/s", oldVersion), 1.05)
-	atMost(t, "latency of one producer, against the other binary", m.ratio("ack p50", oldVersion), 1.05)
+	atMost(t, "latency of one producer, against the other binary", m.ratio(ack, oldVersion), 1.05)
 }
 
 // TestSteadyFailover measures a consistent failover of 1,000 partitions with 16 MB each, which are not in the page cache.
 func TestSteadyFailover(t *testing.T) {
 	const each, size, share = 1000, 16_000, "share of the bytes read"
-	m := sideBySide(t, bothVersions, func(t *testing.T, program string) (f figures) {
-		source, names := emptyTopics(t, max(2, shrunk(t, 100)), steadyWidth)
-		h, partitions := startBinary(t, binaryOf(t, program), source.kafka, profilesOn), int64(len(names)*steadyWidth)
-		h.keepTransactionsWhole(t)
-		h.mirrorAll(t, names)
-		c := client(t, source.kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
-		write := func(records int64, value []byte) {
+	filled, names := emptyTopics(t, max(2, shrunk(t, 100)), steadyWidth)
+	partitions := int64(len(names) * steadyWidth)
+	writer := func(t *testing.T, to *hawser) func(records int64, value []byte) {
+		c := client(t, to.kafka, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+		return func(records int64, value []byte) {
 			produceAll(t, c, records*partitions, func(n int64) *kgo.Record {
 				return &kgo.Record{Topic: names[n%partitions/steadyWidth], Partition: int32(n % steadyWidth), Value: value}
 			})
 		}
-		write(each, make([]byte, size))
+	}
+	writer(t, filled)(each, make([]byte, size))
+	m := sideBySide(t, []string{thisVersion}, []string{"seconds", share}, func(t *testing.T, _ string) (f figures) {
+		source := filled
+		if filled.ended() { // each run kills it
+			source = startIn(t, filled.dir, hawserBinary(t))
+		}
+		h, write := startHawser(t, source.kafka, profilesOn), writer(t, source)
+		h.keepTransactionsWhole(t)
+		h.mirrorAll(t, names)
+		h.waitCaughtUp(t, int(partitions))
 		commitEverywhere(t, source.kafka, names, steadyWidth, 1)
 		h.waitCaughtUp(t, int(partitions))
 		// The plan reads about the last minute. The records above stand for older ones.

@@ -5,10 +5,10 @@ package bench
 import (
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -29,55 +29,15 @@ const (
 	mirrorMaker = "mm2"
 )
 
-// The figures that have goals.
+// The figures that have goals, or are in the manual.
 const (
 	writesEach = "device writes a batch"
 	cpuEach    = "CPU µs a batch"
 	memory     = "peak MB"
 	kafkaCores = "cores of the source"
+	usualLag   = "added lag p50 ms"
 	addedLag   = "added lag p99 ms"
 )
-
-// medians has the figures of each program.
-type medians map[string]map[string]float64
-
-// of returns NaN for a figure that was not measured.
-func (m medians) of(program, figure string) float64 {
-	if value, is := m[program][figure]; is {
-		return value
-	}
-	return math.NaN()
-}
-
-func (m medians) ratio(figure, to string) float64 {
-	return m.of(thisVersion, figure) / m.of(to, figure)
-}
-
-// sideBySide measures the programs in turn, and prints the medians.
-func sideBySide(t *testing.T, programs []string, measure func(t *testing.T, program string) figures) medians {
-	turns := map[string][]figures{}
-	for run := range envInt(t, "HAWSER_BENCH_RUNS", 3) {
-		for i := range programs {
-			if program := programs[(run+i)%len(programs)]; binaryOf(t, program) != "" {
-				t.Run(program, func(t *testing.T) { turns[program] = append(turns[program], measure(t, program)) })
-			}
-		}
-	}
-	m := medians{}
-	for _, program := range programs {
-		if len(turns[program]) == 0 {
-			continue
-		}
-		m[program] = map[string]float64{}
-		var words []string
-		for i, name := range turns[program][0].names {
-			m[program][name] = middle(turns[program], i)
-			words = append(words, fmt.Sprintf("%s %.4g", name, m[program][name]))
-		}
-		fmt.Printf("%s | %s | %s | load %.1f\n", t.Name(), program, strings.Join(words, ", "), load())
-	}
-	return m
-}
 
 func binaryOf(t *testing.T, program string) string {
 	if program == oldVersion {
@@ -86,50 +46,87 @@ func binaryOf(t *testing.T, program string) string {
 	return hawserBinary(t)
 }
 
-func atMost(t *testing.T, what string, value, goal float64) {
-	t.Helper()
-	switch {
-	case math.IsNaN(value) || math.IsNaN(goal):
-		fmt.Printf("goal | %s | not measured\n", what)
-	case value > goal:
-		t.Errorf("goal | %s | %.3g misses %.3g", what, value, goal)
-	default:
-		fmt.Printf("goal | %s | %.3g meets %.3g\n", what, value, goal)
-	}
-}
-
 // shrunk divides a size of Steady, to try the benchmark itself.
 func shrunk(t *testing.T, n int) int { return max(1, n/envInt(t, "HAWSER_STEADY_SHRINK", 1)) }
 
-// TestSteadyLink measures a protecting link under the traffic that a standby has for most of its life.
+const (
+	usualRate = 2000 // batches a second
+	// cycle is about how long that rate takes to fill a file of the journal. A shorter window could miss the syncs that follow.
+	cycle = 25 * time.Second
+)
+
+// window returns how long to measure.
+func window(t *testing.T, usual time.Duration) time.Duration {
+	return time.Duration(envInt(t, "HAWSER_BENCH_SECONDS", int(usual.Seconds()))) * time.Second
+}
+
+// TestSteadyLink measures a protecting link under the traffic that a standby has for most of its life. Its subtests are named
+// partitions/batches a second/program. They share one Kafka, whose topics grow from row to row.
 func TestSteadyLink(t *testing.T) {
-	measure := func(partitions, rate int, counted bool) (m medians) {
-		t.Run(fmt.Sprintf("%dx%d", partitions, rate), func(t *testing.T) {
-			tr := newTraffic(t, max(3, shrunk(t, partitions/steadyWidth))*steadyWidth)
-			tr.rate = shrunk(t, rate)
-			m = sideBySide(t, []string{noCopy, thisVersion, oldVersion, inBucket, mirrorMaker}, func(t *testing.T, program string) figures {
-				tr.trim(t)
-				return tr.measure(t, tr.startCopy(t, program, counted))
-			})
+	tr := newTraffic(t)
+	var few table
+	tr.with(t, 300, func(t *testing.T) {
+		few = tr.compare(t, row{usualRate, cycle, []string{thisVersion}, []string{cpuEach, memory, writesEach}})
+	})
+	tr.with(t, 1000, func(t *testing.T) {
+		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{usualLag, addedLag}})
+		atMost(t, addedLag, m.of(thisVersion, addedLag), 20)
+		atMost(t, addedLag+", with the other binary as the goal", m.of(thisVersion, addedLag), m.of(oldVersion, addedLag))
+	})
+	tr.with(t, 3000, func(t *testing.T) {
+		tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
+		m := tr.compare(t, row{usualRate, cycle, []string{thisVersion, oldVersion, inBucket, mirrorMaker, noCopy},
+			[]string{cpuEach, memory, writesEach, addedLag, kafkaCores}})
+		atMost(t, writesEach, m.of(thisVersion, writesEach), 0.3)
+		atMost(t, "CPU, against the other binary", m.ratio(cpuEach, oldVersion), 0.5)
+		atMost(t, "CPU, against MirrorMaker 2 with its target", m.ratio(cpuEach, mirrorMaker), 1.0/8)
+		atMost(t, kafkaCores+", with MirrorMaker 2 as the goal", m.of(thisVersion, kafkaCores), m.of(mirrorMaker, kafkaCores))
+		m = tr.compare(t, row{100, 15 * time.Second, []string{thisVersion, mirrorMaker, noCopy}, []string{cpuEach, kafkaCores}})
+		atMost(t, kafkaCores+" at 100 batches a second", m.of(thisVersion, kafkaCores), m.of(mirrorMaker, kafkaCores))
+	})
+	tr.with(t, 10000, func(t *testing.T) {
+		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{cpuEach, memory, writesEach}})
+		atMost(t, "CPU at 10,000 partitions, against 300", m.of(thisVersion, cpuEach)/few.of(thisVersion, cpuEach), 1.3)
+		atMost(t, "memory at 10,000 partitions, against the other binary", m.ratio(memory, oldVersion), 1)
+	})
+}
+
+// with runs rows that have this many partitions.
+func (tr *traffic) with(t *testing.T, partitions int, rows func(*testing.T)) {
+	t.Run(fmt.Sprint(partitions), func(t *testing.T) {
+		cold := len(tr.topics) == 0
+		tr.grow(t, max(3, shrunk(t, partitions/steadyWidth)))
+		if cold { // Kafka compiles its code
+			s := tr.startCopy(t, thisVersion, false)
+			tr.measure(t, s, usualRate, window(t, cycle))
+			s.hawser.remove()
+		}
+		rows(t)
+	})
+}
+
+// row is a comparison.
+type row struct {
+	rate     int
+	period   time.Duration
+	programs []string
+	shown    []string // figures for the manual. Device writes need a loop device, which adds to the lag
+}
+
+func (tr *traffic) compare(t *testing.T, r row) (m table) {
+	t.Run(fmt.Sprint(r.rate), func(t *testing.T) {
+		m = sideBySide(t, r.programs, r.shown, func(t *testing.T, program string) figures {
+			period := r.period
+			switch {
+			case program == noCopy:
+				period = 5 * time.Second
+			case program == thisVersion && slices.Contains(r.programs, inBucket):
+				period *= 2 // its device writes have a goal, and the kernel begins some only after 30 s
+			}
+			return tr.measure(t, tr.startCopy(t, program, slices.Contains(r.shown, writesEach)), r.rate, window(t, period))
 		})
-		return m
-	}
-	few := measure(300, 2000, true)
-	lag := measure(1000, 2000, false) // a loop device would add to the lag
-	usual := measure(3000, 2000, true)
-	quiet := measure(3000, 100, true)
-	many := measure(10000, 2000, true)
-	atMost(t, writesEach, usual.of(thisVersion, writesEach), 0.3)
-	atMost(t, "CPU, against the other binary", usual.ratio(cpuEach, oldVersion), 0.5)
-	atMost(t, "CPU, against MirrorMaker 2 with its target", usual.ratio(cpuEach, mirrorMaker), 1.0/8)
-	atMost(t, "CPU at 10,000 partitions, against 300", many.of(thisVersion, cpuEach)/few.of(thisVersion, cpuEach), 1.3)
-	atMost(t, "memory at 10,000 partitions, against the other binary", many.ratio(memory, oldVersion), 1)
-	for what, m := range map[string]medians{"2,000": usual, "100": quiet} {
-		alone := m.of(noCopy, kafkaCores)
-		atMost(t, "added cores of the source at "+what+" batches a second", m.of(thisVersion, kafkaCores)-alone, m.of(mirrorMaker, kafkaCores)-alone)
-	}
-	atMost(t, addedLag, lag.of(thisVersion, addedLag), 20)
-	atMost(t, addedLag+", with the other binary as the goal", lag.of(thisVersion, addedLag), lag.of(oldVersion, addedLag))
+	})
+	return m
 }
 
 // standby is a running copy of the source. Without a copy, it is the source itself.
@@ -142,18 +139,41 @@ type standby struct {
 	hawser  *hawser
 }
 
+// warmMirrorMaker leaves it suspended. Its session outlasts that, so it keeps its tasks and its compiled code for all runs.
+func (tr *traffic) warmMirrorMaker(t *testing.T) standby {
+	target := startKafka(t, "target")
+	tr.createTopics(t, target.client, "src.", 0)
+	// With batches of 1 MiB, its memory would hold only 128 partitions.
+	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768",
+		"dst.session.timeout.ms=1800000", "dst.rebalance.timeout.ms=1800000")
+	s := standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
+	tr.measure(t, s, usualRate, window(t, time.Minute))
+	s.signal(t, unix.SIGSTOP)
+	return s
+}
+
+func (s standby) signal(t *testing.T, signal unix.Signal) {
+	if err := unix.Kill(s.pids[0], signal); err != nil {
+		t.Error(err)
+	}
+	backoff.Sleep(context.Background(), time.Second) // its last long polls end without records of the next run
+}
+
+// startCopy starts a new hawser for each run. A suspended one would have to catch up, which would raise its peak memory.
 func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby {
+	if program == noCopy {
+		return standby{address: tr.source.bootstrap}
+	}
+	tr.trim(t)
 	var s standby
 	dir, settings := t.TempDir(), []string{profilesOn, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"}
 	switch {
-	case program == noCopy:
-		return standby{address: tr.source.bootstrap}
 	case program == mirrorMaker:
-		target := startKafka(t, "target")
-		tr.createTopics(t, target.client, "src.")
-		// With batches of 1 MiB, its memory would hold only 128 partitions.
-		mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768")
-		return standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
+		s = tr.maker()
+		s.skipped = tr.records.Load() - tr.await(t, client(t, s.address), s.prefix, 0)
+		s.signal(t, unix.SIGCONT)
+		t.Cleanup(func() { s.signal(t, unix.SIGSTOP) })
+		return s
 	case program == inBucket:
 		settings = append(settings, startCloud(t, 1).settings(250)...)
 	case counted && os.Geteuid() == 0:
@@ -167,21 +187,28 @@ func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby
 	return s
 }
 
-// measure warms the copy up for as long as it then measures it.
-func (tr *traffic) measure(t *testing.T, s standby) figures {
-	period := time.Duration(envInt(t, "HAWSER_BENCH_SECONDS", 60)) * time.Second
+// measure counts the traffic after its first seconds.
+func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Duration) figures {
+	tr.rate = shrunk(t, rate)
+	tr.runs++
 	producer, reader := tr.producer(t), client(t, s.address)
+	defer producer.Close()
+	defer reader.Close()
 	tr.touchAll(t, producer)
 	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
-	began := time.Now().Add(period - lagWarm) // ages leaves out the records before lagWarm
-	ctx, stop := context.WithCancel(t.Context())
+	syncDisk(t)
+	began := time.Now()
 	var running, consuming sync.WaitGroup
-	t.Cleanup(consuming.Wait)
+	defer consuming.Wait()
 	defer running.Wait()
-	defer stop()
+	ctx, end := context.WithCancel(t.Context())
+	defer end()
 	follow := func(address, prefix string) *ages {
-		a, c := &ages{}, client(t, address, kgo.ConsumeTopics(prefix+tr.topics[0]))
-		consuming.Go(func() { a.follow(t.Context(), c, began) })
+		a, c := &ages{run: tr.runs}, client(t, address, kgo.ConsumeTopics(prefix+tr.topics[probeTopic]))
+		consuming.Go(func() {
+			defer c.Close()
+			a.follow(ctx, c, began)
+		})
 		return a
 	}
 	atSource := follow(tr.source.bootstrap, "")
@@ -189,8 +216,11 @@ func (tr *traffic) measure(t *testing.T, s standby) figures {
 	if s.pids != nil {
 		atCopy = follow(s.address, s.prefix)
 	}
-	running.Go(func() { tr.run(ctx, t, producer, began) })
-	backoff.Sleep(ctx, period)
+	writing, stop := context.WithCancel(ctx)
+	defer stop()
+	var probes int64
+	running.Go(func() { probes = tr.run(writing, t, producer, began) })
+	backoff.Sleep(ctx, lagWarm)
 	if s.hawser != nil {
 		defer s.hawser.profileAfter(t, 0, strings.ReplaceAll(t.Name(), "/", "-"))()
 	}
@@ -198,8 +228,11 @@ func (tr *traffic) measure(t *testing.T, s standby) figures {
 	stop()
 	running.Wait()
 	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
-	if s.pids != nil {
-		f.add("added lag p50 ms", ms(atCopy.quantile(0.5)-atSource.quantile(0.5)))
+	eventuallyAsked(t, time.Minute, "both consumers have all probes", func(context.Context) (bool, string) {
+		return min(atSource.count(), atCopy.count()) >= probes, fmt.Sprint(atSource.count(), " and ", atCopy.count(), " of ", probes)
+	})
+	if s.pids != nil && rate == usualRate { // fewer probes have no p99
+		f.add(usualLag, ms(atCopy.quantile(0.5)-atSource.quantile(0.5)))
 		f.add(addedLag, ms(atCopy.quantile(0.99)-atSource.quantile(0.99)))
 	}
 	return f
@@ -210,7 +243,9 @@ func (tr *traffic) costs(t *testing.T, s standby, period time.Duration) (f figur
 	batches, bytes := tr.batches.Load(), tr.bytes.Load()
 	cpu, sourceCPU := cpuSeconds(t, s.pids...), cpuSeconds(t, tr.source.pid())
 	requests, written := s.volume.written(t)
+	machine := busy(t)
 	backoff.Sleep(t.Context(), period)
+	f.add("busy cores", (busy(t)-machine)/period.Seconds()) // if all are busy, the lag is a wait for them
 	n := float64(tr.batches.Load() - batches)
 	f.add("batches a second", n/period.Seconds())
 	f.add(kafkaCores, (cpuSeconds(t, tr.source.pid())-sourceCPU)/period.Seconds())

@@ -27,12 +27,17 @@ const (
 	steadyGroups      = 200
 	steadyCommitEvery = 5 * time.Second
 	steadyProbeEvery  = 20 // batches
+
+	transactionTopic = 0
+	probeTopic       = 1 // has the records whose lag is measured
 )
 
-// traffic is what applications do to a Kafka. The first topic has the records whose lag is measured, and the last one the transactions.
+// traffic is what applications do to a Kafka.
 type traffic struct {
 	source  *kafkaBroker
 	topics  []string
+	maker   func() standby // returns the suspended MirrorMaker 2
+	runs    uint64
 	rate    int            // records per second, each sent without waiting for others
 	ends    []atomic.Int64 // by partition of all topics
 	records atomic.Int64   // outside of transactions
@@ -40,15 +45,20 @@ type traffic struct {
 	bytes   atomic.Int64
 }
 
-func newTraffic(t *testing.T, partitions int) *traffic {
+func newTraffic(t *testing.T) *traffic {
 	at := here
-	at.more = "log.retention.check.interval.ms=60000\n"
-	tr := &traffic{source: startKafkaAt(t, "source", at), ends: make([]atomic.Int64, partitions)}
-	for n := range partitions / steadyWidth {
+	at.more = "log.retention.check.interval.ms=86400000\n" // or a run would pay for deleting the segments of the one before it
+	return &traffic{source: startKafkaAt(t, "source", at)}
+}
+
+// grow adds topics until there are this many.
+func (tr *traffic) grow(t *testing.T, topics int) {
+	had := len(tr.topics)
+	for n := had; n < topics; n++ {
 		tr.topics = append(tr.topics, fmt.Sprintf("steady-%04d", n))
 	}
-	tr.createTopics(t, tr.source.client, "")
-	return tr
+	tr.ends = make([]atomic.Int64, topics*steadyWidth)
+	tr.createTopics(t, tr.source.client, "", had)
 }
 
 func (tr *traffic) named(prefix string) (names []string) {
@@ -58,25 +68,28 @@ func (tr *traffic) named(prefix string) (names []string) {
 	return names
 }
 
-func (tr *traffic) createTopics(t *testing.T, c *kgo.Client, prefix string) {
-	for some := range slices.Chunk(tr.named(prefix), 50) {
-		if created, err := kadm.NewClient(c).CreateTopics(t.Context(), steadyWidth, 1, nil, some...); err != nil || created.Error() != nil {
+func (tr *traffic) createTopics(t *testing.T, c *kgo.Client, prefix string, first int) {
+	admin := kadm.NewClient(c)
+	admin.SetTimeoutMillis(120_000)
+	for some := range slices.Chunk(tr.named(prefix)[first:], 50) {
+		if created, err := admin.CreateTopics(t.Context(), steadyWidth, 1, nil, some...); err != nil || created.Error() != nil {
 			t.Fatal(err, created.Error())
 		}
 	}
 	tr.await(t, c, prefix, 0)
 }
 
-// await waits until the end offsets of the topics without transactions have a sum.
-func (tr *traffic) await(t *testing.T, c *kgo.Client, prefix string, want int64) {
+// await waits until the end offsets of the topics without transactions have at least a sum, and returns theirs.
+func (tr *traffic) await(t *testing.T, c *kgo.Client, prefix string, want int64) (sum int64) {
 	t.Helper()
 	eventuallyAsked(t, copyWithin, "all records have arrived", func(ctx context.Context) (bool, string) {
-		backoff.Sleep(ctx, time.Second)
-		list, err := kadm.NewClient(c).ListEndOffsets(ctx, tr.named(prefix)[:len(tr.topics)-1]...)
-		var sum int64
+		backoff.Sleep(ctx, 500*time.Millisecond)
+		list, err := kadm.NewClient(c).ListEndOffsets(ctx, tr.named(prefix)[probeTopic:]...)
+		sum = 0
 		list.Each(func(o kadm.ListedOffset) { sum += o.Offset })
 		return err == nil && list.Error() == nil && sum >= want, fmt.Sprint(sum, " of ", want, err, list.Error())
 	})
+	return sum
 }
 
 // trim deletes the records of earlier runs, so that no copy begins with a backlog.
@@ -115,7 +128,7 @@ func (tr *traffic) send(t *testing.T, c *kgo.Client, partition int, value []byte
 
 // touchAll gives each partition a record, so that the copy has created its files before the measurement.
 func (tr *traffic) touchAll(t *testing.T, c *kgo.Client) {
-	for p := range len(tr.ends) - steadyWidth {
+	for p := steadyWidth; p < len(tr.ends); p++ {
 		tr.send(t, c, p, []byte("first"))
 	}
 	if err := c.Flush(t.Context()); err != nil {
@@ -133,7 +146,7 @@ func paced(ctx context.Context, every time.Duration, do func(n int)) {
 }
 
 // run works until ctx ends. A tenth of the partitions gets almost half of the batches. Probes have the times since began, as ages needs them.
-func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, began time.Time) {
+func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, began time.Time) (probes int64) {
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { tr.commit(ctx, t) })
@@ -142,17 +155,20 @@ func (tr *traffic) run(ctx context.Context, t *testing.T, c *kgo.Client, began t
 	rand.Read(values)
 	paced(ctx, time.Second/time.Duration(tr.rate), func(n int) {
 		if n%steadyProbeEvery > 0 {
-			p := steadyWidth + int(math.Pow(random.Float64(), 3)*float64(len(tr.ends)-2*steadyWidth))
+			p := 2*steadyWidth + int(math.Pow(random.Float64(), 3)*float64(len(tr.ends)-2*steadyWidth))
 			tr.send(t, c, p, values[:int(1024*math.Pow(16, random.Float64()))])
 			return
 		}
 		probe := make([]byte, recordBytes)
+		probes++
+		binary.BigEndian.PutUint64(probe, tr.runs)
 		binary.BigEndian.PutUint64(probe[8:], uint64(time.Since(began)))
-		tr.send(t, c, n/steadyProbeEvery%steadyWidth, probe)
+		tr.send(t, c, probeTopic*steadyWidth+n/steadyProbeEvery%steadyWidth, probe)
 	})
 	if err := c.Flush(t.Context()); err != nil {
 		t.Error(err)
 	}
+	return probes
 }
 
 // commit lets each group commit the ends of one topic.
@@ -160,7 +176,7 @@ func (tr *traffic) commit(ctx context.Context, t *testing.T) {
 	admin := kadm.NewClient(tr.source.client)
 	paced(ctx, steadyCommitEvery/steadyGroups, func(n int) {
 		var offsets kadm.Offsets
-		topic := n % steadyGroups % (len(tr.topics) - 1)
+		topic := probeTopic + n%steadyGroups%(len(tr.topics)-1)
 		for p := range steadyWidth {
 			offsets.AddOffset(tr.topics[topic], int32(p), tr.ends[topic*steadyWidth+p].Load(), -1)
 		}
@@ -172,7 +188,7 @@ func (tr *traffic) commit(ctx context.Context, t *testing.T) {
 
 // transact commits a transaction over two partitions for every 200 batches.
 func (tr *traffic) transact(ctx context.Context, t *testing.T) {
-	c := tr.producer(t, kgo.TransactionalID("steady"), kgo.DefaultProduceTopic(tr.topics[len(tr.topics)-1]))
+	c := tr.producer(t, kgo.TransactionalID("steady"), kgo.DefaultProduceTopic(tr.topics[transactionTopic]))
 	defer c.Close()
 	record := func(n int) *kgo.Record {
 		return &kgo.Record{Partition: int32(n % steadyWidth), Value: make([]byte, recordBytes)}

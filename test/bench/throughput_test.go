@@ -61,12 +61,14 @@ func TestThroughput(t *testing.T) {
 	hawserRun(t, source, bulk) // the source's pages and the binary's are in memory from here on
 	fmt.Printf("%d runs of %.0f MB in %d partitions, records of %d bytes, load average %.1f\n", runs, float64(size)/1e6, bulkPartitions, recordBytes, load())
 	results := make([][]result, len(ways))
+	var all table
 	for run := range runs {
 		for i, way := range ways {
 			syncDisk(t)
 			r := way.run(t)
 			fmt.Printf("run %d  %-32s %s\n", run+1, way.name, r)
 			results[i] = append(results[i], r)
+			all.add(way.name, r.figures())
 		}
 	}
 	medians := make([]result, len(ways))
@@ -77,7 +79,9 @@ func TestThroughput(t *testing.T) {
 	disk, plain, ours := max(medians[0].mbs, medians[1].mbs), medians[2], medians[3]
 	fmt.Printf("the disk: %.0f %% of the plain consumer\n", 100*disk/plain.mbs)
 	fmt.Printf("hawser: %.0f %% of the disk, %.0f %% of the plain consumer, %.0f MB per core-second\n", 100*ours.mbs/disk, 100*ours.mbs/plain.mbs, 1000/ours.cpu)
-	writeChart(t, ours, medians[5])
+	if all.publish(t, all.programs, all.figures, "\n![Hawser and MirrorMaker 2, as in the table](img/mirrormaker.svg)\n") {
+		writeChart(t, ours, medians[5])
+	}
 	for i := 5; i < len(ways); i++ {
 		theirs := medians[i]
 		fmt.Printf("hawser beside %s: %.1f times the rate, 1/%.1f of the CPU seconds per GB, 1/%.1f of the memory\n",
@@ -105,6 +109,17 @@ func besideRuns(t *testing.T, source *kafkaBroker, bulk copied, runs int, beside
 	slices.Sort(rates)
 	slices.Sort(cpus)
 	fmt.Printf("median of %d turns: %.2f of the rate, %.2f of the CPU seconds per GB\n", runs, rates[runs/2], cpus[runs/2])
+}
+
+func (r result) figures() (f figures) {
+	f.add("MB/s", r.mbs)
+	if r.cpu > 0 {
+		f.add("CPU s per GB", r.cpu)
+	}
+	if r.peak > 0 {
+		f.add(memory, r.peak+r.broker)
+	}
+	return f
 }
 
 func (r result) String() string {
