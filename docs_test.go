@@ -139,3 +139,17 @@ func TestCommandsForContributorsRunATest(t *testing.T) {
 		}
 	}
 }
+
+var (
+	writtenResults = regexp.MustCompile(`(?s)<!-- Test.*?<!-- end -->`)
+	timeOrRate     = regexp.MustCompile(`\d (?:[µm]?s|minutes|times|%|\w+/s)(?:\W|$)`)
+)
+
+// The benchmarks write only medians of at least three runs, with their ranges.
+func TestOnlyBenchmarksWriteTheirResults(t *testing.T) {
+	for line := range strings.Lines(writtenResults.ReplaceAllString(pages(t)["docs/benchmarks.md"], "")) {
+		if timeOrRate.MatchString(line) && !strings.HasPrefix(line, "**Method:**") {
+			t.Errorf("let a benchmark publish this figure (test/bench/report_test.go): %s", line)
+		}
+	}
+}

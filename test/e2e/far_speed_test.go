@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/rest/api"
 )
 
-// The goals for failbacks between regions. docs/benchmarks.md has their results. None of the tests is parallel, because each compares times.
+// The goals for failbacks between regions. None of the tests is parallel, because each compares times.
 
 // measures skips a test except in the nightly suites and in make bench. A missed goal fails only the latter.
 func measures(t *testing.T) {
