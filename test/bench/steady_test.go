@@ -66,7 +66,7 @@ func TestSteadyLink(t *testing.T) {
 	tr := newTraffic(t)
 	var few table
 	tr.with(t, 300, func(t *testing.T) {
-		few = tr.compare(t, row{usualRate, cycle, []string{thisVersion}, []string{cpuEach, memory, writesEach}})
+		few = tr.compare(t, row{usualRate, cycle, []string{thisVersion}, []string{cpuEach, memory}})
 	})
 	tr.with(t, 1000, func(t *testing.T) {
 		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{usualLag, addedLag}})
@@ -85,7 +85,7 @@ func TestSteadyLink(t *testing.T) {
 		atMost(t, kafkaCores+" at 100 batches a second", m.of(thisVersion, kafkaCores), m.of(mirrorMaker, kafkaCores))
 	})
 	tr.with(t, 10000, func(t *testing.T) {
-		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{cpuEach, memory, writesEach}})
+		m := tr.compare(t, row{usualRate, cycle, bothVersions, []string{cpuEach, memory}})
 		atMost(t, "CPU at 10,000 partitions, against 300", m.of(thisVersion, cpuEach)/few.of(thisVersion, cpuEach), 1.3)
 		atMost(t, "memory at 10,000 partitions, against the other binary", m.ratio(memory, oldVersion), 1)
 	})
@@ -196,6 +196,9 @@ func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Durati
 	defer reader.Close()
 	tr.touchAll(t, producer)
 	tr.await(t, reader, s.prefix, tr.records.Load()-s.skipped)
+	if s.volume != nil {
+		mustRun(t, "sync", "-f", s.hawser.dir) // the creation of the topics does not count
+	}
 	syncDisk(t)
 	began := time.Now()
 	var running, consuming sync.WaitGroup
