@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -21,6 +22,14 @@ const (
 	commitsWait         = 500 * time.Millisecond
 	commitsOpenMax      = 10_000 // producers with open transactions whose groups are remembered
 	commitsGroupsMax    = 100    // remembered groups of one transaction
+)
+
+// Each response starts a sync, and both cost the source more than the commit did. So a steady stream of commits is read with pauses. The
+// client library fetches one response ahead, so a commit waits for at most two of them.
+const (
+	commitsPause  = 250 * time.Millisecond
+	commitsSteady = 20   // responses in a row that were closer together
+	commitsMany   = 2000 // records in a response that may have been full
 )
 
 // WatchCommits reads the offsets topic of the source from its end on, and reports which groups have committed since the
@@ -58,6 +67,7 @@ func (c *Cluster) WatchCommits(ctx context.Context, changed func(groups []string
 	defer context.AfterFunc(c.ctx, cancel)()
 	w := commitWatch{open: map[openCommit][]string{}}
 	for {
+		begun := time.Now()
 		fetches := client.PollFetches(ctx)
 		switch {
 		case c.ctx.Err() != nil, fetches.IsClientClosed():
@@ -72,6 +82,10 @@ func (c *Cluster) WatchCommits(ctx context.Context, changed func(groups []string
 		}
 		if groups := w.groups(fetches); len(groups) > 0 {
 			changed(groups)
+		}
+		pauses := w.pauses(time.Since(begun), fetches.NumRecords())
+		if pauses {
+			backoff.Sleep(ctx, commitsPause)
 		}
 	}
 }
@@ -95,7 +109,19 @@ type openCommit struct {
 }
 
 // commitWatch has the groups with offsets in open transactions.
-type commitWatch struct{ open map[openCommit][]string }
+type commitWatch struct {
+	open  map[openCommit][]string
+	quick int // responses in a row that came within commitsPause
+}
+
+// pauses counts a response, and reports whether the next one can wait.
+func (w *commitWatch) pauses(waited time.Duration, records int) bool {
+	w.quick++
+	if waited > commitsPause {
+		w.quick = 0
+	}
+	return w.quick > commitsSteady && records < commitsMany
+}
 
 // groups returns the groups whose offsets these records may have changed.
 func (w *commitWatch) groups(fetches kgo.Fetches) []string {
