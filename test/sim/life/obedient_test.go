@@ -133,6 +133,9 @@ var accidents = []func(*world){
 	func(w *world) { // Kafka dies before a repair is mirrored
 		topic := pick(w, shopTopics...)
 		w.script("kafka flush", "shop work", "kafka power-cut "+topic, "hawser mirror pause "+topic, "hawser link repair prod --yes")
+		if topic == "invoices" {
+			w.do("shop strand")
+		}
 		w.script("kafka down", "pass 40s", "shop obey 1")
 		w.perhaps("hawser link repair prod --yes")
 		w.script("shop work", "kafka up", "pass 40s")
@@ -147,10 +150,12 @@ func TestTheObedientOperator(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, seed, func(w *world) {
 				w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))
+				protect := "protect --config failover.offset.gap=100"
 				if w.chance(4) {
 					w.do("shop hide-commits")
+					protect += ",consumer.offset.sync.ms=1000" // such a link fails over with the offsets of its last sync, and warns of that
 				}
-				w.script("protect --config failover.offset.gap=100", "pass 5s")
+				w.script(protect, "pass 5s")
 				for _, accident := range []func(*world){accidents[seed%uint64(len(accidents))], pick(w, accidents...)} {
 					w.do("shop work")
 					accident(w)
