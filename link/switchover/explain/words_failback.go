@@ -17,7 +17,7 @@ var failbackWords = map[sw.Kind]words{
 	sw.KeepsUnrelated: {"Keep", "up to {{.Number `record`}} that the source has in other topics of the same name: {{.List}}. Groups of this " +
 		"cluster can skip them, and no repair offers them"},
 	sw.KeepsUnmirrored: {"Keep", "up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups that have gone on here skip " +
-		"them"},
+		"them. Other readers get them, and also what was written again here"},
 	sw.Repairs: {"Repair", "{{.Number `key`}} of those in {{.Count `topic`}}, to the values of this cluster: {{.List}}. That undoes what " +
 		"producers have written there since. Quarantine topics keep it for a repair"},
 	sw.AppendsLost: {"Restore", "up to {{.Number `mirrored record`}} that the source has lost in {{.Count `topic`}}: {{.List}}"},

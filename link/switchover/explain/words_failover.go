@@ -53,7 +53,7 @@ var failoverWords = map[sw.Kind]words{
 		"change offsets."},
 	sw.MayTear:           {"", "The last transactions of {{.List}} can be committed in only some partitions. {{.Why}}"},
 	sw.TornAsked:         {"", "The failover has --keep-torn."},
-	sw.NoTransactionSync: {"", "The link has no transaction.sync.enable."},
+	sw.NoTransactionSync: {"", "The link has no transaction.sync.enable, so exactly-once applications can repeat their last output."},
 	sw.Unproven:          {"", "Hawser cannot prove that every transaction stays whole. {{.Text}}"},
 	sw.TornAfterAll:      {"", "Transactions could not be kept whole after all: {{.Sentence}}"},
 	sw.StaysPresent:      {"", "Hawser has no state of that time for {{.Count `topic`}}. These keep all of their records: {{.List}}."},

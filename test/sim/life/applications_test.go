@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -23,8 +24,8 @@ type shop struct {
 	skipped map[string]bool // values at offsets that a repair has named
 	flushed map[kafka.TopicPartition]kafka.Offset
 	lines   int // that the operator has typed since the last accident
-	// stranded has the invoices that only Kafka had in a failover.
-	stranded map[invoice]bool
+	// announced has the invoices of which a plan has said that they can get a second one.
+	announced map[invoice]bool
 }
 
 type invoice struct {
@@ -38,7 +39,7 @@ func onlyPartition(topic string) kafka.TopicPartition { return kafka.TopicPartit
 
 func shopVerbs(w *world) {
 	s := &shop{world: w, sent: map[string][]string{}, rows: map[string]string{}, audited: map[string]bool{}, skipped: map[string]bool{},
-		stranded: map[invoice]bool{}}
+		announced: map[invoice]bool{}}
 	w.act("shop open", func(configs []string) {
 		w.script("kafka create events 1", "kafka create orders 1", "kafka create invoices 1", "kafka create rows 1 "+cmp.Or(configs...), "shop work")
 	})
@@ -53,11 +54,9 @@ func shopVerbs(w *world) {
 		w.do("pass 3s")
 	})
 	w.act("shop obey", func(args []string) { s.obey(w.number(args, 0)) })
-	w.act("shop strand", func([]string) {
-		for _, r := range read(w.there(), onlyPartition("invoices")) {
-			if r.Offset >= s.flushed[onlyPartition("invoices")] {
-				s.stranded[invoice{string(r.Value), r.Timestamp}] = true
-			}
+	w.act("shop fail-back", func([]string) {
+		if _, ok := s.run("hawser link failback prod --yes"); !ok {
+			s.fail("the failback has failed")
 		}
 	})
 	w.act("shop judge", func([]string) { s.judge() })
@@ -135,6 +134,53 @@ func (s *shop) powerCut(topics []string) {
 	s.do("pass 5s")
 }
 
+var (
+	keepsLine   = regexp.MustCompile(`Keep +up to (\d+) unmirrored .*invoices.* also what was written again`)
+	repeatsLine = regexp.MustCompile(`Warning: .*invoices.* can repeat their last output`)
+)
+
+// run runs a command, and notes the harms that its plan names. The judges excuse no others.
+func (s *shop) run(command string) (shown string, ok bool) {
+	var unmirrored []batch.Record
+	if strings.Contains(command, "link failback") {
+		unmirrored = s.unmirroredInvoices()
+	}
+	shown, ok = s.try("%s", command)
+	if found := keepsLine.FindStringSubmatch(shown); found != nil && len(unmirrored) <= s.number(found, 1) {
+		s.announce(unmirrored)
+	}
+	if repeatsLine.MatchString(shown) {
+		s.announce(s.unsyncedInvoices())
+	}
+	s.noteSkipped(shown)
+	return shown, ok
+}
+
+func (s *shop) announce(invoices []batch.Record) {
+	for _, r := range invoices {
+		s.announced[invoice{string(r.Value), r.Timestamp}] = true
+	}
+}
+
+func (s *shop) unmirroredInvoices() []batch.Record {
+	here := read(s.here(), onlyPartition("invoices"))
+	return slices.DeleteFunc(read(s.there(), onlyPartition("invoices")), func(r batch.Record) bool {
+		return slices.ContainsFunc(here, func(mirrored batch.Record) bool { return mirrored.Offset == r.Offset })
+	})
+}
+
+// unsyncedInvoices returns those that were mirrored without their commit, and are too new for the last offset sync.
+func (s *shop) unsyncedInvoices() []batch.Record {
+	const syncMs = 5000
+	synced := s.here().Committed("billing")[onlyPartition("orders")]
+	orders := read(s.here(), onlyPartition("orders"))
+	all := read(s.here(), onlyPartition("invoices"))
+	return slices.DeleteFunc(slices.Clone(all), func(r batch.Record) bool {
+		unread := slices.ContainsFunc(orders, func(o batch.Record) bool { return o.Offset >= synced && slices.Equal(o.Value, r.Value) })
+		return !unread || r.Timestamp < all[len(all)-1].Timestamp-syncMs
+	})
+}
+
 var skippedLine = regexp.MustCompile(`Warning: (\w+): .* may have skipped the offsets (\d+) to (\d+)`)
 
 // noteSkipped reads the output of a command.
@@ -195,12 +241,12 @@ func (s *shop) judgeRows() {
 	}
 }
 
-// judgeInvoices starts at the beginning, so it passes over the unmirrored invoices that a failback leaves before its gap, as groups do.
+// judgeInvoices starts at the beginning, and passes over one announced invoice of each order.
 func (s *shop) judgeInvoices() {
 	count := map[string]int{}
 	passed := map[string]bool{}
 	for _, r := range read(s.there(), onlyPartition("invoices")) {
-		if one := (invoice{string(r.Value), r.Timestamp}); s.stranded[one] && !passed[one.order] {
+		if one := (invoice{string(r.Value), r.Timestamp}); s.announced[one] && !passed[one.order] {
 			passed[one.order] = true
 		} else {
 			count[one.order]++

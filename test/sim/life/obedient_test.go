@@ -44,9 +44,8 @@ func (s *shop) typeLine(command string) {
 	if strings.Contains(command, "link repair") && s.chance(3) {
 		s.do("crash in %d", 1+s.random.IntN(20))
 	}
-	shown, ok := s.try("%s", confirmed(command))
+	shown, ok := s.run(confirmed(command))
 	s.hawser.planCrash(0)
-	s.noteSkipped(shown)
 	if s.hawser.process == before {
 		s.lines++
 	}
@@ -86,11 +85,11 @@ var accidents = []func(*world){
 	func(w *world) { // an outage
 		w.perhaps("kafka flush", "shop work", "kafka power-cut")
 		w.do("network down")
-		w.perhaps("kafka flush", "shop work", "shop strand")
+		w.perhaps("kafka flush", "shop work")
 		w.script("kafka down", "network up", "pass 40s", "shop obey 1")
 		w.perhaps("shop work")
 		w.script("kafka up", "pass 40s")
-		w.perhaps("shop work", "hawser link failback prod --yes") // the repair comes later then
+		w.perhaps("shop work", "shop fail-back") // the repair comes later then
 	},
 	func(w *world) { // a lost hawser
 		w.script("hawser link failover prod --yes", "shop work")
@@ -133,9 +132,6 @@ var accidents = []func(*world){
 	func(w *world) { // Kafka dies before a repair is mirrored
 		topic := pick(w, shopTopics...)
 		w.script("kafka flush", "shop work", "kafka power-cut "+topic, "hawser mirror pause "+topic, "hawser link repair prod --yes")
-		if topic == "invoices" {
-			w.do("shop strand")
-		}
 		w.script("kafka down", "pass 40s", "shop obey 1")
 		w.perhaps("hawser link repair prod --yes")
 		w.script("shop work", "kafka up", "pass 40s")
@@ -150,12 +146,10 @@ func TestTheObedientOperator(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, seed, func(w *world) {
 				w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))
-				protect := "protect --config failover.offset.gap=100"
 				if w.chance(4) {
 					w.do("shop hide-commits")
-					protect += ",consumer.offset.sync.ms=1000" // such a link fails over with the offsets of its last sync, and warns of that
 				}
-				w.script(protect, "pass 5s")
+				w.script("protect --config failover.offset.gap=100", "pass 5s")
 				for _, accident := range []func(*world){accidents[seed%uint64(len(accidents))], pick(w, accidents...)} {
 					w.do("shop work")
 					accident(w)
