@@ -168,7 +168,7 @@ func (q *part) choose(leaders Leaders, err error) (Leader, plan.Fault, error) {
 	}
 	if !q.SourceID.IsZero() && !leaders.TopicID.IsZero() && q.SourceID != leaders.TopicID {
 		return Leader{}, plan.TopicIDChanged, fmt.Errorf("source topic '%s' was deleted and created again: its id was %s and is now %s. Fail over "+
-			"the mirror topic, or delete it and create it again",
+			"the mirror topic, or delete it and create it again, unless the link protects: that mirrors the new topic by itself",
 			q.Source.Topic, q.SourceID, leaders.TopicID)
 	}
 	if int(q.Source.Partition) >= len(leaders.List) {
