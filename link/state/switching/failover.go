@@ -290,6 +290,8 @@ func (f *failover) planObstacles() {
 		f.block(aboutEach(CannotWrite, list))
 	}
 	switch paused := names(f.moving, in(mirror.Paused)); {
+	case len(f.unfenced()) > 0: // the fence would open them without the records of the source
+		f.block(Note{Kind: TopicsReleased, Names: f.unfenced()})
 	case f.Settings.Paused:
 		f.block(Note{Kind: LinkPaused}, obstacle.ResumeLink, obstacle.AcceptLoss)
 	case len(paused) > 0:
@@ -325,6 +327,9 @@ func (f *failover) emergency() {
 	}
 	rpo := f.rpo(f.moving)
 	switch {
+	case len(f.unfenced()) > 0:
+		rpo = nil
+		f.Summary.about(StaleSinceRelease, f.unfenced())
 	case slices.ContainsFunc(f.moving, Topic.mirrors):
 		f.Summary.add(f.atRisk(rpo))
 	case len(f.Returning) > 0:

@@ -324,6 +324,7 @@ const (
 	HeldBack
 	Disputed
 	TopicsReleased
+	StaleSinceRelease
 
 	// Kinds follows the last kind.
 	Kinds

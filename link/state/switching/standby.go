@@ -94,8 +94,14 @@ func (j *judging) judgeUnfenced() {
 		j.is(api.Split, api.LiveSource, IsReleased, j.TopicsHere)
 		j.Errors = nil
 		j.Warnings = nil
+		if j.sourceIsDown() {
+			j.Errors.add(j.silent(Down))
+		}
 	}
 	j.Errors.about(TopicsReleased, topics)
+	if j.Next == obstacle.FailOver && j.sourceIsDown() { // no cluster accepts writes to the other topics
+		return
+	}
 	j.Next = ""
 	j.Fix = ""
 	if !j.Switching && j.sourceAnswers() {

@@ -10,6 +10,8 @@ var standbyWords = map[sw.Kind]words{
 		"again, '{{.Run `repair`}}' gives it the records that it lacks."},
 	sw.TopicsReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source of {{.List}} live. Move their applications there. The status " +
 		"has the command that mirrors them again. To make one writable here instead, run '{{.Run `fence` .Name}}'."},
+	sw.StaleSinceRelease: {"", "This cluster lacks all records that the source has got since the release of {{.List}}. It can lack " +
+		"the last records of other topics."},
 	sw.MayHaveMoved: {"SOURCE_RELEASED", "These were promoted before the outage, and refuse writes since the release: {{.List}}. If one has moved for good, " +
 		"run '{{.Run `check` `--acknowledge` (print `SPLIT:` .Name)}}'. To return it, run 'hawser mirror failback {{.Name}} --discard-writes'."},
 	sw.ReleasedInDrain: {"", "'hawser link release' has made the source live again."},

@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -50,10 +51,19 @@ func (k *Keeper) withoutReleased(ctx context.Context, target Target, list []*met
 	}
 	if k.Broker.Require != nil {
 		if err := k.Broker.Require(ctx, meta.LinkFences); err != nil {
-			return nil, errcode.Local(err)
+			return nil, k.showLifted(ctx, stopped, err)
 		}
 	}
 	return rest, k.storeReleased(ctx, stopped, true)
+}
+
+// showLifted is for a release that cannot be stored, as beside an old broker. The status must not call that source fenced.
+func (k *Keeper) showLifted(ctx context.Context, list []*meta.Fence, why error) error {
+	_, err := k.storeFences(ctx, list, func(f *meta.Fence) bool {
+		f.State = string(plan.FencePending)
+		return true
+	})
+	return cmp.Or(err, errcode.Local(fmt.Errorf("the source was released, but this cluster accepts writes too: %w", why)))
 }
 
 func (k *Keeper) storeReleased(ctx context.Context, list []*meta.Fence, is bool) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -270,6 +271,9 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	}
 	if a.asked == plan.DiscardWrites {
 		rec.Merge.Released = copiedUntilRelease(img, rec, old)
+	} else if rec.Failback && outage.RefuseReleased(img, topic.ID, kafka.InvalidRequest) != nil {
+		return nil, obstacle.New(obstacle.TopicRefused, "'hawser link release' has made the source of topic '%s' live, so this failback would put "+
+			"older records over newer ones. 'hawser link status' has the command that mirrors it again.", topic.Name).Err()
 	}
 	if old == nil {
 		return a, nil

@@ -32,19 +32,39 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 	index := plan.IndexACLs(a.ACLs)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
 		if !has[plan.DenyAll(name)] && !has[plan.ReleaseMark(name)] {
-			return u, fmt.Errorf("topic '%s' has no fence on the source, so nothing was changed. If it denies writes, see docs/failback.md", name)
+			return u, noFence(name, index.Of(name))
 		}
 		u.Topics[name] = Topic{}
 		u.Locks = append(u.Locks, plan.DenyAll(name))
 		rest := plan.WithoutACLs(index.Of(name), []plan.ACL{plan.DenyAll(name)})
 		for _, one := range rest {
-			closes := len(rest) == 1 && one.Operation == "ALL" // the link's own ALLOW, on a topic that had no ACL
-			if one.Resource == name && (closes || one.Denies() && one.Operation == "WRITE") {
+			if mayLock(one, name, len(rest) == 1) {
 				u.Doubted = append(u.Doubted, one)
 			}
 		}
 	}
 	return u, nil
+}
+
+// noFence names the ACLs that can be the lock of a failback. Nothing on the source proves that they are.
+func noFence(topic string, acls []plan.ACL) error {
+	err := fmt.Errorf("topic '%s' has no fence on the source, so nothing was changed", topic)
+	var locks []string
+	for _, one := range acls {
+		if mayLock(one, topic, len(acls) == 1) {
+			locks = append(locks, one.String())
+		}
+	}
+	if len(locks) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w. This command does not lift the lock of a failback, which these ACLs can be: %q. If so, keep hawser down, delete them "+
+		"with kafka-acls.sh, and restore the configs of the topic", err, locks)
+}
+
+// mayLock is also true for hawser's own ALLOW, which closes a topic that had no ACL.
+func mayLock(one plan.ACL, topic string, alone bool) bool {
+	return one.Resource == topic && (alone && one.Operation == "ALL" || one.Denies() && one.Operation == "WRITE")
 }
 
 // Marks returns the ACLs that tell hawser of the release of such an undo.
