@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,6 +96,31 @@ func TestAPartitionWhoseDirectoryIsGoneIsOutOfServiceUntilSomebodyDecides(t *tes
 		t.Errorf("with its directory back, the partition ends at %d, %v", end, err)
 	}
 	stop(t, b)
+}
+
+func TestTopicsThatComeAndGoAreNotOutOfService(t *testing.T) {
+	b := start(t, t.TempDir(), nil)
+	admin := kadm.NewClient(client(t, b))
+	done := make(chan error, 1)
+	go func() {
+		_, created := admin.CreateTopic(t.Context(), 100, 1, nil, "scratch")
+		_, deleted := admin.DeleteTopic(t.Context(), "scratch")
+		done <- cmp.Or(created, deleted)
+	}()
+	for len(done) == 0 {
+		resp, err := http.Get("http://" + b.HTTPAddress() + "/metrics")
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if !strings.Contains(string(text), `hawser_partitions{state="out of service"} 0`) {
+			t.Fatalf("a scrape would page: %v\n%s", err, text)
+		}
+	}
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestAnEmptyDirectoryGivesALostPartitionUp(t *testing.T) {

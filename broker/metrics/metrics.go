@@ -172,12 +172,14 @@ func (c *collector) collectTopics(gauge emit) {
 	for _, topic := range topics {
 		for n := range topic.Partitions {
 			id := kafka.PartitionID{Topic: topic.ID, Partition: n}
-			if p := c.env.Partitions.Get(id); c.env.Router.IsElsewhere(id) {
-				continue
-			} else if p == nil || p.Err() != nil {
-				broken++
-			} else {
+			p := c.env.Partitions.Get(id)
+			if p == nil || c.env.Router.IsElsewhere(id) {
+				continue // it is being created or deleted. One that cannot be opened has an error
+			}
+			if err := p.Err(); err == nil {
 				working++
+			} else if kafka.CodeOf(err) != kafka.NotLeaderForPartition { // a move or a shutdown must not page
+				broken++
 			}
 		}
 	}
