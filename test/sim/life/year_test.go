@@ -114,7 +114,9 @@ func (y *year) run(events int) {
 		inShift++
 		if inShift == shiftEvents || y.deletions >= shiftDeletions || n == events-1 {
 			y.do("pass 5s") // a late false alarm shows
-			y.measure(n * len(y.months) / yearEvents % len(y.months))
+			if month := monthOf(n); month == 1 || month == monthOf(min(events, yearEvents))-1 {
+				y.measure(month)
+			}
 			y.rest(max(time.Until(begun.Add(time.Duration(n+1)*(365*day/yearEvents))), time.Hour))
 			y.do("pass 1s")
 			inShift = 0
@@ -278,8 +280,11 @@ func (y *year) describeKafka() string {
 	return strings.Join(lines, "\n")
 }
 
+func monthOf(event int) int { return event * 12 / yearEvents }
+
 // measure adds what hawser stores now to the sums of a month. The details only explain a failure.
 func (y *year) measure(month int) {
+	y.script("skip 6m", "pass 20s") // Kafka has applied the retention of days at once, and the recovery window still has those records
 	if y.months[month] == nil {
 		y.months[month] = map[string]int64{}
 	}
@@ -316,7 +321,7 @@ func (y *year) measure(month int) {
 
 // compareMonths wants the last whole month to need at most 10 % more than the second.
 func (y *year) compareMonths(events int) {
-	last := min(events, yearEvents)*len(y.months)/yearEvents - 1
+	last := monthOf(min(events, yearEvents)) - 1
 	if last < 2 {
 		return
 	}
