@@ -135,6 +135,11 @@ func (r *runner) knownHere() readiness.Here {
 		here.Login.Mechanisms = []string{settings.Value(link.Configs, "sasl.mechanism")}
 	}
 	for _, one := range r.tasks.Infos() {
+		if one.Name == task.TopicConfigsSync && settings.Protecting(link) { // it sets such topics aside, and the task learns that only in its next run
+			one.Problems = slices.DeleteFunc(slices.Clone(one.Problems), func(p plan.Problem) bool {
+				return p.Code == string(mirror.UnknownTopicOrPartition) || p.Code == string(mirror.SourceTopicIDChanged)
+			})
+		}
 		// A source without an authorizer has no ACLs that could be outdated.
 		if len(one.Problems) > 0 && one.Problems[0].Code != string(mirror.SecurityDisabled) && one.State != task.StateFailedOver {
 			here.TaskErrors[one.Name] = one.Problems[0].Text
