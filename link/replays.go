@@ -10,7 +10,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // Replay writes records that only the old side of a failover has to the live topics, or lists them. Any broker can run it.
@@ -32,16 +31,16 @@ func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outco
 }
 
 // Repair gives the live side of a link what it lacks, or plans that. The broker that coordinates the link runs it.
-func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+func (ls *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
 	_, rec, err := ls.named(name)
 	if err != nil {
-		return api.Repair{}, err
+		return replay.Repaired{}, err
 	}
 	if ls.env.Metadata.Image().Restore.Unconfirmed() && !cmd.ValidateOnly {
-		return api.Repair{}, badRequest("Nothing is repaired: %s.", meta.RestoreWaits)
+		return replay.Repaired{}, badRequest("Nothing is repaired: %s.", meta.RestoreWaits)
 	}
 	if err := ls.checkCredentials(rec, cmd.Configs); err != nil {
-		return api.Repair{}, err
+		return replay.Repaired{}, err
 	}
 	done, err := ls.replayer.Repair(ctx, rec, cmd)
 	switch {

@@ -14,7 +14,7 @@ import (
 // Replays writes records that only the old side of a failover has to the live topics.
 type Replays interface {
 	Replay(ctx context.Context, cmd replay.Command) ([]replay.Outcome, error)
-	Repair(ctx context.Context, link string, cmd replay.Repair) (api.Repair, error)
+	Repair(ctx context.Context, link string, cmd replay.Repair) (replay.Repaired, error)
 }
 
 // repairLink shows no records, and needs no permission for single topics: ALTER on the cluster can grant each of them.
@@ -40,7 +40,17 @@ func repairLink(c *call) (err error) {
 	}
 	c.audited.topics = done.Topics[:min(len(done.Topics), auditedMax)]
 	c.audited.failed = cmp.Or(done.Errors...)
-	return c.json(http.StatusOK, done)
+	return c.json(http.StatusOK, repairJSON(done))
+}
+
+// repairJSON has empty lists instead of null.
+func repairJSON(done replay.Repaired) api.Repair {
+	out := api.Repair{PlanID: done.PlanID, Written: done.Written, Held: done.Held, Derived: done.Derived, More: done.More, Lines: []api.PlanLine{},
+		Warnings: append([]string{}, done.Warnings...), Errors: append([]string{}, done.Errors...), Topics: append([]string{}, done.Topics...)}
+	for _, line := range done.Lines {
+		out.Lines = append(out.Lines, api.PlanLine(line))
+	}
+	return out
 }
 
 func replayRecords(c *call) (err error) {

@@ -32,14 +32,14 @@ func (l *Links) FollowSource(ctx context.Context, name string, rq api.FollowRequ
 	return followCall(l.b).ask(ctx, linkAsked{Link: name, Follow: &rq, ValidateOnly: validateOnly})
 }
 
-func repairCall(b *Backend) linkCall[api.Repair] {
-	return linkCall[api.Repair]{b, "links.repair", true, func(ctx context.Context, a linkAsked) (api.Repair, error) {
+func repairCall(b *Backend) linkCall[replay.Repaired] {
+	return linkCall[replay.Repaired]{b, "links.repair", true, func(ctx context.Context, a linkAsked) (replay.Repaired, error) {
 		return b.Links.Repair(ctx, a.Link, *a.Repair)
 	}}
 }
 
 // Repair implements rest.Replays.
-func (l *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+func (l *Links) Repair(ctx context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
 	ctx, cancel := context.WithTimeout(ctx, switchTime)
 	defer cancel()
 	return repairCall(l.b).ask(ctx, linkAsked{Link: name, Repair: &cmd})

@@ -5,7 +5,6 @@ import (
 
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/switchover/replay"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // Replay implements rest.Replays. The source of each named topic has one record.
@@ -26,12 +25,12 @@ func (ls *Links) Replay(_ context.Context, cmd replay.Command) (list []replay.Ou
 }
 
 // Repair implements rest.Replays. Each named topic lacks one record.
-func (ls *Links) Repair(_ context.Context, name string, cmd replay.Repair) (api.Repair, error) {
+func (ls *Links) Repair(_ context.Context, name string, cmd replay.Repair) (replay.Repaired, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	done := api.Repair{Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}
+	var done replay.Repaired
 	for _, topic := range cmd.Topics {
-		done.Lines = append(done.Lines, api.PlanLine{Verb: "Write", Text: "1 lost record to " + topic})
+		done.Lines = append(done.Lines, replay.Line{Verb: "Write", Text: "1 lost record to " + topic})
 		done.Topics = append(done.Topics, topic)
 		done.Written++
 	}

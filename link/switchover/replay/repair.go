@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 const (
@@ -46,7 +45,7 @@ type repairRun struct {
 	*run
 	ledger
 	cmd Repair
-	out api.Repair
+	out Repaired
 
 	history history
 	down    error // why the source cannot be read, if that is known
@@ -65,9 +64,9 @@ type repairRun struct {
 }
 
 // Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
-func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api.Repair, error) {
+func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Repaired, error) {
 	if !r.repairing.TryLock() {
-		return api.Repair{}, Refusal("Another repair is running. Run the command again when that has ended.")
+		return Repaired{}, Refusal("Another repair is running. Run the command again when that has ended.")
 	}
 	defer r.repairing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, repairMax)
@@ -78,12 +77,12 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (api
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
 		surveying: make(chan struct{}, 1),
-		out:       api.Repair{PlanID: planPrefix, Lines: []api.PlanLine{}, Warnings: []string{}, Errors: []string{}, Topics: []string{}}}
+		out:       Repaired{PlanID: planPrefix}}
 	if err := one.check(ctx); err != nil {
-		return api.Repair{}, err
+		return Repaired{}, err
 	}
 	if err := one.repairAll(ctx); errors.Is(err, errOutgrown) {
-		return api.Repair{}, err
+		return Repaired{}, err
 	} else if err != nil {
 		one.out.Errors = append(one.out.Errors, advised(err))
 	}

@@ -10,10 +10,20 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/switchover/explain"
-	"github.com/hawserio/hawser/rest/api"
 )
 
-// The sentences of a repair.
+// Repaired is what one request has given the live side, or would.
+type Repaired struct {
+	PlanID                   string
+	Lines                    []Line
+	Warnings, Errors, Topics []string
+	// Written, Held and Derived count records. Applications write the derived ones again from their input.
+	Written, Held, Derived int64
+	More                   bool // the request has used up its time
+}
+
+// Line is one change of a repair.
+type Line struct{ Verb, Text string }
 
 // errorsMax keeps the errors of a source that fails for all topics on a screen.
 const errorsMax = 20
@@ -40,7 +50,7 @@ func side(onSource bool) string {
 func (r *repairRun) line(verb, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.out.Lines = append(r.out.Lines, api.PlanLine{Verb: verb, Text: fmt.Sprintf(format, args...)})
+	r.out.Lines = append(r.out.Lines, Line{Verb: verb, Text: fmt.Sprintf(format, args...)})
 }
 
 func (r *repairRun) warn(format string, args ...any) {
