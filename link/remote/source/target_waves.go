@@ -23,7 +23,8 @@ const (
 	waveMarkers, markersLeast = 4096, 8
 	// Kafka serves one request of a connection at a time. So a broker gets up to lanesMax of them.
 	lanesMax = 4
-	// workers is how many partitions of a lane compute or wait for this cluster at the same time.
+	// workers is how many partitions of a lane compute or wait for this cluster at the same time. Each can exceed the memory by one batch, whose
+	// size is known only after it was read.
 	workers = 8
 	// lookupsAtOnce is how many topics are looked up at the same time. They share a request.
 	lookupsAtOnce = topicsAsked

@@ -141,7 +141,8 @@ func TestASlowTopicAtMostDoublesTheTimeOfAnother(t *testing.T) {
 }
 
 func TestABacklogLargerThanTheMemoryTakesTurns(t *testing.T) {
-	const partitions, size, lanes = 70, 600_000, 8
+	// The size of a batch is known only after it was read. So each of the 8 workers of the 8 connections can read one too many.
+	const partitions, size, readers = 256, 200_000, 8 * 8
 	far(t, partitions, func(w *world) {
 		for n := range partitions {
 			w.do("here write t/%d a=# --bytes=%d", n, size)
@@ -154,7 +155,7 @@ func TestABacklogLargerThanTheMemoryTakesTurns(t *testing.T) {
 				wave = 0
 			}
 			wave += len(b)
-			if wave > 32<<20+lanes*(size+100) { // the last batch of each connection can exceed its share
+			if wave > 32<<20+readers*(size+100) {
 				w.fail("%d bytes are on their way at once", wave)
 			}
 		})
