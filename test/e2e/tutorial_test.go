@@ -19,8 +19,9 @@ import (
 var (
 	// tutorialStep is a command with its output, or something that the reader does to Kafka.
 	tutorialStep = regexp.MustCompile("(?m)^\\$ (.+)\n((?:[^$`\n].*\n|\n)*)|\\*\\*(Stop Kafka|Start Kafka again)\\*\\*")
-	// tutorialFacts are the parts of an output that must stay. Times and warnings depend on the speed of the machine.
-	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b|(?m)^Next: .+`)
+	// tutorialFacts are the parts of an output that must stay. Times and warnings depend on the speed of the machine. The lag is a fact,
+	// because the gap begins at the last end of the source that hawser has seen.
+	tutorialFacts = regexp.MustCompile(`\b(PROTECTED|PAUSED|SOURCE DOWN|FAILED OVER|billing)\b|(?m)^Next: .+|\| 1 {20}`)
 	// tutorialPlan is a line that says what a command does. Warnings have a colon after their first word.
 	tutorialPlan  = regexp.MustCompile(`(?m)^  [A-Z][a-z]* .+`)
 	tutorialNoise = regexp.MustCompile(`SLF4J: .*\n`) // the tests run Kafka's tools without a logger
