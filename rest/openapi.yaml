@@ -2768,7 +2768,7 @@ components:
     FollowRequest:
       type: object
       properties:
-        topics: {type: array, minItems: 1, items: {type: string}, description: They also skip their recovery window. The default is all that the status names}
+        topics: {type: array, minItems: 1, items: {type: string}, description: They also skip their recovery window. The default is all that the link keeps}
         plan_id: {type: string, description: The id of a dry run. The command fails if the damage has changed since}
     FollowPlan:
       type: object

@@ -45,7 +45,7 @@ func followSource(c *call) error {
 		return err
 	}
 	if rq.Topics != nil && len(rq.Topics) == 0 {
-		return badRequest("The field 'topics' is empty. Name topics, or leave it out to give up all that the status names.")
+		return badRequest("The field 'topics' is empty. Name topics, or leave it out to give up all that the link keeps.")
 	}
 	p, err := c.Links.FollowSource(c.r.Context(), c.linkName(), rq, validateOnly)
 	c.audited.topics = p.Topics[:min(len(p.Topics), auditedMax)]

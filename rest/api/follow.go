@@ -2,7 +2,7 @@ package api
 
 // FollowRequest gives up what a protecting link keeps although its source has lost or deleted it.
 type FollowRequest struct {
-	// Topics has names on this cluster. They also skip their recovery window. Without any, the command takes all that the status names.
+	// Topics has names on this cluster. They also skip their recovery window. Without any, the command takes all that the link keeps.
 	Topics []string `json:"topics,omitempty"`
 	// PlanID is that of a dry run. The command then fails if the source has lost more since.
 	PlanID string `json:"plan_id,omitempty"`

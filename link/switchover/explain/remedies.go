@@ -44,7 +44,7 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.ResumeLink:   {"hawser link update LINK --config cluster.link.paused=false", "To resume it, run '%'."},
 	obstacle.ResumeTopics: {"hawser mirror resume ARGUMENTS", "To resume them, run '%'."},
 	obstacle.NoSchemaSync: {"hawser link update LINK --config schema.sync.enable=false", "To fail back without them, run '%'."},
-	obstacle.Follow:       {"hawser link follow LINK", "To delete here what the source no longer has, run '%'."},
+	obstacle.Follow:       {"hawser link follow LINK", "'%' would delete the last copy of what the source no longer has."},
 	obstacle.IncludeHeld:  {"hawser link repair LINK --include-held=TOPIC", "If those of a topic are events that only share a key, run '%'."},
 	obstacle.GiveUpHeld:   {"hawser link follow LINK --topics=QUARANTINE", "To give them up, run '%'."},
 	obstacle.Fence:        {"hawser link fence LINK", "To try a fence with the stored credentials, run '%'."},
@@ -84,7 +84,15 @@ func Typed(link string, r obstacle.Remedy, n sw.Note) string {
 		return shellword.Command(verb, link, strings.Fields(flags)...)
 	}
 	return strings.NewReplacer("LINK", shellword.Quote(link), "NAMES", shellword.Quote(strings.Join(names, ",")), "ARGUMENTS", strings.Join(names, " "),
-		"TWICE", twice).Replace(text)
+		"TWICE", twice, "TOPIC", only(n.Names, "TOPIC"), "QUARANTINE", only(n.Damage.Quarantines, "QUARANTINE")).Replace(text)
+}
+
+// only returns a single name. Among several, a person must choose.
+func only(names []string, placeholder string) string {
+	if len(names) != 1 {
+		return placeholder
+	}
+	return shellword.Quote(names[0])
 }
 
 func advice(link string, n sw.Note) string {

@@ -18,7 +18,7 @@ var damageWords = map[sw.Kind]words{
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. This cluster keeps {{.Records}} in " +
 		"{{.Some .Damage.Quarantines}} {{.Kept}}"},
 	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. This cluster keeps {{.Records}} in " +
-		"{{.Some .Damage.Quarantines}} {{.Kept}}"},
+		"{{.Some .Damage.Quarantines}} {{.Kept}}{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--topics` .OnlyTopic}}'.{{end}}"},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
 	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. '{{.Run `follow` `--dry-run`}}' lists them {{.Kept}}"},
@@ -39,6 +39,7 @@ var damageWords = map[sw.Kind]words{
 }
 
 func (v view) Some(names []string) string { return List(names) }
+func (v view) OnlyTopic() string          { return only(v.Names, "TOPIC") }
 func (v view) Records() string            { return loss.Records(v.Damage.Records) }
 func (v view) Configs() string            { return loss.Configs(v.Damage.Configs) }
 func (v view) Partitions() string         { return Count(v.Damage.Partitions, "partition") }

@@ -87,6 +87,7 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 		one.out.Errors = append(one.out.Errors, advised(err))
 	}
 	one.includeHeld(ctx)
+	one.tellKept()
 	one.shorten()
 	return one.out, nil
 }

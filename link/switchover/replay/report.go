@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 )
 
@@ -125,6 +126,22 @@ func (r *repairRun) count(d *debt, held int64) {
 	if n+held > 0 && !r.ValidateOnly {
 		r.replayed.Add(n)
 		r.Broker.Events.Emit(event.TopicRepaired{Link: r.link.Name, Topic: d.Topic, Written: n, Held: held, OnSource: d.OnSource})
+	}
+}
+
+// tellKept keeps "nothing to repair" from sounding as if a deleted topic were gone for good.
+func (r *repairRun) tellKept() {
+	if len(r.out.Lines)+len(r.out.Errors)+len(r.cmd.Topics) > 0 {
+		return
+	}
+	var kept []string
+	for name, list := range r.asides {
+		if slices.ContainsFunc(list, func(a stored.Aside) bool { return wasDeleted(a) && !a.Settled }) {
+			kept = append(kept, name)
+		}
+	}
+	if len(kept) > 0 {
+		r.warn("Deleted topics stay deleted: %s. To bring one back, name it with --topics.", explain.List(distinct(kept)))
 	}
 }
 
