@@ -65,17 +65,18 @@ func (l *loop) amend(x *exchange, now time.Time) *exchange {
 }
 
 // Kafka looks at all partitions of a session for each fetch, however few have changed. So the small fetches of a large session keep a
-// distance, which adds to the lag.
+// distance, which adds to the lag. It begins with the response, because the time before that is the work of a busy source.
 const (
 	spacedFrom = 1000                  // partitions
-	spaceEach  = 10 * time.Microsecond // for each further one
-	spaceMost  = 50 * time.Millisecond
+	spaceEach  = 40 * time.Microsecond // for each further one
+	spaceMost  = 200 * time.Millisecond
 )
 
-// spacing returns the pause between a response and the next fetch. A partition that is behind or that clients wait for allows none.
+// spacing returns the pause between a response and the next fetch. A partition that is behind or that clients wait for allows none. A full
+// response may have left out such partitions, and an empty one has waited at the source.
 func (l *loop) spacing(x *exchange) time.Duration {
-	pause := min(time.Duration(len(l.parts)-spacedFrom)*spaceEach, spaceMost) - x.elapsed
-	if pause <= 0 || l.at.preferred || l.inFlight != nil {
+	pause := min(time.Duration(len(l.parts)-spacedFrom)*spaceEach, spaceMost)
+	if pause <= 0 || l.at.preferred || len(x.answers) == 0 || bytesOf(x.answers) > x.limit/2 {
 		return 0
 	}
 	for i := range x.answers {

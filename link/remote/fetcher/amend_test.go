@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -17,10 +18,12 @@ func TestOnlyLargeSessionsThatAreCaughtUpPause(t *testing.T) {
 		parts     int
 		end       kafka.Offset
 		preferred bool
+		answers   int // there is room for 4
 		wantMs    int64
-	}{{1000, 1, false, 0}, {3000, 1, false, 15}, {100_000, 1, false, 45}, {3000, 2, false, 0}, {3000, 1, true, 0}} {
+	}{{1000, 1, false, 1, 0}, {3000, 1, false, 1, 80}, {100_000, 1, false, 2, 200}, {3000, 2, false, 1, 0}, {3000, 1, true, 1, 0},
+		{3000, 1, false, 0, 0}, {3000, 1, false, 3, 0}} {
 		l := &loop{parts: make([]*part, c.parts), at: slot{preferred: c.preferred}}
-		x := &exchange{elapsed: 5 * time.Millisecond, answers: []Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}}
+		x := &exchange{elapsed: time.Second, limit: 4 * len(one), answers: slices.Repeat([]Fetched{{Batches: batch.Batches(one), HighWatermark: c.end}}, c.answers)}
 		if got := l.spacing(x); got != time.Duration(c.wantMs)*time.Millisecond {
 			t.Errorf("%+v: a pause of %v", c, got)
 		}

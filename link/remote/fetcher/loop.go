@@ -97,8 +97,11 @@ func (l *loop) run() {
 			continue
 		}
 		l.learn(x)
-		l.fetchAhead(x)
-		pause := max(l.gather(x), l.spacing(x))
+		pause := l.spacing(x)
+		if pause == 0 {
+			l.fetchAhead(x)
+			pause = l.gather(x)
+		}
 		l.handleAll(x)
 		if pause > 0 {
 			l.sleepFull(pause)
