@@ -76,7 +76,7 @@ func TestSteadyLink(t *testing.T) {
 	tr.with(t, 3000, func(t *testing.T) {
 		tr.maker = sync.OnceValue(func() standby { return tr.warmMirrorMaker(t) })
 		m := tr.compare(t, row{usualRate, cycle, []string{thisVersion, oldVersion, inBucket, mirrorMaker, noCopy},
-			[]string{cpuEach, memory, writesEach, addedLag, kafkaCores}})
+			[]string{cpuEach, memory, writesEach, kafkaCores}})
 		atMost(t, writesEach, m.of(thisVersion, writesEach), 0.3)
 		atMost(t, "CPU, against the other binary", m.ratio(cpuEach, oldVersion), 0.5)
 		atMost(t, "CPU, against MirrorMaker 2 with its target", m.ratio(cpuEach, mirrorMaker), 1.0/8)
