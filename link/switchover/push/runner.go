@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -196,6 +197,11 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	}
 	r.locker.keepLocks(bounded, target, jobs)
 	moves, err := r.work[stage](bounded, target, jobs)
+	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) && !plant.On("cancel-overtakes-change") {
+		for _, j := range jobs {
+			j.live.interruptedAt = r.broker.Now()
+		}
+	}
 	r.conclude(ctx, stage, moves)
 	return err
 }
