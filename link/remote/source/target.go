@@ -48,8 +48,6 @@ type Target interface {
 	TryTopics(ctx context.Context, topics map[string]plan.NewTopic) (map[string]error, error)
 	TryConfigs(ctx context.Context, configs map[string]map[string]*string) (map[string]error, error)
 	TryWrites(ctx context.Context, markers bool) (whyNot string, _ error)
-	// Defaults returns the configs that a new topic would get, or nil if the cluster does not tell them. It changes nothing either.
-	Defaults(ctx context.Context, name string, replicas int16) (map[string]string, error)
 
 	ACLs(ctx context.Context) ([]plan.ACL, error)
 	CreateACLs(ctx context.Context, list []plan.ACL) error

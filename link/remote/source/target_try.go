@@ -16,20 +16,6 @@ func (c *Cluster) TryTopics(ctx context.Context, topics map[string]plan.NewTopic
 	return c.createTopics(ctx, topics, true)
 }
 
-// Defaults implements Target.
-func (c *Cluster) Defaults(ctx context.Context, name string, replicas int16) (map[string]string, error) {
-	resp, err := change[*kmsg.CreateTopicsResponse](ctx, c, &kmsg.CreateTopicsRequest{TimeoutMillis: c.timeoutMillis(), ValidateOnly: true,
-		Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name, NumPartitions: 1, ReplicationFactor: replicas}}})
-	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Configs) == 0 {
-		return nil, err
-	}
-	defaults := map[string]string{}
-	for _, one := range resp.Topics[0].Configs {
-		defaults[one.Name] = orEmpty(one.Value)
-	}
-	return defaults, nil
-}
-
 // TryConfigs implements Target.
 func (c *Cluster) TryConfigs(ctx context.Context, configs map[string]map[string]*string) (map[string]error, error) {
 	return c.configure(ctx, configs, true)

@@ -253,13 +253,9 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 		r.warn("A topic that is created again gets %d replicas. Check the configs that were not synced, above all min.insync.replicas.", replicas)
 	}
 	const sourceDefault = -1
-	topic := plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: cmp.Or(replicas, sourceDefault)}
-	// Config sync has also copied the source's defaults. As configs of the topic, they would hide later changes of those.
-	defaults, err := target.Defaults(ctx, name, topic.Replicas)
-	if err != nil {
-		return there, err
-	}
-	topic.Configs = plan.CarriedConfigs(defaults, d.quarantine.Configs, settings.SyncedConfigs(r.link))
+	// Values that were defaults are set too. A dry run cannot tell them apart, because it returns the defaults of the controller.
+	topic := plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: cmp.Or(replicas, sourceDefault),
+		Configs: plan.CarriedConfigs(nil, d.quarantine.Configs, settings.SyncedConfigs(r.link))}
 	if r.ValidateOnly {
 		refused, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: topic})
 		return there, cmp.Or(err, refused[name])

@@ -207,13 +207,7 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.Crea
 		if code == kafka.None {
 			code = c.create(t.Topic, want, req.ValidateOnly)
 		}
-		row := kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: int16(code)}
-		if code == kafka.None && c.may("DESCRIBE_CONFIGS", "TOPIC", t.Topic) == kafka.None {
-			for _, name := range slices.Sorted(maps.Keys(c.defaults)) {
-				row.Configs = append(row.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: name, Value: new(cmp.Or(want.Configs[name], c.defaults[name]))})
-			}
-		}
-		resp.Topics = append(resp.Topics, row)
+		resp.Topics = append(resp.Topics, kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: int16(code)})
 	}
 }
 
