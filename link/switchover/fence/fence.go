@@ -34,6 +34,8 @@ type Keeper struct {
 	MayFence func(context.Context, source.Target, []plan.ACL) (bool, error)
 	// Patterns has the DENYs by pattern on which locks can rely.
 	Patterns []plan.ACL
+	// Late delays the lifting of fences. Pushes share it.
+	Late Late
 
 	tried, checked time.Time // when Step last looked at any fence, and at all
 
@@ -166,7 +168,7 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 	gone := slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return !lifts(img, f) })
 	list = slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return lifts(img, f) })
 	target, err := k.Connect(logins.Login{Name: login})
-	if err == nil {
+	if err == nil && !k.Late.Expected() {
 		_, err = k.lift(ctx, target, gone)
 	}
 	if err != nil || len(list) == 0 {

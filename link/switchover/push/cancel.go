@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
@@ -29,13 +28,9 @@ func (r *Runner) thaw(ctx context.Context) {
 	r.changeRoles(ctx, jobs, writer.RoleAsked{})
 }
 
-// lateMax is how long a change may still take effect after its step was interrupted. A cancel that ended before would leave it for good.
-const lateMax = 5 * time.Second
-
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
 func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
-	jobs = where(jobs, func(j *job) bool { return r.broker.Now().Sub(j.live.interruptedAt) >= lateMax })
-	if len(jobs) == 0 {
+	if r.fences.Late.Expected() {
 		return nil, nil
 	}
 	if err := r.prober.dropProbe(ctx, target, jobs); err != nil {

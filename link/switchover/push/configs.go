@@ -209,13 +209,21 @@ func with[V any](m map[string]V, name string, value V) map[string]V {
 	return m
 }
 
-// configure changes topic configs, and returns the jobs whose configs all brokers of the target have.
-func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
-	var failed map[string]error
-	err := leaders.Change(ctx, r.broker, func() (err error) {
+// send is Target.Configure, and notes the changes that may still take effect.
+func (r *shaper) send(ctx context.Context, target source.Target, changes map[string]map[string]*string) (failed map[string]error, err error) {
+	err = leaders.Change(ctx, r.broker, func() (err error) {
 		failed, err = target.Configure(ctx, changes)
+		for topic := range changes {
+			r.fences.Late.Note(ctx, r.broker.Now(), cmp.Or(err, failed[topic]))
+		}
 		return err
 	})
+	return failed, err
+}
+
+// configure changes topic configs, and returns the jobs whose configs all brokers of the target have.
+func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
+	failed, err := r.send(ctx, target, changes)
 	if err != nil {
 		return nil, err
 	}
@@ -348,10 +356,8 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, 
 			}
 		}
 	}
-	return leaders.Change(ctx, r.broker, func() error {
-		failed, err := target.Configure(ctx, changes)
-		return cmp.Or(err, failed[j.Target.Name])
-	})
+	failed, err := r.send(ctx, target, changes)
+	return cmp.Or(err, failed[j.Target.Name])
 }
 
 // shape creates the target's topic or adds partitions. It reports whether neither was needed.

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -107,6 +106,10 @@ func (r *Runner) hurry() {
 
 // Run carries out pushes until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
+	unfinished := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() }
+	if len(r.Fences()) > 0 || slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), unfinished) {
+		r.fences.Late.Expect(r.broker.Now()) // from before a restart, or from the last coordinator
+	}
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
 		r.mu.Lock()
@@ -129,6 +132,7 @@ type work func(ctx context.Context, target source.Target, jobs []*job) ([]move, 
 // Step takes each push as far as it gets without waiting, and says how long to rest. What does not need the other cluster comes first.
 func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	r.busy = false
+	r.fences.Late.Expire(r.broker.Now())
 	if r.broker.Metadata.Image().Restore.Waits(r.id) {
 		return r.awaitRestore(ctx)
 	}
@@ -197,10 +201,8 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	}
 	r.locker.keepLocks(bounded, target, jobs)
 	moves, err := r.work[stage](bounded, target, jobs)
-	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) && !plant.On("cancel-overtakes-change") {
-		for _, j := range jobs {
-			j.live.interruptedAt = r.broker.Now()
-		}
+	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) { // these also create topics
+		r.fences.Late.Expect(r.broker.Now())
 	}
 	r.conclude(ctx, stage, moves)
 	return err

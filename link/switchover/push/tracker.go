@@ -69,8 +69,6 @@ type live struct {
 	awaited      map[string]*string // configs that were set, but not seen on all brokers yet
 	translated   writer.Translated
 
-	interruptedAt time.Time // of a step that may have left a change of ACLs or configs on its way
-
 	reconsideredAt time.Time
 	missingSince   time.Time // of the target's topic
 	topicLost      bool
