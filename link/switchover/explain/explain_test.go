@@ -106,7 +106,7 @@ func writeStages(b *strings.Builder) {
 		for _, e := range slices.Sorted(maps.Keys(row.Next)) {
 			text := string(e)
 			if e == plan.OnCanceled && row.Deleted {
-				text += " (not with `--recreate`)"
+				text += " (after `--recreate`, only of the whole link)"
 			}
 			events[row.Next[e]] = append(events[row.Next[e]], text)
 		}

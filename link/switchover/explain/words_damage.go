@@ -5,6 +5,9 @@ import (
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
+const keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" +
+	"{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--topics` .OnlyTopic}}'.{{end}}"
+
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
 	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now{{else}}does not work " +
@@ -15,10 +18,8 @@ var damageWords = map[sw.Kind]words{
 		"'hawser link failover {{.Link}}' would continue with them here."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
 		"{{.Partitions}} continues when the topic was compared with the source and set aside."},
-	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. This cluster keeps {{.Records}} in " +
-		"{{.Some .Damage.Quarantines}} {{.Kept}}"},
-	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. This cluster keeps {{.Records}} in " +
-		"{{.Some .Damage.Quarantines}} {{.Kept}}{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--topics` .OnlyTopic}}'.{{end}}"},
+	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. " + keptTopics},
+	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. " + keptTopics},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
 	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. '{{.Run `follow` `--dry-run`}}' lists them {{.Kept}}"},
