@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -53,7 +54,12 @@ var errReported = errors.New("some topics failed. See the rows above")
 // or 2 for the differences of apply --exit-code.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer, hooks Hooks) int {
 	app := &app{hooks: hooks, out: stdout, err: stderr}
-	root := app.root()
+	root := app.root(slices.Contains(args, aliasGroup))
+	// Cobra keeps completions in a global map. A process that runs many commands could never free them, nor their hooks.
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+		app.complete(root)
+	}
 	root.SetArgs(personality(hooks.Program, args))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
@@ -83,7 +89,10 @@ type app struct {
 	said    []string // the notes that were printed beside the data
 }
 
-func (a *app) root() *cobra.Command {
+// aliasGroup is a hidden command with a second copy of most others. Building it almost doubles the cost of the command line.
+const aliasGroup = "kafka"
+
+func (a *app) root(withAliases bool) *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics", a.removeClone())
 	section := sectionsOf(root) // in the order of the manual
 	section("Start", a.demo(), a.serve())
@@ -94,10 +103,12 @@ func (a *app) root() *cobra.Command {
 	section("Get help", a.version())
 	root.SetHelpCommandGroupID("Get help")
 	root.SetCompletionCommandGroupID("Get help")
-	spelled := a.group("kafka", "Aliases of commands for scripts written for another command line",
-		a.link(), a.mirror(), a.topic(), a.consumerGroup(), a.acl(), a.cluster())
-	spelled.Hidden = true
-	root.AddCommand(spelled)
+	if withAliases {
+		spelled := a.group(aliasGroup, "Aliases of commands for scripts written for another command line",
+			a.link(), a.mirror(), a.topic(), a.consumerGroup(), a.acl(), a.cluster())
+		spelled.Hidden = true
+		root.AddCommand(spelled)
+	}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages ",
 		fmt.Sprintf("Flags.FlagUsagesWrapped %d ", a.helpWidth())))
@@ -113,8 +124,6 @@ func (a *app) root() *cobra.Command {
 	flags := root.PersistentFlags()
 	a.endpoint.bind(root)
 	flags.StringVarP(&a.format, "output", "o", "human", "output format: human, json or yaml")
-	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag stands above
-	a.complete(root)
 	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.checkFormat() }
 	return root
 }
@@ -142,7 +151,7 @@ func (a *app) helpWidth() int {
 // Command returns the complete command line, to generate manual pages and shell completion.
 func Command() *cobra.Command {
 	a := &app{out: io.Discard, err: io.Discard}
-	return a.root()
+	return a.root(true)
 }
 
 // personality returns the arguments of the command that the program name stands for.
