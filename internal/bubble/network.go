@@ -40,7 +40,7 @@ func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, 
 	l := n.listeners[address]
 	n.mu.Unlock()
 	if l != nil {
-		up, down := newStream(), newStream()
+		up, down := new(stream), new(stream)
 		select {
 		case l.conns <- &conn{in: up, out: down, addr: l.addr}:
 			return &conn{in: down, out: up, addr: l.addr}, nil
@@ -82,7 +82,7 @@ const bufferBytes = 256 << 10
 // stream is one direction of a connection.
 type stream struct {
 	mu               sync.Mutex
-	changed          chan struct{} // closed and replaced at each change
+	changed          chan struct{} // closed at the next change. nil while nobody waits
 	data             bytes.Buffer
 	reading, writing end
 }
@@ -93,12 +93,12 @@ type end struct {
 	deadline time.Time
 }
 
-func newStream() *stream { return &stream{changed: make(chan struct{})} }
-
 // wake needs mu.
 func (s *stream) wake() {
-	close(s.changed)
-	s.changed = make(chan struct{})
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
 }
 
 func (s *stream) change(do func()) {
@@ -122,6 +122,9 @@ func (s *stream) await(own *end, ready func() bool) error {
 		var expired <-chan time.Time
 		if !own.deadline.IsZero() {
 			expired = time.After(time.Until(own.deadline))
+		}
+		if s.changed == nil {
+			s.changed = make(chan struct{})
 		}
 		changed := s.changed
 		s.mu.Unlock()

@@ -74,7 +74,7 @@ func TestMain(m *testing.M) {
 	filler, _ := batch.Filler(1000, 0)
 	for range filler.Records(1 << 20) {
 	}
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(800)
 	m.Run()
 }
 
