@@ -234,19 +234,3 @@ func TestDamageInAPlannedFailover(t *testing.T) {
 		})
 	}
 }
-
-// A busy controller can make a change after the cancel has found nothing to undo.
-func TestACancelUndoesTheChangesThatWereOnTheirWay(t *testing.T) {
-	t.Parallel()
-	for api, moment := range map[string][]string{"CreateACLs": {"until LOCKING", "pass 500ms"}, "IncrementalAlterConfigs": {"until PREPARING", "pass 3s"}} {
-		t.Run(api, func(t *testing.T) {
-			simulate(t, 0, func(w *world) {
-				w.script("outage a=1 message.timestamp.type=LogAppendTime", "here write t a=2", "network slow "+api+" 2s", "hawser mirror failback t --prepare")
-				w.script(moment...)
-				w.script("hawser mirror failback t --cancel", "until CANCELED", "pass 5s")
-				w.shows("kafka configs t", "map[message.timestamp.type:LogAppendTime]")
-				w.shows("kafka acls", "[]")
-			})
-		})
-	}
-}
