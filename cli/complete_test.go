@@ -1,9 +1,13 @@
 package cli_test
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"weak"
+
+	"github.com/hawserio/hawser/cli"
 )
 
 func TestNamesAreCompleted(t *testing.T) {
@@ -30,5 +34,16 @@ func TestNamesAreCompleted(t *testing.T) {
 		if got := strings.Join(names, " "); got != row.want {
 			t.Errorf("%q: got %q, want %q", row.args, got, row.want)
 		}
+	}
+}
+
+// The life simulator runs its commands in one process.
+func TestACommandIsFreedWhenItEnds(t *testing.T) {
+	out := new(strings.Builder)
+	cli.Main(t.Context(), []string{"version"}, out, out, cli.Hooks{})
+	kept := weak.Make(out)
+	runtime.GC()
+	if kept.Value() != nil {
+		t.Fatal("the output of a command is still reachable")
 	}
 }
