@@ -80,7 +80,7 @@ func TestThroughput(t *testing.T) {
 	fmt.Printf("the disk: %.0f %% of the plain consumer\n", 100*disk/plain.mbs)
 	fmt.Printf("hawser: %.0f %% of the disk, %.0f %% of the plain consumer, %.0f MB per core-second\n", 100*ours.mbs/disk, 100*ours.mbs/plain.mbs, 1000/ours.cpu)
 	if all.publish(t, all.programs, all.figures, "\n![Hawser and MirrorMaker 2, as in the table](img/mirrormaker.svg)\n") {
-		writeChart(t, ours, medians[5])
+		writeChart(t, &all)
 	}
 	for i := 5; i < len(ways); i++ {
 		theirs := medians[i]
