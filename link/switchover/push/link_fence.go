@@ -202,7 +202,7 @@ func (r *locker) storeLinkFence(ctx context.Context, c closing, authority undo.A
 	}
 	name := cmp.Or(own.Undo, c.inherited)
 	if name == "" && len(c.Closed) > 0 {
-		name = cmp.Or(undoOf(c.jobs), r.newUndo())
+		name = cmp.Or(undoOf(r.locking(img)), r.newUndo()) // a failback that is being canceled leaves its undo to this fence too
 	}
 	err = r.fences.StoreLink(ctx, name, c.login, stored.PlanACLs(own.ACLs))
 	return err == nil, err
