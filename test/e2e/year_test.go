@@ -33,7 +33,7 @@ import (
 // TestYear does the chores of test/sim/life on Apache Kafka, beside a standby on a disk and one of three brokers. No shipped alert may page, and a
 // drill must leave Kafka as it was. HAWSER_OLD_BIN runs another version.
 func TestYear(t *testing.T) {
-	tier.Nightly(t, "takes 30 minutes")
+	tier.Nightly(t, "takes 40 minutes")
 	t.Parallel()
 	y := newKafkaYear(t)
 	var recordings []func() string
@@ -47,8 +47,10 @@ func TestYear(t *testing.T) {
 			return code == 0 && !strings.Contains(out, "hawser.cut."), out
 		})
 	}
+	y.each(func(h *Hawser) { h.alter("prod", map[string]string{"protection.hold.ms": "3600000"}) })
 	y.drop("team-1")
 	y.settles()
+	backoff.Sleep(t.Context(), deletionAlertAfter)
 	for _, firing := range recordings {
 		if alerts := firing(); strings.Contains(alerts, "critical") || !strings.Contains(alerts, "warning HawserDeletionWaits") {
 			t.Errorf("these alerts have fired:\n%s", alerts)
@@ -66,6 +68,8 @@ func TestYear(t *testing.T) {
 
 const (
 	yearKafkaBrokers = 3
+	// deletionAlertAfter is the wait of HawserDeletionWaits, and some scrapes. The deletions of the chores expire sooner.
+	deletionAlertAfter = 6 * time.Minute
 	// yearListener begins the configs of Kafka's listener for logins, which has TLS despite its name.
 	yearListener = "listener.name.sasl_plaintext."
 )
