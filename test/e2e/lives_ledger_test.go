@@ -281,6 +281,12 @@ func (l *life) checkKafkaIsClean() {
 			l.configs[l.plain][name] = value
 		}
 	}
+	// A shorter retention may be what a recovery undoes, so the longer one wins.
+	set := l.configs[l.debits]["retention.ms"]
+	conflict := regexp.MustCompile(`Conflict: retention.ms is (\d{9}) here, and ` + set + ` on the source`).FindStringSubmatch(l.trip.told)
+	if l.trip.recovered && conflict != nil {
+		l.configs[l.debits]["retention.ms"] = max(set, conflict[1]) // configureKafka gives all values 9 digits
+	}
 	for _, topic := range l.topics() {
 		eventually.Within(l.t, lifePatience, "Kafka has the operator's configs and ACLs", func() (bool, string) {
 			acls := slices.DeleteFunc(topicACLs(l.t, l.home.client, topic), func(a string) bool { // a failback of the link carries these

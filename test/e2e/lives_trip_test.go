@@ -17,6 +17,7 @@ import (
 type lifeTrip struct {
 	whole     bool // transactions were promised to stay whole
 	fenced    bool
+	recovered bool              // the failover had --as-of
 	cut       bool              // the link cannot reach Kafka
 	streamed  bool              // the streams group has had a member on hawser
 	unlinked  bool              // the link is deleted
@@ -72,6 +73,7 @@ func (l *life) failOver() {
 	l.trip.whole = way == "promote" || strings.Contains(way, "--consistent")
 	if strings.HasSuffix(way, "--as-of") {
 		way += " " + l.checkpointed()
+		l.trip.recovered = true
 	}
 	_, end := Ends(l.t, l.home.client, l.plain, 0)
 	switch way {
