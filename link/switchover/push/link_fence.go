@@ -65,8 +65,11 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 		if j.method().Writes() {
 			c.Writers = withNew(c.Writers, []string{j.Principal})
 		}
-		if fence.Locks(j.Push) {
+		// A failback without a lock may lack the permission for ACLs. But the password of the fence may have changed since the failover.
+		if fence.Locks(j.Push) || r.refused[c.login] {
 			c.login = j.Login
+		}
+		if fence.Locks(j.Push) {
 			c.Admin = j.Principal
 			closed[j.Target.Name] = closed[j.Target.Name] || j.policy().Releasable && !j.awaitsMembers()
 		} else if !j.NoLock && j.policy().Leads && len(patterns.Of(j.Target.Name)) > 0 { // it has yielded to a writer, and keeps its lock
@@ -154,6 +157,9 @@ func (r *locker) cover(ctx context.Context, opening []*job) error {
 	}
 	r.covered = ""
 	if err := r.fit(ctx, target, c, len(opening) > 0); err != nil {
+		if !isMoment(err) {
+			r.refused = map[string]bool{c.login: errcode.Problem(err).Code == string(mirror.Authentication)}
+		}
 		return err
 	}
 	r.covered = asked
