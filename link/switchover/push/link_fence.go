@@ -37,6 +37,7 @@ var (
 type closing struct {
 	plan.Scope
 	login     string
+	spare     *string    // the login of a failback, which may lack the permission for ACLs if it has no lock
 	jobs      []*job     // failbacks that keep their source closed
 	lifting   []plan.ACL // of the fences that go
 	inherited string     // the undo of a deleted link
@@ -62,14 +63,12 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 	patterns := plan.IndexACLs(fence.Patterns(img, r.id))
 	for _, j := range r.closedFailbacks(img) {
 		c.opens = c.opens || j.stage() == plan.Opening
+		c.spare = &j.Login
 		if j.method().Writes() {
 			c.Writers = withNew(c.Writers, []string{j.Principal})
 		}
-		// A failback without a lock may lack the permission for ACLs. But the password of the fence may have changed since the failover.
-		if fence.Locks(j.Push) || r.refused[c.login] {
-			c.login = j.Login
-		}
 		if fence.Locks(j.Push) {
+			c.login = j.Login
 			c.Admin = j.Principal
 			closed[j.Target.Name] = closed[j.Target.Name] || j.policy().Releasable && !j.awaitsMembers()
 		} else if !j.NoLock && j.policy().Leads && len(patterns.Of(j.Target.Name)) > 0 { // it has yielded to a writer, and keeps its lock
@@ -156,15 +155,28 @@ func (r *locker) cover(ctx context.Context, opening []*job) error {
 		return nil
 	}
 	r.covered = ""
-	if err := r.fit(ctx, target, c, len(opening) > 0); err != nil {
-		if !isMoment(err) {
-			r.refused = map[string]bool{c.login: errcode.Problem(err).Code == string(mirror.Authentication)}
-		}
+	if err := r.fitWithSpare(ctx, target, c, len(opening) > 0); err != nil {
 		return err
 	}
 	r.covered = asked
 	r.coveredAt = r.broker.Now()
 	return nil
+}
+
+// fitWithSpare lets a failback end although the password or certificate of the fence has changed since the failover.
+func (r *locker) fitWithSpare(ctx context.Context, target source.Target, c closing, opens bool) error {
+	err := r.fit(ctx, target, c, opens)
+	if err == nil || c.spare == nil || *c.spare == c.login {
+		return err
+	}
+	if class := source.Class(errcode.Of(err)); class != source.Auth && class != source.TLS {
+		return err
+	}
+	c.login = *c.spare
+	if target, err = r.leader.Connect(logins.Login{Name: c.login}); err != nil {
+		return err
+	}
+	return r.fit(ctx, target, c, opens)
 }
 
 func (r *locker) fit(ctx context.Context, target source.Target, c closing, opens bool) error {

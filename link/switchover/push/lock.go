@@ -23,7 +23,6 @@ type locker struct {
 	coveredAt, retryAt time.Time
 	principals         map[string]string // by login
 	principalsOf       *meta.Link
-	refused            map[string]bool // the login of the last try that failed, and whether the source refused it
 }
 
 // lock keeps other writers out.
