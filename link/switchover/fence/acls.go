@@ -26,7 +26,9 @@ func (k *Keeper) MatchACLs(ctx context.Context, target Target, existing []plan.A
 	}
 	err := leaders.Change(ctx, k.Broker, func() error {
 		if err := target.CreateACLs(ctx, changes[true]); err != nil { // they replace the others
-			k.Late.Note(ctx, k.Broker.Now(), err)
+			for _, a := range changes[true] {
+				k.Late.Note(ctx, a.Resource, k.Broker.Now(), err)
+			}
 			return err
 		}
 		return target.DeleteACLs(ctx, changes[false])

@@ -165,10 +165,10 @@ func (k *Keeper) showFences(problems map[string]plan.Problem) {
 
 // applyFences creates and removes the ACLs of fences with the same credentials. It adds the problems of single topics to problems.
 func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string, list []*meta.Fence, problems map[string]plan.Problem) error {
-	gone := slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return !lifts(img, f) })
+	gone := slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return !lifts(img, f) || k.Late.Expected(f.Name) })
 	list = slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return lifts(img, f) })
 	target, err := k.Connect(logins.Login{Name: login})
-	if err == nil && !k.Late.Expected() {
+	if err == nil {
 		_, err = k.lift(ctx, target, gone)
 	}
 	if err != nil || len(list) == 0 {

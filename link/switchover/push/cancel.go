@@ -30,7 +30,8 @@ func (r *Runner) thaw(ctx context.Context) {
 
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
 func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
-	if r.fences.Late.Expected() {
+	jobs = where(jobs, func(j *job) bool { return !r.fences.Late.Expected(j.Target.Name) })
+	if len(jobs) == 0 {
 		return nil, nil
 	}
 	if err := r.prober.dropProbe(ctx, target, jobs); err != nil {

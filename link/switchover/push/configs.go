@@ -214,7 +214,7 @@ func (r *shaper) send(ctx context.Context, target source.Target, changes map[str
 	err = leaders.Change(ctx, r.broker, func() (err error) {
 		failed, err = target.Configure(ctx, changes)
 		for topic := range changes {
-			r.fences.Late.Note(ctx, r.broker.Now(), cmp.Or(err, failed[topic]))
+			r.fences.Late.Note(ctx, topic, r.broker.Now(), cmp.Or(err, failed[topic]))
 		}
 		return err
 	})

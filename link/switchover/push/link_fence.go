@@ -308,7 +308,7 @@ func (r *locker) setPatterns(ctx context.Context, target source.Target, c closin
 	if len(stale) == 0 {
 		return nil
 	}
-	if !c.opens && r.fences.Late.Expected() {
+	if !c.opens && r.fences.Late.ExpectedFor(stale) {
 		return errUnsettled
 	}
 	if !slices.Contains(existing, undo.Mark(own.Undo)) && own.Undo != "" {
@@ -331,7 +331,7 @@ func orUnsettled(done bool, err error) error {
 
 // dropLinkFence removes the undo after the last ACLs that it names.
 func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c closing) error {
-	if len(c.lifting) > 0 && r.fences.Late.Expected() {
+	if r.fences.Late.ExpectedFor(c.lifting) {
 		return errUnsettled
 	}
 	if err := orUnsettled(r.fences.RemoveACLs(ctx, target, c.lifting)); err != nil {

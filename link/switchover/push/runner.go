@@ -108,7 +108,7 @@ func (r *Runner) hurry() {
 func (r *Runner) Run(ctx context.Context) {
 	unfinished := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() }
 	if len(r.Fences()) > 0 || slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), unfinished) {
-		r.fences.Late.Expect(r.broker.Now()) // from before a restart, or from the last coordinator
+		r.fences.Late.Expect(fence.AnyName, r.broker.Now()) // from before a restart, or from the last coordinator
 	}
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
@@ -202,7 +202,9 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	r.locker.keepLocks(bounded, target, jobs)
 	moves, err := r.work[stage](bounded, target, jobs)
 	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) { // these also create topics
-		r.fences.Late.Expect(r.broker.Now())
+		for _, j := range jobs {
+			r.fences.Late.Expect(j.Target.Name, r.broker.Now())
+		}
 	}
 	r.conclude(ctx, stage, moves)
 	return err
