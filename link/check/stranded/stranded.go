@@ -28,6 +28,9 @@ const (
 	pagesMax = 16
 )
 
+// errRecreated makes a count unknown. The old one would advise a repair for records that are gone.
+var errRecreated = errors.New("the source topic was deleted and created again")
+
 // Source is what this package uses of source.Cluster. It only reads.
 type Source interface {
 	Ends(ctx context.Context, list []kafka.TopicPartition) []source.End
@@ -265,7 +268,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 		switch {
 		case err == nil:
 			counts[stopOf(m.Rec)] = n
-		case known:
+		case known && !errors.Is(err, errRecreated):
 			counts[stopOf(m.Rec)] = before
 		}
 		if err == nil && n > 0 && before == 0 {
@@ -288,7 +291,7 @@ func count(ctx context.Context, src Source, rec *meta.Mirror, searches []Search,
 		case end.Err != nil:
 			return 0, end.Err
 		case !rec.SourceTopicID.IsZero() && end.TopicID != rec.SourceTopicID:
-			return 0, errors.New("the source topic was deleted and created again")
+			return 0, errRecreated
 		case end.Offset > s.Next && !s.Found:
 			if err := s.Continue(ctx, src, rec, int32(p)); err != nil {
 				return 0, err

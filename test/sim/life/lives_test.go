@@ -34,6 +34,7 @@ func TestLivesThatHaveFailed(t *testing.T) {
 		"a marker is lost during the copy":           9300251,
 		"a failover waits for a sync":                9302755,
 		"a cancel follows the deletion of a topic":   31120121,
+		"a topic with stranded records is recreated": 179620771,
 	} {
 		t.Run(name, func(t *testing.T) { simulate(t, seed, live) })
 	}
