@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -184,6 +185,9 @@ func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*s
 		}
 	}
 	maps.DeleteFunc(final, func(name string, want *string) bool {
+		if asked, is := j.live.awaited[name]; is && !reflect.DeepEqual(asked, want) {
+			return false // that change may have failed, or this broker may not show it yet
+		}
 		now, set := t.Set[name]
 		return set == (want != nil) && (!set || now == *want)
 	})
@@ -234,7 +238,7 @@ func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*jo
 			set, err = r.setSingly(ctx, target, j, set)
 			j.live.awaited = nil
 		}
-		if len(set) > 0 {
+		if len(set) > 0 && (err == nil || kafka.CodeOf(err) == kafka.RequestTimedOut) {
 			j.live.awaited = set
 		}
 		if err != nil {
