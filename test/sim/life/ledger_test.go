@@ -69,6 +69,7 @@ type topicLedger struct {
 	// The operator has asked for these methods.
 	translated, discarded, recreated bool
 	keepsConfigs                     bool // a plan has said that those of Kafka stay
+	abortedByHand                    bool // a transaction whose COMMIT marker Kafka has lost
 	wasHere                          bool // hawser was live at the last look
 }
 

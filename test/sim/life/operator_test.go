@@ -208,6 +208,7 @@ func (w *world) abortHanging(shown string) bool {
 		return false
 	}
 	w.do("kafka abort %s/%s %s", found[1], found[2], found[3])
+	w.topic(found[1]).abortedByHand = true
 	return true
 }
 
