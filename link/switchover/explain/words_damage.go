@@ -19,7 +19,7 @@ var damageWords = map[sw.Kind]words{
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
 		"{{.Partitions}} continues when the topic was compared with the source and set aside."},
 	sw.ReplacedTopics: {string(loss.TopicReplaced), "The source has deleted {{.List}}, and created it again. " + keptTopics},
-	sw.DeletedTopics: {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. " + keptTopics},
+	sw.DeletedTopics:  {string(loss.TopicDeleted), "The source has deleted {{.Count `topic`}}: {{.List}}. " + keptTopics},
 	sw.DeletedRecords: {string(loss.RecordsDeleted), "The source {{if .Damage.Records}}has deleted {{.Records}}{{else}}removes records{{end}} of " +
 		"{{.List}} before their time{{with .Configs}}, by {{.}}{{end}}. Within their old retention, this cluster keeps them {{.Kept}}"},
 	sw.RemovedACLs:  {string(loss.ACLsRemoved), "The source has removed {{.ACLs}}. '{{.Run `follow` `--dry-run`}}' lists them {{.Kept}}"},
