@@ -139,7 +139,8 @@ func (r *preparer) repairFirst(ctx context.Context, jobs []*job) ([]*job, error)
 	open := func(j *job) bool {
 		return stored.StandsBy(j.Push) && j.Merged().LiveWins && !j.Standby.Repaired && !j.live.noRoom
 	}
-	repairing := where(jobs, open)
+	// After a restart, a batch can be on its way whose keys no longer need one.
+	repairing := where(jobs, func(j *job) bool { return open(j) && (!j.Merged().Contested || !r.fences.Late.Expected(j.Target.Name)) })
 	byTopic, ranges := steps(repairing)
 	found, missing := writer.RepairQuery.Ask(ctx, r.leader, ranges, byTopic)
 	done := r.filter(ctx, repairing, func(j *job) (bool, error) {

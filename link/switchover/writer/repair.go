@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
@@ -64,7 +65,8 @@ func (r *round) repair(v *liveValues, part plan.PushPart) (done bool, _ error) {
 	if err := r.findContested(v, part); err != nil {
 		return false, err
 	}
-	part.Local = r.log.Offsets().LastStable
+	v.searchEnd = cmp.Or(v.searchEnd, r.log.Offsets().LastStable)
+	part.Local = v.searchEnd
 	if err := r.findValues(v, part); err != nil || len(v.last) > 0 && v.searched < part.Local {
 		return false, err
 	}
