@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/config"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -36,6 +38,20 @@ func (f *adminFlag) read(a *app) ([]api.ConfigData, error) {
 		return nil, errors.New("--admin-config has no credentials. Name a client properties file with sasl.* or ssl.* configs")
 	}
 	return configData(set), nil
+}
+
+// repeatIn adds the flag to a command that the broker offers, which does not know the names of the files. A key=value can hold a password, so it is
+// not printed.
+func (f *adminFlag) repeatIn(command string) string {
+	for _, value := range f.values {
+		if strings.Contains(value, "=") {
+			value = "FILE"
+		}
+		if flag := " --admin-config=" + shellword.Quote(value); !strings.HasSuffix(command, flag) {
+			command += flag
+		}
+	}
+	return command
 }
 
 // protectFlags make a link the standby of its whole source.

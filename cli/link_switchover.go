@@ -326,9 +326,9 @@ func (r *switchRun) show(p api.SwitchPlan) error {
 		fmt.Fprintln(out, "Nothing was changed.")
 	}
 	if p.NeedsChoice {
-		fmt.Fprintln(out, "If you choose that, run:", clean(p.NextCommand))
+		fmt.Fprintln(out, "If you choose that, run:", clean(r.admin.repeatIn(p.NextCommand)))
 	} else if p.NextCommand != "" {
-		fmt.Fprintln(out, "Next:", clean(p.NextCommand))
+		fmt.Fprintln(out, "Next:", clean(r.admin.repeatIn(p.NextCommand)))
 	}
 	return errQuiet
 }

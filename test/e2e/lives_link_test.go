@@ -56,7 +56,7 @@ func (l *life) crashInSwitch() {
 }
 
 var (
-	nextFailback  = regexp.MustCompile(`(?m)^(?:Next|If you choose that, run): hawser link failback dr (--.*)`)
+	nextFailback  = regexp.MustCompile(`(?m)^(?:Next|If you choose that, run): hawser link failback dr (--.*) --admin-config=admin\.properties$`)
 	recreateFlag  = regexp.MustCompile(`--recreate=[\w.,-]+`)
 	translateFlag = regexp.MustCompile(`--translate-offsets=\S+`)
 )
