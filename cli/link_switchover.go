@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/rest/client"
 )
@@ -70,7 +71,7 @@ func (r *switchRun) bind(cmd *cobra.Command, cancel string, run func(context.Con
 			return err
 		}
 		if r.cancel {
-			err = r.cancelSwitch(cmd.Context())
+			err = r.cancelSwitch(cmd.Context(), cmd.Name())
 		} else {
 			err = run(cmd.Context(), admin)
 		}
@@ -289,7 +290,24 @@ func (r *switchRun) outwait(ctx context.Context, send func(client.Mode) (api.Swi
 	}
 }
 
-func (r *switchRun) cancelSwitch(ctx context.Context) error {
+// cancelSwitch first looks at the status, because the broker cancels a switch in either direction.
+func (r *switchRun) cancelSwitch(ctx context.Context, verb string) error {
+	status, err := r.c.LinkStatus(ctx, r.link, false)
+	if err != nil {
+		return err
+	}
+	command := func(verb string, flags ...string) string {
+		return shellword.Command("hawser link "+verb, r.link, flags...)
+	}
+	switch failingOver := status.State == api.FailingOver; {
+	case verb == "failback" && failingOver:
+		return fmt.Errorf("the link is failing over, and not back. Nothing was changed. To cancel the failover, run: %s", command("failover", "--cancel"))
+	case verb == "failback" || failingOver:
+	case status.State == api.Returning || status.State == api.Prepared:
+		return fmt.Errorf("the link is failing back, and not over. Nothing was changed. To cancel the failback, run: %s", command("failback", "--cancel"))
+	case status.State == api.FailedOver || status.FailoverMode != "":
+		return fmt.Errorf("it is too late to cancel, because the failover is complete. To see the way back, run: %s", command("failback", "--dry-run"))
+	}
 	p, err := r.c.CancelSwitch(ctx, r.link, mode(r.dryRun))
 	if err != nil {
 		return err
