@@ -152,6 +152,8 @@ func (r *repairRun) sum(p api.Repair) (err error) {
 	case len(p.Lines) > 0:
 		err = r.say("%s%s %s, and %s back %d.", dryRunMark(r.dryRun), would(r.dryRun, "Wrote", "Nothing was changed. Would write"),
 			numbered(p.Written, "record"), would(r.dryRun, "held", "hold"), p.Held)
+	case len(p.Errors) == 0 && len(p.Warnings) > 0: // records may still be missing
+		err = r.say("%sNothing can be repaired now. See the warnings above.", dryRunMark(r.dryRun))
 	case len(p.Errors) == 0:
 		err = r.say("%sLink %q has nothing to repair.", dryRunMark(r.dryRun), r.link)
 	}

@@ -54,7 +54,8 @@ export async function repairPage(box, link) {
     const plan = await post(request, true);
     if (JSON.stringify(request) !== JSON.stringify(read())) return; // it would look like the plan of the new options
     shown.replaceChildren(...drawRepair(plan));
-    said.say(plan.more ? "There are more records than the plan could read in its time." : plan.lines.length + plan.errors.length === 0 ? "There is nothing to repair." : "");
+    const nothing = plan.warnings.length > 0 ? "Nothing can be repaired now. See the warnings." : "There is nothing to repair.";
+    said.say(plan.more ? "There are more records than the plan could read in its time." : plan.lines.length + plan.errors.length === 0 ? nothing : "");
     if (plan.lines.length > 0) go.append(button("Start the repair", () => start({ ...request, plan_id: plan.plan_id }), "main"));
   });
   form.addEventListener("input", () => {

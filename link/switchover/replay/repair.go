@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -185,7 +186,7 @@ func (r *repairRun) askStopped(ctx context.Context, debts []*debt) []*debt {
 	}
 	if err := r.reachSource(ctx); err != nil {
 		r.down = err
-		r.warn("Unmirrored records wait for a later repair, because %v.", err)
+		r.warn("Unmirrored records wait for a later repair, because %s.", strings.TrimSuffix(err.Error(), "."))
 		r.sinksWait = true
 		return slices.DeleteFunc(debts, stopped)
 	}

@@ -129,7 +129,7 @@ func (r *repairRun) count(d *debt, held int64) {
 	}
 }
 
-// tellKept keeps "nothing to repair" from sounding as if a deleted topic were gone for good.
+// tellKept keeps a repair without work from sounding as if a deleted topic were gone for good.
 func (r *repairRun) tellKept() {
 	if len(r.out.Lines)+len(r.out.Errors)+len(r.cmd.Topics) > 0 {
 		return

@@ -116,7 +116,9 @@ func (j *job) warnRead(read map[string]int64) {
 	const shown = 20
 	var list []string
 	for _, group := range slices.Sorted(maps.Keys(read)) {
-		list = append(list, fmt.Sprintf("'%s' %d", group, read[group]))
+		if read[group] > 0 {
+			list = append(list, fmt.Sprintf("'%s' %d", group, read[group]))
+		}
 	}
 	if len(list) > 0 {
 		j.warn("On the source, groups had read up to this many of the unmirrored records, and get those again: %s.", brief.List(list, shown))
