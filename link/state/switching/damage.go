@@ -57,9 +57,9 @@ func (j *judging) judgeDamage() {
 		checking := func(n Note) bool { return n.Kind == NotChecked || n.Kind == CheckingAgain } // a client would wait for that
 		j.Errors = slices.DeleteFunc(j.Errors, func(n Note) bool { return checking(n) || n.Kind == NoTopics })
 		j.Warnings = slices.DeleteFunc(j.Warnings, checking)
-	}
-	if keeps {
-		j.Says.add(Note{Kind: Quoted, Remedies: []obstacle.Remedy{obstacle.Follow}})
+		if keeps { // a mere deletion expires by itself, and its status must not begin with the command that destroys it
+			j.Says.add(Note{Kind: Quoted, Remedies: []obstacle.Remedy{obstacle.Follow}})
+		}
 	}
 }
 
