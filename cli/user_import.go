@@ -138,7 +138,7 @@ func (u *userImport) requests(ctx context.Context, c *client.Client, found userf
 	}
 	switch {
 	case read == 0: // with --prune, the files of a rebuilt Kafka would delete all users
-		return nil, errors.New("the input has no users with a password. Nothing was changed")
+		return nil, errors.New("the input has no users with a password. Nothing was changed. For users of PLAIN, name Kafka's server.properties or JAAS file")
 	case len(list) == 0:
 		return nil, fmt.Errorf("--only matches none of the %d users. Nothing was changed", read)
 	}
