@@ -42,7 +42,7 @@ type Hold struct {
 // HoldOf reads the stored configs.
 func HoldOf(link *meta.Link) Hold {
 	r := reader{v: config.Link.Values(link.Configs)}
-	return Hold{Time: r.millis(KeyHoldMs, 72*time.Hour), Bytes: r.number(KeyHoldBytes, -1)}
+	return Hold{Time: r.millis(KeyHoldMs, 7*24*time.Hour), Bytes: r.number(KeyHoldBytes, -1)}
 }
 
 // Acknowledged returns Settings.Acknowledged.
