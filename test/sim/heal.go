@@ -123,9 +123,10 @@ func (w *world) progress() int64 {
 	return sum
 }
 
+// settled is false while a STOPPED topic still has to release the other one. The rounds would otherwise end before its turn.
 func (w *world) settled() bool {
 	for _, c := range w.clusters {
-		if c.plain == nil && c.topic != nil && !c.atRest() {
+		if c.plain == nil && c.topic != nil && (!c.atRest() || c.unfinished()) {
 			return false
 		}
 	}

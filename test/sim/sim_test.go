@@ -138,3 +138,9 @@ func TestRareSchedules(t *testing.T) {
 		}
 	}
 }
+
+func TestAHoldIsReleasedAfterAFailoverInTheLastEvents(t *testing.T) {
+	if r := runOne(t, Options{Seed: 1016466543, Events: eventsEach}); r.Err != nil {
+		t.Error(r.Err)
+	}
+}
