@@ -62,6 +62,42 @@ func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	checkReadme(t, rows, came)
 }
 
+// The README advises --translate-offsets for the one client that cannot move to Kafka otherwise.
+func TestMirrorClients_KafkaGoReturnsWithTranslatedOffsets(t *testing.T) {
+	t.Parallel()
+	const n = 30
+	k, h, c := SharedKafka(t), StartHawser(t), segmentioClient()
+	source := k.Address(1)
+	topic := "translated-" + strings.ToLower(randomClusterID()[:6])
+	want := map[string]bool{}
+	send := func(bootstrap, prefix string) {
+		c.produce(t, bootstrap, topic, "none", prefix, n)
+		for i := range n {
+			want[fmt.Sprintf("%s-%d", prefix, i)] = true
+		}
+	}
+	c.create(t, source, topic, matrixPartitions)
+	knownToAll(t, Client(t, k.Bootstrap()), topic)
+	send(source, "before")
+	h.CreateLink("clients", k.Bootstrap(), map[string]string{"failover.offset.gap": "100"})
+	h.CreateMirror("clients", topic)
+	h.WaitStatus("clients", topic, "ACTIVE", time.Minute)
+	member := c.join(t, h.Kafka, topic, topic+"-standby")
+	sawAll(t, want, member)
+	member.stop()
+	h.Command("clients", "failover", topic)
+	h.WaitStatus("clients", topic, "STOPPED", time.Minute)
+	send(h.Kafka, "after")
+	if out, code := h.CLI("mirror", "failback", topic, "--translate-offsets", "--no-lock", "--wait"); code != 0 {
+		t.Fatal(out)
+	}
+	send(source, "back")
+	moved := c.join(t, source, topic, topic+"-readers")
+	sawAll(t, want, moved)
+	moved.stop()
+	readOnce(t, want, moved)
+}
+
 // commitMarkerKey is what a client delivers that takes the markers of a failback for records.
 const commitMarkerKey = "\x00\x00\x00\x01"
 
