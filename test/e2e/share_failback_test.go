@@ -116,3 +116,27 @@ func TestShareGroups_RepeatNothingThatACanceledFailbackHasCopied(t *testing.T) {
 	q.h.says(0, "mirror failback --no-lock --force --translate-offsets --wait "+q.name)
 	q.gets(q.from, []int{1, 5})
 }
+
+// The source has no position, and the start offset has not moved on hawser. Only the later jobs show that the workers were there.
+func TestShareGroups_KeepAFailedFirstJobWhenNothingWasWritten(t *testing.T) {
+	t.Parallel()
+	q := newQueueAt(t, "unwritten", NewestKafka(t).Bootstrap(), -1, 0)
+	q.add(q.from, 3)
+	q.link("")
+	waitEnd(t, q.here, q.name, 3)
+	eventually.Within(t, pushPatience, "the group begins with the mirror topic", func() (bool, any) {
+		at := shareStarts(t, q.here, q.name, q.name)
+		return len(at) == 2, at
+	})
+	q.failOver("")
+	eventually.Within(t, pushPatience, "the workers finish all jobs but the first", func() (bool, any) {
+		got, err := takeJobs(testContext(t), q.h.Kafka, q.name, q.name, 0, func(r *kgo.Record) bool { return r.Offset > 0 },
+			func(got []*kgo.Record) bool { return len(got) > 0 })
+		return err == nil && len(got) == 3, err
+	})
+	q.h.says(0, "mirror failback --no-lock --force --wait "+q.name)
+	if at := shareStarts(t, q.source, q.name, q.name); len(at) != 2 {
+		t.Fatalf("the group has the positions %v on the source, and would skip its first job", at)
+	}
+	q.gets(q.from, []int{0})
+}

@@ -163,8 +163,10 @@ func (v groupView) chooseShares(t *Topic, p *GroupPlan) {
 				if own.verdict == plan.Leave {
 					p.left = append(p.left, name)
 				}
-				// After a false alarm, the source must not get the log start that the sync has put in the place of no position.
-				filler := !t.method().Writes() && states.Here == states.Then && states.There == kafka.NoOffset && v.described[group].Share
+				// After a false alarm, the source must not get the log start that the sync has put in the place of no position. Ranges show
+				// that workers were here, although their first job has kept the start offset where it was.
+				untouched := states.Here == states.Then && len(s.Ranges) == 0
+				filler := !t.method().Writes() && untouched && states.There == kafka.NoOffset && v.described[group].Share
 				if filler || states.Separate && (own.verdict != plan.Carry || t.stage() == plan.Copying) {
 					continue
 				}
