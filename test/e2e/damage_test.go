@@ -55,7 +55,7 @@ func TestDamage_FollowOrFailOver(t *testing.T) {
 
 	emptyPartition(t, there, "customers")
 	h.waitSays("link status prod", "5 records of customers")
-	h.says(0, "link status prod", "PROTECTED", "hawser link repair prod --topics customers")
+	h.says(0, "link status prod", "PROTECTED", "this cluster keeps them until")
 	if n, _ := h.Metric("hawser_link_only_copy_records"); n != 5 {
 		t.Errorf("the metric has %v records", n)
 	}
