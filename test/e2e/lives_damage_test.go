@@ -297,9 +297,15 @@ func (l *damagedLife) outage() {
 // replayRescued expects a replay to give Kafka each record in quarantine, once. That includes those which the failback had written there.
 func (l *damagedLife) replayRescued() {
 	all := l.damage().cure == byReplay
+	command := "mirror replay --link dr"
+	if l.damage().cure == byFailback { // Kafka may lack whole topics, which only a repair creates
+		command = "link repair dr --yes"
+	}
 	l.until("a replay brings back the rescued records", func() bool {
 		saved := l.quarantined()
-		l.try("mirror replay --link dr")
+		if out, _ := l.try("%s", command); strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
+			l.try("%s --topics %s", command, strings.Join(l.names, ","))
+		}
 		there := l.on(l.home, l.names...)
 		l.note("%d records are in quarantine, and Kafka has %d of all %d", len(saved), len(there), len(l.ledger.entries))
 		return !slices.ContainsFunc(l.ledger.entries, func(e *entry) bool { return (all || len(saved[e.id]) > 0) && len(there[e.id]) != 1 })
