@@ -261,7 +261,7 @@ func (l *damagedLife) outage() {
 	l.strikes("failing over")
 	l.follows("failover", "")
 	l.live = l.away
-	l.insist("link repair dr --yes")
+	l.repair()
 	l.checkLive()
 	l.hasApplication(l.away)
 
@@ -294,17 +294,27 @@ func (l *damagedLife) outage() {
 	l.checkRule()
 }
 
+// repair also makes the choices that the command offers. The records are events that share the empty key.
+func (l *damagedLife) repair() {
+	names := strings.Join(l.names, ",")
+	out := l.insist("link repair dr --yes")
+	if strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
+		out += l.insist("link repair dr --yes --topics %s", names)
+	}
+	if strings.Contains(out, "Hold back") {
+		l.insist("link repair dr --yes --include-held %s", names)
+	}
+}
+
 // replayRescued expects a replay to give Kafka each record in quarantine, once. That includes those which the failback had written there.
 func (l *damagedLife) replayRescued() {
 	all := l.damage().cure == byReplay
-	command := "mirror replay --link dr"
-	if l.damage().cure == byFailback { // Kafka may lack whole topics, which only a repair creates
-		command = "link repair dr --yes"
-	}
 	l.until("a replay brings back the rescued records", func() bool {
 		saved := l.quarantined()
-		if out, _ := l.try("%s", command); strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
-			l.try("%s --topics %s", command, strings.Join(l.names, ","))
+		if l.damage().cure == byFailback { // Kafka may lack whole topics, which only a repair creates
+			l.repair()
+		} else {
+			l.try("mirror replay --link dr")
 		}
 		there := l.on(l.home, l.names...)
 		l.note("%d records are in quarantine, and Kafka has %d of all %d", len(saved), len(there), len(l.ledger.entries))

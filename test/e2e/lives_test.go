@@ -359,12 +359,13 @@ func (l *life) until(what string, attempt func() bool) {
 }
 
 // insist repeats a command until it succeeds. A source that has just returned, or a broker that has just started, can make it fail at first.
-func (l *life) insist(format string, args ...any) {
+func (l *life) insist(format string, args ...any) (out string) {
 	l.t.Helper()
-	l.until(fmt.Sprintf(format, args...), func() bool {
-		_, ok := l.try(format, args...)
+	l.until(fmt.Sprintf(format, args...), func() (ok bool) {
+		out, ok = l.try(format, args...)
 		return ok
 	})
+	return out
 }
 
 // create is insist for a command that cannot be repeated. On a busy machine, it can take effect although it has run out of time.
