@@ -51,6 +51,7 @@ type damagedLife struct {
 	*life
 	seed  uint64
 	names []string // of its topics, which have two partitions
+	newer bool     // Kafka has got records after its damage
 }
 
 type lifeDamage struct {
@@ -238,6 +239,7 @@ func (l *damagedLife) strikes(state string) bool {
 // noticed lets the applications go on, until the status tells of the damage.
 func (l *damagedLife) noticed() {
 	if l.chance(2) {
+		l.newer = true
 		l.send()
 	}
 	l.until("the status names the damage", func() bool {
@@ -298,10 +300,10 @@ func (l *damagedLife) outage() {
 func (l *damagedLife) repair() {
 	names := strings.Join(l.names, ",")
 	out := l.insist("link repair dr --yes")
-	if strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
+	if l.damage().name == "older snapshot" && strings.Contains(out, "name it with --topics") { // too few were deleted for a loss
 		out += l.insist("link repair dr --yes --topics %s", names)
 	}
-	if strings.Contains(out, "Hold back") {
+	if l.newer && strings.Contains(out, "Hold back") {
 		l.insist("link repair dr --yes --include-held %s", names)
 	}
 }
