@@ -339,7 +339,7 @@ func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c clos
 	}
 	if name := r.undoName(r.broker.Metadata.Image()); name != "" {
 		settled, err := r.standby.drop(ctx, target, name)
-		if !settled {
+		if !settled || mayPass(err) { // the source is open, so only the record of the fence waits
 			return err
 		}
 		if err != nil {
@@ -347,4 +347,10 @@ func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c clos
 		}
 	}
 	return r.fences.ForgetLink(ctx)
+}
+
+// mayPass reports whether an error ends when the source works again, for example when it has a controller.
+func mayPass(err error) bool {
+	var unreachable *source.Error
+	return kafka.CodeOf(err).Retriable() || errors.As(err, &unreachable) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 }
