@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
@@ -74,11 +75,15 @@ func (ls *Links) CountFences() map[string]map[string]int {
 // checkNoFences refuses to delete a link whose fences could not be lifted afterwards.
 func checkNoFences(img *meta.Image, link *meta.Link) error {
 	for _, f := range img.Fences {
-		if f.Link == link.ID {
+		if f.Link == link.ID && f.Name != meta.AllTopics {
 			return &Error{Kind: InUse, Text: "Cluster link '" + link.Name + "' cannot be deleted: it has fences on its source.",
 				Hint: "Lift them with 'hawser link unfence'. To keep their ACLs on the source, use 'hawser link delete --with-live-mirrors' or " +
 					"force=true in REST."}
 		}
+	}
+	if stored.LinkFence(img, link.ID) != nil {
+		return &Error{Kind: InUse, Text: "Cluster link '" + link.Name + "' cannot be deleted yet: hawser still removes the rest of a fence from its source.",
+			Hint: "Try again when the source works. To leave that rest there, use 'hawser link delete --with-live-mirrors' or force=true in REST."}
 	}
 	return nil
 }

@@ -125,7 +125,8 @@ func (d *stepping) arrive() {
 
 // fenceWritable fences the source of each topic that can take records here. It reports whether there is no other.
 func (d *stepping) fenceWritable() (done bool) {
-	todo := those(d.Topics, func(t Topic) bool { return t.Fence == nil && !t.returns() && in(mirror.Stopping, mirror.Stopped)(t) })
+	open := func(t Topic) bool { return t.Fence == nil || plan.FenceState(t.Fence.State) == plan.FenceLifting } // that of an earlier attempt
+	todo := those(d.Topics, func(t Topic) bool { return open(t) && !t.returns() && in(mirror.Stopping, mirror.Stopped)(t) })
 	if len(todo) > 0 && d.needs(Action{Verb: AskHere}) {
 		return false
 	}

@@ -169,7 +169,7 @@ func (k *Keeper) applyFences(ctx context.Context, img *meta.Image, login string,
 	list = slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return lifts(img, f) })
 	target, err := k.Connect(logins.Login{Name: login})
 	if err == nil {
-		_, err = k.lift(ctx, target, gone)
+		_, err = k.LiftDue(ctx, target, gone)
 	}
 	if err != nil || len(list) == 0 {
 		return err
@@ -291,7 +291,12 @@ func (k *Keeper) testFences(ctx context.Context, target Target, list []*meta.Fen
 }
 
 // storeFences changes the fences that are still as they were read, and returns their new records. change gets a copy, and returns false to remove it.
-func (k *Keeper) storeFences(ctx context.Context, list []*meta.Fence, change func(*meta.Fence) bool) (all []*meta.Fence, _ error) {
+func (k *Keeper) storeFences(ctx context.Context, list []*meta.Fence, change func(*meta.Fence) bool) ([]*meta.Fence, error) {
+	return k.decideFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool { return change(f) })
+}
+
+// decideFences is storeFences for a change that depends on other records.
+func (k *Keeper) decideFences(ctx context.Context, list []*meta.Fence, change func(*meta.Image, *meta.Fence) bool) (all []*meta.Fence, _ error) {
 	var mu sync.Mutex // guards all, and what change uses
 	err := k.inBatches(list, func(some []*meta.Fence) error {
 		var kept []*meta.Fence
@@ -306,7 +311,7 @@ func (k *Keeper) storeFences(ctx context.Context, list []*meta.Fence, change fun
 					continue
 				}
 				next := *now
-				if !change(&next) {
+				if !change(img, &next) {
 					changes, moved[event.FenceLifted] = append(changes, meta.DeleteFence(now)), append(moved[event.FenceLifted], now.Name)
 					continue
 				}
@@ -341,6 +346,23 @@ func (k *Keeper) inBatches(list []*meta.Fence, store func([]*meta.Fence) error) 
 	errs := make([]error, len(batches))
 	leaders.AtOnce(k.Broker, len(batches), atOnce, func(i int) { errs[i] = store(batches[i]) })
 	return cmp.Or(errs...)
+}
+
+// LiftDue removes those of some fences that must still go, and reports whether all are gone. It stores that first, or the next failover would
+// trust a fence that has lost its ACLs (rule S3).
+func (k *Keeper) LiftDue(ctx context.Context, target Target, list []*meta.Fence) (bool, error) {
+	due, err := k.decideFences(ctx, list, func(img *meta.Image, f *meta.Fence) bool {
+		if lifts(img, f) {
+			f.State = string(plan.FenceLifting)
+		}
+		return true
+	})
+	if err != nil {
+		return false, err
+	}
+	due = slices.DeleteFunc(due, func(f *meta.Fence) bool { return stateOf(f) != plan.FenceLifting })
+	gone, err := k.lift(ctx, target, due)
+	return gone && len(due) == len(list), err
 }
 
 // lift removes fences, and reports whether they are gone.

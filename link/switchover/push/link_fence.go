@@ -37,11 +37,11 @@ var (
 type closing struct {
 	plan.Scope
 	login     string
-	spare     *string    // the login of a failback, which may lack the permission for ACLs if it has no lock
-	jobs      []*job     // failbacks that keep their source closed
-	lifting   []plan.ACL // of the fences that go
-	inherited string     // the undo of a deleted link
-	opens     bool       // producers may have returned, so no ACL may be added
+	spare     *string       // the login of a failback, which may lack the permission for ACLs if it has no lock
+	jobs      []*job        // failbacks that keep their source closed
+	lifting   []*meta.Fence // those that go
+	inherited string        // the undo of a deleted link
+	opens     bool          // producers may have returned, so no ACL may be added
 }
 
 // closingOf leaves out the topics of some failbacks that are about to open.
@@ -56,10 +56,8 @@ func (r *locker) closingOf(img *meta.Image, opening []*job) (c closing) {
 		c.Reader = cmp.Or(f.Reader, c.Reader)
 		c.inherited = cmp.Or(f.Undo, c.inherited)
 		closed[f.Name] = i >= len(lifting)
-		if !closed[f.Name] {
-			c.lifting = append(c.lifting, stored.PlanACLs(f.ACLs)...)
-		}
 	}
+	c.lifting = lifting
 	patterns := plan.IndexACLs(fence.Patterns(img, r.id))
 	for _, j := range r.closedFailbacks(img) {
 		c.opens = c.opens || j.stage() == plan.Opening
@@ -331,15 +329,15 @@ func orUnsettled(done bool, err error) error {
 
 // dropLinkFence removes the undo after the last ACLs that it names.
 func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c closing) error {
-	if r.fences.Late.ExpectedFor(c.lifting) {
+	if slices.ContainsFunc(c.lifting, func(f *meta.Fence) bool { return r.fences.Late.ExpectedFor(stored.PlanACLs(f.ACLs)) }) {
 		return errUnsettled
 	}
-	if err := orUnsettled(r.fences.RemoveACLs(ctx, target, c.lifting)); err != nil {
+	if err := orUnsettled(r.fences.LiftDue(ctx, target, c.lifting)); err != nil {
 		return err
 	}
 	if name := r.undoName(r.broker.Metadata.Image()); name != "" {
 		settled, err := r.standby.drop(ctx, target, name)
-		if !settled || mayPass(err) { // the source is open, so only the record of the fence waits
+		if !settled || mayPass(err) { // the topics are open, and only the record of this fence waits
 			return err
 		}
 		if err != nil {
