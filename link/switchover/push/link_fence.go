@@ -335,20 +335,26 @@ func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c clos
 	if err := orUnsettled(r.fences.LiftDue(ctx, target, c.lifting)); err != nil {
 		return err
 	}
-	if name := r.undoName(r.broker.Metadata.Image()); name != "" {
-		settled, err := r.standby.drop(ctx, target, name)
-		if !settled || mayPass(err) { // the topics are open, and only the record of this fence waits
-			return err
-		}
-		if err != nil {
-			r.broker.Logger.Warn("cannot delete the undo on the source. Delete that topic yourself", "link", r.name, "topic", name, "error", err)
-		}
+	if name := r.undoName(r.broker.Metadata.Image()); name != "" && r.undoStays(ctx, target, name) {
+		return nil // the topics are open, so other fences and failbacks must not wait for this
 	}
 	return r.fences.ForgetLink(ctx)
 }
 
-// mayPass reports whether an error ends when the source works again, for example when it has a controller.
-func mayPass(err error) bool {
-	var unreachable *source.Error
-	return kafka.CodeOf(err).Retriable() || errors.As(err, &unreachable) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+// undoStays tries to delete an undo, and reports whether a later look must try again, for example when the source has a controller.
+func (r *locker) undoStays(ctx context.Context, target source.Target, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, undoWait)
+	defer cancel()
+	r.standby.noteUndo(r.broker.Now(), nil) // the next undo gets its own time
+	switch err := r.standby.deleteUndo(ctx, target, name); {
+	case err == nil:
+		return false
+	case undo.Refused(err):
+		r.broker.Logger.Warn("cannot delete the undo on the source. Delete that topic yourself", "link", r.name, "topic", name, "error", err)
+		return false
+	case r.undeleted != name:
+		r.undeleted = name
+		r.broker.Logger.Warn("cannot delete the undo on the source yet", "link", r.name, "topic", name, "error", err)
+	}
+	return true
 }

@@ -153,21 +153,20 @@ func (r *standby) dropUndo(ctx context.Context, target source.Target, ending []*
 	if name == "" || stored.LinkFence(img, r.id) != nil || stored.Released(img, r.id) || len(where(r.locking(img), uses)) > len(where(ending, uses)) {
 		return true
 	}
-	settled, err := r.drop(ctx, target, name)
-	if err != nil && settled {
+	err := r.deleteUndo(ctx, target, name)
+	if !r.noteUndo(r.broker.Now(), err) {
+		return false
+	}
+	r.noteUndo(r.broker.Now(), nil) // the next undo gets its own time
+	if err != nil {
 		ending[0].live.notes = withNew(ending[0].live.notes, []string{fmt.Sprintf("Delete topic '%s' on the source. Hawser could not: %v", name, err)})
 	}
-	return settled
+	return true
 }
 
-func (r *standby) drop(ctx context.Context, target source.Target, name string) (settled bool, err error) {
+func (r *standby) deleteUndo(ctx context.Context, target source.Target, name string) error {
 	r.journal = undo.Journal{}
-	err = leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
-	settled = r.noteUndo(r.broker.Now(), err)
-	if settled {
-		r.noteUndo(r.broker.Now(), nil) // the next undo gets its own time
-	}
-	return settled, err
+	return leaders.Change(ctx, r.broker, func() error { return undo.Drop(ctx, target, name, r.broker.Now()) })
 }
 
 // dropPurged deletes the fillers that canceled failbacks have written for deleted records (rule F12).

@@ -126,8 +126,8 @@ func (w *world) checkGaps(before, after *meta.Image) {
 		if step != plan.StepPromoting && step != plan.StepStopping || t == nil || opensHere(before, t.Name) || !opensHere(after, t.Name) {
 			continue
 		}
-		stop := after.Partitions[id].List[0].Stop
-		if stop != nil && stop.GapEnd == 0 && !w.unlocked && !w.promotes && w.kafka.Allows(app, "WRITE", "TOPIC", m.SourceTopic) {
+		entry := after.Partitions[id].List[0] // one that a failback has frozen gets its gap before it accepts writes
+		if entry.Frozen == nil && entry.Stop != nil && entry.Stop.GapEnd == 0 && !w.unlocked && !w.promotes && w.kafka.Allows(app, "WRITE", "TOPIC", m.SourceTopic) {
 			w.fail("S3: %s has neither a fence nor a gap", t.Name)
 		}
 	}
@@ -172,7 +172,16 @@ func (w *world) checkFailures(failed map[string]string) {
 	}
 }
 
+func (w *world) onlyUndosAreLeft() bool {
+	fences := slices.Collect(maps.Values(w.image().Fences))
+	return len(fences) > 0 && !slices.ContainsFunc(fences, func(f *meta.Fence) bool { return f.Name != meta.AllTopics || len(f.ACLs) > 0 })
+}
+
 func (w *world) checkRestored() {
+	// Nothing waits for the deletion of an undo, which is tried again after a rest.
+	for left := 20; left > 0 && w.onlyUndosAreLeft(); left-- {
+		w.do("pass 1s")
+	}
 	if added, lost := w.addedACLs(), plan.WithoutACLs(w.acls, w.kafka.ACLs()); len(added)+len(lost) > 0 {
 		w.fail("Kafka has the ACLs %v, and lacks %v", added, lost)
 	}
