@@ -57,8 +57,10 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	if err != nil {
 		return nil, err
 	}
+	// A lock or config that lands after OPENING would stay. Producers can still write while this stage waits for it.
+	late := func(j *job) bool { return r.fences.Late.Expected(j.Target.Name) }
 	r.mu.Lock()
-	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() })
+	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() || late(j) })
 	for _, j := range writing {
 		j.live.keepsUp = slices.Contains(caughtUp, j)
 	}
@@ -71,7 +73,7 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 		}
 	}
 	ready := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
-		return j.stage() != plan.Copying || !j.Finish || j.method().Writes() && !slices.Contains(caughtUp, j)
+		return j.stage() != plan.Copying || !j.Finish || late(j) || j.method().Writes() && !slices.Contains(caughtUp, j)
 	})
 	if ready, err = r.assessor.withoutReaders(ctx, target, r.withoutBlind(ctx, ready)); err != nil {
 		return nil, err
