@@ -54,7 +54,7 @@ const slack = 20 * time.Second
 
 // judgeWriters wants one cluster to accept writes: never both during a copy, and neither only for a limited time.
 func judgeWriters(w *world) {
-	w.onStored = append(w.onStored, w.checkStep, w.checkGaps)
+	w.onStored = append(w.onStored, w.checkStep, w.checkGaps())
 	writers := map[kafka.TopicID]bool{}
 	w.onResponse = append(w.onResponse, func(r stubtest.Request, _ kmsg.Response) {
 		if key := kmsg.Key(r.Key()); key == kmsg.DeleteACLs || key == kmsg.Produce {
@@ -118,17 +118,26 @@ func (w *world) checkStep(before, after *meta.Image) {
 	}
 }
 
-// checkGaps wants a fence or a gap for each topic that the failover of a link opens.
-func (w *world) checkGaps(before, after *meta.Image) {
-	for id, m := range after.Mirrors {
-		step := stored.StepOf(after, m.Link)
-		t := after.Topics[id]
-		if step != plan.StepPromoting && step != plan.StepStopping || t == nil || opensHere(before, t.Name) || !opensHere(after, t.Name) {
-			continue
-		}
-		entry := after.Partitions[id].List[0] // one that a failback has frozen gets its gap before it accepts writes
-		if entry.Frozen == nil && entry.Stop != nil && entry.Stop.GapEnd == 0 && !w.unlocked && !w.promotes && w.kafka.Allows(app, "WRITE", "TOPIC", m.SourceTopic) {
-			w.fail("S3: %s has neither a fence nor a gap", t.Name)
+// checkGaps wants a fence or a gap for each topic that the failover of a link opens. One that a failback has frozen is judged when it thaws.
+func (w *world) checkGaps() func(before, after *meta.Image) {
+	opening := map[kafka.TopicID]bool{}
+	return func(before, after *meta.Image) {
+		for id, m := range after.Mirrors {
+			step := stored.StepOf(after, m.Link)
+			t := after.Topics[id]
+			if t == nil {
+				continue
+			}
+			begins := (step == plan.StepPromoting || step == plan.StepStopping) && !opensHere(before, t.Name)
+			opening[id] = (opening[id] || begins) && opensHere(after, t.Name)
+			if !opening[id] || after.Partitions[id].List[0].Frozen != nil {
+				continue
+			}
+			opening[id] = false
+			stop := after.Partitions[id].List[0].Stop
+			if stop != nil && stop.GapEnd == 0 && !w.unlocked && !w.promotes && w.kafka.Allows(app, "WRITE", "TOPIC", m.SourceTopic) {
+				w.fail("S3: %s has neither a fence nor a gap", t.Name)
+			}
 		}
 	}
 }
