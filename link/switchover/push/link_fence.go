@@ -343,6 +343,9 @@ func (r *locker) dropLinkFence(ctx context.Context, target source.Target, c clos
 
 // undoStays tries to delete an undo, and reports whether a later look must try again, for example when the source has a controller.
 func (r *locker) undoStays(ctx context.Context, target source.Target, name string) bool {
+	if r.standby.undeleted == name && len(r.closedFailbacks(r.broker.Metadata.Image())) > 0 { // another try could keep their topics read-only
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, undoWait)
 	defer cancel()
 	r.standby.noteUndo(r.broker.Now(), nil) // the next undo gets its own time
@@ -352,8 +355,8 @@ func (r *locker) undoStays(ctx context.Context, target source.Target, name strin
 	case undo.Refused(err):
 		r.broker.Logger.Warn("cannot delete the undo on the source. Delete that topic yourself", "link", r.name, "topic", name, "error", err)
 		return false
-	case r.undeleted != name:
-		r.undeleted = name
+	case r.standby.undeleted != name:
+		r.standby.undeleted = name
 		r.broker.Logger.Warn("cannot delete the undo on the source yet", "link", r.name, "topic", name, "error", err)
 	}
 	return true

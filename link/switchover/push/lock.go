@@ -21,7 +21,6 @@ type locker struct {
 
 	covered            string // what the fence of the link was last made for
 	coveredAt, retryAt time.Time
-	undeleted          string            // the last undo whose deletion has failed, so that the log says it once
 	principals         map[string]string // by login
 	principalsOf       *meta.Link
 }

@@ -29,6 +29,7 @@ type standby struct {
 	journal                          undo.Journal
 	admin                            string // the principal of the fences
 	noUndo                           string // why the undo cannot be written; guarded by tracker.mu
+	undeleted                        string // the last undo of a link whose deletion has failed, and may still take effect
 	failingSince, openedAt, markerAt time.Time
 }
 

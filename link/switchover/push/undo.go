@@ -73,7 +73,8 @@ func (r *standby) writeUndo(ctx context.Context, target source.Target, at time.T
 	img := r.broker.Metadata.Image()
 	jobs, journal := r.locking(img), &r.journal
 	// Without a copy, nothing is written that would show a lost topic or a foreign record.
-	if name := r.undoName(img); name != journal.Topic || len(jobs) == 0 && r.broker.Now().Sub(r.openedAt) >= awayAfter {
+	name := r.undoName(img)
+	if doubted := name == r.undeleted || r.broker.Now().Sub(r.openedAt) >= awayAfter; name != journal.Topic || len(jobs) == 0 && doubted {
 		r.openedAt = r.broker.Now()
 		*journal = undo.Journal{Topic: name}
 	}
