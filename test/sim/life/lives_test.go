@@ -101,6 +101,7 @@ func (w *world) endTransactions() {
 func (w *world) settle() {
 	w.endTransactions()
 	w.do("obey")
+	w.kafka.Maintain() // writes the markers of commits that have waited for a broker
 	w.do("pass 2s")
 	w.do("judge")
 }
