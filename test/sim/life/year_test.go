@@ -313,10 +313,30 @@ func (y *year) measure(month int) {
 		y.must(err)
 		files, err := dir.List()
 		y.must(err)
+		there, _ := y.there().log(kafka.TopicPartition{Topic: name, Partition: id.Partition}) // it starts at 0 if Kafka lacks it
 		for _, f := range files {
+			if strings.HasSuffix(f.Name, ".log") {
+				segment, err := dir.ReadFile(f.Name)
+				y.must(err)
+				f.Size -= deletedHead(segment, there.start)
+			}
 			add("bytes", name[:strings.IndexAny(name+".", ".-")], f.Size)
 		}
 	}
+}
+
+// deletedHead returns the bytes below the log start of a segment that is still needed. They vary from none to a whole segment, by chance.
+func deletedHead(segment batch.Batches, start kafka.Offset) (size int64) {
+	for b, err := range segment.All() {
+		if err != nil {
+			break
+		}
+		if b.NextOffset() > start {
+			return size
+		}
+		size += int64(len(b))
+	}
+	return 0
 }
 
 // compareMonths wants the last whole month to need at most 10 % more than the second.
