@@ -326,9 +326,15 @@ func (y *year) measure(month int) {
 }
 
 // deletedHead returns the bytes below the log start of a segment that is still needed. They vary from none to a whole segment, by chance.
+// A segment that has not rolled for weeks counts in full.
 func deletedHead(segment batch.Batches, start kafka.Offset) (size int64) {
+	var firstMs int64
 	for b, err := range segment.All() {
 		if err != nil {
+			break
+		}
+		firstMs = cmp.Or(firstMs, b.MaxTimestamp())
+		if b.MaxTimestamp()-firstMs > longRetention.Milliseconds() {
 			break
 		}
 		if b.NextOffset() > start {
