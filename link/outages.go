@@ -43,6 +43,11 @@ func (r *runner) sourceAnswers(ctx context.Context) bool {
 // rewindAndRecord is what a stop does before its topics open. Group offsets that the operator takes back to an earlier time are changes of this
 // cluster, which a failback carries. So those topics are recorded first.
 func (r *runner) rewindAndRecord(ctx context.Context, stopping []stored.Mirror) []stored.Mirror {
+	stopping, err := r.tasks.SettleConfigs(ctx, stopping) // before the record, so that a failback does not take them for changes of an operator
+	if err != nil {
+		r.ls.env.Logger.Warn("cannot store the configs of topics that are about to accept writes. Hawser tries again", "link", r.name, "error", err)
+		return nil
+	}
 	r.outages.Record(ctx, slices.DeleteFunc(slices.Clone(stopping), func(m stored.Mirror) bool {
 		return !stored.Rewinding(m.Rec) || m.Rec.Rewind.Consistent && m.Rec.Rewind.AsOfMs == 0
 	}))

@@ -2,7 +2,6 @@ package task
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/config"
@@ -49,13 +48,7 @@ func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) err
 				if !stored.Follows(img, l.id, c.Mirror.ID) {
 					continue
 				}
-				topic := *img.Topics[c.Mirror.ID]
-				topic.Configs = maps.Clone(topic.Configs)
-				if topic.Configs == nil {
-					topic.Configs = map[string]string{}
-				}
-				maps.Copy(topic.Configs, c.Set)
-				out = append(out, meta.PutTopic(&topic), meta.KeepMirror(c.Mirror.ID))
+				out = append(out, meta.PutTopic(withConfigs(img.Topics[c.Mirror.ID], c.Set)), meta.KeepMirror(c.Mirror.ID))
 				done = append(done, c.Mirror.ID)
 			}
 			return out, nil
@@ -64,9 +57,7 @@ func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) err
 			return err
 		}
 		for _, id := range done {
-			if tell := l.broker.ConfigsChanged; tell != nil {
-				tell(id)
-			}
+			l.tellConfigs(id)
 		}
 	}
 	return nil

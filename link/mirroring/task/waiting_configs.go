@@ -68,6 +68,15 @@ func (t *Tasks) HasReadConfigs(topic kafka.TopicID) bool {
 	return has
 }
 
+// end keeps a later stop of the topic from setting the same configs again. An operator may have changed them by then.
+func (w *waitingConfigs) end(topic kafka.TopicID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.byTopic[topic]) > 0 {
+		w.byTopic[topic] = nil
+	}
+}
+
 // forget drops the configs of topics that are gone.
 func (w *waitingConfigs) forget(img *meta.Image) {
 	w.mu.Lock()
@@ -79,12 +88,8 @@ func (w *waitingConfigs) forget(img *meta.Image) {
 
 func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
 	t.waiting.forget(t.broker.Metadata.Image())
-	present := func(name string) string { return m.Configs[name] }
-	if values := t.broker.TopicConfigs; values != nil { // a topic that was created here has only some set
-		present = values(m.Configs).Text
-	}
 	if link := t.broker.Metadata.Image().Links[t.id]; link != nil {
-		t.waiting.delay(m, present, set, t.broker.Now(), settings.Window(link), func(name string) bool {
+		t.waiting.delay(m, t.valuesOf(m.Configs), set, t.broker.Now(), settings.Window(link), func(name string) bool {
 			return t.guard != nil && t.guard.Holds(m.ID, name, set[name])
 		})
 	}

@@ -177,7 +177,7 @@ func (k *Keeper) checkpoint(ctx context.Context, mirrors []stored.Mirror) error 
 		case !seen:
 			continue
 		}
-		if !had || !t.equal(old) {
+		if !had || !t.equal(old) || reconfiguredMs(m.Rec) >= k.last.AtMs {
 			changed.Topics[id] = t
 		}
 		for _, one := range now.Live[id] {
@@ -207,6 +207,15 @@ func (k *Keeper) checkpoint(ctx context.Context, mirrors []stored.Mirror) error 
 		rec.Window = &meta.Window{SinceMs: now.AtMs}
 		return true
 	})
+}
+
+// reconfiguredMs returns when the source last changed a config that deletes more, or 0. A checkpoint follows, so that a later time does not
+// get the configs from before.
+func reconfiguredMs(rec *meta.Mirror) (ms int64) {
+	if s := rec.Spared; s != nil && len(s.Configs) > 0 {
+		ms = max(s.ConfigsMs, s.SinceMs)
+	}
+	return ms
 }
 
 // expire lets the leaders remove what a failover as of the horizon does not need. They learn that from the records of their topics.

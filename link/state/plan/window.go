@@ -24,6 +24,18 @@ func DeletesMore(name, before, after string) bool {
 	return false
 }
 
+// OpeningConfigs returns the waiting configs of its source that a topic gets before it accepts writes (rule K6). recovers says that the
+// failover brings back what the source has deleted. The topic then keeps its old configs, unless those delete what the source keeps.
+func OpeningConfigs(present func(name string) string, waiting map[string]string, recovers bool) map[string]string {
+	set := map[string]string{}
+	for name, value := range waiting {
+		if old := present(name); old != value && (!recovers || DeletesMore(name, value, old)) {
+			set[name] = value
+		}
+	}
+	return set
+}
+
 // undoesRecovery says how a failback would undo what the failover has recovered or removed (rule K5).
 func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 	if plant.On("failback-undoes-recovery") {
