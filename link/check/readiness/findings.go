@@ -156,6 +156,7 @@ type There struct {
 	Brokers      Brokers
 	Certificates map[string]*x509.Certificate // of the servers behind the bootstrap address
 	Undos        []undo.Undo                  // of failbacks that have not ended
+	HiddenLogs   []string                     // internal topics that transaction sync needs
 	AdminProblem string                       // why the stored admin credentials do not work
 }
 
@@ -228,6 +229,7 @@ func find(here Here, there There) (f findings) {
 	f.clients(here)
 	f.forwarding(here, there)
 	f.recovery(here)
+	f.hiddenLogs(there)
 	f.limits(there.Limits)
 	f.disk(here, there)
 	f.producers(here, there)

@@ -117,6 +117,7 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"WINDOW_NOT_KEPT:":          func(h *Here, _ *There) { h.Recovery.WindowError = "disk full" },
 		"CONFIG_WAITS:orders":       func(h *Here, _ *There) { h.Recovery.Waiting = []WaitingConfig{{Topic: "orders"}} },
 		"TRANSACTIONS_MAY_TEAR:o":   func(h *Here, _ *There) { h.Recovery.Transactional = []string{"o"} },
+		"TRANSACTION_LOG_HIDDEN:t":  func(_ *Here, th *There) { th.HiddenLogs = []string{"t"} },
 		"OFFSETS_OVER_LIMIT:t":      func(_ *Here, th *There) { th.Limits.Crowded = []string{"t"} },
 		"TRANSACTIONS_OVER_LIMIT:":  func(_ *Here, th *There) { th.Limits.Unplanned = "Too many." },
 		"TRANSACTIONS_NOT_SYNCED:t": func(h *Here, _ *There) { h.Recovery.Unsynced = map[string]string{"t": "denied"} },

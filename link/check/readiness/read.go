@@ -51,6 +51,10 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There,
 	note(partGroups, err)
 	note(partGroups, readGroups(ctx, src, &there))
 	note("group configs", readGroupConfigs(ctx, src, here, &there))
+	if here.Recovery.TransactionSync {
+		there.HiddenLogs, err = HiddenLogs(ctx, src, len(there.Groups) > 0, len(here.Recovery.Transactional) > 0)
+		note("internal topics", err)
+	}
 	there.ACLs, err = src.ACLs(ctx)
 	there.ACLs = here.withoutLocks(there.ACLs) // they may be gone at the next comparison
 	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled

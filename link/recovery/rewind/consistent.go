@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/cut"
@@ -65,6 +67,13 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 		return refuse("Hawser cannot prove that every transaction stays whole. %s Nothing was changed. To fail over with the best cut that "+
 			"is known, add --allow-unproven.", strings.Join(p.Unproven, " "))
 	}
+	defer maps.DeleteFunc(p.Topics, func(id kafka.TopicID, _ *Topic) bool {
+		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
+	})
+	if lacking := c.lackingLog(); lacking != "" && !plant.On("cut-without-logs") {
+		c.cutNothing(lacking)
+		return nil
+	}
 	p.Torn = decided.Torn
 	p.Spared = decided.Spared
 	if len(p.Torn) > 0 {
@@ -78,10 +87,19 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 		}
 	}
 	c.setGroups(decided)
-	maps.DeleteFunc(p.Topics, func(id kafka.TopicID, _ *Topic) bool {
-		return img.Topics[id] == nil || kafka.IsInternal(img.Topics[id].Name)
-	})
 	return nil
+}
+
+// cutNothing leaves the transactions as they were mirrored. Without both logs, a cut would remove output whose input stays committed (rule K7).
+func (c *consistent) cutNothing(lacking string) {
+	p := c.plan
+	p.Consistent, p.Dropped = false, 0
+	p.Unproven = []string{"The link has not mirrored " + lacking + ", so the failover removes no transaction."}
+	for _, t := range p.Topics {
+		for n := 0; n < len(t.Parts) && p.AsOfMs == 0; n++ {
+			t.Parts[n].To = math.MaxInt64
+		}
+	}
 }
 
 func tornText(decided cut.Cut) string {
@@ -203,22 +221,35 @@ func (c *consistent) read(ctx context.Context) error {
 	return err
 }
 
-// doubts says why transactions may be torn after a cut.
-func (c *consistent) doubts(decided cut.Cut) (list []string) {
-	has := false
+func (c *consistent) hasTransactions() bool {
 	for _, log := range c.facts.Logs {
-		has = has || len(log.Runs) > 0
+		if len(log.Runs) > 0 {
+			return true
+		}
 	}
-	if _, is := c.hidden[stored.Transactions]; has && !is {
-		list = append(list, "The link has not mirrored "+kafka.TransactionStateTopic+".")
+	return false
+}
+
+// lackingLog names an internal topic of the source that a cut needs, and that the link has no copy of. It is empty if there is none.
+func (c *consistent) lackingLog() string {
+	if _, is := c.hidden[stored.Transactions]; !is && c.hasTransactions() {
+		return kafka.TransactionStateTopic
 	}
 	commitsOffsets := slices.ContainsFunc(c.facts.States, func(s cut.State) bool {
 		return slices.ContainsFunc(s.Partitions, func(tp kafka.TopicPartition) bool { return tp.Topic == kafka.ConsumerOffsetsTopic })
 	})
 	if _, is := c.hidden[stored.Offsets]; commitsOffsets && !is {
-		list = append(list, "The link has not mirrored "+kafka.ConsumerOffsetsTopic+".")
+		return kafka.ConsumerOffsetsTopic
 	}
-	if has && len(c.uncaught) > 0 {
+	return ""
+}
+
+// doubts says why transactions may be torn after a cut.
+func (c *consistent) doubts(decided cut.Cut) (list []string) {
+	if lacking := c.lackingLog(); lacking != "" {
+		list = append(list, "The link has not mirrored "+lacking+".")
+	}
+	if c.hasTransactions() && len(c.uncaught) > 0 {
 		list = append(list, fmt.Sprintf("These topics have never caught up: %s.", some(slices.Sorted(slices.Values(c.uncaught)))))
 	}
 	if len(decided.Unproven) > 0 {

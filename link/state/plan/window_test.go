@@ -28,7 +28,9 @@ func TestDeletesMore(t *testing.T) {
 
 func TestOpeningConfigs(t *testing.T) {
 	t.Parallel()
-	present := func(name string) string { return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1"}[name] }
+	present := func(name string) string {
+		return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1"}[name]
+	}
 	waiting := map[string]string{"cleanup.policy": "compact", "retention.ms": "1"}
 	if got := OpeningConfigs(present, waiting, false); !maps.Equal(got, waiting) {
 		t.Errorf("a switch sets %v", got)

@@ -149,6 +149,8 @@ type Observed struct {
 	CheckedMs int64
 	Checking  bool
 	Findings  []Finding
+	// HiddenLogs has the internal topics that the source uses, but does not show.
+	HiddenLogs []string
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing   []string
 	LastTaken     []string
@@ -254,6 +256,7 @@ type Cut struct {
 	AsOfMs   int64    // of the checkpoint
 	Unproven []string // why transactions may still be torn
 	Torn     bool     // some stay torn, to spare healthy topics
+	NoLog    bool     // the link lacks a copy of an internal topic of the source, so no transaction is removed
 }
 
 // Assessment is what a failback would do to one topic.

@@ -406,7 +406,7 @@ func (f *failover) planCut() {
 		f.Warnings.about(StaysPresent, present)
 		f.risk(api.RiskPresentState, present)
 	}
-	f.next.Record.Consistent = cut.Consistent && why == ""
+	f.next.Record.Consistent = cut.Consistent && why == "" && !f.Cut.NoLog
 	f.Report.Transactions = api.TransactionsMayTear
 	torn := Note{Kind: MayTear, Names: with, Cause: &Note{Kind: Quoted, Text: why}}
 	switch {
@@ -420,6 +420,8 @@ func (f *failover) planCut() {
 		torn.Cause.Kind = TornAsked
 	case !f.Settings.SyncsTransactions:
 		torn.Cause.Kind = NoTransactionSync
+	case f.Cut.NoLog:
+		torn.Cause.Kind = NoTransactionLog
 	}
 	f.Warnings.add(torn)
 	f.riskAll(api.RiskTorn)

@@ -55,6 +55,7 @@ const (
 	MayTear
 	TornAsked
 	NoTransactionSync
+	NoTransactionLog
 	Unproven
 	TornAfterAll
 	StaysPresent
@@ -227,6 +228,7 @@ const (
 	OtherUnknown
 	LinkFails
 	NotChecked
+	LogsHidden
 	CheckingAgain
 	Found
 	FoundMore

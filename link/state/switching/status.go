@@ -147,6 +147,7 @@ func (j *judging) standingBy() {
 		j.registries()
 	}
 	j.findings(&j.Errors)
+	j.Warnings.about(LogsHidden, j.HiddenLogs)
 	if !j.checked() && len(j.Errors) == 0 {
 		j.Errors.say(NotChecked)
 		j.Next = obstacle.Check

@@ -54,9 +54,11 @@ var failoverWords = map[sw.Kind]words{
 	sw.MayTear:           {"", "The last transactions of {{.List}} can be committed in only some partitions. {{.Why}}"},
 	sw.TornAsked:         {"", "The failover has --keep-torn."},
 	sw.NoTransactionSync: {"", "The link has no transaction.sync.enable, so exactly-once applications can repeat their last output."},
-	sw.Unproven:          {"", "Hawser cannot prove that every transaction stays whole. {{.Text}}"},
-	sw.TornAfterAll:      {"", "Transactions could not be kept whole after all: {{.Sentence}}"},
-	sw.StaysPresent:      {"", "Hawser has no state of that time for {{.Count `topic`}}. These keep all of their records: {{.List}}."},
+	sw.NoTransactionLog: {"", "The link has no copy of the source's internal topics, so the failover removes no transaction. Exactly-once " +
+		"applications can repeat their last output."},
+	sw.Unproven:     {"", "Hawser cannot prove that every transaction stays whole. {{.Text}}"},
+	sw.TornAfterAll: {"", "Transactions could not be kept whole after all: {{.Sentence}}"},
+	sw.StaysPresent: {"", "Hawser has no state of that time for {{.Count `topic`}}. These keep all of their records: {{.List}}."},
 	sw.MissesTooMany: {"", "Hawser keeps producers from creating only the first {{.Number `missing topic`}}. Turn off auto.create.topics.enable on " +
 		"this cluster."},
 	sw.RegistryBehind: {"", "That registry may lack the newest schemas. {{.Sentence}}"},

@@ -33,6 +33,7 @@ var statusWords = map[sw.Kind]words{
 	sw.DownInOpening:  {"SOURCE_DOWN", "{{.Silence}}, so no cluster accepts writes. The failback continues when it answers."},
 	sw.OtherUnknown:   {"SOURCE_DOWN", "The other cluster has not said which topics it mirrors. {{.Text}}"},
 	sw.LinkFails:      {"", "The link cannot use its source: {{.Text}}"},
+	sw.LogsHidden:     {"TRANSACTION_LOG_HIDDEN", "The source does not show {{.List}}. So an emergency failover cannot keep the last transactions whole."},
 	sw.NotChecked:     {"CHECK_RUNNING", "The link has not compared both clusters yet."},
 	sw.CheckingAgain:  {"CHECK_RUNNING", "The link is comparing both clusters again."},
 	sw.Found:          {"", "{{if .Names}}{{.List}}: {{end}}{{.Text}}"},

@@ -96,7 +96,7 @@ func (r *Runner) planCut(ctx context.Context, job Job) error {
 	if err != nil {
 		return errors.New(rewind.Reason(err))
 	}
-	job.Facts.Cut = switching.Cut{AsOfMs: p.AsOfMs, Unproven: p.Unproven, Torn: len(p.Torn) > 0}
+	job.Facts.Cut = switching.Cut{AsOfMs: p.AsOfMs, Unproven: p.Unproven, Torn: len(p.Torn) > 0, NoLog: job.Consistent && !p.Consistent}
 	for _, t := range p.Topics {
 		for _, part := range t.Parts {
 			job.Facts.Cut.Offsets += int64(max(part.End-part.To, 0))

@@ -92,6 +92,9 @@ func (r *Runner) addCheck(o *switching.Observed) {
 			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
 			f.Fix = ""
 		}
+		if f.Code == readiness.CodeLogHidden && !f.AcknowledgedBy(set.Acknowledged) {
+			o.HiddenLogs = append(o.HiddenLogs, f.Subject)
+		}
 		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
 			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix})
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -96,7 +97,13 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	}
 	all := settings.All(link)
 	maps.Copy(all, set)
-	describe(&meta.Link{Name: link.Name, Configs: all}, done)
+	groups, _ := src.Groups(ctx) // the check asks again
+	hidden, _ := readiness.HiddenLogs(ctx, src, can.Transactions && len(groups) > 0, false)
+	if len(hidden) > 0 {
+		done.Warnings = append(done.Warnings, "The source does not show its internal topics. So an emergency failover cannot keep the last "+
+			"transactions whole.")
+	}
+	describe(&meta.Link{Name: link.Name, Configs: all}, len(hidden) == 0, done)
 	if taken, err := r.Checker.TakeOver(ctx, src, rq.ValidateOnly); err != nil {
 		done.NotSet = append(done.NotSet, "Limits and defaults of the source's brokers: "+explain.Sentence(err.Error()))
 	} else if len(taken) > 0 {
@@ -111,8 +118,8 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	return nil
 }
 
-// describe says what a link with these configs does.
-func describe(link *meta.Link, done *api.Protection) {
+// describe says what a link with these configs does. showsLogs is false if the source hides its internal topics.
+func describe(link *meta.Link, showsLogs bool, done *api.Protection) {
 	set, err := settings.Read(link.Name, link.Configs)
 	if err != nil {
 		return // the change was checked
@@ -150,7 +157,7 @@ func describe(link *meta.Link, done *api.Protection) {
 	say(holdMs > 0, "After a failover, new records are not compacted for %s, or up to %s in a partition. That keeps the failback fast.",
 		explain.Duration(new(explain.HoldTime(holdMs))), explain.Size(holdBytes))
 	recovery := settings.RecoveryOf(link)
-	say(recovery.Transactions, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
+	say(recovery.Transactions && showsLogs, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
 		explain.Duration(&recovery.Window))
 }
 
