@@ -491,6 +491,7 @@ func (b *Broker) openLinks(context.Context) error {
 		RPOFile:           noted,
 		Sign:              func(text []byte) (string, error) { return api.SignReport(b.meta.SigningKey(), text) },
 		Version:           b.cfg.Version,
+		Name:              func() string { return (&configs{b}).values().Text("hawser.cluster.name") },
 		Local:             b.localListener,
 		Dial:              b.dialSource,
 		Events:            b.events,

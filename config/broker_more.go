@@ -187,6 +187,8 @@ func brokerOwnKeys() []Key {
 	return []Key{
 		{Name: "hawser.cluster.id", Type: String, Unset: true, Fixed: true, Check: checkClusterID, Allowed: "1 to 64 letters, digits, - and _",
 			Doc: "Id of a new cluster. Unset: a random id. For an existing cluster, it must match the stored id."},
+		{Name: "hawser.cluster.name", Type: String, Unset: true, Check: checkClusterName, Allowed: clusterNames,
+			Doc: "Name of this cluster in the statuses, plans and reports of links. Give all brokers the same one. Unset: they show its address."},
 		{Name: "hawser.http.advertised", Type: String, Unset: true, Fixed: true, Check: checkURL,
 			Allowed: "http://host:port or https://host:port",
 			Doc: "URL of the HTTP port that the Kafka listener reports to tools. Unset: made from hawser.http.listener and the host name of this " +

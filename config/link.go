@@ -92,6 +92,8 @@ func linkIdentityKeys() []Key {
 		{Name: "local.listener.name", Type: String, Unset: true,
 			Doc: "Listener of this cluster for requests from the other cluster over reverse connections. Unset: the first listener with " +
 				"local.security.protocol."},
+		{Name: "remote.cluster.name", Type: String, Unset: true, Check: checkClusterName, Allowed: clusterNames,
+			Doc: "Name of the other cluster in statuses, plans and reports. Unset: they show its address."},
 		Key{Name: "remote.link.connection.mode", Type: String, Unset: true, Fixed: true,
 			Idle: true, Doc: "No effect. Accepted for compatibility with tools that set the connection.mode of the other cluster. hawser reads it from that " +
 				"cluster."}.with(oneOf(Outbound, Inbound)),
@@ -398,6 +400,17 @@ var clusterID = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 func checkClusterID(text string) error {
 	if !clusterID.MatchString(text) {
 		return errorf("use 1 to 64 letters, digits, '-' and '_'")
+	}
+	return nil
+}
+
+const clusterNames = "1 to 64 letters, digits, '.', '-' and '_'"
+
+var clusterName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+func checkClusterName(text string) error {
+	if !clusterName.MatchString(text) {
+		return errorf("use %s", clusterNames)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ const startTime = 20 * time.Second
 func startCluster(ctx context.Context, program, name, dir, kafka string) (*cluster, error) {
 	c := &cluster{name: name, dir: filepath.Join(dir, name), done: make(chan struct{}), log: &tail{ready: make(chan struct{})}}
 	c.cmd = exec.Command(program, "serve", "--data", c.dir, "--kafka", kafka, "--http", anyPort,
-		"--set", "group.initial.rebalance.delay.ms=0", "--set", "num.partitions=3")
+		"--set", "hawser.cluster.name="+name, "--set", "group.initial.rebalance.delay.ms=0", "--set", "num.partitions=3")
 	c.cmd.Stderr = c.log
 	c.cmd.SysProcAttr = childAttributes()
 	if err := c.cmd.Start(); err != nil {

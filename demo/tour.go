@@ -137,7 +137,7 @@ func (t *tour) linkAndMirror(ctx context.Context) error {
 		return err
 	}
 	created, err := t.hawser(ctx, "link", "create", linkName, "--source-bootstrap-server", t.east.kafka, "--protect",
-		"--config", "client.bootstrap.listener="+address+",failover.offset.gap=1000") // the failback fills the gap, which takes time
+		"--config", "remote.cluster.name="+t.east.name, "--config", "client.bootstrap.listener="+address+",failover.offset.gap=1000") // the failback fills the gap, which takes time
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,8 @@ type Env struct {
 	// MemoryMax is how many bytes of responses all links together hold at most. 0 means 256 MiB.
 	MemoryMax int64
 	Version   string // hawser's, told to the other cluster of a link
+	// Name returns hawser.cluster.name; nil for none.
+	Name func() string
 	// Local finds one of this cluster's own listeners by its security protocol, and by its name unless that is empty. If it is nil, links cannot
 	// open reverse connections.
 	Local func(name, protocol string) (Listener, error)

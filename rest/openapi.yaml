@@ -2232,6 +2232,21 @@ components:
         tasks: {type: array, items: {$ref: '#/components/schemas/Task'}}
         category_counts: {type: array, items: {$ref: '#/components/schemas/CategoryCount'}}
         warnings: {type: array, items: {type: string}, description: 'Limitations of the link with this source. Only in the response to its creation.'}
+    LinkClusters:
+      type: object
+      description: Both clusters of a link. The source is the other cluster, whichever role it has now.
+      additionalProperties: false
+      required: [here, source]
+      properties:
+        here: {$ref: '#/components/schemas/LinkCluster'}
+        source: {$ref: '#/components/schemas/LinkCluster'}
+    LinkCluster:
+      type: object
+      additionalProperties: false
+      properties:
+        name: {type: string, description: 'The broker config hawser.cluster.name, or the link config remote.cluster.name'}
+        address: {type: string, description: bootstrap.servers for the applications of that cluster}
+        cluster_id: {type: string}
     LinkList:
       type: object
       additionalProperties: false
@@ -2635,6 +2650,7 @@ components:
         link_name: {type: string}
         state: {type: string, enum: [PROTECTED, NOT_PROTECTED, SOURCE_DOWN, SOURCE_DAMAGED, FAILING_OVER, FAILED_OVER, PREPARED, RETURNING, SPLIT]}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
+        clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
         summary: {type: string}
         causes:

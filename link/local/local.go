@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
+	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/share"
 	"github.com/hawserio/hawser/txn"
 )
@@ -49,6 +50,8 @@ type Broker struct {
 	Logger       *slog.Logger
 	Now          func() time.Time
 	NewID        func() kafka.TopicID // for a topic that is made
+	// Clusters names both clusters of a link; nil if they have no names. Use ClustersOf.
+	Clusters func(link *meta.Link) api.LinkClusters
 	// Audit gets what a link does without a command; nil for none.
 	Audit func(...event.AuditEntry)
 	// Cluster is the brokers that share the partitions. It is nil if this broker has all of them. Partitions, Groups and Transactions are
@@ -58,6 +61,14 @@ type Broker struct {
 	// other. AwaitMove replaces the pause before a call is repeated because of a move. An error ends the repetitions.
 	InOrder   bool
 	AwaitMove func() error
+}
+
+// ClustersOf returns the names and addresses of both clusters of a link.
+func (b *Broker) ClustersOf(link *meta.Link) api.LinkClusters {
+	if b.Clusters == nil {
+		return api.LinkClusters{}
+	}
+	return b.Clusters(link)
 }
 
 // UpdateMirrors changes mirror records; see stored.Update.

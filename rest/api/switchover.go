@@ -46,11 +46,12 @@ const KindLinkStatus = "KafkaLinkStatus"
 
 // LinkStatus says which cluster of a link is live, whether it has a standby, and what to do next.
 type LinkStatus struct {
-	Kind     string   `json:"kind"`
-	Metadata Metadata `json:"metadata"`
-	LinkName string   `json:"link_name"`
-	State    string   `json:"state"`
-	Live     string   `json:"live"`
+	Kind     string       `json:"kind"`
+	Metadata Metadata     `json:"metadata"`
+	LinkName string       `json:"link_name"`
+	State    string       `json:"state"`
+	Live     string       `json:"live"`
+	Clusters LinkClusters `json:"clusters,omitzero"`
 	// HasStandby says that the live cluster has a usable standby.
 	HasStandby bool    `json:"has_standby"`
 	Summary    string  `json:"summary"` // it follows the state in a sentence

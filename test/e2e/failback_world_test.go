@@ -30,7 +30,7 @@ func (h *Hawser) says(code int, command string, texts ...string) string {
 		h.t.Fatalf("the exit code is %d, want %d", got, code)
 	}
 	for _, text := range texts {
-		if !strings.Contains(out, text) {
+		if !saysText(out, text) {
 			h.t.Fatalf("the output lacks %q", text)
 		}
 	}

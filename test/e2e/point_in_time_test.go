@@ -33,7 +33,7 @@ func (h *Hawser) waitSays(command, text string) {
 	h.t.Helper()
 	eventually.Within(h.t, 2*time.Minute, command+" says "+text, func() (bool, string) {
 		out, _ := h.CLI(strings.Fields(command)...)
-		return strings.Contains(out, text), out
+		return saysText(out, text), out
 	})
 }
 

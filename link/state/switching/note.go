@@ -6,6 +6,7 @@ import (
 
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Note is one thing that a plan or a status tells the operator. Its kind decides which fields it has.
@@ -21,6 +22,8 @@ type Note struct {
 	Each       []TopicText
 	Cause      *Note
 	Damage     loss.Total
+	// Clusters is set by package explain, where a sentence names them.
+	Clusters api.LinkClusters
 	// Remedies has only what removes the cause of the note, with the least harmful one first.
 	Remedies []obstacle.Remedy
 }

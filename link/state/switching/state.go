@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Settings is what the configs of a link mean for a switch.
@@ -45,6 +46,7 @@ type Records struct {
 	Image    *meta.Image
 	Link     *meta.Link
 	Settings Settings
+	Clusters api.LinkClusters
 	// Arrived says that a failover is running, and an earlier one of this outage has finished.
 	Arrived bool
 	// Awaited has the topics of a deleted link that this one replaces. Plain has the topics of users without a mirror record.

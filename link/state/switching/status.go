@@ -56,7 +56,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 		j.topics = those(s.Topics, func(t Topic) bool { return !slices.Contains(options.Leave, t.Name) })
 	}
 	j.LinkStatus = api.LinkStatus{Kind: api.KindLinkStatus, LinkName: s.Link.Name, Protects: s.Settings.Protects, HasAdmin: s.Settings.HasAdmin,
-		HasReport: s.Record.Report != nil, RPOMs: millis(f.rpo(j.topics)), TopicsHere: j.count(Topic.isHere), TopicsOnSource: j.count(onSource)}
+		Clusters: s.Clusters, HasReport: s.Record.Report != nil, RPOMs: millis(f.rpo(j.topics)), TopicsHere: j.count(Topic.isHere), TopicsOnSource: j.count(onSource)}
 	returning := j.count(func(t Topic) bool { return j.copied(t) && !f.Seen[t.Name].Stage.Ended() }) > 0
 	switch {
 	case s.released() && j.TopicsHere > 0:

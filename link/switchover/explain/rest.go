@@ -56,7 +56,7 @@ var nextActions = map[obstacle.Remedy]string{obstacle.Protect: api.ActionProtect
 func Status(s sw.Status) api.LinkStatus {
 	out := s.LinkStatus
 	link := s.LinkName
-	out.Summary = strings.Join(messages(link, s.Says...), " ")
+	out.Summary = strings.Join(messages(link, naming(s.Clusters, s.Says)...), " ")
 	out.Causes = []api.Cause{}
 	add := func(severity string, notes sw.Notes) {
 		for _, n := range notes {

@@ -10,7 +10,7 @@ const keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantin
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
-	sw.IsDamaged: {"", "The source answers, but {{if .Yes}}lacks what only this cluster has now{{else}}does not work " +
+	sw.IsDamaged: {"", "The source{{.SourceLabel}} answers, but {{if .Yes}}lacks what only this cluster{{.HereLabel}} has now{{else}}does not work " +
 		"completely. Correct that there, or fail over{{end}}."},
 	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until " +
 		"'{{.Run `repair`}}' gives them to the live cluster, or you give them up."},

@@ -5,7 +5,7 @@ import sw "github.com/hawserio/hawser/link/state/switching"
 // A source that stands by.
 var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
-	sw.IsReleased:  {"", "The source was released, and is live. This cluster refuses writes, and does not mirror it."},
+	sw.IsReleased:  {"", "The source{{.SourceLabel}} was released, and is live. This cluster{{.HereLabel}} refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
 		"again, '{{.Run `repair`}}' gives it the records that it lacks."},
 	sw.TopicsReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source of {{.List}} live. Move their applications there. The status " +

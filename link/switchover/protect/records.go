@@ -28,7 +28,7 @@ func (l *Loop) read(unstored *meta.Switchover) (s switching.State, err error) {
 			return s, err
 		}
 	}
-	r := switching.Records{Image: img, Link: link, Settings: l.runner.settings(link),
+	r := switching.Records{Image: img, Link: link, Settings: l.runner.settings(link), Clusters: l.Broker.ClustersOf(link),
 		Began: func(stoppedMs int64) int64 { return outage.Began(img, l.ID, stoppedMs) }}
 	gaps := settings.GapsOf(img, link)
 	r.GapFloor = gaps.Floor

@@ -1,0 +1,26 @@
+package api
+
+import (
+	"cmp"
+	"strings"
+)
+
+// LinkClusters names both clusters of a link. Source is the other cluster, whichever role it has now.
+type LinkClusters struct {
+	Here   LinkCluster `json:"here"`
+	Source LinkCluster `json:"source"`
+}
+
+// LinkCluster is a cluster as people know it. A field is empty if it is not set, or unknown.
+type LinkCluster struct {
+	Name string `json:"name,omitempty"`
+	// Address is bootstrap.servers for the applications of that cluster.
+	Address string `json:"address,omitempty"`
+	ID      string `json:"cluster_id,omitempty"`
+}
+
+// Label returns the name, or else the first address. A source that opens the connections can have only its ID.
+func (c LinkCluster) Label() string {
+	first, _, _ := strings.Cut(c.Address, ",")
+	return cmp.Or(c.Name, first, c.ID)
+}
