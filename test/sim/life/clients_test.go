@@ -256,6 +256,11 @@ func (w *world) commit(rq request) (any, error) {
 	if t := w.transactionOf(rq); t != nil {
 		return "", t.Commit(rq.words[0], rq.tp, offset)
 	}
+	for _, e := range w.entries { // the group has read those before Kafka lost them
+		if e.tp == rq.tp && e.hit && e.offset < offset && rq.side != w.here() {
+			e.readers[rq.words[0]] = rq.side
+		}
+	}
 	return "", rq.Commit(rq.user(), rq.words[0], rq.tp, offset)
 }
 

@@ -39,7 +39,7 @@ func (w *world) checkFailovers() {
 			}
 		}
 		for _, e := range w.needed() {
-			if e.tp.Topic == name && !has[e.text] && w.promised && !e.unmirrored && !t.damaged && !t.discarded {
+			if e.tp.Topic == name && !has[e.text] && w.promised && !e.unmirrored && !e.hit && !t.discarded {
 				w.fail("S1: %s opens without %s, although the plan loses no record", name, e.text)
 			}
 		}
@@ -98,7 +98,7 @@ func (w *world) checkTransactions() {
 	first := map[*transaction]*entry{}
 	for _, e := range w.needed() {
 		t := w.topic(e.tp.Topic)
-		if e.in == nil || w.accepted || t.damaged || t.compacted() || t.discarded && e.here {
+		if e.in == nil || w.accepted || e.hit || t.compacted() || t.discarded && e.here {
 			continue
 		}
 		first[e.in] = cmp.Or(first[e.in], e)
@@ -111,7 +111,7 @@ func (w *world) checkTransactions() {
 // checkReturned wants Kafka to have the records of the live side: once, in order, and at their offsets unless those were translated.
 func (w *world) checkReturned(tp kafka.TopicPartition) {
 	t := w.topic(tp.Topic)
-	rewritten := w.rewritten(tp) || t.compacted() && t.damaged
+	rewritten := func(e *entry) bool { return w.rewritten(tp) || t.compacted() && e.hit }
 	copies := map[string]int{}
 	at := map[string]kafka.Offset{}
 	for _, r := range slices.Backward(read(w.there(), tp)) {
@@ -124,7 +124,7 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 			w.fail("Kafka has %q at offset %d of %s, which nobody has committed there", text, r.Offset, tp)
 		case copies[text] == 2 && e.unmirrored && w.repaired:
 		case copies[text] == 2 && !e.here && t.abortedByHand && t.translated: // the copy begins at the aborted record, and the plan warns of that
-		case copies[text] > 1 && !rewritten:
+		case copies[text] > 1 && !rewritten(e):
 			w.fail("Kafka has %s twice in %s", text, tp)
 		}
 	}
@@ -132,12 +132,12 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 	for _, e := range w.needed() {
 		offset, has := at[e.text]
 		switch {
-		case e.tp != tp || t.lasting || t.discarded && (e.here || t.damaged):
-		case e.unmirrored && (t.recreated || t.compacted() || t.damaged):
+		case e.tp != tp || e.dropped || t.discarded && (e.here || e.hit):
+		case e.unmirrored && (t.recreated || t.compacted() || e.hit):
 		case !has:
 			w.fail("Kafka lacks %s of %s", e.text, tp)
-		case rewritten || !e.here && (e.unmirrored || t.damaged):
-		case offset != e.offset && !t.translated && !t.damaged:
+		case rewritten(e) || !e.here && (e.unmirrored || e.hit):
+		case offset != e.offset && !t.translated && !e.hit:
 			w.fail("Kafka has %s at offset %d of %s, and its producer was told %d", e.text, offset, tp, e.offset)
 		case offset < last:
 			w.fail("Kafka has %s of %s before an older record", e.text, tp)
@@ -150,7 +150,7 @@ func (w *world) checkReturned(tp kafka.TopicPartition) {
 // checkValues wants each key of a compacted topic to have the last value of the live side. A repair can bring a later one.
 func (w *world) checkValues(tp kafka.TopicPartition) {
 	t := w.topic(tp.Topic)
-	if !t.compacted() || t.damaged || t.discarded || t.intruded {
+	if !t.compacted() || t.discarded || t.intruded {
 		return
 	}
 	allowed := map[string][]string{} // the key alone means that it has no value
@@ -162,6 +162,8 @@ func (w *world) checkValues(tp kafka.TopicPartition) {
 			allowed[e.key] = []string{e.key}
 		}
 		switch {
+		case e.hit:
+			allowed[e.key] = append(allowed[e.key], e.key, e.text)
 		case e.gone:
 			allowed[e.key] = []string{e.key, e.text}
 		case !e.unmirrored:

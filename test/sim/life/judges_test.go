@@ -32,7 +32,7 @@ func judgeGroups(w *world) {
 
 func (w *world) checkGroup(group string, tp kafka.TopicPartition, next kafka.Offset) {
 	t := w.topic(tp.Topic)
-	if t.damaged || w.rewritten(tp) {
+	if w.rewritten(tp) {
 		return
 	}
 	repeats := t.intruded || t.discarded
@@ -43,7 +43,7 @@ func (w *world) checkGroup(group string, tp kafka.TopicPartition, next kafka.Off
 			repeats = repeats || r.Offset >= next && t.translated // the group goes back to it
 		case r.Offset < next && e.readers[group] == nil:
 			w.fail("group %s is at offset %d of %s, and has skipped %s at %d", group, next, tp, e.text, r.Offset)
-		case r.Offset >= next && e.readers[group] == w.here() && !repeats:
+		case r.Offset >= next && e.readers[group] == w.here() && !repeats && !e.hit:
 			w.fail("group %s is at offset %d of %s, and reads %s at %d again", group, next, tp, e.text, r.Offset)
 		}
 	}
@@ -213,6 +213,18 @@ func (w *world) checkRestored() {
 		if !maps.Equal(got, want) && !t.damaged {
 			w.fail("Kafka has topic %s with the configs %v, and not %v", name, got, want)
 		}
+	}
+}
+
+// Otherwise, the check of rule S1 would be off.
+func TestTheLedgerReadsThePromiseOfAPlan(t *testing.T) {
+	for flag, want := range map[string]bool{"": true, "--no-fence --accept-loss": false} {
+		simulate(t, 0, func(w *world) {
+			w.script("kafka create t 1", "protect", "hawser link failover prod --yes --no-wait "+flag)
+			if w.promised != want {
+				w.fail("with %q, the promise is %v", flag, w.promised)
+			}
+		})
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // ledger is what the applications and the operator know. The judges compare the clusters with it.
@@ -30,6 +31,7 @@ type ledger struct {
 	refuses bool
 	// promised is set from a plan that loses no record, until its failover has ended.
 	promised bool
+	plan     api.SwitchPlan // the last one that the present command has got for a failover
 	// accepted says that the operator has accepted a difference.
 	accepted bool
 	// liveWins says that a command has asked for the keys of hawser.
@@ -48,7 +50,9 @@ type entry struct {
 	held      bool         // hawser has shown it
 	// unmirrored says that hawser was live without it. gone says that no cluster needs to have it.
 	unmirrored, gone bool
-	readers          map[string]side // where each group has read it
+	// hit says that it was written before its topic was damaged, and dropped that no failback brings it back to Kafka after that.
+	hit, dropped bool
+	readers      map[string]side // where each group has read it
 }
 
 func (e *entry) committed() bool { return e.in == nil || e.in.committed }
@@ -63,9 +67,8 @@ type transaction struct {
 type topicLedger struct {
 	configs, configsHere map[string]string // as set on each side
 	pushed               map[string]string // effective configs that a push sets on the topic that it creates
-	// damaged says that Kafka has lost something. With lasting, no failback brings that back.
-	damaged, lasting bool
-	intruded         bool // an application has written to Kafka during a copy
+	damaged              bool              // Kafka has lost something
+	intruded             bool              // an application has written to Kafka during a copy
 	// The operator has asked for these methods.
 	translated, discarded, recreated bool
 	keepsConfigs                     bool // a plan has said that those of Kafka stay
@@ -140,12 +143,14 @@ func (w *world) purge(tp kafka.TopicPartition, start kafka.Offset) {
 func (w *world) damage(topic string, deletes bool) {
 	t := w.topic(topic)
 	t.damaged = true
-	t.lasting = t.lasting || deletes || !opensHere(w.image(), topic)
+	lasting := deletes || !opensHere(w.image(), topic)
 	has := w.onHawser(topic, kafka.ReadCommitted)
 	for _, e := range w.entries {
 		if e.tp.Topic == topic {
 			e.held = e.held || has[e.text] && e.committed()
 			e.gone = e.gone || !e.held
+			e.hit = true
+			e.dropped = e.dropped || lasting
 		}
 	}
 }
@@ -191,8 +196,14 @@ func (w *world) typed(args []string, shown string, ok bool) {
 	w.repaired = w.repaired || has("repair")
 	w.accepted = w.accepted || has("--accept-difference")
 	if has("failover") {
-		w.promised = ok && (strings.Contains(shown, "so no record is lost.") || strings.Contains(shown, "lost in the mirrored topics."))
+		w.promised = ok && losesNothing(w.plan)
 	}
+}
+
+// losesNothing reports whether the plan of a failover promises all records.
+func losesNothing(p api.SwitchPlan) bool {
+	loses := func(r api.Risk) bool { return r.Code == api.RiskLoss || r.Code == api.RiskNoFence }
+	return p.Mode == api.Planned && len(p.Lines) > 0 && len(p.Obstacles) == 0 && !slices.ContainsFunc(p.Risks, loses)
 }
 
 // partitions returns those of the ledger's topics that Kafka has.

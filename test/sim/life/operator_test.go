@@ -1,10 +1,12 @@
 package life
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -126,6 +128,7 @@ func (w *world) command(args []string) (string, error) {
 		w.unlocked = w.unlocked || slices.Contains(args, "--no-lock") || slices.Contains(args, "release")
 	})
 	var out strings.Builder
+	w.plan = api.SwitchPlan{}
 	code := cli.Main(ctx, args, &out, &out, hooks)
 	w.typed(args, out.String(), code == 0)
 	if code != 0 {
@@ -140,6 +143,13 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil && p.dead() {
 		resp.Body.Close()
 		return nil, errCrashed
+	}
+	if err == nil && strings.HasSuffix(r.URL.Path, "/switchover:failover") {
+		body, _ := io.ReadAll(resp.Body) // the command notices a short one
+		resp.Body.Close()
+		resp.Body = io.NopCloser(bytes.NewReader(body))
+		p.m.w.plan = api.SwitchPlan{}
+		json.Unmarshal(body, &p.m.w.plan)
 	}
 	if w := p.m.w; w.unseen != "" && r.URL.Query().Get("validate_only") == "true" {
 		w.do("%s", w.unseen)

@@ -30,7 +30,7 @@ func outcome(t *testing.T, seed uint64) (lines, end []string) {
 func TestASeedRepeatsItsEvents(t *testing.T) {
 	t.Parallel()
 	first := tier.Seed(t)
-	runs := tier.Size("HAWSER_REPEATS", 1, 200)
+	runs := tier.Size("HAWSER_REPEATS", 4, 200)
 	same := 0
 	for n := range uint64(runs) {
 		lines, end := outcome(t, first+n)

@@ -13,8 +13,11 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write the screens into the scenario files")
 
-// These marks begin what a line must show: its whole screen, a part of it, and what it must lack. A line without them must succeed.
+// These marks begin what a line must show: its whole screen, a part of it, and what it must lack.
 const screenMark, partMark, lacksMark = "  |", "  ~ ", "  ! "
+
+// failsMark says that a line must fail. It is needed unless another mark shows the error.
+const failsMark = "  fails"
 
 // step is a line of a scenario file, with the marked lines that follow it.
 type step struct {
@@ -90,28 +93,67 @@ func (w *world) play(steps []*step) {
 }
 
 func (s *step) compare(shown string, ok bool) (wrong string) {
-	if len(s.marked) == 0 && !ok {
-		return "has failed"
+	marks := slices.DeleteFunc(slices.Clone(s.marked), func(line string) bool { return line == failsMark })
+	fails := len(marks) < len(s.marked)
+	if fails && ok {
+		return "has not failed"
 	}
-	if len(s.marked) > 0 && strings.HasPrefix(s.marked[0], screenMark) {
+	var parts []string
+	if len(marks) > 0 && strings.HasPrefix(marks[0], screenMark) {
 		var screen []string
 		for line := range strings.SplitSeq(strings.TrimRight(varying.ReplaceAllString(shown, "${1}…"), "\n"), "\n") {
 			screen = append(screen, strings.TrimRight(screenMark+" "+line, " "))
 		}
 		if *rewrite {
-			s.marked = screen
-		} else if !slices.Equal(s.marked, screen) {
+			s.marked = append(screen, slices.DeleteFunc(s.marked, func(line string) bool { return line != failsMark })...)
+		} else if !slices.Equal(marks, screen) {
 			return "has another screen. Run go test ./test/sim/life -run Scenarios -rewrite, and read the difference"
 		}
-		return ""
+		marks, parts = nil, []string{""} // it has any error
 	}
-	for _, line := range s.marked {
+	for _, line := range marks {
 		if part, is := strings.CutPrefix(line, partMark); is && strings.Contains(shown, part) {
-			continue
-		}
-		if part, is := strings.CutPrefix(line, lacksMark); !is || strings.Contains(shown, part) {
+			parts = append(parts, part)
+		} else if part, is := strings.CutPrefix(line, lacksMark); !is || strings.Contains(shown, part) {
 			return fmt.Sprintf("does not match %q", line)
 		}
 	}
+	if !ok && !fails && (len(s.marked) == 0 || !namesError(s.line, shown, parts)) {
+		return fmt.Sprintf("has failed. If it must, add the line %q", failsMark)
+	}
 	return ""
+}
+
+// errorLine begins the reason why a line has failed.
+var errorLine = regexp.MustCompile(`(?m)^(Error|Blocked): `)
+
+// namesError reports whether one of some texts shows why a line has failed. The exit code of a status or a check only repeats its screen.
+func namesError(line, shown string, parts []string) bool {
+	at := errorLine.FindStringIndex(shown)
+	switch {
+	case at == nil:
+		return strings.HasPrefix(line, "hawser link status ") || strings.HasPrefix(line, "hawser link check ")
+	case !strings.Contains(shown, "See the lines above"):
+		shown = shown[at[0]:]
+	}
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(shown, part) })
+}
+
+func TestAStepNoticesAFailure(t *testing.T) {
+	const refused = "Plan\nError: unknown flag: --yse\n"
+	for _, c := range []struct {
+		marked     []string
+		ok, passes bool
+	}{
+		{[]string{lacksMark + "lost"}, false, false},
+		{[]string{partMark + "Plan"}, false, false},
+		{[]string{partMark + "Plan"}, true, true},
+		{[]string{partMark + "unknown flag"}, false, true},
+		{[]string{partMark + "Plan", failsMark}, false, true},
+		{[]string{partMark + "Plan", failsMark}, true, false},
+	} {
+		if wrong := (&step{marked: c.marked}).compare(refused, c.ok); (wrong == "") != c.passes {
+			t.Errorf("%+v: %q", c, wrong)
+		}
+	}
 }

@@ -154,10 +154,13 @@ func (w *world) script(lines ...string) {
 	}
 }
 
-// shows runs a line that must show some texts.
+// shows runs a line that must show some texts. It must succeed, unless one of them is in its error.
 func (w *world) shows(line string, parts ...string) {
 	w.t.Helper()
-	shown, _ := w.try("%s", line)
+	shown, ok := w.try("%s", line)
+	if !ok && !namesError(line, shown, parts) {
+		w.t.Fatalf("%s has failed:\n%s", line, shown)
+	}
 	for _, part := range parts {
 		if !strings.Contains(shown, part) {
 			w.t.Fatalf("%s does not show %q:\n%s", line, part, shown)
