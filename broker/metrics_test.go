@@ -399,7 +399,7 @@ func checkExpression(t *testing.T, where, expression string, all map[string]fami
 			return nil
 		}
 		for _, matcher := range selector.LabelMatchers {
-			if !slices.Contains(append(f.labels(), "__name__", "job", "instance", "le"), matcher.Name) {
+			if !slices.Contains(append(f.labels(), "__name__", "job", "instance", "le", "cluster", "namespace", "service"), matcher.Name) {
 				t.Errorf("%s: %s has no label %s", where, name, matcher.Name)
 			}
 		}
@@ -436,6 +436,10 @@ func checkDashboard(t *testing.T, all map[string]family) {
 		for _, target := range p.Targets {
 			queries++
 			checkExpression(t, "dashboard, "+p.Title, target.Expr, all)
+			if strings.Count(target.Expr, "{") != strings.Count(target.Expr, `{cluster=~"$cluster",namespace=~"$namespace",service=~"$service"`) ||
+				!strings.Contains(target.Expr, "{") {
+				t.Errorf("panel %q ignores the chosen cluster: %s", p.Title, target.Expr)
+			}
 		}
 	}
 	if board.UID == "" || queries < 20 {

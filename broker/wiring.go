@@ -114,6 +114,7 @@ func (b *Broker) openBackend(context.Context) error {
 
 func (b *Broker) metricsEnv() *metrics.Env {
 	return &metrics.Env{
+		Space:        volumeSpace(b.cfg.Dir),
 		Damage:       b.damage,
 		Backups:      b.backups,
 		NoteBudget:   b.noteBudget,

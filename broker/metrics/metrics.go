@@ -47,6 +47,8 @@ type Env struct {
 	// GroupLags returns the lags of the groups that this broker coordinates, by ID.
 	GroupLags func(context.Context) (map[string][]rest.GroupLag, error)
 	Shares    func() share.Stats
+	// Space returns the size of the volume with the data directory, and its usable bytes. Unknown values are -1.
+	Space func() (total, usable int64)
 	// Certificates returns when each certificate of the broker expires.
 	Certificates func() map[string]time.Time
 	Logger       *slog.Logger
@@ -91,6 +93,8 @@ var (
 	metricTopics     = desc("hawser_topics", "Topics of the cluster, including internal topics.")
 	metricPartitions = desc("hawser_partitions", "Partitions of this broker: working or offline (state out of service).", "state")
 	metricUnsynced   = desc("hawser_unsynced_bytes", "Bytes written but not yet synced to disk. A crash now would lose them.")
+	metricDiskSize   = desc("hawser_disk_size_bytes", "Size of the volume with the data directory. Absent if unknown.")
+	metricDiskFree   = desc("hawser_disk_free_bytes", "Bytes that the broker can still use on the volume with the data directory. Absent if unknown.")
 	metricLogBytes   = gaugeOfMany("hawser_topic_log_bytes", "Size of a topic's logs in bytes. Absent while one of its partitions is offline.", "topic")
 	metricLogEnd     = gaugeOfMany("hawser_topic_records_end", "Sum of the high watermarks of a topic's partitions. Absent while one of them is offline.", "topic")
 	metricConns      = desc("hawser_kafka_connections", "Open connections of Kafka clients.")
@@ -114,7 +118,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{metricUp, metricRestore, metricTopics, metricPartitions, metricUnsynced,
 		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
-		metricBuild, metricCertEnd} {
+		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree} {
 		out <- d
 	}
 }
@@ -126,6 +130,10 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(metricUp, time.Since(c.env.Started).Seconds())
 	gauge(metricUnsynced, float64(c.env.Partitions.UnsyncedBytes()))
+	if total, usable := c.env.Space(); total > 0 {
+		gauge(metricDiskSize, float64(total))
+		gauge(metricDiskFree, float64(usable))
+	}
 	unconfirmed := 0.0
 	if c.env.Metadata.Image().Restore.Unconfirmed() {
 		unconfirmed = 1

@@ -1,4 +1,5 @@
 # Alert rules for Prometheus: rule_files: [alerts.yml]. The metrics are in docs/metrics.md.
+# The labels cluster, namespace, service and job tell clusters apart. Each rule keeps them, so that a healthy cluster cannot hide another one.
 groups:
   - name: hawser-links
     rules:
@@ -17,34 +18,34 @@ groups:
           summary: 'Task {{ $labels.task }} of link {{ $labels.link }} is in error'
           description: 'To see the errors, run `hawser link task list {{ $labels.link }}`.'
       - alert: HawserNoStandby
-        expr: min by (link) (hawser_link_protected{state!="SOURCE_DAMAGED"}) == 0
+        expr: min by (cluster, namespace, service, job, link) (hawser_link_protected{state!="SOURCE_DAMAGED"}) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'The live cluster of link {{ $labels.link }} has no usable standby'
           description: 'To see why, and the next command, run `hawser link status {{ $labels.link }}`.'
       - alert: HawserStandbyRemoved
-        expr: max by (link) (max_over_time(hawser_link_protected[1d])) unless on (link) hawser_link_protected
+        expr: max by (cluster, namespace, service, job, link) (max_over_time(hawser_link_protected[1d])) unless on (cluster, namespace, service, job, link) hawser_link_protected
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'No broker reports the protection of link {{ $labels.link }} any more'
           description: The link was deleted, its protection was turned off, or hawser is down. If that is intended, silence this alert. It ends after 1 day.
       - alert: HawserSourceDamaged
-        expr: sum by (link) (hawser_link_source_damage{severity="ERROR", code!~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
+        expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="ERROR", code!~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
         labels: {severity: critical}
         annotations:
           summary: 'The source of link {{ $labels.link }} has lost records, topics or ACLs, which only hawser has now'
           description: 'To see what, and for how long, run `hawser link status {{ $labels.link }}`.'
       - alert: HawserSourcePartlyDown
-        expr: sum by (link) (hawser_link_source_damage{severity="ERROR", code=~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
+        expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="ERROR", code=~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'The source of link {{ $labels.link }} has partitions that refuse writes, or no controller'
           description: 'To see which, run `hawser link status {{ $labels.link }}`.'
       - alert: HawserDeletionWaits
-        expr: sum by (link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_TOPIC_REPLACED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
+        expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="WARNING", code=~"SOURCE_TOPIC_DELETED|SOURCE_TOPIC_REPLACED|SOURCE_DELETED_RECORDS|SOURCE_LOST_ACLS"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -57,7 +58,7 @@ groups:
           summary: 'Link {{ $labels.link }} gives up deleted topics or records within 1 hour, for lack of space'
           description: To keep them, add disk space or raise `protection.hold.bytes`.
       - alert: HawserMirrorTruncated
-        expr: sum by (link) (increase(hawser_link_truncated_records_total[10m])) > 0
+        expr: sum by (cluster, namespace, service, job, link) (increase(hawser_link_truncated_records_total[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: 'The source of link {{ $labels.link }} has lost records, and hawser has removed its copy of them too'
@@ -78,39 +79,39 @@ groups:
           summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} has failed: {{ $labels.error }}'
           description: 'To see the reason and the solution, run `hawser mirror describe {{ $labels.topic }}`.'
       - alert: HawserMirrorRPOTooHigh
-        expr: max by (link, topic) (hawser_mirror_rpo_seconds) > 60
+        expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_rpo_seconds) > 60
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: 'A failover of {{ $labels.topic }} now could lose {{ $value | humanizeDuration }} of records'
           description: The mirror topic is behind its source, or the source of link {{ $labels.link }} does not respond.
       - alert: HawserMirrorLagging
-        expr: max by (link, topic) (hawser_mirror_lag_seconds) > 30
+        expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_lag_seconds) > 30
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} of link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source'
       - alert: HawserMirrorLostRecords
-        expr: sum by (link, topic) (increase(hawser_mirror_lost_records_total[10m])) > 0
+        expr: sum by (cluster, namespace, service, job, link, topic) (increase(hawser_mirror_lost_records_total[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: 'The source deleted records of {{ $labels.topic }} before they were mirrored'
           description: The retention of the source topic is shorter than the lag of the mirror topic. Increase the retention, or reduce the lag.
       - alert: HawserMirrorTransitionStuck
-        expr: max by (link, topic, code) (hawser_mirror_transition_error) == 1
+        expr: max by (cluster, namespace, service, job, link, topic, code) (hawser_mirror_transition_error) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Mirror topic {{ $labels.topic }} has not reached the requested state: {{ $labels.code }}'
           description: 'To see why, run `hawser mirror state-transition-error list {{ $labels.topic }}`. To stop mirroring immediately, run `hawser mirror failover {{ $labels.topic }}`.'
       - alert: HawserTwoWritableSides
-        expr: max by (link, topic) (delta(hawser_mirror_stranded_records[5m])) > 0
+        expr: max by (cluster, namespace, service, job, link, topic) (delta(hawser_mirror_stranded_records[5m])) > 0
         labels: {severity: critical}
         annotations:
           summary: 'A producer still writes to the source of {{ $labels.topic }}, which was failed over or promoted'
           description: No consumer of this cluster reads those records. Move the producer to this cluster.
       - alert: HawserRecordsStranded
-        expr: max by (link, topic) (hawser_mirror_stranded_records) > 0
+        expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_stranded_records) > 0
         labels: {severity: warning}
         annotations:
           summary: 'The source of {{ $labels.topic }} has up to {{ $value }} records that were not mirrored'
@@ -124,14 +125,14 @@ groups:
           summary: 'The push or failback of {{ $labels.topic }} over link {{ $labels.link }} has failed: {{ $labels.error }}'
           description: 'To see the reason and the solution, run `hawser push list`.'
       - alert: HawserPushWaiting
-        expr: max by (link, topic) (hawser_push_state{state!~"FAILED|CANCELED|COMPLETE", error!="NO_ERROR"}) == 1
+        expr: max by (cluster, namespace, service, job, link, topic) (hawser_push_state{state!~"FAILED|CANCELED|COMPLETE", error!="NO_ERROR"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'The push or failback of {{ $labels.topic }} over link {{ $labels.link }} cannot continue'
           description: 'To see why, run `hawser push list`. The other topic keeps its temporary configs and its lock meanwhile.'
       - alert: HawserPushFallingBehind
-        expr: sum by (link, topic) (hawser_push_lag_offsets) > 10000 and sum by (link, topic) (delta(hawser_push_lag_offsets[5m])) > 0
+        expr: sum by (cluster, namespace, service, job, link, topic) (hawser_push_lag_offsets) > 10000 and sum by (cluster, namespace, service, job, link, topic) (delta(hawser_push_lag_offsets[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -140,21 +141,21 @@ groups:
   - name: hawser-cluster
     rules:
       - alert: HawserPartitionsWithoutLeader
-        expr: max(hawser_cluster_partitions_without_leader) > 0
+        expr: max by (cluster, namespace, service, job) (hawser_cluster_partitions_without_leader) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} partitions have no leader'
           description: Other brokers take over the partitions of a broker that is gone within 11 s. See the logs of the running brokers.
       - alert: HawserBrokerMissing
-        expr: max(hawser_cluster_brokers) < max(max_over_time(hawser_cluster_brokers[1h]))
+        expr: max by (cluster, namespace, service, job) (hawser_cluster_brokers) < max by (cluster, namespace, service, job) (max_over_time(hawser_cluster_brokers[1h]))
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'Only {{ $value }} brokers are running, fewer than within the last hour'
           description: The other brokers have its load. To see which broker is missing, run `hawser broker list`. If you removed it, this alert ends after 1 hour.
       - alert: HawserMovesStuck
-        expr: max(hawser_cluster_partitions_moving) > 0
+        expr: max by (cluster, namespace, service, job) (hawser_cluster_partitions_moving) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -169,6 +170,20 @@ groups:
         annotations:
           summary: 'Prometheus cannot read the metrics of hawser {{ $labels.instance }}'
           description: The other alerts are silent meanwhile. If the broker is down, its mirror topics are falling behind.
+      - alert: HawserClusterGone
+        expr: max by (cluster, namespace, service, job) (max_over_time(up{job="hawser"}[1d])) unless on (cluster, namespace, service, job) up{job="hawser"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus finds no broker of {{ $labels.cluster }} {{ $labels.namespace }} {{ $labels.service }} any more'
+          description: Its pods have no node, or it was stopped or deleted. If that is intended, silence this alert. It ends after 1 day.
+      - alert: HawserDiskFilling
+        expr: hawser_disk_free_bytes / hawser_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free'
+          description: When it is full, producers and mirror topics stop. Enlarge the disk, or lower the retention of large topics.
       - alert: HawserPartitionOutOfService
         expr: hawser_partitions{state="out of service"} > 0
         labels: {severity: critical}
@@ -176,7 +191,7 @@ groups:
           summary: '{{ $value }} partitions of {{ $labels.instance }} are offline'
           description: The broker log shows which partitions, and the reason. See docs/offline.md.
       - alert: HawserSlowDisk
-        expr: histogram_quantile(0.99, sum by (instance, le) (rate(hawser_log_sync_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (cluster, namespace, service, job, instance, le) (rate(hawser_log_sync_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -5,3 +5,4 @@ scrape_configs:
     scrape_interval: 15s
     static_configs:
       - targets: ['localhost:8090']
+        labels: {cluster: dr} # the same for all brokers of a cluster

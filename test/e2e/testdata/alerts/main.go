@@ -62,6 +62,9 @@ func check(file string, scrapes []string) error {
 			if fired, err := fires(engine, rule, append(one("up", always(1)), deletedTopic...)); err != nil || fired != (rule.Alert == "HawserDeletionWaits") {
 				return fmt.Errorf("%s: fired is %v for a deleted topic: %v", rule.Alert, fired, err)
 			}
+			if err := checkTwoClusters(engine, rule, c); err != nil {
+				return fmt.Errorf("%s: %w", rule.Alert, err)
+			}
 			fmt.Printf("%s fires, and is silent\n", rule.Alert)
 		}
 	}
@@ -72,22 +75,47 @@ func check(file string, scrapes []string) error {
 	return nil
 }
 
-// fires evaluates a rule at every step: one element must be there without a gap for as long as the rule says.
+// checkTwoClusters expects a rule to fire for a failing cluster beside a healthy one, and to name it, whichever label tells them apart.
+func checkTwoClusters(engine *promql.Engine, rule rulefmt.Rule, c row) error {
+	for _, label := range []string{"cluster", "namespace", "service"} {
+		var sets []series
+		for name, own := range map[string][]series{"failing": c.fires, "healthy": c.silent} {
+			for _, s := range own {
+				sets = append(sets, series{s.name, append([]string{label, name}, s.labels...), s.values})
+			}
+		}
+		alerts, err := firing(engine, rule, sets)
+		if err != nil {
+			return err
+		}
+		if len(alerts) == 0 || slices.ContainsFunc(alerts, func(l labels.Labels) bool { return l.Get(label) != "failing" }) {
+			return fmt.Errorf("with two clusters, it fires for %v. Keep the label %s in each by (…) and on (…)", alerts, label)
+		}
+	}
+	return nil
+}
+
 func fires(engine *promql.Engine, rule rulefmt.Rule, sets []series) (bool, error) {
+	alerts, err := firing(engine, rule, sets)
+	return len(alerts) > 0, err
+}
+
+// firing evaluates a rule at every step, and returns the elements that are there without a gap for as long as the rule says.
+func firing(engine *promql.Engine, rule rulefmt.Rule, sets []series) (alerts []labels.Labels, _ error) {
 	start := time.Unix(1_000_000, 0)
 	ctx := context.Background()
 	query, err := engine.NewRangeQuery(ctx, held{sets, start}, nil, rule.Expr, start, start.Add(time.Duration(steps-1)*step), step)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer query.Close()
 	result := query.Exec(ctx)
 	if result.Err != nil {
-		return false, result.Err
+		return nil, result.Err
 	}
 	matrix, err := result.Matrix()
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	needed := int(time.Duration(rule.For)/step) + 1
 	for _, element := range matrix {
@@ -97,11 +125,12 @@ func fires(engine *promql.Engine, rule rulefmt.Rule, sets []series) (bool, error
 				row = row[:0]
 			}
 			if row = append(row, point.T); len(row) >= needed {
-				return true, nil
+				alerts = append(alerts, element.Metric)
+				break
 			}
 		}
 	}
-	return false, nil
+	return alerts, nil
 }
 
 // series is one time series with its values, a step apart; the last one stays.
@@ -162,6 +191,10 @@ func damage(values []float64, code, severity string) []series {
 var deletedTopic = slices.Concat(damage(always(1), "SOURCE_TOPIC_DELETED", "WARNING"), damage(always(1), "SOURCE_TOPIC_REPLACED", "WARNING"))
 
 var cases = map[string]row{
+	"HawserClusterGone": {one("up", []float64{1, gone}), append(one("up", []float64{1, gone}, "pod", "old"), one("up", always(1), "pod", "new")...)},
+	"HawserDiskFilling": {append(one("hawser_disk_free_bytes", always(9)), one("hawser_disk_size_bytes", always(100))...),
+		append(one("hawser_disk_free_bytes", always(11)), one("hawser_disk_size_bytes", always(100))...)},
+
 	"HawserDeletionLacksSpace": {one("hawser_link_hold_shortened_topics", always(1), on()...), one("hawser_link_hold_shortened_topics", always(0), on()...)},
 	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
 		append(one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...), one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...)...)},

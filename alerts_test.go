@@ -1,0 +1,32 @@
+package hawser_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestKubernetesHasTheAlertRules compares the rules of the production example with their source. Kustomize cannot include that file.
+func TestKubernetesHasTheAlertRules(t *testing.T) {
+	const source, file = "deploy/prometheus/alerts.yml", "operator/examples/production/rules.yaml"
+	rules, err := os.ReadFile(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want strings.Builder
+	want.WriteString("# Generated from " + source + ". Add the labels by which your Prometheus selects rules in kustomization.yaml.\n" +
+		"apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule\nmetadata:\n  name: hawser\nspec:\n")
+	for line := range strings.Lines(string(rules)) {
+		if !strings.HasPrefix(line, "#") {
+			want.WriteString("  " + line)
+		}
+	}
+	if os.Getenv("HAWSER_UPDATE") != "" {
+		if err := os.WriteFile(file, []byte(want.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != want.String() {
+		t.Errorf("%s is outdated (%v). Run: HAWSER_UPDATE=1 go test . -run KubernetesHasTheAlertRules", file, err)
+	}
+}
