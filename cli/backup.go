@@ -66,6 +66,13 @@ func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *b
 		cmd.Flags().StringVar(&dir, "data", "", "data `directory` of a broker without a bucket (default: log.dirs)")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if opts.Backups == "" {
+			own, err := envSettings(cmd)
+			if err != nil {
+				return err
+			}
+			opts.Backups = own["hawser.backup.url"]
+		}
 		switch {
 		case a.hooks.Backups == nil:
 			return errNoBroker
@@ -77,7 +84,7 @@ func (a *app) backupCommand(cmd *cobra.Command, opts *BackupOptions, settings *b
 			opts.Name = args[0]
 		}
 		if settings != nil {
-			if opts.Settings, err = settings.read(); err != nil {
+			if opts.Settings, err = settings.read(cmd); err != nil {
 				return err
 			}
 		}

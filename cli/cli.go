@@ -96,6 +96,7 @@ func (a *app) root(withAliases bool) *cobra.Command {
 	root := a.group("hawser", "A Kafka-compatible broker with cluster links and mirror topics", a.removeClone())
 	section := sectionsOf(root) // in the order of the manual
 	section("Start", a.demo(), a.serve())
+	root.AddCommand(idle())
 	section("Mirror, rehearse and switch", a.link(), a.mirror(), a.agent(), a.rehearse(), a.push())
 	section("Use topics", a.topic(), a.produce("produce"), a.consume("consume"), a.consumerGroup())
 	section("Operate", a.cluster(), a.broker(), a.config(), a.acl(), a.user(), a.backup(), a.recoverEtcd(), a.scrub(), a.migrate())

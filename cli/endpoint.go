@@ -149,6 +149,9 @@ func (d *endpoint) transport() (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if name := d.ofEnvURL(envServerName); name != "" {
+		config.ServerName = name
+	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = config
 	return &http.Client{Timeout: max(restTime, d.patience), Transport: transport}, nil
@@ -161,9 +164,13 @@ func (d *endpoint) flagTLS() (stores.Client, error) {
 		return c, errors.New("--client-cert-path and --client-key-path must be used together")
 	}
 	var err error
-	if d.ca != "" {
-		if c.TrustStore.Certificates, err = pemFile(d.ca); err != nil {
-			return c, fmt.Errorf("read the CA certificates in --certificate-authority-path: %w", err)
+	ca, from := d.ca, "--certificate-authority-path"
+	if ca == "" {
+		ca, from = d.ofEnvURL(envCA), envCA
+	}
+	if ca != "" {
+		if c.TrustStore.Certificates, err = pemFile(ca); err != nil {
+			return c, fmt.Errorf("read the CA certificates in %s: %w", from, err)
 		}
 	}
 	if d.cert != "" {

@@ -44,7 +44,7 @@ func (d *endpoint) kafkaOptions(ctx context.Context, bootstrap string) ([]kgo.Op
 		return nil, err
 	}
 	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.ClientID("hawser-cli"), kgo.RetryTimeout(askTime)}
-	if d.commandConfig == "" && d.user != "" {
+	if d.commandConfig == "" && (d.user != "" || d.ofEnvURL(envServerName) != "") {
 		more, err := d.userOptions(ctx, seeds)
 		return append(opts, more...), err
 	}

@@ -51,7 +51,7 @@ func (a *app) migrateTo(disk bool, use, short, long, example string) *cobra.Comm
 			return errNoBroker
 		}
 		var err error
-		if opts.Settings, err = settings.read(); err != nil {
+		if opts.Settings, err = settings.read(cmd); err != nil {
 			return err
 		}
 		serve := ServeOptions{DataDir: opts.DataDir, NodeID: opts.NodeID, Settings: opts.Settings}

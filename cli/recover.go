@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/spf13/cobra"
 )
@@ -44,8 +45,14 @@ func (s *brokerSettings) addTo(cmd *cobra.Command) {
 	flags.StringArrayVar(&s.set, "set", nil, "broker config as `key=value`. Overrides --config. Can be repeated.")
 }
 
-func (s *brokerSettings) read() (map[string]string, error) {
-	return serveSettings(s.file, s.set, s.bucket)
+func (s *brokerSettings) read(cmd *cobra.Command) (map[string]string, error) {
+	settings, err := envSettings(cmd)
+	if err != nil {
+		return nil, err
+	}
+	given, err := serveSettings(s.file, s.set, s.bucket)
+	maps.Copy(settings, given)
+	return settings, err
 }
 
 var errNoBroker = errors.New("this binary was built without a broker")
@@ -62,7 +69,7 @@ func (a *app) recoverEtcd() *cobra.Command {
 		if a.hooks.Recover == nil {
 			return errNoBroker
 		}
-		if opts.Settings, err = settings.read(); err != nil {
+		if opts.Settings, err = settings.read(cmd); err != nil {
 			return err
 		}
 		found, err := a.hooks.Recover(cmd.Context(), opts)

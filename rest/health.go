@@ -24,6 +24,9 @@ func (s *server) ready(w http.ResponseWriter, _ *http.Request) {
 			return
 		}
 	}
+	if why := s.stalled(); why != "" {
+		w.Header().Set(api.StalledHeader, why)
+	}
 	health := api.Health{Status: "ok"}
 	if s.Troubles != nil {
 		health.Message = strings.Join(s.Troubles(), "; ")
