@@ -131,8 +131,10 @@ var errorLine = regexp.MustCompile(`(?m)^(Error|Blocked): `)
 func namesError(line, shown string, parts []string) bool {
 	at := errorLine.FindStringIndex(shown)
 	switch {
+	case (at == nil || at[0] > 0) && (strings.HasPrefix(line, "hawser link status ") || strings.HasPrefix(line, "hawser link check ")):
+		return true
 	case at == nil:
-		return strings.HasPrefix(line, "hawser link status ") || strings.HasPrefix(line, "hawser link check ")
+		return false
 	case !strings.Contains(shown, "See the lines above"):
 		shown = shown[at[0]:]
 	}
