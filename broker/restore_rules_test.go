@@ -19,6 +19,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// confirmedRestore returns the command for a topic that is not the stale one (rule T11).
+func (s *site) confirmedRestore(topic string) string {
+	s.t.Helper()
+	dry := s.order("truncate-and-restore", rest.ValidateOnly, topic)[0]
+	if dry.MessagesTruncated == nil {
+		s.t.Fatalf("the dry run says %+v", dry)
+	}
+	return fmt.Sprint("truncate-and-restore?confirm_truncated=", *dry.MessagesTruncated)
+}
+
 // TestRestoreOnBothSidesAtOnceEndsWithOneWritable checks rule T1.
 func TestRestoreOnBothSidesAtOnceEndsWithOneWritable(t *testing.T) {
 	t.Parallel()
@@ -32,10 +42,11 @@ func TestRestoreOnBothSidesAtOnceEndsWithOneWritable(t *testing.T) {
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 1, 2, "again A"))
 	b.must(b.put("t", 1, 3, "again B"))
+	onLive := a.confirmedRestore("t")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		a.order("truncate-and-restore", rest.Do, "t")
+		a.order(onLive, rest.Do, "t")
 	}()
 	b.order("truncate-and-restore", rest.Do, "t")
 	<-done
@@ -55,7 +66,7 @@ func TestRestoreOnBothSidesAtOnceEndsWithOneWritable(t *testing.T) {
 		t.Fatalf("A is %s, B is %s", states[0], states[1])
 	}
 	if states == [2]string{"STOPPED", "STOPPED"} {
-		a.mustCommand("truncate-and-restore", "t")
+		a.mustCommand(a.confirmedRestore("t"), "t")
 		a.status("t", "ACTIVE")
 	}
 	if states[0] == "ACTIVE" || states == [2]string{"STOPPED", "STOPPED"} {
@@ -241,6 +252,9 @@ func TestAHoldThatWasNotReleasedIsAskedAbout(t *testing.T) {
 	a.status("t", "ACTIVE")
 	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
+	if err := a.commandByAdmin("t", "truncate-and-restore"); err == nil {
+		t.Error("an admin client has restored the live topic")
+	}
 	b.mustCommand("truncate-and-restore", "t")
 	b.status("t", "ACTIVE")
 	a.must(a.put("t", 1, 1, "more"))
@@ -321,7 +335,7 @@ func TestFailoverEndsARestore(t *testing.T) {
 		t.Errorf("the quarantine has %s", got)
 	}
 	a.alter("cluster.link.paused", "false")
-	a.mustCommand("truncate-and-restore", "t")
+	a.mustCommand(a.confirmedRestore("t"), "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 9)
 	same(t, a, b, "t", 2)

@@ -97,7 +97,7 @@ func TestFailoverOfTheMirrorIsNoCompletion(t *testing.T) {
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 2, 1, "only A"))
 	// T4: A's frozen end is a stop point, above what both have; the lineage says where they part.
-	a.mustCommand("truncate-and-restore", "t")
+	a.mustCommand(a.confirmedRestore("t"), "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 9)
 	same(t, a, b, "t", 2)
@@ -374,7 +374,7 @@ func TestReverseUnderAPrefix(t *testing.T) {
 	a.status("t", "STOPPED")
 	a.must(a.put("t", 1, 1, "cut off"))
 	b.must(b.put("usa_t", 1, 1, "kept"))
-	a.mustCommand("truncate-and-restore", "t")
+	a.mustCommand(a.confirmedRestore("t"), "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 1, 6)
 	if have, want := strings.Join(a.values("t", 0), " "), strings.Join(b.values("usa_t", 0), " "); have != want {
@@ -563,7 +563,7 @@ func TestASecondMirrorContinuesDuringAReversal(t *testing.T) {
 	a.must(a.put("t", 2, 2, "lost"))
 	c.ends("t", 2, 9)
 	b.must(b.put("t", 2, 1, "kept"))
-	a.mustCommand("truncate-and-restore", "t")
+	a.mustCommand(a.confirmedRestore("t"), "t")
 	a.status("t", "ACTIVE")
 	a.ends("t", 2, 8)
 	c.ends("t", 2, 8)

@@ -39,7 +39,8 @@ func (a *app) linkReport() *cobra.Command {
 			return err
 		}
 		shown := shownReport{Title: "Outage of link " + report.LinkName, Sections: outageSections(report), Key: key, Signed: signed,
-			Lead: fmt.Sprintf("Cluster %s was the standby of cluster %s.", report.ClusterID, report.SourceClusterID)}
+			Lead: fmt.Sprintf("Cluster %s was the standby of cluster %s.", namedCluster(report.Clusters.Here, report.ClusterID),
+				namedCluster(report.Clusters.Source, report.SourceClusterID))}
 		if err := shown.save(file, page); err != nil {
 			return err
 		}
@@ -49,6 +50,14 @@ func (a *app) linkReport() *cobra.Command {
 		return a.say("%s", shown.text())
 	}
 	return cmd
+}
+
+// namedCluster adds its present name to the ID of a cluster, unless another one has replaced it.
+func namedCluster(c api.LinkCluster, id string) string {
+	if c.ID != id || c.Label() == id {
+		return id
+	}
+	return c.Label() + " (ID " + id + ")"
 }
 
 func (a *app) outageReport(ctx context.Context, c *client.Client, link string) (report api.OutageReport, _ error) {
@@ -129,6 +138,17 @@ func outageSections(r api.OutageReport) []reportSection {
 	result := []string{"The outage has not ended."}
 	if r.Ended != "" {
 		result[0] = "The outage ended at " + r.Ended + "."
+	}
+	if live := r.LiveTopics; live != nil {
+		for _, side := range []struct {
+			text   string
+			topics []string
+		}{{"Live on this cluster", live.Here}, {"Live on the other cluster", live.There}, {"Forced open on both clusters", live.Both},
+			{"The live cluster is unknown for", live.Unknown}} {
+			if len(side.topics) > 0 {
+				result = append(result, side.text+": "+brief.List(side.topics, topicsShown))
+			}
+		}
 	}
 	if back.Compared != nil {
 		result = append(result, fmt.Sprintf("The records of %s in %s were read back from the source, and were equal.", numbered(*back.Compared, "offset"),

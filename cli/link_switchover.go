@@ -35,7 +35,7 @@ type switchRun struct {
 	*app
 	admin                       adminFlag
 	dryRun, yes, cancel, noWait bool
-	verbose                     bool
+	verbose, steps              bool
 	timeout                     time.Duration
 
 	c         *client.Client
@@ -55,6 +55,7 @@ type switchResult struct {
 func (r *switchRun) bind(cmd *cobra.Command, cancel string, run func(context.Context, []api.ConfigData) error) {
 	flags := cmd.Flags()
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show the plan, and change nothing")
+	flags.BoolVar(&r.steps, "steps", false, "list each of hawser's own steps in the plan, as a dry run does")
 	flags.BoolVarP(&r.yes, "yes", "y", false, "do not ask")
 	flags.BoolVar(&r.cancel, "cancel", false, cancel)
 	flags.BoolVar(&r.noWait, "no-wait", false, "return when the command is stored. 'hawser link status' shows its progress.")
@@ -249,11 +250,15 @@ func (r *switchRun) writeReturn(report api.OutageReport) {
 	if back == nil {
 		return
 	}
+	var result string
 	if back.Compared != nil {
-		fmt.Fprintf(r.people(), "Topics returned: %d. Offsets copied and compared: %d. 'hawser link report' has the signed report.\n", back.Topics, *back.Compared)
+		result = fmt.Sprintf("Topics returned: %d. Offsets copied and compared: %d. ", back.Topics, *back.Compared)
 	}
 	if back.Unmirrored != nil && *back.Unmirrored > 0 {
-		fmt.Fprintf(r.people(), "Up to %s had not been mirrored.\n", numbered(*back.Unmirrored, "record"))
+		result += fmt.Sprintf("Up to %s had not been mirrored. ", numbered(*back.Unmirrored, "record"))
+	}
+	if result != "" {
+		fmt.Fprintln(r.people(), result+"'hawser link report' has the signed report.")
 	}
 	const warningsShown = 5
 	later := slices.DeleteFunc(slices.Clone(back.Warnings), func(text string) bool { return slices.Contains(r.warned, text) })
@@ -319,11 +324,15 @@ func (r *switchRun) cancelSwitch(ctx context.Context, verb string) error {
 func (r *switchRun) show(p api.SwitchPlan) error {
 	r.result.Plan = p
 	out := r.people()
-	if p.Summary != "" {
+	switch {
+	case p.Parts != nil:
+		writeParts(out, p, dryRunMark(r.dryRun), r.steps || r.dryRun || r.verbose)
+		r.warned = append(r.warned, slices.DeleteFunc(slices.Clone(p.Warnings), func(text string) bool { return slices.Contains(p.Parts.Warnings, text) })...)
+	case p.Summary != "":
 		fmt.Fprintln(out, dryRunMark(r.dryRun)+clean(p.Summary))
-	}
-	for _, line := range p.Lines {
-		fmt.Fprintf(out, "  %-9s%s\n", clean(line.Verb), clean(line.Text))
+		fallthrough
+	default:
+		writeLines(out, p.Lines)
 	}
 	if r.verbose {
 		for _, line := range p.ACLs {
@@ -361,7 +370,7 @@ func (r *switchRun) agree(ctx context.Context, p api.SwitchPlan) (bool, error) {
 		return true, nil
 	case !isTerminal(r.in()):
 		return false, errors.New("nothing was changed. To carry out this plan, add --yes")
-	case !r.ask(ctx, "To continue, type the name of the link: ", r.link):
+	case !r.ask(ctx, planTitle(p)+"To continue, type the name of the link: ", r.link):
 		return false, errors.New("nothing was changed")
 	}
 	return true, nil
@@ -398,7 +407,7 @@ func (r *switchRun) start(ctx context.Context, send func(client.Mode) (api.Switc
 	}
 	r.begun = true
 	if len(p.Obstacles) > 0 {
-		p.Summary, p.Lines = "", p.Lines[:0]
+		p.Summary, p.Lines, p.Parts = "", p.Lines[:0], nil
 		return r.show(p)
 	}
 	r.warn(p.Warnings)
@@ -453,7 +462,10 @@ func progressLabel(cause api.Cause) string {
 
 func (r *switchRun) end(status api.LinkStatus, reached bool) error {
 	status.Applications = nil // they are still on their way
-	r.result.Status = &status
+	r.result.Status = new(status)
+	if p := r.result.Plan; p.Mode == api.Emergency && p.Parts != nil && reached && hasCause(status, api.SourceDown) { // its first duty has said it
+		status.Causes = slices.DeleteFunc(slices.Clone(status.Causes), func(c api.Cause) bool { return c.Code == "NOT_FENCED" })
+	}
 	writeStatus(r.people(), status)
 	if !reached {
 		return errQuiet

@@ -72,7 +72,7 @@ type restorePartitionRow struct {
 func (a *app) mirrorCommand(v verb) *cobra.Command {
 	var link, pattern string
 	var dryRun, withPartitions, wait, yes bool
-	var gap int64
+	var gap, truncated int64
 	var recovery recoveryFlags
 	command := client.MirrorCommand{Verb: v.name}
 	cmd := &cobra.Command{Use: v.use + " <mirror-topic-1> [mirror-topic-2 …]", Short: v.short,
@@ -86,6 +86,8 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		cmd.Flags().Lookup("link").Usage = "bidirectional `link` to the cluster that mirrored the topics"
 		cmd.Flags().BoolVar(&withPartitions, "include-partitions", false, "show one row for each partition")
 		cmd.Flags().BoolVar(&command.Paused, "paused", false, "leave the restored mirror topic paused until it is resumed")
+		cmd.Flags().Int64Var(&truncated, "confirm-truncated", 0, "restore also topics that this cluster took over last, if that removes exactly this "+
+			"`number` of their records. A dry run shows it.")
 	}
 	if v.name == "failover" {
 		failoverFlags(cmd, &command, &gap)
@@ -113,6 +115,13 @@ func (a *app) mirrorCommand(v verb) *cobra.Command {
 		topics := api.AlterMirrorsRequest{MirrorTopicNames: args, MirrorTopicNamePattern: pattern}
 		if v.name == "promote" && !dryRun && !yes && isTerminal(a.in()) {
 			if err := a.confirmPromotion(cmd.Context(), c, link, topics); err != nil {
+				return err
+			}
+		}
+		if cmd.Flags().Changed("confirm-truncated") {
+			command.ConfirmTruncated = &truncated
+		} else if v.restores() && !dryRun && isTerminal(a.in()) {
+			if command.ConfirmTruncated, err = a.confirmTruncation(cmd.Context(), c, link, topics); err != nil {
 				return err
 			}
 		}

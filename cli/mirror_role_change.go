@@ -2,7 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -22,6 +25,28 @@ func (v verb) waitHelp() string {
 		return "wait until the topics are mirrors of the other cluster again, and show what blocks them"
 	}
 	return "wait until the mirror topics are STOPPED, and show what blocks them"
+}
+
+// confirmTruncation asks a person for the number of records that a restore removes from topics that may be live. It returns nil if there are no
+// such topics.
+func (a *app) confirmTruncation(ctx context.Context, c *client.Client, link string, topics api.AlterMirrorsRequest) (*int64, error) {
+	planned, err := c.AlterMirrors(ctx, link, client.MirrorCommand{Verb: "truncate-and-restore"}, topics, client.ValidateOnly)
+	planned = slices.DeleteFunc(planned, func(topic api.AlteredMirror) bool { return !topic.NeedsConfirmation || topic.MessagesTruncated == nil })
+	if err != nil || len(planned) == 0 {
+		return nil, err
+	}
+	var total int64
+	for i, topic := range planned {
+		total += *topic.MessagesTruncated
+		if n := len(topic.Warnings); n > 0 && i < linesMost {
+			fmt.Fprintln(a.err, "Warning:", clean(topic.Warnings[n-1].ErrorMessage))
+		}
+	}
+	question := fmt.Sprintf("To remove %s from %s here, type that number of records: ", numbered(total, "record"), numbered(len(planned), "topic"))
+	if !a.ask(ctx, question, strconv.FormatInt(total, 10)) {
+		return nil, errors.New("nothing was changed")
+	}
+	return &total, nil
 }
 
 // waitDone waits until a command is complete. If a reversal or a restore ends in its original state, it has failed.

@@ -38,6 +38,7 @@ var answers = map[protocol.Key]func(question, context.Context) ([]byte, error){
 	protocol.DescribeACLs:      question.acls,
 	protocol.DescribeAncestors: question.ancestors,
 	protocol.DescribeSide:      question.side,
+	protocol.DescribeCopies:    question.copies,
 }
 
 // Answer answers a request of the other cluster of a link. The caller has checked the permissions that package protocol lists. Errors are kafka.Error.
@@ -123,6 +124,10 @@ func (q question) roleChange(ctx context.Context) ([]byte, error) {
 
 func (q question) ancestors(context.Context) ([]byte, error) {
 	return rolechange.AnswerAncestors(q.img, q.Request)
+}
+
+func (q question) copies(context.Context) ([]byte, error) {
+	return rolechange.AnswerCopies(q.img, q.link, q.Body)
 }
 
 // hello returns who this cluster is, and its link with the given id or name.

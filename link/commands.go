@@ -157,8 +157,9 @@ type execution struct {
 	proven    map[kafka.TopicID]bool   // FAILED, but the source is still the one that was mirrored
 	ended     map[kafka.TopicID]string // the reversal that the mirror topic has ended for this failover, after the hand-over
 	restores  map[kafka.TopicID]*rolechange.PlannedRestore
-	unrelated map[string]bool         // topics that the other cluster never mirrored, so a pattern does not select them
-	refusals  map[kafka.TopicID]error // why the other cluster, or its state, does not allow the command
+	doubts    map[kafka.TopicID]string // why a restore may be on the wrong cluster
+	unrelated map[string]bool          // topics that the other cluster never mirrored, so a pattern does not select them
+	refusals  map[kafka.TopicID]error  // why the other cluster, or its state, does not allow the command
 	released  map[kafka.TopicID]*ReleasedTopic
 	written   map[kafka.TopicID][]int32 // in the dry run of a promotion: the partitions that are not quiet
 }
@@ -167,7 +168,7 @@ func newExecution(ls *Links, link *meta.Link, cmd Command, event mirror.Event) *
 	return &execution{
 		ls: ls, link: link, cmd: cmd, event: event, begun: ls.env.Now(), outcomes: map[string]*Outcome{}, proven: map[kafka.TopicID]bool{},
 		ended: map[kafka.TopicID]string{}, restores: map[kafka.TopicID]*rolechange.PlannedRestore{}, unrelated: map[string]bool{},
-		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{},
+		refusals: map[kafka.TopicID]error{}, released: map[kafka.TopicID]*ReleasedTopic{}, doubts: map[kafka.TopicID]string{},
 	}
 }
 
@@ -201,6 +202,7 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string) 
 		if name == names[0] { // it is about the link
 			out.Warnings = append(out.Warnings, e.notReady()...)
 			out.Warnings = append(out.Warnings, e.staying(img, names)...)
+			out.Warnings = append(out.Warnings, e.unfenced(img)...)
 		}
 		out.Offline = failover.OfflineOf(m, states)
 		e.showRestore(m.Topic.ID, out)

@@ -241,6 +241,8 @@ type Command struct {
 	Recovery *rewind.Request `json:",omitempty"`
 	// Paused is for a restore. The restored mirror topic begins paused.
 	Paused bool
+	// ConfirmTruncated is for a restore. It is how many records the command may remove from topics that are, or may be, live on this cluster.
+	ConfirmTruncated *int64 `json:",omitempty"`
 	// Topics names topics, and Pattern is a regular expression that matches full names. With both, the command is for those of the named topics that match.
 	Topics  []string
 	Pattern string
@@ -277,6 +279,8 @@ type Outcome struct {
 	Unheard   *Coded            // of a dry run: why the source's end offsets are unknown; nil if they are known
 	Recovered *Recovered        // of a failover that chooses its state
 	Already   bool              // refused only because the mirror topic is STOPPED already
+	// NeedsConfirmation is for the dry run of a restore. Truncated counts toward Command.ConfirmTruncated.
+	NeedsConfirmation bool `json:",omitempty"`
 }
 
 // Offline is a partition that does not accept records because its log cannot be used.
@@ -296,7 +300,7 @@ type OpenTransaction struct {
 type Truncation struct {
 	Partition   int32
 	TruncatedTo kafka.Offset // exclusive end of what both sides have
-	Records     int64        // number of offsets above it, which move to the quarantine topic
+	Records     int64        // number of offsets above it without the gap of a failover, which move to the quarantine topic
 	FullCopy    bool         // what is below is copied again as well
 	Why         string       // why it is
 }

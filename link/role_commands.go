@@ -153,6 +153,7 @@ func (e *execution) planRestores(ctx context.Context, img *meta.Image, names []s
 			}
 			e.restores[m.Topic.ID] = found
 		})
+	e.guardRestores(ctx, img)
 }
 
 // showRestore puts what was planned into an outcome.
@@ -161,13 +162,14 @@ func (e *execution) showRestore(id kafka.TopicID, out *Outcome) {
 	if found == nil {
 		return
 	}
-	var sum int64
 	for p, c := range found.Cuts {
-		removed := int64(found.Ends[p] - c.Tail)
-		sum += removed
-		out.Parts = append(out.Parts, Truncation{Partition: int32(p), TruncatedTo: c.Tail, Records: removed, FullCopy: c.Full(), Why: c.Why})
+		out.Parts = append(out.Parts, Truncation{Partition: int32(p), TruncatedTo: c.Tail, Records: found.Records[p], FullCopy: c.Full(), Why: c.Why})
 	}
-	out.Truncated = &sum
+	out.Truncated = new(found.Removed())
+	if text, doubtful := e.doubts[id]; doubtful && e.cmd.ValidateOnly {
+		out.NeedsConfirmation = true
+		out.Warnings = append(out.Warnings, Coded{string(mirror.InvalidRequest), text})
+	}
 	out.Groups, out.Open = found.Groups, openThere(found.Open)
 }
 

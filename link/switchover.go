@@ -114,7 +114,7 @@ func (ls *Links) OutageReport(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	signed, err := whole.Report()
+	signed, err := whole.Report(context.Background()) // its one question has a short limit
 	if errors.Is(err, protect.ErrNoReport) {
 		return "", &Error{Kind: NotFound, Text: "Cluster link '" + name + "' has no report of an outage.",
 			Hint: "'hawser link failover' and 'hawser link failback' write one."}
@@ -186,6 +186,8 @@ func (w linkMirrors) ChangeStates(ctx context.Context, job protect.Job) error {
 		}
 		if out.Code != 0 && !out.Already {
 			job.Refuse(out.Topic, out.Text)
+		} else if out.NeedsConfirmation {
+			job.Refuse(out.Topic, out.Warnings[len(out.Warnings)-1].Text)
 		} else if job.Verb == switching.PlanRestore {
 			job.Facts.Restores[out.Topic] = *cmp.Or(out.Truncated, new(int64))
 		}

@@ -286,7 +286,7 @@ type Mirror struct {
 	// Completed are reversals that this side completed, by the link they went over, before the next role change: the old source of each
 	// may not have heard of it yet (rule R1). The last of each link, at most CompletedMax.
 	Completed []Completed `json:"completed,omitempty"`
-	// Ended are the other side's last reversals that a failover of this topic ended. The other side may not have heard of it yet and ask to freeze the
+	// Ended are the last reversals of each side that a failover of this topic ended. The other side may not have heard of it yet and ask to freeze the
 	// topic again. See link/state/plan.WithEnded.
 	Ended []string `json:"ended,omitempty"`
 	// Hold is set while another cluster's topic is being restored from this one.
@@ -374,7 +374,12 @@ type RoleChange struct {
 	Cuts []RestoreCut `json:"cuts,omitempty"`
 	// Quarantine is the topic that keeps the tails.
 	Quarantine string `json:"quarantine,omitempty"`
+	// Superseded says that the other cluster has begun a restore from this topic since. It needs OrdersRestores.
+	Superseded bool `json:"superseded,omitempty"`
 }
+
+// OrdersRestores is needed for RoleChange.Superseded.
+var OrdersRestores = Feature{6, "the order of restores"}
 
 // CompletedMax bounds how many links' completed reversals a record keeps.
 const CompletedMax = 8

@@ -24,7 +24,7 @@ func alterMirrorTopics(c *call, verb link.Verb) error {
 	if err := c.readOptions(&cmd); err != nil {
 		return err
 	}
-	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release
+	c.audited.forced = cmd.Force || cmd.TwoWriters || cmd.Release || cmd.ConfirmTruncated != nil
 	rq, err := c.readSelection(&cmd)
 	if err != nil {
 		return err
@@ -80,6 +80,13 @@ func (c *call) readOptions(cmd *link.Command) error {
 			return err
 		}
 		*option.to = set && cmd.Verb == option.of
+	}
+	confirmed, err := c.queryNumber("confirm_truncated", -1)
+	if err != nil {
+		return err
+	}
+	if confirmed >= 0 && cmd.Verb == link.TruncateAndRestore {
+		cmd.ConfirmTruncated = &confirmed
 	}
 	gap, err := c.queryNumber("offset_gap", -1)
 	if gap >= 0 && cmd.Verb == link.Failover {
@@ -194,6 +201,7 @@ func (c *call) outcomeJSON(outcome link.Outcome) api.AlteredMirror {
 			FullCopy: part.FullCopy, FullCopyReason: part.Why,
 		})
 	}
+	out.NeedsConfirmation = outcome.NeedsConfirmation
 	for _, g := range outcome.Groups {
 		out.GroupOffsets = append(out.GroupOffsets, api.GroupOffset{GroupID: g.Group, PartitionID: g.Partition, Offset: int64(g.From),
 			LoweredTo: int64(g.To)})

@@ -1012,6 +1012,10 @@ paths:
       parameters:
         - $ref: '#/components/parameters/validate_only'
         - $ref: '#/components/parameters/paused'
+        - name: confirm_truncated
+          in: query
+          description: hawser only. The sum of messages_truncated of the topics for which a dry run says needs_confirmation. Without it, those are refused
+          schema: {type: integer, format: int64, minimum: 0}
         - $ref: '#/components/parameters/include_partition_level_truncation_data'
       requestBody:
         required: true
@@ -2598,6 +2602,7 @@ components:
         source_error: {allOf: [{$ref: '#/components/schemas/CodedError'}], description: 'hawser only, for a dry run. The error that prevents requests to the source, so the lag is unknown'}
         pledge_withdrawn: {$ref: '#/components/schemas/WithdrawnPledge'}
         recovered: {$ref: '#/components/schemas/Recovered'}
+        needs_confirmation: {type: boolean, description: 'hawser only. In the dry run of a restore: this cluster is or may be the live one, so the command needs confirm_truncated'}
         already_stopped: {type: boolean, description: 'hawser only. The topic is already STOPPED, so promote or failover had nothing to do. The error says only that'}
     OfflinePartition:
       type: object
@@ -2691,6 +2696,15 @@ components:
             bytes_per_second: {type: integer, format: int64}
             left_ms: {type: integer, format: int64, nullable: true, description: Null unless the copy is faster than the producers}
         failover_ms: {type: integer, format: int64}
+        live_topics:
+          type: object
+          description: Between two hawser clusters that reach each other, the topics by the cluster that took them over last
+          additionalProperties: false
+          properties:
+            here: {type: array, items: {type: string}}
+            there: {type: array, items: {type: string}}
+            both: {type: array, items: {type: string}, description: They were forced open on both}
+            unknown: {type: array, items: {type: string}}
         failover_mode: {type: string, enum: [PLANNED, EMERGENCY]}
         has_report: {type: boolean}
         live_from: {type: string, description: Changes with each step of a switch. A file needs it to move the link.}
@@ -2812,6 +2826,21 @@ components:
         lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
         warnings: {type: array, items: {type: string}}
         risks: {$ref: '#/components/schemas/Risks'}
+        parts:
+          type: object
+          description: The summary, lines and warnings in the order in which an operator needs them. Absent if the command has nothing to do
+          additionalProperties: false
+          required: [summary, clusters, losses, duties, steps, steps_summary, changes_source, warnings]
+          properties:
+            title: {type: string}
+            summary: {type: string}
+            clusters: {$ref: '#/components/schemas/LinkClusters'}
+            losses: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What can be lost. A whole sentence has no verb}
+            duties: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: 'What the operator must do, in order'}
+            steps: {type: array, items: {$ref: '#/components/schemas/PlanLine'}, description: What hawser does}
+            steps_summary: {type: string}
+            changes_source: {type: boolean}
+            warnings: {type: array, items: {type: string}}
         obstacles:
           type: array
           items:

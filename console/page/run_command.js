@@ -18,7 +18,7 @@ export async function give(verb, link, topic) {
   try {
     const would = await one(trying);
     if (!await confirmed(verb, topic, [...(verb === "truncate-and-restore" ? cutLines(would) : leftLines(would)), ...alsoLines(would), consequences[verb]])) return;
-    await one("");
+    await one(would.needs_confirmation ? "?confirm_truncated=" + would.messages_truncated : "");
     state.busy = "";
   } catch (e) {
     state.busy = names[verb] + " " + topic + ": " + e.message;

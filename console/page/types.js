@@ -16,7 +16,7 @@
  * @typedef {{sequence: number, time_ms: number, name: string, level: string, text: string, link_name?: string, partition_id?: number, broker_id?: number}} Event
  * @typedef {{partition_id: number, offset_truncated_to: number, messages_truncated: number, full_copy?: boolean, full_copy_reason?: string}} Truncation
  * @typedef {{mirror_topic_name: string, error_code: number | null, error_message: string | null, mirror_lags: PartitionLag[],
- *   messages_truncated: number | null, partition_level_truncation_data: Truncation[],
+ *   messages_truncated: number | null, needs_confirmation?: boolean, partition_level_truncation_data: Truncation[],
  *   group_offsets_lowered?: {group_id: string, partition_id: number, offset: number, lowered_to: number}[],
  *   open_transactions?: {partition_id: number, producer_id: number, transactional_id?: string}[],
  *   missing_acls?: {operation: string, source_topic_name: string, need: string}[], would_wait_for?: CodedError[], warnings?: CodedError[],

@@ -99,6 +99,9 @@ type AlteredMirror struct {
 	PledgeWithdrawn *WithdrawnPledge `json:"pledge_withdrawn,omitempty"` // by a forced failover of a STOPPED topic
 	// the topic was already STOPPED, so promote or failover had nothing to do
 	AlreadyStopped bool `json:"already_stopped,omitempty"`
+	// for a dry run of truncate-and-restore: this cluster is or may be the live one. The command needs confirm_truncated, with the sum of
+	// MessagesTruncated of these topics.
+	NeedsConfirmation bool `json:"needs_confirmation,omitempty"`
 	// for a failover that chooses its state
 	Recovered *Recovered `json:"recovered,omitempty"`
 }

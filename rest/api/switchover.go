@@ -78,7 +78,19 @@ type LinkStatus struct {
 	// LiveFrom changes with each step of a switch. A file needs it to move the link.
 	LiveFrom string `json:"live_from,omitempty"`
 
+	// LiveTopics is set between two hawser clusters that reach each other.
+	LiveTopics *LiveTopics `json:"live_topics,omitempty"`
+
 	Applications *Applications `json:"applications,omitempty"`
+}
+
+// LiveTopics lists the topics of a bidirectional link by the cluster that took them over last. The other cluster has the same lists, with Here
+// and There exchanged.
+type LiveTopics struct {
+	Here    []string `json:"here,omitempty"`
+	There   []string `json:"there,omitempty"`
+	Both    []string `json:"both,omitempty"`    // were forced open on both
+	Unknown []string `json:"unknown,omitempty"` // also while neither accepts writes
 }
 
 // The severities of a cause.
@@ -201,6 +213,8 @@ type SwitchPlan struct {
 	Lines     []PlanLine `json:"lines"`
 	Warnings  []string   `json:"warnings"`
 	Obstacles []Obstacle `json:"obstacles"`
+	// Parts is nil if the command has nothing to do, and from a broker that does not know that field.
+	Parts *PlanParts `json:"parts,omitempty"`
 	// Risks goes into Confirmed, to make the plan binding. It is nil only from a broker that does not know that field.
 	Risks []Risk `json:"risks,omitzero"`
 	// NextCommand is the command with the options that the obstacles need. With NeedsChoice, a person must decide whether these are right.
@@ -251,10 +265,13 @@ type OutageReport struct {
 	Report          string            `json:"report"` // always "outage"
 	ClusterID       string            `json:"cluster_id"`
 	SourceClusterID string            `json:"source_cluster_id"`
+	Clusters        LinkClusters      `json:"clusters,omitzero"` // with their present names
 	LinkName        string            `json:"link_name"`
 	Ended           string            `json:"ended,omitempty"` // empty while the outage lasts
 	Failover        *ReportedFailover `json:"failover,omitempty"`
 	Failback        *ReportedFailback `json:"failback,omitempty"`
+	// LiveTopics is set during an outage between two hawser clusters that reach each other.
+	LiveTopics *LiveTopics `json:"live_topics,omitempty"`
 	// Topics has at most 1,000 of them, first those that lacked records.
 	Topics []ReportedTopic `json:"topics"`
 }

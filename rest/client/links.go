@@ -152,6 +152,8 @@ type MirrorCommand struct {
 	ReleaseFromRestore bool   // for "failover": release a STOPPED topic that the other cluster restores from
 	Force              bool   // for "failover": both of them
 	Paused             bool   // for "truncate-and-restore": leave the restored mirror topic paused
+	// ConfirmTruncated is for "truncate-and-restore": the number of records to remove from topics with api.AlteredMirror.NeedsConfirmation.
+	ConfirmTruncated *int64
 }
 
 // FailOverWithGap is a failover that leaves this many offsets unused in each partition, whatever failover.offset.gap says.
@@ -163,8 +165,12 @@ func (c *Client) FailOverWithGap(ctx context.Context, link string, cmd MirrorCom
 }
 
 func (cmd MirrorCommand) query(mode Mode) url.Values {
-	return flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
+	query := flags(map[string]bool{"validate_only": mode == ValidateOnly, "force": cmd.Force, "paused": cmd.Paused,
 		"allow_two_writers": cmd.AllowTwoWriters, "release_from_restore": cmd.ReleaseFromRestore})
+	if n := cmd.ConfirmTruncated; n != nil {
+		query.Set("confirm_truncated", strconv.FormatInt(*n, 10))
+	}
+	return query
 }
 
 // AlterMirrors runs a command on mirror topics of a link. If a topic fails, its error is in the result, and the returned error is nil.

@@ -24,6 +24,9 @@ const pushPatience = 4 * time.Minute
 // says runs the command line, and expects an exit code and some texts.
 func (h *Hawser) says(code int, command string, texts ...string) string {
 	h.t.Helper()
+	if len(texts) > 0 && strings.HasPrefix(command, "link fail") { // the texts can be about hawser's own steps
+		command += " --steps"
+	}
 	out, got := h.CLI(strings.Fields(command)...)
 	h.t.Logf("hawser %s\n%s", command, out)
 	if got != code {

@@ -98,6 +98,16 @@ func (c *Checker) Run(ctx context.Context) {
 	}
 }
 
+// SourceHasAuthorizer returns what the last check since the start of this broker has found, or nil.
+func (c *Checker) SourceHasAuthorizer() *bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.read.IsZero() || c.there.Unread[partACLs] != "" {
+		return nil
+	}
+	return new(!c.there.Open)
+}
+
 // Hurry has Run check within seconds, after a change that may have broken something.
 func (c *Checker) Hurry() { c.due.Store(true) }
 

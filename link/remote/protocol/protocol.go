@@ -29,6 +29,8 @@ const (
 	DescribeAncestors Key = 31212
 	// DescribeSide has the request of Hello. Its answer is the name of a link/state/plan.Side.
 	DescribeSide Key = 31213
+	// DescribeCopies has the request of DescribeMirrors.
+	DescribeCopies Key = 31214
 )
 
 // Relay has appends that an agent carries out on the cluster beside it. No broker serves it, so it has no row.
@@ -81,6 +83,8 @@ var rows = []Row{
 		Doc: "lists the topics on all clusters that a topic was copied from. Each can be restored from it"},
 	{Key: DescribeSide, Name: "LinkDescribeSide", Cluster: kmsg.ACLOperationDescribe, Link: WithoutLink,
 		Doc: "tells an agent which cluster the clients of a link belong to"},
+	{Key: DescribeCopies, Name: "LinkDescribeCopies", Cluster: kmsg.ACLOperationDescribe,
+		Doc: "lists the present and former mirror topics of the caller's topics, to find which cluster took each over last"},
 }
 
 // Rows lists the table, by key. It is a copy.

@@ -16,7 +16,7 @@ import (
 
 // Rule R9: what freezes, hands over, holds or reads stop points takes ALTER on the topic and on the cluster.
 func TestWhatChangesATopicTakesAlterOnItAndOnTheCluster(t *testing.T) {
-	reads := []Key{Hello, DescribeMirrors, Chain, DescribeACLs, DescribeAncestors, DescribeSide}
+	reads := []Key{Hello, DescribeMirrors, Chain, DescribeACLs, DescribeAncestors, DescribeSide, DescribeCopies}
 	for i, row := range Rows() {
 		if i > 0 && rows[i-1].Key >= row.Key {
 			t.Errorf("%s is out of order", row.Name)
@@ -204,6 +204,9 @@ func FuzzMessages(f *testing.F) {
 		}
 		if m, err := DecodeMirrorsAnswer(b); err == nil && !bytes.Equal(m.Encode(), b) {
 			t.Errorf("%+v does not come back", m)
+		}
+		if m, err := DecodeCopiesAnswer(b); err == nil && !bytes.Equal(m.Encode(), b) {
+			t.Fatalf("%+v", m)
 		}
 		if m, err := DecodeACLsAnswer(b); err == nil && !bytes.Equal(m.Encode(), b) {
 			t.Errorf("%+v does not come back", m)

@@ -219,10 +219,9 @@ func (f SideFacts) Bound() string {
 // EndedMax is the maximum number of ended reversals that a topic remembers, one for each mirror topic.
 const EndedMax = 16
 
-// WithEnded adds the reversal id, which a failover of topic has ended, if the other cluster started it. It replaces earlier reversals of the same
-// mirror topic.
-func WithEnded(ended []string, topic kafka.TopicID, id string) []string {
-	if of, _, err := ParseRoleChangeID(id); err != nil || of == topic {
+// WithEnded adds the reversal id, which a failover has ended. It replaces earlier reversals of the same mirror topic.
+func WithEnded(ended []string, id string) []string {
+	if _, _, err := ParseRoleChangeID(id); err != nil {
 		return ended
 	}
 	list := slices.DeleteFunc(slices.Clone(ended), func(one string) bool { return noLater(one, id) })

@@ -134,12 +134,11 @@ func TestWhenATopicIsFrozenHeldAndHandedOver(t *testing.T) {
 
 // A mirror that does not know the end of its reversal asks again to freeze the source (rule R4).
 func TestFailoverEndsAReversalForGood(t *testing.T) {
-	source, one, other := kafka.NewTopicID(), kafka.NewTopicID(), kafka.NewTopicID()
-	ended := WithEnded(nil, source, RoleChangeID(one, 2))
-	ended = WithEnded(ended, source, RoleChangeID(other, 7))
-	ended = WithEnded(ended, source, RoleChangeID(source, 1)) // a reversal of this topic, for which the other cluster does not ask
+	third, one, other := kafka.NewTopicID(), kafka.NewTopicID(), kafka.NewTopicID()
+	ended := WithEnded(nil, RoleChangeID(one, 2))
+	ended = WithEnded(ended, RoleChangeID(other, 7))
 	for id, want := range map[string]bool{
-		RoleChangeID(one, 1): false, RoleChangeID(one, 2): false, RoleChangeID(one, 3): true, RoleChangeID(other, 7): false, RoleChangeID(other, 8): true, RoleChangeID(source, 1): true,
+		RoleChangeID(one, 1): false, RoleChangeID(one, 2): false, RoleChangeID(one, 3): true, RoleChangeID(other, 7): false, RoleChangeID(other, 8): true, RoleChangeID(third, 1): true,
 	} {
 		if err := MayFreeze(SideFacts{Topic: "t", State: mirror.Stopped, Ended: ended}, id); (err == nil) != want {
 			t.Errorf("freeze for %s: %v", id, err)
@@ -148,7 +147,7 @@ func TestFailoverEndsAReversalForGood(t *testing.T) {
 		}
 	}
 	for range 2 * EndedMax {
-		ended = WithEnded(ended, source, RoleChangeID(kafka.NewTopicID(), 1))
+		ended = WithEnded(ended, RoleChangeID(kafka.NewTopicID(), 1))
 	}
 	if len(ended) != EndedMax {
 		t.Errorf("%d are remembered, want %d", len(ended), EndedMax)

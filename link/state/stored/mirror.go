@@ -167,7 +167,7 @@ func Step(rec *meta.Mirror, state mirror.State, e mirror.Event, nowMs int64) boo
 		rec.RoleChange = &roleChange
 		if e == mirror.FailoverAsked || e == mirror.FailoverForced {
 			// The other cluster may not hear of it before it asks to freeze the topic again.
-			rec.Ended = plan.WithEnded(rec.Ended, rec.Topic, roleChange.ID)
+			rec.Ended = plan.WithEnded(rec.Ended, roleChange.ID)
 		}
 	}
 	return change != mirror.Nothing

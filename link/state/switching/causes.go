@@ -197,13 +197,19 @@ func (j *judging) oldSource() {
 	written := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].PassesFence })
 	switch fenced, pending, _, problem := j.fences(); {
 	case pending > 0 || rec.Fence && j.link.Step == plan.StepHere:
-		j.Warnings.add(Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()})
+		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
+		if j.LastAuthorizer != nil && *j.LastAuthorizer {
+			n.N = 1
+		}
+		j.Warnings.add(n)
 	case fenced > 0 && len(written) > 0:
 		j.Warnings.about(FencePassed, written)
 		j.undo()
 	case fenced > 0:
 		j.undo()
 		j.Says.add(Note{Kind: IsFenced, N: int64(fenced), Yes: fenced < j.TopicsHere})
+	case !j.link.Step.Open() && j.Protects:
+		j.Warnings.say(NotFencedSingly)
 	case !j.link.Step.Open():
 		j.Warnings.say(NotFenced)
 	case j.HasAdmin: // they may have been stored since

@@ -47,8 +47,12 @@ type Plan struct {
 	Mode                                string // of a failover
 	Done                                bool   // the link is where the command would take it
 	Summary, Lines, Warnings, Obstacles Notes
-	Risks                               []api.Risk
-	Report                              Reported
+	// Before and After are what the operator must do around the restarts in Lines.
+	Before, After Notes
+	ChangesSource bool
+	Clusters      api.LinkClusters
+	Risks         []api.Risk
+	Report        Reported
 
 	// Change is nil for a dry run, and if there are obstacles. Then follows it.
 	Change *Change
@@ -97,6 +101,8 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 	if d.action != nil {
 		return Plan{Action: d.action}
 	}
+	d.Plan.Clusters = s.Clusters
+	d.planDuties()
 	if confirmed := cmd.confirmed(); confirmed != nil && len(d.Obstacles) == 0 && !covers(confirmed, d.Risks) {
 		d.block(Note{Kind: PlanChanged})
 	}

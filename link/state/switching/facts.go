@@ -28,7 +28,7 @@ const (
 	AskEnds       Verb = "ask-ends"       // Ends
 	PlanCut       Verb = "plan-cut"       // Cut
 	AskReturning  Verb = "ask-returning"  // Returning
-	AskOther      Verb = "ask-other"      // MirroredThere
+	AskOther      Verb = "ask-other"      // MirroredThere, Pairs
 	PlanRestore   Verb = "plan-restore"   // Restores
 	Identify      Verb = "identify"       // Cluster, NoAuthorizer
 	DescribeThere Verb = "describe-there" // There
@@ -114,8 +114,9 @@ type Facts struct {
 	Cut             Cut
 	Returning       []string // topics that a failover brings back, sorted
 
-	MirroredThere map[string]bool  // topics that another hawser mirrors from this one; nil if unknown
-	Restores      map[string]int64 // topics that can be restored from it, with the records that only this cluster has
+	MirroredThere map[string]bool      // topics that another hawser mirrors from this one; nil if unknown
+	Pairs         map[string]plan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown
+	Restores      map[string]int64     // topics that can be restored from it, with the records that only this cluster has
 
 	Cluster      string // that answers at the address of the source
 	NoAuthorizer bool
@@ -152,15 +153,16 @@ type Observed struct {
 	// HiddenLogs has the internal topics that the source uses, but does not show.
 	HiddenLogs []string
 	// LastMissing is what the link has last known of the topics that only the source has.
-	LastMissing   []string
-	LastTaken     []string
-	Unselected    int               // topics of the source that the filters leave out
-	FenceProblems map[string]string // by source topic
-	ChangedUsers  []string          // have other passwords since the failover
-	Registry      Registry
-	Damage        []loss.Finding
-	Standby       plan.Standby
-	Outlook       plan.Outlook // zero if unknown
+	LastMissing    []string
+	LastTaken      []string
+	LastAuthorizer *bool             // whether the source had one at the last check; nil if unknown
+	Unselected     int               // topics of the source that the filters leave out
+	FenceProblems  map[string]string // by source topic
+	ChangedUsers   []string          // have other passwords since the failover
+	Registry       Registry
+	Damage         []loss.Finding
+	Standby        plan.Standby
+	Outlook        plan.Outlook // zero if unknown
 	// TransactionLog describes the topic that a failback lets the source create for transactions, if any.
 	TransactionLog string
 	// LastGroups had members on the source when that was last live. Census is nil while the status lists no applications.

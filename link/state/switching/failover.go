@@ -348,11 +348,15 @@ func (f *failover) emergency() {
 	f.planGap(opening)
 	f.planCut()
 	f.Warnings.each(CannotWrite, f.unwritable(f.moving))
-	if f.next.Record.Fence {
-		f.Lines.say(FencesLater)
-		f.planUndo(StoresUndoLater)
-	} else {
+	switch {
+	case !f.next.Record.Fence:
 		f.riskAll(api.RiskNoFence)
+	case f.LastAuthorizer != nil && !*f.LastAuthorizer:
+		f.next.Record.Fence = false
+		f.next.Unfenced = &Note{Kind: NoAuthorizer}
+	default:
+		f.Lines.add(Note{Kind: FencesLater, Yes: f.LastAuthorizer != nil})
+		f.planUndo(StoresUndoLater)
 	}
 	f.planArrivals()
 	f.Warnings.about(NamesInUse, those(f.LastTaken, not(f.Settings.Unneeded)))

@@ -257,6 +257,16 @@ const (
 	SchemasPending
 	SchemaSyncFails
 
+	// What the operator must do around a switch, and what it can lose.
+
+	StopsSourceProducers
+	StopsHere
+	StopsStale
+	RepairsLater
+	MarksForSpark
+	WrittenLater
+	UnmirroredSkipped
+
 	// What a switch means for applications.
 
 	SendsClientsBack
@@ -319,6 +329,17 @@ const (
 	UnmirroredExpire
 	FailbackTakes
 	FailbackTooSlow
+
+	// Topics that accept writes on both of two hawser clusters.
+
+	IsOvertaken
+	HasOvertaken
+	IsContested
+	Overtaken
+	Overtakes
+	BothForced
+	TakeoverUnknown
+	NotFencedSingly
 
 	// What the live cluster lacks.
 

@@ -78,6 +78,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	default:
 		j.standingBy()
 	}
+	j.judgeTakeovers()
 	j.judgeDamage()
 	j.registries()
 	j.judgeRepair()

@@ -48,7 +48,7 @@ func Table() []Row {
 		{plan.StepPromoting, "open all topics, or reverse them", to{EmergencyAsked: stopping, Opened: here}, (*stepping).promote},
 		{stopping, "open all topics with a gap, and keep transactions whole", to{EmergencyAsked: stopping, Opened: here}, (*stepping).stop},
 		{here, "keep the source fenced", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying, SourceReplaced: here,
-			StaysHere: here, Finished: ended}, (*stepping).stayHere},
+			TakeBackAsked: plan.StepRestoring, StaysHere: here, Finished: ended}, (*stepping).stayHere},
 		{copying, "copy all topics to the source, also new ones", to{PlannedAsked: fencing, EmergencyAsked: stopping, FailbackAsked: copying,
 			SourceReplaced: here, StaysHere: here, Withdrawn: copying, CaughtUp: plan.StepSwitching}, (*stepping).copy},
 		{plan.StepSwitching, "make all topics read-only, and copy the rest", to{Withdrawn: copying, StaysHere: here, HandedOver: plan.StepOpening},

@@ -19,21 +19,34 @@ import (
 func (d *deciding) takeBack(rq api.FailbackRequest) {
 	following := names(d.Topics, Topic.mirrors)
 	changedRoles := slices.ContainsFunc(d.Topics, func(t Topic) bool { return t.Rec.RoleChange != nil })
-	switch o := d.Image.Outages[d.Link.ID]; {
+	if d.needs(Action{Verb: AskOther}) {
+		return
+	}
+	overtaken := len(d.contested(d.State, plan.TakenThere)) > 0
+	switch {
 	case len(rq.Recreate)+len(rq.TranslateOffsets)+len(rq.Delete) > 0 || rq.NewClusterID != "":
 		d.Mistake = Note{Kind: OptionsOfTwo}
 	case d.Step == plan.StepReversing:
 		d.Summary.say(ReversingAlready)
-	case d.Step.Open() && d.Step != plan.StepRestoring, o != nil && o.DownMs != 0:
+	case d.Step.Open() && d.Step != plan.StepRestoring && (d.Step != plan.StepHere || !overtaken), !overtaken && d.tookOver():
 		d.block(Note{Kind: RunOnOldSource})
-	case len(following) > 0 && (d.Record.FailoverMs != 0 || !changedRoles):
+	case len(following) > 0 && !overtaken && (d.Record.FailoverMs != 0 || !changedRoles):
 		d.finished(StandbyAlready)
 	case d.needs(d.probe()):
 	case d.failed(Probe):
 		d.block(Note{Kind: OtherSilent, Text: d.Results[Probe].Text})
-	case !d.needs(Action{Verb: PlanRestore}) && !d.needs(Action{Verb: AskOther}) && !d.needs(Action{Verb: ListSource}) && d.compared(PlanRestore, ListSource):
+	case !d.needs(Action{Verb: PlanRestore}) && !d.needs(Action{Verb: ListSource}) && d.compared(PlanRestore, ListSource):
 		d.planTakeBack(rq, len(following))
 	}
+}
+
+// tookOver reports whether this cluster is the live one in an outage. If the other one cannot say, the record of the outage must do.
+func (d *deciding) tookOver() bool {
+	if d.Pairs != nil {
+		return d.Step != plan.StepRestoring && len(d.contested(d.State, plan.TakenHere)) > 0
+	}
+	o := d.Image.Outages[d.Link.ID]
+	return o != nil && o.DownMs != 0
 }
 
 func (d *deciding) planTakeBack(rq api.FailbackRequest, following int) {
@@ -69,7 +82,9 @@ func (d *deciding) planTakeBack(rq api.FailbackRequest, following int) {
 
 // restorable returns the topics that the other cluster has failed over.
 func (f *Facts) restorable(leave []string) (topics []string, refused []TopicText) {
-	wanted := func(name string) bool { return !f.MirroredThere[name] && !slices.Contains(leave, name) }
+	wanted := func(name string) bool {
+		return !f.MirroredThere[name] && f.Pairs[name].Last != plan.TakenHere && !slices.Contains(leave, name)
+	}
 	return those(slices.Sorted(maps.Keys(f.Restores)), wanted), those(f.Refused[PlanRestore], func(one TopicText) bool { return wanted(one.Topic) })
 }
 

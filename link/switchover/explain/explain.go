@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/internal/shellword"
 	sw "github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // textsMax is how many different texts of topics one note shows.
@@ -27,7 +28,7 @@ type words struct {
 
 func wordsOf(k sw.Kind) words {
 	return cmp.Or(failoverWords[k], failbackWords[k], obstacleWords[k], stepWords[k], statusWords[k], standbyWords[k], applicationWords[k], damageWords[k],
-		repairWords[k])
+		repairWords[k], takeoverWords[k], dutyWords[k])
 }
 
 func label(n sw.Note) string { return cmp.Or(n.Code, wordsOf(n.Kind).label) }
@@ -77,9 +78,19 @@ func (v view) Silence() string {
 
 func (v view) Address() string {
 	if v.Yes {
-		return "the link's bootstrap address, which then leads here"
+		return "the link's bootstrap address, which then leads here, or " + v.HereAddress()
 	}
-	return "the address of this cluster"
+	return v.HereAddress()
+}
+
+func (v view) HereAddress() string   { return "the address of this cluster" + servers(v.Clusters.Here) }
+func (v view) SourceAddress() string { return "the address of the source" + servers(v.Clusters.Source) }
+
+func servers(c api.LinkCluster) string {
+	if c.Address == "" {
+		return ""
+	}
+	return " (bootstrap.servers=" + c.Address + ")"
 }
 
 // Note returns the sentences of a note, with those of its remedies.
@@ -91,15 +102,19 @@ func Note(link string, n sw.Note) string {
 }
 
 func (v view) String() string {
+	return strings.TrimSpace(v.fill(wordsOf(v.Kind).text) + " " + advice(v.link, v.Note))
+}
+
+func (v view) fill(text string) string {
 	var out strings.Builder
-	t, err := template.New("").Parse(wordsOf(v.Kind).text)
+	t, err := template.New("").Parse(text)
 	if err == nil {
 		err = t.Execute(&out, v)
 	}
 	if err != nil {
 		return fmt.Sprintf("BUG: note %d cannot be shown: %v", v.Kind, err)
 	}
-	return strings.TrimSpace(strings.TrimSpace(out.String()) + " " + advice(v.link, v.Note))
+	return strings.TrimSpace(out.String())
 }
 
 // messages words notes. One that quotes topics has a message for each of their causes.

@@ -27,6 +27,26 @@ func Report(rec meta.Switchover) api.OutageReport {
 	return report
 }
 
+// PresentReport returns the report of the present or last outage, if there is one. Commands for single topics store none, so theirs is made from
+// the records of the topics.
+func PresentReport(s sw.State, f *sw.Facts) (report api.OutageReport, has bool) {
+	report, has = Report(s.Record), s.Record.Report != nil
+	if singly := f.TakenSingly(s); len(singly) > 0 {
+		s.Topics = singly
+		r := &reporting{OutageReport: api.OutageReport{Topics: []api.ReportedTopic{}}, state: s, index: map[string]int{}}
+		first := slices.MinFunc(singly, func(a, b sw.Topic) int { return cmp.Compare(a.Rec.LastStop.AtMs, b.Rec.LastStop.AtMs) })
+		r.Failover = &api.ReportedFailover{At: timeText(first.Rec.LastStop.AtMs), Topics: len(singly)}
+		r.stops()
+		r.shorten()
+		report, has = r.OutageReport, true
+	}
+	report.Clusters = s.Clusters
+	if report.Ended == "" {
+		report.LiveTopics = f.LiveTopics()
+	}
+	return report, has
+}
+
 // AddLostCommits adds the commits that were refused in the present outage of a link.
 func AddLostCommits(report *api.OutageReport, img *meta.Image, link *meta.Link) {
 	if f := report.Failover; f != nil && report.Ended == "" {
@@ -135,7 +155,7 @@ func (r *reporting) failover(p sw.Plan, principal string) {
 	}
 	r.SourceClusterID = link.RemoteClusterID
 	r.Failover = &api.ReportedFailover{At: timeText(r.rec.FailoverMs), Principal: principal, Mode: p.Mode, Topics: p.Report.Topics, RPOMs: p.Report.RPOMs,
-		Transactions: p.Report.Transactions, Lines: lines(link.Name, p.Lines), Warnings: warnings}
+		Transactions: p.Report.Transactions, Lines: lines(link.Name, naming(p.Clusters, p.Lines)), Warnings: warnings}
 }
 
 // stops adds what the topics lacked when they stopped.
@@ -182,7 +202,7 @@ func (r *reporting) failback(p sw.Plan, principal string) {
 	back := cmp.Or(r.Failback, &api.ReportedFailback{At: timeText(r.rec.Return.AtMs)})
 	back.Principal = principal
 	back.Topics = p.Report.Topics
-	back.Lines = with(back.Lines, lines(link.Name, lasting(p.Lines)))
+	back.Lines = with(back.Lines, lines(link.Name, naming(p.Clusters, lasting(p.Lines))))
 	back.Warnings = with(back.Warnings, messages(link.Name, lasting(p.Warnings)...))
 	r.Failback = back
 	for name, n := range p.Report.Unmirrored {

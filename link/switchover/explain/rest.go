@@ -13,7 +13,8 @@ import (
 
 // Plan returns the plan of a command as the REST API shows it.
 func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
-	out := api.SwitchPlan{Mode: p.Mode, Done: p.Done, Summary: strings.Join(messages(link, p.Summary...), " "), Lines: lines(link, p.Lines),
+	out := api.SwitchPlan{Mode: p.Mode, Done: p.Done, Summary: strings.Join(messages(link, p.Summary...), " "), Lines: lines(link, naming(p.Clusters, p.Lines)),
+		Parts:    parts(link, cmd, p),
 		Warnings: messages(link, p.Warnings...), Obstacles: []api.Obstacle{}, Risks: append([]api.Risk{}, p.Risks...)}
 	for _, n := range p.Obstacles {
 		o := api.Obstacle{Code: label(n), Message: Note(link, n), Names: n.Names, Passing: slices.Contains(n.Remedies, obstacle.Wait)}

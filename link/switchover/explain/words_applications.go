@@ -3,9 +3,10 @@ package explain
 import sw "github.com/hawserio/hawser/link/state/switching"
 
 var applicationWords = map[sw.Kind]words{
-	sw.SendsClientsBack:      {"Send", "running clients to the source{{if .N}} ({{.Number `application`}}){{end}}. Groups commit first, and pause during the switch"},
-	sw.RestartsAllOnSource:   {"Restart", "all producers and consumers with the address of the source{{if .Names}}: {{.First 20}}{{end}}"},
-	sw.RestartsDirect:        {"Restart", "{{.Count `application`}} that the link does not move, with an address that leads to the source: {{.First 20}}"},
+	sw.SendsClientsBack:    {"Send", "running clients to the source{{if .N}} ({{.Number `application`}}){{end}}. Groups commit first, and pause during the switch"},
+	sw.RestartsAllOnSource: {"Restart", "all producers and consumers with {{.SourceAddress}}{{if .Names}}: {{.First 20}}{{end}}"},
+	sw.RestartsDirect: {"Restart", "{{.Count `application`}} that the link does not move, with an address that leads to the source: {{.First 20}}{{with .Clusters.Source.Address}}. " +
+		"Use bootstrap.servers={{.}}{{end}}"},
 	sw.RestartsTransactional: {"Restart", "{{.Count `transactional producer`}} after the switch: {{.First 20}}"},
 	sw.RestartsOutdated:      {"Restart", "{{.Count `client`}} of librdkafka 2.1 to 2.6 after the switch: {{.First 20}}"},
 
@@ -15,9 +16,9 @@ var applicationWords = map[sw.Kind]words{
 	sw.StreamsLoseState: {"", "After an outage this long, exactly-once Kafka Streams 4.1 can continue with empty or old state. Stop such applications " +
 		"before the failover, delete their local state, and start them afterwards. These have state: {{.First 20}}."},
 
-	sw.LeavesGap: {"Skip", "at least {{.Number `offset`}} in each partition{{if .Yes}}. If Spark reads topics, first list them in the link config " +
-		"failover.offset.gap.marked.topics{{end}}"},
-	sw.MarksGap: {"Skip", "at least {{.Number `offset`}} in each partition of {{.List}}, with a marker for Spark"},
+	sw.LeavesGap: {"Reserve", "at least {{.Number `offset`}} in each partition for unmirrored records, so that a failback keeps all offsets{{if .Yes}}. If Spark " +
+		"reads topics, first list them in the link config failover.offset.gap.marked.topics{{end}}"},
+	sw.MarksGap: {"Reserve", "at least {{.Number `offset`}} in each partition of {{.List}}, with a marker for Spark"},
 	sw.OffsetsReused: {"OFFSETS_REUSED", "The source has written beyond the gap, so these offsets are used twice: {{.First 20}}. A reader that has " +
 		"brought such a position from the source skips this cluster's records below it. Let it read these offsets again."},
 	sw.CommitsLost: {"COMMITS_LOST", "The failover has lost the last transaction of {{.First 50}}." + afterLostCommits},

@@ -57,7 +57,7 @@ var failbackWords = map[sw.Kind]words{
 	sw.Accepted:           {"", "The link has accepted cluster {{.List}} as its source."},
 	sw.NotDeleted:         {"", "The source has refused a deletion. {{.Sentence}}"},
 	sw.CreatedInSwitch:    {"", "These topics were created during the switch, and stay on this cluster: {{.List}}."},
-	sw.TakesBack:          {"", "The failback returns {{.Number `topic`}} to this cluster. Stop the applications that still use it."},
+	sw.TakesBack:          {"", "The failback returns {{.Number `topic`}} to this cluster."},
 	sw.ReversingAlready:   {"", "The topics are being reversed."},
 	sw.StandbyAlready:     {"", "This cluster is the standby, and the source is live. To swap them, run 'hawser link failover'."},
 	sw.RestoresTopics:     {"Restore", "{{.Count `topic`}} from the other cluster: {{.List}}"},

@@ -16,7 +16,7 @@ var failoverWords = map[sw.Kind]words{
 	sw.AtRiskSinceOpening: {"", "Records that the source has accepted since it was opened may be lost."},
 	sw.NothingMirrors:     {"", "No topic mirrors the source any more."},
 	sw.Fences:             {"Fence", "the source with ACLs. Its producers then get errors of authorization"},
-	sw.FencesLater:        {"Fence", "the source with ACLs once it can be reached, if it has an authorizer. Keep producers away from it until then"},
+	sw.FencesLater:        {"Fence", "the source with ACLs once it can be reached{{if not .Yes}}, if it has an authorizer{{end}}"},
 	sw.Pauses:             {"Pause", "all writes for at most {{.Duration}}. If the topics cannot open by then, hawser lifts the fence"},
 	sw.Promotes:           {"Promote", "{{.Count `topic`}}, with the last records and group offsets"},
 	sw.Reverses:           {"Reverse", "{{.Count `topic`}}. The other cluster then mirrors them"},
@@ -37,8 +37,8 @@ var failoverWords = map[sw.Kind]words{
 	sw.Restarts: {"Restart", "all producers{{if .Names}}, and the consumers of {{.Count `group`}} ({{.List}}),{{else}} and consumers{{end}} with " +
 		"{{.Address}}. Running clients do not leave a Kafka that is alive"},
 	sw.RestartsOfTwo: {"Restart", "the clients of the other cluster with {{.Address}}, unless its link redirects them"},
-	sw.RestartsAll:   {"Restart", "all producers and consumers with the address of this cluster{{if .Names}}. These groups were active: {{.First 20}}{{end}}"},
-	sw.SendsClients:  {"Send", "the clients of the link's bootstrap address here. Restart those that the status then shows as missing or left behind"},
+	sw.RestartsAll:   {"Restart", "all producers and consumers with {{.HereAddress}}{{if .Names}}. These groups were active: {{.First 20}}{{end}}"},
+	sw.SendsClients:  {"Send", "the clients of the link's bootstrap address here. Restart those that the status then shows as missing or left behind, with {{.HereAddress}}"},
 	sw.OpensRegistry: {"Open", "the schema registry {{.Text}} for new schemas. Give applications its URL"},
 	sw.CannotFence: {"", "The source cannot be fenced. {{.Why}} Stop its producers: the switch waits until they are quiet, and their later records " +
 		"stay there."},

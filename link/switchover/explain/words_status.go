@@ -56,8 +56,8 @@ var statusWords = map[sw.Kind]words{
 	sw.FailoverGivenUp: {"SWITCH_UNDONE", "The last failover was given up, and the source stays live. {{.Text}}"},
 	sw.FenceLeft:       {"FENCE_LEFT", "A fence still denies writes to {{.List}} on the source. {{.Sentence}}"},
 	sw.NotFenced:       {"NOT_FENCED", "The source is not fenced, so keep producers away from it. {{.Text}}"},
-	sw.NotFencedYet: {"NOT_FENCED", "The source is not fenced yet, so keep producers away from it. {{if .Yes}}Hawser fences it when it answers, if " +
-		"it has an authorizer.{{else}}{{.Sentence}}{{end}}"},
+	sw.NotFencedYet: {"NOT_FENCED", "The source is not fenced yet, so keep producers away from it. {{if .Yes}}Hawser fences it when it answers" +
+		"{{if not .N}}, if it has an authorizer{{end}}.{{else}}{{.Sentence}}{{end}}"},
 	sw.NotLocked: {"NOT_FENCED", "The source is not locked, so keep producers away from it. One foreign record ends the copy of its topic."},
 	sw.Rewound:   {"RECORDS_REWOUND", "The records that --as-of has removed are in {{.List}}. A repair leaves them there."},
 	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, run '{{.Run `repair`}}'."},

@@ -36,7 +36,7 @@ func (r *Runner) spareSource(ctx context.Context, src readiness.Source, link *me
 		done.Configs = append(done.Configs, api.ConfigData{Name: limit.Name, Value: limit.Value})
 	}
 	if rate := config.Link.Values(all).Int(config.BacklogLimit); rate > 0 {
-		done.Set = append(done.Set, fmt.Sprintf("Each broker copies old records at up to %g MB/s (%s).", float64(rate)/1e6, config.BacklogLimit))
+		done.Set[len(done.Set)-1] += fmt.Sprintf(" Each broker copies old records at up to %g MB/s (%s).", float64(rate)/1e6, config.BacklogLimit)
 	}
 }
 

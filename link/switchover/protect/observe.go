@@ -82,6 +82,7 @@ func (r *Runner) addCheck(o *switching.Observed) {
 	if known {
 		o.CheckedMs = last.Read.UnixMilli()
 	}
+	o.LastAuthorizer = r.Checker.SourceHasAuthorizer()
 	set := r.Remote.Settings()
 	l := r.lastLacks(last.Findings)
 	o.LastMissing = l.missing
@@ -107,7 +108,8 @@ const otherEvery = 2 * time.Second
 // otherCluster is what that cluster has last said.
 type otherCluster struct {
 	at       time.Time
-	mirrored map[string]bool // topics of this cluster; nil if it has not answered
+	mirrored map[string]bool      // topics of this cluster; nil if it has not answered
+	pairs    map[string]plan.Pair // the same
 }
 
 func (r *Runner) askOther(ctx context.Context, job Job) (err error) {
@@ -120,10 +122,14 @@ func (r *Runner) askOther(ctx context.Context, job Job) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, otherEvery)
 			defer cancel()
 			other.mirrored, err = r.Tasks.MirroredThere(ctx)
+			if pairs, unknown := r.Mirrors.Takeovers(ctx); unknown == nil { // an older version does not know the question
+				other.pairs = pairs
+			}
 		}
 		r.keepOther(other)
 	}
 	job.Facts.MirroredThere = other.mirrored
+	job.Facts.Pairs = other.pairs
 	return err
 }
 

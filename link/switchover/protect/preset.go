@@ -135,8 +135,11 @@ func describe(link *meta.Link, showsLogs bool, done *api.Protection) {
 		}
 		return "the selected"
 	}
-	say(set.AutoCreate.Enabled, "Mirrors %s topics%s. New ones are found every %s.", which(set.AutoCreate.Filters),
-		map[bool]string{true: ", also _schemas"}[set.AutoCreate.Filters.NamesLiterally(config.SchemasTopic)], seconds(set.AutoCreate.Period))
+	var mirrored string
+	if set.AutoCreate.Enabled {
+		mirrored = fmt.Sprintf("Mirrors %s topics%s. New ones are found every %s. ", which(set.AutoCreate.Filters),
+			map[bool]string{true: ", also _schemas"}[set.AutoCreate.Filters.NamesLiterally(config.SchemasTopic)], seconds(set.AutoCreate.Period))
+	}
 	synced := []string{"topic configs"}
 	for _, one := range []struct {
 		on   bool
@@ -147,15 +150,17 @@ func describe(link *meta.Link, showsLogs bool, done *api.Protection) {
 			synced = append(synced, one.name)
 		}
 	}
-	say(true, "Syncs %s.", strings.Join(synced, ", "))
-	gap := fmt.Sprintf("%d offsets", settings.OffsetGap(link))
-	if most := settings.OffsetGapMax(link); most > settings.OffsetGap(link) {
-		gap = fmt.Sprintf("%d to %d offsets, by rate and RPO", settings.OffsetGap(link), most)
+	say(true, "%sSyncs %s.", mirrored, strings.Join(synced, ", "))
+	var forFailback []string
+	if gap, most := settings.OffsetGap(link), settings.OffsetGapMax(link); gap > 0 && most > gap {
+		forFailback = append(forFailback, fmt.Sprintf("leaves a gap of %d to %d offsets", gap, most))
+	} else if gap > 0 {
+		forFailback = append(forFailback, fmt.Sprintf("leaves a gap of %d offsets", gap))
 	}
-	say(settings.OffsetGap(link) > 0, "A failover leaves a gap of %s, so that unmirrored records do not change offsets in the failback.", gap)
-	holdMs, holdBytes := settings.CompactionHold(link)
-	say(holdMs > 0, "After a failover, new records are not compacted for %s, or up to %s in a partition. That keeps the failback fast.",
-		explain.Duration(new(explain.HoldTime(holdMs))), explain.Size(holdBytes))
+	if holdMs, _ := settings.CompactionHold(link); holdMs > 0 {
+		forFailback = append(forFailback, "delays compaction for up to "+explain.Duration(new(explain.HoldTime(holdMs))))
+	}
+	say(len(forFailback) > 0, "To prepare the failback, a failover %s.", strings.Join(forFailback, ", and "))
 	recovery := settings.RecoveryOf(link)
 	say(recovery.Transactions && showsLogs, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
 		explain.Duration(&recovery.Window))

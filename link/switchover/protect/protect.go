@@ -39,6 +39,8 @@ type Mirrors interface {
 	Seen() map[string]switching.Seen
 	// ChangeStates carries out an action that stops, promotes, reverses or restores topics, or plans their restore.
 	ChangeStates(ctx context.Context, job Job) error
+	// Takeovers says which of two hawser clusters took each topic over last.
+	Takeovers(ctx context.Context) (map[string]plan.Pair, error)
 	CreateMirror(ctx context.Context, source string) error
 	AlterConfigs(ctx context.Context, changes []settings.Change, validateOnly bool) error
 }

@@ -2,9 +2,11 @@ package protect
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 
+	"github.com/hawserio/hawser/link/state/switching"
 	"github.com/hawserio/hawser/link/switchover/explain"
 )
 
@@ -12,21 +14,28 @@ import (
 var ErrNoReport = errors.New("the link has no report")
 
 // Report returns the report of the present or last outage, signed.
-func (r *Runner) Report() (string, error) {
-	img := r.image()
-	rec := img.Switchovers[r.ID]
+func (r *Runner) Report(ctx context.Context) (string, error) {
+	s, err := r.loop.read(nil)
+	if err != nil {
+		return "", ErrNoReport
+	}
+	facts := switching.NewFacts()
+	if s.Settings.TwoWay {
+		_ = r.askOther(ctx, Job{Action: switching.Action{Cached: true}, Facts: facts}) // the report then has what this cluster knows
+	}
+	report, has := explain.PresentReport(s, facts)
 	switch {
-	case rec == nil || rec.Report == nil || img.Links[r.ID] == nil:
+	case !has:
 		return "", ErrNoReport
 	case r.Sign == nil:
 		return "", errors.New("this broker has no key for reports")
 	}
-	report := explain.Report(*rec)
-	explain.AddLostCommits(&report, img, img.Links[r.ID])
+	img := s.Image
+	explain.AddLostCommits(&report, img, s.Link)
 	report.Report = "outage"
 	report.ClusterID = img.Cluster.ID
 	report.LinkName = r.Name
-	report.SourceClusterID = cmp.Or(report.SourceClusterID, img.Links[r.ID].RemoteClusterID)
+	report.SourceClusterID = cmp.Or(report.SourceClusterID, s.Link.RemoteClusterID)
 	text, err := json.Marshal(report)
 	if err != nil {
 		return "", err

@@ -58,9 +58,18 @@ type PlannedRestore struct {
 	Source   string // the other cluster's topic
 	SourceID kafka.TopicID
 	Cuts     []plan.Cut
-	Ends     []kafka.Offset // of this cluster's partitions
-	Groups   []GroupOffset  // that are lowered
+	Records  []int64       // that are removed, by partition. It counts offsets, without the gap of a failover
+	Gained   int64         // offsets that only the other cluster has
+	Groups   []GroupOffset // that are lowered
 	Open     []protocol.OpenTransaction
+}
+
+// Removed returns how many records the restore removes.
+func (p *PlannedRestore) Removed() (sum int64) {
+	for _, n := range p.Records {
+		sum += n
+	}
+	return sum
 }
 
 // GroupOffset is a committed offset that a restore lowers from From to To. The group reads from To again.
@@ -79,7 +88,7 @@ func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRest
 	rec := *m.Rec
 	rec.SourceTopic, rec.SourceTopicID = source, held.Topic
 	m.Rec = &rec
-	cuts, _, err := r.findTruncations(ctx, m, held, nil)
+	cuts, theirs, err := r.findTruncations(ctx, m, held, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +101,10 @@ func (r *Runner) PlanRestore(ctx context.Context, m stored.Mirror) (*PlannedRest
 	}
 	found := &PlannedRestore{Source: source, SourceID: held.Topic, Cuts: cuts, Open: open}
 	for p, c := range cuts {
-		found.Ends = append(found.Ends, max(c.Tail, states[m.Topic.ID][int32(p)].End))
+		end := max(c.Tail, states[m.Topic.ID][int32(p)].End)
+		gap := stored.Unused(r.broker.Metadata.Image(), kafka.TopicPartition{Topic: m.Topic.Name, Partition: int32(p)}, c.Tail, end)
+		found.Records = append(found.Records, int64(end-c.Tail)-gap)
+		found.Gained += int64(max(theirs[p].End-max(c.Groups, theirs[p].Start), 0))
 	}
 	for name, list := range committed {
 		for _, c := range list {

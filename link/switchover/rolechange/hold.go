@@ -33,6 +33,8 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 	img := b.AwaitStops(ctx, q.Link, q.Topics)
 	now, asking := b.Now().UnixMilli(), meta.Ancestor{Cluster: q.Caller, Topic: rq.Topic}
 	found := b.learnAncestors(ctx, img, topic, asking)
+	// During an upgrade, the restore goes on without the mark. Then only records show which cluster has followed last.
+	marks := !rq.Validate && (b.Require == nil || b.Require(ctx, meta.OrdersRestores) == nil)
 	err = b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		kept := img.Topics[topic.ID]
 		if kept == nil {
@@ -60,6 +62,10 @@ func (r *Runner) answerHold(ctx context.Context, q Question) ([]byte, error) {
 			}
 		}
 		next := *rec
+		if marks && rec.RoleChange != nil {
+			next.RoleChange = new(*rec.RoleChange)
+			next.RoleChange.Superseded = true
+		}
 		next.Hold = &meta.Hold{ID: rq.RoleChange, Topic: rq.Topic, Name: rq.Name, Cluster: q.Caller, SinceMs: now}
 		return append(changes, meta.PutMirror(&next)), nil
 	})

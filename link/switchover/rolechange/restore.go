@@ -39,13 +39,14 @@ func (r *Runner) prepareRestore(ctx context.Context, m stored.Mirror) (time.Dura
 	case err != nil:
 		return restLong, &failure{errcode.OfPeer(err), "request the restore from the other cluster", err}
 	}
-	cuts, caughtUp, err := r.findTruncations(ctx, m, held, ends)
+	cuts, theirs, err := r.findTruncations(ctx, m, held, ends)
 	switch {
 	case err != nil && isFinal(err):
 		return r.cancelRestore(ctx, m, &failure{errcode.OfPeer(err), "the histories cannot be compared", err})
 	case err != nil:
 		return restLong, &failure{errcode.OfPeer(err), "compare the histories", err}
 	}
+	caughtUp := plan.RestoredCaughtUp(cuts, theirs, time.UnixMilli(held.StoppedMs), r.broker.Now())
 	stored := make([]meta.RestoreCut, len(cuts))
 	for p, c := range cuts {
 		stored[p] = meta.RestoreCut{To: c.To, Tail: c.Tail, Groups: c.Groups, End: ends[p], Kept: c.Tail >= ends[p]}
@@ -108,28 +109,27 @@ func (r *Runner) cancelRestore(ctx context.Context, m stored.Mirror, why *failur
 }
 
 // findTruncations compares the logs of both clusters and decides where to truncate each partition. It requests the other cluster's
-// leader epochs first, and then the batches below the divergence. ends limits this cluster's logs, unless it is nil. caughtUp is the
-// time at which the topic will count as last caught up.
+// leader epochs first, and then the batches below the divergence. ends limits this cluster's logs, unless it is nil.
 func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held protocol.HoldAnswer,
-	ends []kafka.Offset) (cuts []plan.Cut, caughtUp time.Time, err error) {
+	ends []kafka.Offset) (cuts []plan.Cut, theirs []plan.LogFacts, err error) {
 	if held.Partitions < m.Topic.Partitions {
-		return nil, caughtUp, kafka.Errorf(kafka.InvalidRequest,
+		return nil, nil, kafka.Errorf(kafka.InvalidRequest,
 			"The topic has %d partitions here and %d on the other cluster, and partitions cannot be removed.", m.Topic.Partitions,
 			held.Partitions)
 	}
 	n := int(m.Topic.Partitions)
 	common := make([]kafka.Offset, n)
-	var mine, theirs []plan.LogFacts
+	var mine []plan.LogFacts
 	for _, withBatches := range []bool{false, true} {
 		var below []kafka.Offset
 		if withBatches {
 			below = common
 		}
 		if theirs, err = r.other.logs(ctx, m, n, below); err != nil {
-			return nil, caughtUp, err
+			return nil, nil, err
 		}
 		if mine, err = r.localLogs(ctx, m, common); err != nil {
-			return nil, caughtUp, err
+			return nil, nil, err
 		}
 		for p := range mine {
 			if ends != nil {
@@ -140,14 +140,13 @@ func (r *Runner) findTruncations(ctx context.Context, m stored.Mirror, held prot
 			}
 		}
 	}
-	now := r.broker.Now()
-	age := now.UnixMilli() - held.StoppedMs
+	age := r.broker.Now().UnixMilli() - held.StoppedMs
 	cuts = make([]plan.Cut, n)
 	for p := range cuts {
 		unseen := held.Compacted && age > held.DeleteRetentionMs && theirs[p].CleanedTo > common[p]
 		cuts[p] = plan.FindTruncation(mine[p], theirs[p], common[p], unseen)
 	}
-	return cuts, plan.RestoredCaughtUp(cuts, theirs, time.UnixMilli(held.StoppedMs), now), nil
+	return cuts, theirs, nil
 }
 
 // restore truncates the topic and lets it follow the other one.

@@ -63,6 +63,7 @@ type world struct {
 	wake       chan struct{} // ends a wait early
 	unseen     string        // a line that runs while the operator reads the next plan
 	verdicts   io.Writer     // if set, it gets the broken rules, and the test does not fail
+	folds      bool          // plans have hawser's steps in one line, as without --steps
 	depth      int           // of lines that other lines run
 
 	mu    sync.Mutex // guards trace

@@ -1,0 +1,143 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	sw "github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// losses are the notes about records, topics, offsets or ACLs that do not survive a plan, or that readers miss or get twice.
+var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.StaleSinceRelease, sw.LosesSome, sw.TakesOverAgain, sw.OpensFailed,
+	sw.OpensUnstoppable, sw.OpensDamaged, sw.Rewinds, sw.RewindsReturning, sw.Misses, sw.SetsSuccessorsAside, sw.KeepsLost, sw.MayTear, sw.Unproven,
+	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
+	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies}
+
+// earlyDuties are warnings that the operator must act on before the switch.
+var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}
+
+// briefly has hawser's own steps as they are shown in one line. An empty text leaves a step out of it. Other kinds are shown in full.
+var briefly = map[sw.Kind]string{
+	sw.Opens: "open {{.Count `topic`}} for writes", sw.Promotes: "promote {{.Count `topic`}}", sw.Reverses: "reverse {{.Count `topic`}}",
+	sw.Fences: "fence the source with ACLs", sw.FencesLater: "fence the source with ACLs when it answers",
+	sw.Pauses: "pause writes for at most {{.Duration}}", sw.KeepsWhole: "keep transactions whole",
+	sw.KeepsOffsets: "return {{.Count `topic`}} at the same offsets", sw.Continues: "continue the copy of {{.Count `topic`}}",
+	sw.Creates: "create {{.Count `topic`}}", sw.ChangesTopics: "change the configs or partitions of {{.Count `topic`}}",
+	sw.Commits: "commit the offsets of {{.Count `group`}}", sw.Locks: "lock the source's topics with ACLs until the switch",
+	sw.PausesFailback: "pause writes for at most {{.Duration}}", sw.Grants: "grant {{.Number `ACL`}}", sw.SetsQuotas: "set {{.Count `client quota`}}",
+	sw.RestoresTopics: "restore {{.Count `topic`}} from the other cluster", sw.ReversesLater: "reverse {{.Number `topic`}}",
+	sw.UndoesConfigs:  "undo its configs and ACLs on {{.Count `topic`}}",
+	sw.RemovesMembers: "remove the old members of {{.Count `group`}}", sw.ChangesGroups: "change the configs of {{.Count `group`}}",
+	sw.LeavesGap: "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
+	sw.Trusts: "", sw.KeepsUnmirrored: "",
+}
+
+var dutyWords = map[sw.Kind]words{
+	sw.StopsSourceProducers: {"Stop", "the producers of the source{{.SourceLabel}}. {{if .Yes}}Until it is fenced{{else}}It is not fenced, so " +
+		"whenever it runs{{end}}, it accepts records that this cluster does not get"},
+	sw.StopsHere: {"Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this " +
+		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes"},
+	sw.StopsStale:    {"Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm"},
+	sw.RepairsLater:  {"Run", "'{{.Run `repair`}}' when the source answers. That brings the unmirrored records that it still has"},
+	sw.MarksForSpark: {"List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}"},
+	sw.UnmirroredSkipped: {"", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them " +
+		"only from a repair. A reader of the whole history gets repaired records twice."},
+	sw.WrittenLater: {"", "Records that producers write to the source after the switch. They stay there."},
+}
+
+func isLoss(n sw.Note) bool {
+	return slices.Contains(losses, n.Kind) || n.Kind == sw.KeepsWhole && n.Yes
+}
+
+func isRestart(n sw.Note) bool {
+	return label(n) == "Restart" || n.Kind == sw.SendsClients || n.Kind == sw.OpensRegistry
+}
+
+func title(cmd sw.Command, p sw.Plan) string {
+	here, source := "this cluster"+apposed(p.Clusters.Here), "the source"+apposed(p.Clusters.Source)
+	switch {
+	case cmd.Cancel:
+		return ""
+	case cmd.Failover != nil:
+		return "Failover from " + source + " to " + here + "."
+	case slices.ContainsFunc(p.Summary, func(n sw.Note) bool { return n.Kind == sw.TakesBack }):
+		return "Failback from the other cluster" + apposed(p.Clusters.Source) + " to " + here + "."
+	}
+	return "Failback from " + here + " to " + source + "."
+}
+
+// parts sorts the notes of a plan by what they mean for the operator. It returns nil for a plan that does nothing.
+func parts(link string, cmd sw.Command, p sw.Plan) *api.PlanParts {
+	if len(p.Lines) == 0 && !p.ChangesSource {
+		return nil
+	}
+	out := &api.PlanParts{Title: title(cmd, p), Clusters: p.Clusters, ChangesSource: p.ChangesSource}
+	var summary, lost, early, late, steps, warnings sw.Notes
+	for _, n := range p.Summary {
+		if isLoss(n) {
+			lost = append(lost, n)
+		} else {
+			summary = append(summary, n)
+		}
+	}
+	for _, n := range p.Lines {
+		switch {
+		case isLoss(n):
+			lost = append(lost, n)
+		case n.Kind == sw.KeepsUnmirrored:
+			steps = append(steps, n)
+			lost = append(lost, sw.Note{Kind: sw.UnmirroredSkipped, Names: n.Names, N: n.N})
+		case isRestart(n):
+			late = append(late, n)
+		default:
+			steps = append(steps, n)
+		}
+	}
+	for _, n := range p.Warnings {
+		switch {
+		case isLoss(n):
+			lost = append(lost, n)
+		case slices.Contains(earlyDuties, n.Kind):
+			early = append(early, n)
+		default:
+			warnings = append(warnings, n)
+		}
+		if n.Kind == sw.CannotFence {
+			lost = append(lost, sw.Note{Kind: sw.WrittenLater})
+		}
+	}
+	out.Summary = strings.Join(messages(link, summary...), " ")
+	out.Losses = items(link, lost)
+	out.Duties = items(link, naming(p.Clusters, slices.Concat(early, p.Before, late, p.After)))
+	out.Steps = lines(link, steps)
+	out.StepsSummary = inOneLine(link, steps)
+	out.Warnings = messages(link, warnings...)
+	return out
+}
+
+// items is lines for notes of which some are whole sentences. Their label is a code, and no verb.
+func items(link string, notes sw.Notes) []api.PlanLine {
+	list := lines(link, notes)
+	for i, line := range list {
+		if line.Verb == strings.ToUpper(line.Verb) {
+			list[i].Verb = ""
+		}
+	}
+	return list
+}
+
+func inOneLine(link string, steps sw.Notes) string {
+	var texts []string
+	for _, n := range steps {
+		text, known := briefly[n.Kind]
+		if !known {
+			first, _, _ := strings.Cut(Note(link, n), ". ")
+			texts = append(texts, strings.TrimSpace(strings.ToLower(label(n))+" "+strings.TrimSuffix(first, ".")))
+		} else if text != "" {
+			texts = append(texts, view{n, link}.fill(text))
+		}
+	}
+	return cmp.Or(strings.Join(texts, "; "), "nothing else")
+}

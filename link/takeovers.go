@@ -1,0 +1,60 @@
+package link
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/explain"
+	"github.com/hawserio/hawser/meta"
+)
+
+// guardRestores refuses the restores that may remove the records of the live cluster, unless the command confirms their number (rule T11). A dry
+// run only warns, so that it shows that number.
+func (e *execution) guardRestores(ctx context.Context, img *meta.Image) {
+	r := e.ls.runner(e.link.ID)
+	if len(e.restores) == 0 || r == nil || plant.On("live-side-restored") {
+		return
+	}
+	pairs, _ := r.roles.Takeovers(ctx) // after an error, they say that they are unknown
+	doubtful := map[kafka.TopicID]plan.Takeover{}
+	var total int64
+	for id, found := range e.restores {
+		pair, related := pairs[img.Topics[id].Name]
+		begun := img.Mirrors[id] != nil && stored.NewMirror(img.Mirrors[id], nil).State.Live() && pair.Last == plan.TakeoverUnknown
+		if related && !begun && pair.Last.NeedsConfirmation(found.Removed()) {
+			doubtful[id] = pair.Last
+			total += found.Removed()
+		}
+	}
+	for id, last := range doubtful {
+		found := e.restores[id]
+		text := explain.Restore{Topic: img.Topics[id].Name, Link: e.link.Name, Clusters: e.ls.clusters(e.link), Last: last, Here: found.Removed(),
+			There: found.Gained, Total: total}.String()
+		e.doubts[id] = text
+		if !e.cmd.ValidateOnly && (e.cmd.ConfirmTruncated == nil || *e.cmd.ConfirmTruncated != total) {
+			e.refusals[id] = fmt.Errorf("%s", text)
+			delete(e.restores, id)
+		}
+	}
+}
+
+// Takeovers implements protect.Mirrors.
+func (w linkMirrors) Takeovers(ctx context.Context) (map[string]plan.Pair, error) {
+	return w.roles.Takeovers(ctx)
+}
+
+// unfenced tells the user of a protecting link what a failover of single topics leaves out.
+func (e *execution) unfenced(img *meta.Image) []Coded {
+	if e.cmd.Verb != Failover || !settings.Protects(e.link) || settings.Bidirectional(e.link) || stored.StepOf(img, e.link.ID).Open() {
+		return nil
+	}
+	return []Coded{{string(mirror.InvalidRequest), fmt.Sprintf("A failover of single topics does not keep producers away from the source. '%s' "+
+		"fails all topics over, and fences the source. You can also run it afterwards.", shellword.Command("hawser link failover", e.link.Name))}}
+}
