@@ -185,8 +185,7 @@ func (a *app) toolDescribe(ctx context.Context, c *client.Client, f *mirrorsFlag
 			return err
 		}
 		for _, lag := range m.MirrorLags {
-			line := fmt.Sprintf("Partition: %d\tState: %s\tLastSourceFetchOffset: %d\tLag: %d", lag.Partition,
-				orElse(lag.PartitionState, m.MirrorStatus), lag.LastSourceFetchOffset, lag.Lag)
+			line := toolPartitionLine(m, lag)
 			if lag.ErrorMessage != "" {
 				line += "\tError: " + lag.ErrorMessage
 			}
@@ -199,6 +198,20 @@ func (a *app) toolDescribe(ctx context.Context, c *client.Client, f *mirrorsFlag
 		return a.say("No mirror topics found.")
 	}
 	return nil
+}
+
+// toolPartitionLine has the fields of the other tool after those that hawser has always printed. -1 is unknown.
+func toolPartitionLine(m api.Mirror, lag api.MirrorLag) string {
+	state := lag.PartitionState
+	if state == "" || state == "FETCHING" || state == "WAITING" { // both are healthy
+		state = m.MirrorStatus
+	}
+	localEnd := int64(-1)
+	if lag.LastSourceFetchOffset >= 0 && m.MirrorStatus != "STOPPED" {
+		localEnd = lag.LastSourceFetchOffset + 1
+	}
+	return fmt.Sprintf("Partition: %d\tState: %s\tLastSourceFetchOffset: %d\tLag: %d\tLocalLogEndOffset: %d\tLastFetchSourceHighWatermark: %s", lag.Partition,
+		state, lag.LastSourceFetchOffset, lag.Lag, localEnd, orElse(number(lag.SourceEndOffset), "-1"))
 }
 
 // sayTabbed prints fields with tabs between them.

@@ -22,7 +22,8 @@ func (a *app) link() *cobra.Command {
 	section("In a disaster", a.linkFailover(), a.linkFailback(), a.linkRelease(), a.linkReport())
 	section("Repair or give up what the source has lost", a.linkRepair(), a.linkFollow())
 	section("Single steps of a switch", a.linkSwitch(), a.linkFence(), a.linkUnfence(), a.linkFences(), a.linkResumeSync())
-	section("Manage", a.linkList(), a.linkDescribe(), a.linkDelete(), a.linkImport(), a.linkUpdate("update", "Change configs of a link"),
+	section("Manage", a.linkList(), a.linkDescribe(), a.linkPause(true), a.linkPause(false), a.linkDelete(), a.linkImport(),
+		a.linkUpdate("update", "Change configs of a link"),
 		a.group("configuration", "Manage the configs of a link", a.linkConfigList(), a.linkUpdate("update", "Change configs of a link")),
 		a.group("task", "Show the tasks of a link", a.linkTaskList()))
 	return link
@@ -147,21 +148,11 @@ func (a *app) linkDescribe() *cobra.Command {
 		for _, n := range l.CategoryCounts {
 			counts = append(counts, fmt.Sprintf("%s: %d", n.StateCategory, n.Count))
 		}
-		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, bootstrapOf(cmd.Context(), c, args[0]), r.State, r.Error, r.ErrorMessage,
+		return printOne(a, linkDetail{r.Name, r.ID, r.Source, r.Destination, r.Remote, storedConfig(cmd.Context(), c, args[0], "bootstrap.servers"),
+			r.State, r.Error, r.ErrorMessage,
 			strings.Join(counts, ", "), l.RemoteLinkState, l.RemoteLinkMessage, l.ClientTarget, outageText(l.Outage)})
 	}
 	return cmd
-}
-
-// bootstrapOf returns the address of a link's other cluster. It is empty if the link has none, or if the user may not read its configs.
-func bootstrapOf(ctx context.Context, c *client.Client, link string) string {
-	configs, _ := c.LinkConfigs(ctx, link)
-	for _, one := range configs {
-		if one.Name == "bootstrap.servers" {
-			return text(one.Value)
-		}
-	}
-	return ""
 }
 
 func (a *app) linkDelete() *cobra.Command {
@@ -230,6 +221,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	var names nameFlags
 	var protect protectFlags
 	var dryRun, noValidate bool
+	var apiKey, apiSecret string
 	cmd := &cobra.Command{Use: use + " <link>", Short: short, Args: exactArgs("<link>"),
 		Example: "  hawser link update my-link --config cluster.link.paused=true\n" +
 			"  hawser link update my-link --sync-groups 'billing,fraud-*'\n  hawser link update my-link --remove acl.filters",
@@ -239,6 +231,9 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 	names.bind(cmd)
 	protect.bind(cmd)
 	cmd.Flags().BoolVar(&protect.removeAdmin, "remove-admin-config", false, "delete the stored credentials of --admin-config")
+	cmd.Flags().StringVar(&apiKey, "source-api-key", "", "new `user` on the other cluster. The link keeps its SASL protocol and SCRAM mechanism, or else "+
+		"uses SASL_SSL and PLAIN.")
+	cmd.Flags().StringVar(&apiSecret, "source-api-secret", "", "`password` of --source-api-key")
 	removeFlag(cmd, &remove)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	cmd.Flags().BoolVar(&noValidate, "no-validate", false, "skip the connection test")
@@ -255,7 +250,7 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 				fmt.Fprintf(a.err, "Warning: %s\n", clean(text))
 			}
 		}
-		if len(set)+len(remove) == 0 && !protect.used() {
+		if len(set)+len(remove) == 0 && apiKey+apiSecret == "" && !protect.used() {
 			return fmt.Errorf("nothing to change. Set --config key=value or --remove key")
 		}
 		protection, err := protect.request(a, set)
@@ -266,6 +261,10 @@ func (a *app) linkUpdate(use, short string) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := newLogin(cmd.Context(), c, args[0], set, apiKey, apiSecret); err != nil {
+			return err
+		}
+		a.keepSchemas(cmd.Context(), c, args[0], names.topics, set)
 		if err := alterLink(cmd.Context(), c, args[0], alterations(set, remove), mode(dryRun), noValidate); err != nil {
 			return err
 		}
@@ -338,7 +337,9 @@ func (a *app) configRowOf(name string, value *string, readOnly, sensitive bool, 
 }
 
 func (a *app) linkConfigList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list <link>", Short: "List all configs of a link. Use -o json to see long values in full.", Args: exactArgs("<link>")}
+	cmd := &cobra.Command{Use: "list <link>", Short: "List the configs of a link", Args: exactArgs("<link>"),
+		Long: "List the configs of a link. A terminal shows those that are set, in full.\nThe table of all configs shortens long values, and -o json does not."}
+	all := cmd.Flags().Bool("all", false, "show the table of all configs also in a terminal")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
@@ -347,6 +348,9 @@ func (a *app) linkConfigList() *cobra.Command {
 		configs, err := c.LinkConfigs(cmd.Context(), args[0])
 		if err != nil {
 			return err
+		}
+		if a.format == "human" && a.width() > 0 && !*all {
+			return a.printSetConfigs(configs)
 		}
 		var rows []configRow
 		for _, cfg := range configs {

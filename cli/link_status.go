@@ -26,15 +26,19 @@ const (
 var errQuiet = errors.New("the command has printed its result")
 
 func (a *app) linkStatus() *cobra.Command {
-	cmd := &cobra.Command{Use: "status <link>", Short: "Show which cluster is live, and whether it has a standby", Args: exactArgs("<link>"),
-		Long: "Show which cluster of a link is live, each cause of that state, and the next command.\n" +
+	cmd := &cobra.Command{Use: "status [<link>]", Short: "Show which cluster is live, and whether it has a standby", Args: cobra.MaximumNArgs(1),
+		Long: "Show which cluster of a link is live, each cause of that state, and the next command. The only link of a cluster needs no name.\n" +
 			"The exit code is 0 only if the live cluster has a usable standby: in the states PROTECTED and PREPARED."}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err
 		}
-		status, err := checkedStatus(cmd.Context(), c, args[0])
+		link, err := onlyLink(cmd.Context(), c, args)
+		if err != nil {
+			return err
+		}
+		status, err := checkedStatus(cmd.Context(), c, link)
 		if err != nil {
 			return err
 		}

@@ -120,20 +120,28 @@ func (a *app) topicDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete <topic-1> [topic-2 …]", Short: "Delete topics, including mirror topics",
 		Args: atLeastOne("<topic>"),
 		Long: "Delete topics with their records. Regular topics are deleted without a question.\n" +
-			"For a mirror topic that is not STOPPED, the command asks first in a terminal, and needs --force in a script."}
-	cmd.Flags().BoolVar(&quiet, "force", false, "delete active mirror topics without asking")
+			"For a mirror topic that is not STOPPED, the command asks first in a terminal, and needs --force in a script.\n" +
+			"For a topic that was promoted or failed over, it asks only in a terminal."}
+	cmd.Flags().BoolVar(&quiet, "force", false, "delete present and former mirror topics without asking")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
 			return err
 		}
-		live, err := liveMirrors(cmd.Context(), c, args)
+		live, stopped, err := mirrorsAmong(cmd.Context(), c, args)
 		if err != nil {
 			return err
 		}
 		if len(live) > 0 && !quiet {
 			if err := a.confirmMirrors(cmd.Context(), live); err != nil {
 				return err
+			}
+		}
+		for _, m := range stopped {
+			question := fmt.Sprintf(`Topic "%s" was promoted or failed over from link "%s". It may have the only copy of its records since then. To `+
+				"delete it, type the topic name: ", clean(m.MirrorTopicName), clean(m.LinkName))
+			if !quiet && isTerminal(a.in()) && !a.ask(cmd.Context(), question, m.MirrorTopicName) {
+				return errors.New("nothing was deleted")
 			}
 		}
 		return a.each(args, func(name string) error {
@@ -172,22 +180,23 @@ func (a *app) each(names []string, do func(name string) error) error {
 	return nil
 }
 
-// liveMirrors returns those of the topics that are mirror topics and not stopped.
-func liveMirrors(ctx context.Context, c *client.Client, topics []string) (map[string]api.Mirror, error) {
+// mirrorsAmong returns those of the topics that are mirror topics, and those that have stopped mirroring.
+func mirrorsAmong(ctx context.Context, c *client.Client, topics []string) (live map[string]api.Mirror, stopped []api.Mirror, _ error) {
 	mirrors, err := c.Mirrors(ctx, client.AnyLink, "")
 	if refused := new(client.Error); errors.As(err, &refused) && refused.Status == http.StatusForbidden {
-		return nil, nil // users who may delete or describe a topic are not always allowed to see the links
+		return nil, nil, nil // users who may delete or describe a topic are not always allowed to see the links
 	}
-	if err != nil {
-		return nil, err
-	}
-	live := map[string]api.Mirror{}
+	live = map[string]api.Mirror{}
 	for _, m := range mirrors {
-		if slices.Contains(topics, m.MirrorTopicName) && m.MirrorStatus != "STOPPED" {
+		switch {
+		case !slices.Contains(topics, m.MirrorTopicName):
+		case m.MirrorStatus == "STOPPED":
+			stopped = append(stopped, m)
+		default:
 			live[m.MirrorTopicName] = m
 		}
 	}
-	return live, nil
+	return live, stopped, err
 }
 
 // confirmMirrors asks the user for confirmation. Scripts must use --force.

@@ -51,7 +51,7 @@ func (a *app) topicDescribe() *cobra.Command {
 		for _, p := range partitions {
 			rows = append(rows, partitionRowOf(p))
 		}
-		live, err := liveMirrors(cmd.Context(), c, args)
+		live, _, err := mirrorsAmong(cmd.Context(), c, args)
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,24 @@ import (
 // LinkSwitched means that the failover or failback of a whole link has reached another step.
 type LinkSwitched struct{ Link, From, To string }
 
+// stepTexts has the steps of link/state/plan in words.
+var stepTexts = map[string]string{
+	"FENCING":   "is failing over, and waits for the last records of its source",
+	"PROMOTING": "is failing over, and opens its topics",
+	"STOPPING":  "is failing over, and opens its topics with the records that it has",
+	"HERE":      "has failed over. This cluster is live",
+	"COPYING":   "copies its topics to the source for a failback. This cluster is live",
+	"SWITCHING": "is failing back. Its topics are read-only",
+	"OPENING":   "is failing back, and opens the source",
+	"RESTORING": "is failing back, and restores its topics from the other cluster",
+	"REVERSING": "is failing back, and takes its topics from the other cluster",
+	"ENDED":     "has ended its failover or failback",
+}
+
 func (e LinkSwitched) String() string {
+	if text, known := stepTexts[e.To]; known {
+		return fmt.Sprintf("Link %s %s.", e.Link, text)
+	}
 	return fmt.Sprintf("The switchover of link %s has reached the step %s.", e.Link, e.To)
 }
 

@@ -95,7 +95,7 @@ func wayBack(here Here, there There) *api.WayBack {
 		way.Needs = append(way.Needs, "more permissions than the link's user has")
 	}
 	if there.Open {
-		way.Needs = append(way.Needs, "--no-lock, because the source has no authorizer")
+		way.Needs = append(way.Needs, "you to keep producers away from the source, which has no authorizer for a lock")
 	} else if topics, _ := unlockable(here, there); len(topics) > 0 {
 		way.Needs = append(way.Needs, "--no-lock for topics that everybody may write to")
 	}

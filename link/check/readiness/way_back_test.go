@@ -24,7 +24,7 @@ func TestTheWayBack(t *testing.T) {
 		"ALTER suffices":    {func(_ *Here, s *There) { s.Denied, s.Writes.AlterMarks = []string{"CLUSTER_ACTION"}, true }, same, "", ""},
 		"before Kafka 3.8":  {func(_ *Here, s *There) { s.Denied = []string{"CLUSTER_ACTION"} }, same, "more permissions", "NO_FAILBACK_PERMISSION"},
 		"admin credentials": {func(h *Here, s *There) { h.Failback.HasAdmin, s.Denied = true, []string{"ALTER"} }, same, "", ""},
-		"no authorizer":     {func(_ *Here, s *There) { s.Open = true }, same, "--no-lock", ""},
+		"no authorizer":     {func(_ *Here, s *There) { s.Open = true }, same, "keep producers away", ""},
 		"everybody writes": {func(_ *Here, s *There) {
 			s.ACLs = []plan.ACL{{ResourceType: "TOPIC", Resource: "ord", PatternType: "PREFIXED", Principal: "User:*", Operation: "WRITE", Permission: "ALLOW"}}
 		}, same, "--no-lock for topics", "NO_FAILBACK_LOCK"},

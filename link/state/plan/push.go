@@ -86,7 +86,12 @@ const (
 // another hawser assigns random ones to its producers.
 func Pushed(b batch.Batch) bool {
 	id := b.ProducerID()
-	return id == PushProducer || id == RepairProducer || b.IsControl() && id > PushProducer && id <= PushProducer+MarkerRanges<<40
+	return id == PushProducer || id == RepairProducer || b.IsControl() && InMarkerRange(id)
+}
+
+// InMarkerRange reports whether the markers of a push can have this producer ID.
+func InMarkerRange(id kafka.ProducerID) bool {
+	return id > PushProducer && id <= PushProducer+MarkerRanges<<40
 }
 
 // Marker is a transaction marker that uses up one offset of the target.

@@ -109,8 +109,13 @@ func (j *judging) findings(to *Notes, except ...string) {
 			codes = append(codes, f.Code)
 			byCode[f.Code] = &Note{Kind: Found, Code: f.Code, Text: f.Text}
 		}
-		if f.Subject != "" {
-			byCode[f.Code].Names = append(byCode[f.Code].Names, f.Subject)
+		switch n := byCode[f.Code]; {
+		case f.Subject == "":
+		case f.Text == n.Text:
+			n.Names = append(n.Names, f.Subject)
+		default: // the text of the first one is not true of it
+			n.Cause = cmp.Or(n.Cause, &Note{Kind: FoundAlike})
+			n.Cause.Names = append(n.Cause.Names, f.Subject)
 		}
 		fixes = append(fixes, f.Fix)
 	}

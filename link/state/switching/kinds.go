@@ -231,6 +231,7 @@ const (
 	LogsHidden
 	CheckingAgain
 	Found
+	FoundAlike
 	FoundMore
 	TopicProblem
 	Behind

@@ -33,6 +33,17 @@ func judged(step plan.Step, state mirror.State, down bool, seen ...Seen) Status 
 	return Judge(s, Wait{}, f)
 }
 
+func TestAFindingIsNotSaidOfAnotherSubject(t *testing.T) {
+	j := &judging{Facts: NewFacts()}
+	j.CheckedMs = 1
+	j.Findings = []Finding{{Code: "C", Subject: "billing", Text: "It reads orders."}, {Code: "C", Subject: "g1", Text: "It reads clicks."},
+		{Code: "C", Subject: "shipping", Text: "It reads orders."}}
+	j.findings(&j.Errors)
+	if n := j.Errors[0]; len(j.Errors) != 1 || !slices.Equal(n.Names, []string{"billing", "shipping"}) || !slices.Equal(n.Cause.Names, []string{"g1"}) {
+		t.Errorf("got %+v", j.Errors)
+	}
+}
+
 func TestJudge(t *testing.T) {
 	ready := Seen{Stage: plan.Copying, KeepsUp: true}
 	copying := func(down bool, other Seen) Status {

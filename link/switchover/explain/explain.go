@@ -5,6 +5,7 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -145,6 +146,9 @@ func grouped(list []sw.TopicText, most int) (texts []string) {
 		case i >= most:
 			rest = append(rest, g.Topics...)
 		case len(g.Topics) > 1:
+			if slices.ContainsFunc(g.Messages, func(other string) bool { return numbersOf(other) != numbersOf(text) }) {
+				text += " The numbers are those of " + g.Topics[0] + "."
+			}
 			texts = append(texts, fmt.Sprintf("%d topics (%s): %s", len(g.Topics), List(g.Topics), text))
 		case strings.Contains(text, "'"+g.Topics[0]+"'"):
 			texts = append(texts, text)
@@ -157,5 +161,10 @@ func grouped(list []sw.TopicText, most int) (texts []string) {
 	}
 	return texts
 }
+
+// quotedOrNoDigit matches what is not a value in a message. A quoted name can have digits.
+var quotedOrNoDigit = regexp.MustCompile(`'[^' ]*'|[^\d']+`)
+
+func numbersOf(text string) string { return quotedOrNoDigit.ReplaceAllString(text, " ") }
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }

@@ -46,6 +46,15 @@ func TestOneCauseIsOneLine(t *testing.T) {
 	}
 }
 
+func TestAGroupSaysWhoseNumbersItShows(t *testing.T) {
+	for second, differs := range map[string]bool{"Topic 't2' has 1000.": false, "Topic 't2' has 5000.": true} {
+		got := grouped([]sw.TopicText{{Topic: "t1", Text: "Topic 't1' has 1000."}, {Topic: "t2", Text: second}}, 1)
+		if len(got) != 1 || strings.HasSuffix(got[0], "The numbers are those of t1.") != differs {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
 func TestNoNextCommandAddsADeletion(t *testing.T) {
 	for _, r := range LinkRemedies() {
 		n := sw.Note{Names: []string{"orders"}, Remedies: []obstacle.Remedy{obstacle.Recreate, r}}
