@@ -136,7 +136,7 @@ func (s *shop) powerCut(topics []string) {
 
 var (
 	keepsLine   = regexp.MustCompile(`Keep +up to (\d+) unmirrored .*invoices.* also what was written again`)
-	repeatsLine = regexp.MustCompile(`Warning: .*invoices.* can repeat their last output`)
+	repeatsLine = regexp.MustCompile(`The last transactions of .*invoices.* can repeat their last output`)
 )
 
 // run runs a command, and notes the harms that its plan names. The judges excuse no others.
