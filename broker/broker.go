@@ -373,6 +373,8 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Unpushed:       func(id kafka.PartitionID) kafka.Offset { return stored.Unpushed(b.meta.Image(), id) },
 		SourceRetains:  func(topic kafka.TopicID) bool { return link.SourceRetains(b.meta.Image(), topic) },
 		Kept:           b.kept,
+		Purged:         b.purged,
+		Spared:         b.spared,
 		Commits:        func(id kafka.PartitionID) []kafka.ProducerID { return stored.Commits(b.meta.Image(), id) },
 		Source:         func(id kafka.PartitionID) (kafka.Offset, float32) { return b.links.SourceAt(id) },
 		CaughtUp:       func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },

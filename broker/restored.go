@@ -9,6 +9,7 @@ import (
 
 	"github.com/hawserio/hawser/broker/restored"
 	"github.com/hawserio/hawser/cluster/recovery"
+	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/window"
@@ -59,4 +60,14 @@ func (b *Broker) kept(id kafka.PartitionID) (partition.Kept, bool) {
 // refuseAppend implements partition.Config.Refuse.
 func (b *Broker) refuseAppend(topic kafka.TopicID) error {
 	return cmp.Or(restored.RefuseWrite(b.meta.Image(), topic), b.topics.RefuseAppend(topic))
+}
+
+// purged implements partition.Config.Purged.
+func (b *Broker) purged(id kafka.PartitionID) (below kafka.Offset, hides bool) {
+	return window.Purged(b.meta.Image(), id)
+}
+
+// spared implements partition.Config.Spared.
+func (b *Broker) spared(topic kafka.TopicID) (retain.Spared, bool) {
+	return window.Spared(b.meta.Image(), topic, time.Now())
 }

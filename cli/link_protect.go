@@ -141,7 +141,7 @@ func protectedConfigs(given map[string]string, rq api.ProtectRequest) []api.Conf
 	if rq.OnlyAdmin {
 		return nil
 	}
-	set := config.Protection(given, rq.Keep, config.Protectable{ACLs: true, Quotas: true, Transactions: true})
+	set := config.Protection(given, rq.Keep, config.Protectable{ACLs: true, Quotas: true, Transactions: true, TopicConfigs: true})
 	if config.LacksRateLimit(given) {
 		set[config.BacklogLimit] = config.ConsiderateBacklog
 	}

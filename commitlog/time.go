@@ -24,7 +24,12 @@ var notFound = TimedOffset{Offset: kafka.NoOffset, Timestamp: -1, Epoch: kafka.N
 
 // OffsetForTime finds the first record at or above StartOffset and below upTo (exclusive) whose timestamp is at least ms.
 func (l *Log) OffsetForTime(ms int64, upTo kafka.Offset) (TimedOffset, error) {
-	found, err := l.retried(upTo, func(spots []spot, bounds bounds) (TimedOffset, error) {
+	return l.OffsetForTimeFrom(ms, 0, upTo)
+}
+
+// OffsetForTimeFrom is OffsetForTime for the records from an offset on.
+func (l *Log) OffsetForTimeFrom(ms int64, from, upTo kafka.Offset) (TimedOffset, error) {
+	found, err := l.retried(from, upTo, func(spots []spot, bounds bounds) (TimedOffset, error) {
 		for _, spot := range spots {
 			if spot.st.maxTime < ms {
 				continue
@@ -45,7 +50,12 @@ func (l *Log) OffsetForTime(ms int64, upTo kafka.Offset) (TimedOffset, error) {
 // MaxTimestamp finds the record with the largest timestamp at or above StartOffset and below upTo (exclusive), and the first one of
 // equals (KIP-734).
 func (l *Log) MaxTimestamp(upTo kafka.Offset) (TimedOffset, error) {
-	found, err := l.retried(upTo, l.latest)
+	return l.MaxTimestampFrom(0, upTo)
+}
+
+// MaxTimestampFrom is MaxTimestamp for the records from an offset on.
+func (l *Log) MaxTimestampFrom(from, upTo kafka.Offset) (TimedOffset, error) {
+	found, err := l.retried(from, upTo, l.latest)
 	if err != nil {
 		return notFound, fmt.Errorf("find offset of largest timestamp: %w", err)
 	}
@@ -56,9 +66,9 @@ func (l *Log) MaxTimestamp(upTo kafka.Offset) (TimedOffset, error) {
 type bounds struct{ start, upTo kafka.Offset }
 
 // retried searches the segments that begin below upTo, and repeats the search if one was replaced meanwhile.
-func (l *Log) retried(upTo kafka.Offset, look func([]spot, bounds) (TimedOffset, error)) (TimedOffset, error) {
+func (l *Log) retried(from, upTo kafka.Offset, look func([]spot, bounds) (TimedOffset, error)) (TimedOffset, error) {
 	for range lookTries {
-		start := l.StartOffset()
+		start := max(l.StartOffset(), min(from, l.EndOffset()))
 		spots, err := l.spots(start, maxSpots, nil)
 		if errors.Is(err, ErrOutOfRange) {
 			continue // the start moved

@@ -144,11 +144,12 @@ func linkTaskKeys() []Key {
 				"here, 3 gives a client the same total."},
 		Key{Name: "quota.sync.ms", Type: Int, Default: "5000", Doc: "Interval in ms between syncs of client quotas."}.with(atLeast(100)),
 		{Name: "topic.config.sync.include", Type: List, Default: strings.Join(append(AlwaysSynced(), DefaultSynced()...), ","),
-			Check:   checkInclude,
-			Allowed: "topic config names, including " + strings.Join(AlwaysSynced(), ", "),
+			Check: checkInclude, ValueLevel: includeLevel,
+			Allowed: "*, or topic config names, including " + strings.Join(AlwaysSynced(), ", "),
 			Doc: "Topic configs to sync from the source to all mirror topics of the link. Configs that are specific to a cluster (replicas, tiering, " +
 				"schemas) are skipped. With retention.ms and retention.bytes in the list, a mirror topic keeps all records that its source keeps, and " +
-				"deletes only records below the log start of the source. If one of them is not in the list, the mirror topic uses its own value."},
+				"deletes only records below the log start of the source. If one of them is not in the list, the mirror topic uses its own value. " +
+				"* adds all other configs that are set on the source topic, unless the mirror topic overrides them. Alone, it includes the default list."},
 		Key{Name: "topic.config.sync.ms", Type: Int, Default: "5000",
 			Doc: "Interval in ms between syncs of topic configs. Unless this is set, a link with more than 100 mirror topics reads their " +
 				"configs in turn, each about once a minute."}.with(atLeast(100)),
@@ -418,9 +419,12 @@ func checkClusterName(text string) error {
 // checkInclude requires the configs that are always copied, like Confluent Platform, and finds typing errors.
 func checkInclude(text string) error {
 	list := splitList(text)
+	if slices.Equal(list, []string{AllTopicConfigs}) {
+		return nil
+	}
 	for _, name := range list {
 		_, known := Topic.Key(name)
-		if !known && name != "replication.factor" && !strings.HasPrefix(name, "confluent.") {
+		if !known && name != AllTopicConfigs && name != "replication.factor" && !strings.HasPrefix(name, "confluent.") {
 			return errorf("%s", Topic.unknown(name))
 		}
 	}
@@ -431,6 +435,13 @@ func checkInclude(text string) error {
 		}
 	}
 	return nil
+}
+
+func includeLevel(text string) int {
+	if slices.Contains(splitList(text), AllTopicConfigs) {
+		return 6
+	}
+	return 0
 }
 
 // StartSpec is where a mirror topic starts.

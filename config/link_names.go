@@ -44,3 +44,6 @@ func DefaultSynced() []string {
 
 // OffsetGapMax is the largest gap that a failover can leave. A failback writes 78 bytes to the source for each of its offsets.
 const OffsetGapMax = 100_000_000
+
+// AllTopicConfigs in topic.config.sync.include adds the other configs that do not depend on the cluster. Alone, it includes the default list.
+const AllTopicConfigs = "*"

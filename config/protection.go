@@ -12,7 +12,8 @@ const EveryACL = `{"aclFilters":[{"resourceFilter":{"resourceType":"any","patter
 	`"accessFilter":{"operation":"any","permissionType":"any"}}]}`
 
 // Protectable says what a source lets a link sync beside topics and groups.
-type Protectable struct{ ACLs, Quotas, Transactions bool }
+// TopicConfigs is false if the link was a standby before, or a broker is too old to sync all of them.
+type Protectable struct{ ACLs, Quotas, Transactions, TopicConfigs bool }
 
 // Protection returns the configs that a link must change to be the standby of its whole source. set has its present configs. Their exclusions
 // stay, and so do values that protect more. The configs in keep stay as they are.
@@ -65,6 +66,9 @@ func Protection(set map[string]string, keep []string, can Protectable) map[strin
 	atLeast("failover.compaction.hold.ms", 7*86_400_000)
 	if can.ACLs {
 		enable("acl.sync.enable", "acl.filters", EveryACL)
+	}
+	if _, listed := set["topic.config.sync.include"]; can.TopicConfigs && !listed {
+		put("topic.config.sync.include", AllTopicConfigs)
 	}
 	if can.Quotas {
 		put("quota.sync.enable", "true")

@@ -227,7 +227,7 @@ func logStartOf(p *partition.Partition) int64 {
 	if p == nil {
 		return -1
 	}
-	return int64(p.Offsets().LogStart)
+	return int64(p.ConsumerOffsets().LogStart)
 }
 
 // checkRecords makes the checks that depend on the version of the request. The partition makes the others.

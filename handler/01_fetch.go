@@ -169,6 +169,7 @@ func (f *fetching) readOne(part *fetchPart) {
 		CurrentEpoch: part.want.currentEpoch,
 		LastEpoch:    part.want.lastEpoch,
 		Consumer:     !f.isLink(),
+		Client:       true,
 		ToEnd:        true,
 	})
 	if part.redirected {

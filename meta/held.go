@@ -41,7 +41,7 @@ type Spared struct {
 	Starts  []Mark `json:"starts"`
 	Records int64  `json:"records"`
 	Bytes   int64  `json:"bytes"`
-	// Configs has the values of the source that the topic does not get meanwhile.
+	// Configs has the values of the source that delete more. Without Link.HoldsRecords, the topic does not get them meanwhile.
 	Configs map[string]string `json:"configs,omitempty"`
 	// Groups is only read. Feature level 4 has stored it.
 	Groups []string `json:"groups,omitempty"`
@@ -86,3 +86,12 @@ func PutRemovedACL(r RemovedACL) Change {
 
 // DeleteRemovedACL forgets the removed ACL with the same content.
 func DeleteRemovedACL(a *ACL) Change { return Change{key: idKey(kindRemovedACL, a.Key())} }
+
+// HeldRecords is needed for Link.HoldsRecords, Mirror.Replaced and Copied, and Partition.ShownStart.
+var HeldRecords = Feature{6, "keeping records while their topic gets the configs of its source"}
+
+// Replaced is one change of the configs with which a mirror topic removes records.
+type Replaced struct {
+	AtMs   int64             `json:"at_ms"`  // Unix ms at which the link found it
+	Before map[string]string `json:"before"` // the values that it has replaced
+}

@@ -70,6 +70,8 @@ type Partition struct {
 	Epoch kafka.LeaderEpoch `json:"epoch"`
 	// Stop is where a mirror stopped, written once per stop, never recomputed (rule D1).
 	Stop *StopPoint `json:"stop,omitempty"`
+	// ShownStart is the log start for clients, unless the partition is a mirror. The records below it are kept only for a repair (rule K8).
+	ShownStart kafka.Offset `json:"shown_start,omitempty"`
 	// Frozen is the end stated for a reversal, written once (rule R3).
 	Frozen *Freeze `json:"frozen,omitempty"`
 	// Truncations counts truncations of visible offsets.
@@ -253,6 +255,8 @@ type Link struct {
 	Protected bool `json:"protected,omitempty"`
 	// SetsAside is set once the link has set aside the deleted topics that an earlier version had kept. Only later ones expire.
 	SetsAside bool `json:"sets_aside,omitempty"`
+	// HoldsRecords is set once all brokers can keep records although their topic has a config that deletes them. Until then, such configs wait.
+	HoldsRecords bool `json:"holds_records,omitempty"`
 	// MassDeletion is set until it is repaired or given up, or a failover has undone it.
 	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
 	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.
@@ -315,6 +319,8 @@ type Mirror struct {
 	// Spared is set while a deletion of the source waits. Released has the offsets below which deletions wait no longer, by partition.
 	Spared   *Spared `json:"spared,omitempty"`
 	Released []Mark  `json:"released,omitempty"`
+	// Replaced has the changes of configs, oldest first, since the first one whose deletions still wait.
+	Replaced []Replaced `json:"replaced,omitempty"`
 	// Unmirrored has earlier outages whose records were neither repaired nor given up when the last failback ended, oldest first.
 	Unmirrored []Unmirrored `json:"unmirrored,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.
@@ -325,7 +331,9 @@ type Mirror struct {
 	Missed string `json:"missed,omitempty"`
 	// Recopy is set while the topic is copied again because deletions may be missing.
 	Recopy *Recopy `json:"recopy,omitempty"`
-	// Synced holds configs taken from the source, by Kafka's names; Overrides what was set on the mirror.
+	// Of the configs that a link syncs only if they are set on the source topic, Copied has the values that it has written, and Overrides
+	// those of users.
+	Copied    map[string]string `json:"copied,omitempty"`
 	Overrides map[string]string `json:"overrides,omitempty"`
 }
 

@@ -64,6 +64,11 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 	if offsets.Role != meta.RoleOpen && offsets.Role != meta.RoleMirror {
 		return retain.Dirt{}, false
 	}
+	if offsets.Role == meta.RoleOpen {
+		if before, _ := p.sparing(policy); !before.Compact {
+			return retain.Dirt{}, false
+		}
+	}
 	stable := offsets.LastStable
 	if unpushed := p.owner.cfg.Unpushed; unpushed != nil {
 		if from := unpushed(p.id); from != kafka.NoOffset {

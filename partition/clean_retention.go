@@ -36,7 +36,7 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 			return Removed{}, err
 		}
 	}
-	if !policy.Delete {
+	if !policy.Delete && entry.ShownStart == 0 {
 		return Removed{}, nil
 	}
 	bounds := retain.Limits{}
@@ -56,6 +56,18 @@ func (p *Partition) ApplyRetention(now time.Time) (Removed, error) {
 	start := policy.Start(segments, bounds, now.UnixMilli())
 	if kept, is := p.kept(); is {
 		start = min(start, kept.Floor)
+	} else if entry.Role == meta.RoleOpen && max(start, entry.ShownStart) > offsets.LogStart {
+		shown := max(start, entry.ShownStart)
+		if before, spares := p.sparing(policy); spares {
+			start = min(start, before.Start(segments, bounds, now.UnixMilli()))
+		} else {
+			start = min(shown, offsets.HighWatermark)
+		}
+		if shown > max(start, entry.ShownStart) {
+			if err := p.show(shown); err != nil {
+				return Removed{}, err
+			}
+		}
 	}
 	if start <= offsets.LogStart {
 		return Removed{}, nil

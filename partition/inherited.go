@@ -87,15 +87,19 @@ const Largest = math.MinInt64
 
 // SearchBelow returns the first record below an offset whose timestamp is at least ms, or the one for Largest.
 func (p *Partition) SearchBelow(ms int64, below kafka.Offset) (commitlog.TimedOffset, error) {
-	if ms == Largest {
-		return p.log.MaxTimestamp(below)
-	}
-	return p.log.OffsetForTime(ms, below)
+	return p.searchLog(ms, 0, below)
 }
 
-// search is SearchBelow, and includes inherited records.
-func (p *Partition) search(ms int64, below kafka.Offset) (commitlog.TimedOffset, error) {
-	own, err := p.SearchBelow(ms, below)
+func (p *Partition) searchLog(ms int64, from, below kafka.Offset) (commitlog.TimedOffset, error) {
+	if ms == Largest {
+		return p.log.MaxTimestampFrom(from, below)
+	}
+	return p.log.OffsetForTimeFrom(ms, from, below)
+}
+
+// search is SearchBelow from an offset on, and includes inherited records.
+func (p *Partition) search(ms int64, from, below kafka.Offset) (commitlog.TimedOffset, error) {
+	own, err := p.searchLog(ms, from, below)
 	in := p.inherited.Load()
 	if in == nil || err != nil || in.Start == in.Base {
 		return own, err

@@ -110,12 +110,12 @@ func (p *Partition) Offsets() Offsets {
 	return o
 }
 
-// Shown returns Offsets without the size, and the reason if the partition is offline. It is fast, because it is called often for
+// Shown returns the Offsets of clients without the size, and the reason if the partition is offline. It is fast, because it is called often for
 // many partitions.
 func (p *Partition) Shown() (Offsets, error) {
 	p.visible.mu.RLock()
 	defer p.visible.mu.RUnlock()
-	return p.offsets(), p.visible.err
+	return p.offsets().forClients(&p.visible.entry), p.visible.err
 }
 
 // offsets has everything except the size, which needs a look at every segment. It needs visible.mu.

@@ -17,6 +17,7 @@ type Read struct {
 	CurrentEpoch kafka.LeaderEpoch // the epoch that the reader knows; NoEpoch skips the check
 	LastEpoch    kafka.LeaderEpoch // epoch of the reader's last batch (lastFetchedEpoch); NoEpoch skips
 	Consumer     bool              // LastEpoch is checked as in ConsumerEpochEnd
+	Client       bool              // the log begins at the start for clients (rule K8)
 	ToEnd        bool              // if the end of the partition has no batches, return an empty one that moves the reader to the end
 }
 
@@ -40,14 +41,20 @@ type view struct {
 	gapEnd    kafka.Offset
 }
 
-func (p *Partition) view() (view, error) {
+func (p *Partition) view() (view, error) { return p.viewOf(false) }
+
+func (p *Partition) viewOf(client bool) (view, error) {
 	p.visible.mu.RLock()
 	defer p.visible.mu.RUnlock()
 	m := &p.visible
 	if m.err != nil {
 		return view{}, m.err
 	}
-	return view{p.offsets(), m.entry.Cuts, m.entry.Jumps, m.aborted, m.entry.Replacing, m.entry.GapEnd()}, nil
+	offsets := p.offsets()
+	if client {
+		offsets = offsets.forClients(&m.entry)
+	}
+	return view{offsets, m.entry.Cuts, m.entry.Jumps, m.aborted, m.entry.Replacing, m.entry.GapEnd()}, nil
 }
 
 // end is how far a reader with this isolation level can read, exclusive.
@@ -85,7 +92,7 @@ func (p *Partition) Read(r Read) (Answer, error) {
 	// A truncation between reading the offsets and reading the log could return unsynced records. In that case, try again.
 	const tries = 4
 	for range tries {
-		v, err := p.view()
+		v, err := p.viewOf(r.Client)
 		if err != nil {
 			return Answer{}, err
 		}
@@ -93,7 +100,7 @@ func (p *Partition) Read(r Read) (Answer, error) {
 		if err == nil && answer.Slice.Length == 0 {
 			return answer, nil // it has no records that a truncation could have changed
 		}
-		after, viewErr := p.view()
+		after, viewErr := p.viewOf(r.Client)
 		switch {
 		case viewErr != nil:
 			answer.Slice.Close()
@@ -237,25 +244,24 @@ func (p *Partition) askEpoch(current kafka.LeaderEpoch, find func(*view) (kafka.
 
 // OffsetForTime implements ListOffsets for a timestamp, limited by the isolation level.
 func (p *Partition) OffsetForTime(ms int64, isolation kafka.Isolation) (commitlog.TimedOffset, error) {
-	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.search(ms, upTo) })
+	return p.timed(ms, isolation)
 }
 
 // MaxTimestamp implements ListOffsets for the largest timestamp (KIP-734), limited in the same way.
 func (p *Partition) MaxTimestamp(isolation kafka.Isolation) (commitlog.TimedOffset, error) {
-	return p.timed(isolation, func(upTo kafka.Offset) (commitlog.TimedOffset, error) { return p.search(Largest, upTo) })
+	return p.timed(Largest, isolation)
 }
 
-func (p *Partition) timed(isolation kafka.Isolation,
-	find func(upTo kafka.Offset) (commitlog.TimedOffset, error)) (commitlog.TimedOffset, error) {
+func (p *Partition) timed(ms int64, isolation kafka.Isolation) (commitlog.TimedOffset, error) {
 	none := commitlog.TimedOffset{Offset: kafka.NoOffset, Timestamp: -1, Epoch: kafka.NoEpoch}
-	v, err := p.view()
+	v, err := p.viewOf(true)
 	if err != nil {
 		return none, err
 	}
 	if v.replacing != nil {
 		return none, kafka.Errorf(kafka.LeaderNotAvailable, "A failback is replacing the records of partition %s. Try again.", p.name)
 	}
-	found, err := find(v.end(isolation))
+	found, err := p.search(ms, v.LogStart, v.end(isolation))
 	if err != nil {
 		return none, p.storageError("search the log by time", err)
 	}

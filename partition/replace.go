@@ -89,7 +89,7 @@ func (o *Owner) EndReplace(ctx context.Context, topic kafka.TopicID) error {
 func (p *Partition) ConsumerOffsets() Offsets {
 	p.visible.mu.RLock()
 	defer p.visible.mu.RUnlock()
-	return p.offsets().during(p.visible.entry.Replacing)
+	return p.offsets().forClients(&p.visible.entry).during(p.visible.entry.Replacing)
 }
 
 func (o Offsets) during(r *meta.Replacing) Offsets {

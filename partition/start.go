@@ -30,7 +30,7 @@ func (p *Partition) DeleteRecords(to kafka.Offset) (logStart kafka.Offset, err e
 		return kafka.NoOffset, err
 	}
 	p.disinherit(to)
-	return p.Offsets().LogStart, nil
+	return p.ConsumerOffsets().LogStart, nil
 }
 
 // FollowLogStart moves the log start of a mirror to that of the source, at most to its own high watermark (rule D4).

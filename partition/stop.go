@@ -82,7 +82,7 @@ func neededLineage(all []meta.Lineage, start kafka.Offset) (needed []meta.Lineag
 // stopTransition returns the transition that stops one mirror partition, with at most this many of its last batches in the stop point.
 func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) *transition {
 	var stop meta.StopPoint
-	var start kafka.Offset
+	var start, shown kafka.Offset
 	random := p.owner.cfg.Random()
 	w := &transition{p: p, stops: true, prepare: func() (err error) {
 		entry := p.Entry()
@@ -92,6 +92,7 @@ func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) 
 		start = p.Offsets().LogStart
 		if entry.Frozen == nil {
 			stop, err = p.stopPoint(link, fingerprints, rule)
+			shown = p.shownAtStop(stop.Offset)
 		}
 		return err
 	}}
@@ -107,7 +108,7 @@ func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) 
 		now.Role = meta.RoleOpen
 		now.Generation++
 		now.Epoch = jumpEpoch(max(now.Epoch, stop.Epoch), random)
-		now.Stop, now.Replacing = &stop, nil
+		now.Stop, now.Replacing, now.ShownStart = &stop, nil, shown
 		now.Lineage = append(neededLineage(now.Lineage, start), meta.Lineage{Start: stop.Offset, Epoch: now.Epoch, Cluster: p.owner.cfg.ClusterID})
 		return now, nil
 	}

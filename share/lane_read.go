@@ -84,7 +84,7 @@ func (n *lane) next(from kafka.Offset) (*ranges.Window, kafka.Offset) {
 // readLog returns nothing for an offset that the log does not have. The start of the log may have just moved, or a user has set a start above its end.
 func (n *lane) readLog(from kafka.Offset, bytes int, s settings) (partition.Answer, error) {
 	answer, err := n.p.Read(partition.Read{From: from, MaxBytes: max(bytes, 0), AtLeastOne: true, Isolation: s.isolation,
-		CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch, Consumer: true, ToEnd: true})
+		CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch, Consumer: true, Client: true, ToEnd: true})
 	if kafka.CodeOf(err) == kafka.OffsetOutOfRange {
 		return partition.Answer{}, nil
 	}

@@ -146,7 +146,7 @@ func (n *lane) resetOffset(s settings) (kafka.Offset, error) {
 	if err != nil {
 		return kafka.NoOffset, err
 	}
-	offsets := n.p.Offsets() // before the search, so that no record falls between the two
+	offsets, _ := n.p.Shown() // before the search, so that no record falls between the two
 	switch {
 	case earliest:
 		return offsets.LogStart, nil

@@ -80,7 +80,7 @@ func (b *Backend) boundsOfOne(id kafka.PartitionID, asked boundsAsked) bounds {
 		return bounds{Problem: "It is offline"}
 	}
 	now := p.Offsets()
-	m := bounds{Start: now.LogStart, End: now.HighWatermark, Size: now.Size}
+	m := bounds{Start: p.ConsumerOffsets().LogStart, End: now.HighWatermark, Size: now.Size}
 	if asked.Since != nil {
 		found, err := p.OffsetForTime(*asked.Since, kafka.ReadUncommitted)
 		if err != nil {

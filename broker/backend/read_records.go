@@ -62,7 +62,8 @@ func (r *restRecords) readHere(ctx context.Context, search rest.RecordSearch) (r
 	if err != nil {
 		return rest.RecordsRead{}, err
 	}
-	start, end := p.Bounds()
+	shown, _ := p.Shown() // the read reports an error
+	start, end := shown.LogStart, shown.HighWatermark
 	s := recordSearch{RecordSearch: search, schemas: r.b.Schemas, unpacking: r.b.unpacking, at: min(max(kafka.Offset(search.From), start), end)}
 	if search.Since != nil {
 		err := s.unpacking.do(ctx, func() error {

@@ -253,7 +253,7 @@ func (t *Topics) Bounds(tp kafka.TopicPartition) (start, end kafka.Offset, ok bo
 	case err != nil, p.Err() != nil: // an unopened partition reports that it is empty
 		return 0, kafka.NoOffset, true
 	}
-	now := p.Offsets()
+	now, _ := p.Shown()
 	return now.LogStart, now.HighWatermark, true
 }
 

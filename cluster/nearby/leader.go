@@ -73,7 +73,7 @@ func (l *Leader) Locate(_ context.Context, q Question) ([]Located, error) {
 		}
 		l.watch(r, p) // before the read, so that no later change is missed
 		answer, err := p.Read(partition.Read{From: w.From, MaxBytes: max(0, min(w.MaxBytes, min(q.MaxBytes, locateMost)-bytes)),
-			AtLeastOne: bytes == 0, Isolation: q.Isolation, CurrentEpoch: w.CurrentEpoch, LastEpoch: w.LastEpoch, Consumer: true, ToEnd: true})
+			AtLeastOne: bytes == 0, Isolation: q.Isolation, CurrentEpoch: w.CurrentEpoch, LastEpoch: w.LastEpoch, Consumer: true, Client: true, ToEnd: true})
 		if err != nil {
 			list[i].Code = kafka.CodeOf(err)
 			continue

@@ -102,8 +102,10 @@ func TestPointInTime_UndoesMistakesOnTheSource(t *testing.T) {
 	commit(t, w.source, group+"-later", bad, 3)
 	waitCommitted(t, w.mirror, group, bad, 25)
 	waitCommitted(t, w.mirror, group+"-later", bad, 3)
-	w.h.waitSays("mirror describe "+expired, "The source has retention.ms=1")
-	w.h.waitSays("link check east", "CONFIG_WAITS")
+	eventually.Within(t, time.Minute, "the mirror topic has the short retention", func() (bool, any) {
+		found, err := kadm.NewClient(w.mirror).DescribeTopicConfigs(testContext(t), expired)
+		return err == nil && slices.ContainsFunc(found[0].Configs, func(c kadm.Config) bool { return c.Key == "retention.ms" && c.MaybeValue() == "1" }), found
+	})
 	eventually.Within(t, time.Minute, "the window costs space", func() (bool, float64) {
 		bytes, _ := w.h.Metric("hawser_mirror_recovery_window_bytes", `topic="`+trimmed+`"`)
 		return bytes > 0, bytes

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/config"
-	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/outage"
@@ -36,31 +35,6 @@ func (l thisCluster) Mirrors() []Mirror {
 
 func (l thisCluster) CheckConfig(name, value string) error {
 	return config.Topic.Check(map[string]string{name: value})
-}
-
-func (l thisCluster) SetConfigs(ctx context.Context, changes []ConfigChange) error {
-	for chunk := range slices.Chunk(changes, stored.BatchMax/2) { // two operations each
-		var done []kafka.TopicID
-		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
-			var out []meta.Change
-			done = done[:0]
-			for _, c := range chunk {
-				if !stored.Follows(img, l.id, c.Mirror.ID) {
-					continue
-				}
-				out = append(out, meta.PutTopic(withConfigs(img.Topics[c.Mirror.ID], c.Set)), meta.KeepMirror(c.Mirror.ID))
-				done = append(done, c.Mirror.ID)
-			}
-			return out, nil
-		})
-		if err != nil {
-			return err
-		}
-		for _, id := range done {
-			l.tellConfigs(id)
-		}
-	}
-	return nil
 }
 
 func (l thisCluster) Widen(ctx context.Context, m Mirror, partitions int32) error {

@@ -21,6 +21,8 @@ type Configs struct {
 	Include func() []string // topic.config.sync.include
 	// Delay removes the changes from set that must wait; nil for none.
 	Delay func(m Mirror, set map[string]string)
+	// CopySet stores the added configs that are set on the sources of some topics; nil for none.
+	CopySet func(ctx context.Context, there map[kafka.TopicID]map[string]string) error
 	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
 	InTurn func() bool
 
@@ -33,6 +35,8 @@ type TopicResult struct {
 	Changed    bool  // something was changed, or will be after a second response confirms it
 	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
+
+	there *source.TopicConfigs // nil if unknown
 }
 
 // Run syncs the mirror topics whose turn it is. On a small link, these are all.
@@ -69,6 +73,9 @@ func (c *Configs) Sync(ctx context.Context, mirrors []Mirror) (map[string]TopicR
 	if err != nil {
 		return nil, err
 	}
+	if err := c.copySet(ctx, mirrors, results); err != nil {
+		return nil, fmt.Errorf("store topic configs: %w", err)
+	}
 	changing := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool {
 		return len(sets[m.Topic]) == 0 && results[m.Topic].Partitions <= m.Partitions
 	})
@@ -99,6 +106,20 @@ func (c *Configs) Sync(ctx context.Context, mirrors []Mirror) (map[string]TopicR
 	}
 	c.widen(ctx, mirrors, results)
 	return results, nil
+}
+
+// copySet needs no second response, because none of these configs removes a record by itself.
+func (c *Configs) copySet(ctx context.Context, mirrors []Mirror, results map[string]TopicResult) error {
+	if c.CopySet == nil || len(plan.Added(c.Include())) == 0 {
+		return nil
+	}
+	there := map[kafka.TopicID]map[string]string{}
+	for _, m := range mirrors {
+		if r := results[m.Topic]; r.there != nil {
+			there[m.ID] = r.there.Set
+		}
+	}
+	return c.CopySet(ctx, there)
 }
 
 // look reads the configs from the source once. It returns the result and the configs to set, by mirror topic.
@@ -164,7 +185,7 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 		c.Delay(m, set)
 		r.Delayed = len(set) < differences
 	}
-	r.Partitions = t.Partitions
+	r.Partitions, r.there = t.Partitions, &conf
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
 	return r, set
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// WaitingConfig is a config of a source topic that deletes more than the mirror topic's, and so waits for the recovery window.
+// WaitingConfig is a config of a source topic that deletes more than the mirror topic's, and so waits for the recovery window. That
+// happens only until all brokers can hold records instead (meta.Link.HoldsRecords).
 type WaitingConfig struct {
 	Name, Value string
 	Since       time.Time
@@ -53,11 +54,12 @@ func (w *waitingConfigs) delay(m Mirror, present func(string) string, set map[st
 	w.byTopic[m.ID] = list
 }
 
-// WaitingConfigs returns the config changes of a mirror topic that wait for the recovery window.
-func (t *Tasks) WaitingConfigs(topic kafka.TopicID) []WaitingConfig {
+// WaitingConfigs returns the configs of a source topic that delete more, and that its mirror topic does not have yet.
+func (t *Tasks) WaitingConfigs(id kafka.TopicID) []WaitingConfig {
+	topic := t.broker.Metadata.Image().Topics[id]
 	t.waiting.mu.Lock()
 	defer t.waiting.mu.Unlock()
-	return t.waiting.byTopic[topic]
+	return slices.DeleteFunc(slices.Clone(t.waiting.byTopic[id]), func(w WaitingConfig) bool { return topic == nil || topic.Configs[w.Name] == w.Value })
 }
 
 // HasReadConfigs reports whether WaitingConfigs knows a topic. After a start, it does not.
@@ -89,6 +91,9 @@ func (w *waitingConfigs) forget(img *meta.Image) {
 func (t *Tasks) delayConfigs(m Mirror, set map[string]string) {
 	t.waiting.forget(t.broker.Metadata.Image())
 	if link := t.broker.Metadata.Image().Links[t.id]; link != nil {
+		if link.HoldsRecords {
+			set = maps.Clone(set) // nothing waits, but the guard must not miss a change before it is stored
+		}
 		t.waiting.delay(m, t.valuesOf(m.Configs), set, t.broker.Now(), settings.Window(link), func(name string) bool {
 			return t.guard != nil && t.guard.Holds(m.ID, name, set[name])
 		})

@@ -24,7 +24,7 @@ var ErrChanged = errors.New("the topic has changed meanwhile")
 
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*local.Broker] {
-	return []leaders.Method[*local.Broker]{sizeQuery, reopenCall}
+	return []leaders.Method[*local.Broker]{sizeQuery, reopenCall, showQuery}
 }
 
 type size struct {
@@ -70,6 +70,7 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (li
 			Whole: &meta.WholeTopic{Mirror: *m.Rec, ShownID: m.Topic.ShownID, Offsets: offsets[m.Topic.Name]}}
 		a.Whole.Mirror.Recopy = nil
 		a.Whole.Mirror.Rescues = nil
+		a.Whole.Mirror.Replaced = nil
 		for _, s := range sizes[m.Topic.ID] {
 			a.Whole.Records += s.Records
 			a.Bytes += s.Bytes
@@ -77,9 +78,18 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) (li
 		if !sizes.Every(m.Topic, func(s size) bool { return s.Records != loss.Unknown }) {
 			a.Whole.Records = loss.Unknown
 		}
-		list = append(list, stored.Aside{Aside: a, Topic: m.Topic})
+		list = append(list, stored.Aside{Aside: a, Topic: withHeldConfigs(m)})
 	}
 	return list, nil
+}
+
+// withHeldConfigs returns a topic with the configs that must return with its records (rule K6).
+func withHeldConfigs(m stored.Mirror) *meta.Topic {
+	topic := *m.Topic
+	if len(m.Rec.Replaced) > 0 {
+		topic.Configs = stored.ConfigsOf(m).Recovered(0).Set
+	}
+	return &topic
 }
 
 // Move sets a described mirror topic aside, if a test of the metadata passes. Its name is free afterwards. Require must have succeeded.
@@ -102,7 +112,7 @@ func moving(img *meta.Image, a stored.Aside) ([]meta.Change, error) {
 	if rec == nil || img.Topics[id] == nil || !stored.NewMirror(rec, nil).State.Steady() || rec.SourceTopicID != a.Whole.Mirror.SourceTopicID {
 		return nil, ErrChanged
 	}
-	topic := *img.Topics[id]
+	topic := *withHeldConfigs(stored.NewMirror(rec, img.Topics[id]))
 	if err := stored.Activities(img, &topic).Allow(mirror.Delete); err != nil {
 		return nil, err
 	}
@@ -138,6 +148,12 @@ func Return(ctx context.Context, b *local.Broker, a stored.Aside, successor *sto
 		}
 		topic, rec := *now.Topic, now.Whole.Mirror
 		topic.Name = a.Name
+		if s := rec.Spared; s != nil { // its records return, so the configs that would delete them must not follow at its stop
+			present := func(name string) string { return now.Topic.Configs[name] }
+			topic.Configs = stored.Configs{Set: topic.Configs}.WithSpared(s, present).Recovered(0).Set
+			rec.Spared = new(*s)
+			rec.Spared.Configs = nil
+		}
 		if img.TopicByAnyID(now.Whole.ShownID) == nil || successor != nil && successor.Topic.ShownID == now.Whole.ShownID {
 			topic.ShownID = now.Whole.ShownID
 		}

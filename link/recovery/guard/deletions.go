@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -27,7 +28,7 @@ const (
 	askMax = 5 * time.Second
 )
 
-// Holds reports whether a mirror topic must not get a config of its source yet, which deletes more (rule L2).
+// Holds reports whether a config of the source, which deletes more, must not remove records of a mirror topic yet (rule L2).
 func (g *Guard) Holds(topic kafka.TopicID, name, value string) bool {
 	img := g.Broker.Metadata.Image()
 	rec := img.Mirrors[topic]
@@ -43,7 +44,18 @@ func (g *Guard) Holds(topic kafka.TopicID, name, value string) bool {
 // changed returns the configs that wait for a verdict.
 func (g *Guard) changed(m stored.Mirror) map[string]string {
 	configs := maps.Clone(g.Link.Waiting(m.Topic.ID))
-	maps.DeleteFunc(configs, func(name, value string) bool { return !loss.Judged(name) || m.Topic.Configs[name] == value })
+	maps.DeleteFunc(configs, func(name, value string) bool { return m.Topic.Configs[name] == value })
+	img := g.Broker.Metadata.Image()
+	if rec, topic := img.Mirrors[m.Topic.ID], img.Topics[m.Topic.ID]; rec != nil && topic != nil {
+		m = stored.NewMirror(rec, topic) // a config that has just stopped waiting is in the newest image
+	}
+	for name := range stored.ConfigsOf(m).Held() {
+		if configs == nil {
+			configs = map[string]string{}
+		}
+		configs[name] = cmp.Or(configs[name], m.Topic.Configs[name])
+	}
+	maps.DeleteFunc(configs, func(name, _ string) bool { return !loss.Judged(name) })
 	if len(configs) == 0 {
 		return nil
 	}
@@ -119,7 +131,7 @@ func (g *Guard) holdDeletions(ctx context.Context, hold settings.Hold) error {
 
 func (g *Guard) deletion(m stored.Mirror, parts map[int32]surveyed, changed map[string]string) loss.Deletion {
 	d := loss.Deletion{Topic: m.Topic.Name}
-	d.Compacts = g.retention(m.Topic, changed).Compacts && !g.retention(m.Topic, nil).Compacts
+	d.Compacts = g.retention(m, changed).Compacts && !g.retention(m, nil).Compacts
 	for p := range m.Topic.Partitions {
 		d.Parts = append(d.Parts, parts[p].Early)
 	}

@@ -178,7 +178,7 @@ func (f *following) plan() api.FollowPlan {
 			add("Forget", "the unmirrored records of %s, so that no repair delivers them", m.Topic.Name)
 		}
 		if configs := f.changed(m); len(configs) > 0 {
-			add("Set", "%s on %s", loss.Configs(configs), m.Topic.Name)
+			add("Apply", "%s on %s", loss.Configs(configs), m.Topic.Name)
 		}
 		if f.named && m.Rec.Window != nil {
 			add("Restart", "the recovery window of %s. A failover cannot return to an earlier time", m.Topic.Name)

@@ -48,7 +48,7 @@ type Link interface {
 	Watched() Source
 	// Status describes a partition of this broker.
 	Status(m stored.Mirror, partition int32) fetcher.Status
-	// Waiting returns the configs of a source topic that delete more than those of its mirror topic.
+	// Waiting returns the configs of a source topic that delete more, and that its mirror topic may not have yet.
 	Waiting(topic kafka.TopicID) map[string]string
 	// MirrorAgain creates the successor of a mirror topic. If that fails, auto-mirroring tries again.
 	MirrorAgain(ctx context.Context, name string, was *meta.Mirror)
@@ -170,12 +170,12 @@ func (g *Guard) Round(ctx context.Context) error {
 	defer g.deciding.Release(1)
 	link := g.protecting(g.Broker.Metadata.Image())
 	if link == nil {
-		return errors.Join(g.dropHolds(ctx), g.forgetACLs(ctx, g.Broker.Now()))
+		return errors.Join(g.dropHolds(ctx), g.releaseConfigs(ctx), g.forgetACLs(ctx, g.Broker.Now()))
 	}
 	hold := settings.HoldOf(link)
 	err := errors.Join(g.holdDeletions(ctx, hold), g.settle(ctx), aside.Confirm(ctx, g.Broker, g.ID, g.Link.HasCaughtUp))
 	if stored.StepOf(g.Broker.Metadata.Image(), g.ID) == plan.StepHere { // a crash may have interrupted a repair
 		err = errors.Join(err, aside.Finish(ctx, g.Broker, g.ID, aside.Opening(g.Broker)))
 	}
-	return errors.Join(err, g.keepBudget(ctx, hold), g.expire(ctx, hold))
+	return errors.Join(err, g.releaseConfigs(ctx), g.keepBudget(ctx, hold), g.expire(ctx, hold))
 }

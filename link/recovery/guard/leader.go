@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/loss"
@@ -121,14 +122,18 @@ func (g *Guard) each(led []leaders.Led, do func(i int, m stored.Mirror, p *parti
 	return all.Wait()
 }
 
-// retention returns that of a topic with some changed configs.
-func (g *Guard) retention(topic *meta.Topic, changed map[string]string) loss.Retention {
+// retention returns that by which a topic holds its records, with some changed configs.
+func (g *Guard) retention(m stored.Mirror, changed map[string]string) loss.Retention {
+	topic, held := m.Topic, stored.ConfigsOf(m).Held()
 	present := func(name string) string { return topic.Configs[name] }
 	if g.Broker.TopicConfigs != nil {
 		present = g.Broker.TopicConfigs(topic.Configs).Text
 	}
 	return loss.RetentionOf(func(name string) string {
 		if value, is := changed[name]; is {
+			return value
+		}
+		if value, is := held[name]; is && !plant.On("new-config-acts-at-once") {
 			return value
 		}
 		return present(name)
@@ -146,12 +151,12 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if spared := m.Rec.Spared; spared != nil { // after a restart, the partition does not know it yet
 		log.Deleted = max(log.Deleted, meta.MarkedOffset(spared.Starts, n, entry.Truncations))
 	}
-	now, next := g.retention(m.Topic, nil), g.retention(m.Topic, changed)
+	now, next := g.retention(m, nil), g.retention(m, changed)
 	young, err := firstYoung(p, at, now, g.Broker.Now().Add(loss.Skew))
 	if err != nil {
 		return surveyed{}
 	}
-	suspect := len(changed) > 0 || m.Rec.Spared != nil
+	suspect := len(changed)+len(m.Rec.Replaced) > 0 || m.Rec.Spared != nil
 	free := max(now.Explains(log, young, suspect), p.Released(), meta.MarkedOffset(m.Rec.Released, n, entry.Truncations))
 	if err := p.Release(ctx, at.Generation, min(free, log.Deleted)); err != nil {
 		return surveyed{}

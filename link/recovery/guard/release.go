@@ -146,6 +146,7 @@ func (g *Guard) release(ctx context.Context, m stored.Mirror, r released, also f
 		if also != nil {
 			also(&rec)
 		}
+		rec.Replaced = stored.Configs{Set: topic.Configs, Replaced: rec.Replaced}.Release(slices.Collect(maps.Keys(r.configs))...).Replaced
 		topic.Configs = maps.Collect(maps.All(topic.Configs))
 		maps.Copy(topic.Configs, r.configs)
 		return []meta.Change{meta.PutMirror(&rec), meta.PutTopic(&topic)}, nil
@@ -158,6 +159,38 @@ func (g *Guard) release(ctx context.Context, m stored.Mirror, r released, also f
 	}
 	_, err = surveyQuery.Await(ctx, g, leaders.Of(m), nil) // it deletes what is released
 	return err
+}
+
+// releaseConfigs lets the configs act that have waited for the recovery window, unless they remove records which the link must keep.
+func (g *Guard) releaseConfigs(ctx context.Context) error {
+	img := g.Broker.Metadata.Image()
+	link := img.Links[g.ID]
+	if link == nil || !link.HoldsRecords || g.Link.Watched() == nil || img.Restore.Keeps(g.Broker.Now) {
+		return nil
+	}
+	horizonMs := g.Broker.Now().Add(-settings.Window(link)).UnixMilli()
+	rest := func(m stored.Mirror) (_ []meta.Replaced, changed bool) {
+		c := stored.ConfigsOf(m)
+		due := slices.DeleteFunc(slices.Collect(maps.Keys(c.Held())), func(name string) bool {
+			return c.ChangedMs(name) > horizonMs || g.Holds(m.Topic.ID, name, c.Set[name])
+		})
+		next := c.Release(due...)
+		return next.Replaced, m.State.Steady() && (len(due) > 0 || len(next.Replaced) == 0)
+	}
+	var ids []kafka.TopicID
+	for id, rec := range img.Mirrors {
+		if rec.Link == g.ID && len(rec.Replaced) > 0 && img.Topics[id] != nil {
+			if _, changed := rest(stored.NewMirror(rec, img.Topics[id])); changed {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return g.Broker.UpdateMirrors(ctx, ids, func(img *meta.Image, rec *meta.Mirror) (changed bool) {
+		if topic := img.Topics[rec.Topic]; topic != nil {
+			rec.Replaced, changed = rest(stored.NewMirror(rec, topic))
+		}
+		return changed
+	})
 }
 
 // dropHolds ends the waits of a link that no longer protects its source. Its partitions follow by themselves. A failback still needs the

@@ -71,10 +71,14 @@ func Kept(img *meta.Image, id kafka.PartitionID, now func() time.Time) (kept par
 	if plant.On("cleaner-ignores-floor") {
 		kept.Floor = math.MaxInt64
 	}
-	if Guarded(img, id.Topic) {
-		return guard(img, id, kept), true
+	guarded := Guarded(img, id.Topic)
+	if guarded {
+		kept = guard(img, id, kept)
 	}
-	return kept, settings.Window(link) > 0
+	if holdsCleaner(img, rec) && !plant.On("new-config-acts-at-once") {
+		kept.Floor = 0
+	}
+	return kept, guarded || settings.Window(link) > 0
 }
 
 // Run writes checkpoints and moves the window until ctx ends.
@@ -130,6 +134,9 @@ func (k *Keeper) Round(ctx context.Context) error {
 	link := img.Links[k.Link]
 	if link == nil {
 		return nil
+	}
+	if err := k.beginToHold(ctx, link); err != nil {
+		return err
 	}
 	all, window := stored.WithHidden(img, k.Link, stored.Mirrors(img, k.Link)), settings.Window(link)
 	// A failover that is not finished needs its plan, and the state that the plan was made for.
@@ -214,6 +221,9 @@ func (k *Keeper) checkpoint(ctx context.Context, mirrors []stored.Mirror) error 
 func reconfiguredMs(rec *meta.Mirror) (ms int64) {
 	if s := rec.Spared; s != nil && len(s.Configs) > 0 {
 		ms = max(s.ConfigsMs, s.SinceMs)
+	}
+	if n := len(rec.Replaced); n > 0 {
+		ms = max(ms, rec.Replaced[n-1].AtMs)
 	}
 	return ms
 }

@@ -49,3 +49,11 @@ func HoldOf(link *meta.Link) Hold {
 func Acknowledged(link *meta.Link) []string {
 	return config.Link.Values(link.Configs).List("check.acknowledged")
 }
+
+// KeepsDeleted returns for how long a link keeps records that its source has deleted early, or 0.
+func KeepsDeleted(link *meta.Link) time.Duration {
+	if Protecting(link) {
+		return max(Window(link), HoldOf(link).Time)
+	}
+	return Window(link)
+}

@@ -39,20 +39,22 @@ func Synced(include []string) []string {
 	for _, name := range alwaysSynced {
 		set[name] = true
 	}
-	if len(include) == 0 {
+	if len(include) == 0 || len(include) == 1 && strings.TrimSpace(include[0]) == config.AllTopicConfigs {
 		include = config.DefaultSynced()
 	}
 	for _, name := range include {
 		name = strings.TrimSpace(name)
-		if name != "" && name != timestampDifference && !never(name) {
+		if name != "" && name != config.AllTopicConfigs && name != timestampDifference && !never(name) {
 			set[name] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(set))
 }
 
-// SourceConfigs returns the configs of a source topic that Reconfigure reads.
-func SourceConfigs(include []string) []string { return append(Synced(include), timestampDifference) }
+// SourceConfigs returns the configs of a source topic that Reconfigure and FollowAdded read.
+func SourceConfigs(include []string) []string {
+	return slices.Concat(Synced(include), Added(include), []string{timestampDifference})
+}
 
 // FollowsLogStart reports whether the log start of a mirror follows its source. If retention configs are not synced, the mirror has its own
 // retention, and keeps records that the source deletes.

@@ -108,7 +108,7 @@ func BatchMax(configs map[string]string) int {
 // is nil for a topic that does not exist yet.
 func CarriedConfigs(effective, own map[string]string, include []string) map[string]string {
 	carried := map[string]string{}
-	for _, name := range Synced(include) {
+	for _, name := range slices.Concat(Synced(include), Added(include)) {
 		value, set := own[name]
 		theirs, _ := sourceValue(effective, name)
 		if _, known := effective[name]; set && (effective == nil || known && theirs != value) {

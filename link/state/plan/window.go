@@ -9,8 +9,8 @@ import (
 	"github.com/hawserio/hawser/link/state/obstacle"
 )
 
-// DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. Such a change waits for
-// the recovery window (rule K1).
+// DeletesMore reports whether a topic removes records with the new value of a config that it keeps with the old one. The deletions of such a
+// change wait for the recovery window (rule K1).
 func DeletesMore(name, before, after string) bool {
 	switch name {
 	case "cleanup.policy":
@@ -24,17 +24,8 @@ func DeletesMore(name, before, after string) bool {
 	return false
 }
 
-// OpeningConfigs returns the waiting configs of its source that a topic gets before it accepts writes (rule K6). recovers says that the
-// failover brings back what the source has deleted. The topic then keeps its old configs, unless those delete what the source keeps.
-func OpeningConfigs(present func(name string) string, waiting map[string]string, recovers bool) map[string]string {
-	set := map[string]string{}
-	for name, value := range waiting {
-		if old := present(name); old != value && (!recovers || DeletesMore(name, value, old)) {
-			set[name] = value
-		}
-	}
-	return set
-}
+// RemovesRecords reports whether DeletesMore can be true for a config.
+func RemovesRecords(name string) bool { return DeletesMore(name, "", "1") || name == cleanupPolicy }
 
 // undoesRecovery says how a failback would undo what the failover has recovered or removed (rule K5).
 func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {

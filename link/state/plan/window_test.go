@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"strings"
 	"testing"
 
@@ -23,20 +22,6 @@ func TestDeletesMore(t *testing.T) {
 		if got := DeletesMore(c.name, c.before, c.after); got != c.want {
 			t.Errorf("%s from %q to %q: %v", c.name, c.before, c.after, got)
 		}
-	}
-}
-
-func TestOpeningConfigs(t *testing.T) {
-	t.Parallel()
-	present := func(name string) string {
-		return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1"}[name]
-	}
-	waiting := map[string]string{"cleanup.policy": "compact", "retention.ms": "1"}
-	if got := OpeningConfigs(present, waiting, false); !maps.Equal(got, waiting) {
-		t.Errorf("a switch sets %v", got)
-	}
-	if got := OpeningConfigs(present, waiting, true); !maps.Equal(got, map[string]string{"cleanup.policy": "compact"}) {
-		t.Errorf("a recovery sets %v", got)
 	}
 }
 

@@ -184,8 +184,3 @@ func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside
 	}
 	return list
 }
-
-// Recovers reports whether the failover of a topic brings back the records that its source has deleted: after a loss, or for an earlier time.
-func Recovers(img *meta.Image, rec *meta.Mirror) bool {
-	return rec.Spared.Lost() || MassDeletion(img, rec.Link) != nil || Rewinding(rec) && rec.Rewind.AsOfMs != 0
-}

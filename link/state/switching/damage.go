@@ -71,7 +71,7 @@ func (j *judging) undamaged() func(Topic) bool {
 
 // planKept says what a failover keeps although the source has lost or deleted it.
 func (f *failover) planKept() {
-	f.Lines.total(KeepsDeleted, f.damage(loss.RecordsDeleted))
+	f.planPurged()
 	f.Lines.total(KeepsLost, f.damage(loss.PartitionHalted))
 	f.Lines.total(KeepsACLs, f.damage(loss.SyncWaits))
 	f.Lines.about(BringsBack, f.Returning)
@@ -87,6 +87,24 @@ func (f *failover) planKept() {
 		f.Lines.total(RestoresACLs, restored)
 		f.risk(api.RiskRestoreACLs, restored.Principals)
 	}
+}
+
+// planPurged says what becomes of the records that the source has deleted early. Only a recovery gives them to applications (rule K8).
+func (f *failover) planPurged() {
+	var returning, others []loss.Finding
+	for _, one := range those(f.Damage, func(one loss.Finding) bool { return one.Kind == loss.RecordsDeleted }) {
+		if one.Severe || f.agreed.AsOfMs != 0 || f.Link.MassDeletion != nil {
+			returning = append(returning, one)
+		} else if one.Records != 0 {
+			one.Configs = nil // the topic opens with them
+			others = append(others, one)
+		}
+	}
+	if f.Link.HoldsRecords {
+		f.Lines.total(HidesDeleted, loss.SumAll(others))
+		others = nil
+	}
+	f.Lines.total(KeepsDeleted, loss.SumAll(append(returning, others...)))
 }
 
 // unrepaired adds the losses that stay in quarantine while this cluster is live.

@@ -308,6 +308,7 @@ const (
 	LacksReplicas
 	LacksController
 	KeepsDeleted
+	HidesDeleted
 	KeepsLost
 	KeepsACLs
 	RestoresACLs

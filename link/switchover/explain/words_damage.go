@@ -31,6 +31,8 @@ var damageWords = map[sw.Kind]words{
 
 	sw.KeepsDeleted: {"Keep", "{{if .Damage.Records}}{{.Records}}{{else}}the records{{end}} that the source deletes early in {{.List}}" +
 		"{{with .Configs}}, and the configs from before {{.}}{{end}}"},
+	sw.HidesDeleted: {"Hide", "{{.Records}} that the source has deleted early in {{.List}}. '{{.Run `repair` `--topics` .OnlyTopic}}' can bring " +
+		"them back"},
 	sw.BringsBack:          {"Restore", "{{.Count `topic`}} from quarantine, with configs and group offsets: {{.List}}"},
 	sw.SetsSuccessorsAside: {"Keep", "the newer topics with these names in quarantine: {{.List}}"},
 	sw.RewindsReturning:    {"Rewind", "the restored topics to {{.Date}}. Their later records go to quarantine topics"},

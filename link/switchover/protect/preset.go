@@ -60,7 +60,7 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	if err != nil {
 		return refuse("The source cannot be read, so it is unknown what the link can sync: %v. Repeat the command when it answers.", err)
 	}
-	var can config.Protectable
+	can := config.Protectable{TopicConfigs: !settings.HasPreset(link) && r.mayHoldRecords(ctx, rq.ValidateOnly)}
 	_, err = src.ACLs(ctx)
 	switch code := kafka.CodeOf(err); {
 	case code == kafka.SecurityDisabled:
@@ -116,6 +116,11 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 		}
 	}
 	return nil
+}
+
+// mayHoldRecords reports whether all brokers have feature level 6. A dry run must not raise the level to find that out.
+func (r *Runner) mayHoldRecords(ctx context.Context, dryRun bool) bool {
+	return dryRun || r.Broker.Require == nil || r.Broker.Require(ctx, meta.HeldRecords) == nil
 }
 
 // describe says what a link with these configs does. showsLogs is false if the source hides its internal topics.

@@ -82,7 +82,7 @@ func (r *repairRun) setEmptiedAside(ctx context.Context, target source.Target, d
 	return nil
 }
 
-// restoreRetention sets the configs back that the mirror topic has not followed.
+// restoreRetention sets the configs back by which the mirror topic has kept its records.
 func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, d *debt) error {
 	shown := map[string]string{}
 	values := map[string]*string{}

@@ -139,6 +139,9 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.showPurged(ctx, debts); err != nil {
+		return err
+	}
 	denies, allows, err := r.lackingACLs(ctx, debts)
 	if err != nil {
 		return fmt.Errorf("read the ACLs of the source: %w", err)

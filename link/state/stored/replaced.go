@@ -1,0 +1,135 @@
+package stored
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
+)
+
+// replacedMax is how many changes a topic tells apart. An earlier time between older ones gets the values from before all of them.
+const replacedMax = 16
+
+// Configs is the configs that are set on a mirror topic, with those that they have replaced. A topic gets each config of its source at once.
+// The replaced ones say which records must stay meanwhile, and return with those records (rules K1 and K6).
+//
+// For example, a source lowers retention.ms from 7 days to 1 s. Change stores 1 s in Set, and 7 days in Replaced. Held returns 7 days, until
+// Release, or until the source has 7 days again.
+type Configs struct {
+	Set      map[string]string
+	Replaced []meta.Replaced
+}
+
+// ConfigsOf returns those of a mirror topic.
+func ConfigsOf(m Mirror) Configs { return Configs{m.Topic.Configs, m.Rec.Replaced} }
+
+// Change sets some configs. present returns the value that applies now, also if it is a default.
+func (c Configs) Change(set map[string]string, present func(name string) string, atMs int64) Configs {
+	before := map[string]string{}
+	for name, value := range set {
+		if old := present(name); old != value && plan.RemovesRecords(name) {
+			before[name] = old
+		}
+	}
+	next := Configs{overlaid(c.Set, set), c.Replaced}
+	if len(before) > 0 {
+		next.Replaced = append(slices.Clone(c.Replaced), meta.Replaced{AtMs: atMs, Before: before})
+	}
+	if list := next.Replaced; len(list) > replacedMax {
+		list[1].Before = overlaid(list[1].Before, list[0].Before)
+		next.Replaced = list[1:]
+	}
+	return next.pruned()
+}
+
+func overlaid(below, above map[string]string) map[string]string {
+	all := maps.Collect(maps.All(below))
+	maps.Copy(all, above)
+	return all
+}
+
+func (c Configs) pruned() Configs {
+	if len(c.Held()) == 0 {
+		c.Replaced = nil
+	}
+	return c
+}
+
+// Held returns the old values that still protect records: those that the topic would have if it had left out each change that deletes more.
+func (c Configs) Held() map[string]string {
+	if len(c.Replaced) == 0 {
+		return nil
+	}
+	held := map[string]string{}
+	see := func(name, value string) {
+		if old, is := held[name]; !is || !plan.DeletesMore(name, old, value) {
+			held[name] = value
+		}
+	}
+	for _, r := range c.Replaced {
+		for name, value := range r.Before {
+			see(name, value)
+		}
+	}
+	maps.DeleteFunc(held, func(name, old string) bool { return !plan.DeletesMore(name, old, c.Set[name]) })
+	return held
+}
+
+// ChangedMs returns when a config was last replaced, or 0.
+func (c Configs) ChangedMs(name string) (ms int64) {
+	for _, r := range c.Replaced {
+		if _, is := r.Before[name]; is {
+			ms = r.AtMs
+		}
+	}
+	return ms
+}
+
+// Release forgets the old values of some configs, so that the present ones can remove records.
+func (c Configs) Release(names ...string) Configs {
+	next := Configs{Set: c.Set}
+	for _, r := range c.Replaced {
+		r.Before = maps.Clone(r.Before)
+		maps.DeleteFunc(r.Before, func(name, _ string) bool { return slices.Contains(names, name) })
+		if len(r.Before) > 0 {
+			next.Replaced = append(next.Replaced, r)
+		}
+	}
+	return next.pruned()
+}
+
+// Recovered returns the configs of a topic whose kept records return to applications. A config that has changed since asOfMs gets its value of
+// then. The others get their held value, unless that deletes what the source keeps. asOfMs is 0 for now.
+func (c Configs) Recovered(asOfMs int64) Configs {
+	old := c.Held()
+	maps.DeleteFunc(old, func(name, value string) bool { return plan.DeletesMore(name, c.Set[name], value) })
+	for _, r := range slices.Backward(c.Replaced) {
+		if asOfMs != 0 && r.AtMs > asOfMs {
+			old = overlaid(old, r.Before)
+		}
+	}
+	return Configs{Set: overlaid(c.Set, old)}
+}
+
+// WithSpared adds the configs that have waited in the record of a topic, as they do until all brokers have feature level 6.
+func (c Configs) WithSpared(s *meta.Spared, present func(name string) string) Configs {
+	if s == nil || len(s.Configs) == 0 {
+		return c
+	}
+	return c.Change(s.Configs, present, cmp.Or(s.ConfigsMs, s.SinceMs))
+}
+
+// AsOfMs returns the time to which a running failover returns a topic, or 0.
+func AsOfMs(rec *meta.Mirror) int64 {
+	if !Rewinding(rec) {
+		return 0
+	}
+	return rec.Rewind.AsOfMs
+}
+
+// Recovers reports whether the failover of a topic brings back the records that its source has deleted: after a loss, or for an earlier time.
+func Recovers(img *meta.Image, rec *meta.Mirror) bool {
+	return rec.Spared.Lost() || MassDeletion(img, rec.Link) != nil || AsOfMs(rec) != 0
+}
