@@ -89,24 +89,45 @@ func (c *Coordinator) useOf(g *group) Use {
 
 // Rebase gives own offsets of a group other bases, durably. The base NoOffset deletes the offset of a group without members. live is as in
 // CommitSynced.
-func (c *Coordinator) Rebase(ctx context.Context, group string, list []Own, live func(kafka.TopicPartition) bool) error {
-	g, code := c.table.Enter(group)
+func (c *Coordinator) Rebase(ctx context.Context, id string, list []Own, live func(kafka.TopicPartition) bool) error {
+	return c.changeOffsets(ctx, id, func(g *group) (records []batch.Record) {
+		for _, one := range list {
+			tp := one.TopicPartition
+			switch had, is := c.committed(g, tp); {
+			case !is || !had.own || !live(tp):
+			case g.undecided(tp): // a later record would overrule the open transaction
+			case one.Base != kafka.NoOffset:
+				had.base = one.Base
+				records = append(records, offsetRecord(g.ID, tp, had))
+			case g.idle():
+				records = append(records, offsetTombstone(g.ID, tp))
+			}
+		}
+		return records
+	})
+}
+
+// DropSynced deletes offsets that a link has copied, durably. It leaves those that have changed since, and all of a group with members. live
+// is as in CommitSynced.
+func (c *Coordinator) DropSynced(ctx context.Context, id string, list []Synced, live func(kafka.TopicPartition) bool) error {
+	return c.changeOffsets(ctx, id, func(g *group) (records []batch.Record) {
+		for _, one := range list {
+			tp := one.TopicPartition
+			if had, is := c.committed(g, tp); is && !had.own && had.offset == one.Offset && g.idle() && !g.undecided(tp) && live(tp) {
+				records = append(records, offsetTombstone(g.ID, tp))
+			}
+		}
+		return records
+	})
+}
+
+// changeOffsets stores the records that decide returns under the lock of a group, and waits until they are durable.
+func (c *Coordinator) changeOffsets(ctx context.Context, id string, decide func(*group) []batch.Record) error {
+	g, code := c.table.Enter(id)
 	if code != kafka.None {
 		return code
 	}
-	var records []batch.Record
-	for _, one := range list {
-		tp := one.TopicPartition
-		switch had, is := c.committed(g, tp); {
-		case !is || !had.own || !live(tp):
-		case g.undecided(tp): // a later record would overrule the open transaction
-		case one.Base != kafka.NoOffset:
-			had.base = one.Base
-			records = append(records, offsetRecord(g.ID, tp, had))
-		case g.idle():
-			records = append(records, offsetTombstone(g.ID, tp))
-		}
-	}
+	records := decide(g)
 	err := c.write(ctx, g, coordinator.Producer{}, records)
 	end := g.End
 	c.leave(g)

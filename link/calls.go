@@ -24,7 +24,7 @@ import (
 func (ls *Links) Calls() leaders.Table {
 	table := leaders.Table{}
 	leaders.Serve(table, func(kafka.TopicID) (*local.Broker, error) { return ls.broker, nil }, append(leaders.Methods(), clients.TraceCall, clients.SinksCall,
-		leaders.WritersCall, schemas.SampleQuery, schemas.LogQuery)...)
+		clients.ConnectorsQuery, leaders.WritersCall, schemas.SampleQuery, schemas.LogQuery)...)
 	leaders.Serve(table, func(kafka.TopicID) (*Links, error) { return ls, nil }, reportCall)
 	leaders.Serve(table, partOf(ls, func(r *runner) *progress.Partitions { return r.partitions }), progress.Methods()...)
 	leaders.Serve(table, partOf(ls, func(r *runner) *verify.Leader { return r.verifier }), verify.Methods()...)

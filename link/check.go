@@ -93,6 +93,7 @@ func (r *runner) knownHere() readiness.Here {
 	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Selection: r.tasks.Selection(), Quotas: img.Quotas,
 		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[plan.ACL]bool{},
 		Users: map[string][]string{}, Certificate: r.ls.Certificates()[r.name],
+		IsNew:      r.tasks.IsNew,
 		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a plan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
@@ -214,7 +215,12 @@ func (r *runner) addMirrors(here *readiness.Here, img *meta.Image, link *meta.Li
 }
 
 func (r *runner) checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mirror {
-	m := readiness.Mirror{Topic: info.Topic, Status: info.Status, Error: info.ErrText, Replicas: topic.ReplicationFactor, RPO: new(time.Duration)}
+	img := r.ls.env.Metadata.Image()
+	m := readiness.Mirror{Topic: info.Topic, Status: info.Status, Error: info.ErrText, Replicas: topic.ReplicationFactor,
+		RPO: highestRPO(info, img.Mirrors[topic.ID], r.ls.env.Now())}
+	if isLeaving(img.Links[r.id], info, m.RPO) {
+		m.Status, m.Error = mirror.Active.String(), ""
+	}
 	if each, err := strconv.ParseInt(topic.Configs["retention.bytes"], 10, 64); err == nil && each > 0 && each < 1<<44 { // more means no limit
 		m.BytesMax = each * int64(topic.Partitions)
 	}
@@ -226,13 +232,6 @@ func (r *runner) checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mir
 		if lag.Traffic.BytesPerSecond > 0 {
 			m.Traffic = append(m.Traffic, lag.Traffic)
 		}
-	}
-	for _, lag := range info.Lags {
-		if lag.RPO == nil {
-			m.RPO = nil
-			break
-		}
-		*m.RPO = max(*m.RPO, *lag.RPO)
 	}
 	return m
 }

@@ -90,7 +90,7 @@ func (ls *Links) CreateMirror(ctx context.Context, link string, spec MirrorSpec)
 
 // CreateMirror implements task.Topics.
 func (c *creation) CreateMirror(ctx context.Context, source string) error {
-	spec := MirrorSpec{SourceTopic: source, MirrorTopic: c.remote.Settings().Prefix + source, Auto: true}
+	spec := MirrorSpec{SourceTopic: source, MirrorTopic: c.remote.Settings().Prefix + source, Auto: true, AppearedMs: c.tasks.AppearedMs(source)}
 	_, err := c.ls.CreateMirror(ctx, c.name, spec)
 	return err
 }
@@ -245,7 +245,7 @@ func (c *creation) readSource(ctx context.Context, set settings.Settings, spec M
 		Configs: merged(spec.Configs, synced), CreatedMs: now, ShownID: topic.Shown}
 	made.mirror = &meta.Mirror{
 		Topic: id, Link: c.id, SourceTopic: topic.Name, SourceTopicID: topic.ID, State: mirror.Active.String(), StateMs: now,
-		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID),
+		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID), AppearedMs: spec.AppearedMs,
 	}
 	if plan.Compacts(made.topic.Configs["cleanup.policy"]) {
 		made.mirror.CaughtUpMs = now // the mirror topic misses later deletions if it does not fetch for too long (rule T3)

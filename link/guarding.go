@@ -106,7 +106,11 @@ func (l guardedLink) Waiting(topic kafka.TopicID) (configs map[string]string) {
 func (l guardedLink) SyncAccess(ctx context.Context) error { return l.tasks.SyncACLs(ctx) }
 
 func (l guardedLink) MirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
-	_, err := l.ls.CreateMirror(ctx, l.name, MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true})
+	spec := MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true}
+	if nowMs := l.ls.env.Now().UnixMilli(); loss.ShortLived(was.AppearedMs, nowMs) {
+		spec.AppearedMs = nowMs
+	}
+	_, err := l.ls.CreateMirror(ctx, l.name, spec)
 	if err != nil && l.ls.env.Metadata.Image().TopicByName(name) == nil {
 		l.ls.env.Logger.Warn("the successor of a topic is not mirrored yet", "link", l.name, "topic", name, "error", err)
 	}

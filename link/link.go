@@ -119,6 +119,7 @@ type MirrorSpec struct {
 	ReplicationFactor int16             // 0: the default
 	Configs           map[string]string // overrides
 	Auto              bool              // asked for by the auto-create task
+	AppearedMs        int64             // as in meta.Mirror
 	ValidateOnly      bool              // ask the source and check everything, make nothing
 }
 

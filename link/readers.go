@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/mirroring/task"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -35,6 +37,37 @@ func (w readerWarnings) aboutGaps(code mirror.Reason, gaps []plan.GroupGap, form
 	}
 	for topic, groups := range byTopic {
 		w.about(topic, code, groups, format)
+	}
+}
+
+// aboutDifferences says what applications would not find as it is on the source.
+func (w readerWarnings) aboutDifferences(d plan.Differences) {
+	w.aboutGaps(mirror.UnreadNotMirrored, d.Unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
+		"them here: %s. Let them catch up on the source first.")
+	unsynced, gone, configs := map[string][]string{}, map[string][]string{}, map[string][]string{}
+	for _, gap := range d.Unsynced {
+		unsynced[gap.Topic] = append(unsynced[gap.Topic], gap.Group)
+	}
+	for _, group := range slices.Sorted(maps.Keys(d.Gone)) {
+		for _, c := range d.Gone[group] {
+			gone[c.TopicPartition.Topic] = slices.Compact(append(gone[c.TopicPartition.Topic], group))
+		}
+	}
+	for _, c := range d.Configs {
+		configs[c.Topic] = append(configs[c.Topic], c.String())
+	}
+	for topic, groups := range unsynced {
+		w.about(topic, mirror.GroupNotSynced, groups, "The link does not sync the offsets of these groups, so they do not continue where they are on "+
+			"the source: %s. Sync them with 'hawser link update --sync-groups' before the promotion, or set their offsets here.")
+	}
+	for topic, groups := range gone {
+		w.about(topic, mirror.DiffersFromSource, groups, "The source no longer has the offsets of these groups, so the promotion deletes them here too: %s.")
+	}
+	for topic, texts := range configs {
+		w.about(topic, mirror.DiffersFromSource, texts, "The topic keeps configs that the link does not sync: %s.")
+	}
+	for _, topic := range d.Incomplete {
+		w.about(topic, mirror.DiffersFromSource, []string{topic}, "The compacted topic %s begins later than its source, so it lacks older keys.")
 	}
 }
 
@@ -82,9 +115,8 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 			w.about(topic, mirror.ReadersIdle, r.Idle, "These groups have no members on the source, and must continue on this cluster: %s.")
 		}
 	}
-	unread, unreadErr := tasks.Unread(ctx, list)
-	w.aboutGaps(mirror.UnreadNotMirrored, unread, "These groups have not read records from before the start of the mirror topic, and would skip "+
-		"them here: %s. Let them catch up on the source first.")
+	differences, unreadErr := tasks.Compare(ctx, list, task.OfSwitch)
+	w.aboutDifferences(differences)
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
 	for topic, acls := range shared {
 		var texts []string
@@ -113,7 +145,7 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 	mirrors := stored.Mirrors(img, r.id)
 	var errs [4]error
 	found.Ahead, errs[0] = r.tasks.Ahead(ctx)
-	found.Unread, errs[1] = r.tasks.Unread(ctx, mirrors)
+	found.Differences, errs[1] = r.tasks.Compare(ctx, mirrors, task.Scope{Configs: img.Links[r.id] != nil && settings.Protecting(img.Links[r.id])})
 	found.Moved, errs[2] = r.tasks.Moved(ctx)
 	found.Left, errs[3] = r.tasks.Readers(ctx, slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() }))
 	return found, cmp.Or(errs[:]...)

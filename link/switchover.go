@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -135,20 +134,14 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	h := hearOf(w.ls, img, []string{w.name})
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
-		t := switching.Seen{RPO: new(time.Duration), Stranded: *cmp.Or(info.Stranded, new(int64))}
+		t := switching.Seen{RPO: highestRPO(info, m.Rec, w.ls.env.Now()), Stranded: *cmp.Or(info.Stranded, new(int64))}
 		t.Reused = w.stranded.Reused(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {
 			t.Backlog.Add(lag.AtLeast, lag.Backlog.RecordBytes, lag.Backlog.BytesPerSecond, lag.Traffic.BytesPerSecond)
 		}
-		for _, lag := range info.Lags {
-			if lag.RPO == nil {
-				t.RPO = nil
-				break
-			}
-			*t.RPO = max(*t.RPO, *lag.RPO)
-		}
 		switch {
+		case m.State.Live() && isLeaving(link, info, t.RPO):
 		case len(info.TransitionErrors) > 0 && (m.State.Live() || m.Rec.Hold != nil):
 			t.Problem = info.TransitionErrors[0].Text
 		case m.State == mirror.Paused:

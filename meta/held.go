@@ -87,7 +87,7 @@ func PutRemovedACL(r RemovedACL) Change {
 // DeleteRemovedACL forgets the removed ACL with the same content.
 func DeleteRemovedACL(a *ACL) Change { return Change{key: idKey(kindRemovedACL, a.Key())} }
 
-// HeldRecords is needed for Link.HoldsRecords, Mirror.Replaced and Copied, and Partition.ShownStart.
+// HeldRecords is needed for Link.HoldsRecords, Mirror.Replaced, Copied and AppearedMs, and Partition.ShownStart.
 var HeldRecords = Feature{6, "keeping records while their topic gets the configs of its source"}
 
 // Replaced is one change of the configs with which a mirror topic removes records.

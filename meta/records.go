@@ -279,6 +279,8 @@ type Mirror struct {
 	Error         string        `json:"error,omitempty"` // a mirror_topic_error name
 	ErrorText     string        `json:"error_text,omitempty"`
 	StartSpec     string        `json:"start_spec"` // mirror.start.offset.spec when it was made
+	// AppearedMs is a Unix time in ms at which the source did not have the topic yet, or 0 if the link knows none.
+	AppearedMs int64 `json:"appeared_ms,omitempty"`
 	// Ancestors are the topics, beside the source, whose history this one's is: what the source was copied from when the mirror was made, and
 	// what this one followed before. Each may be restored from this one, as from any mirror (rule T10). At most AncestorsMax.
 	Ancestors []Ancestor `json:"kin,omitempty"`
@@ -331,8 +333,7 @@ type Mirror struct {
 	Missed string `json:"missed,omitempty"`
 	// Recopy is set while the topic is copied again because deletions may be missing.
 	Recopy *Recopy `json:"recopy,omitempty"`
-	// Of the configs that a link syncs only if they are set on the source topic, Copied has the values that it has written, and Overrides
-	// those of users.
+	// Copied has the values that the link has written of the configs that a user can override. Overrides has the configs of users.
 	Copied    map[string]string `json:"copied,omitempty"`
 	Overrides map[string]string `json:"overrides,omitempty"`
 }

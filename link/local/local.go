@@ -180,6 +180,7 @@ type Streams interface {
 	InUse(names []string) []string
 	Uses(names []string) map[string]group.Use
 	Rebase(ctx context.Context, group string, list []group.Own, live func(kafka.TopicPartition) bool) error
+	DropSynced(ctx context.Context, group string, list []group.Synced, live func(kafka.TopicPartition) bool) error
 }
 
 // Owned is a partition.Owner as links use it. Without it, a missing partition would be an interface that is not nil.

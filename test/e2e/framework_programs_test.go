@@ -75,8 +75,8 @@ session.timeout.ms=20000
 task.shutdown.graceful.timeout.ms=20000
 `
 
-// startWorker runs a distributed worker of Kafka Connect, with the connectors Ticks and Changes.
-func startWorker(t *testing.T, properties string) *watched {
+// startWorker runs a distributed worker of Kafka Connect, with the connectors Ticks and Changes, and those of more entries of the class path.
+func startWorker(t *testing.T, properties string, more ...string) *watched {
 	dir := t.TempDir()
 	services := filepath.Join(dir, "META-INF", "services")
 	file := filepath.Join(dir, "worker.properties")
@@ -84,7 +84,7 @@ func startWorker(t *testing.T, properties string) *watched {
 	fatal(t, os.WriteFile(filepath.Join(services, "org.apache.kafka.connect.source.SourceConnector"), []byte("Ticks\nChanges\n"), 0o644))
 	fatal(t, os.WriteFile(file, []byte(workerProperties+properties), 0o600))
 	cmd := javaProgram(t, "Ticks", file)
-	cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + dir
+	cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + strings.Join(append(more, dir), ":")
 	return startWatched(t, cmd)
 }
 

@@ -13,9 +13,10 @@ import (
 
 // Readers is what the groups of a link's topics would miss.
 type Readers struct {
-	Ahead, Unread []plan.GroupGap
-	Left          map[string]plan.Readers // by STOPPED topic
-	Moved         plan.Moved
+	plan.Differences
+	Ahead []plan.GroupGap
+	Left  map[string]plan.Readers // by STOPPED topic
+	Moved plan.Moved
 }
 
 // coverage finds the topics that the link must hold, and does not.
@@ -32,7 +33,7 @@ func (f *findings) coverage(here Here, there There) {
 		fix := shellword.Command("hawser mirror create", here.Prefix+c.Name, "--link", here.Link)
 		text := cmp.Or(c.Problem.Text, "The topic is not mirrored.")
 		switch {
-		case !c.Coverage.Gap():
+		case !c.Coverage.Gap(), c.Coverage == plan.Coming && here.IsNew != nil && here.IsNew(c.Name):
 			continue
 		case c.Name == config.SchemasTopic:
 			f.add(Error, "SCHEMAS_NOT_MIRRORED", c.Name, fix, "A schema registry would start empty, and give the IDs in your records to other schemas.")
@@ -53,7 +54,38 @@ func (f *findings) coverage(here Here, there There) {
 	}
 }
 
+// differences leaves out overrides, which somebody has meant.
+func (f *findings) differences(here Here, d plan.Differences) {
+	named := map[string]bool{}
+	for _, gap := range d.Unsynced {
+		if !named[gap.Group] && !here.SyncsGroup(gap.Group) { // the filters may have changed since
+			f.add(Error, "GROUP_NOT_SYNCED", gap.Group, here.update("--sync-groups", "*"),
+				"The group reads topic '%s', but its offsets are not synced. It would start at auto.offset.reset.", gap.Topic)
+		}
+		named[gap.Group] = true
+	}
+	configs := map[string][]string{}
+	for _, c := range d.Configs {
+		if !c.Override {
+			configs[c.Topic] = append(configs[c.Topic], c.String())
+		}
+	}
+	for topic, texts := range configs {
+		f.add(Warning, "TOPIC_CONFIG_DIFFERS", topic, here.update("--config", "topic.config.sync.include=*"),
+			"The link does not sync all configs of the topic: %s.", brief.List(texts, 3))
+	}
+	severity := Warning
+	if here.Protecting {
+		severity = Error
+	}
+	for _, topic := range d.Incomplete {
+		f.add(severity, "TABLE_INCOMPLETE", topic, "delete the mirror topic, and mirror it again with mirror.start.offset.spec=earliest",
+			"The compacted topic begins later than its source, so it lacks the keys that were not written since.")
+	}
+}
+
 func (f *findings) readers(here Here, r Readers) {
+	f.differences(here, r.Differences)
 	for group, what := range gapsByGroup(r.Unread) {
 		f.add(Error, "UNREAD_NOT_MIRRORED", group, "let the group catch up on the source, or mirror the topic again from an earlier offset",
 			"The group has not read records from before the start of the mirror topic. It would skip %s.", what)

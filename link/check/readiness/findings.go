@@ -96,8 +96,9 @@ type Here struct {
 	plan.Selection
 	Now         time.Time
 	Link        string
-	Mirrors     map[string]Mirror  // by source topic
-	Stopped     map[string]Stopped // by source topic
+	Mirrors     map[string]Mirror             // by source topic
+	Stopped     map[string]Stopped            // by source topic
+	IsNew       func(sourceTopic string) bool // it has appeared so recently that it cannot be mirrored yet. nil for none
 	SyncsGroup  func(string) bool
 	SyncsACL    func(plan.ACL) bool
 	TaskErrors  map[string]string // by task
@@ -215,7 +216,7 @@ func find(here Here, there There) (f findings) {
 	f.coverage(here, there)
 	f.readers(here, there.Readers)
 	f.topics(here)
-	f.groups(here, there)
+	f.tasks(here)
 	f.shareGroups(here, there)
 	f.groupConfigs(here, there)
 	f.unsupported(there)
@@ -298,14 +299,7 @@ func (f *findings) topics(here Here) {
 	}
 }
 
-func (f *findings) groups(here Here, there There) {
-	for group, topics := range there.Groups {
-		read := slices.IndexFunc(topics, here.mirrorsOwn)
-		if read >= 0 && !here.SyncsGroup(group) {
-			f.add(Error, "GROUP_NOT_SYNCED", group, here.update("--sync-groups", "*"),
-				"The group reads topic '%s', but its offsets are not synced. It would start at auto.offset.reset.", topics[read])
-		}
-	}
+func (f *findings) tasks(here Here) {
 	for task, text := range here.TaskErrors {
 		severity := Error
 		if task == "QuotaSync" { // applications work without quotas

@@ -68,8 +68,14 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 		"ONE_DISK:": func(h *Here, _ *There) {
 			h.Mirrors["orders"] = Mirror{Status: "ACTIVE", RPO: new(time.Duration), Replicas: 3}
 		},
-		"GROUP_NOT_SYNCED:audit": func(_ *Here, s *There) { s.Groups["audit"] = []string{"moved", "orders"} },
-		"SHARE_STATE_NOT_READ:":  func(_ *Here, s *There) { s.Shares["billing"] = ShareGroup{StartsOnly: true} },
+		"GROUP_NOT_SYNCED:audit": func(_ *Here, s *There) {
+			s.Readers.Unsynced = []plan.GroupGap{{Group: "audit"}, {Group: "audit"}, {Group: "billing"}}
+		},
+		"TABLE_INCOMPLETE:orders": func(_ *Here, s *There) { s.Readers.Incomplete = []string{"orders"} },
+		"TOPIC_CONFIG_DIFFERS:orders": func(_ *Here, s *There) {
+			s.Readers.Configs = []plan.ConfigDifference{{Topic: "orders"}, {Topic: "own", Override: true}}
+		},
+		"SHARE_STATE_NOT_READ:": func(_ *Here, s *There) { s.Shares["billing"] = ShareGroup{StartsOnly: true} },
 		"SHARE_GROUP_WITHOUT_POSITION:billing": func(_ *Here, s *There) {
 			s.Shares["billing"] = ShareGroup{Undecided: []kafka.TopicPartition{{Topic: "orders"}}}
 		},

@@ -156,9 +156,10 @@ type Sync struct {
 	Bounds []plan.Bound   // of their partitions when the sync began
 	Kept   []group.Synced // equal on both clusters, so they must not expire
 	// Streams says that it is a streams group there. Shares replaces Copies for a share group.
-	Streams bool         `json:",omitempty"`
-	Shares  []plan.Share `json:",omitempty"`
-	Rebased []group.Own  `json:",omitempty"` // see group.Coordinator.Rebase
+	Streams bool           `json:",omitempty"`
+	Shares  []plan.Share   `json:",omitempty"`
+	Rebased []group.Own    `json:",omitempty"` // see group.Coordinator.Rebase
+	Dropped []group.Synced `json:",omitempty"` // see group.Coordinator.DropSynced
 }
 
 var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.Context, b *local.Broker, in Sync) (int, error) {
@@ -171,6 +172,11 @@ var commitCall = Call[*local.Broker, Sync, int]{"groups.sync", func(ctx context.
 	}
 	if len(in.Rebased) > 0 {
 		if err := b.Streams.Rebase(ctx, in.Group, in.Rebased, in.liveOn(b)); err != nil {
+			return 0, err
+		}
+	}
+	if len(in.Dropped) > 0 {
+		if err := b.Streams.DropSynced(ctx, in.Group, in.Dropped, in.liveOn(b)); err != nil {
 			return 0, err
 		}
 	}

@@ -152,7 +152,8 @@ func compareHere(ctx context.Context, f *Partitions, led []leaders.Led, _ leader
 func (f *Partitions) written(pool Pool, topic string, partitions []int32) []int32 {
 	since := f.broker.Now().Add(-f.link.Settings().PromoteQuiet)
 	return slices.DeleteFunc(slices.Clone(partitions), func(p int32) bool {
-		return !pool.Status(kafka.TopicPartition{Topic: topic, Partition: p}).Written.After(since)
+		s := pool.Status(kafka.TopicPartition{Topic: topic, Partition: p})
+		return !s.Written.After(since) || s.SourceEnd == 0 // it has never got one, however new it is
 	})
 }
 

@@ -27,9 +27,14 @@ func (t *Tasks) Selection() plan.Selection {
 func (t *Tasks) ListTopics(ctx context.Context, src Source) ([]plan.SourceTopic, error) {
 	topics, _, err := listTopics(ctx, src, t.Selection(), t.broker.Metadata.Image().Cluster.ID)
 	if err == nil {
-		t.listed.Store(&topics)
+		t.keepListed(topics)
 	}
 	return topics, err
+}
+
+func (t *Tasks) keepListed(topics []plan.SourceTopic) {
+	t.listed.Store(&topics)
+	t.appeared.note(topics, t.broker.Now())
 }
 
 // SourceTopics returns the topics of the source as this broker has last read them, or nil. Do not change them.
@@ -72,7 +77,7 @@ func listTopics(ctx context.Context, src Source, selection plan.Selection, clust
 
 // noteListed implements AutoCreate.Listed. Kafka does not tell when a topic was created, so the link stores which ones 'latest' was meant for.
 func (t *Tasks) noteListed(ctx context.Context, topics []plan.SourceTopic) error {
-	t.listed.Store(&topics)
+	t.keepListed(topics)
 	due := func(img *meta.Image) bool {
 		link := img.Links[t.id]
 		return link != nil && link.Earlier == nil && settings.StartsLatest(link)

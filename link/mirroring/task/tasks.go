@@ -70,6 +70,7 @@ type Tasks struct {
 	first         firstSyncs
 	rest          offsetsRest
 	waiting       waitingConfigs
+	appeared      appearances
 	listed        atomic.Pointer[[]plan.SourceTopic]
 
 	mu     sync.Mutex // guards the fields below

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/recovery/rescue"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -29,7 +30,10 @@ type gone struct {
 func (g *Guard) setAside(ctx context.Context, list []gone) error {
 	img := g.Broker.Metadata.Image()
 	link := g.protecting(img)
-	if link == nil || g.switching(img) || len(list) == 0 && link.SetsAside {
+	if stored.StepOf(img, g.ID) == plan.StepFencing { // the plan of the failover has said what becomes of the others
+		list = slices.DeleteFunc(slices.Clone(list), func(one gone) bool { return one.cause == meta.CauseLostEnd })
+	}
+	if link == nil || g.opening(img) || len(list) == 0 && link.SetsAside {
 		return nil
 	}
 	if err := aside.Require(ctx, g.Broker); err != nil {
@@ -82,7 +86,7 @@ func (g *Guard) move(ctx context.Context, a stored.Aside) error {
 	err := aside.Move(ctx, g.Broker, a, func(img *meta.Image) bool {
 		entries := img.Partitions[a.Topic.ID]
 		truncated := func(t meta.Tail) bool { return entries.List[t.Partition].Generation != t.Generation }
-		return entries != nil && !g.switching(img) && !slices.ContainsFunc(a.Tails, truncated)
+		return entries != nil && !g.opening(img) && !slices.ContainsFunc(a.Tails, truncated)
 	})
 	if err != nil {
 		return fmt.Errorf("set topic '%s' aside: %w", a.Name, err)

@@ -101,6 +101,11 @@ func (g *Guard) mirrors(img *meta.Image) []stored.Mirror {
 // switching reports whether the link is between the beginning of a failover and the end of its failback.
 func (g *Guard) switching(img *meta.Image) bool { return stored.StepOf(img, g.ID).Open() }
 
+// opening is switching without the drain of a planned failover. The source is still live then, so a topic that it deletes must not return.
+func (g *Guard) opening(img *meta.Image) bool {
+	return g.switching(img) && stored.StepOf(img, g.ID) != plan.StepFencing
+}
+
 func (g *Guard) updateLink(ctx context.Context, change func(*meta.Link)) error {
 	return g.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[g.ID] == nil {

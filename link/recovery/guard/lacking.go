@@ -14,8 +14,8 @@ import (
 
 // A live source can also lack topics that nothing mirrors.
 
-// lacking returns the topics of which the source says twice that it does not have them.
-func (g *Guard) lacking(ctx context.Context, list []stored.Mirror) ([]stored.Mirror, error) {
+// Lacking returns the topics of which the source says twice that it does not have them.
+func (g *Guard) Lacking(ctx context.Context, list []stored.Mirror) ([]stored.Mirror, error) {
 	for try := 0; try < 2 && len(list) > 0; try++ {
 		src := g.Link.Watched()
 		if src == nil || try > 0 && !backoff.Sleep(ctx, confirmAfter) {
@@ -37,7 +37,7 @@ func (g *Guard) moveAfterRelease(ctx context.Context) error {
 		return nil
 	}
 	set := g.Link.Settings()
-	list, err := g.lacking(ctx, slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
+	list, err := g.Lacking(ctx, slices.DeleteFunc(stored.Mirrors(img, g.ID), func(m stored.Mirror) bool {
 		p := img.FailbackOf(m.Topic.ID)
 		return m.State.Live() || p != nil && !stored.StageOf(p).Ended() || readiness.Moved(set.Acknowledged, m)
 	}))
@@ -66,7 +66,7 @@ func (g *Guard) reopenRepaired(ctx context.Context) error {
 			repaired = append(repaired, stored.NewMirror(&a.Whole.Mirror, a.Topic))
 		}
 	}
-	list, err := g.lacking(ctx, repaired)
+	list, err := g.Lacking(ctx, repaired)
 	for _, m := range list {
 		err = cmp.Or(err, aside.Update(ctx, g.Broker, g.ID, m.Topic.ID, func(_ *meta.Image, a *stored.Aside) {
 			a.Settled = false

@@ -20,8 +20,13 @@ func isDeletion(a stored.Aside) bool {
 	return (a.Cause == meta.CauseDeleted || a.Cause == meta.CauseReplaced) && !a.Settled
 }
 
+// belongsTo leaves out the scratch topics that have come and gone since.
 func belongsTo(mass *meta.MassDeletion, a stored.Aside) bool {
-	return mass != nil && isDeletion(a) && a.AtMs >= mass.SinceMs
+	if mass == nil || !isDeletion(a) || a.AtMs < mass.SinceMs {
+		return false
+	}
+	appearedMs := a.Whole.Mirror.AppearedMs
+	return appearedMs <= mass.FoundMs || !loss.ShortLived(appearedMs, a.AtMs)
 }
 
 // judgeTopics stores a mass deletion, if topics that are about to move or to get these records complete one.
@@ -31,12 +36,14 @@ func (g *Guard) judgeTopics(ctx context.Context, moves []stored.Aside, spared ma
 	for _, m := range stored.Mirrors(img, g.ID) {
 		lostMs := emptiedMs(cmp.Or(spared[m.Topic.ID], m.Rec.Spared))
 		if m.State.Live() && !loss.Purges(m.Topic.Name) { // nothing watches the source of a promoted topic
-			lives[m.Topic.ID] = loss.Life{CreatedMs: m.Topic.CreatedMs, LostMs: lostMs, Exists: true, Noticed: lostMs != emptiedMs(m.Rec.Spared)}
+			lives[m.Topic.ID] = loss.Life{CreatedMs: m.Topic.CreatedMs, AppearedMs: m.Rec.AppearedMs, LostMs: lostMs, Exists: true,
+				Noticed: lostMs != emptiedMs(m.Rec.Spared)}
 		}
 	}
 	for i, a := range slices.Concat(moves, stored.SetAside(img, g.ID)) {
 		if isDeletion(a) && !loss.Purges(a.Name) {
-			lives[a.Topic.ID] = loss.Life{CreatedMs: a.Topic.CreatedMs, LostMs: a.AtMs, Unused: a.Whole.Records == 0, Noticed: i < len(moves)}
+			lives[a.Topic.ID] = loss.Life{CreatedMs: a.Topic.CreatedMs, AppearedMs: a.Whole.Mirror.AppearedMs, LostMs: a.AtMs,
+				Unused: a.Whole.Records == 0, Noticed: i < len(moves)}
 		}
 	}
 	if sinceMs, is := loss.MassOfTopics(slices.Collect(maps.Values(lives))); is {

@@ -168,6 +168,17 @@ func (p *Pool) askAtEnds(ctx context.Context, broker int32, questions []*questio
 		}
 	}
 	_ = g.Wait() // each question has its own error
+	for _, q := range questions {
+		if f := answers[q.want.TopicPartition]; q.verdict.CaughtUp() && q.part.start.lags(f.LogStart) {
+			g.Go(func() error {
+				if err := q.part.start.catchUp(ctx, f.LogStart); err != nil {
+					q.verdict.Err = fmt.Errorf("follow the log start of source partition %s: %w", q.want.TopicPartition, err)
+				}
+				return nil
+			})
+		}
+	}
+	_ = g.Wait()
 }
 
 // uncompared returns the reason if it is unknown whether the mirror has the same records as the source below its end. A source that lost

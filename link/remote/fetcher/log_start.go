@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -20,6 +21,7 @@ type logStart struct {
 	work       sync.Mutex   // held instead of part.work while the log start is moved
 	confirming atomic.Bool  // the source is being asked for its log start
 	confirmed  atomic.Int64 // the log start that the source returned then; -1 for never
+	told       atomic.Int64 // the last log start that the mirror was given
 
 	// Only the owner of the partition uses the following fields.
 	source     kafka.Offset // last known log start of the source; -1 for unknown
@@ -38,6 +40,7 @@ func (s *logStart) forget() {
 	s.source = -1
 	s.followed = -1
 	s.confirmed.Store(-1)
+	s.told.Store(0)
 }
 
 // follow moves the log start of the mirror to that of the source, at most to the mirror's high watermark. It tries again after the high
@@ -88,7 +91,28 @@ func (s *logStart) move(generation int64, start kafka.Offset) error {
 	if s.of.ctx.Err() != nil {
 		return nil
 	}
-	return s.of.Target.FollowLogStart(s.of.ctx, generation, start)
+	err := s.of.Target.FollowLogStart(s.of.ctx, generation, start)
+	if err == nil {
+		s.told.Store(int64(start))
+	}
+	return err
+}
+
+// catchUp follows a log start that the check before a switch has seen, and the loop has not yet. Otherwise, records that were purged a moment
+// before would stay visible.
+func (s *logStart) catchUp(ctx context.Context, claimed kafka.Offset) error {
+	o := s.of.Target.Offsets()
+	start, err := s.of.pool.src.ListOffset(ctx, s.of.Source, -2)
+	if err != nil {
+		return err
+	}
+	return s.move(o.Generation, min(start, claimed))
+}
+
+// lags reports whether a log start of the source is news.
+func (s *logStart) lags(source kafka.Offset) bool {
+	o := s.of.Target.Offsets()
+	return !s.of.pool.cfg.Load().KeepHoles && o.HighWatermark > o.LogStart && source > max(o.LogStart, kafka.Offset(s.told.Load()))
 }
 
 // confirm asks the source for its log start over another connection, beside the loop. A single response never makes a mirror delete records.

@@ -57,12 +57,16 @@ func PlanReturn(f Facts) (r Return) {
 const longOutage = 30 * time.Second
 
 // StreamsAtRisk returns the Kafka Streams applications with state stores, if the source has been down for long. After a commit has timed out,
-// Streams 4.1 with exactly-once wipes its stores. If it then loses its membership while it restores them, it takes them for complete. A
-// changelog topic stands for an application whose group is unknown.
-func StreamsAtRisk(down time.Duration, groups, topics []string) (list []string) {
+// Streams 4.1 with exactly-once wipes its stores. If it then loses its membership while it restores them, it takes them for complete.
+func StreamsAtRisk(down time.Duration, groups, topics []string) []string {
 	if down < longOutage {
 		return nil
 	}
+	return ChangelogOwners(groups, topics)
+}
+
+// ChangelogOwners returns the applications that keep local state by a changelog topic. The topic stands for one whose group is unknown.
+func ChangelogOwners(groups, topics []string) (list []string) {
 	known := map[string]bool{}
 	for _, name := range groups {
 		known[name] = true

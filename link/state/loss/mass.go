@@ -11,9 +11,18 @@ import (
 // Together is the time within which deletions count as one.
 const Together = 10 * time.Minute
 
+// Young is the age below which a deleted topic was a scratch topic, as of a test job.
+const Young = time.Hour
+
+// ShortLived reports whether a topic was gone again soon after it had appeared. appearedMs is 0 for one that the link has found at its first look.
+func ShortLived(appearedMs, lostMs int64) bool {
+	return appearedMs != 0 && lostMs != 0 && lostMs-appearedMs < Young.Milliseconds()
+}
+
 // Life is a mirror topic, or one that was set aside. Times are Unix ms.
 type Life struct {
-	CreatedMs int64
+	CreatedMs  int64
+	AppearedMs int64 // see ShortLived
 	// LostMs is when the link found its source deleted or emptied, or 0. What happened while the link was away has one time.
 	LostMs  int64
 	Exists  bool // on the source
@@ -22,8 +31,9 @@ type Life struct {
 }
 
 // MassOfTopics reports whether the topics that were just noticed complete a mass deletion: over half of those that existed at one moment are
-// gone or emptied 10 minutes later (rule L5). It returns that moment.
+// gone or emptied 10 minutes later (rule L5). It returns that moment. Short-lived topics do not count.
 func MassOfTopics(topics []Life) (sinceMs int64, is bool) {
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t Life) bool { return ShortLived(t.AppearedMs, t.LostMs) })
 	moments := map[int64]bool{}
 	for _, t := range topics {
 		if t.LostMs != 0 {

@@ -55,6 +55,8 @@ const (
 	ReadersIdle                Reason = "READERS_NOT_MOVED"
 	GroupAhead                 Reason = "GROUP_AHEAD"
 	UnreadNotMirrored          Reason = "UNREAD_NOT_MIRRORED"
+	GroupNotSynced             Reason = "GROUP_NOT_SYNCED"
+	DiffersFromSource          Reason = "DIFFERS_FROM_SOURCE"
 	ACLsShared                 Reason = "ACLS_SHARED"
 	SavingRecords              Reason = "SAVING_RECORDS"
 	TransactionsMayTear        Reason = "TRANSACTIONS_MAY_TEAR"
@@ -179,6 +181,10 @@ var reasons = []Explained{
 	{GroupAhead, "A group has read further on this cluster than on the source, and continues there.",
 		"If that was only a test, delete the group on this cluster. The link then syncs it again."},
 	{UnreadNotMirrored, "A group has not read records from before the start of the mirror topic.", "Let it catch up on the source first."},
+	{GroupNotSynced, "A promotion names groups that have offsets on the source, which the link does not sync.",
+		"Sync them before the promotion, or set their offsets on this cluster."},
+	{DiffersFromSource, "A promotion names configs that differ, a compacted topic without its beginning, or offsets that it deletes.",
+		"If applications need the state of the source, correct it before they move."},
 	{ACLsShared, "A promotion names ACLs that also apply to mirror topics, and so still follow the source.",
 		"Create them on this cluster before you delete them on the source."},
 	{SavingRecords, "A failover copies the records that it removes to a quarantine topic.", "Wait, or repeat the command with `--discard-tail`."},

@@ -40,6 +40,11 @@ type AddedConfigs struct{ Set, Copied, Overrides map[string]string }
 // that both topics have counts as copied, as after a failback, unless it was an override before. So an override outlasts each change of the source.
 func FollowAdded(names []string, there map[string]string, now AddedConfigs, check func(name, value string) error) AddedConfigs {
 	next := AddedConfigs{Set: maps.Collect(maps.All(now.Set))}
+	for name, value := range now.Overrides {
+		if !slices.Contains(names, name) {
+			next.Overrides = with(next.Overrides, name, value)
+		}
+	}
 	for _, name := range names {
 		have, has := now.Set[name]
 		_, isSet := there[name]

@@ -30,10 +30,15 @@ var keepMore = []string{retentionMs, retentionBytes, "delete.retention.ms", "min
 // value wins that loses no record.
 func MergeConfigs(s ConfigStates) (carry map[string]string, notes []string) {
 	carry = CarriedConfigs(s.There, s.Here, s.Include)
+	added := Added(s.Include)
 	for _, name := range slices.Sorted(maps.Keys(carry)) {
 		here, known := s.Here[name], s.Then != nil && !s.Own
 		there, _ := sourceValue(s.There, name)
 		switch {
+		case slices.Contains(added, name): // a mirror topic can override it, so only a change since the stop returns
+			if s.Then == nil || here == s.Then[name] {
+				delete(carry, name)
+			}
 		case known && there == s.Then[name]:
 		case known && here == s.Then[name] && !plant.On("source-config-reverted"):
 			delete(carry, name)

@@ -184,3 +184,9 @@ func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside
 	}
 	return list
 }
+
+// FencesNothing reports whether the source has deleted the topic of a fence, as during the drain of a failover.
+func FencesNothing(img *meta.Image, f *meta.Fence) bool {
+	t := img.Topics[f.Topic]
+	return t != nil && t.Aside != nil && t.Aside.Cause == meta.CauseDeleted && img.TopicByName(t.Aside.Name) == nil
+}

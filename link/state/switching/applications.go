@@ -50,4 +50,20 @@ func (d *deciding) planArrivals() {
 		down = *cmp.Or(d.rpo(d.Topics), new(time.Hour))
 	}
 	d.Warnings.about(StreamsLoseState, apps.StreamsAtRisk(down, d.LastGroups, names(d.Topics, every)))
+	d.planOutside()
+}
+
+// planOutside names the programs whose state does not go back with the topics. A gap protects only offsets.
+func (d *deciding) planOutside() {
+	offsets := names(d.Topics, func(t Topic) bool {
+		return t.mirrors() && apps.MayHaveConnectors(t.Name, t.Topic.Configs["cleanup.policy"])
+	})
+	if len(offsets) > 0 && d.needs(Action{Verb: AskConnectors, Topics: offsets}) {
+		return
+	}
+	var programs []string
+	for _, name := range d.Connectors {
+		programs = append(programs, "connector "+name)
+	}
+	d.Warnings.about(PositionsOutside, append(programs, apps.ChangelogOwners(d.LastGroups, names(d.Topics, Topic.mirrors))...))
 }

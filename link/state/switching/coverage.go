@@ -2,6 +2,8 @@ package switching
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -10,28 +12,44 @@ import (
 
 // planCoverage blocks a planned failover unless the link is known to hold what applications need. Draining its mirror topics does not show that.
 func (f *failover) planCoverage() {
-	if f.needs(Action{Verb: AskUnread, Topics: names(f.moving, follows)}) {
+	if f.needs(Action{Verb: Compare, Topics: names(f.moving, follows)}) {
 		return
 	}
-	if why := cmp.Or(f.Results[ListSource].Text, f.Results[AskUnread].Text); why != "" {
+	if why := cmp.Or(f.Results[ListSource].Text, f.Results[Compare].Text); why != "" {
 		f.block(Note{Kind: CannotCompare, Text: why}, obstacle.Wait, obstacle.AcceptLoss)
 	}
 	if taken := f.takenNames(); len(taken) > 0 {
 		f.block(Note{Kind: NamesInUse, Names: taken}, obstacle.AcceptLoss)
 	}
-	if refused := those(f.Unread, func(gap plan.GroupGap) bool { return !f.Settings.MaySkip(gap.Group) }); len(refused) > 0 {
+	if refused := those(f.Differences.Unread, func(gap plan.GroupGap) bool { return !f.Settings.MaySkip(gap.Group) }); len(refused) > 0 {
 		f.block(aboutGaps(SkipsUnread, refused), obstacle.AcceptLoss)
 	}
+	f.planDifferences()
+}
+
+// planDifferences names what applications will not find as it is on the source.
+func (f *failover) planDifferences() {
+	d := f.Differences
+	f.Lines.about(DropsGroups, slices.Sorted(maps.Keys(d.Gone)))
+	if len(d.Unsynced) > 0 {
+		f.Warnings.add(aboutGaps(GroupsUnsynced, d.Unsynced))
+	}
+	f.Warnings.about(TablesIncomplete, d.Incomplete)
+	var configs []string
+	for _, c := range d.Configs {
+		configs = append(configs, c.Name+" of "+c.Topic)
+	}
+	f.Warnings.about(ConfigsDiffer, configs)
 }
 
 func (a *asking) takenNames() []string { return those(a.Taken, not(a.Settings.Unneeded)) }
 
-// skipped lists the topics of which groups skip records.
+// skipped lists the topics of which readers skip records.
 func (f *failover) skipped() (topics []string) {
-	for _, gap := range f.Unread {
+	for _, gap := range f.Differences.Unread {
 		topics = append(topics, gap.Topic)
 	}
-	return topics
+	return append(topics, f.Differences.Incomplete...)
 }
 
 func (f *failover) staysMissing() []string {

@@ -102,7 +102,7 @@ func follows(t Topic) bool { return t.State.Follows() }
 
 // prepare reports whether all is done that does not need the fence. The source accepts writes meanwhile, so this has no limit.
 func (d *stepping) prepare(terms meta.Terms) bool {
-	if d.rests() || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
+	if d.rests() || d.Settings.Protects && d.needs(Action{Verb: FollowSource, Within: lookMax}) || d.awaitsTopics() || d.needs(Action{Verb: Observe}) {
 		return false
 	}
 	sound := func(t Topic) bool { return follows(t) && !terms.MayLoseAny(t.Name) }
@@ -160,6 +160,12 @@ func (d *stepping) drain(terms meta.Terms) {
 		return
 	}
 	if d.awaits(Action{Verb: AskEnds, Topics: names(d.Topics, follows)}) || d.awaitsStorage() {
+		return
+	}
+	gone := names(d.Topics, func(t Topic) bool {
+		return t.mirrors() && (d.Ends[t.Name].Gone || t.State == mirror.Failed) && !terms.MayLoseAll(t.Name)
+	})
+	if len(gone) > 0 && d.needs(Action{Verb: FollowSource, Topics: gone, Within: lookMax}) {
 		return
 	}
 	grace := min(graceMax, terms.Pause()/4)
@@ -220,7 +226,7 @@ func (d *stepping) lacks(t Topic, terms meta.Terms) (_ Kind, allowed bool) {
 	broken := slices.Concat(e.Unreadable, e.Hidden, e.Shorter)
 	switch {
 	case t.State == mirror.Failed || e.Gone:
-		return TopicGone, terms.MayLoseAll(t.Name) || d.Record.Terms == nil
+		return TopicGone, terms.MayLoseAll(t.Name) || d.Record.Terms == nil || slices.Contains(d.Deleted, t.Name)
 	case !follows(t): // a command for this topic is stopping it
 		return TopicGone, true
 	case !asked:

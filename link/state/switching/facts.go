@@ -22,7 +22,7 @@ const (
 	Probe         Verb = "probe"          // fails if the source does not answer
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
 	AskAhead      Verb = "ask-ahead"      // Ahead
-	AskUnread     Verb = "ask-unread"     // Unread
+	Compare       Verb = "compare"        // Differences
 	AskFence      Verb = "ask-fence"      // Fencing
 	AskGroups     Verb = "ask-groups"     // ActiveGroups
 	AskEnds       Verb = "ask-ends"       // Ends
@@ -37,8 +37,10 @@ const (
 	PlanAccess    Verb = "plan-access"    // Access
 	AskReaders    Verb = "ask-readers"    // Refused
 
-	AskApplications Verb = "ask-applications" // Running
-	AskSinks        Verb = "ask-sinks"        // Sinks
+	AskApplications  Verb = "ask-applications"   // Running
+	AskSinks         Verb = "ask-sinks"          // Sinks
+	AskConnectors    Verb = "ask-connectors"     // Connectors
+	AskDeletedGroups Verb = "ask-deleted-groups" // DeletedGroups
 )
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
@@ -53,7 +55,7 @@ const (
 	StopDrained    Verb = "stop-drained"  // without a gap
 	StopTopics     Verb = "stop"
 	StopAtCut      Verb = "stop-at-cut"
-	FollowSource   Verb = "follow-source" // sets deleted topics aside, as the link does anyway. It fills Damage again
+	FollowSource   Verb = "follow-source" // sets deleted topics aside, as the link does anyway. It fills Damage again, and Deleted
 	BringBack      Verb = "bring-back"    // topics that were set aside
 	RestoreACLs    Verb = "restore-acls"
 	PromoteTopics  Verb = "promote"
@@ -108,7 +110,8 @@ type Facts struct {
 	// mirror, under their names there.
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
-	Ahead, Unread   []plan.GroupGap
+	Ahead           []plan.GroupGap
+	Differences     plan.Differences
 	Fencing         Fencing
 	ActiveGroups    []string // on the source
 	Cut             Cut
@@ -118,16 +121,19 @@ type Facts struct {
 	Pairs         map[string]plan.Pair // topics that one of two hawsers has mirrored from the other; nil if unknown
 	Restores      map[string]int64     // topics that can be restored from it, with the records that only this cluster has
 
-	Cluster      string // that answers at the address of the source
-	NoAuthorizer bool
-	There        map[string]plan.Target // by their names here
-	Assessed     []Assessment
-	SchemaLines  []api.PlanLine
-	Access       Access
-	Settled      bool // all brokers of the source have the carried ACLs
-	Undeleted    []TopicText
-	Running      apps.Facts
-	Sinks        []string // of Flink, whose last checkpoint has a transaction
+	Cluster       string // that answers at the address of the source
+	NoAuthorizer  bool
+	There         map[string]plan.Target // by their names here
+	Assessed      []Assessment
+	SchemaLines   []api.PlanLine
+	Access        Access
+	Settled       bool // all brokers of the source have the carried ACLs
+	Undeleted     []TopicText
+	Running       apps.Facts
+	Sinks         []string // of Flink, whose last checkpoint has a transaction
+	Connectors    []string // that keep their positions in a mirror topic
+	DeletedGroups []string // have had offsets at the failover, and have none here now
+	Deleted       []string // mirror topics of which the source has said twice that it does not have them
 }
 
 // NewFacts returns the facts at the beginning of a look.

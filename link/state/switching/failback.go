@@ -119,6 +119,10 @@ func (f *failback) plan() {
 	f.planTopics()
 	f.planLeft()
 	f.planDeletions()
+	if f.needs(Action{Verb: AskDeletedGroups, Topics: f.topics.old}) {
+		return
+	}
+	f.Warnings.about(KeepsGroupsThere, f.DeletedGroups)
 	if f.needs(Action{Verb: PlanSchemas}) || f.needs(Action{Verb: PlanAccess, Topics: f.lacking(), Rebuilt: f.rec.Rebuilt}) || !f.compared(PlanAccess) {
 		return
 	}

@@ -216,6 +216,7 @@ func (f *failover) planLosses() {
 	for _, t := range f.moving {
 		e := f.Ends[t.Name]
 		switch broken := slices.Concat(e.Unreadable, e.Hidden, e.Shorter); {
+		case f.setsAside(t):
 		case t.State == mirror.Failed || e.Gone:
 			lossy[t.Name] = nil
 			failed = append(failed, t.Name)
@@ -268,6 +269,11 @@ func (f *failover) planLosses() {
 	}
 }
 
+// setsAside reports whether the source has deleted a topic just now. The drain lets the link set it aside, so it does not open.
+func (f *failover) setsAside(t Topic) bool {
+	return f.Settings.Protects && f.Link.SetsAside && f.Ends[t.Name].Gone && t.State.Steady() && !plan.ServiceTopic(t.Rec.SourceTopic)
+}
+
 // escapesFence reports whether the writer of a topic looks like a part of the source cluster, which nobody can stop. Where no topic has an ACL
 // for writers, the missing ACL says nothing.
 func (f *failover) escapesFence(t Topic) bool {
@@ -278,7 +284,7 @@ func (f *failover) escapesFence(t Topic) bool {
 func (f *failover) planObstacles() {
 	var troubles []TopicText
 	for _, t := range those(f.moving, in(mirror.Active)) {
-		explained := f.agreed.MayLoseAny(t.Name) || f.Here[t.Name].Unwritable != ""
+		explained := f.agreed.MayLoseAny(t.Name) || f.setsAside(t) || f.Here[t.Name].Unwritable != ""
 		if problem := f.Seen[t.Name].Problem; problem != "" && !explained && f.Step != plan.StepFencing {
 			troubles = append(troubles, TopicText{t.Name, problem})
 		}

@@ -38,6 +38,12 @@ const (
 	SkipsUnread
 	GroupsAhead
 	AheadUnknown
+	DropsGroups
+	GroupsUnsynced
+	TablesIncomplete
+	ConfigsDiffer
+	PositionsOutside
+	KeepsGroupsThere
 	Restarts
 	RestartsOfTwo
 	RestartsAll

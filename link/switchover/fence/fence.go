@@ -94,7 +94,7 @@ func mirrors(state mirror.State) bool { return state.Follows() || state == mirro
 
 // lifts reports whether a fence must go: by a command, or because its topic mirrors the source again, which producers must then write to.
 func lifts(img *meta.Image, f *meta.Fence) bool {
-	if stored.Released(img, f.Link) && !OfMoved(img, f) || released(img, f) {
+	if stored.Released(img, f.Link) && !OfMoved(img, f) || released(img, f) || stored.FencesNothing(img, f) {
 		return true
 	}
 	if rec := img.Mirrors[fenced(img, f)]; rec != nil && rec.Link == f.Link {

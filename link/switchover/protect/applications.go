@@ -28,3 +28,10 @@ func (r *Runner) releaseMembers(ctx context.Context, _ Job) error {
 	r.Census.Release(ctx)
 	return ctx.Err()
 }
+
+func (r *Runner) askConnectors(ctx context.Context, job Job) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, aheadMax)
+	defer cancel()
+	job.Facts.Connectors, err = clients.Connectors(ctx, r.Broker, job.mirrors())
+	return err
+}

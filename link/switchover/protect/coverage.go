@@ -2,10 +2,15 @@ package protect
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/outage"
 )
 
 // aheadMax is how long a broker that does not answer can delay the plan of a failover.
@@ -74,9 +79,33 @@ func (r *Runner) askAhead(ctx context.Context, job Job) (err error) {
 	return err
 }
 
-func (r *Runner) askUnread(ctx context.Context, job Job) (err error) {
+func (r *Runner) compare(ctx context.Context, job Job) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, adminMax)
 	defer cancel()
-	job.Facts.Unread, err = r.Tasks.Unread(ctx, job.mirrors())
+	job.Facts.Differences, err = r.Tasks.Compare(ctx, job.mirrors(), task.OfSwitch)
 	return err
+}
+
+// askDeletedGroups compares the groups of failed-over topics with those at their stop.
+func (r *Runner) askDeletedGroups(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	uses, err := leaders.UsesWithShares(ctx, r.Broker, nil)
+	if err != nil {
+		return err
+	}
+	deleted := map[string]bool{}
+	for _, m := range job.mirrors() {
+		stop := outage.AtStop(job.State.Image, m.Rec)
+		if stop == nil {
+			continue
+		}
+		for name := range stop.Groups {
+			if !slices.Contains(uses[name].Topics, m.Topic.Name) && !slices.Contains(stop.Forgotten, name) {
+				deleted[name] = true
+			}
+		}
+	}
+	job.Facts.DeletedGroups = slices.Sorted(maps.Keys(deleted))
+	return nil
 }

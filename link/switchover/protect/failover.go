@@ -118,5 +118,13 @@ func (r *Runner) askReturning(ctx context.Context, job Job) (err error) {
 func (r *Runner) followSource(ctx context.Context, job Job) error {
 	err := r.Guard.Look(ctx)
 	job.Facts.Damage = r.Guard.Findings()
+	if err != nil {
+		return err
+	}
+	img := r.image()
+	deleted, err := r.Guard.Lacking(ctx, slices.DeleteFunc(job.mirrors(), func(m stored.Mirror) bool { return img.Mirrors[m.Topic.ID] == nil }))
+	for _, m := range deleted {
+		job.Facts.Deleted = append(job.Facts.Deleted, m.Topic.Name)
+	}
 	return err
 }

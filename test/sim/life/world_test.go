@@ -34,7 +34,7 @@ const (
 )
 
 // parts add the verbs and judges of a world.
-var parts = []func(*world){asideVerbs, hiddenLogVerbs, clockVerbs, hawserVerbs, kafkaVerbs, clientVerbs, operatorVerbs, networkVerbs, distanceVerbs, judgeRecords, judgeGroups, judgeWriters,
+var parts = []func(*world){asideVerbs, hiddenLogVerbs, neighborVerbs, clockVerbs, hawserVerbs, kafkaVerbs, clientVerbs, operatorVerbs, networkVerbs, distanceVerbs, judgeRecords, judgeGroups, judgeWriters,
 	judgeRestored, judgeFillers, flinkVerbs, releaseVerbs, shopVerbs}
 
 // verb carries out a line, and returns what it shows. args are the words after its name.

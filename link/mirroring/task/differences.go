@@ -1,0 +1,253 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/hawserio/hawser/group"
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// startsAtOnce is how many log starts of the source are read at the same time.
+const startsAtOnce = 16
+
+// Scope says what a comparison reads beside log starts and the positions on the source. The check repeats it all day, so it leaves some out.
+type Scope struct{ Configs, Gone bool }
+
+// OfSwitch is the scope of a plan.
+var OfSwitch = Scope{Configs: true, Gone: true}
+
+// comparison reads the facts of plan.Differ.
+type comparison struct {
+	*Tasks
+	plan.SwitchFacts
+	src     source.Client
+	mirrors []stored.Mirror             // in the order of Topics
+	sides   map[string]*plan.TopicSides // by source topic
+}
+
+func (t *Tasks) newComparison(mirrors []stored.Mirror) (*comparison, error) {
+	src, err := t.link.KnownSource()
+	set := t.link.Settings().Offsets
+	c := &comparison{Tasks: t, src: src, sides: map[string]*plan.TopicSides{},
+		mirrors: slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Live() })}
+	c.SwitchFacts = plan.SwitchFacts{Topics: make([]plan.TopicSides, len(c.mirrors)), Include: t.include(), GroupPrefix: set.GroupPrefix,
+		Syncs: func(group string) bool { return set.Enabled && set.Filters.MatchLocal(group) }, Answered: map[string]bool{}}
+	for i, m := range c.mirrors {
+		c.Topics[i] = plan.TopicSides{Name: m.Topic.Name, Here: plan.TopicValues{Configs: m.Topic.Configs, Set: m.Topic.Configs}}
+		c.sides[m.Rec.SourceTopic] = &c.Topics[i]
+	}
+	return c, err
+}
+
+// Compare returns what applications would find in these mirror topics, but not in their sources. With an error, it has what could be read.
+func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scope) (plan.Differences, error) {
+	c, err := t.newComparison(mirrors)
+	if err != nil || len(c.mirrors) == 0 {
+		return plan.Differences{}, err
+	}
+	var errs [5]error
+	c.Uses, errs[0] = leaders.UsesWithShares(ctx, t.broker, nil)
+	if scope.Gone && errs[0] == nil {
+		errs[1] = c.readSynced(ctx)
+	}
+	positions, err := sourcePositions(ctx, c.src, c.mirrors)
+	errs[2] = err
+	for name, list := range positions {
+		c.addPositions(name, list)
+	}
+	errs[3] = c.readStarts(ctx)
+	if scope.Configs {
+		errs[4] = c.readConfigs(ctx)
+	}
+	return plan.Differ(c.SwitchFacts), cmp.Or(errs[:]...)
+}
+
+func position(values *plan.TopicValues, group string, partition int32, offset kafka.Offset) {
+	if values.Groups == nil {
+		values.Groups = map[string]map[int32]kafka.Offset{}
+	}
+	if values.Groups[group] == nil {
+		values.Groups[group] = map[int32]kafka.Offset{}
+	}
+	values.Groups[group][partition] = offset
+}
+
+func (c *comparison) addPositions(group string, there []plan.Commit) {
+	for _, commit := range there {
+		if t := c.sides[commit.TopicPartition.Topic]; t != nil {
+			position(&t.There, group, commit.TopicPartition.Partition, commit.Offset)
+		}
+	}
+}
+
+// readSynced reads the positions here, and then asks the source for the same groups by name. Its list would also lack those that the link may
+// not see. After a loss, the source's answer says nothing about what anybody has meant (rule G8).
+func (c *comparison) readSynced(ctx context.Context) error {
+	img := c.broker.Metadata.Image()
+	rec := img.Switchovers[c.id]
+	damaged := rec != nil && rec.Terms != nil && rec.Terms.Damaged && stored.StepOf(img, c.id).Open()
+	if damaged || stored.HasLoss(img, c.id) || stored.MassDeletion(img, c.id) != nil || !c.link.Settings().Offsets.Wanted() {
+		return nil
+	}
+	following := slices.DeleteFunc(slices.Clone(c.mirrors), func(m stored.Mirror) bool { return !m.State.Follows() })
+	positions, err := leaders.Positions(ctx, c.broker, following)
+	asked := map[string]bool{}
+	for _, p := range positions {
+		name, prefixed := strings.CutPrefix(p.Group, c.GroupPrefix)
+		rec := img.Mirrors[img.TopicIDs[p.TopicPartition.Topic]]
+		if rec != nil && c.sides[rec.SourceTopic] != nil && prefixed && c.Syncs(name) {
+			position(&c.sides[rec.SourceTopic].Here, name, p.TopicPartition.Partition, p.Offset)
+			asked[name] = true
+		}
+	}
+	if err != nil || len(asked) == 0 {
+		return err
+	}
+	answers, err := c.src.GroupOffsets(ctx, slices.Sorted(maps.Keys(asked)), slices.Sorted(maps.Keys(c.sides)))
+	for name, answer := range answers {
+		c.Answered[name] = err == nil && (answer.Err == nil || kafka.CodeOf(answer.Err) == kafka.GroupIDNotFound)
+		c.addPositions(name, answer.List)
+	}
+	return err
+}
+
+// mayBeginLater reports whether a mirror topic is set to have less than its source. The others may delete a segment a little earlier, but only
+// records that are due there too.
+func mayBeginLater(m stored.Mirror, include []string) bool {
+	start, err := settings.ParseStart(m.Rec.StartSpec)
+	return err == nil && start != settings.StartEarliest || !plan.FollowsLogStart(include)
+}
+
+// readStarts asks the source only about partitions in which a later start can matter.
+func (c *comparison) readStarts(ctx context.Context) error {
+	var later []Mirror
+	for _, m := range c.mirrors {
+		if m.State.Follows() && mayBeginLater(m, c.Include) {
+			later = append(later, taskMirror(m))
+		}
+	}
+	r := c.offsets.newRound(ctx, later)
+	var mu sync.Mutex // guards the starts
+	var all errgroup.Group
+	all.SetLimit(startsAtOnce)
+	for tp, b := range r.bounds {
+		from := kafka.TopicPartition{Topic: r.topics[tp.Topic].Source, Partition: tp.Partition}
+		t := c.sides[from.Topic]
+		matters := b.Start > 0 && plan.Compacts(t.Here.Set["cleanup.policy"])
+		for _, positions := range t.There.Groups {
+			at, has := positions[tp.Partition]
+			matters = matters || has && at >= 0 && at < b.Start
+		}
+		if !matters {
+			continue
+		}
+		all.Go(func() error {
+			start, err := c.src.ListOffset(ctx, from, settings.StartEarliest)
+			if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if t.Here.Starts == nil {
+				t.Here.Starts, t.There.Starts = map[int32]kafka.Offset{}, map[int32]kafka.Offset{}
+			}
+			t.Here.Starts[tp.Partition], t.There.Starts[tp.Partition] = b.Start, start
+			return nil
+		})
+	}
+	return cmp.Or(all.Wait(), r.unknown)
+}
+
+// readConfigs leaves out the topics that get all configs of their source. Config sync reports those that cannot be read.
+func (c *comparison) readConfigs(ctx context.Context) error {
+	all := len(plan.Synced(c.Include))+len(plan.Added(c.Include)) >= len(plan.Portable())
+	var names []string
+	for _, m := range c.mirrors {
+		if !all || len(m.Rec.Overrides) > 0 {
+			names = append(names, m.Rec.SourceTopic)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	found, err := c.src.SomeTopicConfigs(ctx, names, plan.Portable())
+	for name, there := range found {
+		t := c.sides[name]
+		if t == nil || there.Err != nil {
+			continue
+		}
+		t.There.Configs, t.There.Set, t.Here.Configs = there.Values, there.Set, map[string]string{}
+		value := c.valuesOf(t.Here.Set)
+		for _, key := range plan.Portable() {
+			t.Here.Configs[key] = value(key)
+		}
+	}
+	return err
+}
+
+// DropGone deletes the positions that only the sync has written, if a healthy source no longer has them (rule G8). Only a planned switch may
+// call it.
+func (t *Tasks) DropGone(ctx context.Context, mirrors []stored.Mirror) error {
+	if len(mirrors) == 0 || t.broker.Streams == nil || plant.On("deleted-group-stays") {
+		return nil
+	}
+	c, err := t.newComparison(mirrors)
+	if err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, checkMax)
+	defer cancel()
+	runErr := t.runners.offsets.Exclusive(bounded, func(ctx context.Context) { err = c.dropGone(ctx) })
+	return cmp.Or(runErr, err)
+}
+
+func (c *comparison) dropGone(ctx context.Context) (err error) {
+	if err := c.readSynced(ctx); err != nil {
+		return err
+	}
+	if len(plan.Differ(c.SwitchFacts).Gone) == 0 {
+		return nil
+	}
+	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil { // an older coordinator would not know the request
+		return nil
+	}
+	if c.Uses, err = leaders.Uses(ctx, c.broker, nil); err != nil {
+		return err
+	}
+	var list []Mirror
+	for _, m := range c.mirrors {
+		list = append(list, taskMirror(m))
+	}
+	r := c.offsets.newRound(ctx, list)
+	var all errgroup.Group
+	all.SetLimit(groupsAtOnce)
+	for name, gone := range plan.Differ(c.SwitchFacts).Gone {
+		s := leaders.Sync{Link: c.id, Group: name, Role: meta.RoleMirror}
+		for _, commit := range gone {
+			s.Dropped = append(s.Dropped, group.Synced{TopicPartition: commit.TopicPartition, Offset: commit.Offset})
+			s.Bounds = append(s.Bounds, r.bounds[commit.TopicPartition])
+		}
+		all.Go(func() error {
+			_, err := leaders.Commit(ctx, c.broker, s)
+			if err == nil {
+				c.broker.Logger.Info("deleted the offsets of a group, because the source no longer has them", "link", c.name, "group", name)
+			}
+			return err
+		})
+	}
+	return cmp.Or(all.Wait(), r.unknown)
+}
