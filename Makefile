@@ -1,10 +1,10 @@
-# hawser: `make demo` and `make test` need only Go. The other targets install what they need.
+# hawser: `make demo`, `make test` and `make test-long` need only Go. The other targets install what they need.
 SHELL := /bin/bash
 GO ?= go
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 
-.PHONY: build demo check test lint e2e nightly bench coverage dist man pictures fmt clean tools
+.PHONY: build demo check test test-long lint e2e nightly bench coverage dist man pictures fmt clean tools
 
 build: ## bin/hawser
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/hawser ./cmd/hawser
@@ -15,8 +15,11 @@ demo: build ## two clusters, a link, live traffic; Ctrl-C ends it
 check: ## format, lint of what has changed, tree tests, short unit tests
 	./scripts/check
 
-test: ## unit tests, simulators, and a round trip between two hawser processes
+test: ## unit tests, scenarios, and a round trip between two hawser processes
 	./scripts/test
+
+test-long: ## the searches of the simulators, and slow unit tests
+	./scripts/test-long
 
 lint: ## format, linters, and the types of the console
 	./scripts/lint

@@ -32,7 +32,7 @@ type cloud struct {
 }
 
 func newCloud(t *testing.T) *cloud {
-	tier.NotInCheck(t, "it starts a cluster")
+	tier.Long(t, "it starts a cluster")
 	dir := t.TempDir()
 	return &cloud{t: t, bucket: storetest.StartS3(t), etcd: metatest.StartEtcd(t, metatest.EtcdConfig{Dir: dir}), etcdDir: dir, more: map[string]string{}}
 }

@@ -34,7 +34,7 @@ type several struct {
 // startSeveral starts brokers with common settings. own changes those of one broker.
 func startSeveral(t *testing.T, n int32, settings map[string]string, own ...func(id int32, settings map[string]string)) *several {
 	t.Helper()
-	tier.NotInCheck(t, "it starts a cluster")
+	tier.Long(t, "it starts a cluster")
 	etcd, bucket := metatest.StartEtcd(t, metatest.EtcdConfig{}), storetest.StartS3(t)
 	all := map[string]string{
 		"hawser.metadata.endpoints": etcd.Endpoint, "hawser.store.url": bucket.URL, "hawser.store.flush.interval.ms": "5",

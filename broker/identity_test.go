@@ -137,7 +137,7 @@ func load(ctx context.Context, t *testing.T, s *site) {
 // Clusters A and B take turns at the address of one link, under load, while every task runs each second. Nothing of B is copied. The link
 // reports the cause, and continues when A is back. HAWSER_CLUSTER_TURNS is the number of turns of B.
 func TestAnotherClusterAtTheAddressIsNotCopied(t *testing.T) {
-	tier.NotInCheck(t, "it waits for real timeouts")
+	tier.Long(t, "it waits for real timeouts")
 	t.Parallel()
 	turns, random := tier.Size("HAWSER_CLUSTER_TURNS", 5, 50), tier.Rand(t)
 	o := newOneAddress(t)

@@ -146,7 +146,7 @@ func manual(t *testing.T, b *broker.Broker, more ...kgo.Opt) *kgo.Client {
 
 // TestMetricsOfAMirrorWhoseSourceDies also holds docs/metrics.md, dashboard and alerts against a real scrape.
 func TestMetricsOfAMirrorWhoseSourceDies(t *testing.T) {
-	tier.NotInCheck(t, "it waits for real timeouts")
+	tier.Long(t, "it waits for real timeouts")
 	source, b, c := watched(t)
 	const of = `link="east",partition="0",topic="orders"`
 	eventually.Within(t, 30*time.Second, "a mirror that is well", func() (bool, any) {

@@ -20,9 +20,7 @@ import (
 // Whatever is ordered, fails, heals and restarts in whatever order: partitions open only as StopMirrors of
 // the rig allows, no state is left that a command cannot leave, and in the end everything can be failed over.
 func TestRandomLivesEndStopped(t *testing.T) {
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_LIVES", 3, 100)) {
-		seed := first + n
+	for seed := range tier.Seeds(t, "HAWSER_LIVES", 3, 100) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) { randomLife(t, rand.New(rand.NewPCG(seed, 1))) })
 		})

@@ -62,7 +62,7 @@ func startMember(t *testing.T, etcd string) *member {
 
 // Each member is frozen in turn, so that one of them has the watch and one the stream of the lease.
 func TestAFrozenMemberOfEtcdIsLeftOut(t *testing.T) {
-	tier.NotInCheck(t, "it waits for real timeouts")
+	tier.Long(t, "it waits for real timeouts")
 	t.Parallel()
 	etcd := metatest.StartEtcd(t, metatest.EtcdConfig{})
 	members := []*member{startMember(t, etcd.Endpoint), startMember(t, etcd.Endpoint)}

@@ -151,7 +151,7 @@ func TestSecondBrokerNeedsTheKeyFile(t *testing.T) {
 // TestExternalRestart loses the connection, and with it history that the watch
 // would have needed.
 func TestExternalRestart(t *testing.T) {
-	tier.NotInCheck(t, "it waits for real timeouts")
+	tier.Long(t, "it waits for real timeouts")
 	t.Parallel()
 	dir := t.TempDir()
 	etcd := metatest.StartEtcd(t, metatest.EtcdConfig{Dir: dir})
@@ -194,7 +194,7 @@ func TestExternalRestart(t *testing.T) {
 }
 
 func TestSpaceRunsOut(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	t.Parallel()
 	const quota = 32 << 20 // much more than is written between two commits of its backend, 100 ms
 	for name, open := range map[string]func(t *testing.T) *meta.Meta{
@@ -300,7 +300,7 @@ func TestHistoryIsReclaimed(t *testing.T) {
 
 // etcd takes a snapshot after 10,000 writes, and then deletes the oldest files of its log. Every broker gets there sooner or later.
 func TestOpenAfterTheLogWasShortened(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	t.Parallel()
 	cfg := meta.Config{Dir: t.TempDir(), UnsafeNoFsync: true}
 	m := metatest.Open(t, cfg)

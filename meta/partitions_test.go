@@ -18,7 +18,7 @@ func TestAllLeadersChangeOneRecordAtOnce(t *testing.T) { changeAtOnce(t, 1) }
 
 // So many topics need more transactions than are sent together.
 func TestAllLeadersChangeManyRecordsAtOnce(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	changeAtOnce(t, 330)
 }
 

@@ -20,7 +20,7 @@ import (
 // TestTakeoverReadsLittle stops a broker while it writes, and counts the bytes that the next leader reads from the bucket before it
 // is ready.
 func TestTakeoverReadsLittle(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	for _, c := range []struct {
 		name                      string
 		partitions, batches, size int

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [lint, test, e2e]
+        target: [lint, test, test-long, e2e]
     steps:
       - uses: actions/checkout@v4
         with: {persist-credentials: false, fetch-depth: 0} # upgrade tests build earlier commits

@@ -1,7 +1,7 @@
 // Package tier says in which run a test belongs, and how large it is there. Only tests use it.
 //
-// HAWSER_TIER names the run. It is "check" in make check, empty in make test and make e2e, "nightly" in make nightly and "bench" in make bench.
-// The last two find their tests by the calls of this package, so a new test needs no entry in a script.
+// HAWSER_TIER names the run. It is "short" in make test and make check, empty in make test-long, make e2e and a plain go test, "nightly" in
+// make nightly and "bench" in make bench. The longer runs find their tests by the calls of this package, so no script lists them.
 package tier
 
 import (
@@ -24,11 +24,16 @@ func Nightly(t testing.TB, reason string) {
 	}
 }
 
-// NotInCheck skips the test in make check, which must stay short. All other runs have it.
-func NotInCheck(t testing.TB, reason string) {
+func isShort() bool { return os.Getenv("HAWSER_TIER") == "short" }
+
+// LeftToTheLongRun begins the message with which Long skips a test.
+const LeftToTheLongRun = "make test-long runs this test"
+
+// Long skips the test in make test and make check, which must stay short. All other runs have it.
+func Long(t testing.TB, reason string) {
 	t.Helper()
-	if os.Getenv("HAWSER_TIER") == "check" {
-		t.Skipf("not in make check: %s. To run it, use go test", reason)
+	if isShort() {
+		t.Skipf("%s, and so does a plain go test: %s", LeftToTheLongRun, reason)
 	}
 }
 

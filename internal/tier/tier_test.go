@@ -18,7 +18,7 @@ func TestEachRunHasItsTestsSizesAndLimits(t *testing.T) {
 		size                   int
 	}
 	for run, want := range map[string]outcome{
-		"check":   {size: 2},
+		"short":   {size: 2},
 		"":        {size: 2},
 		"nightly": {nightly: true, size: 200},
 		"bench":   {bench: true, limits: true, size: 200},
@@ -29,9 +29,9 @@ func TestEachRunHasItsTestsSizesAndLimits(t *testing.T) {
 		Bench(bench)
 		TooSlow(slow, "an example")
 		long := &recorder{TB: t}
-		NotInCheck(long, "an example")
-		if long.skipped != (run == "check") {
-			t.Errorf("HAWSER_TIER=%s: NotInCheck skips: %t", run, long.skipped)
+		Long(long, "an example")
+		if long.skipped != (run == "short") {
+			t.Errorf("HAWSER_TIER=%s: Long skips: %t", run, long.skipped)
 		}
 		if got := (outcome{!nightly.skipped, !bench.skipped, slow.failed, Size("HAWSER_EXAMPLE", 2, 200)}); got != want {
 			t.Errorf("HAWSER_TIER=%s: %+v, want %+v", run, got, want)

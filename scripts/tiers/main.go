@@ -1,5 +1,5 @@
-// Command tiers lists the tests that make nightly or make bench must run: those that call package tier, directly or through helpers of
-// their package. It prints a directory and a test in each line.
+// Command tiers lists the tests that make test-long, make nightly or make bench must run: those that call package tier, directly or through
+// helpers of their package. It prints a directory and a test in each line.
 package main
 
 import (
@@ -17,13 +17,14 @@ import (
 
 // marks are the calls that make a test of a run differ from the same test in make test.
 var marks = map[string][]string{
-	"nightly": {"tier.Nightly", "tier.IsNightly", "tier.Size", "tier.Seed", "tier.Rand"},
+	"nightly": {"tier.Nightly", "tier.IsNightly", "tier.Size", "tier.Seed", "tier.Seeds", "tier.Rand"},
+	"long":    {"tier.Long", "tier.Seeds"},
 	"bench":   {"tier.Bench", "tier.IsBench", "tier.TooSlow"},
 }
 
 func main() {
 	if len(os.Args) != 2 || marks[os.Args[1]] == nil {
-		fmt.Fprintln(os.Stderr, "usage: tiers nightly|bench")
+		fmt.Fprintln(os.Stderr, "usage: tiers long|nightly|bench")
 		os.Exit(2)
 	}
 	tests, err := marked(os.DirFS("."), marks[os.Args[1]])

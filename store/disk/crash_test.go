@@ -343,7 +343,7 @@ func TestPowerFailsBeforeEachOperation(t *testing.T) {
 
 // Each write and sync fails in turn: once, or as the first of several on a full disk.
 func TestPowerFailsAfterEachFailure(t *testing.T) {
-	tier.NotInCheck(t, "it opens over a thousand directories")
+	tier.Long(t, "it opens over a thousand directories")
 	first := tier.Seed(t)
 	every := tier.Size("HAWSER_CRASH_EVERY", 6, 1)
 	for name, story := range crashStories {

@@ -118,7 +118,7 @@ func TestABrokersPartitionsAreTakenOver(t *testing.T) {
 // TestAThousandPartitionsAreTakenOverInSeconds has a broker write for long, with answers that take 20 ms when another one takes over. The
 // journal's images bound what that one has to read.
 func TestAThousandPartitionsAreTakenOverInSeconds(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	cloud := storetest.NewCloud()
 	a, b := openNode(t, cloud, "1"), openNode(t, cloud, "2")
 	ids := make([]kafka.PartitionID, 1000)

@@ -659,7 +659,7 @@ func (m *model) finish() {
 
 // TestSeveralJournals runs the model under many seeds.
 func TestSeveralJournals(t *testing.T) {
-	tier.NotInCheck(t, "it needs much CPU time")
+	tier.Long(t, "it needs much CPU time")
 	seeds, first := tier.Size("HAWSER_JOURNAL_RUNS", 50, 500), tier.Seed(t)-1
 	seen := map[string]int{}
 	for seed := first; seed < first+uint64(seeds); seed++ {

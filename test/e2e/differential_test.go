@@ -13,15 +13,13 @@ import (
 // To repeat a seed, set HAWSER_SEED to it and HAWSER_STANDBY_SEEDS to 1.
 func TestStandby_AllowsAndRefusesWhatKafkaDoes(t *testing.T) {
 	t.Parallel()
-	first := tier.Seed(t)
-	seeds := tier.Size("HAWSER_STANDBY_SEEDS", 2, 40)
 	for name, libs := range map[string]string{"zookeeper": "HAWSER_KAFKA39_LIBS", "kraft": "HAWSER_KAFKA44_LIBS"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lab := standby.NewLab(t, binary, tool(t, libs), name == "zookeeper")
 			t.Run("defaults", lab.ProtectDefaults)
-			for i := range uint64(seeds) {
-				t.Run(fmt.Sprint(first+i), func(t *testing.T) { lab.Compare(t, first+i) })
+			for seed := range tier.Seeds(t, "HAWSER_STANDBY_SEEDS", 2, 40) {
+				t.Run(fmt.Sprint(seed), func(t *testing.T) { lab.Compare(t, seed) })
 			}
 		})
 	}

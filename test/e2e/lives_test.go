@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -33,7 +34,7 @@ func TestLives(t *testing.T) {
 	shared := newLifeServices(t)
 	var g errgroup.Group
 	g.SetLimit(tier.Size("HAWSER_LIVES_AT_ONCE", 3, 4))
-	for _, seed := range lifeSeeds(t) {
+	for seed := range lifeSeeds(t) {
 		g.Go(func() error {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				kafka := shared.kafka
@@ -56,17 +57,17 @@ func TestLives(t *testing.T) {
 }
 
 // lifeSeeds returns the seeds in HAWSER_LIVES_ALSO, and then consecutive ones.
-func lifeSeeds(t *testing.T) (seeds []uint64) {
-	for word := range strings.FieldsSeq(os.Getenv("HAWSER_LIVES_ALSO")) {
-		seed, err := strconv.ParseUint(word, 10, 64)
-		fatal(t, err)
-		seeds = append(seeds, seed)
+func lifeSeeds(t *testing.T) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for word := range strings.FieldsSeq(os.Getenv("HAWSER_LIVES_ALSO")) {
+			seed, err := strconv.ParseUint(word, 10, 64)
+			fatal(t, err)
+			if !yield(seed) {
+				return
+			}
+		}
+		tier.Seeds(t, "HAWSER_LIVES", 3, 50)(yield)
 	}
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_LIVES", 3, 50)) {
-		seeds = append(seeds, first+n)
-	}
-	return seeds
 }
 
 // lifeServices is what lives share, because each start of a JVM costs more than a life.

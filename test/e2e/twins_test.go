@@ -39,8 +39,7 @@ func TestTwins(t *testing.T) {
 	t.Parallel()
 	k := NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=1000",
 		"log.cleaner.backoff.ms=1000", "auto.create.topics.enable=false"}})
-	first := tier.Seed(t)
-	for seed := first; seed < first+uint64(tier.Size("HAWSER_TWINS", 1, 10)); seed++ {
+	for seed := range tier.Seeds(t, "HAWSER_TWINS", 1, 10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			script := twins.NewScript(seed)
 			newTwin := func(name string) *twin {

@@ -19,8 +19,9 @@ func run(t *testing.T, seed uint64) (result Result) {
 
 // TestSchedules runs as many seeds as HAWSER_BROKER_RUNS says, from HAWSER_SEED on.
 func TestSchedules(t *testing.T) {
-	tier.NotInCheck(t, "it simulates clusters")
-	search(t, tier.Seed(t), tier.Size("HAWSER_BROKER_RUNS", 150, 2000))
+	for seed := range tier.Seeds(t, "HAWSER_BROKER_RUNS", 150, 2000) {
+		search(t, seed, 1)
+	}
 }
 
 // TestPlanted must fail with each fault that scripts/faults plants.

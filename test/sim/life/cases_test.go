@@ -44,9 +44,8 @@ func TestALateBatchDuringASurveyIsNotPushedAgain(t *testing.T) {
 }
 
 func TestRecordsStayThatTheSourceDeletesWhileTheyAreStaged(t *testing.T) {
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_REPLACE_RUNS", 3, 600)) {
-		simulate(t, first+n, func(w *world) {
+	for seed := range tier.Seeds(t, "HAWSER_REPLACE_RUNS", 3, 600) {
+		simulate(t, seed, func(w *world) {
 			method := []string{"", "--recreate", "--translate-offsets"}[w.seed%3]
 			tp := w.partition("t")
 			w.script("outage a=old", "hawser link update prod --config topic.config.sync.include=cleanup.policy,max.message.bytes,message.timestamp.type,message.timestamp.difference.max.ms", "here write t a=# --batches=4")
@@ -222,9 +221,8 @@ func TestACommandSurvivesALateChangeOfTheRecord(t *testing.T) {
 }
 
 func TestDamageInAPlannedFailover(t *testing.T) {
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_DAMAGE_ROUNDS", 4, 300)) {
-		simulate(t, first+n, func(w *world) {
+	for seed := range tier.Seeds(t, "HAWSER_DAMAGE_ROUNDS", 4, 300) {
+		simulate(t, seed, func(w *world) {
 			all := w.populate("orders", "payments")
 			w.endTransactions()
 			w.script("protect", "kafka write orders a=# --batches=5", "hawser link failover prod --yes --no-wait "+pick(w, "", "--no-fence"))

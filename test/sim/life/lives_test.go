@@ -16,14 +16,10 @@ func live(w *world) { generators[w.seed%uint64(len(generators))](w) }
 
 func TestLives(t *testing.T) {
 	t.Parallel()
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_SIM_LIVES", 2*len(generators), 10_000)) {
-		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
-			t.Parallel()
-			t.Logf("HAWSER_SEED=%d HAWSER_SIM_LIVES=1 go test ./test/sim/life -run TestLives", first+n)
-			simulate(t, first+n, live)
-		})
-	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_SIM_LIVES", 2*len(generators), 10_000), func(t *testing.T, seed uint64) {
+		t.Logf("HAWSER_SEED=%d HAWSER_SIM_LIVES=1 go test ./test/sim/life -run TestLives", seed)
+		simulate(t, seed, live)
+	})
 }
 
 // These faults need an exact moment, which their seeds hit.

@@ -140,9 +140,7 @@ var accidents = []func(*world){
 
 // TestTheObedientOperator types only Next: lines after random accidents.
 func TestTheObedientOperator(t *testing.T) {
-	first := tier.Seed(t)
-	for i := range uint64(tier.Size("HAWSER_OBEDIENT_SEEDS", 16, 2000)) {
-		seed := first + i
+	for seed := range tier.Seeds(t, "HAWSER_OBEDIENT_SEEDS", 16, 2000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			simulate(t, seed, func(w *world) {
 				w.do("shop open cleanup.policy=%s", pick(w, "compact", "delete"))

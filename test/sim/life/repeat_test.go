@@ -28,6 +28,7 @@ func outcome(t *testing.T, seed uint64) (lines, end []string) {
 
 // A few ends may differ, because Go orders the goroutines of one instant.
 func TestASeedRepeatsItsEvents(t *testing.T) {
+	tier.Long(t, "it needs several seeds")
 	t.Parallel()
 	first := tier.Seed(t)
 	runs := tier.Size("HAWSER_REPEATS", 4, 200)

@@ -1,7 +1,6 @@
 package life
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -34,14 +33,10 @@ type company struct {
 
 func TestTeamsMoveInAnyOrder(t *testing.T) {
 	t.Parallel()
-	first := tier.Seed(t)
-	for n := range uint64(tier.Size("HAWSER_TEAMS", 4, 500)) {
-		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
-			t.Parallel()
-			t.Logf("HAWSER_SEED=%d HAWSER_TEAMS=1 go test ./test/sim/life -run TestTeams", first+n)
-			simulate(t, first+n, migration)
-		})
-	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_TEAMS", 4, 500), func(t *testing.T, seed uint64) {
+		t.Logf("HAWSER_SEED=%d HAWSER_TEAMS=1 go test ./test/sim/life -run TestTeams", seed)
+		simulate(t, seed, migration)
+	})
 }
 
 func migration(w *world) {

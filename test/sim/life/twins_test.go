@@ -109,27 +109,23 @@ func (w *twin) SkipDays() {
 
 func TestTwins(t *testing.T) {
 	t.Parallel()
-	first := tier.Seed(t)
-	for seed := first; seed < first+uint64(tier.Size("HAWSER_TWINS", 12, 2000)); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			script := twins.NewScript(seed)
-			var alone twins.Seen
-			for _, switches := range []bool{false, true} {
-				simulate(t, seed, func(w *world) {
-					const year = "offsets.retention.minutes 525600" // the groups must outlast the 8 days
-					w.script("stop", "kafka broker-config "+year)
-					if switches {
-						w.do("start %s", strings.ReplaceAll(year, " ", "="))
-					}
-					seen := twins.Run(script, &twin{world: w, switches: switches})
-					if !switches {
-						alone = seen
-					} else if problems := twins.Compare(script, alone, seen); len(problems) > 0 {
-						w.fail("%s\nTo repeat it: HAWSER_SEED=%d HAWSER_TWINS=1 go test ./test/sim/life -run TestTwins", strings.Join(problems, "\n"), seed)
-					}
-				})
-			}
-		})
-	}
+	tier.Search(t, tier.Seeds(t, "HAWSER_TWINS", 12, 2000), func(t *testing.T, seed uint64) {
+		script := twins.NewScript(seed)
+		var alone twins.Seen
+		for _, switches := range []bool{false, true} {
+			simulate(t, seed, func(w *world) {
+				const year = "offsets.retention.minutes 525600" // the groups must outlast the 8 days
+				w.script("stop", "kafka broker-config "+year)
+				if switches {
+					w.do("start %s", strings.ReplaceAll(year, " ", "="))
+				}
+				seen := twins.Run(script, &twin{world: w, switches: switches})
+				if !switches {
+					alone = seen
+				} else if problems := twins.Compare(script, alone, seen); len(problems) > 0 {
+					w.fail("%s\nTo repeat it: HAWSER_SEED=%d HAWSER_TWINS=1 go test ./test/sim/life -run TestTwins", strings.Join(problems, "\n"), seed)
+				}
+			})
+		}
+	})
 }

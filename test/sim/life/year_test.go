@@ -58,21 +58,17 @@ type year struct {
 // TestYears gives no command, except for drills and new passwords.
 func TestYears(t *testing.T) {
 	t.Parallel()
-	firstSeed, events := tier.Seed(t), tier.Size("HAWSER_YEAR_EVENTS", len(chores), yearEvents)
-	for n := range uint64(tier.Size("HAWSER_YEARS", 2, 100)) {
-		seed := firstSeed + n
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			t.Logf("HAWSER_SEED=%d HAWSER_YEARS=1 HAWSER_YEAR_EVENTS=%d go test ./test/sim/life -run TestYears", seed, events)
-			simulate(t, seed, func(w *world) {
-				y := newYear(w)
-				y.run(events)
-				if (seed+seed/2)%2 == 0 { // the seed's last bit chooses the store
-					y.endBadly(pick(w, disasters...))
-				}
-			})
+	events := tier.Size("HAWSER_YEAR_EVENTS", len(chores), yearEvents)
+	tier.Search(t, tier.Seeds(t, "HAWSER_YEARS", 2, 100), func(t *testing.T, seed uint64) {
+		t.Logf("HAWSER_SEED=%d HAWSER_YEARS=1 HAWSER_YEAR_EVENTS=%d go test ./test/sim/life -run TestYears", seed, events)
+		simulate(t, seed, func(w *world) {
+			y := newYear(w)
+			y.run(events)
+			if (seed+seed/2)%2 == 0 { // the seed's last bit chooses the store
+				y.endBadly(pick(w, disasters...))
+			}
 		})
-	}
+	})
 }
 
 func newYear(w *world) *year {

@@ -1,0 +1,47 @@
+package tier
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestASearchEndsAtItsCountOrTime(t *testing.T) {
+	for _, c := range []struct {
+		run, seconds, exact string
+		want                int
+	}{
+		{run: "short", want: 1},
+		{want: 3},
+		{run: "nightly", want: 50},
+		{run: "nightly", seconds: "7", want: 7},
+		{run: "nightly", seconds: "70", want: 50},
+		{run: "nightly", seconds: "7", exact: "9", want: 9},
+		{run: "short", exact: "9", want: 9},
+	} {
+		t.Setenv("HAWSER_TIER", c.run)
+		t.Setenv("HAWSER_SEARCH_SECONDS", c.seconds)
+		t.Setenv("HAWSER_EXAMPLE", c.exact)
+		t.Setenv("HAWSER_SEED", "100")
+		synctest.Test(t, func(t *testing.T) {
+			var seeds []uint64
+			for seed := range Seeds(t, "HAWSER_EXAMPLE", 3, 50) {
+				seeds = append(seeds, seed)
+				time.Sleep(time.Second)
+			}
+			if len(seeds) != c.want || seeds[0] != 100 || seeds[len(seeds)-1] != 99+uint64(c.want) {
+				t.Errorf("%+v: %v", c, seeds)
+			}
+		})
+	}
+}
+
+func TestASearchRunsEachSeedOnce(t *testing.T) {
+	var sum atomic.Uint64
+	Search(t, slices.Values([]uint64{1, 10, 100, 1000}), func(_ *testing.T, seed uint64) { sum.Add(seed) })
+	if sum.Load() != 1111 {
+		t.Errorf("the seeds add up to %d", sum.Load())
+	}
+}
