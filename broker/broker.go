@@ -244,6 +244,9 @@ func (b *Broker) HTTPAddress() string {
 // ClusterID is the cluster's id.
 func (b *Broker) ClusterID() string { return b.meta.Image().Cluster.ID }
 
+// Partition returns the log of a partition that this broker leads, or nil. With it, a simulator sees the records that clients do not get.
+func (b *Broker) Partition(id kafka.PartitionID) *partition.Partition { return b.owner.Get(id) }
+
 // openDir makes the data directory and takes its lock: two brokers on one
 // directory would each believe they own its logs.
 func (b *Broker) openDir(context.Context) error {

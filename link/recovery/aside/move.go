@@ -153,6 +153,7 @@ func Return(ctx context.Context, b *local.Broker, a stored.Aside, successor *sto
 			topic.Configs = stored.Configs{Set: topic.Configs}.WithSpared(s, present).Recovered(0).Set
 			rec.Spared = new(*s)
 			rec.Spared.Configs = nil
+			rec.Spared.Severe = s.Severe || now.Whole.Emptied != nil // a repair has taken them for a loss
 		}
 		if img.TopicByAnyID(now.Whole.ShownID) == nil || successor != nil && successor.Topic.ShownID == now.Whole.ShownID {
 			topic.ShownID = now.Whole.ShownID

@@ -271,6 +271,11 @@ func (c *consistent) setGroups(decided cut.Cut) {
 	for _, live := range c.plan.Now.Live[m.Topic.ID] {
 		fromStart = fromStart && live.LogStart <= live.Start // the window has not moved it
 	}
+	// A topic that returns from quarantine can go back further than the window. Without the later commits, older offsets would only repeat records.
+	trimmed := false
+	for n, s := range c.ask(m).Spans[m.Topic.ID] {
+		trimmed = trimmed || s.From < s.To && c.plan.Now.Live[m.Topic.ID][int32(n)].LogStart >= s.To
+	}
 	syncs := func(commit window.Commit) bool {
 		name, is := strings.CutPrefix(commit.Group, set.GroupPrefix)
 		return is && set.Filters.MatchLocal(name)
@@ -283,7 +288,7 @@ func (c *consistent) setGroups(decided cut.Cut) {
 	names := map[string]string{}
 	for _, m := range c.mirrors {
 		now, before := c.plan.Topics[m.Topic.ID].Groups, c.plan.Topics[m.Topic.ID].Groups
-		if old, is := c.synced.Topics[m.Topic.ID]; is {
+		if old, is := c.synced.Topics[m.Topic.ID]; is && !(trimmed && c.plan.AsOfMs != 0 && decided.Dropped == 0) {
 			before = old.Groups
 		}
 		offsets := map[key]window.Commit{}

@@ -4,13 +4,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/hawserio/hawser/config"
 )
 
 // Portable returns the topic configs that mean the same on every cluster, sorted. The caller must not change the list.
-var Portable = sync.OnceValue(func() (names []string) {
+func Portable() []string { return portable }
+
+var portable = func() (names []string) {
 	// Kafka 4 refuses the first three. The last one reserves disk space for each partition.
 	left := []string{timestampDifference, "message.downconversion.enable", "message.format.version", "preallocate"}
 	for _, key := range config.Topic.Keys() {
@@ -20,7 +21,7 @@ var Portable = sync.OnceValue(func() (names []string) {
 	}
 	slices.Sort(names)
 	return names
-})
+}()
 
 // Added returns the configs that * adds to topic.config.sync.include. Unlike the others, they are synced only where they are set on the source
 // topic, and a mirror topic can override them. Retention is never among them, so that a list without it still gives a topic its own.

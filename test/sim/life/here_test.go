@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/fetcher/stubtest"
+	"github.com/hawserio/hawser/partition"
 )
 
 // here is a Kafka client of hawser. It repeats no request and has no goroutines, so each line has one known result.
@@ -165,4 +166,27 @@ func (p *hereProducer) Commit(group string, tp kafka.TopicPartition, offset kafk
 func (p *hereProducer) End(commit bool) error {
 	return refusal(ask[*kmsg.EndTxnResponse](p.h, p.user, &kmsg.EndTxnRequest{Version: 2, TransactionalID: p.id, ProducerID: p.given.ProducerID,
 		ProducerEpoch: p.given.ProducerEpoch, Commit: commit}).ErrorCode)
+}
+
+// hidden returns the records that a live topic keeps for a repair, because Kafka had purged them.
+func (w *world) hidden(tp kafka.TopicPartition) []batch.Record {
+	if w.hawser.process == nil {
+		return nil
+	}
+	p := w.hawser.process.broker.Partition(kafka.PartitionID{Topic: w.image().TopicIDs[tp.Topic], Partition: tp.Partition})
+	if p == nil || p.Entry().ShownStart <= p.Offsets().LogStart {
+		return nil
+	}
+	l := log{start: p.Offsets().LogStart}
+	for at := l.start; at < p.Entry().ShownStart; at = l.batches[len(l.batches)-1].NextOffset() {
+		got, err := p.Read(partition.Read{From: at, MaxBytes: 1 << 26, AtLeastOne: true, CurrentEpoch: kafka.NoEpoch, LastEpoch: kafka.NoEpoch})
+		if err != nil || got.Slice.Length == 0 {
+			break
+		}
+		data, err := got.Slice.Bytes()
+		got.Slice.Close()
+		w.must(err)
+		l.add(data)
+	}
+	return l.records(kafka.ReadUncommitted)
 }

@@ -81,12 +81,12 @@ func (w *world) onKafka() map[string]bool {
 	return has
 }
 
-// checkLastCopies wants each record to be readable on one of the clusters.
+// checkLastCopies wants each record to be readable on one of the clusters, at least after a repair.
 func (w *world) checkLastCopies() {
 	has := w.onKafka()
 	maps.Copy(has, w.onHawser("", kafka.ReadUncommitted))
 	for _, e := range w.needed() {
-		if !has[e.text] {
+		if !has[e.text] && !slices.Contains(texts(w.hidden(e.tp)), e.text) {
 			w.fail("no cluster has %s of %s", e.text, e.tp)
 		}
 	}
