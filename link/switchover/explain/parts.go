@@ -13,7 +13,8 @@ import (
 var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.StaleSinceRelease, sw.LosesSome, sw.TakesOverAgain, sw.OpensFailed,
 	sw.OpensUnstoppable, sw.OpensDamaged, sw.Rewinds, sw.RewindsReturning, sw.Misses, sw.SetsSuccessorsAside, sw.KeepsLost, sw.MayTear, sw.Unproven,
 	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
-	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies}
+	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
+	sw.GroupsUnsynced}
 
 // earlyDuties are warnings that the operator must act on before the switch.
 var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}
