@@ -7,6 +7,7 @@ x-broker: &broker
   pull_policy: never
   network_mode: host
   restart: unless-stopped
+  stop_grace_period: 2m # to hand over partitions and upload the last records
   depends_on: [etcd, bucket]
   environment: {AWS_ACCESS_KEY_ID: hawser, AWS_SECRET_ACCESS_KEY: hawser-secret}
 services:

@@ -39,8 +39,7 @@ func (r *hawserReconciler) apply(ctx context.Context, h *v1alpha1.Hawser, object
 	u := &unstructured.Unstructured{Object: fields}
 	err = r.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), client.FieldOwner(owner), client.ForceOwnership)
 	if apierrors.IsInvalid(err) {
-		return problemf("Invalid", "Kubernetes refuses the %s of this Hawser: %v. Correct the spec. The size and class of the storage cannot be changed here",
-			kind, err)
+		return problemf("Invalid", "Kubernetes refuses the %s of this Hawser: %v. Correct the spec", kind, err)
 	}
 	if _, untyped := object.(runtime.Unstructured); err != nil || untyped {
 		return err

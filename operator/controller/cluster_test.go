@@ -147,7 +147,7 @@ spec: {link: prod}
 	}
 	k.patch(t, "hawser/main", `{"image":"registry.example/hawser:typo"}`)
 	k.until(t, "hawser/main", says, "pod main-3 is not ready: ErrImagePull", oneAtATime)
-	k.documented(t, "kubectl patch -n streaming hawser main")
+	k.documented(t, `kubectl patch -n streaming hawser main --type=merge -p '{"spec":{"image"`)
 	k.settled(t, "main", oneAtATime)
 	for _, pod := range []string{"main-1", "main-2", "main-3"} {
 		if got := k.get(t, "pods/"+pod, "{.spec.containers[0].image}"); got != "registry.example/hawser:0.2.0" {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -64,7 +65,18 @@ func (r *hawserReconciler) make(ctx context.Context, h *v1alpha1.Hawser) (workin
 	if err := r.applyServices(ctx, h); err != nil {
 		return "", err
 	}
-	if working, err = r.run(ctx, h, podOf(h, given)); err != nil || working != "" {
+	if working, err = r.locate(ctx, h, given); err != nil || working != "" {
+		return working, err
+	}
+	if h.Spec.Stopped {
+		return r.stop(ctx, h, given)
+	}
+	if working, err = r.endTools(ctx, h, given); err != nil || working != "" {
+		return working, err
+	}
+	working, err = r.run(ctx, h, podOf(h, given))
+	resized := r.resize(ctx, h) // a full disk may be why the broker is not ready
+	if err != nil || working != "" {
 		return working, err
 	}
 	c, err := r.connect(ctx, h)
@@ -74,7 +86,7 @@ func (r *hawserReconciler) make(ctx context.Context, h *v1alpha1.Hawser) (workin
 	if h.Status.ClusterID, err = c.ClusterID(ctx); err != nil {
 		return "", err
 	}
-	return "", r.applyMonitor(ctx, h, given)
+	return "", cmp.Or(r.checkHealth(ctx, h), r.applyMonitor(ctx, h, given), resized)
 }
 
 // run applies the StatefulSet or the Deployment, and looks after its pods.
@@ -83,8 +95,8 @@ func (r *hawserReconciler) run(ctx context.Context, h *v1alpha1.Hawser, pod core
 	case isCluster(h):
 		return r.runCluster(ctx, h, pod)
 	case h.Spec.Bucket == nil:
-		set := diskSetOf(h, pod)
-		if err := r.apply(ctx, h, set); err != nil {
+		set, err := r.applyDiskSet(ctx, h, pod, 1)
+		if err != nil {
 			return "", err
 		}
 		return r.tend(ctx, h, set)

@@ -63,6 +63,14 @@ func TestFromYAMLToAMirror(t *testing.T) {
 		t.Errorf("the load balancer has the ports %s", k.get(t, "services/dr", "{.spec.ports[*].port}"))
 	}
 
+	// The tools pod has the disk while the broker is stopped.
+	k.patch(t, "hawser/dr", `{"stopped":true}`)
+	k.until(t, "hawser/dr", says, "Stopped: the brokers are stopped")
+	k.until(t, "clusterlink/prod", says, `Hawser "dr" is stopped`)
+	k.patch(t, "hawser/dr", `{"stopped":false}`)
+	k.settled(t, "dr")
+	k.until(t, "deployments.apps/dr-tools", "", "gone")
+
 	// The source is gone, and the link is deleted: the mirror topic fails over first.
 	dr.until("one", "consume", "orders", "--from-beginning", "--exit-at-end")
 	source.Kill()

@@ -141,6 +141,7 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 	if port := bootstrapPort(l); port != 0 {
 		l.Status.BootstrapServers = hostPort(clientsService(l.Spec.Hawser)+"."+l.Namespace+".svc", port)
 	}
+	unprotected := r.protect(ctx, c, l, want, have) // it must not keep the link from moving
 	if err := live.RequireMark(ctx, c, want, have); err != nil {
 		r.warn(l, "NotMarked", fieldNames.Replace(err.Error()))
 	}
@@ -155,7 +156,7 @@ func (r *linkReconciler) follow(ctx context.Context, l *v1alpha1.ClusterLink) (w
 	case errors.As(held, new(manifest.Impossible)):
 		return "", manifest.Impossible(fieldNames.Replace(held.Error()))
 	}
-	return working, cmp.Or(held, err)
+	return working, cmp.Or(held, unprotected, err)
 }
 
 // fieldNames gives the fields of a manifest their names in a ClusterLink.
@@ -168,7 +169,11 @@ func (r *linkReconciler) move(ctx context.Context, c *rest.Client, l *v1alpha1.C
 		err = live.Run(ctx, c, step, rest.Do)
 	}
 	if errors.As(err, new(*live.Blocked)) {
-		return problemf("Blocked", "%s: %s", step, fieldNames.Replace(err.Error()))
+		text := fieldNames.Replace(err.Error())
+		if strings.Contains(text, "--admin-config") {
+			text += "\nIn a ClusterLink, adminSecret replaces --admin-config."
+		}
+		return problemf("Blocked", "%s: %s", step, text)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", step, err)

@@ -33,6 +33,8 @@ func TestMistakesInResources(t *testing.T) {
 		{"Hawser", "{image: x, securityProtocol: SASL_SSL}", "needs a certificate", "Set tls"},
 		{"Hawser", "{image: x, replicas: 2, advertise: 'a:1', bucket: {url: 's3://b', etcd: [e]}}", "its own address", "Use external"},
 		{"Hawser", "{image: x, bucket: {url: 'https://b', etcd: [e]}}", "spec.bucket.url", "s3|azblob|gs"},
+		{"Hawser", "{image: x, nodePort: 30092}", "need the serviceType", "NodePort or LoadBalancer"},
+		{"Hawser", "{image: x, tls: {secret: a, externalSecret: b}}", "needs an address outside", "Set external or advertise"},
 		{"ClusterLink", "{}", "spec.hawser", "Required value"},
 		{"ClusterLink", "{hawser: ''}", "spec.hawser", "at least 1 chars long"},
 		{"ClusterLink", "{hawser: wrong, config: {a: 1}}", "config.a", "must be of type string"},
@@ -118,7 +120,7 @@ spec:
 		}
 	}
 	out, err := k.try("", "patch", "hawser", "cloud", "--type=json", "-p", `[{"op":"remove","path":"/spec/bucket"}]`)
-	if err == nil || !strings.Contains(out, "cannot move between a disk and a bucket. Create a new Hawser") {
+	if err == nil || !strings.Contains(out, "bucket cannot be removed, because the data is in it. Create a new Hawser") {
 		t.Errorf("the bucket could be removed: %v: %s", err, out)
 	}
 	k.kubectl(t, "", "delete", "hawser", "cloud")

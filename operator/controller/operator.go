@@ -34,7 +34,8 @@ const (
 	// finalizer keeps a resource until its part on the cluster is dealt with.
 	finalizer = "hawser.io/cluster"
 	// ready is the condition that all resources have.
-	ready = "Ready"
+	ready     = "Ready"
+	userAgent = "hawser-operator"
 	// requestTime bounds one request to a cluster. To create a link, the cluster reaches the other cluster first.
 	requestTime = time.Minute
 )
@@ -107,11 +108,14 @@ func (o *Operator) hawser(ctx context.Context, namespace, name string) (*v1alpha
 
 // connect makes a client of the REST API of a Hawser.
 func (o *Operator) connect(ctx context.Context, h *v1alpha1.Hawser) (*rest.Client, error) {
+	if h.Spec.Stopped {
+		return nil, problemf(stoppedReason, "Hawser %q is stopped. To start it, remove its field stopped", h.Name)
+	}
 	secured, err := o.trust(ctx, h)
 	if err != nil {
 		return nil, err
 	}
-	opts := rest.Options{UserAgent: "hawser-operator", HTTP: &http.Client{Timeout: requestTime, Transport: o.Transport(secured)}}
+	opts := rest.Options{UserAgent: userAgent, HTTP: &http.Client{Timeout: requestTime, Transport: o.Transport(secured)}}
 	if h.Spec.CredentialsSecret != "" {
 		secret, err := o.secret(ctx, h.Namespace, h.Spec.CredentialsSecret)
 		if err != nil {
@@ -145,12 +149,17 @@ func (o *Operator) trust(ctx context.Context, h *v1alpha1.Hawser) (*tls.Config, 
 }
 
 func (o *Operator) secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
+	secret, err := o.wholeSecret(ctx, namespace, name)
+	return secret.Data, err
+}
+
+func (o *Operator) wholeSecret(ctx context.Context, namespace, name string) (corev1.Secret, error) {
 	var secret corev1.Secret
 	err := o.Uncached.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &secret)
 	if apierrors.IsNotFound(err) {
-		return nil, problemf("MissingSecret", "Secret %q does not exist in the namespace %s. Create it", name, namespace)
+		return secret, problemf("MissingSecret", "Secret %q does not exist in the namespace %s. Create it", name, namespace)
 	}
-	return secret.Data, err
+	return secret, err
 }
 
 // condition says how a resource is.
@@ -201,6 +210,8 @@ func (o *Operator) outcome(about runtime.Object, err error, working string) (ctr
 		return ctrl.Result{RequeueAfter: o.Poll}, nil
 	case apierrors.IsConflict(err):
 		return ctrl.Result{RequeueAfter: o.Soon}, nil
+	case errors.As(err, &known) && (known.reason == stoppedReason || known.reason == migratedReason):
+		return ctrl.Result{RequeueAfter: o.retryMax()}, nil // nothing has failed
 	}
 	o.Recorder.Eventf(about, nil, corev1.EventTypeWarning, "Failed", "Reconcile", "%s", err.Error())
 	if errors.As(err, &known) || errors.As(err, &refused) || errors.As(err, &impossible) {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
@@ -23,10 +24,12 @@ const (
 	dataDir      = "/var/lib/hawser"
 	configDir    = "/etc/hawser"
 	tlsDir       = "/etc/hawser-tls"
+	externalDir  = "/etc/hawser-tls-external"
 	secretsDir   = "/etc/hawser-secrets"
 	placementDir = "/etc/hawser-placement"
 
 	brokerContainer = "hawser"
+	dataVolume      = "data"
 
 	podVariable = "POD_NAME"
 	idVariable  = "BROKER_ID"
@@ -74,6 +77,9 @@ func podOf(h *v1alpha1.Hawser, g given) corev1.PodTemplateSpec {
 		}
 	}
 	mountFiles(h, &pod)
+	// The root is read-only, and backups, restores and migrations need temporary files.
+	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "tmp", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+	pod.Containers[0].VolumeMounts = append(pod.Containers[0].VolumeMounts, corev1.VolumeMount{Name: "tmp", MountPath: "/tmp"})
 	annotations := merged(want.Annotations, nil)
 	delete(annotations, placementAnnotation)
 	if h.Spec.ConfigSecret != "" {
@@ -96,6 +102,9 @@ func mountFiles(h *v1alpha1.Hawser, pod *corev1.PodSpec) {
 	}
 	if h.Spec.TLS != nil {
 		mount("tls", tlsDir, secret(h.Spec.TLS.Secret))
+		if name := h.Spec.TLS.ExternalSecret; name != "" {
+			mount("tls-external", externalDir, secret(name))
+		}
 	}
 	for i, name := range h.Spec.Pod.Secrets {
 		mount("secret-"+strconv.Itoa(i), secretsDir+"/"+name, secret(name))
@@ -104,6 +113,38 @@ func mountFiles(h *v1alpha1.Hawser, pod *corev1.PodSpec) {
 		mount("placement", placementDir, corev1.VolumeSource{DownwardAPI: &corev1.DownwardAPIVolumeSource{Items: []corev1.DownwardAPIVolumeFile{{
 			Path: configFile, FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.annotations['" + placementAnnotation + "']"}}}}})
 	}
+}
+
+// envOf returns the variables of a container. Most of them let a command in the pod find its broker. Those of the user win.
+func envOf(h *v1alpha1.Hawser, g given) []corev1.EnvVar {
+	set := settings(h, g)
+	if h.Spec.Bucket == nil {
+		set["log.dirs"] = dataDir
+	}
+	text, _ := json.Marshal(set) //nolint:errchkjson // strings always encode
+	own := map[string]string{"HAWSER_REST_URL": httpScheme(h) + "://" + hostPort("127.0.0.1", httpPort), "HAWSER_BROKER_SET": string(text)}
+	if h.Spec.ConfigSecret != "" {
+		own["HAWSER_BROKER_CONFIG"] = configDir + "/" + configFile
+	}
+	if h.Spec.TLS != nil {
+		own["HAWSER_REST_SERVER_NAME"] = serviceHost(h, h.Name)
+	}
+	if g.hasCA {
+		own["HAWSER_REST_CA_PATH"] = tlsDir + "/" + caKey
+	}
+	if limit := h.Spec.Resources.Limits.Memory().Value(); limit > 0 {
+		// Go does not read the limit, and would let garbage grow until the kernel kills the broker. A tenth stays for other memory.
+		own["GOMEMLIMIT"] = strconv.FormatInt(limit/10*9, 10)
+	}
+	env := slices.Clone(h.Spec.Pod.Env)
+	for _, users := range env {
+		delete(own, users.Name)
+	}
+	own = escaped(own)
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		env = append(env, corev1.EnvVar{Name: name, Value: own[name]})
+	}
+	return env
 }
 
 func containerOf(h *v1alpha1.Hawser, g given) corev1.Container {
@@ -119,7 +160,7 @@ func containerOf(h *v1alpha1.Hawser, g given) corev1.Container {
 	}
 	c := corev1.Container{
 		Name: brokerContainer, Image: h.Spec.Image, ImagePullPolicy: h.Spec.Pod.ImagePullPolicy, Args: argsOf(h, g), Resources: h.Spec.Resources,
-		Env: slices.Clone(h.Spec.Pod.Env), VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: dataDir}},
+		Env: envOf(h, g), VolumeMounts: []corev1.VolumeMount{{Name: dataVolume, MountPath: dataDir}},
 		Ports:        []corev1.ContainerPort{port("kafka", kafkaPort), port("http", httpPort)},
 		StartupProbe: probe("/health/live", 1, startTime), ReadinessProbe: probe("/health/ready", 5, 3), LivenessProbe: probe("/health/live", 5, 12),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError, // the condition of the Hawser shows it

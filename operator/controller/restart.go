@@ -49,7 +49,7 @@ func nextRestart(brokers []broker, want int) (restart []broker, working string) 
 }
 
 // brokenToReplace returns the outdated pods to delete although they are not ready: they may never be ready with their old spec.
-// A broker that runs may only wait for etcd, and the new spec may be wrong. So those go one at a time, each once the one before is ready.
+// A broker that runs may only wait for etcd at its start, and the new spec may be wrong. So those go one at a time, each once the one before is ready.
 func brokenToReplace(brokers []broker, want int) (restart []broker) {
 	var waiting []broker
 	replacing := len(brokers) < want
@@ -109,10 +109,8 @@ func (r *hawserReconciler) brokers(ctx context.Context, h *v1alpha1.Hawser, revi
 			continue
 		}
 		id, _ := strconv.ParseInt(pod.Labels[appsv1.PodIndexLabel], 10, 32) // only pods of a cluster need it
-		b := broker{pod: pod, id: int32(id), stopping: !pod.DeletionTimestamp.IsZero(), outdated: made != revision, trouble: troubleOf(pod)}
-		b.ready = !b.stopping && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-		})
+		b := broker{pod: pod, id: int32(id), stopping: !pod.DeletionTimestamp.IsZero(), outdated: made != revision, trouble: troubleOf(pod, "the broker")}
+		b.ready = isReady(pod)
 		b.running = slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == brokerContainer && c.State.Running != nil })
 		brokers = append(brokers, b)
 		if b.ready {
@@ -124,8 +122,14 @@ func (r *hawserReconciler) brokers(ctx context.Context, h *v1alpha1.Hawser, revi
 	return brokers, nil
 }
 
-// troubleOf says why a pod is not ready.
-func troubleOf(pod *corev1.Pod) string {
+func isReady(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp.IsZero() && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// troubleOf says why a pod is not ready. program is what it runs.
+func troubleOf(pod *corev1.Pod, program string) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return "it has no node. " + c.Message
@@ -134,11 +138,11 @@ func troubleOf(pod *corev1.Pod) string {
 	for _, c := range pod.Status.ContainerStatuses {
 		if ended := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated); ended != nil && c.State.Running == nil {
 			log := strings.TrimSpace(ended.Message)
-			return fmt.Sprintf("the broker ended with code %d (%s). %s", ended.ExitCode, ended.Reason, log[strings.LastIndexByte(log, '\n')+1:])
+			return fmt.Sprintf("%s ended with code %d (%s). %s", program, ended.ExitCode, ended.Reason, log[strings.LastIndexByte(log, '\n')+1:])
 		}
 		if waiting := c.State.Waiting; waiting != nil {
 			return strings.TrimSuffix(waiting.Reason+": "+waiting.Message, ": ")
 		}
 	}
-	return "the broker is starting"
+	return program + " is starting"
 }

@@ -9,7 +9,6 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/hawserio/hawser/operator/api/v1alpha1"
 	"github.com/hawserio/hawser/rest/api"
@@ -22,15 +21,15 @@ func (r *hawserReconciler) runCluster(ctx context.Context, h *v1alpha1.Hawser, p
 	if err := errors.Join(r.remove(ctx, h, deploymentOf(h, pod)), r.apply(ctx, h, budgetOf(h))); err != nil {
 		return "", err
 	}
-	var now appsv1.StatefulSet
-	if err := client.IgnoreNotFound(r.Uncached.Get(ctx, client.ObjectKeyFromObject(h), &now)); err != nil {
+	now, err := r.statefulSet(ctx, h)
+	if err != nil {
 		return "", err
 	}
-	size, want := valueOf(now.Spec.Replicas), *h.Spec.Replicas
+	size, want := sizeOf(now), *h.Spec.Replicas
 	var draining string
 	var failed error // it must not keep a corrected spec from reaching the pods
 	if size > want {
-		draining, failed = r.drain(ctx, h, &now)
+		draining, failed = r.drain(ctx, h, now)
 	}
 	if draining == "" && failed == nil {
 		size = want
@@ -49,7 +48,7 @@ func (r *hawserReconciler) runCluster(ctx context.Context, h *v1alpha1.Hawser, p
 // drain moves the partitions off the brokers that leave. working is empty when they can be stopped.
 func (r *hawserReconciler) drain(ctx context.Context, h *v1alpha1.Hawser, set *appsv1.StatefulSet) (working string, err error) {
 	want := *h.Spec.Replicas
-	for id := want + 1; id <= *set.Spec.Replicas; id++ {
+	for id := want + 1; id <= sizeOf(set); id++ {
 		if !slices.Contains(h.Status.Leaving, id) {
 			h.Status.Leaving, working = append(h.Status.Leaving, id), "brokers are about to be drained"
 		}

@@ -84,11 +84,12 @@ func bootstrapPort(l *v1alpha1.ClusterLink) int32 {
 
 // bootstrapPorts returns the ports of the bootstrap addresses of a Hawser: all of them, and those that may leave Kubernetes.
 func bootstrapPorts(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) (all, exposed []corev1.ServicePort) {
-	exposes := map[int32]bool{}
+	exposes, nodePorts := map[int32]bool{}, map[int32]int32{}
 	for i := range links {
 		l := &links[i]
 		if number := bootstrapPort(l); number != 0 && l.Spec.Hawser == h.Name && (number != externalPort || h.Spec.External == nil) {
 			exposes[number] = exposes[number] || l.Spec.ExposeBootstrap
+			nodePorts[number] = max(nodePorts[number], l.Spec.BootstrapNodePort)
 		}
 	}
 	for _, number := range slices.Sorted(maps.Keys(exposes)) {
@@ -96,6 +97,7 @@ func bootstrapPorts(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) (all, expo
 		port := corev1.ServicePort{Name: "clients-" + strconv.Itoa(int(number)), Port: number, TargetPort: intstr.FromInt32(number), Protocol: corev1.ProtocolTCP}
 		all = append(all, port)
 		if exposes[number] {
+			port.NodePort = nodePorts[number]
 			exposed = append(exposed, port)
 		}
 	}
@@ -106,6 +108,11 @@ func bootstrapPorts(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) (all, expo
 func servicesOf(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) []*corev1.Service {
 	main := serviceOf(h, h.Name, cmp.Or(h.Spec.ServiceType, corev1.ServiceTypeClusterIP), servicePort("kafka", kafkaPort))
 	main.Annotations = h.Spec.ServiceAnnotations
+	main.Spec.Ports[0].NodePort, main.Spec.ExternalTrafficPolicy = h.Spec.NodePort, h.Spec.ExternalTrafficPolicy
+	if h.Spec.Advertise != "" && h.Spec.External != nil {
+		// A single broker has become several. Its clients keep their address, and must get addresses that they reach too.
+		main.Spec.Ports[0].TargetPort = intstr.FromString("external")
+	}
 	all := []*corev1.Service{main}
 	if httpService(h) != h.Name {
 		all = append(all, serviceOf(h, httpService(h), corev1.ServiceTypeClusterIP))
@@ -113,7 +120,12 @@ func servicesOf(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) []*corev1.Serv
 	http := all[len(all)-1]
 	http.Spec.Ports, http.Labels[httpLabel] = append(http.Spec.Ports, servicePort("http", httpPort)), "true"
 	clients, exposed := bootstrapPorts(h, links)
-	main.Spec.Ports = append(main.Spec.Ports, exposed...)
+	// Only one Service can have a fixed node port. That is the first one which leaves Kubernetes.
+	onMain, onBootstrap := exposed, withoutNodePorts(exposed)
+	if main.Spec.Type == corev1.ServiceTypeClusterIP {
+		onMain, onBootstrap = onBootstrap, onMain
+	}
+	main.Spec.Ports = append(main.Spec.Ports, onMain...)
 	if len(clients) > 0 {
 		all = append(all, serviceOf(h, clientsService(h.Name), corev1.ServiceTypeClusterIP, clients...))
 	}
@@ -126,15 +138,23 @@ func servicesOf(h *v1alpha1.Hawser, links []v1alpha1.ClusterLink) []*corev1.Serv
 	if h.Spec.External == nil {
 		return all
 	}
-	first := externalServiceOf(h, bootstrap)
-	first.Spec.Ports = append(first.Spec.Ports, exposed...)
+	first := externalServiceOf(h, 0)
+	first.Spec.Ports = append(first.Spec.Ports, onBootstrap...)
 	all = append(all, first)
 	// A broker keeps its address until it is removed, because clients need it while it is drained.
 	last := max(*h.Spec.Replicas, valueOf(h.Status.Brokers), slices.Max(append([]int32{0}, h.Status.Leaving...)))
-	for id := 1; id <= int(last); id++ {
-		all = append(all, externalServiceOf(h, strconv.Itoa(id)))
+	for id := int32(1); id <= last; id++ {
+		all = append(all, externalServiceOf(h, id))
 	}
 	return all
+}
+
+func withoutNodePorts(ports []corev1.ServicePort) []corev1.ServicePort {
+	ports = slices.Clone(ports)
+	for i := range ports {
+		ports[i].NodePort = 0
+	}
+	return ports
 }
 
 func valueOf(count *int32) int32 {
@@ -144,9 +164,17 @@ func valueOf(count *int32) int32 {
 	return *count
 }
 
-func externalServiceOf(h *v1alpha1.Hawser, id string) *corev1.Service {
-	e := h.Spec.External
+// externalServiceOf returns the Service of a broker, or for 0 that of the first connection.
+func externalServiceOf(h *v1alpha1.Hawser, broker int32) *corev1.Service {
+	e, id := h.Spec.External, bootstrap
+	if broker > 0 {
+		id = strconv.Itoa(int(broker))
+	}
 	s := serviceOf(h, externalService(h, id), e.Type, servicePort("external", externalPort))
+	s.Spec.ExternalTrafficPolicy = e.ExternalTrafficPolicy
+	if e.NodePort != 0 {
+		s.Spec.Ports[0].NodePort = e.NodePort + broker
+	}
 	if id != bootstrap {
 		s.Spec.Selector[appsv1.PodIndexLabel], s.Spec.PublishNotReadyAddresses = id, true
 	}

@@ -45,16 +45,24 @@ func (r *hawserReconciler) readSecrets(ctx context.Context, h *v1alpha1.Hawser) 
 	}
 	maps.Copy(g.configs, h.Spec.Config)
 	if h.Spec.TLS != nil {
-		secret, err := r.secret(ctx, h.Namespace, h.Spec.TLS.Secret)
+		secret, err := r.certificate(ctx, h, h.Spec.TLS.Secret)
+		if name := h.Spec.TLS.ExternalSecret; err == nil && name != "" {
+			_, err = r.certificate(ctx, h, name)
+		}
 		if err != nil {
 			return g, err
-		}
-		if len(secret[certKey]) == 0 || len(secret[keyKey]) == 0 {
-			return g, problemf("WrongSecret", "Secret %q needs the keys %s and %s. Add them", h.Spec.TLS.Secret, certKey, keyKey)
 		}
 		g.hasCA = len(secret[caKey]) > 0
 	}
 	return g, checkConfigs(h, g.configs)
+}
+
+func (r *hawserReconciler) certificate(ctx context.Context, h *v1alpha1.Hawser, name string) (map[string][]byte, error) {
+	secret, err := r.secret(ctx, h.Namespace, name)
+	if err == nil && (len(secret[certKey]) == 0 || len(secret[keyKey]) == 0) {
+		return nil, problemf("WrongSecret", "Secret %q needs the keys %s and %s. Add them", name, certKey, keyKey)
+	}
+	return secret, err
 }
 
 // checkConfigs refuses configs that the operator would override. Overriding a listener could turn its authentication off.
@@ -89,7 +97,7 @@ func settings(h *v1alpha1.Hawser, g given) map[string]string {
 	if b := h.Spec.Bucket; b != nil {
 		set["hawser.store.url"], set["hawser.metadata.endpoints"] = b.URL, strings.Join(b.Etcd, ",")
 		// A part of the volume stays free for the rest of the data directory.
-		size := sizeOr(b.CacheSize, "10Gi")
+		size := sizeOr(b.CacheSize, defaultSize)
 		set["hawser.store.cache.bytes"] = strconv.FormatInt(size.Value()*8/10, 10)
 	}
 	unlessGiven := func(name, value string) {
@@ -105,6 +113,13 @@ func settings(h *v1alpha1.Hawser, g given) map[string]string {
 	}
 	set["ssl.keystore.location"], set["hawser.ssl.key.location"], set[httpProtocol] = tlsDir+"/"+certKey, tlsDir+"/"+keyKey, "SSL"
 	unlessGiven("listener.name.http.ssl.client.auth", "none") // probes have no certificate
+	if h.Spec.TLS.ExternalSecret != "" {
+		of := "listener.name.external."
+		if h.Spec.External == nil {
+			of = "listener.name.internal." // the only listener has the address of advertise
+		}
+		set[of+"ssl.keystore.location"], set[of+"hawser.ssl.key.location"] = externalDir+"/"+certKey, externalDir+"/"+keyKey
+	}
 	if g.hasCA {
 		unlessGiven("ssl.truststore.location", tlsDir+"/"+caKey)
 	}
@@ -154,9 +169,20 @@ func argsOf(h *v1alpha1.Hawser, g given) []string {
 	if needsPlacement(h) {
 		args = append(args, "--wait-for-config", placementDir+"/"+configFile)
 	}
-	for name, value := range settings(h, g) {
-		set[name] = strings.ReplaceAll(value, "$", "$$") // kubelet replaces $(NAME) and $$ in arguments
+	maps.Copy(set, escaped(settings(h, g)))
+	return append(args, setFlags(set)...)
+}
+
+// escaped protects values from kubelet, which replaces $(NAME) and $$ in arguments and variables.
+func escaped(values map[string]string) map[string]string {
+	safe := map[string]string{}
+	for name, value := range values {
+		safe[name] = strings.ReplaceAll(value, "$", "$$")
 	}
+	return safe
+}
+
+func setFlags(set map[string]string) (args []string) {
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		args = append(args, "--set", name+"="+set[name])
 	}

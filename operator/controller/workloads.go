@@ -16,6 +16,9 @@ import (
 // isCluster reports whether the brokers have an ID and an address each, so that there can be several.
 func isCluster(h *v1alpha1.Hawser) bool { return h.Spec.Bucket != nil && h.Spec.Replicas != nil }
 
+// defaultSize is that of a disk or a cache.
+const defaultSize = "10Gi"
+
 func sizeOr(size resource.Quantity, otherwise string) resource.Quantity {
 	if size.IsZero() {
 		return resource.MustParse(otherwise)
@@ -29,15 +32,17 @@ func statefulSetOf(h *v1alpha1.Hawser, spec appsv1.StatefulSetSpec) *appsv1.Stat
 }
 
 // diskSetOf runs the one broker that has a disk.
-func diskSetOf(h *v1alpha1.Hawser, pod corev1.PodTemplateSpec) *appsv1.StatefulSet {
-	return statefulSetOf(h, appsv1.StatefulSetSpec{
-		Replicas: new(int32(1)), ServiceName: h.Name, Template: pod,
-		VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{
-			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"}, ObjectMeta: metav1.ObjectMeta{Name: "data"},
-			Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: h.Spec.Storage.ClassName,
-				Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: sizeOr(h.Spec.Storage.Size, "10Gi")}}},
-		}},
-	})
+func diskSetOf(h *v1alpha1.Hawser, pod corev1.PodTemplateSpec, replicas int32) *appsv1.StatefulSet {
+	return statefulSetOf(h, appsv1.StatefulSetSpec{Replicas: &replicas, ServiceName: h.Name, Template: pod,
+		VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claimOf(h)}})
+}
+
+func claimOf(h *v1alpha1.Hawser) corev1.PersistentVolumeClaim {
+	return corev1.PersistentVolumeClaim{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"}, ObjectMeta: metav1.ObjectMeta{Name: dataVolume},
+		Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}, StorageClassName: h.Spec.Storage.ClassName,
+			Resources: corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: sizeOr(h.Spec.Storage.Size, defaultSize)}}},
+	}
 }
 
 // clusterSetOf runs brokers that share a bucket. The number of a pod is the ID of its broker. The operator replaces the pods, because
@@ -61,8 +66,12 @@ func deploymentOf(h *v1alpha1.Hawser, pod corev1.PodTemplateSpec) *appsv1.Deploy
 
 // withCache adds the data volume of a broker with a bucket.
 func withCache(h *v1alpha1.Hawser, pod corev1.PodTemplateSpec) corev1.PodTemplateSpec {
-	cache := &corev1.EmptyDirVolumeSource{SizeLimit: new(sizeOr(h.Spec.Bucket.CacheSize, "10Gi"))}
-	pod.Spec.Volumes = append(slices.Clip(pod.Spec.Volumes), corev1.Volume{Name: "data", VolumeSource: corev1.VolumeSource{EmptyDir: cache}})
+	cache := &corev1.EmptyDirVolumeSource{SizeLimit: new(sizeOr(h.Spec.Bucket.CacheSize, defaultSize))}
+	return withData(pod, corev1.VolumeSource{EmptyDir: cache})
+}
+
+func withData(pod corev1.PodTemplateSpec, source corev1.VolumeSource) corev1.PodTemplateSpec {
+	pod.Spec.Volumes = append(slices.Clip(pod.Spec.Volumes), corev1.Volume{Name: dataVolume, VolumeSource: source})
 	return pod
 }
 

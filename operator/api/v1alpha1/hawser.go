@@ -8,6 +8,7 @@ import (
 
 // Hawser is a cluster: one broker with a disk, or brokers with a bucket and etcd.
 // +kubebuilder:object:root=true
+// +kubebuilder:validation:XValidation:rule="has(self.spec.bucket) || !has(oldSelf.spec.bucket) || has(oldSelf.status) && has(oldSelf.status.storage) && oldSelf.status.storage != 'Bucket'",message="bucket cannot be removed, because the data is in it. Create a new Hawser with stopped: true, and restore a backup into it"
 // +kubebuilder:subresource:status
 // +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.brokers
 // +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
@@ -25,13 +26,15 @@ type Hawser struct {
 }
 
 // HawserSpec is the desired cluster.
-// +kubebuilder:validation:XValidation:rule="!has(self.replicas) || has(self.bucket) || self.replicas == 1",message="several brokers need a bucket and etcd. Set bucket in a new Hawser, and mirror the topics to it"
+// +kubebuilder:validation:XValidation:rule="!has(self.replicas) || has(self.bucket) || self.replicas == 1",message="several brokers need a bucket and etcd. Set bucket. For an existing broker, also set stopped: true"
 // +kubebuilder:validation:XValidation:rule="has(self.replicas) || !has(oldSelf.replicas) || !has(self.bucket)",message="replicas cannot be removed. Set it to 1"
 // +kubebuilder:validation:XValidation:rule="!has(self.external) || has(self.replicas) && has(self.bucket)",message="external needs bucket and replicas. For one broker, set serviceType and advertise"
-// +kubebuilder:validation:XValidation:rule="!has(self.replicas) || !has(self.bucket) || !has(self.advertise)",message="with replicas, each broker has its own address. Use external instead of advertise"
+// +kubebuilder:validation:XValidation:rule="!has(self.replicas) || !has(self.bucket) || !has(self.advertise) || has(self.external)",message="with replicas, each broker has its own address. Use external. Beside it, advertise stays an address for the first connection"
 // +kubebuilder:validation:XValidation:rule="!has(self.securityProtocol) || has(self.tls) || !self.securityProtocol.endsWith('SSL')",message="this securityProtocol needs a certificate. Set tls"
 // +kubebuilder:validation:XValidation:rule="!has(self.external) || !has(self.external.securityProtocol) || has(self.tls) || !self.external.securityProtocol.endsWith('SSL')",message="this external.securityProtocol needs a certificate. Set tls"
-// +kubebuilder:validation:XValidation:rule="has(self.bucket) == has(oldSelf.bucket)",message="a broker cannot move between a disk and a bucket. Create a new Hawser, and mirror the topics to it"
+// +kubebuilder:validation:XValidation:rule="!has(self.bucket) || has(oldSelf.bucket) || has(self.stopped) && self.stopped",message="the broker is down while its disk is copied into the bucket. Set stopped: true together with bucket"
+// +kubebuilder:validation:XValidation:rule="!has(self.nodePort) && !has(self.externalTrafficPolicy) || has(self.serviceType) && self.serviceType != 'ClusterIP'",message="nodePort and externalTrafficPolicy need the serviceType NodePort or LoadBalancer. For several brokers, set them in external"
+// +kubebuilder:validation:XValidation:rule="!has(self.tls) || !has(self.tls.externalSecret) || has(self.external) || has(self.advertise)",message="tls.externalSecret needs an address outside of Kubernetes. Set external or advertise"
 type HawserSpec struct {
 	// Image is the container image. A change restarts the brokers, one at a time.
 	// +kubebuilder:validation:MinLength=1
@@ -41,6 +44,9 @@ type HawserSpec struct {
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
+	// Stopped ends the brokers, and keeps the Services and the data. The Deployment NAME-tools then runs a pod for restores and repairs.
+	// +optional
+	Stopped bool `json:"stopped,omitempty"`
 	// RackLabel is the label of nodes whose value becomes broker.rack, usually topology.kubernetes.io/zone.
 	// +optional
 	RackLabel string `json:"rackLabel,omitempty"`
@@ -56,7 +62,8 @@ type HawserSpec struct {
 	// Storage is the disk for all data. It is kept when the Hawser is deleted.
 	// +optional
 	Storage Storage `json:"storage,omitempty"`
-	// Bucket keeps all records in S3, Azure or Google Cloud instead of on a disk. Storage is not used then.
+	// Bucket keeps all records in S3, Azure or Google Cloud instead of on a disk. Storage is not used then. If you add it to a
+	// stopped Hawser, a Job copies the disk into it.
 	// +optional
 	Bucket *Bucket `json:"bucket,omitempty"`
 	// Config has broker configs, such as log.retention.hours.
@@ -69,7 +76,8 @@ type HawserSpec struct {
 	// ALTER_CONFIGS on the cluster, and CREATE, DELETE, ALTER and ALTER_CONFIGS on the mirror topics.
 	// +optional
 	CredentialsSecret string `json:"credentialsSecret,omitempty"`
-	// Advertise is the HOST:PORT that Kafka clients connect to. Default: the name of the Service.
+	// Advertise is the HOST:PORT that Kafka clients connect to. Default: the name of the Service. With external, it is only for their first
+	// connection, and the Service NAME leads to the listener EXTERNAL.
 	// +optional
 	Advertise string `json:"advertise,omitempty"`
 	// ServiceType is the type of the Service. NodePort and LoadBalancer expose only the Kafka port, unless ExposeHTTP is set.
@@ -77,6 +85,15 @@ type HawserSpec struct {
 	// +kubebuilder:default=ClusterIP
 	// +optional
 	ServiceType corev1.ServiceType `json:"serviceType,omitempty"`
+	// NodePort is the node port of the Kafka port. Default: Kubernetes chooses one.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=65535
+	// +optional
+	NodePort int32 `json:"nodePort,omitempty"`
+	// ExternalTrafficPolicy is that of the Service. With Local, the broker sees the addresses of its clients.
+	// +kubebuilder:validation:Enum=Cluster;Local
+	// +optional
+	ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy `json:"externalTrafficPolicy,omitempty"`
 	// ExposeHTTP adds the HTTP port to a Service of the type NodePort or LoadBalancer. Unless the brokers require a login, everybody who
 	// reaches it has full access.
 	// +optional
@@ -115,6 +132,15 @@ type External struct {
 	// Annotations are added to the Services. {id} in a value is the ID of the broker, or "bootstrap".
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
+	// NodePort is the node port of NAME-bootstrap. Broker N has this port plus N. Default: Kubernetes chooses them.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=65435
+	// +optional
+	NodePort int32 `json:"nodePort,omitempty"`
+	// ExternalTrafficPolicy is that of the Services. With Local, the brokers see the addresses of their clients.
+	// +kubebuilder:validation:Enum=Cluster;Local
+	// +optional
+	ExternalTrafficPolicy corev1.ServiceExternalTrafficPolicy `json:"externalTrafficPolicy,omitempty"`
 	// SourceRanges are the networks that may connect to the load balancers. Default: all.
 	// +optional
 	SourceRanges []string `json:"sourceRanges,omitempty"`
@@ -126,6 +152,9 @@ type TLS struct {
 	// certificate without a restart.
 	// +kubebuilder:validation:MinLength=1
 	Secret string `json:"secret"`
+	// ExternalSecret has tls.crt and tls.key for the addresses of external or advertise, such as from a public authority.
+	// +optional
+	ExternalSecret string `json:"externalSecret,omitempty"`
 }
 
 // ServiceMonitor is the resource of the Prometheus Operator.
@@ -175,7 +204,7 @@ type Pod struct {
 
 // Storage is a disk.
 type Storage struct {
-	// Size of the disk. It cannot be changed here: resize the PersistentVolumeClaim. Default: 10Gi.
+	// Size of the disk. A larger size enlarges the PersistentVolumeClaim, if its StorageClass allows that. Default: 10Gi.
 	// +kubebuilder:default="10Gi"
 	// +optional
 	Size resource.Quantity `json:"size,omitempty"`
@@ -201,8 +230,23 @@ type Bucket struct {
 	CacheSize resource.Quantity `json:"cacheSize,omitempty"`
 }
 
+// Place is where the data of a Hawser is.
+// +kubebuilder:validation:Enum=Disk;Migrating;Bucket
+// +kubebuilder:validation:MaxLength=16
+type Place string
+
+// The places.
+const (
+	OnDisk    Place = "Disk"
+	Migrating Place = "Migrating" // the disk has the data, and the bucket gets a copy
+	InBucket  Place = "Bucket"
+)
+
 // HawserStatus is the cluster as it is.
 type HawserStatus struct {
+	// Storage is where the data is. Until it is Bucket, you can remove bucket, and the broker continues on its disk.
+	// +optional
+	Storage Place `json:"storage,omitempty"`
 	// ClusterID is the Kafka cluster id.
 	// +optional
 	ClusterID string `json:"clusterID,omitempty"`

@@ -50,6 +50,18 @@ type ClusterLinkSpec struct {
 	// who reaches it can connect to the source.
 	// +optional
 	ExposeBootstrap bool `json:"exposeBootstrap,omitempty"`
+	// BootstrapNodePort is the node port of the port that ExposeBootstrap adds. Default: Kubernetes chooses one.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=65535
+	// +optional
+	BootstrapNodePort int32 `json:"bootstrapNodePort,omitempty"`
+	// Protect makes the Hawser the standby of the whole source, as --protect does. Config wins over the configs that it sets. They stay if you
+	// remove this field.
+	// +optional
+	Protect bool `json:"protect,omitempty"`
+	// AdminSecret names a Secret whose keys are the credentials for fences and failbacks, such as sasl.jaas.config.
+	// +optional
+	AdminSecret string `json:"adminSecret,omitempty"`
 	// Config has the configs of the link, such as bootstrap.servers.
 	// +optional
 	Config map[string]string `json:"config,omitempty"`
@@ -81,6 +93,12 @@ type ClusterLinkStatus struct {
 	// Configs are the names that were set from this resource. One that is removed goes back to its default.
 	// +optional
 	Configs []string `json:"configs,omitempty"`
+	// ProtectVersion identifies the spec and the Secret with which protect and adminSecret were last applied.
+	// +optional
+	ProtectVersion string `json:"protectVersion,omitempty"`
+	// AdminSecret is the Secret whose credentials the link has stored. They are deleted when the spec names none.
+	// +optional
+	AdminSecret string `json:"adminSecret,omitempty"`
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -65,10 +65,21 @@ spec:
           spec:
             description: ClusterLinkSpec is the desired link.
             properties:
+              adminSecret:
+                description: AdminSecret names a Secret whose keys are the credentials
+                  for fences and failbacks, such as sasl.jaas.config.
+                type: string
               allowUnfenced:
                 description: AllowUnfenced lets a link with liveFrom fail over from
                   a source that cannot be fenced. Both clusters then accept writes.
                 type: boolean
+              bootstrapNodePort:
+                description: 'BootstrapNodePort is the node port of the port that
+                  ExposeBootstrap adds. Default: Kubernetes chooses one.'
+                format: int32
+                maximum: 65535
+                minimum: 1
+                type: integer
               clusterID:
                 description: 'ClusterID is the expected id of the other cluster. Default:
                   the cluster that answers first.'
@@ -115,12 +126,21 @@ spec:
                 x-kubernetes-validations:
                 - message: name cannot be changed. Create a new ClusterLink
                   rule: self == oldSelf
+              protect:
+                description: |-
+                  Protect makes the Hawser the standby of the whole source, as --protect does. Config wins over the configs that it sets. They stay if you
+                  remove this field.
+                type: boolean
             required:
             - hawser
             type: object
           status:
             description: ClusterLinkStatus is the link as it is.
             properties:
+              adminSecret:
+                description: AdminSecret is the Secret whose credentials the link
+                  has stored. They are deleted when the spec names none.
+                type: string
               bootstrapServers:
                 description: BootstrapServers is where Kafka clients in this Kubernetes
                   cluster connect to reach the live cluster.
@@ -202,6 +222,10 @@ spec:
                   not stopped.
                 format: int32
                 type: integer
+              protectVersion:
+                description: ProtectVersion identifies the spec and the Secret with
+                  which protect and adminSecret were last applied.
+                type: string
               protection:
                 description: Protection is the state that hawser link status shows,
                   such as PROTECTED or FAILED_OVER.

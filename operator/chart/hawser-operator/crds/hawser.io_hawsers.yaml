@@ -61,12 +61,14 @@ spec:
             description: HawserSpec is the desired cluster.
             properties:
               advertise:
-                description: 'Advertise is the HOST:PORT that Kafka clients connect
-                  to. Default: the name of the Service.'
+                description: |-
+                  Advertise is the HOST:PORT that Kafka clients connect to. Default: the name of the Service. With external, it is only for their first
+                  connection, and the Service NAME leads to the listener EXTERNAL.
                 type: string
               bucket:
-                description: Bucket keeps all records in S3, Azure or Google Cloud
-                  instead of on a disk. Storage is not used then.
+                description: |-
+                  Bucket keeps all records in S3, Azure or Google Cloud instead of on a disk. Storage is not used then. If you add it to a
+                  stopped Hawser, a Job copies the disk into it.
                 properties:
                   cacheSize:
                     anyOf:
@@ -124,12 +126,26 @@ spec:
                     description: Annotations are added to the Services. {id} in a
                       value is the ID of the broker, or "bootstrap".
                     type: object
+                  externalTrafficPolicy:
+                    description: ExternalTrafficPolicy is that of the Services. With
+                      Local, the brokers see the addresses of their clients.
+                    enum:
+                    - Cluster
+                    - Local
+                    type: string
                   host:
                     description: 'Host is the name that a broker advertises, with
                       {id} for its ID. Default: the address of its load balancer,
                       or of its node.'
                     pattern: ^[a-z0-9.-]*\{id\}[a-z0-9.-]*$
                     type: string
+                  nodePort:
+                    description: 'NodePort is the node port of NAME-bootstrap. Broker
+                      N has this port plus N. Default: Kubernetes chooses them.'
+                    format: int32
+                    maximum: 65435
+                    minimum: 1
+                    type: integer
                   securityProtocol:
                     description: 'SecurityProtocol of the listener. Default: that
                       of port 9092.'
@@ -155,11 +171,25 @@ spec:
                 required:
                 - type
                 type: object
+              externalTrafficPolicy:
+                description: ExternalTrafficPolicy is that of the Service. With Local,
+                  the broker sees the addresses of its clients.
+                enum:
+                - Cluster
+                - Local
+                type: string
               image:
                 description: Image is the container image. A change restarts the brokers,
                   one at a time.
                 minLength: 1
                 type: string
+              nodePort:
+                description: 'NodePort is the node port of the Kafka port. Default:
+                  Kubernetes chooses one.'
+                format: int32
+                maximum: 65535
+                minimum: 1
+                type: integer
               pod:
                 description: Pod has more settings of the pods.
                 properties:
@@ -1844,6 +1874,11 @@ spec:
                 - NodePort
                 - LoadBalancer
                 type: string
+              stopped:
+                description: Stopped ends the brokers, and keeps the Services and
+                  the data. The Deployment NAME-tools then runs a pod for restores
+                  and repairs.
+                type: boolean
               storage:
                 description: Storage is the disk for all data. It is kept when the
                   Hawser is deleted.
@@ -1857,8 +1892,8 @@ spec:
                     - type: integer
                     - type: string
                     default: 10Gi
-                    description: 'Size of the disk. It cannot be changed here: resize
-                      the PersistentVolumeClaim. Default: 10Gi.'
+                    description: 'Size of the disk. A larger size enlarges the PersistentVolumeClaim,
+                      if its StorageClass allows that. Default: 10Gi.'
                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                     x-kubernetes-int-or-string: true
                 type: object
@@ -1866,6 +1901,10 @@ spec:
                 description: TLS is the certificate of the brokers. With it, the HTTP
                   port uses HTTPS.
                 properties:
+                  externalSecret:
+                    description: ExternalSecret has tls.crt and tls.key for the addresses
+                      of external or advertise, such as from a public authority.
+                    type: string
                   secret:
                     description: |-
                       Secret has the keys tls.crt and tls.key, and ca.crt if the certificate is from a private authority. Brokers load a renewed
@@ -1879,25 +1918,35 @@ spec:
             - image
             type: object
             x-kubernetes-validations:
-            - message: several brokers need a bucket and etcd. Set bucket in a new
-                Hawser, and mirror the topics to it
+            - message: 'several brokers need a bucket and etcd. Set bucket. For an
+                existing broker, also set stopped: true'
               rule: '!has(self.replicas) || has(self.bucket) || self.replicas == 1'
             - message: replicas cannot be removed. Set it to 1
               rule: has(self.replicas) || !has(oldSelf.replicas) || !has(self.bucket)
             - message: external needs bucket and replicas. For one broker, set serviceType
                 and advertise
               rule: '!has(self.external) || has(self.replicas) && has(self.bucket)'
-            - message: with replicas, each broker has its own address. Use external
-                instead of advertise
-              rule: '!has(self.replicas) || !has(self.bucket) || !has(self.advertise)'
+            - message: with replicas, each broker has its own address. Use external.
+                Beside it, advertise stays an address for the first connection
+              rule: '!has(self.replicas) || !has(self.bucket) || !has(self.advertise)
+                || has(self.external)'
             - message: this securityProtocol needs a certificate. Set tls
               rule: '!has(self.securityProtocol) || has(self.tls) || !self.securityProtocol.endsWith(''SSL'')'
             - message: this external.securityProtocol needs a certificate. Set tls
               rule: '!has(self.external) || !has(self.external.securityProtocol) ||
                 has(self.tls) || !self.external.securityProtocol.endsWith(''SSL'')'
-            - message: a broker cannot move between a disk and a bucket. Create a
-                new Hawser, and mirror the topics to it
-              rule: has(self.bucket) == has(oldSelf.bucket)
+            - message: 'the broker is down while its disk is copied into the bucket.
+                Set stopped: true together with bucket'
+              rule: '!has(self.bucket) || has(oldSelf.bucket) || has(self.stopped)
+                && self.stopped'
+            - message: nodePort and externalTrafficPolicy need the serviceType NodePort
+                or LoadBalancer. For several brokers, set them in external
+              rule: '!has(self.nodePort) && !has(self.externalTrafficPolicy) || has(self.serviceType)
+                && self.serviceType != ''ClusterIP'''
+            - message: tls.externalSecret needs an address outside of Kubernetes.
+                Set external or advertise
+              rule: '!has(self.tls) || !has(self.tls.externalSecret) || has(self.external)
+                || has(self.advertise)'
           status:
             description: HawserStatus is the cluster as it is.
             properties:
@@ -1986,10 +2035,24 @@ spec:
                 description: ReadyBrokers is the number of pods that are ready.
                 format: int32
                 type: integer
+              storage:
+                description: Storage is where the data is. Until it is Bucket, you
+                  can remove bucket, and the broker continues on its disk.
+                enum:
+                - Disk
+                - Migrating
+                - Bucket
+                maxLength: 16
+                type: string
             type: object
         required:
         - spec
         type: object
+        x-kubernetes-validations:
+        - message: 'bucket cannot be removed, because the data is in it. Create a
+            new Hawser with stopped: true, and restore a backup into it'
+          rule: has(self.spec.bucket) || !has(oldSelf.spec.bucket) || has(oldSelf.status)
+            && has(oldSelf.status.storage) && oldSelf.status.storage != 'Bucket'
     served: true
     storage: true
     subresources:
