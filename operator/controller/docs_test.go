@@ -56,6 +56,12 @@ func TestEveryCommandOfTheDocsIsRun(t *testing.T) {
 		must(t, err)
 		run = append(run, regexp.MustCompile("documented\\(t, (?:\"([^\"]+)\"|`([^`]+)`)").FindAllStringSubmatch(string(text), -1)...)
 	}
+	// The suite on a real kubelet runs the commands that need one, such as kubectl exec.
+	suite, err := os.ReadFile("../../test/kubelet/suite")
+	must(t, err)
+	for _, call := range regexp.MustCompile(`documented \$?'((?:[^'\\]|\\')+)'`).FindAllStringSubmatch(string(suite), -1) {
+		run = append(run, []string{call[0], strings.ReplaceAll(call[1], `\'`, "'"), ""})
+	}
 	for _, command := range commands(t) {
 		if !slices.ContainsFunc(run, func(call []string) bool { return strings.HasPrefix(command, call[1]+call[2]) }) {
 			t.Errorf("no test runs %s", command)

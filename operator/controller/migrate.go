@@ -135,9 +135,13 @@ func (r *hawserReconciler) copying(ctx context.Context, h *v1alpha1.Hawser, job 
 			trouble = " Its last pod: " + strings.TrimSuffix(text, ".") + "."
 		}
 	}
+	if strings.Contains(trouble, "already has the metadata of this cluster") {
+		// The command advises to start the broker on that copy, because it cannot know that the disk was used since.
+		trouble = " The destination has an earlier copy, which may lack newer records. Empty the prefix and etcd."
+	}
 	if jobIs(job, batchv1.JobFailed) {
-		return "", problemf("MigrationFailed", "Job %s has failed, and the disk is unchanged.%s The copy needs an empty prefix and an empty etcd, "+
-			"also after an earlier complete copy. To try again, correct bucket or delete the Job. To stay on the disk, remove bucket", job.Name, trouble)
+		return "", problemf("MigrationFailed", "Job %s has failed, and the disk is unchanged.%s To try again, correct bucket or delete the Job. "+
+			"To stay on the disk, remove bucket", job.Name, trouble)
 	}
 	return fmt.Sprintf("Job %s is copying the disk into the bucket.%s", job.Name, trouble), nil
 }
