@@ -55,7 +55,7 @@ func (r *hawserReconciler) locate(ctx context.Context, h *v1alpha1.Hawser, g giv
 			return "", err
 		}
 		h.Status.Storage = v1alpha1.InBucket
-		if h.Spec.Bucket == nil || hasDisk(now) {
+		if h.Spec.Bucket == nil || hasDisk(now) && metav1.IsControlledBy(now, h) { // not that of a deleted Hawser with the same name
 			h.Status.Storage = v1alpha1.OnDisk
 		}
 	}
