@@ -102,7 +102,8 @@ func planLines(lines []api.PlanLine, warnings []string) (texts []string) {
 
 func outageSections(r api.OutageReport) []reportSection {
 	const topicsShown = 10
-	var sections []reportSection
+	sections := []reportSection{{"Clusters", []string{"Source: " + namedCluster(r.Clusters.Source, r.SourceClusterID),
+		"Standby: " + namedCluster(r.Clusters.Here, r.ClusterID)}}}
 	var loss, lacking, quarantine []string
 	if f := r.Failover; f != nil {
 		lines := []string{fmt.Sprintf("%s by %s, mode %s.", f.At, cmp.Or(f.Principal, "commands for single topics"), cmp.Or(f.Mode, "unknown"))}

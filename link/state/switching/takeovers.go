@@ -33,6 +33,9 @@ func (j *judging) judgeTakeovers() {
 	j.LinkStatus.LiveTopics = j.Facts.LiveTopics()
 	here, there := j.contested(j.link, plan.TakenHere), j.contested(j.link, plan.TakenThere)
 	both, unknown := j.contested(j.link, plan.TakenByBoth), j.contested(j.link, plan.TakeoverUnknown)
+	if j.Pairs == nil && j.Errors.has(OtherMayBeLive) { // an older version does not say whether it has mirrored them since
+		unknown = names(j.topics, Topic.isHere)
+	}
 	all := slices.Concat(here, there, both, unknown)
 	if len(all) == 0 || j.Progress != nil || j.link.released() || j.Errors.has(OtherUnknown) {
 		return

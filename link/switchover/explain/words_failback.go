@@ -43,8 +43,8 @@ var failbackWords = map[sw.Kind]words{
 	sw.PausesFailback: {"Pause", "all writes for the switch. If the source does not have everything after {{.Duration}}, this cluster accepts writes " +
 		"again"},
 	sw.QuotedLine: {"", "{{.Text}}"},
-	sw.CannotLock: {"", "The source has no authorizer, so it cannot be locked. Keep producers away from it: one foreign record ends the copy of " +
-		"its topic."},
+	sw.CannotLock: {"", "Keep producers away from the source until the switch. Without an authorizer, it cannot be locked, and one foreign " +
+		"record ends the copy of its topic."},
 	sw.ClientsStay: {"", "Clients of the bootstrap address stay here while topics do. To move them, run 'hawser link switch --to source' afterwards."},
 	sw.ACLsStay:    {"", "{{.Counted `ACL was` `ACLs were`}} created or deleted here, but {{.Text}}: {{.First 3}}."},
 	sw.ACLsLost:    {"", "{{.Counted `ACL was` `ACLs were`}} deleted only on the source, and will be deleted here too: {{.First 3}}."},

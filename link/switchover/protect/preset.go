@@ -156,19 +156,24 @@ func describe(link *meta.Link, showsLogs bool, done *api.Protection) {
 		}
 	}
 	say(true, "%sSyncs %s.", mirrored, strings.Join(synced, ", "))
-	var forFailback []string
+	var does []string
 	if gap, most := settings.OffsetGap(link), settings.OffsetGapMax(link); gap > 0 && most > gap {
-		forFailback = append(forFailback, fmt.Sprintf("leaves a gap of %d to %d offsets", gap, most))
+		does = append(does, fmt.Sprintf("leaves a gap of %d to %d offsets", gap, most))
 	} else if gap > 0 {
-		forFailback = append(forFailback, fmt.Sprintf("leaves a gap of %d offsets", gap))
+		does = append(does, fmt.Sprintf("leaves a gap of %d offsets", gap))
 	}
 	if holdMs, _ := settings.CompactionHold(link); holdMs > 0 {
-		forFailback = append(forFailback, "delays compaction for up to "+explain.Duration(new(explain.HoldTime(holdMs))))
+		does = append(does, "delays compaction for up to "+explain.Duration(new(explain.HoldTime(holdMs))))
 	}
-	say(len(forFailback) > 0, "To prepare the failback, a failover %s.", strings.Join(forFailback, ", and "))
-	recovery := settings.RecoveryOf(link)
-	say(recovery.Transactions && showsLogs, "A failover keeps transactions whole. For that, deletions on the source reach this cluster %s later.",
-		explain.Duration(&recovery.Window))
+	var delay string
+	if recovery := settings.RecoveryOf(link); recovery.Transactions {
+		does = append(does, "keeps transactions whole")
+		delay = " For that, deletions on the source reach this cluster " + explain.Duration(&recovery.Window) + " later."
+	}
+	if last := len(does) - 1; last > 0 {
+		does[last] = "and " + does[last]
+	}
+	say(len(does) > 0, "A failover %s.%s", strings.Join(does, ", "), delay)
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%g s", d.Seconds()) }
