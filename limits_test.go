@@ -68,6 +68,7 @@ var limitTests = map[string]string{
 	"Produce: idempotent":              "partition.TestNumberOfProducersIsLimited",
 	"Metadata: size":                   "meta.TestSpaceRunsOut",
 	"Disk: data":                       "partition.TestWritesWaitWhileTooMuchIsUnsynced",
+	"Storage: time":                    "partition.TestAppendsAreRefusedWhileSyncsHang",
 	"Bucket: records":                  "store/object.TestWritesWaitForUploads",
 	"Console: events":                  "event.TestRingKeepsTheNewest",
 	"Metrics: series":                  "broker/metrics.TestOnlyTheLargestLagsAreMetrics",

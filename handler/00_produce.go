@@ -20,6 +20,7 @@ import (
 // Produce, key 0, versions 3-13 (0-2 are listed and rejected with UNSUPPORTED_VERSION).
 //
 //	acks -1 responds when the records are synced. After the timeout, it returns REQUEST_TIMED_OUT, and the records stay.
+//	While the store makes nothing durable, records are refused with NOT_ENOUGH_REPLICAS before they are appended.
 //	acks 1 responds after the append, or like -1 with Deps.CommitFirst. acks 0 has no response. An error then closes the
 //	connection, so that the client asks for metadata again.
 //	A partition must have exactly one batch, in format 2. Mirror topics reject it with INVALID_REQUEST.
@@ -159,6 +160,9 @@ func (w *producing) partition(ctx context.Context, t *meta.Topic, in *kmsg.Produ
 	}
 	if err == nil && !plantedLoss(p, in.Records) {
 		done, err = p.Append(ctx, batch.Batches(in.Records), w.confirm(ctx, t, in.Partition))
+	}
+	if errors.Is(err, partition.ErrStalled) { // the store can return before the producer's next batch arrives
+		w.order().sendBack(p.ID(), in.Records)
 	}
 	w.noteResult(t, in, err)
 	if err != nil {

@@ -15,8 +15,12 @@ import (
 // which belongs to the caller again afterwards. Errors are kafka.Error. A mirror partition returns INVALID_REQUEST "Cannot append
 // records to read-only mirror topic '<t>'". Transactional batches need confirm (rule P2), which asks the coordinator whether this
 // partition is in the ongoing transaction of the producer. A nil confirm rejects them. No lock is held while confirm runs.
+// While the store makes nothing durable, it returns ErrStalled.
 func (p *Partition) Append(ctx context.Context, bs batch.Batches, confirm func(kafka.ProducerID, int16) error) (Appended, error) {
 	if err := p.openForProducers(); err != nil {
+		return Appended{}, err
+	}
+	if err := p.owner.syncer.refusal(p); err != nil { // before any lock that a hanging write holds
 		return Appended{}, err
 	}
 	in, err := p.validate(ctx, bs)
@@ -35,7 +39,12 @@ func (p *Partition) Append(ctx context.Context, bs batch.Batches, confirm func(k
 		return Appended{}, err
 	}
 	defer p.dropGuard(b.ProducerID(), g)
-	if err := p.owner.syncer.reserve(ctx, len(b)); err != nil {
+	p.owner.syncer.enter(p)
+	defer p.owner.syncer.leave(p)
+	switch err := p.owner.syncer.reserveRecords(ctx, len(b), p); {
+	case errors.Is(err, ErrStalled):
+		return Appended{}, err
+	case err != nil:
 		return Appended{}, kafka.Errorf(kafka.RequestTimedOut, "Partition %s: the disk is too slow: %v.", p.name, err)
 	}
 	result, err := p.appendOwn(b, g)
@@ -143,12 +152,14 @@ func (p *Partition) openForProducers() error {
 // readers can then tell the new records from the old ones. It does this for all partitions of the topic that need it, because their
 // entries are in one record.
 func (p *Partition) beginEpoch() error {
-	if !p.needsEpoch() {
+	if !p.newEpoch.Load() {
 		return nil
 	}
+	p.owner.syncer.enter(p) // the metadata can be on the same disk
+	defer p.owner.syncer.leave(p)
 	var changes []*change
 	for _, other := range p.owner.all(map[kafka.TopicID]bool{p.id.Topic: true}) {
-		if other == p || other.needsEpoch() && other.openForAppend() == nil {
+		if other == p || other.newEpoch.Load() && other.openForAppend() == nil {
 			changes = append(changes, &change{p: other, mutate: other.nextEpoch})
 		}
 	}
@@ -156,9 +167,7 @@ func (p *Partition) beginEpoch() error {
 	var failed error
 	for _, c := range changes {
 		if c.err == nil {
-			c.p.mu.Lock()
-			c.p.newEpoch = false
-			c.p.mu.Unlock()
+			c.p.newEpoch.Store(false)
 		} else if c.p == p {
 			failed = kafka.Errorf(kafka.NotLeaderForPartition, "Partition %s could not start a new leader epoch: %v.", p.name, c.err)
 		}
@@ -166,17 +175,11 @@ func (p *Partition) beginEpoch() error {
 	return failed
 }
 
-func (p *Partition) needsEpoch() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.newEpoch
-}
-
 // nextEpoch changes an entry for beginEpoch.
 func (p *Partition) nextEpoch(now meta.Partition) (meta.Partition, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.newEpoch { // no other append has done it meanwhile
+	if p.newEpoch.Load() { // no other append has done it meanwhile
 		now.Epoch = max(now.Epoch, p.log.LastEpoch()) + 1
 	}
 	return now, nil
@@ -363,6 +366,9 @@ func (p *Partition) AppendMarker(ctx context.Context, id kafka.ProducerID, epoch
 		}
 	}
 	const size = 128 // minimum size of a marker
+	// A stall refuses no marker. Its transaction is decided, and a retry writes no second one.
+	p.owner.syncer.enter(p)
+	defer p.owner.syncer.leave(p)
 	if err := p.owner.syncer.reserve(ctx, size); err != nil {
 		return Appended{}, kafka.Errorf(kafka.RequestTimedOut, "Partition %s: the disk is too slow: %v.", p.name, err)
 	}

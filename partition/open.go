@@ -157,7 +157,7 @@ func (p *Partition) open() error {
 	}
 	p.transition <- struct{}{}
 	defer p.unlockTransition()
-	p.newEpoch = p.Entry().Role != meta.RoleMirror && log.EndOffset() > 0 && !p.hasFreshEpoch()
+	p.newEpoch.Store(p.Entry().Role != meta.RoleMirror && log.EndOffset() > 0 && !p.hasFreshEpoch())
 	if err := p.applyEntry(); err != nil {
 		// If the partition failed, it stays offline. Otherwise, the reconciler continues.
 		if p.Err() == nil {

@@ -37,6 +37,7 @@ type Config struct {
 	SyncDelay      time.Duration // how long mirrored bytes can wait for the shared sync: 10 ms
 	SyncBytes      int64         // unsynced bytes of all partitions that start a sync immediately: 32 MiB
 	UnsyncedMax    int64         // unsynced bytes above which appends wait: 64 MiB
+	FlushInterval  time.Duration // how long a bucket waits between two uploads, which is no stall
 	MarkDelay      time.Duration // how long after a small sync the mark is written; 0: with the sync
 	Unsafe         bool          // no sync: the high watermark is the written end (only for comparisons)
 	Logger         *slog.Logger

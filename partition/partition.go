@@ -56,6 +56,8 @@ type Partition struct {
 	// unapplied is set while it is unknown whether the entry of a transition was stored, or while it could not be applied. The
 	// reconciler then continues. Set it only with the transition lock.
 	unapplied atomic.Bool
+	// newEpoch means that the next local append begins a leader epoch (rule E6).
+	newEpoch atomic.Bool
 
 	// mu guards writes to the log and the following fields.
 	mu      sync.Mutex
@@ -63,8 +65,6 @@ type Partition struct {
 	derived *derived
 	// virtualEnd is above the log end if the last part of the log is a gap without a batch, otherwise 0.
 	virtualEnd kafka.Offset
-	// newEpoch means that the next local append begins a leader epoch (rule E6).
-	newEpoch bool
 	// guards has the producers whose transaction is being confirmed. A marker breaks the guard.
 	guards map[kafka.ProducerID]*guard
 	// sentBack has the highest sequence number that checkFirstBatch has rejected, for producers that are still unknown.

@@ -58,6 +58,7 @@ type syncer struct {
 	paidUntil   time.Time
 	timer       *time.Timer
 	lazyRunning int
+	stall       stallState
 	closed      bool
 	workers     sync.WaitGroup
 }
@@ -69,6 +70,7 @@ type dirtiness struct {
 	running bool      // a worker syncs it; need then applies to the next sync
 	ended   time.Time // of its last sync
 	more    bool      // of its last append
+	wait    clientWait
 }
 
 // need says how soon a partition must be synced.
@@ -91,6 +93,10 @@ func newSyncer(cfg Config, st store.Store) *syncer {
 		s.unsafeMode, s.delay = true, max(s.delay, unsafeDelay)
 		s.lazyBytes, s.maxBytes = max(s.lazyBytes, unsafeBytes), max(s.maxBytes, 2*unsafeBytes)
 	}
+	s.stall.pause = cfg.FlushInterval
+	if cfg.Unsafe {
+		s.stall.pause += s.delay
+	}
 	s.work = sync.NewCond(&s.mu)
 	s.timer = time.AfterFunc(time.Hour, s.due)
 	s.timer.Stop()
@@ -101,14 +107,21 @@ func newSyncer(cfg Config, st store.Store) *syncer {
 }
 
 // reserve waits until n more bytes can be unsynced, and counts them. If they are not appended, return them with release.
-func (s *syncer) reserve(ctx context.Context, n int) error { return s.reserveBelow(ctx, n, s.maxBytes) }
+func (s *syncer) reserve(ctx context.Context, n int) error {
+	return s.reserveBelow(ctx, n, s.maxBytes, nil)
+}
+
+// reserveRecords is reserve for an append to p that ends with ErrStalled if the store stops.
+func (s *syncer) reserveRecords(ctx context.Context, n int, p *Partition) error {
+	return s.reserveBelow(ctx, n, s.maxBytes, p)
+}
 
 // reserveMirrored is reserve, but leaves room for producers while mirror topics catch up.
 func (s *syncer) reserveMirrored(ctx context.Context, n int) error {
-	return s.reserveBelow(ctx, n, s.maxBytes-s.maxBytes/8)
+	return s.reserveBelow(ctx, n, s.maxBytes-s.maxBytes/8, nil)
 }
 
-func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
+func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64, refusing *Partition) error {
 	s.mu.Lock()
 	for !s.closed {
 		atRisk, uploaded := s.atRisk()
@@ -120,7 +133,13 @@ func (s *syncer) reserveBelow(ctx context.Context, n int, limit int64) error {
 		s.hurry()
 		s.mu.Unlock()
 		var err error
+		var check <-chan time.Time
+		if refusing != nil {
+			check = time.After(stallCheck)
+		}
 		select {
+		case <-check:
+			err = s.refusal(refusing)
 		case <-room:
 		case <-uploaded:
 		case <-ctx.Done():
@@ -300,6 +319,10 @@ func (s *syncer) done(p *Partition, how need, bytes int64) {
 	defer s.mu.Unlock()
 	p.dirty.running, p.dirty.ended = false, time.Now()
 	s.free(bytes)
+	if bytes > 0 {
+		s.progressed(p)
+	}
+	s.endWait(p)
 	if p.dirty.need != clean {
 		s.enqueue(p)
 	}
@@ -352,7 +375,7 @@ func (p *Partition) syncForClient(n int) {
 func (p *Partition) syncLog(how need) (kafka.Offset, error) {
 	var progress func(kafka.Offset)
 	if how == atOnce {
-		progress = p.showSynced
+		progress = p.showProgress
 	}
 	synced, owed, err := p.log.SyncBytes(progress)
 	if owed && p.owner.markWriter.delay <= 0 {
@@ -386,6 +409,15 @@ func (p *Partition) syncAs(how need) {
 	}
 	p.showSynced(synced)
 	p.saveSnapshotIfDue()
+}
+
+// showProgress is showSynced while the sync continues.
+func (p *Partition) showProgress(synced kafka.Offset) {
+	s := p.owner.syncer
+	s.mu.Lock()
+	s.progressed(p)
+	s.mu.Unlock()
+	p.showSynced(synced)
 }
 
 // showSynced moves the high watermark after the log has become durable up to an exclusive end. It needs syncing.

@@ -1,6 +1,9 @@
 package store
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // Buffered is a Store that makes written bytes durable by itself, often long before the sync of their file returns.
 type Buffered interface {
@@ -21,6 +24,8 @@ type Buffer struct {
 	mu     sync.Mutex
 	bytes  int64
 	shrunk chan struct{} // nil while nobody waits
+	last   time.Time     // of Remove
+	left   int64         // bytes after it
 }
 
 // Add counts bytes before their write returns.
@@ -35,6 +40,7 @@ func (b *Buffer) Remove(n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.bytes -= n
+	b.last, b.left = time.Now(), b.bytes
 	if b.shrunk != nil {
 		close(b.shrunk)
 		b.shrunk = nil
@@ -46,6 +52,13 @@ func (b *Buffer) Bytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.bytes
+}
+
+// Shrunk returns when bytes last became durable, and how many were left then.
+func (b *Buffer) Shrunk() (at time.Time, left int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.last, b.left
 }
 
 // Watch returns the current count, and a channel that the next Remove closes.

@@ -32,7 +32,7 @@ func TestBucket_OutageWithFewerAcks(t *testing.T) {
 	if err := one.send("probe", 1, 1000, 10); err == nil {
 		t.Error("a record was acknowledged that is not in the bucket")
 	}
-	none.flood()
+	none.flood(o.h)
 	pending, _ := h.Metric("hawser_store_pending_bytes")
 	peak := statusKB(t, h.Pid, "VmHWM:") >> 10
 	t.Logf("%.0f bytes wait for the bucket, at most %d MiB of memory", pending, peak)

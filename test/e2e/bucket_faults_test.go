@@ -163,7 +163,7 @@ func (o *outage) breaks(name string, fails bool, cause string, lasts time.Durati
 		if err := o.probe(); !kerr.IsRetriable(err) {
 			o.t.Errorf("%s: a producer gets %v, which it will not retry", name, err)
 		}
-		o.withAcks(kgo.NoAck()).flood()
+		o.withAcks(kgo.NoAck()).flood(o.h)
 	}
 	backoff.Sleep(testContext(o.t), lasts-time.Since(begun))
 	end()
@@ -199,14 +199,16 @@ func (o *outage) probe() error {
 }
 
 // flood sends as a producer that waits for nothing, until hawser holds it back or has closed the connection.
-func (o *outage) flood() {
+func (o *outage) flood(h *Hawser) {
 	for range 400 {
 		begun := time.Now()
 		if o.send("flood", 0, 1000, 900_000) != nil || time.Since(begun) > 500*time.Millisecond {
 			return
 		}
 	}
-	o.t.Error("hawser accepted 360 MB that it cannot store")
+	if held, _ := h.Metric("hawser_unsynced_bytes"); held > 128<<20 { // such a producer does not see that its records are refused
+		o.t.Errorf("hawser accepted %v bytes that it cannot store", held)
+	}
 }
 
 // withAcks returns an outage with its own client, because a client replaces the acks of a request with its own.

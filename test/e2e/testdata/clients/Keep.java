@@ -73,7 +73,7 @@ public class Keep {
     }
 
     static void transact() throws Exception {
-        var producer = new KafkaProducer<>(with("transactional.id", name, "max.block.ms", "300000"), new StringSerializer(), new StringSerializer());
+        var producer = new KafkaProducer<>(with("transactional.id", name, "max.block.ms", "600000"), new StringSerializer(), new StringSerializer());
         producer.initTransactions();
         for (int n = 0; ; n++) {
             producer.beginTransaction();
