@@ -46,6 +46,7 @@ import (
 	"github.com/hawserio/hawser/partition"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/hawserio/hawser/store"
+	"github.com/hawserio/hawser/store/disk"
 	"github.com/hawserio/hawser/store/object"
 	"github.com/hawserio/hawser/txn"
 )
@@ -256,7 +257,7 @@ func (b *Broker) openDir(context.Context) error {
 	if err := os.MkdirAll(b.cfg.Dir, 0o750); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	lock, err := lockFile(filepath.Join(b.cfg.Dir, "lock"))
+	lock, err := disk.LockFile(filepath.Join(b.cfg.Dir, "lock"))
 	if err != nil {
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			err = fmt.Errorf("%w. Another hawser probably uses this directory. Stop it, or use another directory", err)

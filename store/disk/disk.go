@@ -65,7 +65,7 @@ func Open(root string) (*Store, error) {
 	if err := os.MkdirAll(root, 0o755); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)
 	}
-	lock, err := lockFile(filepath.Join(root, lockName))
+	lock, err := LockFile(filepath.Join(root, lockName))
 	if err != nil {
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			err = fmt.Errorf("%w. Another hawser probably uses this directory. Stop it, or use another directory", err)

@@ -141,3 +141,14 @@ func TestOSFileCanBeReadFrom(t *testing.T) {
 		t.Fatal(string(got), err)
 	}
 }
+
+// The lock also tells a backup that a broker runs.
+func TestAStoreIsOpenedOnlyOnce(t *testing.T) {
+	root := t.TempDir()
+	first := open(t, root)
+	if _, err := disk.Open(root); err == nil || !strings.Contains(err.Error(), "Another hawser") {
+		t.Errorf("the second store: %v", err)
+	}
+	first.Close()
+	open(t, root).Close()
+}

@@ -41,7 +41,7 @@ func (s *Snapshot) ask(user, group int) (err error) {
 	if err := os.MkdirAll(filepath.Dir(s.dir), 0o750); err != nil {
 		return err
 	}
-	if s.request, err = lockFile(s.dir + tempSuffix); err != nil {
+	if s.request, err = LockFile(s.dir + tempSuffix); err != nil {
 		return err
 	}
 	if os.Geteuid() == 0 {

@@ -1,6 +1,9 @@
 package disk
 
-import "os"
+import (
+	"os"
+	"syscall"
+)
 
 // The calls that decide what a power failure leaves. The crash tests replace them.
 var (
@@ -14,4 +17,18 @@ func writeSynced(f *os.File, p []byte, at int64) error {
 		return err
 	}
 	return syncData(f)
+}
+
+// LockFile locks a file until it is closed or the process ends. The error is EWOULDBLOCK if another process has the lock. All systems that
+// hawser is built for have flock.
+func LockFile(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
 }

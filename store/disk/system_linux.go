@@ -65,18 +65,6 @@ func pageInUse(f *os.File, at int64) bool {
 	return errno != 0 || cached&1 != 0
 }
 
-// lockFile locks a file for this process. The kernel releases the lock when the process ends.
-func lockFile(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
 // volumeSpace returns the size of the volume with dir, and the bytes that this process can still use.
 func volumeSpace(dir string) (total, free int64, err error) {
 	var v unix.Statfs_t

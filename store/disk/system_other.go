@@ -19,11 +19,6 @@ func uncache(*os.File, int64, int64) {}
 // pageInUse is false, because hawser uses sendfile only on Linux.
 func pageInUse(*os.File, int64) bool { return false }
 
-// lockFile opens the file without a lock. Hawser supports only Linux in production.
-func lockFile(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
-}
-
 // volumeSpace is unknown on this system.
 func volumeSpace(string) (total, free int64, err error) { return 0, 0, errors.ErrUnsupported }
 
