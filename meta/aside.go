@@ -58,7 +58,9 @@ type WholeTopic struct {
 	Mirror  Mirror        `json:"mirror"`
 	ShownID kafka.TopicID `json:"shown_id,omitzero"`
 	Records int64         `json:"records"` // at most; -1 if unknown
-	Offsets []GroupOffset `json:"offsets,omitempty"`
+	// Offsets is empty if Pages has their keys in Image.OffsetPages. Read both with Image.GroupOffsets.
+	Offsets []GroupOffset   `json:"offsets,omitempty"`
+	Pages   []kafka.TopicID `json:"pages,omitempty"`
 	// Emptied is set if the source still has the topic, and lacks only the records below these offsets, by partition.
 	Emptied []kafka.Offset `json:"emptied,omitempty"`
 }

@@ -27,6 +27,7 @@ type Image struct {
 	Histories  map[kafka.TopicID]*History // by HistoryID
 
 	AccessPages map[kafka.TopicID]*AccessPage
+	OffsetPages map[kafka.TopicID]*OffsetPage // by OffsetPage.ID
 
 	Deletions map[kafka.TopicID]*Deletion
 	Replays   map[kafka.TopicID]*Replay // by Replay.ID
@@ -89,6 +90,7 @@ func emptyImage() *Image {
 		Outages:     map[kafka.TopicID]*Outage{},
 		Histories:   map[kafka.TopicID]*History{},
 		AccessPages: map[kafka.TopicID]*AccessPage{},
+		OffsetPages: map[kafka.TopicID]*OffsetPage{},
 		Switchovers: map[kafka.TopicID]*Switchover{},
 		Deletions:   map[kafka.TopicID]*Deletion{},
 		Replays:     map[kafka.TopicID]*Replay{},

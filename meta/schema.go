@@ -30,6 +30,7 @@ const (
 	kindFence      = "fence"
 	kindOutage     = "outage"
 	kindAccessPage = "accesspage"
+	kindOffsetPage = "offsetpage"
 	kindHistory    = "history"
 	kindSwitchover = "switchover"
 	kindDeletion   = "deletion"
@@ -159,6 +160,7 @@ func newSchema(s *sealer) schema {
 		kindOutage:     mapped(func(i *Image) *map[kafka.TopicID]*Outage { return &i.Outages }, kafka.ParseTopicID, decode[Outage]),
 		kindHistory:    mapped(func(i *Image) *map[kafka.TopicID]*History { return &i.Histories }, kafka.ParseTopicID, decode[History]),
 		kindAccessPage: mapped(func(i *Image) *map[kafka.TopicID]*AccessPage { return &i.AccessPages }, kafka.ParseTopicID, decode[AccessPage]),
+		kindOffsetPage: mapped(func(i *Image) *map[kafka.TopicID]*OffsetPage { return &i.OffsetPages }, kafka.ParseTopicID, decode[OffsetPage]),
 		kindSwitchover: mapped(func(i *Image) *map[kafka.TopicID]*Switchover { return &i.Switchovers }, kafka.ParseTopicID, decode[Switchover]),
 		kindDeletion:   mapped(func(i *Image) *map[kafka.TopicID]*Deletion { return &i.Deletions }, kafka.ParseTopicID, decode[Deletion]),
 		kindRemovedACL: mapped(func(i *Image) *map[kafka.TopicID]*RemovedACL { return &i.RemovedACLs }, kafka.ParseTopicID, decode[RemovedACL]),

@@ -161,7 +161,20 @@ func (t *Topics) purge(ctx context.Context, now time.Time) error {
 			return err
 		}
 	}
-	return t.removeDeleted(ctx, t.env.Metadata.Image())
+	return errors.Join(t.removeDeleted(ctx, t.env.Metadata.Image()), t.dropOffsetPages(ctx))
+}
+
+// dropOffsetPages deletes the group offsets of topics that are no longer set aside.
+func (t *Topics) dropOffsetPages(ctx context.Context) error {
+	for range len(t.env.Metadata.Image().OffsetPages) {
+		if t.env.Metadata.Image().DropUnusedOffsetPage() == nil {
+			break
+		}
+		if err := t.env.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return img.DropUnusedOffsetPage(), nil }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (t *Topics) removeDeleted(ctx context.Context, img *meta.Image) error {

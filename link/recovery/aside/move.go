@@ -94,7 +94,11 @@ func withHeldConfigs(m stored.Mirror) *meta.Topic {
 
 // Move sets a described mirror topic aside, if a test of the metadata passes. Its name is free afterwards. Require must have succeeded.
 func Move(ctx context.Context, b *local.Broker, a stored.Aside, still func(*meta.Image) bool) error {
-	err := b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+	a, err := withPages(ctx, b, a)
+	if err != nil {
+		return err
+	}
+	err = b.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if !still(img) {
 			return nil, ErrChanged
 		}
@@ -122,6 +126,12 @@ func moving(img *meta.Image, a stored.Aside) ([]meta.Change, error) {
 	topic.Origin = nil
 	topic.Aside = &a.Aside
 	changes := []meta.Change{meta.RenameTopic(&topic, a.Name), meta.DeleteMirror(id)}
+	for _, page := range a.Whole.Pages {
+		if img.OffsetPages[page] == nil { // the cleaner has come first
+			return nil, ErrChanged
+		}
+		changes = append(changes, meta.KeepOffsetPage(page))
+	}
 	if p := img.FailbackOf(id); p != nil {
 		changes = append(changes, meta.DeletePush(p))
 	}
@@ -136,6 +146,13 @@ func moving(img *meta.Image, a stored.Aside) ([]meta.Change, error) {
 // Return makes a whole topic a FAILED mirror topic under its old name. successor describes the mirror topic that must give up this name, and
 // can be nil. Finish must follow.
 func Return(ctx context.Context, b *local.Broker, a stored.Aside, successor *stored.Aside) error {
+	if successor != nil {
+		paged, err := withPages(ctx, b, *successor)
+		if err != nil {
+			return err
+		}
+		successor = &paged
+	}
 	err := b.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, err error) {
 		now, is := stored.AsideOf(img, a.Link, a.Topic.ID)
 		if !is || now.Whole == nil {
@@ -171,22 +188,23 @@ func Return(ctx context.Context, b *local.Broker, a stored.Aside, successor *sto
 
 // Finish gives the topics that have returned their group offsets, also after a crash. then changes their mirror records, and can be nil.
 func Finish(ctx context.Context, b *local.Broker, link kafka.TopicID, then func(*meta.Mirror)) error {
-	mirrors := slices.DeleteFunc(stored.Mirrors(b.Metadata.Image(), link), func(m stored.Mirror) bool { return m.Topic.Aside == nil })
+	img := b.Metadata.Image()
+	mirrors := slices.DeleteFunc(stored.Mirrors(img, link), func(m stored.Mirror) bool { return m.Topic.Aside == nil })
 	errs := make([]error, len(mirrors))
-	leaders.AtOnce(b, len(mirrors), AtOnce, func(i int) { errs[i] = finish(ctx, b, mirrors[i], then) })
+	leaders.AtOnce(b, len(mirrors), AtOnce, func(i int) { errs[i] = finish(ctx, b, img, mirrors[i], then) })
 	return cmp.Or(errs...)
 }
 
 // AtOnce is how many topics move at the same time.
 const AtOnce = 16
 
-func finish(ctx context.Context, b *local.Broker, m stored.Mirror, then func(*meta.Mirror)) error {
+func finish(ctx context.Context, b *local.Broker, img *meta.Image, m stored.Mirror, then func(*meta.Mirror)) error {
 	id := m.Topic.ID
 	if _, err := reopenCall.All(ctx, b, id); err != nil {
 		return fmt.Errorf("open topic '%s': %w", m.Topic.Name, err)
 	}
 	var positions []group.Position
-	for _, o := range m.Topic.Aside.Whole.Offsets {
+	for _, o := range img.GroupOffsets(m.Topic.Aside.Whole) {
 		tp := kafka.TopicPartition{Topic: m.Topic.Name, Partition: o.Partition}
 		positions = append(positions, group.Position{Group: o.Group, Synced: group.Synced{TopicPartition: tp, Offset: o.Offset, Metadata: o.Metadata}})
 	}

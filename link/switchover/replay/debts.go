@@ -206,7 +206,7 @@ func (l ledger) wholeDebt(a stored.Aside) *debt {
 		d.detach(a.Whole.Mirror)
 	}
 	groups := map[int32][]meta.GroupOffset{}
-	for _, c := range a.Whole.Offsets {
+	for _, c := range l.img.GroupOffsets(a.Whole) {
 		groups[c.Partition] = append(groups[c.Partition], c)
 	}
 	for p := range a.Topic.Partitions {
