@@ -3,6 +3,9 @@ package broker
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"net"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hawserio/hawser/auth"
@@ -37,7 +40,7 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 		if l.ForBrokers && len(open) > 1 {
 			continue
 		}
-		one := readiness.Listener{Listener: l}
+		one := readiness.Listener{Listener: l, Advertised: b.advertisedBy(l.Name)}
 		for _, g := range b.guards {
 			if !strings.EqualFold(g.listener, l.Name) {
 				continue
@@ -53,6 +56,22 @@ func (b *Broker) clientListeners() (list []readiness.Listener) {
 		list = append(list, one)
 	}
 	return list
+}
+
+// advertisedBy returns the addresses that clients of an open listener get, sorted.
+func (b *Broker) advertisedBy(listener string) []string {
+	list := []string{b.bound.Load().Advertised(listener)}
+	if b.view != nil {
+		for _, other := range b.view.Brokers() {
+			for _, l := range other.Listeners {
+				if l.Name == listener {
+					list = append(list, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
+				}
+			}
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 // certificate returns the certificate of the listener, or nil if it has none.

@@ -96,7 +96,7 @@ func (a *app) printReadiness(report api.Readiness, all bool) error {
 		return a.printData(report)
 	}
 	causes := report.Causes()
-	lines := append(readinessTotals(report, causes), wayBackLines(report, time.Now())...)
+	lines := slices.Concat(readinessTotals(report, causes), addressLines(report), wayBackLines(report, time.Now()))
 	if all && len(causes) > 0 {
 		var rows []findingRow
 		for _, f := range slices.Concat(causes...) {
@@ -116,6 +116,13 @@ func (a *app) printReadiness(report api.Readiness, all bool) error {
 		lines = append(lines, "To see each finding, add --all.")
 	}
 	return a.say("%s", strings.Join(lines, "\n"))
+}
+
+func addressLines(report api.Readiness) (lines []string) {
+	for _, l := range report.ClientAddresses {
+		lines = append(lines, fmt.Sprintf("Clients of listener %s get %s.", l.Listener, strings.Join(l.Addresses, ", ")))
+	}
+	return lines
 }
 
 func readinessTotals(report api.Readiness, causes [][]api.Finding) []string {

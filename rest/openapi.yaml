@@ -2155,6 +2155,17 @@ components:
             round_trip_ms: {type: number}
             agent: {type: boolean, description: An agent that allows writes is connected}
         failback_trial: {$ref: '#/components/schemas/FailbackTrial'}
+        client_addresses:
+          type: array
+          description: What the listeners for clients advertise, and so what clients get after a failover
+          items:
+            type: object
+            additionalProperties: false
+            required: [listener, security_protocol, addresses]
+            properties:
+              listener: {type: string}
+              security_protocol: {type: string}
+              addresses: {type: array, items: {type: string}, description: The host and port of each live broker}
     FailbackTrial:
       type: object
       additionalProperties: false

@@ -21,6 +21,15 @@ type Readiness struct {
 	// WayBack is absent if it is unknown, or not a failback. FailbackTrial is the last one.
 	WayBack       *WayBack       `json:"way_back,omitempty"`
 	FailbackTrial *FailbackTrial `json:"failback_trial,omitempty"`
+	// ClientAddresses is what clients get after a failover.
+	ClientAddresses []ListenerAddresses `json:"client_addresses,omitempty"`
+}
+
+// ListenerAddresses is what a listener for clients advertises.
+type ListenerAddresses struct {
+	Listener  string   `json:"listener"`
+	Protocol  string   `json:"security_protocol"`
+	Addresses []string `json:"addresses"` // host:port of each live broker
 }
 
 // FailoverLoss is what a failover of all mirror topics of a link would lose now.

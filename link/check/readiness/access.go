@@ -18,6 +18,7 @@ type Listener struct {
 	PlainUsers []string  // in its sasl.jaas.config
 	Expires    time.Time // when its certificate ends; zero for none
 	Leaf       *x509.Certificate
+	Advertised []string // host:port of each broker, sorted
 }
 
 func hasLogin(l plan.Listener) bool {

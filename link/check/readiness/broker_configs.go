@@ -31,6 +31,7 @@ const (
 // Brokers is what the brokers of the source say about themselves.
 type Brokers struct {
 	Count      int
+	Addresses  []string         // host:port, as the link's listener advertises them
 	Configs    config.Described // nil if they cannot be read
 	OldFormats bool
 	// AllowsUnlisted is allow.everyone.if.no.acl.found, or nil if that is unknown.
@@ -46,6 +47,9 @@ func readBrokers(ctx context.Context, src Source, here Here, there *There) error
 	}
 	b := &there.Brokers
 	b.Count = len(probe.Brokers)
+	for _, broker := range probe.Brokers {
+		b.Addresses = append(b.Addresses, broker.Address)
+	}
 	var formatsErr, topicsErr error
 	b.OldFormats, formatsErr = src.ServesOldFormats(ctx)
 	b.ForeignTopicConfigs, topicsErr = readForeignConfigs(ctx, src, there.Topics)

@@ -35,6 +35,8 @@ type Report struct {
 	// WayBack is nil if it is unknown. Trial is the last one, or nil.
 	WayBack *api.WayBack       `json:",omitempty"`
 	Trial   *api.FailbackTrial `json:",omitempty"`
+	// Addresses is what clients get here now. It is not stored.
+	Addresses []api.ListenerAddresses `json:",omitempty"`
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -183,6 +185,7 @@ func (c *Checker) compare(here Here, unread error) Report {
 	c.mu.Lock()
 	there, report := c.there, Report{Read: c.read, LastRehearsalMs: here.Recovery.LastRehearsalMs, Trial: here.Failback.Trials.Last}
 	c.mu.Unlock()
+	report.Addresses = here.ClientAddresses()
 	if unread != nil {
 		report.Loss = lossOf(here)
 		here = here.withoutSource()

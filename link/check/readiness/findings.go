@@ -196,7 +196,7 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 	outdated := func(one Finding) bool {
 		covered := one.Code == codeNotMirrored && !here.Cover(plan.SourceTopic{Name: one.Subject}).Coverage.Gap()
-		return !one.OfSource || slices.Contains(retired, one.Code) || covered ||
+		return !one.OfSource || slices.Contains(retired, one.Code) || covered || here.isCorrected(one) ||
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
 	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), outdated)...)
@@ -228,6 +228,7 @@ func find(here Here, there There) (f findings) {
 	f.schemas(here, there)
 	f.cluster(here, there)
 	f.clients(here)
+	f.addresses(here, there)
 	f.forwarding(here, there)
 	f.recovery(here)
 	f.hiddenLogs(there)

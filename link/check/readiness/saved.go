@@ -50,7 +50,7 @@ func (s Saved) load() (report Report) {
 
 func (s Saved) store(ctx context.Context, report Report) error {
 	report.Findings = shortened(report.Findings)
-	report.Trial = nil
+	report.Trial, report.Addresses = nil, nil
 	if old := s.load(); slices.Equal(old.Findings, report.Findings) && sameWay(old.WayBack, report.WayBack) && report.Read.Sub(old.Read) < savedAge {
 		return nil
 	}
