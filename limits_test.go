@@ -47,6 +47,7 @@ var limitTests = map[string]string{
 	"Command line: file":               "cli.TestLimitsOfInput",
 	"Command line: values":             "manifest.TestFilesThatWouldFillTheMemoryAreRefused",
 	"Command line: properties":         "cli.TestLimitsOfInput",
+	"Command line: entries":            "cli.TestLinkImportRefusesHugeFiles",
 	"Command line: password":           "cli.TestLimitsOfInput",
 	"Links: length":                    "broker.TestLimits",
 	"Links: filters":                   "broker.TestLimits",

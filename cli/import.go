@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,6 +35,10 @@ type importNote struct {
 
 func (l *imported) note(key, value, why string, args ...any) {
 	l.Notes = append(l.Notes, importNote{key, value, fmt.Sprintf(why, args...)})
+}
+
+func (l imported) hasNoted(warning string) bool {
+	return slices.ContainsFunc(l.Notes, func(n importNote) bool { return n.Why == strings.TrimRight(warning, ".") })
 }
 
 // finish converts the configs of clients, adds those of the command line, and checks the result as far as that needs no broker.
@@ -82,7 +84,7 @@ func (a *app) linkImport() *cobra.Command {
 	var apply, noValidate, dryRun bool
 	cmd := &cobra.Command{
 		Use: "import <file>", Short: "Create links from a MirrorMaker 2 or cluster link configuration file", Args: exactArgs("<file>"),
-		Long: "Read a MirrorMaker 2 properties file, the JSON of its connector, its Strimzi resource, or a cluster link configuration file.\n" +
+		Long: "Read a MirrorMaker 2 properties file, the JSON of its connectors, their Kubernetes resources, or a cluster link configuration file.\n" +
 			"Print the equivalent links and the settings that have no equivalent. The links are created only with --apply.",
 		Example: "  hawser link import mm2.properties\n  hawser link import mm2.properties --target dr --apply\n" +
 			"  hawser link import link.config --link from-west --apply",
@@ -138,18 +140,45 @@ func readImport(file, target string) ([]imported, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration file: %w", err)
 	}
-	if ofStrimzi.Match(raw) {
-		return importStrimzi(raw, target)
-	}
-	set, err := readImported(file, raw)
-	if err != nil {
+	if err := checkEntries(raw); err != nil {
 		return nil, err
 	}
+	set := map[string]string{}
 	switch {
-	case len(splitList(set["clusters"])) > 0:
+	case ofOperator.Match(raw):
+		return importResources(raw, target)
+	case isJSON(raw):
+		sets, err := readJSON(raw)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: it is neither a properties file nor the JSON of a connector: %w", file, err)
+		}
+		if len(sets) > 1 {
+			return connectorLinks(sets, target)
+		}
+		set = sets[0]
+	default:
+		if err := readYAMLOrProperties(file, raw, set); err != nil {
+			return nil, err
+		}
+	}
+	return importConfigs(file, set, target, isJSON(raw))
+}
+
+// importConfigs detects the type of a file with one set of configs. Only Kafka Connect takes JSON.
+func importConfigs(file string, set map[string]string, target string, ofConnect bool) ([]imported, error) {
+	if err := checkConfigs(set); err != nil {
+		return nil, err
+	}
+	aliases := splitList(set["clusters"])
+	if err := checkCount(len(aliases), "clusters"); err != nil {
+		return nil, err
+	}
+	hasSource := set["source.cluster.bootstrap.servers"] != ""
+	switch {
+	case len(aliases) > 0 && !(hasSource && (ofConnect || len(enabledFlows(set, aliases)) == 0)):
 		return importMM2(set, target)
-	case set["source.cluster.alias"]+set["source.cluster.bootstrap.servers"] != "" || strings.HasSuffix(set["connector.class"], "MirrorSourceConnector"):
-		return linksTo(target, []imported{importConnector(set)})
+	case looksLikeConnector(set):
+		return connectorLinks([]map[string]string{set}, target)
 	case set["bootstrap.servers"] != "" || set["link.mode"] != "" || set["cluster.link.prefix"] != "":
 		if target != "" {
 			return nil, errors.New("--target is only for MirrorMaker files. This is a cluster link configuration file")
@@ -160,27 +189,19 @@ func readImport(file, target string) ([]imported, error) {
 		"'bootstrap.servers')", file)
 }
 
-// readImported reads a properties file, or JSON of Kafka Connect: the name and config of a connector, or only the config.
-func readImported(file string, raw []byte) (map[string]string, error) {
-	set := map[string]string{}
-	if !strings.HasPrefix(strings.TrimSpace(string(raw)), "{") {
-		return set, readProperties(file, set)
+func connectorLinks(sets []map[string]string, target string) ([]imported, error) {
+	all := make([]connector, len(sets))
+	for i, set := range sets {
+		all[i] = connectorOf(set)
 	}
-	var config map[string]any
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.UseNumber()
-	if err := cmp.Or(json.Unmarshal(raw, new(json.RawMessage)), d.Decode(&config)); err != nil { // Decode ignores text after the object
-		return nil, fmt.Errorf("read %s: it is neither a properties file nor the JSON of a connector: %w", file, err)
+	links, err := importConnectors(all)
+	if err != nil {
+		return nil, err
 	}
-	if inner, is := config["config"].(map[string]any); is {
-		config = inner
+	if len(links) == 0 {
+		return nil, fmt.Errorf("the file has no connector of the class %s. Only that one copies topics", sourceConnector)
 	}
-	for key, value := range config {
-		if value != nil {
-			set[key] = textfile.Trim(fmt.Sprint(value))
-		}
-	}
-	return set, nil
+	return linksTo(target, links)
 }
 
 var notInLinkNames = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
@@ -292,9 +313,18 @@ func (a *app) applyImport(cmd *cobra.Command, links []imported, noValidate bool)
 	}
 	return a.each(namesOf(links), func(name string) error {
 		request := client.NewLink{Name: name, Body: api.CreateLinkRequest{Configs: configData(byName[name].Configs)}, SkipValidate: noValidate}
-		if _, err := c.CreateLink(cmd.Context(), request); err != nil {
+		made, err := c.CreateLink(cmd.Context(), request)
+		if err != nil {
 			return err
 		}
+		a.warn(slices.DeleteFunc(made.Warnings, byName[name].hasNoted))
 		return a.say("Created cluster link \"%s\".", name)
 	})
+}
+
+// warn prints the warnings of a broker.
+func (a *app) warn(warnings []string) {
+	for _, text := range warnings {
+		fmt.Fprintln(a.err, "Warning:", clean(text))
+	}
 }

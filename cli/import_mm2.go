@@ -24,9 +24,12 @@ func importMM2(set map[string]string, target string) ([]imported, error) {
 		return nil, fmt.Errorf("no direction is enabled. Add a line such as '%s->%s.enabled = true'", aliases[0],
 			aliases[len(aliases)-1])
 	}
+	if err := checkCount(len(flows), "enabled directions"); err != nil {
+		return nil, err
+	}
 	var links []imported
 	for _, f := range flows {
-		links = append(links, importFlow(set, f))
+		links = append(links, importFlow(set, f, false))
 	}
 	return linksTo(target, links)
 }
@@ -68,31 +71,14 @@ func enabledFlows(set map[string]string, aliases []string) []flow {
 	return flows
 }
 
-// importConnector is importMM2 for the configuration of a MirrorSourceConnector in Kafka Connect.
-func importConnector(set map[string]string) imported {
-	f := flow{orElse(set["source.cluster.alias"], "source"), orElse(set["target.cluster.alias"], "target")}
-	flat := map[string]string{"clusters": f.source + "," + f.target}
-	for key, value := range set {
-		switch {
-		case key == "source.cluster.alias", key == "target.cluster.alias":
-			flat[key] = value
-		case strings.HasPrefix(key, "source.cluster."):
-			flat[f.source+"."+strings.TrimPrefix(key, "source.cluster.")] = value
-		case strings.HasPrefix(key, "target.cluster."):
-			flat[f.target+"."+strings.TrimPrefix(key, "target.cluster.")] = value
-		default:
-			flat[key] = value
-		}
-	}
-	return importFlow(flat, f)
-}
-
 // mm2 reads the configs of one direction, the most specific key first, and remembers which keys it has read.
 type mm2 struct {
-	set  map[string]string
-	flow flow
-	read map[string]bool
-	link *imported
+	set     map[string]string
+	flow    flow
+	read    map[string]bool
+	link    *imported
+	aliases []string
+	alone   bool // a source connector whose checkpoint connector is not in the file
 }
 
 // get returns a config of the direction: "A->B.topics" before "topics".
@@ -120,12 +106,12 @@ func (m *mm2) is(name string, otherwise bool) bool {
 	return strings.EqualFold(m.get(name, strconv.FormatBool(otherwise)), "true")
 }
 
-func importFlow(set map[string]string, f flow) imported {
+func importFlow(set map[string]string, f flow, alone bool) imported {
 	l := imported{Name: linkNameOf(f.source), Target: f.target, Configs: map[string]string{}, Notes: []importNote{}}
-	m := &mm2{set: set, flow: f, read: map[string]bool{"clusters": true, f.arrow() + ".enabled": true}, link: &l}
+	m := &mm2{set: set, flow: f, read: map[string]bool{"clusters": true, f.arrow() + ".enabled": true}, link: &l,
+		aliases: splitList(set["clusters"]), alone: alone}
 	m.connection()
-	returning := m.naming()
-	m.topics(returning)
+	m.topics(m.naming())
 	m.groups()
 	m.rights()
 	m.start()
@@ -152,16 +138,16 @@ func (m *mm2) connection() {
 	}
 }
 
-func (m *mm2) topics(returning []string) {
+func (m *mm2) topics(never []string) {
 	m.link.note("topics", "", "topics that MirrorMaker created are regular topics here. Delete such a topic before you create a mirror topic with the "+
 		"same name")
 	filters := m.filters("topics", topicsExclude)
-	// MirrorMaker never copies these topics, whatever its filters say.
-	for _, expression := range slices.Concat(internalTopics, returning) {
+	for _, expression := range never {
 		if made, _ := filtersOf([]string{expression}, excludes); !slices.Contains(filters, made[0]) {
 			filters = append(filters, made[0])
 		}
 	}
+	m.topicsOfVersions(filters)
 	if len(filters) > 0 {
 		m.link.Configs["auto.create.mirror.topics.enable"] = "true"
 		m.link.Configs["auto.create.mirror.topics.filters"] = filterJSON("topicFilters", filters)
@@ -181,7 +167,28 @@ func (m *mm2) topics(returning []string) {
 	}
 }
 
+// topicsOfVersions names the topics for which MirrorMaker does not simply follow its filters.
+func (m *mm2) topicsOfVersions(filters []nameFilter) {
+	parsed, err := config.ParseTopicFilters(filterJSON("topicFilters", filters))
+	if err != nil {
+		return // finish reports that
+	}
+	if slices.ContainsFunc(slices.Concat(parsed.Examples("-internal"), parsed.Examples(".internal")), func(name string) bool {
+		return strings.HasSuffix(name, "internal") && parsed.Match(name)
+	}) {
+		m.link.note("topics", "", "topics that end in -internal or .internal are mirrored, as by MirrorMaker 4. MirrorMaker 3 leaves them out")
+	}
+	if m.is("heartbeats.replication.enabled", true) && !parsed.Match("heartbeats") {
+		m.link.note("topics", "", "MirrorMaker also copies its topic heartbeats, whatever the filters say. The link does not need it")
+	}
+}
+
 func (m *mm2) groups() {
+	if m.alone && !m.has("sync.group.offsets.enabled") {
+		m.link.note("sync.group.offsets.enabled", "", "consumer offsets are not synced, because the file has no %s. To sync them, import both "+
+			"connectors in one file, or set --config consumer.offset.sync.enable=true and filters", checkpointConnector)
+		return
+	}
 	if !m.is("sync.group.offsets.enabled", false) {
 		m.get("groups", "")
 		m.link.note("sync.group.offsets.enabled", "false", "consumer offsets are not synced, as set in the file or by MirrorMaker's default. To sync "+
@@ -288,7 +295,7 @@ func (m *mm2) elsewhere(key string) bool {
 	if before, _, is := strings.Cut(key, "->"); is {
 		return before != m.flow.source || !strings.HasPrefix(key, m.flow.arrow()+".")
 	}
-	for _, alias := range splitList(m.set["clusters"]) {
+	for _, alias := range m.aliases {
 		if alias != m.flow.source && strings.HasPrefix(key, alias+".") {
 			return true
 		}
@@ -296,21 +303,46 @@ func (m *mm2) elsewhere(key string) bool {
 	return false
 }
 
+// splitList splits at the commas outside of brackets.
 func splitList(text string) []string {
 	var list []string
 	depth, from := 0, 0
-	for i, c := range text + "," {
+	text += ","
+	for i, c := range text {
 		switch {
 		case c == '(' || c == '[' || c == '{':
 			depth++
 		case c == ')' || c == ']' || c == '}':
 			depth--
-		case c == ',' && depth <= 0:
-			if item := strings.TrimSpace((text + ",")[from:i]); item != "" {
+		case c == ',' && depth <= 0, i == len(text)-1:
+			if item := strings.TrimSpace(text[from:i]); item != "" {
 				list = append(list, item)
 			}
 			from = i + 1
 		}
+	}
+	return list
+}
+
+var (
+	listComma  = regexp.MustCompile(`\{\d+,\d*\}|\s*,\s*`)
+	inlineFlag = regexp.MustCompile(`\(\?[a-zA-Z-]+\)`)
+)
+
+// expressions splits a list of regular expressions. MirrorMaker makes one expression of it, with | for each comma. So a comma in
+// parentheses separates alternatives too, and a flag such as (?i) also applies to the later entries.
+func expressions(text string) []string {
+	list := splitList(text)
+	for i, one := range list {
+		list[i] = listComma.ReplaceAllStringFunc(one, func(found string) string {
+			if found[0] == '{' {
+				return found
+			}
+			return "|"
+		})
+	}
+	if i := slices.IndexFunc(list, inlineFlag.MatchString); i >= 0 {
+		return append(list[:i], strings.Join(list[i:], "|"))
 	}
 	return list
 }
@@ -324,22 +356,25 @@ const (
 )
 
 var (
-	plainName  = regexp.MustCompile(`^(?:[A-Za-z0-9_-]|\\?\.)+$`)
-	alternates = regexp.MustCompile(`^([^()|]*)\(([^()]*)\)([^()|]*)$`)
+	// plainName has no bare dot, which matches any character.
+	plainName  = regexp.MustCompile(`^(?:[A-Za-z0-9_-]|\\\.)+$`)
+	alternates = regexp.MustCompile(`^([^()|]{0,250})\(([^()]*)\)([^()|]{0,250})$`)
 )
 
-// The topics and groups that MirrorMaker excludes by default (topics.exclude and groups.exclude), and those that it always excludes.
+// The topics and groups that MirrorMaker excludes by default (topics.exclude and groups.exclude).
 const (
 	topicsExclude = `mm2.*\.internal, .*\.replica, __.*`
 	groupsExclude = `console-consumer-.*, connect-.*, __.*`
 )
 
-var internalTopics = []string{`__.*`, `\..*`, `.*[-.]internal`}
-
 // filters converts the filters for topics or groups. If an exclusion cannot be converted, nothing is included, so that hawser never
 // copies more than MirrorMaker did.
 func (m *mm2) filters(what, exclude string) []nameFilter {
-	filters, bad := filtersOf(splitList(m.get(what, ".*")), includes)
+	wanted := m.get(what, ".*")
+	if what == "topics" && strings.ContainsAny(wanted, `"'`) {
+		m.link.note(m.key(what), wanted, "the quotes are part of the value, so it matches no topic. Remove them")
+	}
+	filters, bad := filtersOf(expressions(wanted), includes)
 	for _, expression := range bad {
 		m.link.note(m.key(what), expression, "hawser does not support this regular expression. Name the %s in another way", what)
 	}
@@ -347,7 +382,7 @@ func (m *mm2) filters(what, exclude string) []nameFilter {
 	if text := m.get(what+".exclude", older); text != "" || m.has(what+".exclude") || m.has(what+".blacklist") {
 		exclude = text
 	}
-	excluded, bad := filtersOf(splitList(exclude), excludes)
+	excluded, bad := filtersOf(expressions(exclude), excludes)
 	for _, expression := range bad {
 		m.link.note(m.key(what+".exclude"), expression, "hawser does not support this regular expression, so no %s are included. Exclude them "+
 			"in another way", what)
@@ -378,7 +413,7 @@ func filtersOf(expressions []string, kind string) (filters []nameFilter, bad []s
 	return filters, bad
 }
 
-// expand converts the usual expressions: .*, a name, a prefix followed by .*, and alternatives of these.
+// expand converts the expressions that mean exactly all names, one name or a prefix, and alternatives of these.
 func expand(expression, kind string) ([]nameFilter, bool) {
 	expression = strings.TrimSuffix(strings.TrimPrefix(expression, "^"), "$")
 	var choices []string
@@ -392,16 +427,11 @@ func expand(expression, kind string) ([]nameFilter, bool) {
 	var filters []nameFilter
 	for _, choice := range choices {
 		begin, open := strings.CutSuffix(choice, ".*")
-		if !open {
-			begin, open = strings.CutSuffix(choice, ".+")
-		}
 		switch {
-		case open && begin == "":
+		case choice == ".*", choice == ".+":
 			filters = append(filters, nameFilter{"*", "LITERAL", kind})
 		case !plainName.MatchString(begin):
 			return nil, false
-		case kind == excludes && strings.Count(begin, ".") > strings.Count(begin, `\.`):
-			return nil, false // a bare dot matches any character, so a literal name would exclude less
 		case open:
 			filters = append(filters, nameFilter{strings.ReplaceAll(begin, `\.`, "."), "PREFIXED", kind})
 		default:

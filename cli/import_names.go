@@ -5,18 +5,24 @@ import (
 	"strings"
 )
 
-// naming converts how topics are named on the target. It returns expressions for the topics whose names say that they came from there.
-func (m *mm2) naming() (returning []string) {
+// naming converts how topics are named on the target. It returns expressions for the topics that MirrorMaker 4 never copies: internal ones,
+// and those whose names say that they came from the target.
+func (m *mm2) naming() (never []string) {
 	class := m.get("replication.policy.class", "org.apache.kafka.connect.mirror.DefaultReplicationPolicy")
 	separator := m.get("replication.policy.separator", ".")
 	alias := m.get("source.cluster.alias", m.flow.source) // users keep their names with an empty alias and separator
 	target := m.get("target.cluster.alias", m.flow.target)
+	dot := `\.`
+	if m.is("replication.policy.internal.topic.separator.enabled", true) {
+		dot = regexp.QuoteMeta(separator)
+	}
+	never = []string{`__.*`, `\..*`, "mm2.*" + dot + "internal", ".*" + dot + "checkpoints" + dot + "internal"}
 	var prefix string
 	switch class[strings.LastIndexByte(class, '.')+1:] {
 	case "DefaultReplicationPolicy":
 		prefix = alias + separator
 		if separator != "" && target != "" {
-			returning = []string{"(.*" + regexp.QuoteMeta(separator) + ")?" + regexp.QuoteMeta(target+separator) + ".+"}
+			never = append(never, "(.*"+regexp.QuoteMeta(separator)+")?"+regexp.QuoteMeta(target+separator)+".+")
 		}
 	case "IdentityReplicationPolicy":
 	default:
@@ -30,7 +36,7 @@ func (m *mm2) naming() (returning []string) {
 	if prefix != "" {
 		m.link.Configs["cluster.link.prefix"] = prefix
 	}
-	return returning
+	return never
 }
 
 // A RegexRouter of these forms replaces the first characters of each name.

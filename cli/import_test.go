@@ -161,7 +161,7 @@ func TestLinkImportKeepsExclusions(t *testing.T) {
 	for file, names := range map[string]map[string]bool{
 		"exclusions.properties":                  {"orders.eu": true, "orders-internal": false, "orders.replica": false, "orders": true, "pay": false},
 		"active-active.properties --target west": {"orders": true, "west.orders": false, "north.west.orders": false, "northwest.orders": true, "a.west": true},
-		"connector.json":                         {"orders": true, "payments.eu": true, "payments.replica": false, "payments-internal": false, "__x": false},
+		"connector.json":                         {"orders": true, "payments.eu": true, "payments.replica": false, "payments-internal": true, "__x": false},
 	} {
 		var links []struct{ Configs map[string]string }
 		if err := json.Unmarshal([]byte(ok(t, url, strings.Fields("link import -o json testdata/import/"+file)...)), &links); err != nil {

@@ -79,9 +79,11 @@ func (a *app) toolCreateLink(ctx context.Context, c *client.Client, f *linksFlag
 	}
 	request := client.NewLink{Name: f.link, Body: api.CreateLinkRequest{RemoteClusterID: f.remote, Configs: configData(set)},
 		SkipValidate: f.noValidate, ValidateOnly: f.validateOnly}
-	if _, err := c.CreateLink(ctx, request); err != nil {
+	made, err := c.CreateLink(ctx, request)
+	if err != nil {
 		return err
 	}
+	a.warn(made.Warnings)
 	if f.validateOnly {
 		return a.say("Cluster link '%s' can be created; nothing was changed.", f.link)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
@@ -57,6 +58,9 @@ func createLink(c *call) error {
 		return err
 	}
 	if validateOnly {
+		for _, text := range info.Warnings {
+			c.warn(text)
+		}
 		return c.noContent()
 	}
 	return c.created(c.self("links", escape(name)), c.linkJSON(info))
@@ -111,10 +115,15 @@ func deleteLink(c *call) error {
 	}
 	for _, one := range configs {
 		if text := config.DeletionWarning(one.Name, one.Value); text != "" {
-			c.w.Header().Add("Warning", fmt.Sprintf("299 hawser %q", text))
+			c.warn(text)
 		}
 	}
 	return c.noContent()
+}
+
+// warn adds a warning to a response that has no body.
+func (c *call) warn(text string) {
+	c.w.Header().Add("Warning", api.WarningPrefix+strconv.QuoteToASCII(text))
 }
 
 // linkName returns the link name in the path.

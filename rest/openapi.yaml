@@ -298,7 +298,7 @@ paths:
           description: Created
           content: {application/json: {schema: {$ref: '#/components/schemas/Link'}}}
         '204':
-          description: The request is valid (validate_only)
+          description: The request is valid (validate_only). Each warning about the link is in a header Warning
         default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}:
     parameters:

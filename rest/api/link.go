@@ -41,7 +41,7 @@ type Link struct {
 	Outage            *Outage         `json:"outage,omitempty"`
 	Tasks             *[]Task         `json:"tasks,omitempty"`
 	CategoryCounts    []CategoryCount `json:"category_counts"`
-	Warnings          []string        `json:"warnings,omitempty"` // only when the link is created
+	Warnings          []string        `json:"warnings,omitempty"` // only when the link is created, or that is validated
 }
 
 // Task is a task of a link.
@@ -101,3 +101,6 @@ type LinkSourceTopic struct {
 	IsInternal      bool     `json:"is_internal"`
 	Obstacle        string   `json:"obstacle,omitempty"` // why no mirror topic can be created
 }
+
+// WarningPrefix begins a header Warning. A quoted text follows.
+const WarningPrefix = "299 hawser "

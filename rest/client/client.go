@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -210,10 +211,27 @@ func (c *Client) send(ctx context.Context, method, address string, body, out any
 	if err := decode(response, method, address, out); err != nil {
 		return err
 	}
+	if link, is := out.(*api.Link); is && response.StatusCode == http.StatusNoContent {
+		link.Warnings = warningsOf(response.Header)
+	}
 	if list, is := out.(interface{ Incomplete() string }); is && c.opts.Incomplete != nil && list.Incomplete() != "" {
 		c.opts.Incomplete(list.Incomplete())
 	}
 	return nil
+}
+
+// warningsOf leaves out the warnings of proxies.
+func warningsOf(header http.Header) (texts []string) {
+	for _, value := range header.Values("Warning") {
+		for rest, more := value, true; more; { // a proxy can join the headers
+			_, rest, more = strings.Cut(rest, api.WarningPrefix)
+			if quoted, err := strconv.QuotedPrefix(rest); err == nil {
+				text, _ := strconv.Unquote(quoted) // QuotedPrefix has checked it
+				texts, rest = append(texts, text), rest[len(quoted):]
+			}
+		}
+	}
+	return texts
 }
 
 func decode(response *http.Response, method, address string, out any) error {

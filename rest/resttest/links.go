@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
@@ -123,12 +124,13 @@ func (ls *Links) Create(_ context.Context, spec link.CreateSpec) (link.Info, err
 		Name: spec.Name, ID: kafka.NewTopicID().String(), RemoteClusterID: spec.RemoteClusterID,
 		Mode: spec.Configs["link.mode"], State: "ACTIVE", Err: "NO_ERROR",
 	}
-	if spec.ValidateOnly {
-		return info, nil
+	made := info
+	made.Warnings = config.LinkWarnings(spec.Configs)
+	if !spec.ValidateOnly {
+		ls.links[spec.Name] = &info
+		ls.configs[spec.Name] = maps.Clone(spec.Configs)
 	}
-	ls.links[spec.Name] = &info
-	ls.configs[spec.Name] = maps.Clone(spec.Configs)
-	return info, nil
+	return made, nil
 }
 
 func checkLinkConfigs(set map[string]string) error {
