@@ -440,6 +440,7 @@ func (b *Broker) openGroups(ctx context.Context) error {
 		OffsetsPartitions: b.topics.OffsetsPartitions,
 		Bounds:            b.topics.Bounds,
 		Mirrored:          b.topics.Mirrored,
+		SkipGaps:          b.skipGaps,
 		Marks:             link.Marks(b.meta),
 		Unsynced:          b.offsetsUnsynced,
 		TopicID:           b.topics.IDOf,
@@ -571,6 +572,7 @@ func (b *Broker) openKafka(context.Context) error {
 
 		StoppedBrokers:    b.meta.StoppedMembers,
 		CheckTopicConfigs: b.checkTopicConfigs,
+		TookOver:          b.tookOver,
 	})
 	b.listening, b.first = listeners, listeners[0].Name
 	for _, l := range listeners {

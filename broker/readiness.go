@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/auth"
 	"github.com/hawserio/hawser/handler"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/state/mirror"
 )
 
 // forChecks describes this broker for the check of a link.
@@ -89,6 +90,17 @@ func (g *guard) certificate() *x509.Certificate {
 		return nil
 	}
 	return leaf
+}
+
+// tookOver reports whether this is the clone of a rehearsal, or has a topic that was failed over or promoted, also over a deleted link.
+func (b *Broker) tookOver() bool {
+	img := b.meta.Image()
+	for id, t := range img.Topics {
+		if rec := img.Mirrors[id]; t.Origin != nil || rec != nil && rec.State == mirror.Stopped.String() {
+			return true
+		}
+	}
+	return b.cfg.clone != nil
 }
 
 func (b *Broker) checkTopicConfigs(old, next map[string]string) error {

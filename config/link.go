@@ -64,8 +64,8 @@ func linkIdentityKeys() []Key {
 			Doc: "Number of offsets that a failover leaves unused in each partition. If the source has fewer records that were not mirrored, a " +
 				"failback keeps them and all offsets. 0: no gap."}.with(between(0, OffsetGapMax)),
 		{Name: "failover.offset.gap.marked.topics", Type: List, Unset: true,
-			Doc: "Topics whose end offsets move past the gap at the failover, as Spark needs. An entry can end with *. Do not list topics that a " +
-				"schema registry or segmentio/kafka-go reads."},
+			Doc: "Topics whose end offsets move past the gap at the failover, as Spark needs. An entry can end with *, and then leaves out " +
+				"compacted topics. Do not list topics that a schema registry or segmentio/kafka-go reads."},
 		Key{Name: "failover.offset.gap.max", Type: Long, Default: "0",
 			Doc: "If this is above failover.offset.gap, each partition gets a gap between the two, sized from its rate, its RPO and the " +
 				"number of partitions."}.

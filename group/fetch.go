@@ -114,6 +114,9 @@ func (c *Coordinator) fetchGroup(ctx context.Context, want kmsg.OffsetFetchReque
 	if err := g.shard.Synced(ctx, end); err != nil {
 		resp.Topics, resp.ErrorCode = nil, int16(waitCode(err))
 	}
+	if c.env.SkipGaps != nil {
+		c.env.SkipGaps(ctx, resp.Topics)
+	}
 	return resp
 }
 

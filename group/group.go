@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Config has the broker configs of the coordinator.
@@ -48,6 +49,8 @@ type Env struct {
 	// so that a consumer does not skip records after a failover. For others, it returns the committed offset, as in Kafka. With nil, there are no
 	// mirror topics.
 	Mirrored func(topic string) bool
+	// SkipGaps raises the offsets of an OffsetFetch that are in the gap of a failover. No lock is held. It may be nil.
+	SkipGaps func(ctx context.Context, topics []kmsg.OffsetFetchResponseGroupTopic)
 	// Unsynced reports whether a link syncs the offsets of a group on a topic, but cannot now. They do not expire meanwhile. It may be nil.
 	Unsynced func(group, topic string) bool
 	// Marks reports whether a commit on a topic is stored as Own. marked says that the previous one was. It may be nil.

@@ -191,7 +191,7 @@ func (c *call) counts(in *kmsg.CreateTopicsRequestTopic) (int32, int16, []int32,
 	case factor <= 0:
 		return 0, 0, nil, kafka.Errorf(kafka.InvalidReplicationFactor,
 			"Replication factor must be larger than 0, or -1 to use the default value.")
-	case int(factor) > brokers:
+	case int(factor) > brokers && (c.TookOver == nil || !c.TookOver()): // the factor creates no copies
 		return 0, 0, nil, kafka.Errorf(kafka.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): "+
 			"The target replication factor of %d cannot be reached because only %d broker(s) are registered.", factor, factor, brokers)
 	case count <= 0:

@@ -26,6 +26,8 @@ type Deps struct {
 	Settings  Settings
 	// TopicSettings returns the present settings for creating and deleting topics. If it is nil, those of Settings stay.
 	TopicSettings func() *Settings
+	// TookOver reports whether applications have come from another cluster, and may ask for its number of replicas. It can be nil.
+	TookOver func() bool
 	// CheckTopicConfigs can refuse a change to valid configs. It can be nil.
 	CheckTopicConfigs func(old, next map[string]string) error
 	Topics            Topics

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -172,4 +173,33 @@ func (o *Owner) ReserveGaps(ctx context.Context, topic kafka.TopicID, failback s
 			return now, nil
 		}}
 	})
+}
+
+// gapMarkersMax limits the markers that PassedGap reads. A stop writes one for each open transaction.
+const gapMarkersMax = 10_000
+
+// PassedGap returns the gap of the failover, once the high watermark has reached its end. A consumer anywhere in that range gets the same
+// records as one at its end. The range is empty if the gap may have records: a push ignores it, and a second gap lies beyond those of the outage.
+func (p *Partition) PassedGap() meta.OffsetRange {
+	entry, at := p.Entry(), p.Offsets()
+	to := entry.GapEnd()
+	if to == 0 || p.Err() != nil || at.HighWatermark < to || at.LogStart > to {
+		return meta.OffsetRange{}
+	}
+	from, markers := max(entry.Stop.Offset, entry.Stop.Returned), 0
+	hasRecords := errors.New("the gap may have records")
+	err := p.log.Scan(max(from, at.LogStart), true, func(b batch.Batch) error {
+		markers++
+		switch {
+		case b.BaseOffset() >= to:
+			return errNothingToDo // far enough
+		case !b.IsControl() || markers > gapMarkersMax:
+			return hasRecords
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, errNothingToDo) || p.Entry().Generation != entry.Generation {
+		return meta.OffsetRange{}
+	}
+	return meta.OffsetRange{From: from, To: to}
 }

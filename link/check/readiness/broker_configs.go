@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/link/remote/source"
 )
 
 // This file compares the limits and defaults of both clusters, and takes over those that config/kafka_configs.txt allows.
@@ -30,10 +31,10 @@ const (
 
 // Brokers is what the brokers of the source say about themselves.
 type Brokers struct {
-	Count      int
-	Addresses  []string         // host:port, as the link's listener advertises them
-	Configs    config.Described // nil if they cannot be read
-	OldFormats bool
+	Count     int
+	Addresses []string         // host:port, as the link's listener advertises them
+	Configs   config.Described // nil if they cannot be read
+	source.Age
 	// AllowsUnlisted is allow.everyone.if.no.acl.found, or nil if that is unknown.
 	AllowsUnlisted *bool
 	// ForeignTopicConfigs are those that hawser does not know, sorted.
@@ -51,7 +52,7 @@ func readBrokers(ctx context.Context, src Source, here Here, there *There) error
 		b.Addresses = append(b.Addresses, broker.Address)
 	}
 	var formatsErr, topicsErr error
-	b.OldFormats, formatsErr = src.ServesOldFormats(ctx)
+	b.Age, formatsErr = src.Age(ctx)
 	b.ForeignTopicConfigs, topicsErr = readForeignConfigs(ctx, src, there.Topics)
 	b.Configs, err = src.BrokerConfigs(ctx, probe.Brokers)
 	b.AllowsUnlisted = readUnlisted(ctx, src, here, *there)
@@ -210,6 +211,11 @@ func (f *findings) requests(there There) {
 	if there.Brokers.OldFormats {
 		f.add(Warning, "OLD_CLIENTS", "", "upgrade such clients, or acknowledge this if you have none",
 			"The source serves clients that use the protocol of Kafka 0.10 or older (Produce 0 to 2, Fetch 0 to 3). They could not write or read here.")
+	}
+	if there.Brokers.OldCommits {
+		f.add(Warning, "OLD_LAG_MONITORS", "", "upgrade such monitors to a version for Kafka 4.1, or acknowledge this if you have none",
+			"The source is older than Kafka 4.1, and hawser stores commits as 4.1 does. Older monitors that read __consumer_offsets, such as Burrow, "+
+				"would see no groups here.")
 	}
 	if names := there.Brokers.ForeignTopicConfigs; len(names) > 0 {
 		f.add(Warning, "TOPIC_CONFIG_UNSUPPORTED", "", "acknowledge this if no application sets them",

@@ -52,6 +52,7 @@ func TestEachGapIsFoundAlone(t *testing.T) {
 	late := 2 * time.Minute
 	for want, plant := range map[string]func(*Here, *There){
 		"":                              func(*Here, *There) {},
+		"OLD_LAG_MONITORS:":             func(_ *Here, s *There) { s.Brokers.OldCommits = true },
 		"TOPIC_NOT_MIRRORED:new":        func(_ *Here, s *There) { s.Topics = append(s.Topics, "new") },
 		"SCHEMAS_NOT_MIRRORED:_schemas": func(_ *Here, s *There) { s.Topics = append(s.Topics, "_schemas") },
 		"SCHEMAS_UNRESOLVED:orders":     func(_ *Here, s *There) { s.Schemas.Unresolved = map[string][]string{"orders": {"7"}} },

@@ -151,7 +151,7 @@ func Methods() []Method[*local.Broker] {
 	return []Method[*local.Broker]{statesQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, committedByCall, undecidedCall, commitCall, transactionsCall, abortCall,
 		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall,
-		dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall}
+		passedGapQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall}
 }
 
 const (

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
@@ -35,7 +36,9 @@ func GapsOf(img *meta.Image, link *meta.Link) (g Gaps) {
 			continue
 		}
 		all += int64(t.Partitions)
-		if isListed(patterns, t.Name) && rec.SourceTopic != config.SchemasTopic { // a registry waits for a record at the last offset
+		// A registry waits for a record at the last offset. Its topic is compacted, and can have any name.
+		byPattern := isListed(patterns, t.Name) && !strings.Contains(t.Configs["cleanup.policy"], "compact")
+		if (byPattern || slices.Contains(patterns, t.Name)) && rec.SourceTopic != config.SchemasTopic {
 			marked += int64(t.Partitions)
 			g.Marked = append(g.Marked, t.Name)
 		}

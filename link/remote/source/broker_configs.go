@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -66,14 +65,29 @@ func (c *Cluster) describeBroker(ctx context.Context, id int32) (config.Describe
 	return found, nil
 }
 
-// ServesOldFormats reports whether the cluster has the requests for the record formats before Kafka 0.11. Only Fetch tells, because Kafka 4
-// still lists the versions of Produce that it refuses.
-func (c *Cluster) ServesOldFormats(ctx context.Context) (bool, error) {
+// Age is what the requests that a cluster offers say about its version.
+type Age struct {
+	// OldFormats says that it has the requests for the record formats before Kafka 0.11. Only Fetch tells, because Kafka 4 still lists the
+	// versions of Produce that it refuses.
+	OldFormats bool
+	// OldCommits says that it stores commits in version 3 or lower. Version 4 came with Kafka 4.1, as did DescribeShareGroupOffsets.
+	OldCommits bool
+}
+
+// Age asks any broker.
+func (c *Cluster) Age(ctx context.Context) (Age, error) {
 	const firstWithBatches = 4
 	keys, err := c.apiVersions(ctx)
-	return slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-		return k.ApiKey == kmsg.Fetch.Int16() && k.MinVersion < firstWithBatches
-	}), err
+	age := Age{OldCommits: err == nil}
+	for _, k := range keys {
+		switch kmsg.Key(k.ApiKey) {
+		case kmsg.Fetch:
+			age.OldFormats = k.MinVersion < firstWithBatches
+		case kmsg.DescribeShareGroupOffsets:
+			age.OldCommits = false
+		}
+	}
+	return age, err
 }
 
 // MayDescribeTransaction reports whether the user has DESCRIBE on a transactional ID. Any broker can tell, because it checks the permission first.

@@ -21,7 +21,7 @@ type Client interface {
 	ProbeBrokers(ctx context.Context, brokers []Broker) []Broker
 	BrokerConfigs(ctx context.Context, brokers []Broker) (config.Described, error)
 	Unsupported(ctx context.Context, configs config.Described) (Unsupported, error)
-	ServesOldFormats(ctx context.Context) (bool, error)
+	Age(ctx context.Context) (Age, error)
 	Writes(ctx context.Context) (Writes, error)
 	LacksController(ctx context.Context, patience time.Duration) (bool, error)
 	Permissions(ctx context.Context, topics []string) (map[string]Permissions, error)

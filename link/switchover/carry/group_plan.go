@@ -25,6 +25,7 @@ type groupView struct {
 	img       *meta.Image
 	set       settings.Settings
 	own       map[*Topic][]meta.PushCommit // under their names here
+	shown     map[*Topic][]kafka.Offset    // see pastGaps
 	described map[string]plan.TargetGroup
 	present   map[string]source.GroupOffsets
 	there     map[string][]meta.PushCommit // present, by topic
@@ -104,6 +105,7 @@ func (r Groups) viewGroups(ctx context.Context, img *meta.Image, target source.T
 	v.present, err = target.GroupOffsets(ctx, names, targetNames(topics))
 	v.there = byTopic(v.present, func(g source.GroupOffsets) []plan.Commit { return g.List })
 	v.dropForgotten()
+	v.shown = r.pastGaps(ctx, v.own)
 	return v, err
 }
 
@@ -189,7 +191,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 		own[c.Group] = true
 	}
 	moved, stop, rereads := "", outage.AtStop(v.img, v.img.Mirrors[t.Topic]), v.rereads(t)
-	for _, c := range v.own[t] {
+	for i, c := range v.own[t] {
 		key := groupPartition{v.nameThere(c.Group), c.Partition}
 		s := plan.OffsetStates{Then: kafka.NoOffset, Here: c.Offset, There: offsetIn(there, key), Separate: v.separate(t, c.Group),
 			Live: t.method().Writes(), Own: rereads}
@@ -214,6 +216,9 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			p.left = append(p.left, c.Group)
 		case verdict != plan.Keep:
 			c.Group = key.group
+			if shown := v.shown[t]; i < len(shown) && shown[i] > c.Offset && !s.Separate {
+				c.Offset, s.Here = shown[i], shown[i]
+			}
 			if rereads && !s.Separate {
 				c.Offset = p.pass(t.passed(c.Partition), c)
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -158,4 +159,22 @@ func (p *GroupPlan) pass(one meta.OffsetRange, c meta.PushCommit) kafka.Offset {
 		return c.Offset
 	}
 	return max(c.Offset, one.To)
+}
+
+// pastGaps returns the offsets that OffsetFetch shows for own, in the same order. A group that is carried gets those, so the gap is no lag on the
+// target either, and a repair finds that the group has skipped the unmirrored records. Only its commits tell whether it has moved here.
+func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) map[*Topic][]kafka.Offset {
+	shown := map[*Topic][]kafka.Offset{}
+	var list []leaders.GroupOffset
+	for t, commits := range own {
+		shown[t] = make([]kafka.Offset, len(commits))
+		for i, c := range commits {
+			shown[t][i] = c.Offset
+			if t.method().Writes() && t.method() != plan.TranslateOffsets { // a translation leaves no gap
+				list = append(list, leaders.GroupOffset{Partition: kafka.TopicPartition{Topic: t.Local.Name, Partition: c.Partition}, Offset: &shown[t][i]})
+			}
+		}
+	}
+	leaders.SkipGaps(ctx, r.Broker, list)
+	return shown
 }

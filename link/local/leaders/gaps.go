@@ -1,0 +1,60 @@
+package leaders
+
+import (
+	"context"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local"
+	"github.com/hawserio/hawser/meta"
+)
+
+// The gap of a failover counts as one position. Monitors and autoscalers subtract a commit from the end offset, and would take it for lag.
+
+type gapped interface{ PassedGap() meta.OffsetRange }
+
+var passedGapQuery = Query[*local.Broker, None, meta.OffsetRange]{"partitions.passed-gap",
+	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([]meta.OffsetRange, error) {
+		return Each(led, func(l Led) (gap meta.OffsetRange) {
+			if p, is := l.MirrorPartition.(gapped); is {
+				gap = p.PassedGap()
+			}
+			return gap
+		}), nil
+	}}
+
+// GroupOffset is an offset of a group that SkipGaps can change.
+type GroupOffset struct {
+	Partition kafka.TopicPartition
+	Offset    *kafka.Offset
+}
+
+// SkipGaps raises each offset in a gap that the log has passed to the end of that gap. It asks no broker unless an offset may be in one. An offset
+// stays if its leader does not answer, which loses no record.
+func SkipGaps(ctx context.Context, b *local.Broker, list []GroupOffset) {
+	img := b.Metadata.Image()
+	var ranges []Range
+	asked := map[kafka.PartitionID]bool{}
+	for _, c := range list {
+		id := kafka.PartitionID{Topic: img.TopicIDs[c.Partition.Topic], Partition: c.Partition.Partition}
+		if !asked[id] && MayBeInGap(img, c.Partition, *c.Offset) {
+			asked[id] = true
+			ranges = append(ranges, Range{id.Topic, id.Partition, id.Partition + 1})
+		}
+	}
+	gaps, _ := passedGapQuery.Ask(ctx, b, ranges, None{})
+	for _, c := range list {
+		if gap := gaps[img.TopicIDs[c.Partition.Topic]][c.Partition.Partition]; gap.From <= *c.Offset && *c.Offset < gap.To {
+			*c.Offset = gap.To
+		}
+	}
+}
+
+// MayBeInGap reports whether an offset is between the stop of a partition and the end of its gap.
+func MayBeInGap(img *meta.Image, tp kafka.TopicPartition, offset kafka.Offset) bool {
+	entries := img.Partitions[img.TopicIDs[tp.Topic]]
+	if entries == nil || tp.Partition < 0 || int(tp.Partition) >= len(entries.List) {
+		return false
+	}
+	entry := &entries.List[tp.Partition]
+	return offset < entry.GapEnd() && entry.Stop != nil && offset >= entry.Stop.Offset
+}
