@@ -14,6 +14,7 @@ import (
 
 func (b *Broker) openTransactions(ctx context.Context) error {
 	env := txn.Env{
+		Stalled:          b.owner.Stalled,
 		StatePartition:   b.topics.StatePartition,
 		StatePartitions:  b.topics.StatePartitions,
 		TopicID:          b.topics.IDOf,

@@ -39,6 +39,7 @@ type stallState struct {
 	manyFrom time.Time     // when they became stalledPartitions
 	synced   time.Time     // when records of any partition last became durable
 	backlog  int64         // bytes that were unsynced then
+	refused  time.Time     // the last append
 }
 
 // clientWait is the part of one partition in stallState.
@@ -111,8 +112,17 @@ func (s *syncer) refusal(p *Partition) error {
 	if waited < s.stall.pause+min(stallAfter+time.Duration(backlog/stallBytesPerSecond)*time.Second, stallAfterMax) {
 		return nil
 	}
+	s.stall.refused = time.Now()
 	return stalled{kafka.Errorf(kafka.NotEnoughReplicas, "Partition %s accepts no records, because the storage of its broker has made none durable "+
 		"for %v. Nothing was appended. Try again.", p.name, waited.Round(time.Second))}
+}
+
+// Stalled reports whether a partition has refused an append lately.
+func (o *Owner) Stalled() bool {
+	s := o.syncer
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.stall.refused.IsZero() && time.Since(s.stall.refused) < stallAfterMax
 }
 
 func latest(a, b time.Time) time.Time {

@@ -40,6 +40,8 @@ type entry struct {
 	t     transaction
 	done  chan struct{} // closed when the markers of the decided transaction are written; nil if there are none to write
 	timer *time.Timer   // aborts an ongoing transaction at its time-out
+	// hindered says that the time-out came during an outage of this broker's storage.
+	hindered bool
 	// arrival is set until a new instance of the producer starts.
 	arrival arrival
 }

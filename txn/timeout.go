@@ -6,10 +6,15 @@ import (
 	"time"
 )
 
+// graceAfterOutage is how long a producer has to end its transaction, if that has timed out while this broker could store nothing. An abort
+// would fence it, which ends most applications. Kafka cannot abort during such an outage either.
+const graceAfterOutage = 30 * time.Second
+
 // arm sets the timer that aborts the ongoing transaction. The entry's lock is held.
 func (c *Coordinator) arm(e *entry) {
 	at := time.UnixMilli(e.t.startMs).Add(time.Duration(e.t.timeoutMs) * time.Millisecond)
 	wait := max(time.Until(at), 0)
+	e.hindered = false
 	if e.timer != nil {
 		e.timer.Reset(wait)
 		return
@@ -33,6 +38,16 @@ func (c *Coordinator) timedOut(e *entry) {
 	}
 	if now < e.t.startMs+int64(e.t.timeoutMs) {
 		c.arm(e)
+		return
+	}
+	switch {
+	case c.env.Stalled != nil && c.env.Stalled(), c.env.Alive != nil && !c.env.Alive():
+		e.hindered = true
+		e.timer.Reset(retryMax)
+		return
+	case e.hindered:
+		e.hindered = false
+		e.timer.Reset(graceAfterOutage)
 		return
 	}
 	c.log.Info("aborted a transaction that timed out", "transactional_id", e.ID, "producer", e.t.producer, "epoch", e.t.epoch)

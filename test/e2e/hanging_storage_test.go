@@ -31,9 +31,11 @@ const (
 	// its client gives up, after up to 60 s.
 	hangDuplicatesMax = int(75 * time.Second / appPause)
 	// hangSettles is when hawser must have stopped appending.
-	hangSettles = 15 * time.Second
+	hangSettles = 20 * time.Second
 	// hangRecovers is how long a producer may take to write again.
 	hangRecovers = 3 * time.Minute
+	// withFastAcks is the case in which etcd takes records for a while.
+	withFastAcks = "bucket, fast acks"
 )
 
 // hangCase is a cluster with a part that can hang, and its producers.
@@ -43,6 +45,7 @@ type hangCase struct {
 	hawser    *Hawser // nil for Kafka
 	hang      func() (end func())
 	apps      []*runningApp
+	from, to  time.Time       // of the outage
 	ended     map[string]bool // the producers that have not written again, by application and role
 }
 
@@ -50,7 +53,7 @@ type hangCase struct {
 // transactions. At night, that lasts 5 minutes, and has Java producers and a Kafka whose follower hangs.
 func TestBucket_HangingStorageMultipliesNothing(t *testing.T) {
 	t.Parallel()
-	lasts := time.Duration(tier.Size("HAWSER_HANG_SECONDS", 20, 300)) * time.Second
+	lasts := time.Duration(tier.Size("HAWSER_HANG_SECONDS", 25, 300)) * time.Second
 	long := lasts > time.Minute
 	cases := hangCases(t, lasts, long)
 	for _, c := range cases {
@@ -64,7 +67,11 @@ func TestBucket_HangingStorageMultipliesNothing(t *testing.T) {
 	var all sync.WaitGroup
 	for _, c := range cases {
 		all.Go(func() {
-			c.endure(t, lasts)
+			end := c.hang()
+			c.from = time.Now()
+			backoff.Sleep(t.Context(), lasts)
+			c.to = time.Now()
+			end()
 			c.ended = c.silent(time.Now())
 		})
 	}
@@ -100,10 +107,11 @@ func hangCases(t *testing.T, lasts time.Duration, long bool) (cases []*hangCase)
 		return cases
 	}
 	s3 = startS3(t)
-	add("bucket, fast acks", broker(append(bucketArgs(startEtcd(t), s3), "--set", "hawser.store.fast.acks.enable=true")...), pausing(t, s3.process))
+	add(withFastAcks, broker(append(bucketArgs(startEtcd(t), s3), "--set", "hawser.store.fast.acks.enable=true")...), pausing(t, s3.process))
 	s3 = startS3(t)
 	add("bucket, no etcd", broker(onlyBucketArgs(s3)...), pausing(t, s3.process))
-	k := NewKafka(t, KafkaOptions{Brokers: 2, Properties: []string{"min.insync.replicas=2", "transaction.state.log.min.isr=2",
+	k := NewKafka(t, KafkaOptions{Brokers: 2, Properties: []string{"min.insync.replicas=2", "log.message.timestamp.type=LogAppendTime",
+		"transaction.state.log.min.isr=2",
 		"replica.lag.time.max.ms=30000", "broker.session.timeout.ms=9000"}}) // the times are Kafka's defaults
 	return append(cases, &hangCase{name: "Kafka's follower", bootstrap: k.Address(1), hang: pausing(t, k.nodes[1].process)})
 }
@@ -202,7 +210,7 @@ func (c *hangCase) start(t *testing.T, long bool) {
 	for _, kind := range hangApps(long) {
 		for _, role := range kind.roles {
 			if c.hawser != nil {
-				CreateTopic(t, client, kind.name+topicOfRole[role], 2, 1, nil)
+				CreateTopic(t, client, kind.name+topicOfRole[role], 2, 1, map[string]string{"message.timestamp.type": "LogAppendTime"})
 			} else {
 				createLedByFirst(t, client, kind.name+topicOfRole[role])
 			}
@@ -240,56 +248,62 @@ func (c *hangCase) silent(since time.Time) (silent map[string]bool) {
 	}
 }
 
-// endure lets the part hang, and checks that hawser stops appending.
-func (c *hangCase) endure(t *testing.T, lasts time.Duration) {
-	defer c.hang()()
-	backoff.Sleep(t.Context(), hangSettles)
-	if c.name != "bucket" { // with a hanging disk or etcd, nothing is appended either, but the metrics can wait for them
-		backoff.Sleep(t.Context(), lasts-hangSettles)
-		return
+// hangResult counts the records of one producer.
+type hangResult struct {
+	acknowledged, lost int
+	duplicates         int
+	early              int // duplicates of records that were first appended before the end of the outage
+	late               int // records that were appended although hawser should have refused them
+}
+
+func (c *hangCase) count(t *testing.T, a *runningApp, role string) (r hangResult) {
+	acknowledged, each := a.doneBy(role), 1
+	if role == roleTransactions {
+		each = 2
 	}
-	end := time.Now().Add(lasts - hangSettles)
-	held := func() float64 { bytes, _ := c.hawser.Metric("hawser_unsynced_bytes"); return bytes }
-	var before float64
-	for still := 0; still < 3 && time.Since(end) < time.Minute; still++ { // a busy machine can be late
-		time.Sleep(time.Second)
-		if now := held(); now != before {
-			before, still = now, -1
+	copies, early := map[int]int{}, map[int]bool{}
+	for _, record := range readCommitted(t, c.bootstrap, a.name+topicOfRole[role], 2) {
+		n, err := strconv.Atoi(string(record.Value))
+		fatal(t, err)
+		copies[n]++
+		if record.Timestamp.Before(c.to.Truncate(time.Millisecond)) {
+			early[n] = true
+			if record.Timestamp.After(c.from.Add(hangSettles)) {
+				r.late++
+			}
 		}
 	}
-	backoff.Sleep(t.Context(), time.Until(end))
-	if now := held(); now != before || now == 0 || time.Since(end) >= time.Minute {
-		t.Errorf("%s: hawser goes on appending. It held %v bytes, and now holds %v", c.name, before, now)
+	r.acknowledged = len(acknowledged)
+	for n := range acknowledged {
+		r.lost += max(each-copies[n], 0)
 	}
+	for n, count := range copies {
+		r.duplicates += max(count-each, 0)
+		if early[n] {
+			r.early += max(count-each, 0)
+		}
+	}
+	return r
 }
 
 func (c *hangCase) judge(t *testing.T, endedOnKafka map[string]bool) {
 	for _, a := range c.apps {
 		for _, role := range a.roles {
-			who, acknowledged := a.name+" "+role, a.doneBy(role)
-			copies := map[int]int{}
-			for _, r := range readCommitted(t, c.bootstrap, a.name+topicOfRole[role], 2) {
-				n, err := strconv.Atoi(string(r.Value))
-				fatal(t, err)
-				copies[n]++
+			who, r := a.name+" "+role, c.count(t, a, role)
+			t.Logf("%-18s %-38s %+v, ended: %v", c.name, who, r, c.ended[who])
+			limit, doubled := hangDuplicatesMax, r.duplicates
+			switch {
+			case role == roleTransactions, a.name == "franz-idempotent": // the others give up on records, and then begin an epoch
+				limit = 0
+			case strings.HasPrefix(a.name, "librdkafka"):
+				// It gives a request only the time that its oldest record has left. After an outage as long as its delivery timeout, it can
+				// so repeat its whole backlog to a healthy broker, also to Kafka.
+				doubled = r.early
 			}
-			each := 1
-			if role == roleTransactions {
-				each = 2
-			}
-			var lost, duplicates int
-			for n := range acknowledged {
-				lost += max(each-copies[n], 0)
-			}
-			for _, count := range copies {
-				duplicates += max(count-each, 0)
-			}
-			t.Logf("%-18s %-38s %5d acknowledged, %d lost, %4d duplicates, ended: %v", c.name, who, len(acknowledged), lost, duplicates, c.ended[who])
-			neverDoubles := role == roleTransactions || a.name == "franz-idempotent" // the others give up on records, and then begin an epoch
 			switch {
 			case c.hawser == nil:
-			case lost > 0, duplicates > hangDuplicatesMax, duplicates > 0 && neverDoubles:
-				t.Errorf("%s: %s has %d lost records and %d duplicates", c.name, who, lost, duplicates)
+			case r.lost > 0, doubled > limit, r.late > 0 && c.name != withFastAcks:
+				t.Errorf("%s: %s has %+v", c.name, who, r)
 			case c.ended[who] && !endedOnKafka[who]:
 				a.mu.Lock()
 				t.Errorf("%s: %s does not write again: %s\n%s", c.name, who, a.failed[role], strings.Join(a.said, "\n"))
