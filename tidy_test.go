@@ -37,7 +37,7 @@ var layers = [][]string{
 	{"txn", "share"},
 	{"link/remote/fetcher"},
 	{"link/remote/source", "link/mirroring/rpo", "link/state/stored"},
-	{"link/local", "link/remote/errcode", "link/state/switching", "link/remote/settings"},
+	{"link/local", "link/remote/errcode", "link/state/switching", "link/state/footprint", "link/remote/settings"},
 	{"link/local/leaders", "link/switchover/undo", "link/switchover/explain", "link/remote/logins"},
 	{"link/recovery/window", "link/local/quarantine", "link/check/readiness", "link/check/stranded"},
 	{"link/recovery/aside"},
@@ -66,7 +66,7 @@ var extra = map[string][]string{
 }
 
 // pure packages decide; time, randomness and the world come in as arguments.
-var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/apps", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
+var pure = []string{"link/switchover/explain", "link/state/obstacle", "link/schemas/merge", "kafka/batch", "rest/api", "link/state/mirror", "link/remote/protocol", "link/state/plan", "link/state/switching", "link/state/footprint", "link/state/apps", "link/state/loss", "link/state/compare", "link/recovery/cut", "group/rebalance", "share/ranges", "commitlog/retain", "quota", "store/object/layout", "manifest", "cluster/placement"}
 
 var impure = []string{"os", "net", "net/http", "sync", "context", "log", "log/slog", "math/rand", "math/rand/v2", "os/exec", "syscall"}
 

@@ -114,21 +114,6 @@ func (a *app) awaitFences(ctx context.Context, c *client.Client, link string, as
 	}
 }
 
-func (a *app) linkFences() *cobra.Command {
-	return &cobra.Command{Use: "fences <link>", Short: "List the fences on the source of a link", Args: exactArgs("<link>"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.client(cmd.Context())
-			if err != nil {
-				return err
-			}
-			fences, err := c.Fences(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return a.printFences(fences, "")
-		}}
-}
-
 // printFences prints each warning once, with the topics that have it.
 func (a *app) printFences(fences []api.Fence, summary string) error {
 	if a.format != "human" {

@@ -39,6 +39,8 @@ type Release struct {
 	Vouched           bool     `json:"vouched"`
 	Commands          []string `json:"commands,omitempty"`
 	MayEndWithFillers []string `json:"topics_that_may_end_with_fillers,omitempty"`
+	// Denying has the ACLs that still keep a writer out of the Topics afterwards.
+	Denying []string `json:"remaining_denies,omitempty"`
 }
 
 func (a *app) linkRelease() *cobra.Command {
@@ -116,6 +118,8 @@ func (r *switchRun) release(ctx context.Context, set map[string]string, topics [
 		return r.say("No ACL was deleted. Review the plan above, and check that the source accepts writes.")
 	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Commands) > 0 }):
 		return r.say("The source is released. Review the commands above, then start the applications with its own address.")
+	case slices.ContainsFunc(plans, func(p Release) bool { return len(p.Denying) > 0 }):
+		return r.say("The source is released. Check that those ACLs are your own, then start the applications with its own address.")
 	}
 	return r.say("The source is live. Start the applications with its own address.")
 }
@@ -156,5 +160,6 @@ func (p Release) lines() []string {
 	warn(p.MayEndWithFillers, "These topics may end with records without key and value. If so, remove them with kafka-delete-records.sh")
 	warn(p.Contested, "Keys of these topics may have the values of unmirrored records")
 	warn(p.Users, "These users were changed on hawser. Change them on the source too")
+	warn(p.Denying, "These ACLs still deny writes")
 	return lines
 }

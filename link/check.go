@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/hawserio/hawser/link/mirroring/task"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -67,7 +69,10 @@ func canMirror(link *meta.Link) bool {
 func (r *runner) newChecker() *readiness.Checker {
 	return &readiness.Checker{Here: r.knownHere, Schemas: r.schemas.Check, Saved: readiness.Saved{Metadata: r.ls.env.Metadata, Link: r.id}, Logger: r.ls.env.Logger,
 		TryAdmin: func(ctx context.Context) error { return r.whole.TryStoredAdmin(ctx) },
-		Audit:    r.ls.env.Audit,
+		Refusals: func(ctx context.Context, there readiness.There) readiness.Refusals {
+			return r.whole.AskRefusals(ctx, there)
+		},
+		Audit: r.ls.env.Audit,
 		Topics: func(ctx context.Context, src readiness.Source) ([]plan.SourceTopic, error) {
 			return r.tasks.ListTopics(ctx, src)
 		},
@@ -104,6 +109,8 @@ func (r *runner) knownHere() readiness.Here {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
 	here.Locks = stored.Locks(img, r.id)
+	maps.Copy(here.Locks, r.pushes.Leftovers())
+	here.Left = plan.ACLSet(footprint.Left(img, r.id), true)
 	if f := stored.LinkFence(img, r.id); f != nil {
 		here.Undo = f.Undo
 	}

@@ -1,15 +1,19 @@
 package link
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // Fence denies writes on the source of topics that have left it, or allows them again. It returns once the command is stored.
@@ -56,6 +60,20 @@ func (ls *Links) Fences(link string) ([]fence.Info, error) {
 		return nil, notRunning(link)
 	}
 	return r.pushes.Fences(), nil
+}
+
+// Footprint lists all that a link has put on its other cluster for a time. Any broker can tell that.
+func (ls *Links) Footprint(link string) (items []api.FootprintItem, _ error) {
+	img, rec, err := ls.named(link)
+	if err != nil {
+		return nil, err
+	}
+	address := cmp.Or(settings.Value(rec.Configs, "bootstrap.servers"), "SOURCE")
+	for _, one := range fence.Stored(img, rec.ID).List() {
+		items = append(items, api.FootprintItem{Type: string(one.Kind), SourceTopicName: one.Topic, Description: one.What, Reason: one.Why,
+			Until: one.Until, Command: footprint.Typed(one.Command, address)})
+	}
+	return items, nil
 }
 
 // CountFences returns how many fences each link has in each state, by name.

@@ -96,6 +96,7 @@ func newRunner(ls *Links, rec *meta.Link) *runner {
 	r.pusher = &writer.Leader{Broker: ls.broker, Link: rec.ID, Connect: r.targets.Connect}
 	r.verifier.Pushed = r.pusher.Verify
 	r.pushes = push.NewRunner(r.pusher, procedures, rec.Name)
+	r.tasks.Leftovers = r.pushes.Leftovers
 	r.pushes.Schemas = r.schemas
 	r.pushes.Blind = r.ls.arrivals.Blind
 	r.stranded = &stranded.Watcher{Broker: ls.broker, Link: rec.ID, Name: rec.Name, Source: r.readableSource}

@@ -13,6 +13,7 @@ import (
 type Fences interface {
 	Fence(ctx context.Context, link string, cmd fence.Command) ([]fence.Info, error)
 	Fences(link string) ([]fence.Info, error)
+	Footprint(link string) ([]api.FootprintItem, error)
 }
 
 func fenceCommand(lift bool) func(*call) error {
@@ -58,6 +59,14 @@ func listFences(c *call) error {
 		return err
 	}
 	return c.fenceList(infos)
+}
+
+func listFootprint(c *call) error {
+	items, err := c.Links.Footprint(c.linkName())
+	if err != nil {
+		return err
+	}
+	return list(c, api.KindFootprintList, c.self("links", escape(c.linkName()), "footprint"), items)
 }
 
 func (c *call) fenceList(infos []fence.Info) error {

@@ -833,6 +833,18 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/FenceList'}}}
         default: {$ref: '#/components/responses/Failure'}
+  /clusters/{cluster_id}/links/{link_name}/footprint:
+    parameters:
+      - $ref: '#/components/parameters/cluster_id'
+      - $ref: '#/components/parameters/link_name'
+    get:
+      operationId: listFootprint
+      summary: hawser only. List the ACLs, configs and topics that hawser has put on the other cluster for a time
+      responses:
+        '200':
+          description: OK
+          content: {application/json: {schema: {$ref: '#/components/schemas/FootprintItemList'}}}
+        default: {$ref: '#/components/responses/Failure'}
   /clusters/{cluster_id}/links/{link_name}/fences:create:
     parameters:
       - $ref: '#/components/parameters/cluster_id'
@@ -2900,6 +2912,25 @@ components:
         acls: {type: array, items: {type: string}}
         waiting_for: {$ref: '#/components/schemas/CodedError'}
         warnings: {type: array, items: {type: string}}
+    FootprintItem:
+      type: object
+      additionalProperties: false
+      required: [type, description, reason, until, removal_command]
+      properties:
+        type: {type: string, enum: [FENCE, LOCK, PATTERN, LEFTOVER, CONFIG, UNDO]}
+        source_topic_name: {type: string}
+        description: {type: string}
+        reason: {type: string}
+        until: {type: string}
+        removal_command: {type: string, description: 'For Kafka''s tools, if hawser cannot remove it'}
+    FootprintItemList:
+      type: object
+      additionalProperties: false
+      required: [kind, metadata, data]
+      properties:
+        kind: {type: string, enum: [FootprintItemDataList]}
+        metadata: {$ref: '#/components/schemas/ListMetadata'}
+        data: {type: array, items: {$ref: '#/components/schemas/FootprintItem'}}
     FenceList:
       type: object
       additionalProperties: false

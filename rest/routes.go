@@ -129,6 +129,7 @@ var routes = []route{
 	{"POST", atLink + "/source:follow", alterCluster, aboutLink, followSource},
 	{"POST", atLink + "/repairs", alterCluster, aboutLink, repairLink},
 	{"GET", atLink + "/fences", describeCluster, aboutLink, listFences},
+	{"GET", atLink + "/footprint", describeCluster, aboutLink, listFootprint},
 	{"POST", atLink + "/fences:create", alterCluster, aboutLink, fenceCommand(false)},
 	{"POST", atLink + "/fences:delete", alterCluster, aboutLink, fenceCommand(true)},
 	{"POST", atCluster + "/replays", alterCluster, aboutLink, replayRecords},

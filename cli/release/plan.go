@@ -5,10 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/hawserio/hawser/cli"
-	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/undo"
 )
@@ -28,11 +27,7 @@ func describeRelease(r undo.Release, address string) cli.Release {
 			p.Changes = append(p.Changes, text)
 			return
 		}
-		command = slices.Insert(command, 1, "--bootstrap-server", address, "--command-config", "admin.properties")
-		for i, word := range command {
-			command[i] = shellword.Quote(word)
-		}
-		p.Commands = append(p.Commands, strings.Join(command, " "))
+		p.Commands = append(p.Commands, footprint.Typed(command, address))
 	}
 	for _, change := range r.ACLs {
 		add(describeACL(change))
@@ -61,24 +56,11 @@ func describeRelease(r undo.Release, address string) cli.Release {
 }
 
 func describeACL(change plan.ACLChange) (text string, command []string) {
-	a := change.ACL
 	text = "Grant    "
-	command = []string{"kafka-acls.sh", "--add"}
 	if change.Remove {
 		text = "Revoke   "
-		command = []string{"kafka-acls.sh", "--remove", "--force"}
 	}
-	side := "--deny"
-	if a.Permission == "ALLOW" {
-		side = "--allow"
-	}
-	command = append(command, side+"-principal", a.Principal, side+"-host", a.Host, "--operation", strings.ReplaceAll(a.Operation, "_", ""))
-	if a.ResourceType == "CLUSTER" {
-		return text + a.String(), append(command, "--cluster")
-	}
-	flags := map[string]string{"TOPIC": "--topic", "GROUP": "--group", "TRANSACTIONAL_ID": "--transactional-id",
-		"DELEGATION_TOKEN": "--delegation-token", "USER": "--user-principal"}
-	return text + a.String(), append(command, flags[a.ResourceType], a.Resource, "--resource-pattern-type", a.PatternType)
+	return text + change.ACL.String(), footprint.ACLCommand(change)
 }
 
 func describeQuota(entity plan.QuotaEntity, key string, limit float64) (text string, command []string) {
@@ -99,13 +81,9 @@ func describeQuota(entity plan.QuotaEntity, key string, limit float64) (text str
 
 // describeConfig takes a nil value for the removal of the config.
 func describeConfig(owner string, flags []string, key string, value *string) (text string, command []string) {
-	command = append([]string{"kafka-configs.sh", "--alter"}, flags...)
+	command = footprint.ConfigCommand(flags, key, value)
 	if value == nil {
-		return fmt.Sprintf("Unset    %s on %s", key, owner), append(command, "--delete-config", key)
+		return fmt.Sprintf("Unset    %s on %s", key, owner), command
 	}
-	typed := *value
-	if strings.Contains(typed, ",") {
-		typed = "[" + typed + "]"
-	}
-	return fmt.Sprintf("Set      %s=%s on %s", key, *value, owner), append(command, "--add-config", key+"="+typed)
+	return fmt.Sprintf("Set      %s=%s on %s", key, *value, owner), command
 }

@@ -89,7 +89,23 @@ func releaseTopics(ctx context.Context, cluster *source.Cluster, undos []undo.Un
 	if agreed, err := o.Confirm(shown); !agreed {
 		return err
 	}
-	return u.ReleaseTopics(ctx, cluster)
+	if err := u.ReleaseTopics(ctx, cluster); err != nil {
+		return err
+	}
+	return showDenying(ctx, cluster, shown, o)
+}
+
+// showDenying ends a release with what still keeps writers out of its topics. Hawser cannot tell whose ACLs those are.
+func showDenying(ctx context.Context, cluster *source.Cluster, done cli.Release, o cli.ReleaseOptions) error {
+	authority, err := undo.ReadAuthority(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("the source is released, but its ACLs cannot be checked: %w", err)
+	}
+	for _, a := range authority.Denying(done.Topics) {
+		done.Denying = append(done.Denying, a.String())
+	}
+	o.Amend(done)
+	return nil
 }
 
 func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli.ReleaseOptions) error {
@@ -109,7 +125,7 @@ func releaseOne(ctx context.Context, cluster *source.Cluster, u undo.Undo, o cli
 	if err != nil {
 		return fmt.Errorf("%w. Correct that, and repeat the command", err)
 	}
-	return nil
+	return showDenying(ctx, cluster, describeRelease(final, address), o)
 }
 
 // undosOf returns nothing, and no error, for a source that was released already.

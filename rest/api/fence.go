@@ -27,3 +27,22 @@ type Fence struct {
 	WaitingFor      *CodedError `json:"waiting_for,omitempty"`
 	Warnings        []string    `json:"warnings,omitempty"`
 }
+
+// KindFootprintList is the kind of a list of FootprintItem.
+const KindFootprintList = "FootprintItemDataList"
+
+// The types of items that are no ACLs.
+const (
+	FootprintConfig = "CONFIG"
+	FootprintUndo   = "UNDO"
+)
+
+// FootprintItem is an ACL, a config or a topic that hawser has on the other cluster of a link, or is about to create there.
+type FootprintItem struct {
+	Type            string `json:"type"`
+	SourceTopicName string `json:"source_topic_name,omitempty"`
+	Description     string `json:"description"`
+	Reason          string `json:"reason"`
+	Until           string `json:"until"`
+	Command         string `json:"removal_command"`
+}

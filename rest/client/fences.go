@@ -22,6 +22,13 @@ func (c *Client) Fences(ctx context.Context, link string) ([]api.Fence, error) {
 	return c.fences(ctx, request{method: http.MethodGet, path: linkPath(link, "fences")})
 }
 
+// Footprint lists all that hawser has put on the other cluster of a link for a time.
+func (c *Client) Footprint(ctx context.Context, link string) ([]api.FootprintItem, error) {
+	var out api.List[api.FootprintItem]
+	err := c.do(ctx, request{method: http.MethodGet, path: linkPath(link, "footprint")}, &out)
+	return out.Data, err
+}
+
 func (c *Client) fences(ctx context.Context, rq request) ([]api.Fence, error) {
 	var out api.List[api.Fence]
 	err := c.do(ctx, rq, &out)

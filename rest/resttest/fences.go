@@ -44,6 +44,16 @@ func (ls *Links) Fences(name string) ([]fence.Info, error) {
 	return ls.fences, err
 }
 
+// Footprint implements rest.Fences.
+func (ls *Links) Footprint(name string) (items []api.FootprintItem, _ error) {
+	fences, err := ls.Fences(name)
+	for _, f := range fences {
+		items = append(items, api.FootprintItem{Type: "FENCE", SourceTopicName: f.SourceTopic, Description: f.ACLs[0].String(),
+			Reason: "producers belong on this cluster", Until: "a failback ends", Command: "kafka-acls.sh --remove"})
+	}
+	return items, err
+}
+
 // TryFailback implements rest.Links.
 func (ls *Links) TryFailback(_ context.Context, name string, cmd push.TrialCommand) (push.TrialOutcome, error) {
 	ls.mu.Lock()

@@ -74,7 +74,7 @@ func killAtEachStep(t *testing.T, source string, h *Hawser, crash func()) {
 		move(source, []string{"link failover prod", "link failover prod", "link failover prod --accept-loss"}[i], []string{"FENCING", "PROMOTING", "STOPPING"}[i],
 			api.LiveHere)
 		if i == 2 { // the last record may have stayed on the source, where it keeps its place
-			h.waitSays("link status prod", "The source is fenced")
+			h.waitSays("link status prod", "The source has the ACLs of the fence") // the link is a super user
 		}
 		move(h.Kafka, "link failback prod", step, api.LiveSource)
 		for _, topic := range topics {

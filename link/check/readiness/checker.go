@@ -67,6 +67,8 @@ type Checker struct {
 	Settings func() (every time.Duration, acknowledged []string)
 	// TryAdmin returns an error unless the stored admin credentials could fence the source.
 	TryAdmin func(context.Context) error
+	// Refusals asks the source with those credentials; nil for none.
+	Refusals func(context.Context, There) Refusals
 
 	due     atomic.Bool
 	prepare sync.Once
@@ -132,6 +134,9 @@ func (c *Checker) Check(ctx context.Context) Report {
 	}
 	if err != nil {
 		return c.compare(c.Here(), err) // the attempt can take long, and the loss grows meanwhile
+	}
+	if way := here.Failback; c.Refusals != nil && way.Planned && way.HasAdmin && there.AdminProblem == "" && (!way.ByAgents || way.HasAgent) {
+		there.Refusals = c.Refusals(ctx, there)
 	}
 	if c.Schemas != nil {
 		there.Schemas = c.Schemas(ctx)

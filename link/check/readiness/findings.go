@@ -126,7 +126,8 @@ type Here struct {
 	Protecting bool // the link is meant to be a standby
 	Shared     bool // as in config.Scope
 	Locks      map[plan.ACL]bool
-	Undo       string // the topic on the source that lists them
+	Left       map[plan.ACL]bool // by the fences of deleted links
+	Undo       string            // the topic on the source that lists them
 	Route      BootstrapRoute
 }
 
@@ -158,7 +159,9 @@ type There struct {
 	Certificates map[string]*x509.Certificate // of the servers behind the bootstrap address
 	Undos        []undo.Undo                  // of failbacks that have not ended
 	HiddenLogs   []string                     // internal topics that transaction sync needs
-	AdminProblem string                       // why the stored admin credentials do not work
+	Refusals     Refusals
+	Left         []plan.ACL // by earlier fences and locks
+	AdminProblem string     // why the stored admin credentials do not work
 }
 
 type findings []Finding
@@ -213,6 +216,8 @@ func find(here Here, there There) (f findings) {
 	f.bootstrapCertificates(here, there)
 	f.adminLogin(here, there)
 	f.leftLocked(here, there)
+	f.leftovers(here, there)
+	f.refusals(there)
 	f.coverage(here, there)
 	f.readers(here, there.Readers)
 	f.topics(here)

@@ -56,6 +56,7 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here) (There,
 		note("internal topics", err)
 	}
 	there.ACLs, err = src.ACLs(ctx)
+	there.Left = here.leftOn(there.ACLs, topics)
 	there.ACLs = here.withoutLocks(there.ACLs) // they may be gone at the next comparison
 	there.Open = kafka.CodeOf(err) == kafka.SecurityDisabled
 	note(partACLs, err)

@@ -96,6 +96,8 @@ func wayBack(here Here, there There) *api.WayBack {
 	}
 	if there.Open {
 		way.Needs = append(way.Needs, "you to keep producers away from the source, which has no authorizer for a lock")
+	} else if there.Refusals.ACLs != "" {
+		way.Needs = append(way.Needs, "--no-lock, because hawser cannot change the ACLs of the source")
 	} else if topics, _ := unlockable(here, there); len(topics) > 0 {
 		way.Needs = append(way.Needs, "--no-lock for topics that everybody may write to")
 	}

@@ -2,6 +2,7 @@ package task
 
 import (
 	"context"
+	"maps"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -13,6 +14,9 @@ import (
 // aclsFromHere reports which ACLs of the source come from this cluster: copies, fences and the lock of a failback.
 func (t *Tasks) aclsFromHere(ctx context.Context) (func(plan.ACL) bool, error) {
 	locks := stored.Locks(t.broker.Metadata.Image(), t.id)
+	if t.Leftovers != nil {
+		maps.Copy(locks, t.Leftovers())
+	}
 	keys, err := t.copiedFromHere(ctx)
 	return func(a plan.ACL) bool {
 		return locks[a] || len(keys) > 0 && keys[stored.MetaACL(a, kafka.TopicID{}).Key()]

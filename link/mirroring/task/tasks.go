@@ -51,6 +51,9 @@ type Roles interface {
 
 // Tasks is the tasks of one link.
 type Tasks struct {
+	// Leftovers returns the ACLs that this cluster's earlier fences and locks may have left on the source. It can be nil.
+	Leftovers func() map[plan.ACL]bool
+
 	broker  *local.Broker
 	link    Link
 	topics  Topics

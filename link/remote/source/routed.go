@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,6 +26,19 @@ type router struct {
 	requests sync.WaitGroup
 	gone     int // groups that have left the listing in its time. Cluster.mu guards it
 }
+
+// lostResponses counts the requests of routers that were sent, and not answered.
+type lostResponses struct{ atomic.Int64 }
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (l *lostResponses) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if k := kmsg.Key(key); err != nil && k != kmsg.ApiVersions && k != kmsg.SASLHandshake && k != kmsg.SASLAuthenticate && k != kmsg.Metadata {
+		l.Add(1)
+	}
+}
+
+// Unanswered implements Target.
+func (c *Cluster) Unanswered() int64 { return c.lost.Load() }
 
 // routed is a request for the router. It reports whether a coordinator or the controller did not respond, and returns its errors.
 type routed func(context.Context, *kgo.Client) (lost bool, _ error)
@@ -78,7 +92,7 @@ func (c *Cluster) useRouter() (*router, error) {
 		return nil, errClosed
 	}
 	if c.router == nil {
-		client, err := c.newClient(seeds, kgo.RetryTimeout(coordinatorWait), kgo.RequestRetries(1))
+		client, err := c.newClient(seeds, kgo.RetryTimeout(coordinatorWait), kgo.RequestRetries(1), kgo.WithHooks(&c.lost))
 		if err != nil {
 			return nil, err
 		}

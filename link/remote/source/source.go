@@ -74,6 +74,7 @@ type Cluster struct {
 	wg     sync.WaitGroup
 
 	greeted   atomic.Bool // a broker has responded with this Config
+	lost      lostResponses
 	refused   atomic.Bool // a login or a TLS handshake has failed since the last Probe
 	anonymous atomic.Bool // the last metadata had no cluster id
 	sizes     sizes       // of Fetch responses

@@ -52,6 +52,9 @@ type Target interface {
 	ACLs(ctx context.Context) ([]plan.ACL, error)
 	CreateACLs(ctx context.Context, list []plan.ACL) error
 	DeleteACLs(ctx context.Context, list []plan.ACL) error
+	// Unanswered counts the requests to controllers and coordinators whose response was lost. The client repeats them without an error, but the
+	// first copy can still take effect.
+	Unanswered() int64
 	Quotas(ctx context.Context) (plan.Quotas, error)
 	AlterQuotas(ctx context.Context, limits plan.Quotas) error
 	ScramUsers(ctx context.Context) (map[string][]string, error)

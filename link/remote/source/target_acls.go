@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/plan"
 )
 
@@ -47,7 +48,7 @@ func (c *Cluster) CreateACLs(ctx context.Context, list []plan.ACL) error {
 		for _, r := range resp.Results {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "create ACLs"))
 		}
-		return err
+		return cmp.Or(err, checkResults(len(resp.Results), len(some), "create ACLs"))
 	})
 }
 
@@ -71,8 +72,16 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []plan.ACL) error {
 		for _, r := range resp.Results {
 			err = cmp.Or(err, refusal(r.ErrorCode, r.ErrorMessage, "delete ACLs"))
 		}
-		return err
+		return cmp.Or(err, checkResults(len(resp.Results), len(some), "delete ACLs"))
 	})
+}
+
+// checkResults returns an error for an authorizer that only lists its ACLs, and answers changes without a result.
+func checkResults(got, want int, what string) error {
+	if got >= want {
+		return nil
+	}
+	return refusal(int16(kafka.InvalidRequest), new("its authorizer does not change ACLs"), what)
 }
 
 func (c *Cluster) hasACLs(ctx context.Context, broker int32, want map[plan.ACL]bool) (bool, error) {

@@ -39,8 +39,8 @@ func DenyAll(topic string) ACL {
 		Permission: aclDeny}
 }
 
-// ReleaseMark returns the ACL that says that an administrator has released the fence of a single topic.
-func ReleaseMark(topic string) ACL { return Statement(UndoPrefix+"topic", topic+".is-released") }
+// ReleaseMarks returns the ACLs that say that an administrator has released the fence of a single topic.
+func ReleaseMarks(topic string) []ACL { return Statements(UndoPrefix+"topic", topic+".is-released") }
 
 // Unlisted reports whether no ACL applies to a topic. With allow.everyone.if.no.acl.found, it is open to everybody.
 func Unlisted(existing []ACL, topic string) bool {

@@ -114,6 +114,12 @@ func (a ACL) prefix() (_ string, wide bool) {
 	return "", a.Resource == aclEvery
 }
 
+// IsPattern reports whether an entry can apply to more than one resource.
+func (a ACL) IsPattern() bool {
+	_, wide := a.prefix()
+	return wide
+}
+
 // Covering returns the entries of a list that apply to a topic.
 func Covering(list []ACL, topic string) []ACL {
 	var some []ACL

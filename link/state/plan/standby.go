@@ -137,4 +137,6 @@ type Standby struct {
 	NoUndo string
 	// Unlocked says that the lock was removed without this cluster, which changes nothing there until it gets a command.
 	Unlocked bool
+	// Unfenced says the same of its fences, and Ineffective that they stop none of hawser's own logins.
+	Unfenced, Ineffective bool
 }

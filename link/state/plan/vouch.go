@@ -7,15 +7,20 @@ import (
 
 // Applications may be allowed to create and write any topic, but only an administrator can create an ACL (rule F18).
 
-// Statement returns the ACL by which an administrator states something about an undo. It grants nothing, and no topic has its name.
-func Statement(undo, text string) ACL {
-	return ACL{ResourceType: aclTopic, Resource: undo + "." + text, PatternType: aclLiteral, Principal: everybody, Host: aclEvery,
+// Statements returns the two ACLs by which an administrator states something about an undo. Either suffices. They grant nothing, and no topic
+// has their name. Earlier versions know only the first. A tool such as Strimzi deletes the ACLs of all users that it does not manage, so the
+// second one has another type of principal.
+func Statements(undo, text string) []ACL {
+	first := ACL{ResourceType: aclTopic, Resource: undo + "." + text, PatternType: aclLiteral, Principal: everybody, Host: aclEvery,
 		Operation: aclAlter, Permission: aclDeny}
+	second := first
+	second.Principal = "Hawser:undo"
+	return []ACL{first, second}
 }
 
 const aclAlter = "ALTER"
 
-// OfUndo reports whether an ACL is a Statement, or locks an undo. It has a meaning only on its own cluster.
+// OfUndo reports whether an ACL is one of the Statements, or locks an undo. It has a meaning only on its own cluster.
 func (a ACL) OfUndo() bool {
 	return a.ResourceType == aclTopic && a.PatternType == aclLiteral && a.Permission == aclDeny && strings.HasPrefix(a.Resource, UndoPrefix)
 }

@@ -201,6 +201,8 @@ func (j *judging) oldSource() {
 	rec := j.link.Record
 	written := names(j.topics, func(t Topic) bool { return j.Seen[t.Name].PassesFence })
 	switch fenced, pending, _, problem := j.fences(); {
+	case j.Standby.Unfenced:
+		j.Errors.say(WasUnfenced)
 	case pending > 0 || rec.Fence && j.link.Step == plan.StepHere:
 		n := Note{Kind: NotFencedYet, Text: problem, Yes: j.sourceIsDown()}
 		if j.LastAuthorizer != nil && *j.LastAuthorizer {
@@ -209,6 +211,9 @@ func (j *judging) oldSource() {
 		j.Warnings.add(n)
 	case fenced > 0 && len(written) > 0:
 		j.Warnings.about(FencePassed, written)
+		j.undo()
+	case fenced > 0 && j.Standby.Ineffective:
+		j.Warnings.say(FenceIneffective)
 		j.undo()
 	case fenced > 0:
 		j.undo()

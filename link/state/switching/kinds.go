@@ -257,6 +257,7 @@ const (
 	NotFencedYet
 	NotLocked
 	FencePassed
+	FenceIneffective
 	Stranded
 	Rewound
 	CompactionResumed
@@ -330,6 +331,7 @@ const (
 	StoresUndoLater
 	TakesOverAgain
 	WasUnlocked
+	WasUnfenced
 	StandbyAge
 	StandbyBehind
 	NoUndo

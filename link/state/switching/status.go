@@ -215,7 +215,7 @@ func (j *judging) failedOver() {
 	case j.Health == mirror.LinkFailed:
 		j.Errors.add(Note{Kind: LinkFails, Code: j.Problem.Code, Text: j.Problem.Text})
 		j.Next = obstacle.PlanFailback
-	default:
+	case !j.Standby.Unfenced: // then only the operator knows which cluster is live
 		j.Next = obstacle.Prepare
 	}
 }

@@ -20,6 +20,10 @@ var standbyWords = map[sw.Kind]words{
 	sw.StoresUndoLater: {"Create", "a topic hawser.undo.ID and its ACLs with that fence. 'hawser link release' needs them if hawser is lost"},
 	sw.FencePassed:     {"NOT_FENCED", "The source still gets records in {{.List}}. The fence does not stop super users, so stop those producers."},
 	sw.TakesOverAgain:  {"", "This cluster is live again. It lacks the records that the source has got since its release."},
+	sw.FenceIneffective: {"NOT_FENCED", "The source has the ACLs of the fence, but they stop none of hawser's own logins. Unless those are super " +
+		"users, the source ignores ACLs, so keep producers away from it."},
+	sw.WasUnfenced: {"SOURCE_UNLOCKED", "The fence is gone, and someone may have begun to release the source, so both clusters accept writes. If " +
+		"the source is live, run '{{.Run `release`}}' with its address. Otherwise, run '{{.Run `fence`}}'."},
 	sw.WasUnlocked: {"SOURCE_UNLOCKED", "Someone has unlocked the source, so the copy has stopped. If the source is live, run '{{.Run `release`}}' " +
 		"with its address. Otherwise, repeat '{{.Run `failback` `--prepare`}}'."},
 	sw.StandbyAge: {"", "Its RPO is {{.Duration}}."},

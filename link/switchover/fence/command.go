@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
@@ -47,10 +48,10 @@ func refusef(format string, args ...any) error {
 	return obstacle.New(obstacle.TopicRefused, format, args...).Err()
 }
 
-// List lists the fences of the link.
+// List lists the fences of the link. Any goroutine may call it, and Command.
 func (k *Keeper) List() []Info {
 	img := k.Broker.Metadata.Image()
-	return k.describeFences(img, k.fences(img))
+	return k.describeFences(img, k.View(img).Fences())
 }
 
 func (k *Keeper) describeFences(img *meta.Image, fences []*meta.Fence) []Info {
@@ -58,9 +59,12 @@ func (k *Keeper) describeFences(img *meta.Image, fences []*meta.Fence) []Info {
 	defer k.mu.Unlock()
 	list := make([]Info, len(fences))
 	for i, f := range fences {
-		list[i] = Info{Topic: topicOf(img, f), SourceTopic: f.Name, State: stateOf(f), ACLs: aclsOf(f), Problem: k.problems[f.Name],
+		list[i] = Info{Topic: topicOf(img, f), SourceTopic: f.Name, State: footprint.StateOf(f), ACLs: stored.PlanACLs(f.ACLs), Problem: k.problems[f.Name],
 			Warnings: k.notes[f.Name].warnings()}
-		if inFailback(img, f) {
+		if k.held && list[i].State == plan.Fenced {
+			list[i].State = plan.FencePending
+		}
+		if k.View(img).Failback(f) != nil {
 			list[i].Problem, list[i].Warnings = plan.Problem{}, []string{"A failback has taken over the fence."}
 		}
 	}
@@ -134,7 +138,7 @@ func (k *Keeper) selectFences(img *meta.Image, cmd Command) ([]*meta.Fence, erro
 	all, what := k.fenceable(img, cmd), "was failed over or promoted, or is being promoted without forwarding"
 	if cmd.Lift {
 		all, what = nil, "has a fence"
-		for _, f := range k.fences(img) {
+		for _, f := range k.View(img).Fences() {
 			next := *f
 			next.State = string(plan.FenceLifting)
 			all = append(all, &next)
@@ -162,7 +166,7 @@ func (k *Keeper) selectFences(img *meta.Image, cmd Command) ([]*meta.Fence, erro
 // allowFences asks the table of activities. A failback locks the source, and lifts the fence at its end.
 func allowFences(img *meta.Image, fences []*meta.Fence) error {
 	for _, f := range fences {
-		if topic := img.Topics[fenced(img, f)]; topic != nil {
+		if topic := img.Topics[footprint.TopicOf(img, f)]; topic != nil {
 			if err := stored.Activities(img, topic).Allow(mirror.Fence); err != nil {
 				return refusef("%s Or name the other topics.", *kafka.MessageOf(err))
 			}
@@ -182,7 +186,7 @@ func (k *Keeper) fenceable(img *meta.Image, cmd Command) (list []*meta.Fence) {
 			continue
 		}
 		// A topic that forwards writes to its source until it stops.
-		leaves := m.State == mirror.PendingStopped || mirrors(m.State) && stored.StepOf(img, k.Link).Fences()
+		leaves := m.State == mirror.PendingStopped || footprint.Mirrors(m.State) && stored.StepOf(img, k.Link).Fences()
 		if m.State != mirror.Stopped && m.State != mirror.Stopping && (!leaves || settings.Forwards(img.Links[k.Link])) {
 			continue
 		}

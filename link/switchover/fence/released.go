@@ -9,57 +9,48 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
-	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // A topic whose fence an administrator has released refuses writes, until it mirrors the source again or a command fences that again (rule F19).
 
-func released(img *meta.Image, f *meta.Fence) bool {
-	return stored.Unfenced(img.Mirrors[fenced(img, f)])
-}
-
-func (k *Keeper) marksOf(list []*meta.Fence) (marks []plan.ACL) {
-	for _, f := range list {
-		if released(k.Broker.Metadata.Image(), f) {
-			marks = append(marks, plan.ReleaseMark(f.Name))
-		}
-	}
-	return marks
-}
-
 // withoutReleased stores the releases that the ACLs of the source show, and returns the other fences.
-func (k *Keeper) withoutReleased(ctx context.Context, target Target, list []*meta.Fence, existing []plan.ACL) (rest []*meta.Fence, _ error) {
-	img := k.Broker.Metadata.Image()
-	has := plan.ACLSet(existing, true)
+func (p *pass) withoutReleased(ctx context.Context, list []*meta.Fence) (rest []*meta.Fence, _ error) {
+	img, has := p.Broker.Metadata.Image(), plan.ACLSet(p.seen.ACLs, true)
 	var stale []plan.ACL
 	var stopped []*meta.Fence
 	for _, f := range list {
-		switch mark, rec := plan.ReleaseMark(f.Name), img.Mirrors[fenced(img, f)]; {
-		case !has[mark]:
+		marks := slices.DeleteFunc(plan.ReleaseMarks(f.Name), func(a plan.ACL) bool { return !has[a] })
+		// An earlier version removes only the first mark, so the second one alone counts only if the fence is gone.
+		outdated := len(marks) == 1 && marks[0] != plan.ReleaseMarks(f.Name)[0] && has[plan.DenyAll(f.Name)]
+		switch rec := img.Mirrors[footprint.TopicOf(img, f)]; {
+		case len(marks) == 0:
 			rest = append(rest, f)
-		case len(f.ACLs) == 0 && stateOf(f) == plan.FencePending: // the mark is about an earlier fence
-			stale = append(stale, mark)
+		case len(f.ACLs) == 0 && footprint.StateOf(f) == plan.FencePending: // the marks are about an earlier fence
+			stale = append(stale, marks...)
+		case outdated:
+			rest = append(rest, f)
 		case rec != nil && rec.State == mirror.Stopped.String():
 			stopped = append(stopped, f)
 		}
 	}
-	if _, err := k.RemoveACLs(ctx, target, stale); err != nil || len(stopped) == 0 {
+	if _, err := p.Send(ctx, p.Target, p.login, footprint.Change{Delete: stale}); err != nil || len(stopped) == 0 {
 		return rest, err
 	}
-	if k.Broker.Require != nil {
-		if err := k.Broker.Require(ctx, meta.LinkFences); err != nil {
-			return nil, k.showLifted(ctx, stopped, err)
+	if p.Broker.Require != nil {
+		if err := p.Broker.Require(ctx, meta.LinkFences); err != nil {
+			return nil, p.showLifted(ctx, stopped, err)
 		}
 	}
-	return rest, k.storeReleased(ctx, stopped, true)
+	return rest, p.storeReleased(ctx, stopped, true)
 }
 
 // showLifted is for a release that cannot be stored, as beside an old broker. The status must not call that source fenced.
 func (k *Keeper) showLifted(ctx context.Context, list []*meta.Fence, why error) error {
-	_, err := k.storeFences(ctx, list, func(f *meta.Fence) bool {
+	_, err := k.changeFences(ctx, list, func(_ *meta.Image, f *meta.Fence) bool {
 		f.State = string(plan.FencePending)
 		return true
 	})
@@ -70,8 +61,8 @@ func (k *Keeper) storeReleased(ctx context.Context, list []*meta.Fence, is bool)
 	img := k.Broker.Metadata.Image()
 	var ids []kafka.TopicID
 	var names []string
-	for _, f := range slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return released(img, f) == is }) {
-		ids = append(ids, fenced(img, f))
+	for _, f := range slices.DeleteFunc(slices.Clone(list), func(f *meta.Fence) bool { return footprint.Released(img, f) == is }) {
+		ids = append(ids, footprint.TopicOf(img, f))
 		names = append(names, f.Name)
 	}
 	err := k.Broker.UpdateMirrors(ctx, ids, func(_ *meta.Image, rec *meta.Mirror) bool {

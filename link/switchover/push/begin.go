@@ -12,11 +12,11 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/outage"
 	"github.com/hawserio/hawser/meta"
 )
@@ -116,7 +116,7 @@ func (e *execution) assessNew(ctx context.Context, target source.Target, list []
 	var open, closed []*assessment
 	for _, a := range list {
 		a.rec.Principal = e.principal
-		if fence.Closes(fence.Of(e.broker.Metadata.Image(), a.rec), e.principal) {
+		if footprint.Excludes(footprint.FenceOf(e.broker.Metadata.Image(), a.rec), e.principal) {
 			closed = append(closed, a)
 		} else {
 			open = append(open, a)

@@ -30,7 +30,7 @@ func (r *Runner) thaw(ctx context.Context) {
 
 // undo restores the configs and ACLs of the target. The records that were pushed stay: Kafka cannot remove them.
 func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) ([]move, error) {
-	jobs = where(jobs, func(j *job) bool { return !r.fences.Late.Expected(j.Target.Name) })
+	jobs = where(jobs, func(j *job) bool { return !r.fences.Awaits(j.Target.Name) })
 	if len(jobs) == 0 {
 		return nil, nil
 	}
@@ -47,9 +47,17 @@ func (r *finisher) undo(ctx context.Context, target source.Target, jobs []*job) 
 	if jobs, err = r.restore(ctx, target, jobs, false); err != nil {
 		return nil, err
 	}
+	// Without the lock, the principal may no longer see the topic.
+	reset := where(jobs, func(j *job) bool { return len(j.Target.Changed) > 0 })
+	if err := r.amend(ctx, reset, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
+		return nil, err
+	}
+	if gone, err := r.fences.Cancel(ctx, recordsOf(jobs)); !gone {
+		return nil, err
+	}
 	img := r.broker.Metadata.Image()
 	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return stored.FrozenFor(img, j.Push) })
-	if !r.standby.dropUndo(ctx, target, jobs) {
+	if !r.dropUndo(ctx, jobs) {
 		return nil, nil
 	}
 	failed, canceled := split(jobs, func(j *job) bool { return j.Error != "" })

@@ -132,8 +132,8 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	if cmd.ValidateOnly {
 		return outcomes, nil
 	}
-	r.locker.storing.Add(1)
-	defer r.locker.storing.Add(-1)
+	r.fences.Storing.Add(1)
+	defer r.fences.Storing.Add(-1)
 	if err := e.storeNewMirrors(ctx); err != nil {
 		return outcomes, err
 	}

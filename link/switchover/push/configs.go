@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/carry"
 	"github.com/hawserio/hawser/meta"
@@ -23,7 +24,6 @@ import (
 // shaper owns the partitions and configs of the target's topics.
 type shaper struct {
 	*tracker
-	standby *standby
 }
 
 // copyConfigs returns the changes that the target's topic needs for the copy.
@@ -47,16 +47,6 @@ func (j *job) copyConfigs(t plan.Target) map[string]string {
 	return needed
 }
 
-// lasting returns the value that a config of the target has without the push. That is the stored one, unless someone has set another since.
-func (j *job) lasting(t plan.Target, name string) meta.ChangedConfig {
-	was, changed := j.Target.Changed[name]
-	if changed && (j.Merge == nil || slices.Contains(j.Merge.Temporary[name], t.Configs[name])) {
-		return was
-	}
-	_, set := t.Set[name]
-	return meta.ChangedConfig{Value: t.Configs[name], Set: set}
-}
-
 // storeCopyConfigs stores the present values of the configs that must change, and returns the changes.
 func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, jobs []*job,
 	found map[string]plan.Target) (map[string]map[string]*string, error) {
@@ -74,7 +64,7 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 		t, next, fresh := found[j.Target.Name], j.Target, false
 		next.ID, next.Changed, next.BatchMax = t.ID, maps.Clone(next.Changed), max(plan.BatchMax(t.Configs), plan.BatchMax(j.topic.Configs))
 		for name, value := range changes[next.Name] {
-			next.Changed = with(next.Changed, name, j.lasting(t, name))
+			next.Changed = with(next.Changed, name, footprint.ConfigsOf(j.Push).Lasting(t, name))
 			fresh = fresh || j.Merge != nil && !slices.Contains(j.Merge.Temporary[name], *value)
 		}
 		targets[j] = next
@@ -91,8 +81,8 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 		rec.Target.Lock = lock
 		addTemporary(rec, changes[j.Target.Name])
 	})
-	if err == nil && undoOf(changed) != "" {
-		r.standby.storeLocksThere(ctx, target)
+	if err == nil && footprint.UndoOf(recordsOf(changed)) != "" {
+		r.fences.StoreUndo(ctx)
 	}
 	return changes, err
 }
@@ -169,27 +159,20 @@ func resetWarning(name string) string {
 
 // finalConfigs returns the changes that give the target's topic the configs that it has after a push.
 func (r *shaper) finalConfigs(j *job, t plan.Target, carries bool) map[string]*string {
-	final, before := map[string]*string{}, maps.Clone(t.Configs)
-	for name := range j.Target.Changed {
-		was := j.lasting(t, name)
-		final[name], before[name] = nil, was.Value
-		if was.Set {
-			final[name] = &was.Value
-		}
-	}
+	final := footprint.ConfigsOf(j.Push).Restored(t)
 	if carries {
-		carried, notes := carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, before, r.link.Settings().Configs.Include)
+		carried, notes := carry.Configs(r.broker.Metadata.Image(), j.Push, j.topic, j.lastingConfigs(t), r.link.Settings().Configs.Include)
 		j.live.notes = withNew(j.live.notes, notes)
 		for name, value := range carried {
 			final[name] = &value
 		}
 	}
+	r.fences.Restored(j.Target.Name, final)
 	maps.DeleteFunc(final, func(name string, want *string) bool {
 		if asked, is := j.live.awaited[name]; is && !reflect.DeepEqual(asked, want) {
 			return false // that change may have failed, or this broker may not show it yet
 		}
-		now, set := t.Set[name]
-		return set == (want != nil) && (!set || now == *want)
+		return footprint.Has(t, name, want)
 	})
 	return final
 }
@@ -213,21 +196,9 @@ func with[V any](m map[string]V, name string, value V) map[string]V {
 	return m
 }
 
-// send is Target.Configure, and notes the changes that may still take effect.
-func (r *shaper) send(ctx context.Context, target source.Target, changes map[string]map[string]*string) (failed map[string]error, err error) {
-	err = leaders.Change(ctx, r.broker, func() (err error) {
-		failed, err = target.Configure(ctx, changes)
-		for topic := range changes {
-			r.fences.Late.Note(ctx, topic, r.broker.Now(), cmp.Or(err, failed[topic]))
-		}
-		return err
-	})
-	return failed, err
-}
-
 // configure changes topic configs, and returns the jobs whose configs all brokers of the target have.
 func (r *shaper) configure(ctx context.Context, target source.Target, jobs []*job, changes map[string]map[string]*string) ([]*job, error) {
-	failed, err := r.send(ctx, target, changes)
+	failed, err := r.fences.Configure(ctx, target, recordsOf(jobs), changes)
 	if err != nil {
 		return nil, err
 	}
@@ -284,10 +255,8 @@ func (r *shaper) setSingly(ctx context.Context, target source.Target, j *job, wa
 		if lost != nil {
 			return lost
 		}
-		err := leaders.Change(ctx, r.broker, func() error {
-			failed, err := target.Configure(ctx, map[string]map[string]*string{j.Target.Name: some})
-			return cmp.Or(err, failed[j.Target.Name])
-		})
+		failed, err := r.fences.Configure(ctx, target, []*meta.Push{j.Push}, map[string]map[string]*string{j.Target.Name: some})
+		err = cmp.Or(err, failed[j.Target.Name])
 		if !r.goesOnWithout(j, err) {
 			lost = err
 		}
@@ -360,7 +329,7 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, j *job, 
 			}
 		}
 	}
-	failed, err := r.send(ctx, target, changes)
+	failed, err := r.fences.Configure(ctx, target, []*meta.Push{j.Push}, changes)
 	return cmp.Or(err, failed[j.Target.Name])
 }
 

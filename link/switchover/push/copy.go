@@ -57,8 +57,8 @@ func (r *copier) copy(ctx context.Context, target source.Target, jobs []*job) ([
 	if err != nil {
 		return nil, err
 	}
-	// A lock or config that lands after OPENING would stay. Producers can still write while this stage waits for it.
-	late := func(j *job) bool { return r.fences.Late.Expected(j.Target.Name) }
+	// A lock or config that lands after OPENING would disturb producers until it is undone. They can still write while this stage waits.
+	late := func(j *job) bool { return r.fences.Awaits(j.Target.Name) }
 	r.mu.Lock()
 	caughtUp = slices.DeleteFunc(caughtUp, func(j *job) bool { return !j.live.pace.Forecast().KeepsUp || j.fillStep().Open() || late(j) })
 	for _, j := range writing {

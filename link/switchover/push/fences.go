@@ -2,8 +2,12 @@ package push
 
 import (
 	"context"
+	"maps"
 
 	"github.com/hawserio/hawser/link/remote/logins"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/switchover/fence"
 )
 
@@ -11,6 +15,16 @@ import (
 
 // Fences lists the fences of the link.
 func (r *Runner) Fences() []fence.Info { return r.fences.List() }
+
+// Leftovers returns the ACLs that hawser may have on the source although no record of a link has them: late ones, and those of deleted links.
+func (r *Runner) Leftovers() map[plan.ACL]bool {
+	left := plan.ACLSet(footprint.Left(r.broker.Metadata.Image(), r.id), true)
+	maps.Copy(left, r.fences.Doubted())
+	return left
+}
+
+// Connect is logins.Connect for the link.
+func (r *Runner) Connect(login logins.Login) (source.Target, error) { return r.leader.Connect(login) }
 
 // Fence carries out a command. It returns once that is stored, and does not need the source: Run does the work.
 func (r *Runner) Fence(ctx context.Context, cmd fence.Command) ([]fence.Info, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -97,7 +98,7 @@ func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
 func (j *job) lastingConfigs(t plan.Target) map[string]string {
 	configs := maps.Clone(t.Configs)
 	for name := range j.Target.Changed {
-		configs[name] = j.lasting(t, name).Value
+		configs[name] = footprint.ConfigsOf(j.Push).Lasting(t, name).Value
 	}
 	return configs
 }
@@ -148,7 +149,7 @@ func (r *filler) admitFillers(ctx context.Context, target source.Target, jobs []
 	if err != nil {
 		return nil, err
 	}
-	if locked, err := r.locker.applyLocks(ctx, target, filling); !locked {
+	if locked, err := r.locker.applyLocks(ctx, filling); !locked {
 		return slices.DeleteFunc(jobs, func(j *job) bool { return slices.Contains(filling, j) }), err
 	}
 	return slices.DeleteFunc(jobs, func(j *job) bool { return j.stage() != plan.Preparing }), nil

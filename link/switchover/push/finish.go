@@ -19,7 +19,6 @@ import (
 // finisher gives the target back: in the stages HANDING_OVER and OPENING, or CANCELING.
 type finisher struct {
 	*tracker
-	locker  *locker
 	filler  *filler
 	prober  *prober
 	shaper  *shaper
@@ -100,14 +99,8 @@ func (r *finisher) open(ctx context.Context, target source.Target, jobs []*job) 
 	if err != nil {
 		return nil, err
 	}
-	if err := r.locker.cover(ctx, jobs); err != nil {
-		return nil, unlessMoment(err)
-	}
-	if lifted, err := r.fences.Lift(ctx, target, recordsOf(jobs)); !lifted {
+	if gone, err := r.fences.Open(ctx, recordsOf(jobs)); !gone || !r.dropUndo(ctx, jobs) {
 		return nil, err
-	}
-	if !r.standby.dropUndo(ctx, target, jobs) {
-		return nil, nil
 	}
 	failbacks, pushes := split(jobs, func(j *job) bool { return j.Failback })
 	moves := on(plan.OnDone, failbacks, restored)
@@ -127,7 +120,7 @@ func restored(j *job, rec *meta.Push) {
 	rec.Target.Lock, rec.Target.Changed, rec.Warnings = nil, nil, withNew(rec.Warnings, j.live.notes)
 }
 
-// restore undoes the changes of configs, and then the lock. With carry, the target also gets the configs that were changed on this cluster. It
+// restore undoes the changes of configs. With carry, the target also gets the configs that were changed on this cluster. It
 // returns the jobs for which all brokers of the target show that.
 func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*job, carry bool) ([]*job, error) {
 	touched := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 && !(carry && j.method().Writes()) })
@@ -146,19 +139,7 @@ func (r *finisher) restore(ctx context.Context, target source.Target, jobs []*jo
 			j.live.awaited = nil // no broker will ever show the configs of a lost topic
 		}
 	}
-	if jobs, err = r.shaper.configure(ctx, target, jobs, changes); err != nil {
-		return nil, err
-	}
-	if !carry { // without the lock, the principal may no longer see the topic
-		reset := slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool { return len(j.Target.Changed) == 0 })
-		if err := r.amend(ctx, reset, func(_ *job, rec *meta.Push) { rec.Target.Changed = nil }); err != nil {
-			return nil, err
-		}
-	}
-	if gone, err := r.fences.Unlock(ctx, target, recordsOf(jobs)); !gone {
-		return nil, err
-	}
-	return jobs, nil
+	return r.shaper.configure(ctx, target, jobs, changes)
 }
 
 // letLiveWin gives the keys of the source's own records the values of this cluster. It runs in the stage OPENING: the values are final, the

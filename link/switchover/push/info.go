@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -113,7 +113,7 @@ func infos(img *meta.Image, link *meta.Link, add func(*meta.Push, *Info)) (list 
 			StageMs: rec.StageMs, SinceMs: rec.SinceMs, Finish: rec.Finish, Locked: len(rec.Target.Lock) > 0,
 			Quarantine: cmp.Or(rec.Quarantine, rec.Merged().Overwritten),
 			Error:      plan.Problem{Code: rec.Error, Text: rec.ErrorText}, Warnings: rec.Warnings}
-		if fence.Locks(rec) && stored.Running(rec) && !stage.Opened() && stored.LinkFence(img, link.ID) != nil {
+		if footprint.Locks(rec) && stored.Running(rec) && !stage.Opened() && stored.LinkFence(img, link.ID) != nil {
 			info.Locked = info.Locked || stage != plan.Locking // patterns may be all of its lock
 		}
 		if !stage.HoldsCommits() && stage != plan.Complete {

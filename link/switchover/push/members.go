@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // rejoinTime is how long a consumer that still runs needs to join its group again: two heartbeats.
@@ -49,6 +50,11 @@ func (r *locker) awaitMembers(ctx context.Context, target source.Target, jobs []
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(jobs), (*job).awaitsMembers), nil
+}
+
+// Waits implements fence.Pushes.
+func (r *tracker) Waits(rec *meta.Push) bool {
+	return r.jobOf(r.broker.Metadata.Image(), rec).awaitsMembers()
 }
 
 // awaitsMembers reports whether applications may still run on the source. No lock stops them meanwhile.

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -24,11 +25,7 @@ import (
 // While this cluster was down or cut off, the operator may have made the source live. Then nothing may lock it, write to it, or move its groups
 // (rule F15).
 
-const (
-	// awayAfter is the time without a look at the source after which a missing lock may be the operator's decision. Sooner, it is a tool's.
-	awayAfter = time.Minute
-	watchMax  = time.Minute
-)
+const watchMax = time.Minute
 
 var errUnlocked = errcode.New(mirror.InvalidRequest, "the source was unlocked, and may be live")
 
@@ -65,7 +62,7 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 		found, err = target.Describe(ctx, []string{undo.Marker(name)})
 	}
 	seen := signs{marker: found[undo.Marker(name)].Exists}
-	if err == nil && (seen.marker || now.Sub(s.watchedAt) >= awayAfter) {
+	if err == nil && (seen.marker || now.Sub(s.watchedAt) >= fence.AwayAfter) {
 		err = seen.read(ctx, img, target, name, jobs)
 	}
 	switch {
@@ -92,29 +89,27 @@ func (r *standby) watch(ctx context.Context, img *meta.Image, jobs []*job) error
 	return nil
 }
 
-// seesMarker reports whether a release may have begun while no failback watches the source.
-func (r *standby) seesMarker(ctx context.Context, target source.Target) bool {
+// Heed implements fence.Pushes (rule F19). Failbacks end when watch finds them unlocked.
+func (r *standby) Heed(ctx context.Context, target source.Target, seen undo.Authority, gone bool) error {
 	img := r.broker.Metadata.Image()
-	name := r.undoName(img)
-	if name == "" || len(r.locking(img)) > 0 || r.broker.Now().Sub(r.markerAt) < undo.WatchEvery {
-		return false
-	}
-	r.markerAt = r.broker.Now()
-	found, err := target.Describe(ctx, []string{undo.Marker(name)})
-	return err != nil || found[undo.Marker(name)].Exists
-}
-
-// heedMark returns an error if the ACLs of the source say that it is being released (rule F19). Failbacks end when watch finds them unlocked.
-func (r *standby) heedMark(ctx context.Context, existing []plan.ACL) error {
-	img := r.broker.Metadata.Image()
-	step := stored.StepOf(img, r.id)
-	switch {
+	step, name := stored.StepOf(img, r.id), r.undoName(img)
+	switch marked, copies := seen.Releases(name, false), len(r.locking(img)) > 0; {
 	case !step.Open() || step == plan.StepOpening || stored.Released(img, r.id) || plant.On("release-unseen"):
 		return nil
-	case !slices.Contains(existing, undo.Mark(r.undoName(img))):
-		return nil
-	case len(r.locking(img)) > 0:
+	case marked && copies:
 		return errUnlocked
+	case marked:
+		return cmp.Or(r.storeReleased(ctx, nil), errUnlocked)
+	case !gone || copies || name == "":
+		return nil
+	}
+	// A tool may have deleted the marks. An application can create the marker, but cannot remove the ACLs of the undo (rule F18).
+	found, err := target.Describe(ctx, []string{undo.Marker(name), name})
+	switch {
+	case err != nil || !found[undo.Marker(name)].Exists:
+		return err
+	case found[name].Exists || seen.Names(name):
+		return fence.ErrHeld
 	}
 	return cmp.Or(r.storeReleased(ctx, nil), errUnlocked)
 }
@@ -155,14 +150,14 @@ func (s *signs) released() bool {
 }
 
 func (s *signs) read(ctx context.Context, img *meta.Image, target source.Target, name string, jobs []*job) error {
-	s.locks = slices.ContainsFunc(recordsOf(jobs), fence.Locks)
+	s.locks = slices.ContainsFunc(recordsOf(jobs), footprint.Locks)
 	authority, err := undo.ReadAuthority(ctx, target)
 	if err != nil {
 		return err
 	}
 	exists := plan.ACLSet(authority.ACLs, true)
 	s.mark = authority.Releases(name, s.marker)
-	s.unlocked = slices.ContainsFunc(jobs, func(j *job) bool { return fence.Unlocked(img, j.Push, exists) })
+	s.unlocked = slices.ContainsFunc(jobs, func(j *job) bool { return footprint.Unlocked(img, j.Push, exists) })
 	if s.unlocked && authority.Refusal != nil {
 		return authority.Refusal
 	}

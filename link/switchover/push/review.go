@@ -12,11 +12,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
-	"github.com/hawserio/hawser/link/switchover/fence"
 )
 
 // review says what a new push would change on the other cluster, and whether it may.
@@ -188,7 +188,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 	case a.rec.NoLock:
 	case whyNot == "":
 		if stored.PolicyOf(a.rec).Releasable {
-			lock = plan.Beyond(fence.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
+			lock = plan.Beyond(footprint.Patterns(a.img, a.rec.Link), lock, a.rec.Target.Name)
 		}
 		for _, entry := range lock {
 			out.Changes = append(out.Changes, "Until the copy is complete, add the ACL "+entry.String()+".")
@@ -201,7 +201,7 @@ func (v review) describeLock(a *assessment, out *Outcome) {
 				"or IAM identities, the lock does not stop them. Stop them yourself.")
 		}
 	case a.rec.Failback:
-		out.refuse(fence.CannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
+		out.refuse(footprint.CannotLock(a.rec.Target.Name, whyNot, v.lockRemedies(a.rec.Principal)...))
 	default:
 		a.rec.NoLock = true
 		out.warn("The topic is not locked against other writers: "+whyNot+". One foreign record ends the push.", v.lockRemedies(a.rec.Principal)...)

@@ -69,20 +69,20 @@ type Runner struct {
 func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	of := carry.Link{Broker: leader.Broker, ID: leader.Link, Name: name, Settings: link.Settings}
 	t := &tracker{broker: leader.Broker, leader: leader, link: link, id: leader.Link, name: name,
-		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect},
+		fences: &fence.Keeper{Broker: leader.Broker, Link: leader.Link, Name: name, Connect: leader.Connect, Settings: link.Settings},
 		groups: carry.Groups(of), access: carry.Access(of), lives: map[kafka.TopicID]*live{}}
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1)}
 	r.assessor = &assessor{tracker: t}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
 	r.standby = &standby{tracker: t}
-	r.locker = &locker{tracker: t, standby: r.standby}
-	shapes := &shaper{tracker: t, standby: r.standby}
+	r.locker = &locker{tracker: t}
+	shapes := &shaper{tracker: t}
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
 	prepares := &preparer{tracker: t, assessor: r.assessor, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager}
 	copies := &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
-	finishes := &finisher{tracker: t, locker: r.locker, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
-	t.fences.MayFence = r.standby.mayFence
+	finishes := &finisher{tracker: t, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
+	t.fences.Pushes = r.standby
 	r.work = map[plan.Stage]work{plan.Locking: r.locker.lock, plan.Checking: prepares.check, plan.Saving: prepares.save,
 		plan.Deleting: prepares.deleteTargets, plan.Preparing: prepares.prepare, plan.Copying: copies.copy, plan.Draining: copies.drain,
 		plan.HandingOver: finishes.handOver, plan.Opening: finishes.open, plan.Fetching: r.stager.fetch, plan.Canceling: finishes.undo}
@@ -106,10 +106,7 @@ func (r *Runner) hurry() {
 
 // Run carries out pushes until ctx ends.
 func (r *Runner) Run(ctx context.Context) {
-	unfinished := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() }
-	if len(r.Fences()) > 0 || slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), unfinished) {
-		r.fences.Late.Expect(fence.AnyName, r.broker.Now()) // from before a restart, or from the last coordinator
-	}
+	r.fences.Begin()
 	for ctx.Err() == nil {
 		step, cancel := context.WithCancel(ctx)
 		r.mu.Lock()
@@ -132,12 +129,12 @@ type work func(ctx context.Context, target source.Target, jobs []*job) ([]move, 
 // Step takes each push as far as it gets without waiting, and says how long to rest. What does not need the other cluster comes first.
 func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	r.busy = false
-	r.fences.Late.Expire(r.broker.Now())
+	r.fences.Tidy()
 	if r.broker.Metadata.Image().Restore.Waits(r.id) {
 		return r.awaitRestore(ctx)
 	}
 	if !r.tidy(ctx) {
-		return r.locker.keepFences(ctx)
+		return r.fences.Step(ctx)
 	}
 	hasWork := func(rec *meta.Push) bool { return !stored.StageOf(rec).Ended() || rec.Staging != "" }
 	idle := !slices.ContainsFunc(stored.PushesOver(r.broker.Metadata.Image(), r.id), hasWork) // the records of a drill stay for good
@@ -162,7 +159,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 		}
 	}
 	r.syncACLsInTime(ctx)
-	rest = r.locker.keepFences(ctx)
+	rest = r.fences.Step(ctx)
 	switch {
 	case r.busy:
 		return 0
@@ -199,11 +196,11 @@ func (r *Runner) runStage(ctx context.Context, stage plan.Stage, jobs []*job) er
 	if err != nil || len(jobs) == 0 {
 		return err
 	}
-	r.locker.keepLocks(bounded, target, jobs)
+	r.locker.keepLocks(bounded, jobs)
 	moves, err := r.work[stage](bounded, target, jobs)
 	if bounded.Err() != nil && (stage == plan.Locking || stage == plan.Preparing) { // these also create topics
 		for _, j := range jobs {
-			r.fences.Late.Expect(j.Target.Name, r.broker.Now())
+			r.fences.Interrupted(j.Target.Name)
 		}
 	}
 	r.conclude(ctx, stage, moves)

@@ -17,8 +17,10 @@ import (
 	"github.com/hawserio/hawser/link/remote/logins"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -47,6 +49,7 @@ type TrialOutcome struct {
 type scratch struct {
 	*Runner
 	target source.Target
+	login  logins.Login
 	saved  readiness.Saved
 	left   readiness.Scratch
 	result api.FailbackTrial
@@ -66,7 +69,7 @@ func (r *Runner) Trial(ctx context.Context, cmd TrialCommand) (out TrialOutcome,
 	if err != nil {
 		return out, err
 	}
-	s := &scratch{Runner: r, target: target, saved: readiness.Saved{Metadata: r.broker.Metadata, Link: r.id},
+	s := &scratch{Runner: r, target: target, login: logins.Login{Configs: cmd.Configs}, saved: readiness.Saved{Metadata: r.broker.Metadata, Link: r.id},
 		left: readiness.Scratch{Topic: r.probeTopic(), Began: r.broker.Now()}}
 	s.result = api.FailbackTrial{AtMs: s.left.Began.UnixMilli(), Principal: cmp.Or(cmd.Principal, r.Principal(ctx, cmd.Configs)), Method: api.NoFailback}
 	if earlier := s.saved.Trials().Unfinished; earlier != nil {
@@ -81,6 +84,10 @@ func (r *Runner) Trial(ctx context.Context, cmd TrialCommand) (out TrialOutcome,
 	if noRecords != "" {
 		s.note("The source cannot take records, because %s.", noRecords)
 	} else if out.Changes, err = s.try(working, cmd.ValidateOnly); err != nil {
+		if why := s.explain(err); !cmd.ValidateOnly && refusesConfig(err) { // later checks must not say that nobody has tried
+			s.note("The source refuses the scratch topic, and may treat real topics differently: %s.", strings.TrimSuffix(*kafka.MessageOf(err), "."))
+			return out, cmp.Or(s.keep(ctx, func(t *readiness.Trials) { t.Last = &s.result }), why)
+		}
 		return out, s.explain(err)
 	}
 	if cmd.ValidateOnly {
@@ -226,13 +233,12 @@ func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
 	if err := s.keep(ctx, func(t *readiness.Trials) { t.Unfinished = new(s.left) }); err != nil {
 		return err
 	}
-	err := leaders.Change(ctx, s.broker, func() error { return s.target.CreateACLs(ctx, lock) })
-	if refusesConfig(err) {
+	err := patiently(ctx, func() (bool, error) {
+		return s.fences.Send(ctx, s.target, s.login, footprint.Change{Create: lock, Confirm: plan.ACLSet(lock, true)})
+	})
+	if fence.Refused(err) && kafka.CodeOf(err) != kafka.ClusterAuthorizationFailed {
 		s.note("There is no lock against other writers: %s.", *kafka.MessageOf(err))
 		return nil
-	}
-	if err == nil {
-		err = patiently(ctx, func() (bool, error) { return s.target.Settled(ctx, nil, plan.ACLSet(lock, true)) })
 	}
 	s.result.Lock = err == nil
 	return err
@@ -291,7 +297,8 @@ func (s *scratch) tryWrites(ctx context.Context, t plan.Target) error {
 
 // clear removes the ACLs first, because the lock may keep out a principal whose name hawser has got wrong.
 func (s *scratch) clear(ctx context.Context) error {
-	if err := patiently(ctx, func() (bool, error) { return s.fences.RemoveACLs(ctx, s.target, s.left.ACLs) }); err != nil {
+	unlock := footprint.Change{Delete: s.left.ACLs, Confirm: plan.ACLSet(s.left.ACLs, false)}
+	if err := patiently(ctx, func() (bool, error) { return s.fences.Send(ctx, s.target, s.login, unlock) }); err != nil {
 		return err
 	}
 	err := patiently(ctx, func() (bool, error) {

@@ -3,7 +3,6 @@ package push
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -21,16 +19,10 @@ import (
 // The failback of a whole link makes its source a standby. This file begins that. point.go syncs its groups, undo.go stores how to unlock it, and
 // released.go notices that someone has done so.
 
-// standby owns the groups and the undo of that source, and watches it for a release.
+// standby owns the groups of that source, and watches it for a release.
 type standby struct {
 	*tracker
 	standbyState
-
-	journal                          undo.Journal
-	admin                            string // the principal of the fences
-	noUndo                           string // why the undo cannot be written; guarded by tracker.mu
-	undeleted                        string // the last undo of a link whose deletion has failed, and may still take effect
-	failingSince, openedAt, markerAt time.Time
 }
 
 // standbyState ends with the failbacks.
@@ -54,7 +46,7 @@ func (r *Runner) Standby() plan.Standby {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.standby.shown
-	s.NoUndo = r.standby.noUndo
+	r.fences.Show(&s)
 	s.Pending = s.At.IsZero()
 	s.Unlocked = !r.standby.heldAt.IsZero() && !r.standby.overruled(r.broker.Metadata.Image())
 	return s
@@ -68,35 +60,13 @@ func (r *standby) showStandby(change func(*plan.Standby)) {
 
 // locking lists the failbacks of the whole link that have not opened or restored their source.
 func (r *tracker) locking(img *meta.Image) (list []*job) {
-	for _, rec := range stored.PushesOver(img, r.id) {
-		stage := stored.StageOf(rec)
-		if stored.PolicyOf(rec).Releasable && !stage.Ended() && stage != plan.Fetching && stage != plan.Replacing {
-			list = append(list, r.jobOf(img, rec))
-		}
+	for _, rec := range r.fences.View(img).Locking() {
+		list = append(list, r.jobOf(img, rec))
 	}
 	return list
 }
 
-func undoOf(jobs []*job) (name string) {
-	for _, j := range jobs {
-		name = max(name, j.Standby.Undo)
-	}
-	return name
-}
-
-// undoName returns the topic of the link's undo, or "".
-func (r *tracker) undoName(img *meta.Image) string {
-	if f := stored.LinkFence(img, r.id); f != nil {
-		return f.Undo
-	}
-	return undoOf(r.locking(img))
-}
-
-// newUndo returns a name that no application can foresee, and that no old release has marked.
-func (r *tracker) newUndo() string {
-	id := r.broker.NewID()
-	return fmt.Sprintf("%s%x", plan.UndoPrefix, id[:8])
-}
+func (r *tracker) undoName(img *meta.Image) string { return r.fences.View(img).UndoName() }
 
 // chooseStandby makes new failbacks of the whole link those of a standby, unless the cluster has older brokers.
 func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
@@ -110,7 +80,7 @@ func (e *execution) chooseStandby(ctx context.Context, list []candidate) error {
 			return errcode.Local(err)
 		}
 	}
-	name := cmp.Or(e.undoName(e.broker.Metadata.Image()), e.newUndo())
+	name := cmp.Or(e.undoName(e.broker.Metadata.Image()), e.fences.NewUndo())
 	for _, c := range list {
 		purges := c.plan.Method == plan.SameOffsets && plan.Purges(c.rec.Target.Name, c.target, c.topic.Configs, c.facts.Parts)
 		c.rec.Standby = meta.PushStandby{Undo: name, Purges: purges}
@@ -141,7 +111,7 @@ func (r *preparer) repairFirst(ctx context.Context, jobs []*job) ([]*job, error)
 		return stored.StandsBy(j.Push) && j.Merged().LiveWins && !j.Standby.Repaired && !j.live.noRoom
 	}
 	// After a restart, a batch can be on its way whose keys no longer need one.
-	repairing := where(jobs, func(j *job) bool { return open(j) && (!j.Merged().Contested || !r.fences.Late.Expected(j.Target.Name)) })
+	repairing := where(jobs, func(j *job) bool { return open(j) && (!j.Merged().Contested || !r.fences.Awaits(j.Target.Name)) })
 	byTopic, ranges := steps(repairing)
 	found, missing := writer.RepairQuery.Ask(ctx, r.leader, ranges, byTopic)
 	done := r.filter(ctx, repairing, func(j *job) (bool, error) {

@@ -11,11 +11,11 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/carry"
-	"github.com/hawserio/hawser/link/switchover/fence"
 	"github.com/hawserio/hawser/link/switchover/writer"
 	"github.com/hawserio/hawser/meta"
 )
@@ -159,7 +159,7 @@ func deletesTopics(ctx context.Context, target source.Target) (bool, error) {
 
 func (e *execution) tryAll(ctx context.Context, target source.Target, list []candidate) error {
 	list = slices.DeleteFunc(list, func(c candidate) bool {
-		closed := fence.Closes(fence.Of(e.broker.Metadata.Image(), c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
+		closed := footprint.Excludes(footprint.FenceOf(e.broker.Metadata.Image(), c.rec), c.rec.Principal) // the principal gets its permissions in the stage LOCKING
 		return !c.plan.Method.Writes() || closed
 	})
 	if len(list) == 0 {

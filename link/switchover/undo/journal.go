@@ -40,12 +40,13 @@ type Journal struct {
 	voucher   plan.ACL
 	vouchedAt time.Time
 	patterns  []plan.ACL // that its lock relies on
+	principal string     // that its lock lets in
 }
 
 func (j *Journal) load(ctx context.Context, target source.Target) (exists bool, _ error) {
 	found, err := target.Describe(ctx, []string{j.Topic})
 	if slices.Contains(found[j.Topic].Denied, string(source.Read)) {
-		err = kafka.Errorf(kafka.TopicAuthorizationFailed, "the credentials need CREATE, READ, WRITE and DELETE on the topics that begin with '%s'", plan.UndoPrefix)
+		err = errDenied
 	}
 	if err != nil || !found[j.Topic].Exists {
 		return false, err
@@ -99,7 +100,7 @@ func rangeOf(remote source.Partition, from, to kafka.Offset) compare.Range {
 // principal is empty, it keeps the writers of all topics out: their records would void the voucher. patterns may do that already.
 func (j *Journal) Open(ctx context.Context, target source.Target, like, principal string, patterns ...plan.ACL) error {
 	patterns = plan.Covering(patterns, j.Topic)
-	if j.values != nil && slices.Equal(patterns, j.patterns) {
+	if j.values != nil && slices.Equal(patterns, j.patterns) && principal == j.principal {
 		return nil
 	}
 	found, err := target.Describe(ctx, []string{j.Topic, Marker(j.Topic), like})
@@ -126,7 +127,7 @@ func (j *Journal) Open(ctx context.Context, target source.Target, like, principa
 		}
 	}
 	if exists, err := j.load(ctx, target); exists || err != nil {
-		j.patterns = patterns
+		j.patterns, j.principal = patterns, principal
 		j.own = authority.vouches(j.Topic, j.values)
 		return err
 	}
@@ -137,10 +138,30 @@ func denials(list []plan.ACL, topic string) []plan.ACL {
 	return slices.DeleteFunc(list, func(a plan.ACL) bool { return a.Resource != topic || !a.Shuts("") })
 }
 
+var topicConfigs = map[string]string{"cleanup.policy": "compact"}
+
+// Try returns why the source would refuse an undo, or nil if it would not or does not tell. It changes nothing.
+func Try(ctx context.Context, target source.Target) error {
+	const name = plan.UndoPrefix + "0123456789abcdef"
+	found, _ := target.Describe(ctx, []string{name})
+	denied := slices.Concat(found[name].Denied, found[name].DeniedIfCreated)
+	if slices.Contains(denied, string(source.Read)) || slices.Contains(denied, string(source.Write)) {
+		return errDenied
+	}
+	failed, _ := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: -1, Configs: topicConfigs}})
+	// The real one gets as many replicas as the topics of the link.
+	if why := failed[name]; Refused(why) && kafka.CodeOf(why) != kafka.InvalidReplicationFactor {
+		return why
+	}
+	return nil
+}
+
+var errDenied = kafka.Errorf(kafka.TopicAuthorizationFailed, "the credentials need CREATE, READ, WRITE and DELETE on the topics that begin with '%s'", plan.UndoPrefix)
+
 // create creates a topic with fewer replicas if brokers are missing.
 func create(ctx context.Context, target source.Target, name string, replicas int16) error {
 	for replicas = cmp.Or(replicas, -1); ; replicas-- {
-		err := target.CreateTopic(ctx, name, 1, replicas, map[string]string{"cleanup.policy": "compact"})
+		err := target.CreateTopic(ctx, name, 1, replicas, topicConfigs)
 		if replicas <= 1 || kafka.CodeOf(err) != kafka.InvalidReplicationFactor {
 			return err
 		}
@@ -163,14 +184,14 @@ func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, 
 		}
 		next[key] = value
 	}
-	entry := voucher(j.Topic, next)
-	if entry == j.voucher && now.Sub(j.vouchedAt) < vouchAgain {
+	entries := voucher(j.Topic, next)
+	if entries[0] == j.voucher && now.Sub(j.vouchedAt) < vouchAgain {
 		return j.write(ctx, target, now, next)
 	}
 	j.vouchedAt = time.Time{}
 	authority, err := ReadAuthority(ctx, target)
 	if err == nil && !authority.Open {
-		err = target.CreateACLs(ctx, []plan.ACL{entry})
+		err = state(ctx, target, entries)
 	}
 	if Refused(err) { // a release can still print the values
 		return cmp.Or(j.write(ctx, target, now, next), fmt.Errorf("create the ACL that vouches for topic '%s': %w", j.Topic, err))
@@ -179,10 +200,10 @@ func (j *Journal) Set(ctx context.Context, target source.Target, now time.Time, 
 		err = j.write(ctx, target, now, next)
 	}
 	if err == nil {
-		err = target.DeleteACLs(ctx, plan.WithoutACLs(authority.vouchers(j.Topic), []plan.ACL{entry}))
+		err = target.DeleteACLs(ctx, plan.WithoutACLs(authority.vouchers(j.Topic), entries))
 	}
 	if err == nil {
-		j.voucher = entry
+		j.voucher = entries[0]
 		j.vouchedAt = now
 	}
 	return err

@@ -52,7 +52,7 @@ func Find(ctx context.Context, target source.Target, topics []source.Topic, stra
 		if name, is := strings.CutSuffix(t.Name, markerSuffix); is {
 			found.Released = found.Released || authority.Releases(name, true)
 		}
-		named := len(authority.vouchers(t.Name))+len(denials(slices.Clone(authority.ACLs), t.Name)) > 0
+		named := authority.Names(t.Name)
 		if !Is(t.Name) || !named && strangersMax == 0 {
 			continue
 		}
@@ -98,7 +98,7 @@ func (u Undo) Plan(ctx context.Context, c Cluster) (Release, error) {
 		if !now.Exists || now.ID != t.ID {
 			continue
 		}
-		if final := t.finalConfigs(now); len(final) > 0 {
+		if final := t.Final(now); len(final) > 0 {
 			r.Configs[name] = final
 		}
 		if t.Purged && !t.Fillers {
@@ -127,7 +127,7 @@ func (u Undo) Begin(ctx context.Context, c Cluster) (Release, error) {
 }
 
 func (u Undo) mark(ctx context.Context, c Cluster) error {
-	err := c.CreateACLs(ctx, []plan.ACL{Mark(u.Topic)})
+	err := state(ctx, c, Marks(u.Topic))
 	// A failback without a lock needs no permission for ACLs, and the marker stops it.
 	needless := kafka.CodeOf(err) == kafka.SecurityDisabled || Refused(err) && len(u.Locks) == 0
 	if err != nil && !needless {

@@ -31,14 +31,14 @@ func (a Authority) OfTopics(topics []string) (Undo, error) {
 	has := plan.ACLSet(a.ACLs, true)
 	index := plan.IndexACLs(a.ACLs)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		if !has[plan.DenyAll(name)] && !has[plan.ReleaseMark(name)] {
+		if !has[plan.DenyAll(name)] && !a.hasAny(plan.ReleaseMarks(name)) {
 			return u, noFence(name, index.Of(name))
 		}
 		u.Topics[name] = Topic{}
 		u.Locks = append(u.Locks, plan.DenyAll(name))
 		rest := plan.WithoutACLs(index.Of(name), []plan.ACL{plan.DenyAll(name)})
 		for _, one := range rest {
-			if mayLock(one, name, len(rest) == 1) {
+			if mayLock(one, name, len(rest) == 1) && !slices.Contains(u.Doubted, one) {
 				u.Doubted = append(u.Doubted, one)
 			}
 		}
@@ -64,20 +64,31 @@ func noFence(topic string, acls []plan.ACL) error {
 
 // mayLock is also true for hawser's own ALLOW, which closes a topic that had no ACL.
 func mayLock(one plan.ACL, topic string, alone bool) bool {
-	return one.Resource == topic && (alone && one.Operation == "ALL" || one.Denies() && one.Operation == "WRITE")
+	return one.Resource == topic && alone && one.Operation == "ALL" || one.Denies() && one.Operation == "WRITE"
+}
+
+// Denying returns the ACLs that keep somebody from writing to any of some topics.
+func (a Authority) Denying(topics []string) (list []plan.ACL) {
+	denies := plan.DeniesOn(a.ACLs, topics)
+	for _, one := range a.ACLs {
+		if denies[one] && one.Operation == "WRITE" {
+			list = append(list, one)
+		}
+	}
+	return list
 }
 
 // Marks returns the ACLs that tell hawser of the release of such an undo.
 func (u Undo) Marks() (list []plan.ACL) {
 	for _, lock := range u.Locks {
-		list = append(list, plan.ReleaseMark(lock.Resource))
+		list = append(list, plan.ReleaseMarks(lock.Resource)...)
 	}
 	return list
 }
 
 // ReleaseTopics lifts the fences, after a hawser that still runs has had the time to refuse writes.
 func (u Undo) ReleaseTopics(ctx context.Context, c Cluster) error {
-	if err := c.CreateACLs(ctx, u.Marks()); err != nil {
+	if err := state(ctx, c, u.Marks()); err != nil {
 		return fmt.Errorf("nothing was unlocked, because the release cannot be stored: %w", err)
 	}
 	if !backoff.Sleep(ctx, 2*plan.FenceAgain) {

@@ -1,5 +1,5 @@
 // Package undo keeps, in a compacted topic of the source, what makes that cluster live again if hawser is lost after a failover (rule F15).
-// Package push writes it, and 'hawser link release' applies it without a broker. docs/format/undo.md has the format.
+// Package fence writes it, and 'hawser link release' applies it without a broker. docs/format/undo.md has the format.
 package undo
 
 import (
@@ -14,6 +14,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -40,18 +41,20 @@ type Link struct {
 }
 
 // Topic is what must be undone for one topic.
-type Topic struct {
-	ID   kafka.TopicID `json:"id"`
-	ACLs []meta.ACL    `json:"acls,omitempty"` // of its lock and its fence
-	// Changed and Temporary are those of meta.Push. Carried has the configs that were changed during the outage.
-	Changed   map[string]meta.ChangedConfig `json:"changed,omitempty"`
-	Temporary map[string][]string           `json:"temporary,omitempty"`
-	Carried   map[string]string             `json:"carried,omitempty"`
-	// Fillers says that it may have fillers between its records, and Purged that it may end with some (rule F12).
-	Fillers bool `json:"fillers,omitempty"`
-	Purged  bool `json:"purged,omitempty"`
-	// Contested says that keys may have the values of unmirrored records.
-	Contested bool `json:"contested,omitempty"`
+type Topic = footprint.UndoTopic
+
+// Records returns the records for the fences and locks of a link.
+func Records(link Link, content footprint.Undo) map[string]any {
+	records := map[string]any{}
+	link.Version = 1
+	if content.Whole {
+		link.Version, records[KeyPatterns] = Version, content.Patterns
+	}
+	records[KeyLink] = link
+	for name, t := range content.Topics {
+		records[KeyTopic+name] = t
+	}
+	return records
 }
 
 // Access is one change of an ACL or a quota.
@@ -192,21 +195,4 @@ func (u Undo) Credible() bool { return u.Vouched || len(u.Locks) > 0 }
 // Where returns the sorted names of the topics that pass a test.
 func (u Undo) Where(test func(Topic) bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.Topics)), func(name string) bool { return !test(u.Topics[name]) })
-}
-
-// finalConfigs returns the changes of a topic's configs. A value that someone else has set since stays.
-func (t Topic) finalConfigs(now plan.Target) map[string]*string {
-	final := map[string]*string{}
-	for name, was := range t.Changed {
-		if value, set := now.Set[name]; set && slices.Contains(t.Temporary[name], value) {
-			final[name] = nil
-			if was.Set {
-				final[name] = &was.Value
-			}
-		}
-	}
-	for name, value := range t.Carried {
-		final[name] = &value
-	}
-	return final
 }

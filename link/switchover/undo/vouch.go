@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,8 +20,8 @@ import (
 
 const voucherText = "sha256-"
 
-// voucher returns the ACL that vouches for the values of an undo. It leaves out Link.AtMs, which steers nothing, and changes every few seconds.
-func voucher(topic string, values map[string][]byte) plan.ACL {
+// voucher returns the ACLs that vouch for the values of an undo. It leaves out Link.AtMs, which steers nothing, and changes every few seconds.
+func voucher(topic string, values map[string][]byte) []plan.ACL {
 	sum := sha256.New()
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		value := values[key]
@@ -30,11 +31,27 @@ func voucher(topic string, values map[string][]byte) plan.ACL {
 		}
 		sum.Write(fmt.Appendf(nil, "%d %d %s%s", len(key), len(value), key, value))
 	}
-	return plan.Statement(topic, fmt.Sprintf("%s%x", voucherText, sum.Sum(nil)))
+	return plan.Statements(topic, fmt.Sprintf("%s%x", voucherText, sum.Sum(nil)))
 }
 
-// Mark returns the ACL that says that a release has begun.
-func Mark(topic string) plan.ACL { return plan.Statement(topic, "is-released") }
+// Marks returns the ACLs that say that a release has begun.
+func Marks(topic string) []plan.ACL { return plan.Statements(topic, "is-released") }
+
+// state creates some plan.Statements. If the source refuses one kind of principal, the other one suffices.
+func state(ctx context.Context, target source.Target, list []plan.ACL) error {
+	err := target.CreateACLs(ctx, list)
+	var answer *kafka.Error
+	if !errors.As(err, &answer) || answer.Code.Retriable() || answer.Code == kafka.ClusterAuthorizationFailed || answer.Code == kafka.SecurityDisabled {
+		return err
+	}
+	for _, first := range []bool{true, false} {
+		some := slices.DeleteFunc(slices.Clone(list), func(a plan.ACL) bool { return (a.Principal == list[0].Principal) != first })
+		if target.CreateACLs(ctx, some) == nil {
+			return nil
+		}
+	}
+	return err
+}
 
 // Authority is the ACLs of a source. It has none if the credentials may not list them.
 type Authority struct {
@@ -56,11 +73,20 @@ func ReadAuthority(ctx context.Context, target source.Target) (Authority, error)
 
 // Releases reports whether an administrator has begun to release an undo. hasMarker says that the topic Marker exists.
 func (a Authority) Releases(topic string, hasMarker bool) bool {
-	return a.Open && hasMarker || slices.Contains(a.ACLs, Mark(topic))
+	return a.Open && hasMarker || a.hasAny(Marks(topic))
+}
+
+func (a Authority) hasAny(list []plan.ACL) bool {
+	return slices.ContainsFunc(a.ACLs, func(one plan.ACL) bool { return slices.Contains(list, one) })
+}
+
+// Names reports whether an ACL vouches for an undo, or locks it.
+func (a Authority) Names(topic string) bool {
+	return len(a.vouchers(topic))+len(denials(slices.Clone(a.ACLs), topic)) > 0
 }
 
 func (a Authority) vouches(topic string, values map[string][]byte) bool {
-	return a.Open || slices.Contains(a.ACLs, voucher(topic, values)) || plant.On("any-undo-trusted")
+	return a.Open || a.hasAny(voucher(topic, values)) || plant.On("any-undo-trusted")
 }
 
 func (a Authority) vouchers(topic string) []plan.ACL {

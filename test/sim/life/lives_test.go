@@ -18,7 +18,10 @@ func TestLives(t *testing.T) {
 	t.Parallel()
 	tier.Search(t, tier.Seeds(t, "HAWSER_SIM_LIVES", 2*len(generators), 10_000), func(t *testing.T, seed uint64) {
 		t.Logf("HAWSER_SEED=%d HAWSER_SIM_LIVES=1 go test ./test/sim/life -run TestLives", seed)
-		simulate(t, seed, live)
+		simulate(t, seed, func(w *world) {
+			w.restful = seed/uint64(len(generators))%2 == 1
+			live(w)
+		})
 	})
 }
 
@@ -96,6 +99,7 @@ func (w *world) endTransactions() {
 // settle brings the link back to its standby, and judges.
 func (w *world) settle() {
 	w.endTransactions()
+	w.mayRest()
 	w.do("obey")
 	w.kafka.Maintain() // writes the markers of commits that have waited for a broker
 	w.do("pass 2s")
@@ -113,6 +117,7 @@ func (w *world) loseKafka(all []kafka.TopicPartition, command string) {
 	w.work("live", all, 12)
 	w.do("network up")
 	w.do("pass 3s")
+	w.mayRest()
 }
 
 const emergency = "hawser link failover prod --accept-loss --yes"
@@ -126,6 +131,7 @@ func drills(w *world) {
 	w.storm(all, 3, func() {})
 	w.endTransactions()
 	w.do("until link:HERE")
+	w.mayRest()
 	w.work("live", all, 12)
 	w.do("hawser link failback prod --yes --no-wait %s", pick(w, "", "--prepare"))
 	w.storm(all, 6, func() {})
@@ -171,6 +177,7 @@ func singleTopics(w *world) {
 		}
 	})
 	w.endTransactions()
+	w.mayRest()
 	for _, topic := range []string{"orders", "payments"} {
 		w.try("in %[1]s:CANCELING until %[1]s:CANCELED,%[1]s:FAILED", topic)
 	}
@@ -195,6 +202,7 @@ func pushes(w *world) {
 	w.do("hawser push create orders --link prod %s", pick(w, "", "", "--translate-offsets"))
 	w.storm(all, 20, func() { w.work("live", all, 4) })
 	w.endTransactions()
+	w.mayRest()
 	w.do("hawser push complete orders --link prod --wait")
 	w.do("pass 9s")
 	w.do("judge")

@@ -109,6 +109,9 @@ func drawFate(dice *rand.Rand, key kmsg.Key, oneIn int) stubtest.Fate {
 		fates = append(fates, late, late, late, stubtest.Fate{Refuse: kafka.NotEnoughReplicas})
 	case kmsg.WriteTxnMarkers:
 		fates = append(fates, late, late, late)
+	case kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.IncrementalAlterConfigs:
+		fates = append(fates, late, late, late)
+		oneIn *= 2
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
 		return stubtest.Fate{}
 	default:

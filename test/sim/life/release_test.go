@@ -82,8 +82,8 @@ func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 					w.fail("Kafka has %s, want %s", got, want)
 				}
 				w.shows("kafka configs t", "map[compression.type:gzip]")
-				if added := w.addedACLs(); len(added) > 1 {
-					w.fail("Kafka has more ACLs than the mark: %v", added)
+				if added := w.addedACLs(); len(added) > 2 {
+					w.fail("Kafka has more ACLs than the marks: %v", added)
 				}
 			})
 		})
@@ -114,7 +114,7 @@ func TestFenceAndLockDoNotMultiplyACLs(t *testing.T) {
 		w.shows("kafka allows service-7 WRITE payments-1", "false")
 		w.script("hawser link failback prod --yes", "judge restored")
 		t.Logf("at most %d ACLs for %d topics", most, topics)
-		if most > topics+3*writers+2 { // two prefixes and the undo for each writer, and two vouchers
+		if most > topics+3*writers+4 { // two prefixes and the undo for each writer, and two pairs of vouchers
 			w.fail("fence and lock have had %d ACLs", most)
 		}
 	})
@@ -150,7 +150,7 @@ func TestOnlyAnAdministratorStopsTheCopy(t *testing.T) {
 		w.shows("kafka allows app WRITE "+w.undoTopic(), "false")
 		w.script("kafka create "+undo.Marker(w.undoTopic())+" 1", "pass 10s", "here write t b=2", "pass 10s")
 		w.shows("kafka read t", "[a=1 b=2]")
-		w.kafka.Grant(undo.Mark(w.undoTopic()))
+		w.kafka.Grant(undo.Marks(w.undoTopic())[0])
 		w.script("pass 10s", "here write t c=3", "pass 10s")
 		w.shows("kafka read t", "[a=1 b=2]")
 		w.shows("kafka allows app WRITE t", "false")

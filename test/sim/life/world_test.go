@@ -35,6 +35,7 @@ const (
 
 // parts add the verbs and judges of a world.
 var parts = []func(*world){asideVerbs, hiddenLogVerbs, neighborVerbs, clockVerbs, hawserVerbs, kafkaVerbs, clientVerbs, operatorVerbs, networkVerbs, distanceVerbs, judgeRecords, judgeGroups, judgeWriters,
+	judgeFootprint, restrictionVerbs,
 	judgeRestored, judgeFillers, flinkVerbs, releaseVerbs, shopVerbs}
 
 // verb carries out a line, and returns what it shows. args are the words after its name.
@@ -50,6 +51,7 @@ type world struct {
 	hawser  *machine
 	ledger
 	weather weather
+	restful bool // see mayRest
 
 	verbs map[string]verb // by their one or two words
 	// judges run at the line "judge". afterLine runs after each line, and each second while time passes.

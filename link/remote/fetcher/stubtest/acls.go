@@ -43,6 +43,12 @@ func (c *Cluster) Authorize(superUsers ...string) {
 	c.settings["super.users"] = "User:" + strings.Join(c.superUsers, ";User:")
 }
 
+// FixACLs makes the authorizer one that only lists its ACLs. Kafka then fails to create one, and answers a deletion without results.
+func (c *Cluster) FixACLs() { c.change(func() { c.aclsFixed = true }) }
+
+// IgnoreACLs allows everything, as a service does for logins that have their permissions elsewhere.
+func (c *Cluster) IgnoreACLs() { c.change(func() { c.aclsIgnored = true }) }
+
 // Grant creates ACLs.
 func (c *Cluster) Grant(list ...plan.ACL) { c.change(func() { c.grant(list...) }) }
 
@@ -76,7 +82,7 @@ func (c *Cluster) Allows(user, operation, kind, name string) bool {
 
 // check is Kafka's StandardAuthorizer.
 func (c *Cluster) check(user, operation, kind, name string) kafka.ErrorCode {
-	if c.superUsers == nil || slices.Contains(c.superUsers, user) {
+	if c.superUsers == nil || c.aclsIgnored || slices.Contains(c.superUsers, user) {
 		return kafka.None
 	}
 	listed, allowed, principal := false, false, "User:"+user
@@ -113,7 +119,7 @@ func (c *connection) onCluster(operation string) kafka.ErrorCode {
 
 // viaController is may for a request that the broker passes on.
 func (c *connection) viaController(operation, kind, name string) kafka.ErrorCode {
-	return cmp.Or(when(c.noController, kafka.RequestTimedOut), c.may(operation, kind, name))
+	return cmp.Or(c.fate.Refuse, when(c.noController, kafka.RequestTimedOut), c.may(operation, kind, name))
 }
 
 // operations returns the authorized operations of a response.
@@ -184,7 +190,7 @@ func (c *connection) mayChangeACLs() kafka.ErrorCode {
 }
 
 func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
-	denied := c.mayChangeACLs()
+	denied := cmp.Or(c.mayChangeACLs(), when(c.aclsFixed, kafka.UnknownServerError))
 	var list []plan.ACL
 	for _, a := range req.Creations {
 		invalid := a.ResourceName == "" || !strings.Contains(a.Principal, ":") || a.ResourceType == kmsg.ACLResourceTypeCluster && a.ResourceName != clusterName
@@ -200,6 +206,9 @@ func (c *connection) createACLs(req *kmsg.CreateACLsRequest, resp *kmsg.CreateAC
 
 func (c *connection) deleteACLs(req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
 	code := c.mayChangeACLs()
+	if c.aclsFixed && code == kafka.None {
+		return
+	}
 	for _, filter := range req.Filters {
 		c.acls = slices.DeleteFunc(c.acls, func(a plan.ACL) bool { return code == kafka.None && matches(filter, a) })
 		resp.Results = append(resp.Results, kmsg.DeleteACLsResponseResult{ErrorCode: int16(code)})

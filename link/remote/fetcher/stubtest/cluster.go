@@ -23,16 +23,17 @@ type Cluster struct {
 
 	mu sync.Mutex // guards the fields below, and all brokers, topics and partitions
 	contents
-	changed      chan struct{} // closed and replaced at each change, for long polls
-	brokers      []*Broker     // by ID, from 1
-	serial       int32         // of the last topic or fetch session
-	before4      bool
-	noController bool
-	password     string
-	superUsers   []string          // nil without an authorizer
-	settings     map[string]string // the broker configs that are set
-	defaults     map[string]string // of topics
-	policy       func(topic string, configs map[string]string) error
+	changed                chan struct{} // closed and replaced at each change, for long polls
+	brokers                []*Broker     // by ID, from 1
+	serial                 int32         // of the last topic or fetch session
+	before4                bool
+	noController           bool
+	aclsFixed, aclsIgnored bool
+	password               string
+	superUsers             []string          // nil without an authorizer
+	settings               map[string]string // the broker configs that are set
+	defaults               map[string]string // of topics
+	policy, createPolicy   func(topic string, configs map[string]string) error
 
 	fetches   map[kafka.TopicPartition][]time.Time
 	requests  map[int16]int // by API key

@@ -68,6 +68,11 @@ func (c *Cluster) Policy(f func(topic string, configs map[string]string) error) 
 	c.change(func() { c.policy = f })
 }
 
+// CreatePolicy is Policy for new topics only, as create.topic.policy.class.name is.
+func (c *Cluster) CreatePolicy(f func(topic string, configs map[string]string) error) {
+	c.change(func() { c.createPolicy = f })
+}
+
 // Configs scripts the non-default configs in responses about topics, or their error code. configs is called for each requested topic, also
 // concurrently.
 func (c *Cluster) Configs(configs func(topic string) (map[string]string, kafka.ErrorCode)) {

@@ -32,7 +32,7 @@ type Fate struct {
 	Lose, LoseResponse bool
 	// Late closes the connection before the delay. The request is still carried out, and so are those that the client has sent behind it.
 	Late   bool
-	Refuse kafka.ErrorCode // for all batches of a Produce request
+	Refuse kafka.ErrorCode // for all batches of a Produce request, or all parts of one that goes to the controller
 }
 
 // connection is the state of a connection.

@@ -203,7 +203,10 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.Crea
 		for _, entry := range t.Configs {
 			want.Configs[entry.Name] = orEmpty(entry.Value)
 		}
-		code := when(c.onCluster("CREATE") != kafka.None, c.may("CREATE", "TOPIC", t.Topic))
+		code := cmp.Or(c.fate.Refuse, when(c.onCluster("CREATE") != kafka.None, c.may("CREATE", "TOPIC", t.Topic)))
+		if code == kafka.None && c.createPolicy != nil && c.topics[t.Topic] == nil {
+			code = when(c.createPolicy(t.Topic, want.Configs) != nil, kafka.PolicyViolation)
+		}
 		if code == kafka.None {
 			code = c.create(t.Topic, want, req.ValidateOnly)
 		}
@@ -214,7 +217,7 @@ func (c *connection) createTopics(req *kmsg.CreateTopicsRequest, resp *kmsg.Crea
 func (c *connection) deleteTopics(req *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	for _, t := range req.Topics {
 		name := c.nameOf(orEmpty(t.Topic), t.TopicID)
-		code := cmp.Or(when(c.noController, kafka.RequestTimedOut), when(c.settings["delete.topic.enable"] == "false", kafka.TopicDeletionDisabled),
+		code := cmp.Or(c.fate.Refuse, when(c.noController, kafka.RequestTimedOut), when(c.settings["delete.topic.enable"] == "false", kafka.TopicDeletionDisabled),
 			when(name == "", kafka.UnknownTopicID), when(c.onCluster("DELETE") != kafka.None, c.may("DELETE", "TOPIC", name)),
 			when(c.topics[name] == nil, kafka.UnknownTopicOrPartition))
 		if code == kafka.None {

@@ -1,0 +1,107 @@
+package footprint
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// What the records of fences and locks must gain, given the ACLs that apply to their topic. None gains an ACL that exists (invariant 1).
+
+// GrowFence returns the new ACLs of a fence that Closes, or why there are none.
+func (l Link) GrowFence(f *meta.Fence, existing []plan.ACL) (more []plan.ACL, whyNot string) {
+	if p := l.Image.FailbackOf(f.Topic); p != nil { // a canceled failback is about to remove its lock
+		existing = plan.WithoutACLs(existing, plan.WithoutACLs(stored.PlanACLs(p.Target.Lock), stored.PlanACLs(f.ACLs)))
+	}
+	return plan.Fence(existing, f.Name, f.Reader)
+}
+
+// GrowPass returns the new ACLs of a fence that Passes. If the failback has no lock, the fence keeps the others out as far as it can.
+func GrowPass(f *meta.Fence, p *meta.Push, existing, patterns []plan.ACL) (more []plan.ACL) {
+	if pass, needed := passFor(f, p.Principal); needed {
+		more = append(more, pass)
+	}
+	if !Locks(p) && len(existing) > 0 {
+		lock, _ := plan.Lock(existing, f.Name, p.Principal) // the operator has accepted that there may be none
+		more = append(more, beyond(p, patterns, lock)...)
+	}
+	return more
+}
+
+// Excludes reports whether a fence keeps a principal even from reading, until it Passes.
+func Excludes(f *meta.Fence, principal string) bool {
+	_, needed := passFor(f, principal)
+	return needed
+}
+
+// passFor returns the ACL that a principal needs because a fence has given an open topic its first ACL.
+func passFor(f *meta.Fence, principal string) (pass plan.ACL, needed bool) {
+	if f == nil || principal == "" || principal == f.Reader {
+		return pass, false
+	}
+	for _, a := range stored.PlanACLs(f.ACLs) {
+		if !a.Shuts("") {
+			a.Principal = principal
+			return a, true
+		}
+	}
+	return pass, false
+}
+
+// Lock is what the record of a push must gain.
+type Lock struct {
+	More    []plan.ACL
+	Removed bool              // someone has deleted a part of the lock
+	None    obstacle.Obstacle // why the push can have no lock
+}
+
+// GrowLock returns that for a push that Locks.
+func GrowLock(p *meta.Push, existing, patterns []plan.ACL) Lock {
+	stage, own := stored.StageOf(p), stored.PlanACLs(p.Target.Lock)
+	others := plan.WithoutACLs(existing, own)
+	more, whyNot := plan.Lock(others, p.Target.Name, p.Principal)
+	if whyNot != "" && stage == plan.Locking {
+		return Lock{None: CannotLock(p.Target.Name, whyNot)}
+	}
+	if hidesFillers(p) {
+		readers, whyNot := plan.ReadLock(others, p.Target.Name, p.Principal)
+		if whyNot != "" && stored.FillStep(p).MayShow() {
+			return Lock{None: obstacle.New(obstacle.CannotLock, "Consumers can no longer be kept from the fillers of topic '%s' on the other cluster, "+
+				"because %s. Run the command again.", p.Target.Name, whyNot)}
+		}
+		more = append(more, readers...)
+	}
+	removed := stage != plan.Locking && slices.ContainsFunc(own, func(a plan.ACL) bool {
+		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == plan.Copying)
+	})
+	return Lock{More: plan.WithoutACLs(beyond(p, patterns, more), own), Removed: removed}
+}
+
+// CannotLock is the obstacle of a failback that can have no lock. remedies would make one possible.
+func CannotLock(topic, why string, remedies ...obstacle.Remedy) obstacle.Obstacle {
+	return obstacle.New(obstacle.CannotLock, "Topic '%s' cannot be locked against other writers on the other cluster: %s.", topic, why).
+		With(remedies...).With(obstacle.NoLock)
+}
+
+// beyond returns what a lock needs beside the patterns. A topic with fillers stays locked when a release removes those.
+func beyond(p *meta.Push, patterns, lock []plan.ACL) []plan.ACL {
+	if !stored.PolicyOf(p).Releasable || stored.FillStep(p).Open() {
+		return lock
+	}
+	return plan.Beyond(patterns, lock, p.Target.Name)
+}
+
+// With returns a copy of a stored list with the entries that it lacks.
+func With(list []meta.ACL, more ...plan.ACL) []meta.ACL {
+	list = slices.Clone(list)
+	for _, a := range more {
+		if entry := *stored.MetaACL(a, kafka.TopicID{}); !slices.Contains(list, entry) {
+			list = append(list, entry)
+		}
+	}
+	return list
+}

@@ -1,0 +1,149 @@
+package footprint
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/internal/plant"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// Need is what an owner asks for one of its ACLs. Of several needs for one ACL, the highest counts.
+type Need int
+
+// The needs.
+const (
+	// Drop deletes it even if it was not seen, because its record is forgotten then, and the brokers may be behind their controller.
+	Drop Need = iota
+	Lift      // delete it if it is there
+	Keep      // neither create nor delete it
+	Try       // create it, but go on if the cluster refuses
+	Set       // create it
+)
+
+// Kind is a kind of thing that hawser has on the other cluster. It is shown, so it never changes.
+type Kind string
+
+// The kinds. The first three are owners of ACLs.
+const (
+	OfFence    Kind = "FENCE"
+	OfLock     Kind = "LOCK"
+	OfPatterns Kind = "PATTERN"
+	OfLeft     Kind = "LEFTOVER"
+	OfConfig   Kind = "CONFIG"
+	OfUndo     Kind = "UNDO"
+)
+
+// Owner is who has an ACL. Topic is the name on the other cluster, for a fence or a lock.
+type Owner struct {
+	Kind  Kind
+	Topic string
+}
+
+// Entry is what one owner asks for one ACL.
+type Entry struct {
+	plan.ACL
+	Owner Owner
+	Need  Need
+}
+
+// Want returns all ACLs that the link has stored, and what should become of them. patterns are those that the link should have: see Closing.
+func (l Link) Want(patterns []plan.ACL) (wish []Entry) {
+	add := func(owner Owner, list []plan.ACL, need func(plan.ACL) Need) {
+		for _, a := range list {
+			wish = append(wish, Entry{a, owner, need(a)})
+		}
+	}
+	wanted := plan.ACLSet(patterns, true)
+	add(Owner{Kind: OfPatterns}, Patterns(l.Image, l.ID), func(a plan.ACL) Need {
+		if wanted[a] {
+			return Set
+		}
+		return Drop
+	})
+	for _, f := range l.Fences() {
+		role := l.RoleOf(f)
+		add(Owner{OfFence, f.Name}, l.Entries(f), func(a plan.ACL) Need { return l.fenceNeeds(f, role, a) })
+	}
+	for _, p := range stored.PushesOver(l.Image, l.ID) {
+		add(Owner{OfLock, p.Target.Name}, stored.PlanACLs(p.Target.Lock), func(a plan.ACL) Need { return l.lockNeeds(p, a) })
+	}
+	return wish
+}
+
+// Entries returns the ACLs of a fence. If it was released singly, the marks of that go with it.
+func (l Link) Entries(f *meta.Fence) []plan.ACL {
+	list := stored.PlanACLs(f.ACLs)
+	if Released(l.Image, f) && l.RoleOf(f) == Goes {
+		list = append(list, plan.ReleaseMarks(f.Name)...)
+	}
+	return list
+}
+
+func (l Link) fenceNeeds(f *meta.Fence, role Role, a plan.ACL) Need {
+	switch p := l.Failback(f); {
+	case role == Closes:
+		return Set
+	case role == Rests, StateOf(f) == plan.Fenced: // its record changes first, or a failover would trust a fence without ACLs (rule S3)
+		return Keep
+	case role == Goes:
+		return Drop
+	case a.Shuts(p.Principal):
+		return Lift
+	case Locks(p):
+		return Set
+	}
+	return Try // the operator has accepted that there may be no lock
+}
+
+func (l Link) lockNeeds(p *meta.Push, a plan.ACL) Need {
+	switch {
+	case l.Finished(p):
+		return Drop
+	case !stored.Running(p), !Locks(p): // it still restores its topic, or has yielded to a writer
+		return Keep
+	case isNeeded(p, a):
+		return Set
+	}
+	return Lift
+}
+
+// Locks reports whether a push keeps other writers out of its target.
+func Locks(p *meta.Push) bool { return !p.NoLock && stored.MethodOf(p).Writes() }
+
+// isNeeded reports whether an entry of a lock must exist now.
+func isNeeded(p *meta.Push, a plan.ACL) bool {
+	return !a.Shuts(p.Principal) && (!a.IsReadLock() || hidesFillers(p))
+}
+
+// hidesFillers reports whether the lock of a push keeps out consumers too (rule F12).
+func hidesFillers(p *meta.Push) bool {
+	if step := stored.FillStep(p); step != plan.FillPlanned {
+		return step.Open()
+	}
+	return stored.StageOf(p) == plan.Preparing && !plant.On("fillers-not-hidden")
+}
+
+// Unlocked reports whether a push has locked its target, and none of those ACLs exists any more.
+func Unlocked(img *meta.Image, p *meta.Push, exists map[plan.ACL]bool) bool {
+	lock := append(stored.PlanACLs(p.Target.Lock), plan.Covering(Patterns(img, p.Link), p.Target.Name)...)
+	if f := FenceOf(img, p); f != nil {
+		lock = append(lock, stored.PlanACLs(f.ACLs)...)
+	}
+	lock = slices.DeleteFunc(lock, func(a plan.ACL) bool { return !isNeeded(p, a) })
+	locked := Locks(p) && stored.Running(p) && stored.StageOf(p) != plan.Locking && len(lock) > 0
+	return locked && !slices.ContainsFunc(lock, func(a plan.ACL) bool { return exists[a] })
+}
+
+// Unfenced reports whether the whole link has fenced its source, and none of the ACLs that a release deletes exists any more.
+func (l Link) Unfenced(exists map[plan.ACL]bool) bool {
+	all, was := Patterns(l.Image, l.ID), false
+	for _, f := range l.Fences() {
+		if !l.ofMoved(f) {
+			all = append(all, stored.PlanACLs(f.ACLs)...)
+			was = was || StateOf(f) == plan.Fenced && len(f.ACLs) > 0
+		}
+	}
+	return was && !slices.ContainsFunc(all, func(a plan.ACL) bool { return exists[a] })
+}

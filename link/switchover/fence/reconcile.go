@@ -1,0 +1,288 @@
+package fence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/errcode"
+	"github.com/hawserio/hawser/link/state/footprint"
+	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/link/switchover/undo"
+	"github.com/hawserio/hawser/meta"
+)
+
+var (
+	errUnsettled = errcode.New(mirror.BrokerUnavailable, "not all brokers of the source show its ACLs yet")
+	errUndoWaits = errcode.New(mirror.BrokerUnavailable, "the source has not stored how to unlock it yet")
+	errNoPattern = errors.New("the source has no undo, so it gets no new pattern")
+	// errRecent is the same wait for a record, whose ACLs may still arrive.
+	errRecent = fmt.Errorf("%w, and one may be late", errUnsettled)
+	// ErrHeld says that the source may have been released, so hawser does not fence it again without a command (rule F15).
+	ErrHeld = errcode.New(mirror.InvalidRequest, "the fence was removed while this cluster was away, and the source has signs of a release, so it "+
+		"may be live. If it is, repeat 'hawser link release'. Otherwise, run 'hawser link fence'")
+)
+
+// isMoment reports whether an error is a usual short wait, which no status shows.
+func isMoment(err error) bool { return errors.Is(err, errUnsettled) || errors.Is(err, errUndoWaits) }
+
+func unlessMoment(err error) error {
+	if isMoment(err) {
+		return nil
+	}
+	return err
+}
+
+// pass is one run of the loop, for the owners whose turn it is.
+type pass struct {
+	*Keeper
+	closing footprint.Closing
+	whole   bool          // it is the turn of the link's fence
+	keeps   bool          // Step runs it
+	fences  []*meta.Fence // that no failback is in charge of
+	asked   []*meta.Push
+
+	method, plainer method // the present one, and that which the source has asked for
+	problems        map[string]plan.Problem
+	unfinished      bool // a fence could not be set, although no request has failed
+	stays           bool // a fence that was to go has got a command meanwhile
+	attempt
+}
+
+// method says what a pass does without: new patterns, or the ACLs that are only to try.
+type method struct{ plain, bare bool }
+
+// attempt is what a pass knows with one login.
+type attempt struct {
+	connection
+	seen     undo.Authority
+	foreign  []plan.ACL // those that were seen, without late ones
+	patterns []plan.ACL // that the link should have
+	pushes   []*meta.Push
+	// closed has the fences that keep all writers out, and going those whose ACLs and records go.
+	closed, going []*meta.Fence
+	turn          map[footprint.Owner]bool
+	grown         bool              // a lock has got new entries
+	shown         map[plan.ACL]bool // whether all brokers have an ACL, or none
+	shared        map[plan.ACL]bool // those that an owner wants to keep
+	set           bool              // all additions are shown
+}
+
+func (k *Keeper) newPass(l footprint.Link) *pass {
+	return &pass{Keeper: k, closing: l.Closing(), problems: map[string]plan.Problem{}, method: method{plain: k.isPlain()}}
+}
+
+// run returns nil if all brokers show the wish. If the source refuses a part that has a plainer method, it uses that.
+func (p *pass) run(ctx context.Context) error {
+	if p.Storing.Load() > 0 && p.view().Needed(p.closing) {
+		return errUnsettled
+	}
+	going, err := p.beginLifting(ctx)
+	for err == nil {
+		p.plainer = p.method
+		err = p.withLogins(p.logins(), func(c connection) error {
+			p.attempt = attempt{connection: c, going: slices.Clone(going), turn: map[footprint.Owner]bool{}}
+			return p.once(ctx)
+		})
+		if unlessMoment(err) == nil || p.plainer == p.method {
+			break
+		}
+		p.method, err = p.plainer, nil
+	}
+	return err
+}
+
+// logins lists the credentials of all owners. A failback without a lock may lack the permission for ACLs, which its fence has had. And the
+// password of a fence may have changed since.
+func (p *pass) logins() (names []string) {
+	if p.whole {
+		names = p.closing.Logins[:1:1]
+	}
+	for _, rec := range p.asked {
+		names = append(names, rec.Login)
+	}
+	for _, rec := range p.asked {
+		if f := footprint.FenceOf(p.Broker.Metadata.Image(), rec); f != nil {
+			names = append(names, f.Login)
+		}
+	}
+	for _, f := range p.fences {
+		names = append(names, f.Login)
+	}
+	if p.whole {
+		names = append(names, p.closing.Logins...)
+	}
+	return names
+}
+
+func (p *pass) once(ctx context.Context) error {
+	p.pushes = p.current(p.asked)
+	if err := p.read(ctx); err != nil {
+		return err
+	}
+	for _, store := range []func(context.Context) error{p.storePatterns, p.storeLocks, p.storeFences, p.storePasses} {
+		if err := store(ctx); err != nil {
+			return err
+		}
+	}
+	return p.conclude(ctx, p.apply(ctx))
+}
+
+// current returns the latest records of the pushes that are still in their stage.
+func (p *pass) current(list []*meta.Push) (now []*meta.Push) {
+	img := p.Broker.Metadata.Image()
+	for _, old := range list {
+		if rec := img.Pushes[old.ID()]; rec != nil && rec.Run == old.Run && rec.Stage == old.Stage {
+			now = append(now, rec)
+		}
+	}
+	return now
+}
+
+// read lists the ACLs of the source if a record may grow, and heeds a release. Removals need no list.
+func (p *pass) read(ctx context.Context) (err error) {
+	l := p.view()
+	grows := slices.ContainsFunc(p.fences, func(f *meta.Fence) bool { return l.RoleOf(f) == footprint.Closes }) ||
+		slices.ContainsFunc(p.pushes, func(rec *meta.Push) bool {
+			f := footprint.FenceOf(l.Image, rec)
+			return locks(l, rec) || f != nil && l.RoleOf(f) == footprint.Passes
+		})
+	if !grows && !p.whole {
+		return nil
+	}
+	if p.seen, err = undo.ReadAuthority(ctx, p.Target); err != nil {
+		return err
+	}
+	if p.seen.Refusal != nil && (grows || !p.seen.Open && len(footprint.Patterns(l.Image, p.Link)) > 0) {
+		return p.seen.Refusal
+	}
+	late := p.Doubted()
+	p.foreign = slices.DeleteFunc(slices.Clone(p.seen.ACLs), func(a plan.ACL) bool { return late[a] })
+	if p.whole {
+		if err := p.storeWhole(ctx); err != nil {
+			return err
+		}
+	}
+	now := p.Broker.Now()
+	gone := now.Sub(p.seenAt) >= AwayAfter && p.seen.Refusal == nil && l.Unfenced(plan.ACLSet(p.seen.ACLs, true))
+	err = p.Pushes.Heed(ctx, p.Target, p.seen, gone)
+	if err == nil {
+		p.seenAt = now
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.held = errors.Is(err, ErrHeld) || p.held && err != nil && gone
+	return err
+}
+
+func locks(l footprint.Link, rec *meta.Push) bool {
+	return footprint.Locks(rec) && stored.Running(rec) && !l.Finished(rec)
+}
+
+func (p *pass) storeLocks(ctx context.Context) error {
+	l, index, plans := p.view(), plan.IndexACLs(p.foreign), map[kafka.TopicID]footprint.Lock{}
+	for _, rec := range p.pushes {
+		if !locks(l, rec) {
+			continue
+		}
+		lock := footprint.GrowLock(rec, index.Of(rec.Target.Name), p.patterns)
+		lock.Removed = lock.Removed && !p.unsettled[rec.Run]
+		plans[rec.Run], p.grown = lock, p.grown || len(lock.More) > 0
+		if p.unsettled == nil {
+			p.unsettled = map[kafka.TopicID]bool{}
+		}
+		p.unsettled[rec.Run] = true
+	}
+	err := p.Pushes.StoreLocks(ctx, plans)
+	p.pushes = p.current(p.pushes)
+	for _, rec := range p.pushes {
+		p.turn[footprint.Owner{Kind: footprint.OfLock, Topic: rec.Target.Name}] = true
+		if plans[rec.Run].None.Blocks() { // its end is not stored yet, and its fence must not open
+			err = cmp.Or(err, errUnsettled)
+		}
+	}
+	return err
+}
+
+// apply sends the changes in their order.
+func (p *pass) apply(ctx context.Context) error {
+	wish := p.view().Want(p.patterns)
+	free, add, replaced := footprint.Next(wish, func(o footprint.Owner) bool { return p.turn[o] }, plan.ACLSet(p.seen.ACLs, true), p.method.bare)
+	p.shown, p.shared = map[plan.ACL]bool{}, footprint.Shared(wish)
+	freed := p.confirm(ctx, free)
+	if unlessMoment(freed) != nil {
+		return freed
+	}
+	newPatterns := slices.ContainsFunc(add.Create, plan.ACL.IsPattern)
+	if p.needsUndo(len(add.Create) > 0) && !p.StoreUndo(ctx) {
+		return errUndoWaits
+	}
+	if newPatterns && p.undo.failed {
+		p.plainer.plain = true
+		return errNoPattern
+	}
+	switch err := p.confirm(ctx, add); {
+	case Refused(err) && newPatterns: // a managed service may accept only ACLs of single topics
+		p.plainer.plain = true
+		if !shutOut(err) {
+			p.cover.refusedAt = p.Broker.Now()
+		}
+		return err
+	case Refused(err):
+		p.plainer.bare = p.plainer.bare || slices.ContainsFunc(wish, func(e footprint.Entry) bool { return e.Need == footprint.Try && p.turn[e.Owner] })
+		return err
+	case err != nil:
+		return err
+	}
+	p.plainer = p.method
+	p.set = !slices.ContainsFunc(slices.Collect(maps.Keys(add.Confirm)), func(a plan.ACL) bool { return add.Confirm[a] && p.mayVanish(a) })
+	if !p.set {
+		return errUnsettled
+	}
+	return cmp.Or(p.confirm(ctx, replaced), freed)
+}
+
+// needsUndo reports whether the undo must be up to date before the additions. While fences stay, this also repairs it.
+func (p *pass) needsUndo(adds bool) bool {
+	if stored.LinkFence(p.Broker.Metadata.Image(), p.Link) != nil && (adds || len(p.closed) > 0) {
+		return true
+	}
+	return slices.ContainsFunc(p.pushes, func(rec *meta.Push) bool {
+		return stored.StageOf(rec) == plan.Locking || stored.Running(rec) && (adds || p.grown)
+	})
+}
+
+func (p *pass) confirm(ctx context.Context, c footprint.Change) error {
+	if done, err := p.Send(ctx, p.Target, p.login, c); !done {
+		return cmp.Or(err, errUnsettled)
+	}
+	maps.Copy(p.shown, c.Confirm)
+	return nil
+}
+
+// conclude stores what all brokers have shown, also if a later change has failed.
+func (p *pass) conclude(ctx context.Context, failure error) error {
+	if p.set {
+		for _, rec := range p.pushes {
+			delete(p.unsettled, rec.Run)
+		}
+	}
+	for _, conclude := range []func(context.Context) error{p.concludeFences, p.forgetFences} {
+		if err := conclude(ctx); unlessMoment(failure) == nil {
+			failure = cmp.Or(err, failure)
+		}
+	}
+	if failure == nil && p.whole {
+		failure = p.concludeWhole(ctx)
+	}
+	if failure == nil && len(p.current(p.asked)) < len(p.asked) { // the caller must see what has become of them
+		return errUnsettled
+	}
+	return failure
+}
