@@ -166,6 +166,7 @@ func oldMembers(t *testing.T, k *Kafka) {
 	produce(t, p.here, texts(p.orders, "here", 0, 1)...)
 	p.says(1, "link failback east --dry-run", "is being read on the source")
 	commit(t, p.here, p.orders, p.orders, 2)
+	shown := committed(t, p.here, p.orders, p.orders) // the end of the gap
 	p.says(0, "link failback east --yes --timeout 2m", "the old members of 1 group")
-	waitCommitted(t, p.there, p.orders, p.orders, 2)
+	waitCommitted(t, p.there, p.orders, p.orders, shown)
 }
