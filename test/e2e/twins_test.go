@@ -19,7 +19,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/internal/tier"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/test/twins"
+	twinlives "github.com/hawserio/hawser/test/twins"
 )
 
 // twin has its own topics and groups on a stock Kafka. h is nil for the one that stays there.
@@ -41,11 +41,11 @@ func TestTwins(t *testing.T) {
 		"log.cleaner.backoff.ms=1000", "auto.create.topics.enable=false"}})
 	for seed := range tier.Seeds(t, "HAWSER_TWINS", 1, 10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			script := twins.NewScript(seed)
+			script := twinlives.NewScript(seed)
 			newTwin := func(name string) *twin {
 				return &twin{t: t, k: k, admin: kadm.NewClient(Client(t, k.Bootstrap())), live: k.Bootstrap(), prefix: fmt.Sprintf("%s%d.", name, seed)}
 			}
-			alone, switching := twins.Run(script, newTwin("alone")), newTwin("switching")
+			alone, switching := twinlives.Run(script, newTwin("alone")), newTwin("switching")
 			if quick := []string{"--set", "log.retention.check.interval.ms=1000"}; seed%2 == 0 {
 				switching.h = StartHawser(t, quick...)
 				switching.there = switching.h.Kafka
@@ -53,7 +53,7 @@ func TestTwins(t *testing.T) {
 				c := startCluster(t, 3, quick...)
 				switching.h, switching.there = c.brokers[0], c.all.Kafka
 			}
-			if problems := twins.Compare(script, alone, twins.Run(script, switching)); len(problems) > 0 {
+			if problems := twinlives.Compare(script, alone, twinlives.Run(script, switching)); len(problems) > 0 {
 				t.Errorf("%s\nThe script:\n%s", strings.Join(problems, "\n"), script)
 			}
 		})
@@ -110,7 +110,7 @@ func (w *twin) DeleteGroup(group string) {
 	}
 }
 
-func (w *twin) Write(tp kafka.TopicPartition, r twins.Record) kafka.Offset {
+func (w *twin) Write(tp kafka.TopicPartition, r twinlives.Record) kafka.Offset {
 	record := &kgo.Record{Topic: w.prefix + tp.Topic, Partition: tp.Partition, Key: []byte(r.Key), Timestamp: time.Now().Add(-r.Age)}
 	if !r.Tombstone {
 		record.Value = fmt.Appendf(nil, "%-*d", r.Bytes, r.Number)
@@ -176,11 +176,11 @@ func (w *twin) Protect() {
 	}
 }
 
-func (w *twin) Leave(how twins.Switch) {
+func (w *twin) Leave(how twinlives.Switch) {
 	switch {
 	case w.h == nil:
 		return
-	case how == twins.Promotion:
+	case how == twinlives.Promotion:
 		w.Pass(12 * time.Second) // a promotion is for the mirror topics that exist, and the link looks for changes every 5 s
 		w.h.says(0, "mirror promote --pattern .* --link prod --wait")
 	default:
