@@ -138,15 +138,14 @@ func (k *Keeper) Configure(ctx context.Context, target source.Target, pushes []*
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	var timedOut error
 	err = k.change(ctx, target, k.loginOf(pushes[0].Login), func() (err error) {
 		failed, err = target.Configure(ctx, changes)
 		for _, why := range failed {
-			if err == nil && unanswered(ctx, why) {
-				timedOut = why
+			if unanswered(ctx, why) {
+				return why
 			}
 		}
-		return cmp.Or(err, timedOut)
+		return err
 	}, func(d *footprint.Doubts, copies int) {
 		for _, p := range pushes {
 			if values := changes[p.Target.Name]; len(values) > 0 {
@@ -154,7 +153,7 @@ func (k *Keeper) Configure(ctx context.Context, target source.Target, pushes []*
 			}
 		}
 	})
-	if timedOut != nil { // failed has it
+	if len(failed) > 0 { // the request was answered, and only those topics have an error
 		return failed, nil
 	}
 	return failed, err
