@@ -70,7 +70,7 @@ func (a *app) linkCheck() *cobra.Command {
 		case report.Loss != nil:
 			return fmt.Errorf("the source of link %q cannot be read", args[0])
 		}
-		return fmt.Errorf("link %q is not ready for a failover. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0])
+		return fmt.Errorf("link %q is not ready for %s. Fix the errors above, or accept one with --acknowledge CODE:SUBJECT", args[0], readyFor(report))
 	}
 	return cmd
 }
@@ -125,6 +125,9 @@ func addressLines(report api.Readiness) (lines []string) {
 	return lines
 }
 
+// readyFor has a default for older brokers.
+func readyFor(report api.Readiness) string { return clean(cmp.Or(report.ReadyFor, "a failover")) }
+
 func readinessTotals(report api.Readiness, causes [][]api.Finding) []string {
 	open := map[string]int{}
 	for _, same := range causes {
@@ -145,9 +148,9 @@ func readinessTotals(report api.Readiness, causes [][]api.Finding) []string {
 	loss := report.Loss
 	switch {
 	case report.Ready:
-		return []string{fmt.Sprintf("Link %q is ready for a failover. %s", report.LinkName, totals), times}
+		return []string{fmt.Sprintf("Link %q is ready for %s. %s", report.LinkName, readyFor(report), totals), times}
 	case loss == nil:
-		return []string{fmt.Sprintf("Link %q is not ready for a failover. %s", report.LinkName, totals), times}
+		return []string{fmt.Sprintf("Link %q is not ready for %s. %s", report.LinkName, readyFor(report), totals), times}
 	case loss.Topics == 0:
 		return []string{fmt.Sprintf("The source of link %q cannot be read. The link has no mirror topics to fail over. %s", report.LinkName, totals), times}
 	}

@@ -52,7 +52,8 @@ func (a *app) linkCreate() *cobra.Command {
 			"--target-bootstrap-server       this cluster pushes topics into the other one, which can be Kafka 2.8 or later\n" +
 			"--destination-bootstrap-server  the other hawser mirrors topics of this cluster, but cannot open connections to it",
 		Example: "  hawser link create prod --source-bootstrap-server broker-1.example:9092 --protect --admin-config admin.properties\n" +
-			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092\n" +
+			"  hawser link create move --source-bootstrap-server broker-1.example:9092 --purpose migration --auto-mirror '*'\n" +
+			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --purpose sharing\n" +
 			"  hawser link create my-link --source-bootstrap-server broker-1.example:9092 --sync-groups '*' --auto-mirror 'orders,payments.*'\n" +
 			"  hawser link create my-link --source-bootstrap-server b:9094 --source-api-key user --source-api-secret secret --config " +
 			"link.properties\n" +
@@ -84,6 +85,8 @@ func (a *app) linkCreate() *cobra.Command {
 		for _, one := range body.Configs {
 			given[one.Name] = text(one.Value)
 		}
+		standby := standbyLater(&body, given)
+		f.protect.on = f.protect.on || standby
 		protection, err := f.protect.request(a, given)
 		if err != nil {
 			return err
@@ -106,7 +109,9 @@ func (a *app) linkCreate() *cobra.Command {
 		case f.protect.used() && f.dryRun:
 			return a.say("%sCreated cluster link \"%s\"%s", dryRunMark(true), args[0], allConfigs(protectedConfigs(given, protection)))
 		case f.protect.used():
-			return a.protectNew(cmd.Context(), c, args[0], protection)
+			return a.protectNew(cmd.Context(), c, args[0], protection, standby)
+		case given[config.LinkPurpose] != "":
+			return a.createdFor(cmd.Context(), c, args[0], given, f.dryRun)
 		}
 		return a.say("%sCreated cluster link \"%s\"%s", dryRunMark(f.dryRun), args[0], shownConfigs(body.Configs))
 	}
@@ -226,8 +231,8 @@ func credentials(set map[string]string, prefix, flag, key, secret string) error 
 var shown = []string{
 	"acl.filters", "acl.sync.enable", "acl.sync.ms", "auto.create.mirror.topics.enable", "auto.create.mirror.topics.filters",
 	"bootstrap.servers", "cluster.link.prefix", "connection.mode", "consumer.group.prefix.enable", "consumer.offset.group.filters",
-	"consumer.offset.sync.enable", "consumer.offset.sync.ms", "link.mode", "local.sasl.mechanism", "local.security.protocol",
-	"mirror.start.offset.spec", "sasl.mechanism", "security.protocol", "topic.config.sync.include", "topic.config.sync.ms",
+	"consumer.offset.sync.enable", "consumer.offset.sync.ms", "link.mode", "link.purpose", "local.sasl.mechanism", "local.security.protocol",
+	"mirror.start.offset.spec", "quota.sync.enable", "sasl.mechanism", "security.protocol", "topic.config.sync.include", "topic.config.sync.ms",
 }
 
 func shownConfigs(configs []api.ConfigData) string {

@@ -15,6 +15,7 @@ import (
 type nameFlags struct {
 	groups, topics []string
 	acls           bool
+	purpose        string
 }
 
 const nameWords = "a `name`, a prefix followed by *, or * for all. Use !name to exclude. Can be repeated."
@@ -23,11 +24,19 @@ func (f *nameFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.groups, "sync-groups", nil, "sync the committed offsets of these consumer groups: "+nameWords)
 	cmd.Flags().StringSliceVar(&f.topics, "auto-mirror", nil, "create mirror topics automatically for these source topics: "+nameWords+
 		" New source topics are found within 5 minutes (auto.create.mirror.topics.interval.ms).")
+	cmd.Flags().StringVar(&f.purpose, "purpose", "", "what the link is for: `standby`, migration or sharing. Its status, check and alerts judge it by that. "+
+		"A new link also gets the defaults of its purpose.")
 	cmd.Flags().BoolVar(&f.acls, "sync-acls", false, "sync all ACLs. To sync only some ACLs, set the config acl.filters instead.")
 }
 
 // into adds the configs for the flags.
 func (f *nameFlags) into(set map[string]string) error {
+	if f.purpose != "" {
+		if set[config.LinkPurpose] != "" {
+			return fmt.Errorf("--purpose sets %s. Do not set it with --config as well", config.LinkPurpose)
+		}
+		set[config.LinkPurpose] = f.purpose
+	}
 	if f.acls {
 		if set["acl.sync.enable"] != "" || set["acl.filters"] != "" {
 			return errors.New("--sync-acls sets acl.sync.enable and acl.filters. Do not set them with --config as well")

@@ -122,9 +122,14 @@ func allConfigs(configs []api.ConfigData) string {
 	return out
 }
 
-// protectNew protects a link that the command has created. A link that does not do what was asked for is deleted again.
-func (a *app) protectNew(ctx context.Context, c *client.Client, link string, rq api.ProtectRequest) error {
-	if _, err := c.Protect(ctx, link, rq, client.ValidateOnly); err != nil {
+// protectNew protects a link that the command has created. A link that does not do what was asked for is deleted again. standby
+// says that the command has named that purpose.
+func (a *app) protectNew(ctx context.Context, c *client.Client, link string, rq api.ProtectRequest, standby bool) error {
+	_, err := c.Protect(ctx, link, rq, client.ValidateOnly)
+	if err == nil && standby {
+		err = c.AlterLinkConfigs(ctx, link, []api.AlterConfig{{Name: config.LinkPurpose, Value: new(api.PurposeStandby)}}, client.Do)
+	}
+	if err != nil {
 		if c.DeleteLink(ctx, link, client.DeleteOptions{}) != nil { // it has mirror topics already
 			return fmt.Errorf("%w\nThe link was created. Correct that, and repeat the flags with 'hawser link update'.", err)
 		}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,9 +27,10 @@ const (
 var errQuiet = errors.New("the command has printed its result")
 
 func (a *app) linkStatus() *cobra.Command {
-	cmd := &cobra.Command{Use: "status [<link>]", Short: "Show which cluster is live, and whether it has a standby", Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{Use: "status [<link>]", Short: "Show which cluster is live, and whether the link does what it is for", Args: cobra.MaximumNArgs(1),
 		Long: "Show which cluster of a link is live, each cause of that state, and the next command. The only link of a cluster needs no name.\n" +
-			"The exit code is 0 only if the live cluster has a usable standby: in the states PROTECTED and PREPARED."}
+			"With the purpose migration or sharing, the exit code is 0 if there is no error. For other links, it is 0 only if the live cluster has a\n" +
+			"usable standby: in the states PROTECTED and PREPARED."}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.client(cmd.Context())
 		if err != nil {
@@ -47,7 +49,7 @@ func (a *app) linkStatus() *cobra.Command {
 		} else if err := a.printData(status); err != nil {
 			return err
 		}
-		if !status.HasStandby {
+		if !status.Succeeds() {
 			return errQuiet
 		}
 		return nil
@@ -74,18 +76,21 @@ func settledStatus(ctx context.Context, c *client.Client, link string, patience 
 		status, err := checkedStatus(ctx, c, link)
 		passing := hasCause(status, "NO_TOPICS", "TOPIC_NOT_MIRRORED", "SCHEMAS_NOT_MIRRORED", "ACLS_NOT_SYNCED", "GROUP_NOT_SYNCED", "TOPIC_PROBLEM",
 			"TRANSACTIONS_NOT_SYNCED", "FENCE_LEFT", api.MirrorBehind)
-		if err != nil || status.HasStandby || !passing || time.Now().After(end) || !backoff.Sleep(ctx, 2*statusPoll) {
+		if err != nil || status.Succeeds() || !passing || time.Now().After(end) || !backoff.Sleep(ctx, 2*statusPoll) {
 			return status, err
 		}
 	}
 }
 
 func headline(status api.LinkStatus) string {
-	return clean(strings.ReplaceAll(status.State, "_", " ") + ". " + status.Summary)
+	return clean(strings.ReplaceAll(cmp.Or(status.Headline, status.State), "_", " ") + ". " + status.Summary)
 }
 
 func writeStatus(out io.Writer, status api.LinkStatus) {
 	fmt.Fprintln(out, headline(status)+leftText(status.Progress))
+	for _, text := range status.Details {
+		fmt.Fprintln(out, "  "+clean(text))
+	}
 	for _, cause := range status.Causes {
 		if cause.Code != api.CheckRunning || len(status.Causes) == 1 {
 			fmt.Fprintln(out, causeLine(cause))

@@ -20,6 +20,9 @@ const (
 	Inbound           = "INBOUND"
 )
 
+// LinkPurpose is the config that says what a link is for.
+const LinkPurpose = "link.purpose"
+
 func linkKeys() []Key {
 	var all []Key
 	for _, group := range [][]Key{
@@ -74,6 +77,9 @@ func linkIdentityKeys() []Key {
 			Doc: "Role of this cluster. DESTINATION: it has the mirror topics. SOURCE: it has the source topics and opens the connections. " +
 				"BIDIRECTIONAL: it can have both. PUSH: it writes its topics into the other cluster, which can be Kafka 2.8 or later."}.
 			with(oneOf(ModeDestination, ModeSource, ModeBidirectional, ModePush)),
+		Key{Name: LinkPurpose, Type: String, Unset: true,
+			Doc: "What the link is for. It chooses the defaults of a new link, and how its status, check and alerts judge it. A later change " +
+				"sets no other config. Unset: a protecting link is a standby."}.with(oneOf("standby", "migration", "sharing")),
 		{Name: LoginPrincipal, Type: String, Unset: true, Check: checkLoginPrincipal, Allowed: "a type and a name, such as User:hawser",
 			Doc: "Principal of the link's login on the other cluster, for fences and locks. Set it if `hawser link check` asks for it, or if it differs " +
 				"from the user name. In a file with admin credentials, it is the principal of those."},

@@ -48,6 +48,9 @@ func Protection(set map[string]string, keep []string, can Protectable) map[strin
 	if _, is := set["protection.enable"]; is { // otherwise the other configs show it, which older brokers know too
 		put("protection.enable", "true")
 	}
+	if _, is := set[LinkPurpose]; is { // the same
+		put(LinkPurpose, "standby")
+	}
 	topics, _ := ParseTopicFilters(set["auto.create.mirror.topics.filters"]) // here and below, the table has checked them
 	groups, _ := ParseGroupFilters(set["consumer.offset.group.filters"])
 	mirrored := []string{"*", SchemasTopic}

@@ -133,6 +133,7 @@ func (r *runner) knownHere() readiness.Here {
 		Spared: stored.StaysOnSource(img, r.id, config.SchemasTopic), Differences: r.schemas.Differences()}
 	here.Clients = r.checkedClients(img, link)
 	here.Protecting = settings.Protecting(link)
+	here.Purpose = settings.PurposeOf(link)
 	here.Shared = servesOthers(img, link)
 	if c := settings.ClientsOf(link.Configs); c.Address() != "" {
 		listener, _ := clients.ListenerFor(link, r.ls.env.Listeners()) // Clients has the error

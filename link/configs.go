@@ -97,7 +97,8 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	ls.env.Events.Emit(event.LinkConfigsChanged{Link: name, Names: names})
 	if r := ls.runner(rec.ID); r != nil {
 		r.hurry()
-		if !settings.SameConnection(settings.All(rec), settings.All(next)) || slices.Contains(names, settings.KeyClientListener) {
+		if !settings.SameConnection(settings.All(rec), settings.All(next)) || slices.Contains(names, settings.KeyClientListener) ||
+			slices.Contains(names, config.LinkPurpose) {
 			r.checker.Hurry()
 		}
 	}

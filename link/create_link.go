@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/event"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -30,6 +32,13 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	deal, err := (&introduction{ls: ls, spec: spec, configs: set}).agree(ctx)
 	if err != nil {
 		return Info{}, err
+	}
+	if defaults := purpose.Of(set[config.LinkPurpose], false).Defaults(set, deal.can); len(defaults) > 0 {
+		maps.Copy(defaults, set)
+		spec.Configs = defaults
+		if set, err = checkSpec(spec); err != nil {
+			return Info{}, err
+		}
 	}
 	img := ls.env.Metadata.Image()
 	if err := free(img, spec.Name, deal.id, settings.PrefixOf(set)); err != nil {

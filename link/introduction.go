@@ -15,7 +15,9 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/switchover/protect"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // reachMax limits the time for connecting to a source while a user waits for the response.
@@ -29,6 +31,8 @@ type agreed struct {
 	warnings []string
 	// asked says that the source has told whether it has the topic of a schema registry.
 	asked, hasSchemas bool
+	// can is what the source lets a link with a purpose sync. Without validation, it is nothing.
+	can config.Protectable
 }
 
 // introduction is the first contact of a new link with its other cluster.
@@ -120,6 +124,9 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	if found, err := src.Topics(ctx, []string{config.SchemasTopic}); err == nil && len(found) == 1 {
 		deal.hasSchemas = found[0].Err == nil
 		deal.asked = deal.hasSchemas || kafka.CodeOf(found[0].Err) == kafka.UnknownTopicOrPartition
+	}
+	if i.configs[config.LinkPurpose] != "" {
+		deal.can, _ = protect.Allows(ctx, src, &api.Protection{}) // the check names what is not synced
 	}
 	plain, secrets := settings.Split(i.configs)
 	own := &meta.Link{ID: deal.id, Name: spec.Name, RemoteClusterID: deal.remote, Configs: plain, Secrets: secrets}

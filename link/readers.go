@@ -147,6 +147,9 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 	found.Ahead, errs[0] = r.tasks.Ahead(ctx)
 	found.Differences, errs[1] = r.tasks.Compare(ctx, mirrors, task.Scope{Configs: img.Links[r.id] != nil && settings.Protecting(img.Links[r.id])})
 	found.Moved, errs[2] = r.tasks.Moved(ctx)
-	found.Left, errs[3] = r.tasks.Readers(ctx, slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() }))
+	if link := img.Links[r.id]; link == nil || !settings.PurposeOf(link).Moves {
+		mirrors = slices.DeleteFunc(mirrors, func(m stored.Mirror) bool { return m.State.Live() })
+	}
+	found.Left, errs[3] = r.tasks.Readers(ctx, mirrors)
 	return found, cmp.Or(errs[:]...)
 }

@@ -53,11 +53,11 @@ func (ls *Links) Status(ctx context.Context, name string, refresh bool) (api.Lin
 	return status, switchError(err)
 }
 
-// OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby.
+// OwnStatuses returns the statuses of the links that this broker coordinates, and that are meant to have a standby or have failed over.
 func (ls *Links) OwnStatuses(ctx context.Context) (list []api.LinkStatus) {
 	img := ls.env.Metadata.Image()
 	for id, rec := range img.Links {
-		if _, here := ls.coordinator(id); here && (settings.Protecting(rec) || stored.StepOf(img, id).Open()) {
+		if _, here := ls.coordinator(id); here && (settings.PurposeOf(rec).Name == api.PurposeStandby || stored.StepOf(img, id).Open()) {
 			whole, _, err := ls.whole(rec.Name)
 			if err != nil {
 				continue
@@ -124,6 +124,9 @@ func (ls *Links) OutageReport(name string) (string, error) {
 // linkMirrors implements protect.Mirrors.
 type linkMirrors struct{ *runner }
 
+// lagMost keeps a sum of lags in range, because the end of a source comes from outside.
+const lagMost = 1 << 44
+
 func (w linkMirrors) Seen() map[string]switching.Seen {
 	img := w.ls.env.Metadata.Image()
 	link, mirrors := img.Links[w.id], stored.Mirrors(img, w.id)
@@ -135,10 +138,17 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
 		t := switching.Seen{RPO: highestRPO(info, m.Rec, w.ls.env.Now()), Stranded: *cmp.Or(info.Stranded, new(int64))}
+		t.StrandedKnown = info.Stranded != nil
 		t.Reused = w.stranded.Reused(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {
 			t.Backlog.Add(lag.AtLeast, lag.Backlog.RecordBytes, lag.Backlog.BytesPerSecond, lag.Traffic.BytesPerSecond)
+			t.BytesPerSecond += lag.Traffic.BytesPerSecond
+			if t.MirrorLag == switching.Unknown || lag.Records == LagUnknown {
+				t.MirrorLag = switching.Unknown
+			} else {
+				t.MirrorLag += min(lag.Records, lagMost)
+			}
 		}
 		switch {
 		case m.State.Live() && isLeaving(link, info, t.RPO):

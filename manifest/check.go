@@ -32,6 +32,7 @@ func (m Manifest) check() error {
 		}
 		oneOf(&faults, fmt.Sprintf("link %q", l.Name), "live", l.Live, Source, Here)
 		faults.err(l.checkMark())
+		faults.err(l.CheckPurpose())
 		unique(links, "links", l.Name)
 	}
 	for i, mirror := range m.Mirrors {

@@ -3,6 +3,8 @@ package manifest
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/hawserio/hawser/rest/api"
 )
 
 func number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
@@ -25,6 +27,8 @@ func automaticLinks(want Manifest, have Cluster) map[string]bool {
 	for _, l := range want.Links {
 		if set, is := l.Configs["auto.create.mirror.topics.enable"]; is {
 			automatic[l.Name] = isTrue(set)
+		} else if _, exists := have.Links[l.Name]; !exists {
+			automatic[l.Name] = l.AllConfigs()[PurposeConfig] == api.PurposeStandby
 		}
 	}
 	return automatic

@@ -34,6 +34,7 @@ type Topic struct {
 type Link struct {
 	Name      string `yaml:"name"`
 	ClusterID string `yaml:"cluster_id,omitempty"` // expected id of the other cluster; empty accepts any
+	Purpose   string `yaml:"purpose,omitempty"`    // standby, migration or sharing
 	Live      Side   `yaml:"live,omitempty"`       // empty: not managed
 	// LiveFrom is the mark that the link had when Live was chosen. Only its present mark lets Live move it.
 	LiveFrom string `yaml:"live_from,omitempty"`

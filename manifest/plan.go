@@ -113,7 +113,7 @@ func (p *Plan) links(want Manifest, have Cluster, faults *Faults) Manifest {
 		}
 		p.add(steps, err, faults)
 		if now != nil {
-			p.reset(Step{Kind: KindLink, Name: l.Name, Link: l}, leftovers(l.Configs, now.Configs))
+			p.reset(Step{Kind: KindLink, Name: l.Name, Link: l}, l.leftovers(now.Configs))
 		}
 	}
 	return want

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,9 +22,10 @@ func PlanLink(want Link, have *LinkState) ([]Step, error) {
 			return nil, refuse("link %q has the config %s, which follows its field live. Remove the config", want.Name, name)
 		}
 	}
-	if err := want.checkMark(); err != nil {
+	if err := cmp.Or(want.checkMark(), want.CheckPurpose()); err != nil {
 		return nil, err
 	}
+	want.Configs = want.AllConfigs()
 	steps, err := planLinkConfigs(want, have)
 	if err != nil {
 		return nil, err

@@ -187,7 +187,7 @@ func planSource(want Link, have LinkState) ([]Step, error) {
 
 // StatusText is the text of `hawser link status`.
 func StatusText(s api.LinkStatus) string {
-	lines := []string{strings.ReplaceAll(s.State, "_", " ") + ". " + s.Summary}
+	lines := append([]string{strings.ReplaceAll(or(s.Headline, s.State), "_", " ") + ". " + s.Summary}, s.Details...)
 	for _, cause := range s.Causes {
 		lines = append(lines, cause.Message)
 	}

@@ -40,6 +40,9 @@ func TestOnlyAChangeOfTheLiveSideMovesALink(t *testing.T) {
 		{api.Prepared, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
 		{api.Returning, api.LiveHere, [3]string{"wait", "failback", "wait"}, [3]string{"record", "wait", "wait"}},
 		{api.Split, api.LiveBoth, [3]string{"!", "failback", "!"}, [3]string{"failover", "!", "!"}},
+		{api.Migrating, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
+		{api.Migrated, api.LiveHere, [3]string{"!", "failback", "!"}, [3]string{"record", "", "record"}},
+		{api.Sharing, api.LiveSource, [3]string{"", "record", "record"}, [3]string{"failover", "!", "!"}},
 	}
 	if len(rows) != len(api.SwitchStates()) {
 		t.Errorf("the table has %d of the states %v", len(rows), api.SwitchStates())

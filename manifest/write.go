@@ -23,6 +23,8 @@ func Export(have Cluster) Manifest {
 	for _, name := range sorted(have.Links) {
 		l := have.Links[name]
 		out := Link{Name: name, ClusterID: l.ClusterID, Live: exportLive(l), Configs: exportConfigs(l.Configs)}
+		out.Purpose = out.Configs[PurposeConfig]
+		delete(out.Configs, PurposeConfig)
 		if out.Live != "" {
 			out.LiveFrom = l.Status.LiveFrom
 		}

@@ -2143,6 +2143,7 @@ components:
         metadata: {$ref: '#/components/schemas/Metadata'}
         link_name: {type: string}
         ready: {type: boolean, description: No error is left that is not acknowledged}
+        ready_for: {type: string, description: 'What the link is checked for, by its purpose, such as "a failover"'}
         last_rehearsal_ms: {type: integer, format: int64, description: When the last successful rehearsal ended. Absent for never}
         source_read_ms: {type: integer, format: int64, description: When the source was last read. Absent if never}
         findings: {type: array, items: {$ref: '#/components/schemas/Finding'}}
@@ -2676,7 +2677,44 @@ components:
         kind: {type: string, enum: [KafkaLinkStatus]}
         metadata: {$ref: '#/components/schemas/Metadata'}
         link_name: {type: string}
-        state: {type: string, enum: [PROTECTED, NOT_PROTECTED, SOURCE_DOWN, SOURCE_DAMAGED, FAILING_OVER, FAILED_OVER, PREPARED, RETURNING, SPLIT]}
+        state: {type: string, enum: [PROTECTED, NOT_PROTECTED, SOURCE_DOWN, SOURCE_DAMAGED, FAILING_OVER, FAILED_OVER, PREPARED, RETURNING, SPLIT, MIGRATING, MIGRATED, SHARING], description: The last three need an explicit purpose}
+        purpose: {type: string, enum: [standby, migration, sharing], description: 'The config link.purpose, or standby for a protecting link without it'}
+        healthy: {type: boolean, description: The link does what it is for}
+        headline: {type: string, description: 'What people see in place of the state: the same, or MIRRORING for a link without a purpose'}
+        not_a_standby: {type: boolean, description: The link is not judged by whether it has a standby}
+        details: {type: array, items: {type: string}, description: Sentences that follow the summary. They are no problems}
+        steps:
+          type: array
+          description: The way that the status leads through for this purpose
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, title]
+            properties:
+              name: {type: string}
+              title: {type: string}
+              current: {type: boolean}
+        migration:
+          type: object
+          description: Each list has at most 200 names
+          additionalProperties: false
+          required: [topics, topics_moved, can_move, groups_on_source, written_on_source, not_mirrored]
+          properties:
+            topics: {type: integer, description: Also those that only the source has}
+            topics_moved: {type: integer}
+            can_move: {type: array, items: {type: string}, description: Mirror topics that no group and no producer is known to use on the source}
+            groups_on_source: {type: array, items: {type: string}}
+            written_on_source: {type: array, items: {type: string}, description: Topics that have got records there within promote.quiet.ms}
+            not_mirrored: {type: array, items: {type: string}}
+        flow:
+          type: object
+          description: What the mirror topics of a link with the purpose sharing get
+          additionalProperties: false
+          required: [bytes_per_second, lag, topics_failing]
+          properties:
+            bytes_per_second: {type: integer, format: int64, nullable: true, description: Null if no new records were measured}
+            lag: {type: integer, format: int64, nullable: true, description: In records. Null if unknown}
+            topics_failing: {type: integer}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}

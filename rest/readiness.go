@@ -23,6 +23,7 @@ func getReadiness(c *call) error {
 	}
 	out := api.Readiness{Kind: api.KindReadiness, Metadata: api.Metadata{Self: c.self("links", escape(c.linkName()), "readiness")},
 		LinkName: c.linkName(), Ready: report.Open(readiness.Error) == 0, Findings: []api.Finding{}}
+	out.ReadyFor = report.ReadyFor
 	out.LastRehearsalMs, out.WayBack, out.FailbackTrial = report.LastRehearsalMs, report.WayBack, report.Trial
 	out.ClientAddresses = report.Addresses
 	if !report.Read.IsZero() {

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/rest/api"
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -30,7 +31,7 @@ var (
 		"Absent until this broker has seen that.", "link")
 	metricReplayed  = desc("hawser_replayed_records_total", "Records that this broker has replayed or repaired into live topics since its start.")
 	metricProtected = desc("hawser_link_protected", "1 if the live cluster of a link has a usable standby, else 0. The state is that of 'hawser link "+
-		"status'. Only for links with the configs of --protect, or in an outage.", "link", "state")
+		"status'. Only for standbys, and for links without a purpose in an outage.", "link", "state")
 	metricApplications = desc("hawser_link_applications", "Groups and producers by where they are, during an outage and shortly after it.", "link", "place")
 	metricFences       = desc("hawser_link_fences", "Topics on the source of a link that have a fence in this state.", "link", "state")
 	metricLent         = desc("hawser_link_lent_connections",
@@ -96,7 +97,9 @@ func (c linkCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	emitter(out, prometheus.CounterValue)(metricReplayed, float64(c.links.Replayed()))
 	for _, status := range c.links.OwnStatuses(context.Background()) {
-		gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		if !purpose.Of(status.Purpose, false).NoWayBack {
+			gauge(metricProtected, map[bool]float64{true: 1}[status.HasStandby], status.LinkName, status.State)
+		}
 		if apps := status.Applications; apps != nil {
 			gauge(metricApplications, float64(apps.Arrived), status.LinkName, "arrived")
 			gauge(metricApplications, float64(apps.Refused), status.LinkName, "refused")

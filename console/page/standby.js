@@ -18,9 +18,13 @@ const reportErrors = new Map(); // by link
 /** @param {LinkStatus | undefined} s */
 export const leftSource = (s) => Boolean(s && s.live !== "SOURCE" && (s.topics_here > 0 || s.failover_ms));
 
-// matters is false for a link that only shares some topics. Nobody expects it to be a standby.
+// matters is false for a link without a purpose that only mirrors some topics. Nobody expects it to be a standby.
 /** @param {LinkStatus} s */
-export const matters = (s) => s.protects || moves(s) || s.state === "UNKNOWN" || leftSource(s);
+export const matters = (s) => s.protects || Boolean(s.purpose) || moves(s) || s.state === "UNKNOWN" || leftSource(s);
+
+// troubled reports whether a link does not do what it is for.
+/** @param {LinkStatus} s */
+export const troubled = (s) => !s.has_standby && !s.not_a_standby || Boolean(s.not_a_standby && !s.healthy);
 
 /** @param {string} link */
 export const statusOf = (link) => state.seen.statuses.find((s) => s.link_name === link);
@@ -36,10 +40,10 @@ export function advisesFailover(link) {
 const moves = (s) => s.state === "FAILING_OVER" || s.state === "RETURNING";
 
 /** @param {LinkStatus} s */
-const moodOf = (s) => moves(s) || s.state === "UNKNOWN" ? "wait" : s.has_standby ? "good" : "bad";
+const moodOf = (s) => moves(s) || s.state === "UNKNOWN" ? "wait" : troubled(s) ? "bad" : "good";
 
 /** @param {LinkStatus} s */
-const stateWords = (s) => s.state.replaceAll("_", " ");
+const stateWords = (s) => (s.headline || s.state).replaceAll("_", " ");
 
 /** actionLink leads to the plan of an action. @param {string} link @param {string} action @param {string} [classes] */
 export function actionLink(link, action, classes) {
@@ -57,6 +61,7 @@ const repairable = (s) => s.state !== "SOURCE_DOWN" && s.causes.some((c) => ["RE
 /** @param {LinkStatus} s */
 function offered(s) {
   if (s.state === "UNKNOWN") return [];
+  if (s.not_a_standby) return repairable(s) ? ["repair"] : [];
   if (s.state === "FAILING_OVER") return ["failover", "cancel"]; // a planned failover can become an emergency
   if (s.state === "RETURNING" || s.state === "PREPARED") return ["cancel"];
   return [...s.topics_on_source > 0 ? ["failover"] : [], ...s.topics_here > 0 ? ["failback"] : [], ...repairable(s) ? ["repair"] : []];
@@ -99,6 +104,7 @@ function reportButton(link) {
 function banner(s) {
   const link = s.link_name, next = (s.next_action || "").toLowerCase();
   const node = make("article", "banner " + moodOf(s), make("h2", "", make("span", "of", "Link " + link), " ", stateWords(s)), make("p", "summary", s.summary));
+  node.append(...(s.details || []).map((text) => make("p", "", text)));
   if (s.causes.length > 0) node.append(make("ul", "", ...s.causes.map((c) => make("li", "", (c.severity === "WARNING" ? "Warning: " : "") + c.message))));
   if (s.progress && moves(s)) node.append(drawProgress(s.progress));
   if (s.applications && !state.planning) node.append(drawApplications(link, s.applications, drawStandby));
@@ -120,7 +126,7 @@ export function drawStandby() {
     if (page !== "link" && page !== "switch") return matters(s) && (page === "" || page === "disaster");
     return encodeURIComponent(s.link_name) === rest.at(-1) && (matters(s) || page === "switch");
   };
-  const shown = state.seen.statuses.filter(fits).sort((a, b) => Number(a.has_standby) - Number(b.has_standby)), focus = focused().id;
+  const shown = state.seen.statuses.filter(fits).sort((a, b) => Number(troubled(b)) - Number(troubled(a))), focus = focused().id;
   $("standby").replaceChildren(...shown.map(banner));
   refocus(focus);
   // A screen reader gets only the states, because the other lines change with every refresh.

@@ -1,7 +1,7 @@
 // The summary above the links.
 import { $, make } from "./dom.js";
 import { addLags, count, lagOf, lagWords, live, seconds, totalLag, worstAge } from "./figures.js";
-import { leftSource, matters } from "./standby.js";
+import { leftSource, matters, troubled } from "./standby.js";
 import { mood, writable } from "./status.js";
 
 /** @param {string} number @param {string} words @param {boolean} [bad] */
@@ -14,12 +14,12 @@ export function drawTiles(now) {
   const failing = now.mirrors.filter((m) => mood(m.mirror_status) === "bad").length;
   const badLinks = now.links.filter((l) => mood(l.link_state) === "bad").map((l) => l.link_name);
   const mirrors = now.mirrors.filter(live), worst = worstAge(mirrors);
-  const banners = now.statuses.filter(matters), exposed = banners.filter((s) => !s.has_standby), alone = exposed.some(leftSource);
+  const banners = now.statuses.filter(matters), exposed = banners.filter(troubled), alone = exposed.some((s) => leftSource(s) && !s.not_a_standby);
   drawVerdict(mirrors, failing, badLinks, worst, banners.length === now.links.length, exposed.length > 0);
   const troubles = new Set([...badLinks, ...exposed.map((s) => s.link_name)]).size + failing;
   document.title = (troubles > 0 ? "(" + count(troubles) + ") " : "") + "hawser";
   const here = now.mirrors.filter(writable).length, returning = now.mirrors.filter((m) => m.failback);
-  drawRole(banners);
+  drawRole(banners.filter((s) => !s.not_a_standby));
   $("tiles").hidden = now.links.length === 0;
   $("tiles").replaceChildren(
     tile(count(now.links.length), now.links.length === 1 ? badLinks.length ? "link, with errors" : "link" : badLinks.length ? "links, " + badLinks.length + " with errors" : "links", badLinks.length > 0),

@@ -26,7 +26,8 @@
  * @typedef {{step: string, topics: number, topics_done: number, lag: number | null, left_ms: number | null}} SwitchProgress
  * @typedef {{link_name: string, state: string, live: string, summary: string, causes: {code: string, severity: string, message: string}[], has_standby?: boolean,
  *   next_action?: string, next_command?: string, topics_here?: number, topics_on_source?: number, protects?: boolean, has_admin?: boolean,
- *   switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, failover_ms?: number, has_report?: boolean, applications?: Applications}} LinkStatus
+ *   switching?: boolean, progress?: SwitchProgress, backlog?: Backlog, failover_ms?: number, has_report?: boolean, applications?: Applications,
+ *   purpose?: string, healthy?: boolean, headline?: string, not_a_standby?: boolean, details?: string[]}} LinkStatus
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean}} Obstacle
  * @typedef {{mode?: string, done: boolean, summary: string, lines: {verb: string, text: string}[], warnings: string[], obstacles: Obstacle[],
  *   topics?: {topic_name: string, changes?: string[]}[], acls?: {verb: string, text: string}[], risks?: {code: string, names?: string[]}[]}} SwitchPlan

@@ -30,7 +30,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No broker reports the protection of link {{ $labels.link }} any more'
-          description: The link was deleted, its protection was turned off, or hawser is down. If that is intended, silence this alert. It ends after 1 day.
+          description: The link was deleted, its protection was turned off, it has another purpose now, or hawser is down. If that is intended, silence this alert. It ends after 1 day.
       - alert: HawserSourceDamaged
         expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="ERROR", code!~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
         labels: {severity: critical}
@@ -68,7 +68,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'A failover of link {{ $labels.link }} would leave {{ $value }} things behind'
+          summary: 'The check of link {{ $labels.link }} has found {{ $value }} errors'
           description: 'To see them, run `hawser link check {{ $labels.link }}`.'
   - name: hawser-mirrors
     rules:
@@ -83,7 +83,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'A failover of {{ $labels.topic }} now could lose {{ $value | humanizeDuration }} of records'
+          summary: 'Mirror topic {{ $labels.topic }} can lack the records of the last {{ $value | humanizeDuration }}'
           description: The mirror topic is behind its source, or the source of link {{ $labels.link }} does not respond.
       - alert: HawserMirrorLagging
         expr: max by (cluster, namespace, service, job, link, topic) (hawser_mirror_lag_seconds) > 30
@@ -115,7 +115,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The source of {{ $labels.topic }} has up to {{ $value }} records that were not mirrored'
-          description: To keep them, see docs/failback.md. The alert ends with a failback, or when you delete the link.
+          description: 'To see how to get them, run `hawser link status {{ $labels.link }}`. The alert also ends when you delete the link.'
   - name: hawser-pushes
     rules:
       - alert: HawserPushFailed

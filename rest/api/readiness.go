@@ -11,6 +11,8 @@ type Readiness struct {
 	Metadata Metadata `json:"metadata"`
 	LinkName string   `json:"link_name"`
 	Ready    bool     `json:"ready"` // it has no error that is not acknowledged
+	// ReadyFor is what the link is checked for, such as "a failover".
+	ReadyFor string `json:"ready_for,omitempty"`
 	// LastRehearsalMs is when the last successful rehearsal ended, in Unix ms. It is absent for never.
 	LastRehearsalMs int64 `json:"last_rehearsal_ms,omitempty"`
 	// SourceReadMs is when the source was last read for a check, in Unix ms. It is absent if that has not succeeded yet.

@@ -15,7 +15,7 @@ const (
 
 // SwitchStates lists them.
 func SwitchStates() []string {
-	return []string{Protected, NotProtected, SourceDown, SourceDamaged, FailingOver, FailedOver, Prepared, Returning, Split}
+	return []string{Protected, NotProtected, SourceDown, SourceDamaged, FailingOver, FailedOver, Prepared, Returning, Split, Migrating, Migrated, Sharing}
 }
 
 // The clusters that can be live.
@@ -82,6 +82,18 @@ type LinkStatus struct {
 	LiveTopics *LiveTopics `json:"live_topics,omitempty"`
 
 	Applications *Applications `json:"applications,omitempty"`
+
+	// Purpose is that of link.purpose, or standby for a protecting link without it. Healthy says that the link does what it is for.
+	Purpose string `json:"purpose,omitempty"`
+	Healthy bool   `json:"healthy"`
+	// Headline is what people see in place of the state. NotAStandby says that the link is not judged by whether it has a standby.
+	Headline    string `json:"headline,omitempty"`
+	NotAStandby bool   `json:"not_a_standby,omitempty"`
+	// Details follow the summary. They are no problems.
+	Details   []string      `json:"details,omitempty"`
+	Steps     []PurposeStep `json:"steps,omitempty"`
+	Migration *Migration    `json:"migration,omitempty"`
+	Flow      *Flow         `json:"flow,omitempty"`
 }
 
 // LiveTopics lists the topics of a bidirectional link by the cluster that took them over last. The other cluster has the same lists, with Here

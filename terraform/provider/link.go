@@ -29,6 +29,7 @@ type linkResource struct{ cluster }
 type linkModel struct {
 	Name              types.String `tfsdk:"name"`
 	ClusterID         types.String `tfsdk:"cluster_id"`
+	Purpose           types.String `tfsdk:"purpose"`
 	Live              types.String `tfsdk:"live"`
 	LiveFrom          types.String `tfsdk:"live_from"`
 	AllowUnfenced     types.Bool   `tfsdk:"allow_unfenced"`
@@ -54,6 +55,9 @@ func (r *linkResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 			"cluster_id": schema.StringAttribute{Optional: true, Computed: true,
 				MarkdownDescription: "Expected id of the other cluster. Default: the cluster that answers first. A change creates a new link.",
 				PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown(), stringplanmodifier.RequiresReplaceIfConfigured()}},
+			"purpose": schema.StringAttribute{Optional: true,
+				MarkdownDescription: "What the link is for: `standby`, `migration` or `sharing`. It chooses the defaults of a new link, and how its " +
+					"status and alerts judge it. A later change sets no other config."},
 			"live": schema.StringAttribute{Optional: true,
 				MarkdownDescription: "The cluster that applications use: `source` or `here`. A change to `here` is a planned failover without loss, and " +
 					"a change back is the failback. If a command has moved the link, an apply fails for this resource until this says the same."},
@@ -76,9 +80,13 @@ func (r *linkResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 	}
 }
 
-// ValidateConfig names a wrong side before anything else is done.
+// ValidateConfig names a wrong side or purpose before anything else is done.
 func (r *linkResource) ValidateConfig(ctx context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	var side types.String
+	var side, purpose types.String
+	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("purpose"), &purpose)...)
+	if (manifest.Link{Purpose: purpose.ValueString()}).CheckPurpose() != nil {
+		resp.Diagnostics.AddAttributeError(path.Root("purpose"), "purpose cannot be "+purpose.String(), "Use standby, migration or sharing.")
+	}
 	resp.Diagnostics.Append(req.Config.GetAttribute(ctx, path.Root("live"), &side)...)
 	if text := manifest.Side(side.ValueString()); !side.IsNull() && !side.IsUnknown() && text != manifest.Source && text != manifest.Here {
 		resp.Diagnostics.AddAttributeError(path.Root("live"), fmt.Sprintf("live cannot be %q", text), "Use source, here.")
@@ -88,10 +96,11 @@ func (r *linkResource) ValidateConfig(ctx context.Context, req resource.Validate
 // wanted is what the manifest package compares, with the secrets of the configuration.
 func (m linkModel) wanted(ctx context.Context, secrets types.Map, diags *diag.Diagnostics) manifest.Link {
 	l := manifest.Link{Name: m.Name.ValueString(), ClusterID: m.ClusterID.ValueString(), Live: manifest.Side(m.Live.ValueString()),
-		LiveFrom: m.LiveFrom.ValueString(), AllowUnfenced: m.AllowUnfenced.ValueBool(), Configs: configsOf(ctx, m.Configs, diags)}
+		Purpose: m.Purpose.ValueString(), LiveFrom: m.LiveFrom.ValueString(), AllowUnfenced: m.AllowUnfenced.ValueBool(), Configs: configsOf(ctx, m.Configs, diags)}
 	for name, value := range configsOf(ctx, secrets, diags) {
 		l.Configs[name] = value
 	}
+	l.Configs = l.AllConfigs()
 	return l
 }
 
@@ -285,6 +294,9 @@ func (r *linkResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 		// With the side that is live, every failover by command would look like drift that an apply undoes.
 		state.Live = types.StringValue(string(have.Applied()))
 	}
+	if !state.Purpose.IsNull() {
+		state.Purpose = types.StringValue(have.Configs[manifest.PurposeConfig].Value)
+	}
 	imported := state.SecretsRevision.IsNull()
 	state.Configs = refreshed(ctx, state.Configs, have.Configs, imported, &resp.Diagnostics)
 	if imported {
@@ -300,7 +312,7 @@ func (r *linkResource) Update(ctx context.Context, req resource.UpdateRequest, r
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	want := plan.wanted(ctx, config.Secrets, &resp.Diagnostics)
-	removed := resets(configsOf(ctx, state.Configs, &resp.Diagnostics), want.Configs)
+	removed := resets(state.wanted(ctx, types.MapNull(types.StringType), &resp.Diagnostics).Configs, want.Configs)
 	if resp.Diagnostics.HasError() {
 		return
 	}

@@ -193,7 +193,7 @@ func TestProtect_TheSourceIsBuiltAgain(t *testing.T) {
 	a.says(0, "topic create secret --partitions 1")
 	produce(t, producerFor(t, a.Kafka), texts("orders", "before", 0, 3)...)
 	b.says(0, "link create prod --source-bootstrap-server "+a.Kafka+quickLink)
-	b.says(1, "link status prod", "NOT PROTECTED")
+	b.says(1, "link status prod", "The link is no standby")
 	b.says(0, "link update prod --protect --auto-mirror *,!secret")
 	WaitCaughtUp(t, Client(t, a.Kafka), Client(t, b.Kafka), "orders", 1, time.Minute)
 	a.Kill()

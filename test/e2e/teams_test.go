@@ -163,7 +163,7 @@ func TestTeams_TwoActiveClustersAreProtected(t *testing.T) {
 			out, code := h.CLI("link", "check", "pair")
 			return code == 0, out
 		})
-		h.says(0, "link status pair", "PROTECTED")
+		h.says(0, "link status pair", "MIRRORING")
 	}
 }
 

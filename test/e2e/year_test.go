@@ -417,15 +417,20 @@ func (y *kafkaYear) recordAlerts(h *Hawser) (firing func() string) {
 	return func() string {
 		cancel()
 		scraping.Wait()
-		text, err := json.Marshal(append(scrapes, scrapeAll(urls)))
-		fatal(y.t, err)
-		cmd := exec.CommandContext(y.t.Context(), "go", "run", ".", "../../../../deploy/prometheus/alerts.yml", saved(y.t, y.t.TempDir(), "scrapes", string(text)))
-		cmd.Dir = "testdata/alerts"
-		out, err := cmd.CombinedOutput()
-		y.t.Logf("over %d scrapes, these alerts fire:\n%s", len(scrapes)+1, out)
-		fatal(y.t, err)
-		return string(out)
+		return firingAlerts(y.t, append(scrapes, scrapeAll(urls)))
 	}
+}
+
+// firingAlerts lists the shipped alerts that fire over scrapes, if the last state lasts.
+func firingAlerts(t *testing.T, scrapes []map[string]float64) string {
+	text, err := json.Marshal(scrapes)
+	fatal(t, err)
+	cmd := exec.CommandContext(t.Context(), "go", "run", ".", "../../../../deploy/prometheus/alerts.yml", saved(t, t.TempDir(), "scrapes", string(text)))
+	cmd.Dir = "testdata/alerts"
+	out, err := cmd.CombinedOutput()
+	t.Logf("over %d scrapes, these alerts fire:\n%s", len(scrapes), out)
+	fatal(t, err)
+	return string(out)
 }
 
 var scrapedSample = regexp.MustCompile(`(?m)^((?:hawser|process)_\w+)(?:\{(.*)\})? (-?\d\S*)$`)

@@ -37,6 +37,9 @@ type Report struct {
 	Trial   *api.FailbackTrial `json:",omitempty"`
 	// Addresses is what clients get here now. It is not stored.
 	Addresses []api.ListenerAddresses `json:",omitempty"`
+	// ReadyFor is that of the link's purpose. Readers is Readers.Left, or nil if another process has read the source.
+	ReadyFor string                  `json:",omitempty"`
+	Readers  map[string]plan.Readers `json:"-"`
 }
 
 // Open counts the findings of a severity that are not acknowledged.
@@ -199,6 +202,11 @@ func (c *Checker) compare(here Here, unread error) Report {
 		report.Read, report.Findings, report.WayBack = saved.Read, Recall(here, saved.Findings, acknowledged), saved.WayBack
 	} else {
 		report.Findings, report.WayBack = Evaluate(here, there, acknowledged), wayBack(here, there)
+		report.Readers = there.Readers.Left
+	}
+	report.ReadyFor = here.Purpose.ReadyFor
+	if here.Purpose.NoWayBack {
+		report.WayBack = nil
 	}
 	if unread != nil {
 		report.Findings = slices.Insert(report.Findings, 0, notRead(here.Link, report.Loss, unread.Error()))

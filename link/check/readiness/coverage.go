@@ -15,7 +15,7 @@ import (
 type Readers struct {
 	plan.Differences
 	Ahead []plan.GroupGap
-	Left  map[string]plan.Readers // by STOPPED topic
+	Left  map[string]plan.Readers // by STOPPED topic, and by each topic of a migration
 	Moved plan.Moved
 }
 
@@ -30,7 +30,11 @@ func (f *findings) coverage(here Here, there There) {
 		all = "*"
 	}
 	for _, c := range here.CoverAll(topics) {
-		fix := shellword.Command("hawser mirror create", here.Prefix+c.Name, "--link", here.Link)
+		flags := []string{"--link", here.Link}
+		if here.Prefix != "" {
+			flags = append(flags, "--source-topic", c.Name)
+		}
+		fix := shellword.Command("hawser mirror create", here.Prefix+c.Name, flags...)
 		text := cmp.Or(c.Problem.Text, "The topic is not mirrored.")
 		switch {
 		case !c.Coverage.Gap(), c.Coverage == plan.Coming && here.IsNew != nil && here.IsNew(c.Name):

@@ -17,6 +17,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/fetcher"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -123,7 +124,8 @@ type Here struct {
 	Reserved    map[string]bool // from ReservedUsers
 	OtherLinks  map[kafka.TopicID]bool
 
-	Protecting bool // the link is meant to be a standby
+	Purpose    purpose.Row
+	Protecting bool // it keeps what its source loses
 	Shared     bool // as in config.Scope
 	Locks      map[plan.ACL]bool
 	Left       map[plan.ACL]bool // by the fences of deleted links
@@ -192,7 +194,7 @@ func Evaluate(here Here, there There, acknowledged []string) []Finding {
 	for i := range f {
 		f[i].OfSource = !own[[2]string{f[i].Code, f[i].Subject}]
 	}
-	return f.sorted(acknowledged)
+	return f.forPurpose(here).sorted(acknowledged)
 }
 
 // Recall is Evaluate if only the findings of an earlier check are known of the source.
@@ -203,7 +205,14 @@ func Recall(here Here, earlier []Finding, acknowledged []string) []Finding {
 			one.Code == codeNoCredentials && len(here.Users[strings.TrimPrefix(one.Subject, "User:")]) > 0
 	}
 	f := append(find(here, There{}), slices.DeleteFunc(slices.Clone(earlier), outdated)...)
-	return f.sorted(acknowledged)
+	return f.forPurpose(here).sorted(acknowledged)
+}
+
+// forPurpose leaves out the findings that do not matter to what the link is for.
+func (f findings) forPurpose(here Here) findings {
+	return slices.DeleteFunc(f, func(one Finding) bool {
+		return !here.Purpose.Finds(purpose.Finding{Code: one.Code, Subject: one.Subject, Manual: here.Manual})
+	})
 }
 
 func find(here Here, there There) (f findings) {
@@ -267,10 +276,14 @@ func (h Here) serves(name string) bool {
 }
 
 func (f *findings) topics(here Here) {
+	then := "If applications still work there, fail it back."
+	if here.Purpose.NoWayBack {
+		then = "Move its producers to this cluster."
+	}
 	for _, s := range here.Stopped {
 		if s.Stranded > 0 {
 			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link), "The topic is STOPPED, and its "+
-				"source has up to %d records that it lacks. If applications still work there, fail it back.", s.Stranded)
+				"source has up to %d records that it lacks. %s", s.Stranded, then)
 		}
 	}
 	claiming := 0

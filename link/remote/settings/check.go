@@ -52,6 +52,9 @@ func checkMode(set map[string]string) error {
 			}
 		}
 	}
+	if set[config.LinkPurpose] != "" && (mode == protocol.Source || mode == config.ModePush) {
+		return fmt.Errorf("%s has no effect on a link with the mode %s. Set it on the cluster with the mirror topics", config.LinkPurpose, mode)
+	}
 	if IsTrue(set[KeyQuotaSync]) && (mode == protocol.Source || mode == config.ModePush) {
 		return fmt.Errorf("%s has no effect on a link with the mode %s. It copies the quotas of a source to this cluster", KeyQuotaSync, mode)
 	}

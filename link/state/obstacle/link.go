@@ -33,4 +33,6 @@ const (
 	Describe     Remedy = "DESCRIBE"
 	ListMirrors  Remedy = "LIST_MIRRORS"
 	ListTasks    Remedy = "LIST_TASKS"
+	MirrorAll    Remedy = "MIRROR_ALL"
+	DeleteLink   Remedy = "DELETE_LINK"
 )

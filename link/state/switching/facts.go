@@ -158,6 +158,8 @@ type Observed struct {
 	Findings  []Finding
 	// HiddenLogs has the internal topics that the source uses, but does not show.
 	HiddenLogs []string
+	// Readers has the groups that the last check has found on the source, for the topics of a migration that it knows.
+	Readers map[string]plan.Readers
 	// LastMissing is what the link has last known of the topics that only the source has.
 	LastMissing    []string
 	LastTaken      []string
@@ -207,7 +209,12 @@ type Seen struct {
 	// PassesFence says that the source has lately got records in spite of its fence.
 	PassesFence bool
 
-	Backlog Backlog
+	// StrandedKnown says that the source was compared since the stop. Written says that a migrating topic has just got records there.
+	StrandedKnown, Written bool
+
+	Backlog        Backlog
+	MirrorLag      int64 // or Unknown
+	BytesPerSecond int64 // that the source gets; 0 also if that is unknown
 
 	// Of its failback, if one is running or has failed in this outage:
 	Stage   plan.Stage
@@ -220,7 +227,10 @@ type Seen struct {
 func (s Seen) behind(most time.Duration) bool { return s.RPO == nil || *s.RPO > most }
 
 // Finding is an error of the link's check that was not acknowledged.
-type Finding struct{ Code, Subject, Text, Fix string }
+type Finding struct {
+	Code, Subject, Text, Fix string
+	Coming                   bool // it is about a topic that auto-mirroring will create
+}
 
 // Registry is the schema registry beside this cluster.
 type Registry struct {

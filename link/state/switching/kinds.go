@@ -275,6 +275,33 @@ const (
 	WrittenLater
 	UnmirroredSkipped
 
+	// The status of a link by its purpose.
+
+	IsPartlyProtected
+	LacksProtection
+	IsMirroring
+	HasNoPurpose
+	HaveStopped
+	FirstCopy
+	DownWhileMirroring
+	IsSharing
+	GetsBytes
+	LagsBy
+	ChooseTopics
+	IsMigrating
+	CanMove
+	GroupsOnSource
+	WrittenOnSource
+	NotMirroredYet
+	StrandedAfterMove
+	KeepsForRepair
+	AddressInUse
+	DownAfterMove
+	ComparesAfterMove
+	OtherNeedsLink
+	FenceBeforeDeletion
+	LinkIsDone
+
 	// What a switch means for applications.
 
 	SendsClientsBack

@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -31,6 +32,13 @@ type Settings struct {
 	Hold                     time.Duration // of compaction after a failover
 	HoldBytes                int64
 
+	// Only the status reads Purpose. Lacks is what the link lacks of a standby. Manual says that no filters choose its topics.
+	Purpose purpose.Row
+	Lacks   []Lack
+	Manual  bool
+
+	// MayStrand reports whether the operator has accepted that only the source has some records of a topic.
+	MayStrand func(topic string) bool
 	// SplitOff reports whether the operator has accepted that a topic stays on this cluster for good.
 	SplitOff func(topic string) bool
 	// Selects reports whether the link would mirror a topic of the source with this name.
@@ -80,9 +88,9 @@ type State struct {
 	Now    time.Time
 	Record meta.Switchover // empty if the link has none
 	Step   plan.Step
-	// Topics switch together. It lacks those that have moved for good, and those in LeftOut, which stay mirror topics. Both are sorted.
-	Topics, LeftOut []Topic
-	Fences          []*meta.Fence // sorted; also those of deleted topics
+	// Topics switch together. It lacks those in SplitOff, which have moved for good, and those in LeftOut, which stay mirror topics. All are sorted.
+	Topics, SplitOff, LeftOut []Topic
+	Fences                    []*meta.Fence // sorted; also those of deleted topics
 }
 
 // Read returns the state of a link.
@@ -98,6 +106,7 @@ func Read(r Records, now time.Time) State {
 			Fence: img.Fences[meta.FenceID(id, m.Rec.SourceTopic)]}
 		switch {
 		case !t.mirrors() && r.Settings.SplitOff(t.Name):
+			s.SplitOff = append(s.SplitOff, t)
 		case stored.LeftOut(img, m.Rec):
 			s.LeftOut = append(s.LeftOut, t)
 		default:

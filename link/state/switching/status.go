@@ -25,6 +25,7 @@ const (
 type Status struct {
 	api.LinkStatus         // without its texts
 	Says, Errors, Warnings Notes
+	Details                Notes
 	// Next is what the operator does next. Without it, Fix may have the command of a finding.
 	Next obstacle.Remedy
 	Fix  string
@@ -92,6 +93,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 		j.judgeCheckpoints()
 	}
 	j.HasStandby = j.State == api.Protected || j.State == api.Prepared
+	j.byPurpose()
 	return j.Status
 }
 

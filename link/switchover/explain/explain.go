@@ -29,7 +29,7 @@ type words struct {
 
 func wordsOf(k sw.Kind) words {
 	return cmp.Or(failoverWords[k], failbackWords[k], obstacleWords[k], stepWords[k], statusWords[k], standbyWords[k], applicationWords[k], damageWords[k],
-		repairWords[k], differenceWords[k], takeoverWords[k], dutyWords[k])
+		repairWords[k], differenceWords[k], takeoverWords[k], dutyWords[k], purposeWords[k])
 }
 
 func label(n sw.Note) string { return cmp.Or(n.Code, wordsOf(n.Kind).label) }

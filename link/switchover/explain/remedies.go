@@ -60,6 +60,8 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.Check:        {typed: "hawser link check LINK"},
 	obstacle.Describe:     {typed: "hawser link describe LINK"},
 	obstacle.ListMirrors:  {typed: "hawser mirror list --link LINK"},
+	obstacle.MirrorAll:    {typed: "hawser link update LINK --auto-mirror='*'"},
+	obstacle.DeleteLink:   {typed: "hawser link delete LINK"},
 	obstacle.ListTasks:    {typed: "hawser link task list LINK"},
 }
 

@@ -58,6 +58,9 @@ func Status(s sw.Status) api.LinkStatus {
 	out := s.LinkStatus
 	link := s.LinkName
 	out.Summary = strings.Join(messages(link, naming(s.Clusters, s.Says)...), " ")
+	for _, n := range naming(s.Clusters, s.Details) {
+		out.Details = append(out.Details, messages(link, n)...)
+	}
 	out.Causes = []api.Cause{}
 	add := func(severity string, notes sw.Notes) {
 		for _, n := range notes {

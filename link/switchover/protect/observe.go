@@ -20,7 +20,7 @@ import (
 )
 
 // observe collects what the parts of the link know. It does not ask the source.
-func (r *Runner) observe(_ context.Context, job Job) error {
+func (r *Runner) observe(ctx context.Context, job Job) error {
 	s := job.State
 	health := r.Remote.Health()
 	registries := settings.SchemasOf(s.Link)
@@ -42,7 +42,23 @@ func (r *Runner) observe(_ context.Context, job Job) error {
 	}
 	r.addCheck(o)
 	r.addApplications(o)
+	if s.Settings.Purpose.Moves {
+		r.addWrites(ctx, s, o.Seen)
+	}
 	return nil
+}
+
+// addWrites marks the mirror topics whose producers still run.
+func (r *Runner) addWrites(ctx context.Context, s switching.State, all map[string]switching.Seen) {
+	ctx, cancel := context.WithTimeout(ctx, aheadMax)
+	defer cancel()
+	following := slices.DeleteFunc(stored.Mirrors(s.Image, r.ID), func(m stored.Mirror) bool { return !m.State.Follows() })
+	written := r.Partitions.Written(ctx, following)
+	for _, m := range following {
+		t := all[m.Topic.Name]
+		t.Written = len(written[m.Topic.ID]) > 0
+		all[m.Topic.Name] = t
+	}
 }
 
 // seen returns the facts of the link's topics, with those of their failbacks.
@@ -83,13 +99,15 @@ func (r *Runner) addCheck(o *switching.Observed) {
 		o.CheckedMs = last.Read.UnixMilli()
 	}
 	o.LastAuthorizer = r.Checker.SourceHasAuthorizer()
+	o.Readers = last.Readers
 	set := r.Remote.Settings()
 	l := r.lastLacks(last.Findings)
 	o.LastMissing = l.missing
 	o.LastTaken = l.taken
 	o.Unselected = l.unselected
 	for _, f := range last.Findings {
-		if _, coming := slices.BinarySearch(l.coming, f.Subject); coming && f.Code == "TOPIC_NOT_MIRRORED" {
+		_, coming := slices.BinarySearch(l.coming, f.Subject)
+		if coming && f.Code == "TOPIC_NOT_MIRRORED" {
 			f.Text = "The topic is not mirrored yet. The link looks for new topics every " + seconds(set.AutoCreate.Period) + "."
 			f.Fix = ""
 		}
@@ -97,7 +115,7 @@ func (r *Runner) addCheck(o *switching.Observed) {
 			o.HiddenLogs = append(o.HiddenLogs, f.Subject)
 		}
 		if f.Severity == readiness.Error && !f.AcknowledgedBy(set.Acknowledged) {
-			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix})
+			o.Findings = append(o.Findings, switching.Finding{Code: f.Code, Subject: f.Subject, Text: f.Text, Fix: f.Fix, Coming: coming && f.Fix == ""})
 		}
 	}
 }

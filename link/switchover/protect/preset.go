@@ -60,31 +60,11 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	if err != nil {
 		return refuse("The source cannot be read, so it is unknown what the link can sync: %v. Repeat the command when it answers.", err)
 	}
-	can := config.Protectable{TopicConfigs: !settings.HasPreset(link) && r.mayHoldRecords(ctx, rq.ValidateOnly)}
-	_, err = src.ACLs(ctx)
-	switch code := kafka.CodeOf(err); {
-	case code == kafka.SecurityDisabled:
-		done.NotSet = append(done.NotSet, "ACL sync: the source has no authorizer.")
-	case err != nil:
-		done.NotSet = append(done.NotSet, "ACL sync: "+explain.Sentence(err.Error()))
-	default:
-		can.ACLs = true
-	}
-	if _, err := src.Quotas(ctx); err != nil {
-		done.NotSet = append(done.NotSet, "Quota sync: "+explain.Sentence(err.Error()))
-	} else {
-		can.Quotas = true
-	}
-	internal := []string{kafka.TransactionStateTopic, kafka.ConsumerOffsetsTopic}
-	found, err := src.Permissions(ctx, internal)
+	can, err := Allows(ctx, src, done)
 	if err != nil {
 		return refuse("The permissions on the source cannot be read: %v. Repeat the command.", err)
 	}
-	if denied := slices.DeleteFunc(internal, func(name string) bool { return len(found[name].Missing(source.Read)) == 0 }); len(denied) > 0 {
-		done.NotSet = append(done.NotSet, "Transaction sync: the link's user needs READ on "+strings.Join(denied, " and ")+". A failover can tear transactions.")
-	} else {
-		can.Transactions = true
-	}
+	can.TopicConfigs = !settings.HasPreset(link) && r.mayHoldRecords(ctx, rq.ValidateOnly)
 	set := config.Protection(link.Configs, rq.Keep, can)
 	var changes []settings.Change
 	for _, name := range slices.Sorted(maps.Keys(set)) {
@@ -94,6 +74,9 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 	r.spareSource(ctx, src, link, set, rq.ValidateOnly, done)
 	if err := r.Mirrors.AlterConfigs(ctx, changes, rq.ValidateOnly); err != nil {
 		return err
+	}
+	if set[config.LinkPurpose] != "" {
+		done.Set = append(done.Set, "The purpose of the link is now standby.")
 	}
 	all := settings.All(link)
 	maps.Copy(all, set)
@@ -121,6 +104,35 @@ func (r *Runner) configure(ctx context.Context, link *meta.Link, rq Request, don
 // mayHoldRecords reports whether all brokers have feature level 6. A dry run must not raise the level to find that out.
 func (r *Runner) mayHoldRecords(ctx context.Context, dryRun bool) bool {
 	return dryRun || r.Broker.Require == nil || r.Broker.Require(ctx, meta.HeldRecords) == nil
+}
+
+// Allows finds out what a source lets a link sync, and adds the reasons for the rest to done.
+func Allows(ctx context.Context, src source.Client, done *api.Protection) (can config.Protectable, err error) {
+	_, err = src.ACLs(ctx)
+	switch code := kafka.CodeOf(err); {
+	case code == kafka.SecurityDisabled:
+		done.NotSet = append(done.NotSet, "ACL sync: the source has no authorizer.")
+	case err != nil:
+		done.NotSet = append(done.NotSet, "ACL sync: "+explain.Sentence(err.Error()))
+	default:
+		can.ACLs = true
+	}
+	if _, err := src.Quotas(ctx); err != nil {
+		done.NotSet = append(done.NotSet, "Quota sync: "+explain.Sentence(err.Error()))
+	} else {
+		can.Quotas = true
+	}
+	internal := []string{kafka.TransactionStateTopic, kafka.ConsumerOffsetsTopic}
+	found, err := src.Permissions(ctx, internal)
+	if err != nil {
+		return can, err
+	}
+	if denied := slices.DeleteFunc(internal, func(name string) bool { return len(found[name].Missing(source.Read)) == 0 }); len(denied) > 0 {
+		done.NotSet = append(done.NotSet, "Transaction sync: the link's user needs READ on "+strings.Join(denied, " and ")+". A failover can tear transactions.")
+	} else {
+		can.Transactions = true
+	}
+	return can, nil
 }
 
 // describe says what a link with these configs does. showsLogs is false if the source hides its internal topics.

@@ -55,6 +55,19 @@ func (r *Runner) settings(link *meta.Link) switching.Settings {
 	return SettingsOf(link, r.Remote.Settings())
 }
 
+func lacksOfStandby(link *meta.Link, set settings.Settings) (list []switching.Lack) {
+	for _, part := range []struct {
+		has  bool
+		lack switching.Lack
+	}{{settings.Protecting(link), switching.LacksLastCopies}, {set.AutoCreate.Enabled, switching.LacksNewTopics},
+		{set.Offsets.Enabled, switching.LacksOffsetSync}, {settings.OffsetGap(link) > 0, switching.LacksGap}} {
+		if !part.has {
+			list = append(list, part.lack)
+		}
+	}
+	return list
+}
+
 // SettingsOf returns what the configs of a link mean for a switch.
 func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 	clients := settings.ClientsOf(link.Configs)
@@ -67,8 +80,10 @@ func SettingsOf(link *meta.Link, set settings.Settings) switching.Settings {
 		PinsClients:       clients.Target() != config.TargetAuto,
 		SyncsTransactions: settings.RecoveryOf(link).Transactions, Gap: settings.OffsetGap(link), Quiet: set.PromoteQuiet,
 		Hold: explain.HoldTime(holdMs), HoldBytes: holdBytes,
-		SplitOff: func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
-		MaySkip:  func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
+		Purpose: settings.PurposeOf(link), Lacks: lacksOfStandby(link, set), Manual: !set.AutoCreate.Enabled || set.AutoCreate.Filters.Empty(),
+		MayStrand: func(topic string) bool { return accepted("RECORDS_STRANDED", topic) },
+		SplitOff:  func(topic string) bool { return readiness.SplitOff(set.Acknowledged, topic) },
+		MaySkip:   func(group string) bool { return accepted(string(mirror.UnreadNotMirrored), group) },
 		Selects: func(topic string) bool {
 			return !plan.ServiceTopic(topic) && (!set.AutoCreate.Enabled || set.AutoCreate.Filters.Match(topic))
 		},

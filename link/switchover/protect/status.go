@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
@@ -38,19 +39,21 @@ func (r *Runner) Status(ctx context.Context, look Look) (api.LinkStatus, error) 
 	if look == Fresh && !answers { // it may be back, and the checks of a lost source are rare
 		r.Remote.Check()
 	}
-	if rec := cmp.Or(r.image().Switchovers[r.ID], &meta.Switchover{}); look != Passive && !plan.Step(rec.Step).Open() {
-		r.refresh(ctx, look, answers, rec.StepMs)
+	img := r.image()
+	moves := settings.PurposeOf(cmp.Or(img.Links[r.ID], &meta.Link{})).Moves
+	if rec := cmp.Or(img.Switchovers[r.ID], &meta.Switchover{}); look != Passive && (!plan.Step(rec.Step).Open() || moves && rec.Step == string(plan.StepHere)) {
+		r.refresh(ctx, look, answers, moves, rec.StepMs)
 	}
 	return r.loop.Status(ctx)
 }
 
-// refresh checks the link again if the last result may be outdated. switchedMs is the end of the last switch.
-func (r *Runner) refresh(ctx context.Context, look Look, answers bool, switchedMs int64) {
+// refresh checks the link again if the last result may be outdated. switchedMs is the end of the last switch. The groups of a migration move at any time.
+func (r *Runner) refresh(ctx context.Context, look Look, answers, moves bool, switchedMs int64) {
 	last, known := r.Checker.Last()
 	if look == Fresh || last.Open(readiness.Error) > 0 { // it may have been corrected on this cluster
 		last, known = r.Checker.Current()
 	}
-	outdated := !known || last.Read.UnixMilli() < switchedMs || last.Open(readiness.Error) > 0 && r.Broker.Now().Sub(last.Read) > checkAgain
+	outdated := !known || last.Read.UnixMilli() < switchedMs || (moves || last.Open(readiness.Error) > 0) && r.Broker.Now().Sub(last.Read) > checkAgain
 	switch {
 	case answers && look == Fresh:
 		select {

@@ -18,12 +18,9 @@ provider "hawser" {
 }
 
 resource "hawser_link" "old" {
-  name = "from-old"
-  configs = {
-    "bootstrap.servers"             = var.source_bootstrap
-    "consumer.offset.sync.enable"   = "true"
-    "consumer.offset.group.filters" = jsonencode({ groupFilters = [{ name = "*", patternType = "LITERAL", filterType = "INCLUDE" }] })
-  }
+  name    = "from-old"
+  purpose = "migration"
+  configs = { "bootstrap.servers" = var.source_bootstrap }
   # With a login:
   # secrets = { "sasl.jaas.config" = var.jaas }
 }

@@ -1,0 +1,63 @@
+package explain
+
+import (
+	"strings"
+
+	sw "github.com/hawserio/hawser/link/state/switching"
+)
+
+// The status of a link by its purpose.
+var purposeWords = map[sw.Kind]words{
+	sw.IsPartlyProtected: {"", "The source{{.SourceLabel}} is live. This cluster{{.HereLabel}} mirrors {{.Number `topic`}}, but is no complete standby."},
+	sw.LacksProtection:   {"NO_PROTECTION", "The standby lacks {{.All}}. To add that, run '{{.Run `update` `--protect`}}'."},
+	sw.IsMirroring: {"", "This cluster{{.HereLabel}} mirrors {{.Count `topic`}} of the source{{.SourceLabel}}{{if .Span}}, with an RPO of " +
+		"{{.Duration}}{{end}}."},
+	sw.HasNoPurpose: {"NO_PURPOSE", "The link is no standby. It lacks {{.All}}. To make it one, run '{{.Run `update` `--protect`}}'. " +
+		"If it is for something else, set --purpose migration or --purpose sharing."},
+	sw.HaveStopped:        {"", "No longer mirrored, and writable here: {{.List}}."},
+	sw.FirstCopy:          {"", "Not caught up yet: {{.List}}."},
+	sw.DownWhileMirroring: {"SOURCE_DOWN", "{{.Silence}}. Mirror topics stay readable, and continue when it answers."},
+
+	sw.IsSharing: {"", "This cluster{{.HereLabel}} mirrors {{.Count `topic`}} of the source{{.SourceLabel}}."},
+	sw.GetsBytes: {"", "The throughput is {{.Size}}/s."},
+	sw.LagsBy:    {"", "The lag is {{.Number `record`}}."},
+	sw.ChooseTopics: {"", "{{if .Yes}}Choose topics with '{{.CreateMirror}}'{{else}}The link mirrors each topic of the " +
+		"source that matches its filters, when it finds one{{end}}."},
+
+	sw.IsMigrating: {"", "{{.N}} of {{.Count `topic`}} {{if eq .N 1}}has{{else}}have{{end}} moved from the source{{.SourceLabel}} to this " +
+		"cluster{{.HereLabel}}."},
+	sw.CanMove: {"", "Can move now: {{.List}}. Make sure that their producers have stopped. After the promotion, start them with {{.HereAddress}}."},
+	sw.GroupsOnSource: {"", "Groups that still read on the source: {{.List}}. Stop the consumers of a group, wait until its offsets are synced, and " +
+		"start them with {{.HereAddress}}."},
+	sw.WrittenOnSource: {"", "Topics that still get records on the source: {{.List}}. Stop the producers of a topic when its groups have moved."},
+	sw.NotMirroredYet: {"", "Only on the source: {{.List}}.{{if .Yes}} Mirror one with '{{.CreateMirror}}'. If it stays " +
+		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
+	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
+		"too. A repair then brings the records here."},
+	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair."},
+	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, run " +
+		"'{{.Run `update` `--remove` `client.bootstrap.listener`}}'."},
+	sw.DownAfterMove: {"SOURCE_DOWN", "The link cannot read the source, so it is unknown whether that has got more records. If it is gone for good, " +
+		"delete the link."},
+	sw.ComparesAfterMove:   {"", "The link is checking that nothing is left on the source."},
+	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
+	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
+	sw.LinkIsDone:          {"", "Nothing is left on the source. The topics, groups and ACLs stay here when you delete the link."},
+}
+
+// All names a few things in a sentence.
+func (v view) All() string {
+	last := len(v.Names) - 1
+	if last < 1 {
+		return v.Name()
+	}
+	return strings.Join(v.Names[:last], ", ") + ", and " + v.Names[last]
+}
+
+// CreateMirror is the command for any topic. The text of the note is the prefix of the link.
+func (v view) CreateMirror() string {
+	if v.Text == "" {
+		return "hawser mirror create TOPIC --link " + v.Link()
+	}
+	return "hawser mirror create " + v.Text + "TOPIC --source-topic TOPIC --link " + v.Link()
+}

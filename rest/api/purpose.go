@@ -1,0 +1,52 @@
+package api
+
+// The purposes of a link.
+const (
+	PurposeStandby   = "standby"
+	PurposeMigration = "migration"
+	PurposeSharing   = "sharing"
+)
+
+// The states of links with the purpose migration or sharing. They can also be SourceDown or SourceDamaged, or have the state of a running switch.
+const (
+	Migrating = "MIGRATING"
+	Migrated  = "MIGRATED" // all topics accept writes here
+	Sharing   = "SHARING"
+)
+
+// Mirroring is the headline of a link without a purpose. It is no state.
+const Mirroring = "MIRRORING"
+
+// PurposeStep is a part of the way that a status leads through.
+type PurposeStep struct {
+	Name    string `json:"name"`
+	Title   string `json:"title"`
+	Current bool   `json:"current,omitempty"`
+}
+
+// Migration says how far a migration is. Each list has at most 200 names.
+type Migration struct {
+	Topics      int `json:"topics"` // also those that only the source has
+	TopicsMoved int `json:"topics_moved"`
+	// CanMove has the mirror topics that have caught up, and that no group and no producer is known to use on the source.
+	CanMove []string `json:"can_move"`
+	// GroupsOnSource have members there that read topics of the link. WrittenOnSource has the topics that have just got records there.
+	GroupsOnSource  []string `json:"groups_on_source"`
+	WrittenOnSource []string `json:"written_on_source"`
+	NotMirrored     []string `json:"not_mirrored"`
+}
+
+// Flow is what the mirror topics of a link get.
+type Flow struct {
+	BytesPerSecond *int64 `json:"bytes_per_second"` // of new records on the source; nil if none were measured
+	Lag            *int64 `json:"lag"`              // in records; nil if unknown
+	TopicsFailing  int    `json:"topics_failing"`
+}
+
+// Succeeds reports whether 'hawser link status' exits with 0.
+func (s LinkStatus) Succeeds() bool {
+	if s.Purpose == "" { // it keeps the exit code that it had before there were purposes
+		return s.HasStandby
+	}
+	return s.Healthy
+}
