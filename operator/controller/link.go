@@ -91,6 +91,8 @@ func (r *linkReconciler) wanted(ctx context.Context, l *v1alpha1.ClusterLink) (m
 		}
 		want.Configs[name] = value
 	}
+	want.Purpose = strings.ToLower(l.Spec.Purpose)
+	want.Configs = want.AllConfigs()
 	return want, nil
 }
 

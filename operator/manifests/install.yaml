@@ -128,6 +128,14 @@ spec:
                 x-kubernetes-validations:
                 - message: name cannot be changed. Create a new ClusterLink
                   rule: self == oldSelf
+              purpose:
+                description: Purpose is what the link is for. It chooses the defaults
+                  of a new link, and how its status and alerts judge it.
+                enum:
+                - Standby
+                - Migration
+                - Sharing
+                type: string
               protect:
                 description: |-
                   Protect makes the Hawser the standby of the whole source, as --protect does. Config wins over the configs that it sets. They stay if you

@@ -34,6 +34,10 @@ type ClusterLinkSpec struct {
 	// ClusterID is the expected id of the other cluster. Default: the cluster that answers first.
 	// +optional
 	ClusterID string `json:"clusterID,omitempty"`
+	// Purpose is what the link is for. It chooses the defaults of a new link, and how its status and alerts judge it.
+	// +kubebuilder:validation:Enum=Standby;Migration;Sharing
+	// +optional
+	Purpose string `json:"purpose,omitempty"`
 	// Live is the cluster that applications use. A change to Here is a planned failover without loss, and a change back is the failback.
 	// If a command has moved the link, the resource is not ready until this says the same.
 	// +kubebuilder:validation:Enum=Source;Here
