@@ -23,6 +23,7 @@ type repairRun struct {
 	c           *client.Client
 	link        string
 	rq          api.RepairRequest
+	view        []string
 	dryRun, yes bool
 }
 
@@ -32,9 +33,16 @@ func (a *app) linkRepair() *cobra.Command {
 	cmd := &cobra.Command{Use: "repair <link>", Short: "Give the live cluster the records, topics and ACLs that it lacks", Args: exactArgs("<link>"),
 		Long: "Give the live cluster, on either side, what it lacks: unmirrored records, lost log ends, and the topics and ACLs of a mass deletion.\n" +
 			"The command shows its plan and asks first. You can repeat it, and it needs no failover.\n" +
-			"It holds back records whose keys have newer records, and records that could double the results of an exactly-once application.",
-		Example: "  hawser link repair prod\n  hawser link repair prod --topics customers\n  hawser link repair prod --include-held clicks"}
+			"With --advised, it holds back each record that could harm a reader, and shows who lacks it and who would get it twice. You then choose.\n" +
+			"Without --advised, it also writes records that groups have read.",
+		Example: "  hawser link repair prod --advised\n  hawser link repair prod --advised --topics customers\n" +
+			"  hawser link repair prod --deliver-unread 'clicks-.*'"}
 	flags := cmd.Flags()
+	flags.BoolVar(&r.rq.Advised, "advised", false, "write only records that no group gets twice. The others wait for your choice.")
+	flags.StringArrayVar(&r.rq.DeliverUnread, "deliver-unread", nil, "write the held-back records that some reader lacks, for a `topic` or a regular expression")
+	flags.StringArrayVar(&r.rq.DeliverAll, "deliver-all", nil, "write all held-back records of a `topic` or a regular expression")
+	flags.StringArrayVar(&r.rq.Discard, "discard", nil, "give up the held-back records of a `topic` or a regular expression")
+	flags.StringArrayVar(&r.view, "view", nil, "list the held-back records of a `topic` or a regular expression, and change nothing")
 	flags.StringSliceVar(&r.rq.Topics, "topics", nil, "repair only these `topics`, and bring them back if they were deleted")
 	flags.StringSliceVar(&r.rq.IncludeHeld, "include-held", nil, "also write the held-back records of these `topics`, after the newer records of their keys")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "show the plan, and change nothing")
@@ -50,15 +58,43 @@ func (a *app) linkRepair() *cobra.Command {
 		if r.c, err = a.client(cmd.Context()); err != nil {
 			return err
 		}
-		return r.run(cmd.Context())
+		for _, list := range []*[]string{&r.rq.DeliverUnread, &r.rq.DeliverAll, &r.rq.Discard, &r.view} {
+			*list = topicsOrPatterns(*list)
+		}
+		if len(r.view) > 0 {
+			return r.viewChoices(cmd.Context())
+		}
+		done, err := r.run(cmd.Context())
+		if r.format != "human" || len(done.Choices) == 0 {
+			return err
+		}
+		return errors.Join(err, r.offerChoices(cmd.Context(), done.Choices))
+	}
+	for _, other := range []string{"deliver-unread", "deliver-all", "discard"} {
+		cmd.MarkFlagsMutuallyExclusive(other, "view", "topics")
+		cmd.MarkFlagsMutuallyExclusive(other, "view", "include-held")
 	}
 	return cmd
 }
 
-func (r *repairRun) run(ctx context.Context) error {
+// plan refuses a broker that would ignore the options of the command, and write more.
+func (r *repairRun) plan(ctx context.Context) (api.Repair, error) {
 	planned, err := r.c.Repair(ctx, r.link, r.rq, mode(true))
+	if err == nil && planned.Choices == nil && (r.rq.Advised || r.decides()) {
+		err = errors.New("the broker is too old for this option. Nothing was changed. Upgrade it, or run the command without the option")
+	}
+	return planned, err
+}
+
+func (r *repairRun) decides() bool {
+	return len(r.rq.DeliverUnread)+len(r.rq.DeliverAll)+len(r.rq.Discard) > 0
+}
+
+// run returns the last response.
+func (r *repairRun) run(ctx context.Context) (none api.Repair, _ error) {
+	planned, err := r.plan(ctx)
 	if err != nil {
-		return err
+		return none, err
 	}
 	people := r.err
 	if r.format == "human" {
@@ -69,19 +105,19 @@ func (r *repairRun) run(ctx context.Context) error {
 		fmt.Fprintln(people, "There are more records than the plan could read in its time.")
 	}
 	if r.dryRun || len(planned.Lines) == 0 {
-		return r.sum(planned)
+		return planned, r.sum(planned)
 	}
 	if err := r.confirm(ctx); err != nil {
-		return err
+		return none, err
 	}
 	r.rq.PlanID = planned.PlanID
 	done, err := r.repeat(ctx)
 	writeRepair(people, api.Repair{Warnings: done.Warnings, Errors: done.Errors}, planned)
 	if err != nil {
 		fmt.Fprintln(r.err, "The repair may be incomplete. Run the command again. It writes no record twice.")
-		return err
+		return none, err
 	}
-	return r.sum(done)
+	return done, r.sum(done)
 }
 
 // writeRepair leaves out the warnings and errors that were shown already.
@@ -130,6 +166,7 @@ func (r *repairRun) repeat(ctx context.Context) (all api.Repair, _ error) {
 		next.Written += all.Written
 		next.Held += all.Held
 		next.Derived += all.Derived
+		next.Kept += all.Kept
 		all = next
 		if !all.More {
 			return all, nil
@@ -149,9 +186,14 @@ func (r *repairRun) sum(p api.Repair) (err error) {
 	switch {
 	case r.format != "human":
 		err = r.printData(p)
+	case len(p.Lines) > 0 && r.decides():
+		err = r.say("%s%s %s.", dryRunMark(r.dryRun), would(r.dryRun, "Wrote", "Nothing was changed. Would write"), numbered(p.Written, "record"))
+	case len(p.Errors) == 0 && r.decides():
+		err = r.say("%sNo records of these topics are held back.", dryRunMark(r.dryRun))
 	case len(p.Lines) > 0:
 		err = r.say("%s%s %s, and %s back %d.", dryRunMark(r.dryRun), would(r.dryRun, "Wrote", "Nothing was changed. Would write"),
 			numbered(p.Written, "record"), would(r.dryRun, "held", "hold"), p.Held)
+	case len(p.Errors) == 0 && len(p.Choices) > 0: // they follow
 	case len(p.Errors) == 0 && len(p.Warnings) > 0: // records may still be missing
 		err = r.say("%sNothing can be repaired now. See the warnings above.", dryRunMark(r.dryRun))
 	case len(p.Errors) == 0:

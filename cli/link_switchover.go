@@ -169,6 +169,7 @@ func (a *app) linkFailback() *cobra.Command {
 			"Repeat it to resume. Between two hawser clusters with a bidirectional link, run it on the old source.",
 		Example: "  hawser link failback prod\n  hawser link failback prod --prepare\n  hawser link failback prod --recreate _schemas --passwords-set --yes"}
 	flags := cmd.Flags()
+	flags.BoolVar(&rq.FalseAlarm, "false-alarm", false, "undo an emergency failover that no client has followed, and leave the source as it is")
 	flags.BoolVar(&rq.Prepare, "prepare", false, "copy and keep copying, but do not switch. The source is the standby meanwhile.")
 	flags.StringSliceVar(&rq.Recreate, "recreate", nil, "delete these `topics` on the source and create them again. Their unmirrored records go to "+
 		"quarantine topics.")
@@ -201,10 +202,13 @@ func (r *switchRun) failBack(ctx context.Context, rq api.FailbackRequest) error 
 	if err != nil {
 		return err
 	}
+	if rq.FalseAlarm && p.Mode != api.FalseAlarm && len(p.Obstacles) == 0 {
+		return errors.New("the broker is too old for --false-alarm. Nothing was changed. Upgrade it, or follow 'hawser link status'")
+	}
 	if goOn, err := r.agree(ctx, p); !goOn {
 		return err
 	}
-	if !rq.Prepare && !r.yes && !r.noWait && len(p.Lines) > 0 { // a person chooses the moment of the switch, unless that has begun
+	if !rq.Prepare && !rq.FalseAlarm && !r.yes && !r.noWait && len(p.Lines) > 0 { // a person chooses the moment of the switch, unless that has begun
 		rq.Prepare = true
 		if err := r.start(ctx, send); err != nil {
 			return err

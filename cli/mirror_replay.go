@@ -136,6 +136,15 @@ func replayedRecords(all []api.Replay) (n int64) {
 	return n
 }
 
+func replayedRows(r api.Replay) (rows []replayedRow) {
+	for _, p := range r.Partitions {
+		for _, one := range p.Listed {
+			rows = append(rows, replayedRow{r.TopicName, p.PartitionID, one.Offset, utcText(one.TimestampMs), dataText(one.Key), dataText(one.Value)})
+		}
+	}
+	return rows
+}
+
 func (a *app) printReplays(all []api.Replay, dryRun bool) error {
 	var failed []string
 	var rows []replayRow
@@ -156,11 +165,7 @@ func (a *app) printReplays(all []api.Replay, dryRun bool) error {
 			rows = append(rows, replayRow{r.TopicName, r.Records, len(r.Partitions), cmp.Or(r.QuarantineTopicName, "the source"),
 				map[bool]string{true: "the source", false: "this cluster"}[r.LiveOnSource]})
 		}
-		for _, p := range r.Partitions {
-			for _, one := range p.Listed {
-				records = append(records, replayedRow{r.TopicName, p.PartitionID, one.Offset, utcText(one.TimestampMs), dataText(one.Key), dataText(one.Value)})
-			}
-		}
+		records = append(records, replayedRows(r)...)
 	}
 	var err error
 	if a.format != "human" {

@@ -54,6 +54,7 @@ func New(env Env) *Links {
 	ls.local = &connection.Local{Broker: ls.broker, Version: env.Version, Dial: ls.env.Dial, Listener: env.Local, State: func(id kafka.TopicID) string { return stateOf(ls, id) }}
 	ls.replayer.Broker, ls.replayer.Source, ls.replayer.Target = ls.broker, ls.replaySource, ls.replayTarget
 	ls.replayer.Admin = ls.connectAs
+	ls.replayer.Principal = ls.principalOf
 	ls.replayer.MirrorAgain = ls.mirrorAgain
 	ls.arrivals.Broker = ls.broker
 	ls.courses.Broker = ls.broker

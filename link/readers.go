@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/check/readiness"
@@ -117,6 +118,12 @@ func (e *execution) warnOfPromotion(ctx context.Context, tasks *task.Tasks, list
 	}
 	differences, unreadErr := tasks.Compare(ctx, list, task.OfSwitch)
 	w.aboutDifferences(differences)
+	for _, m := range list {
+		if link := e.ls.env.Metadata.Image().Links[m.Rec.Link]; link != nil && link.HoldsRecords && m.Rec.Spared != nil && m.Rec.Spared.Records > 0 {
+			w.about(m.Topic.Name, mirror.DiffersFromSource, []string{strconv.FormatInt(m.Rec.Spared.Records, 10)}, "Applications do not get the records "+
+				"that the source has deleted early: about %s. 'hawser link repair --topics' can bring them back, until the hold ends or the link is deleted.")
+		}
+	}
 	shared, sharedErr := tasks.SharedACLs(ctx, list)
 	for topic, acls := range shared {
 		var texts []string

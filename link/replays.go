@@ -93,6 +93,14 @@ func (ls *Links) connectAs(link kafka.TopicID, credentials map[string]string) (s
 	return r.targets.Connect(logins.Login{Configs: credentials})
 }
 
+func (ls *Links) principalOf(ctx context.Context, link kafka.TopicID, credentials map[string]string) string {
+	r := ls.runner(link)
+	if r == nil {
+		return ""
+	}
+	return r.pushes.Principal(ctx, credentials)
+}
+
 func (ls *Links) mirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
 	if r := ls.runner(was.Link); r != nil {
 		guardedLink{r}.MirrorAgain(ctx, name, was)

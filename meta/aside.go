@@ -42,6 +42,22 @@ type Aside struct {
 	Missed []Landing `json:"missed,omitempty"`
 	// Disputed says that a repair has left the topic deleted, because its name has new readers. A person must choose.
 	Disputed bool `json:"disputed,omitempty"`
+	// Temporary is set while a repair has changed the source for the return of this topic.
+	Temporary *Temporary `json:"temporary,omitempty"`
+}
+
+// Temporary is what a repair must undo on the source.
+type Temporary struct {
+	Lock *ACL `json:"lock,omitempty"`
+	// Configs has the values to restore on the source topic with the ID Topic. nil removes a config.
+	Topic   kafka.TopicID      `json:"topic,omitzero"`
+	Configs map[string]*string `json:"configs,omitempty"`
+}
+
+// Shape is what a source topic needs to be created again, beside its partitions.
+type Shape struct {
+	Replicas int16             `json:"replicas"`      // 0 if unknown
+	Set      map[string]string `json:"set,omitempty"` // the configs that are set on it
 }
 
 // Landing is where the repaired records of a partition end in a source topic.

@@ -333,6 +333,8 @@ type Mirror struct {
 	Missed string `json:"missed,omitempty"`
 	// Recopy is set while the topic is copied again because deletions may be missing.
 	Recopy *Recopy `json:"recopy,omitempty"`
+	// Shape is that of the source topic, when config sync last read it. Only a link that keeps deleted topics stores it.
+	Shape *Shape `json:"shape,omitempty"`
 	// Copied has the values that the link has written of the configs that a user can override. Overrides has the configs of users.
 	Copied    map[string]string `json:"copied,omitempty"`
 	Overrides map[string]string `json:"overrides,omitempty"`

@@ -41,8 +41,19 @@ type ReplayMark struct {
 	// Batches counts those of a repair.
 	Batches int64 `json:"batches,omitempty"`
 	// For a deleted topic, Below counts the written records below the offsets of its groups. The live log has no others below Dense.
-	Below map[kafka.Offset]int64 `json:"below,omitempty"`
-	Dense kafka.Offset           `json:"dense,omitempty"`
+	Below  map[kafka.Offset]int64 `json:"below,omitempty"`
+	Dense  kafka.Offset           `json:"dense,omitempty"`
+	Choice ReplayChoice           `json:"choice,omitzero"`
+}
+
+// Choices is needed for ReplayMark.Choice, Aside.Temporary, Mirror.Shape and Return.FalseAlarm, and for the notes in held-back records.
+var Choices = Feature{6, "the advised repair, and undoing a false alarm"}
+
+// ReplayChoice is what an advised repair has not written.
+type ReplayChoice struct {
+	// KeptTo is the end of the records that it has skipped, because every group had them and their topic kept them. They come first.
+	KeptTo kafka.Offset `json:"kept_to,omitempty"`
+	Asked  bool         `json:"asked,omitempty"` // it has held back some
 }
 
 // ReplayBatch is a batch that is being replayed.

@@ -53,6 +53,9 @@ var SwitchTerms = Feature{4, "planned failovers with a time limit, and newer opt
 
 // Feature returns what a cluster needs to store the record.
 func (s Switchover) Feature() Feature {
+	if s.Return != nil && s.Return.FalseAlarm {
+		return Choices
+	}
 	if s.Terms != nil || s.LostACLs || s.LostQuotas || s.Return != nil && s.Return.Principal != "" {
 		return SwitchTerms
 	}
@@ -108,6 +111,8 @@ type Return struct {
 	Delete           map[string]kafka.TopicID `json:"delete,omitempty"`
 	NoLock           bool                     `json:"no_lock,omitempty"`
 	AcceptDifference bool                     `json:"accept_difference,omitempty"`
+	// FalseAlarm leaves the source as it is. It is given up if a client uses this cluster.
+	FalseAlarm bool `json:"false_alarm,omitempty"`
 	// NoClients is set if the operator has asked for NoLock, and so keeps clients away from the source.
 	NoClients bool `json:"no_clients,omitempty"`
 	// Principal is the name of the failback's credentials on the source, if the command has named it.

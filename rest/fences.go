@@ -22,6 +22,9 @@ func fenceCommand(lift bool) func(*call) error {
 		if err := c.body(&rq, bodyRequired); err != nil {
 			return err
 		}
+		if err := c.meansAll("topic_names", len(rq.TopicNames) == 0, rq); err != nil {
+			return err
+		}
 		cmd := fence.Command{Lift: lift, Topics: rq.TopicNames, Principal: rq.Principal}
 		c.audited.topics = slices.Clone(rq.TopicNames[:min(len(rq.TopicNames), auditedMax)])
 		if err := checkPrincipal(rq.Principal); err != nil {

@@ -2833,6 +2833,7 @@ components:
       type: object
       additionalProperties: false
       properties:
+        false_alarm: {type: boolean, description: 'Undo an emergency failover that no client has followed, and leave the source as it is'}
         prepare: {type: boolean, description: 'Copy and keep copying, but do not switch'}
         recreate: {type: array, items: {type: string}}
         translate_offsets: {type: array, items: {type: string}}
@@ -2881,7 +2882,7 @@ components:
       additionalProperties: false
       required: [done, summary, lines, warnings, obstacles]
       properties:
-        mode: {type: string, enum: [PLANNED, EMERGENCY]}
+        mode: {type: string, enum: [PLANNED, EMERGENCY, FALSE_ALARM]}
         done: {type: boolean, description: The link is where the command would take it}
         summary: {type: string}
         lines: {type: array, items: {$ref: '#/components/schemas/PlanLine'}}
@@ -3470,6 +3471,10 @@ components:
       type: object
       additionalProperties: false
       properties:
+        advised: {type: boolean, description: Write only records that no group gets twice. The others wait for a choice}
+        deliver_unread: {type: array, items: {type: string}, description: 'Topics or regular expressions. Writes the held-back records that some reader lacks, and repairs nothing else'}
+        deliver_all: {type: array, items: {type: string}, description: The same for all of their held-back records}
+        discard: {type: array, items: {type: string}, description: The same for none of them}
         topics: {type: array, items: {type: string}, description: 'Repair only these, and bring them back if they were deleted'}
         include_held: {type: array, items: {type: string}, description: Topics that also get their held-back records}
         plan_id: {type: string, description: That of a dry run. The request fails if there is more to repair than that has shown}
@@ -3488,6 +3493,25 @@ components:
         held: {type: integer, format: int64}
         derived: {type: integer, format: int64, description: Records that applications write again from their input}
         more: {type: boolean, description: The request has used up its time. Send it again to continue}
+        kept: {type: integer, format: int64, description: 'Records that every group has read, and that the topic of the source keeps'}
+        quarantine_topic_names: {type: array, items: {type: string}, description: Have the held-back records that the request chooses for}
+        choices:
+          type: array
+          description: The topics whose held-back records wait for their owner
+          items:
+            type: object
+            additionalProperties: false
+            required: [topic_name, records, unread]
+            properties:
+              topic_name: {type: string}
+              quarantine_topic_names: {type: array, items: {type: string}}
+              records: {type: integer, format: int64}
+              unread: {type: integer, format: int64, description: Those that some reader may lack}
+              lack: {type: object, additionalProperties: {type: integer, format: int64}, description: The records that each group lacks}
+              twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those that it would get twice}
+              maybe_twice: {type: object, additionalProperties: {type: integer, format: int64}, description: Those for which hawser cannot tell}
+              unknown_readers: {type: boolean, description: There may be readers whose positions are unknown}
+              older_keys: {type: integer, format: int64, description: Keys that would get an older value. Absent if unknown}
     ReplayRequest:
       type: object
       additionalProperties: false

@@ -47,6 +47,9 @@ func followSource(c *call) error {
 	if rq.Topics != nil && len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is empty. Name topics, or leave it out to give up all that the link keeps.")
 	}
+	if err := c.meansAll("topics", rq.Topics == nil, rq); err != nil {
+		return err
+	}
 	p, err := c.Links.FollowSource(c.r.Context(), c.linkName(), rq, validateOnly)
 	c.audited.topics = p.Topics[:min(len(p.Topics), auditedMax)]
 	if err != nil {

@@ -23,11 +23,18 @@ func repairLink(c *call) (err error) {
 	if err := c.body(&rq, bodyRequired); err != nil {
 		return err
 	}
-	c.audited.forced = len(rq.IncludeHeld) > 0
+	c.audited.forced = len(rq.IncludeHeld)+len(rq.DeliverUnread)+len(rq.DeliverAll)+len(rq.Discard) > 0
 	if rq.Topics != nil && len(rq.Topics) == 0 {
 		return badRequest("The field 'topics' is empty. Name topics, or leave it out to repair all that the status names.")
 	}
-	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID}
+	cmd := replay.Repair{Topics: rq.Topics, IncludeHeld: rq.IncludeHeld, PlanID: rq.PlanID, Advised: rq.Advised,
+		DeliverUnread: rq.DeliverUnread, DeliverAll: rq.DeliverAll, Discard: rq.Discard}
+	if cmd.Decides() && len(rq.Topics)+len(rq.IncludeHeld) > 0 {
+		return badRequest("A request that chooses for held-back records repairs nothing else. Leave out 'topics' and 'include_held'.")
+	}
+	if err := c.meansAll("topics", rq.Topics == nil && !cmd.Decides(), rq); err != nil {
+		return err
+	}
 	if cmd.ValidateOnly, err = c.validateOnly(); err != nil {
 		return err
 	}
@@ -47,6 +54,16 @@ func repairLink(c *call) (err error) {
 func repairJSON(done replay.Repaired) api.Repair {
 	out := api.Repair{PlanID: done.PlanID, Written: done.Written, Held: done.Held, Derived: done.Derived, More: done.More, Lines: []api.PlanLine{},
 		Warnings: append([]string{}, done.Warnings...), Errors: append([]string{}, done.Errors...), Topics: append([]string{}, done.Topics...)}
+	out.Kept, out.Quarantines = done.Kept, done.Quarantines
+	out.Choices = []api.RepairChoice{}
+	for _, c := range done.Choices {
+		one := api.RepairChoice{TopicName: c.Topic, QuarantineTopicNames: c.Quarantines, Records: c.Records, Unread: c.Unread, Lack: c.Lack, Twice: c.Twice,
+			MaybeTwice: c.Unsure, UnknownReaders: c.Unseen}
+		if !c.Uncounted {
+			one.OlderKeys = new(c.OlderKeys)
+		}
+		out.Choices = append(out.Choices, one)
+	}
 	for _, line := range done.Lines {
 		out.Lines = append(out.Lines, api.PlanLine(line))
 	}
@@ -56,6 +73,9 @@ func repairJSON(done replay.Repaired) api.Repair {
 func replayRecords(c *call) (err error) {
 	var rq api.ReplayRequest
 	if err := c.body(&rq, bodyRequired); err != nil {
+		return err
+	}
+	if err := c.meansAll("topic_names", len(rq.TopicNames) == 0 && rq.LinkName != "", rq); err != nil {
 		return err
 	}
 	c.audited.link, c.audited.forced = rq.LinkName, rq.OverwriteKeys

@@ -46,6 +46,9 @@ func confirmRestore(c *call) (_ any, err error) {
 	if query := c.r.URL.Query(); query.Has("link_name") || query.Has("discard") { // to ignore them would confirm everything
 		return nil, badRequest("Put link_name and discard into the body of the request.")
 	}
+	if err := c.meansAll("link_name", rq.LinkName == "", rq); err != nil {
+		return nil, err
+	}
 	c.audited.link, c.audited.forced = rq.LinkName, rq.Discard
 	return c.Restore.Confirm(c.r.Context(), rq)
 }

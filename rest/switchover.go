@@ -125,6 +125,9 @@ func failBackLink(c *call) (err error) {
 		return err
 	}
 	named := slices.Concat(rq.Recreate, rq.TranslateOffsets, rq.Delete)
+	if rq.FalseAlarm && (len(named)+len(rq.Leave) > 0 || rq.Prepare || rq.AcceptDifference || rq.NewClusterID != "") {
+		return badRequest("A false alarm leaves the source as it is, so it takes no options for single topics, and cannot be prepared. Leave those out.")
+	}
 	c.audited.topics = named[:min(len(named), auditedMax)]
 	c.audited.forced = len(named) > 0 || rq.NoLock || rq.AcceptDifference || rq.NewClusterID != ""
 	if cmd.Admin, err = c.adminOf(&rq.AdminConfigs); err != nil {

@@ -124,7 +124,8 @@ func newAllLinks(b *Backend) *Links {
 func (l *Links) addTo(methods peers.Methods) {
 	for _, call := range []interface{ addTo(peers.Methods) }{l.describe, l.mirrors, l.mirror, l.createMirror, l.validateMirror, l.entries, l.sourceTopics,
 		l.command, l.verify, l.verification, l.deleteLink, l.alterConfigs, l.mayDelete, l.answerCluster, l.push, l.pushes, l.readiness,
-		l.fence, l.fences, resumeSyncCall(l.b), followCall(l.b), repairCall(l.b), trialCall(l.b)} {
+		l.fence, l.fences, resumeSyncCall(l.b), followCall(l.b), trialCall(l.b),
+		repairCall(l.b, plainRepair), repairCall(l.b, repairWithChoices)} {
 		call.addTo(methods)
 	}
 	addSwitchoverCalls(l.b, methods)

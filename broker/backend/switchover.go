@@ -27,6 +27,9 @@ func protectCall(b *Backend) linkCall[api.Protection] {
 // A broker of feature level 3 would ignore the newer options of a command. It refuses a call with a name that it does not know.
 const plainSwitch, switchWithTerms = "links.switch", "links.switch-with-terms"
 
+// undoAlarm is the same for feature level 5.
+const undoAlarm = "links.switch-false-alarm"
+
 func switchCall(b *Backend, name string) linkCall[api.SwitchPlan] {
 	return linkCall[api.SwitchPlan]{b, name, true, func(ctx context.Context, a linkAsked) (api.SwitchPlan, error) {
 		return b.Links.Switch(ctx, a.Link, *a.Switch)
@@ -44,6 +47,7 @@ func addSwitchoverCalls(b *Backend, methods peers.Methods) {
 	protectCall(b).addTo(methods)
 	switchCall(b, plainSwitch).addTo(methods)
 	switchCall(b, switchWithTerms).addTo(methods)
+	switchCall(b, undoAlarm).addTo(methods)
 	outageReportCall(b).addTo(methods)
 }
 
@@ -64,6 +68,9 @@ func (l *Links) Switch(ctx context.Context, name string, cmd protect.Command) (a
 	call := plainSwitch
 	if cmd.HasTerms() {
 		call = switchWithTerms
+	}
+	if cmd.Failback != nil && cmd.Failback.FalseAlarm {
+		call = undoAlarm
 	}
 	return switchCall(l.b, call).ask(ctx, linkAsked{Link: name, Switch: &cmd})
 }

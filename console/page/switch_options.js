@@ -45,13 +45,11 @@ export function returnOptions() {
 }
 
 export function repairOptions() {
-  const topics = input("text"), held = input("text");
+  const topics = input("text");
   topics.autocomplete = "off";
-  held.autocomplete = "off";
   return {
-    nodes: [field("Only these topics (--topics)", topics, "Names separated by commas. A topic that was deleted comes back."),
-      field("Topics that also get their held-back records (--include-held)", held, "Only for events. In a table, these records replace newer values.")],
-    read: () => ({ topics: topics.value.trim() ? namesIn(topics.value) : undefined, include_held: namesIn(held.value) }),
+    nodes: [field("Only these topics (--topics)", topics, "Names separated by commas. A topic that was deleted comes back.")],
+    read: () => ({ topics: topics.value.trim() ? namesIn(topics.value) : undefined }),
   };
 }
 

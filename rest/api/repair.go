@@ -2,6 +2,13 @@ package api
 
 // RepairRequest is the body of POST …/links/{link}/repairs.
 type RepairRequest struct {
+	// Advised writes only records that no group gets twice. The others wait for a choice.
+	Advised bool `json:"advised,omitempty"`
+	// DeliverUnread, DeliverAll and Discard end the choices of some topics. Each entry is a name, or a regular expression for whole names. A
+	// request with one of them repairs nothing else.
+	DeliverUnread []string `json:"deliver_unread,omitempty"`
+	DeliverAll    []string `json:"deliver_all,omitempty"`
+	Discard       []string `json:"discard,omitempty"`
 	// Topics limits the repair to these topics. It also brings them back if the source has deleted them.
 	Topics []string `json:"topics,omitempty"`
 	// IncludeHeld has topics that also get the records that a repair holds back.
@@ -25,4 +32,28 @@ type Repair struct {
 	Derived int64 `json:"derived"`
 	// More says that the request has used up its time. Send it again to continue.
 	More bool `json:"more,omitempty"`
+	// Kept counts records that were skipped, because every group has read them and the source's topic keeps them.
+	Kept int64 `json:"kept,omitempty"`
+	// Quarantines has the topics with the held-back records that the request chooses for.
+	Quarantines []string `json:"quarantine_topic_names,omitempty"`
+	// Choices has the topics whose held-back records wait for their owner. It is nil if the broker is too old to know Advised.
+	Choices []RepairChoice `json:"choices,omitzero"`
+}
+
+// RepairChoice says what the held-back records of a topic would do.
+type RepairChoice struct {
+	TopicName string `json:"topic_name"`
+	// QuarantineTopicNames have the records. A dry run has none for those that it would hold back.
+	QuarantineTopicNames []string `json:"quarantine_topic_names,omitempty"`
+	// Unread counts those of Records that some reader may lack.
+	Records int64 `json:"records"`
+	Unread  int64 `json:"unread"`
+	// Lack counts the records that each group lacks, Twice those that it would get twice, and MaybeTwice those for which hawser cannot tell.
+	Lack       map[string]int64 `json:"lack,omitempty"`
+	Twice      map[string]int64 `json:"twice,omitempty"`
+	MaybeTwice map[string]int64 `json:"maybe_twice,omitempty"`
+	// UnknownReaders says that there may be more readers, whose positions hawser does not know.
+	UnknownReaders bool `json:"unknown_readers,omitempty"`
+	// OlderKeys counts the keys that would get an older value. It is nil if that is unknown.
+	OlderKeys *int64 `json:"older_keys,omitempty"`
 }

@@ -176,6 +176,8 @@ type FailoverRequest struct {
 
 // FailbackRequest returns all topics of a link to its source. The lists have names of topics on this cluster.
 type FailbackRequest struct {
+	// FalseAlarm undoes an emergency failover that no client has followed, and leaves the source as it is. The plan has the mode FALSE_ALARM.
+	FalseAlarm       bool     `json:"false_alarm,omitempty"`
 	Prepare          bool     `json:"prepare,omitempty"` // copy and keep copying, but do not switch
 	Recreate         []string `json:"recreate,omitempty"`
 	TranslateOffsets []string `json:"translate_offsets,omitempty"`
@@ -218,7 +220,7 @@ type Risk struct {
 
 // SwitchPlan is what a failover or failback of a link does, or would do. With obstacles, nothing was changed.
 type SwitchPlan struct {
-	Mode string `json:"mode,omitempty"` // of a failover
+	Mode string `json:"mode,omitempty"` // of a failover, or FalseAlarm
 	// Done says that the link is where the command would take it.
 	Done      bool       `json:"done"`
 	Summary   string     `json:"summary"`

@@ -41,7 +41,13 @@ func TestClients_DebeziumThroughAnEmergency(t *testing.T) {
 	h.says(0, "link create prod --protect --source-bootstrap-server "+k.Bootstrap())
 	c.changeAndConfirm("packed", 100)
 	c.awaitRows(h.Kafka, 0)
-	h.waitSays("link status prod", "PROTECTED. The source is live. This cluster mirrors 4 topics")
+	sinkReads := func(bootstrap string) { // as the group of a sink connector does
+		records := visible(t, bootstrap, changesTopic, 0)
+		commit(t, Client(t, bootstrap), "sink", changesTopic, records[len(records)-1].Offset+1)
+	}
+	sinkReads(k.Bootstrap())
+	h.waitSays("link status prod", "mirrors 4 topics")
+	h.waitSays("group list", "sink")
 
 	h.Stop()
 	c.changeAndConfirm("paid", 30) // PostgreSQL never sends these again
@@ -54,13 +60,15 @@ func TestClients_DebeziumThroughAnEmergency(t *testing.T) {
 	c.configure(`, "offset.mismatch.strategy": "trust_slot"`)
 	c.sql("update orders set state = 'shipped' where id <= 10")
 	c.awaitRows(c.live, 20)
+	sinkReads(h.Kafka)
 
 	k.Start(t, 1)
-	h.waitSays("link status prod", "Next: hawser link repair prod")
-	h.says(0, "link repair prod --yes")
+	h.waitSays("link status prod", "Next: hawser link repair prod --advised")
+	h.says(0, "link repair prod --advised --yes", "Choose for "+changesTopic)
+	h.says(0, "link repair prod --discard .* --yes") // the rows that have changed again
 	c.awaitRows(c.live, 0)
 	c.connect.stop()
-	h.waitSays("link failback prod --yes", "The source is live")
+	h.waitSays("link failback prod --yes", "PROTECTED")
 	c.start(k.Bootstrap())
 	c.sql("update orders set state = 'billed' where id between 5 and 15")
 	c.awaitRows(c.live, 0)

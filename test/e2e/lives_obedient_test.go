@@ -5,7 +5,6 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -49,10 +48,11 @@ func TestObedientLives(t *testing.T) {
 
 type obedientLife struct {
 	damagedLife
-	login string
-	sent  []string          // each is an event, and an input
-	rows  map[string]string // as last acknowledged
-	typed int
+	login     string
+	sent      []string          // each is an event, and an input
+	rows      map[string]string // as last acknowledged
+	typed     int
+	compacted bool // rows
 }
 
 var obedientTopics = []string{"events", "rows", "in", "out"}
@@ -95,6 +95,7 @@ func (l *obedientLife) open() {
 	l.h.Start()
 	client := Client(l.t, l.source.Bootstrap())
 	configs := map[string]map[string]string{"rows": {"cleanup.policy": pick(l.life, "compact", "delete")}}
+	l.compacted = configs["rows"]["cleanup.policy"] == "compact"
 	for _, topic := range obedientTopics {
 		CreateTopic(l.t, client, topic, 1, 1, configs[topic])
 	}
@@ -199,8 +200,10 @@ func (l *obedientLife) judge() {
 	for _, r := range visible(l.t, kafka, "rows", 0) {
 		rows[string(r.Key)] = string(r.Value)
 	}
-	if !maps.Equal(rows, l.rows) {
-		l.t.Errorf("the table is %v, and not %v", rows, l.rows)
+	for key, want := range l.rows { // only compaction says that a topic is a table
+		if rows[key] != want && (l.compacted || !slices.Contains(l.held("rows"), want)) {
+			l.t.Errorf("the table is %v, and not %v", rows, l.rows)
+		}
 	}
 	l.work(kafka)
 	events := append(valuesOf(visible(l.t, kafka, "events", 0)), l.held("events")...)
@@ -209,7 +212,9 @@ func (l *obedientLife) judge() {
 			l.t.Errorf("event %s has not arrived, and is not held back", event)
 		}
 	}
-	sameText(l.t, fmt.Sprint(slices.Sorted(slices.Values(l.sent))), fmt.Sprint(slices.Sorted(slices.Values(valuesOf(visible(l.t, kafka, "out", 0))))))
+	out, waiting := valuesOf(visible(l.t, kafka, "out", 0)), append(l.held("in"), l.held("out")...)
+	want := slices.DeleteFunc(slices.Clone(l.sent), func(v string) bool { return !slices.Contains(out, v) && slices.Contains(waiting, v) })
+	sameText(l.t, fmt.Sprint(slices.Sorted(slices.Values(want))), fmt.Sprint(slices.Sorted(slices.Values(out))))
 	if status := l.status(); status.TopicsHere > 0 {
 		l.t.Errorf("hawser accepts writes too: %+v", status)
 	}

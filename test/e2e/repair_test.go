@@ -76,8 +76,13 @@ func TestConsole_Repair(t *testing.T) {
 	person.inspects("repair-plan")
 	person.clicks("Start the repair")
 	person.clicks("Repair")
-	person.sees("The repair is complete. Records written: 1. Held back: 1.")
-	wantValues(t, h.Kafka, "rows", "new old")
+	person.sees("The repair is complete. Records written: 0. Held back: 2.") // no group reads the topic
+	person.sees("Choose for rows")
+	person.inspects("repair-choice")
+	person.clicks("Deliver all")
+	person.clicks("Repair")
+	person.sees("The repair is complete. Records written: 2. Held back: 0.")
+	wantValues(t, h.Kafka, "rows", "new old old")
 }
 
 // One partition has all records, which is the slowest case. The live log has ten times as many keys, among them a tenth of the repaired ones.

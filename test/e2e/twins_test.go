@@ -39,6 +39,10 @@ func TestTwins(t *testing.T) {
 	t.Parallel()
 	k := NewKafka(t, KafkaOptions{Brokers: 1, Properties: []string{"log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=1000",
 		"log.cleaner.backoff.ms=1000", "auto.create.topics.enable=false"}})
+	eventually.Within(t, time.Minute, "Kafka has its coordinators", func() (bool, error) {
+		_, err := kadm.NewClient(Client(t, k.Bootstrap())).FetchOffsets(testContext(t), "nobody")
+		return err == nil || errors.Is(err, kerr.GroupIDNotFound), err
+	})
 	for seed := range tier.Seeds(t, "HAWSER_TWINS", 1, 10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			script := twinlives.NewScript(seed)

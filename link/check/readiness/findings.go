@@ -282,7 +282,7 @@ func (f *findings) topics(here Here) {
 	}
 	for _, s := range here.Stopped {
 		if s.Stranded > 0 {
-			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link), "The topic is STOPPED, and its "+
+			f.add(Error, "RECORDS_STRANDED", s.Topic, shellword.Command("hawser link repair", here.Link, "--advised"), "The topic is STOPPED, and its "+
 				"source has up to %d records that it lacks. %s", s.Stranded, then)
 		}
 	}

@@ -106,6 +106,20 @@ func (t *Tasks) copySetConfigs(ctx context.Context, there map[kafka.TopicID]map[
 	})
 }
 
+func (t *Tasks) keepsShapes() bool {
+	link := t.broker.Metadata.Image().Links[t.id]
+	return link != nil && link.HoldsRecords && settings.Protecting(link)
+}
+
+func (t *Tasks) storeShapes(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error {
+	ids := slices.SortedFunc(maps.Keys(shapes), func(a, b kafka.TopicID) int { return slices.Compare(a[:], b[:]) })
+	return t.reconfigure(ctx, ids, func(img *meta.Image, m stored.Mirror) {
+		if stored.Follows(img, t.id, m.Topic.ID) {
+			m.Rec.Shape = shapes[m.Topic.ID]
+		}
+	})
+}
+
 // SettleConfigs gives STOPPING topics the configs with which they accept writes (rule K6). It does not ask the source, and can be repeated.
 // It returns the topics as they are stored afterwards.
 func (t *Tasks) SettleConfigs(ctx context.Context, stopping []stored.Mirror) ([]stored.Mirror, error) {
@@ -141,7 +155,8 @@ func (t *Tasks) settle(img *meta.Image, m stored.Mirror) {
 	for _, w := range t.WaitingConfigs(m.Topic.ID) {
 		c = c.Change(map[string]string{w.Name: w.Value}, t.valuesOf(c.Set), w.Since.UnixMilli())
 	}
-	if len(c.Replaced) > 0 && stored.Recovers(img, m.Rec) {
+	keepsByConfigs := !img.Links[t.id].HoldsRecords && m.Rec.Spared != nil // below feature level 6, nothing else protects the last copy
+	if len(c.Replaced) > 0 && (stored.Recovers(img, m.Rec) || keepsByConfigs) {
 		c = c.Recovered(stored.AsOfMs(m.Rec))
 	}
 	t.setConfigs(img, m, c)

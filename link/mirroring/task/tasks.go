@@ -95,7 +95,8 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 		first: firstSyncs{caughtUp: map[kafka.TopicID]bool{}}}
 	here := thisCluster{t}
 	src := link.KnownSource
-	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, InTurn: t.configsInTurn}
+	t.configs = &Configs{Source: src, Here: here, Include: t.include, Delay: t.delayConfigs, CopySet: t.copySetConfigs, InTurn: t.configsInTurn,
+		KeepsShapes: t.keepsShapes, StoreShapes: t.storeShapes}
 	t.offsets = &Offsets{
 		Source: src, Here: here,
 		Matches: func() func(string) bool { return link.Settings().Offsets.Filters.MatchLocal },

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Configs implements the task TopicConfigsSync. It copies topic configs and partition counts from the source to its mirror topics. A run without
@@ -23,6 +25,9 @@ type Configs struct {
 	Delay func(m Mirror, set map[string]string)
 	// CopySet stores the added configs that are set on the sources of some topics; nil for none.
 	CopySet func(ctx context.Context, there map[kafka.TopicID]map[string]string) error
+	// KeepsShapes reports whether StoreShapes is to get what some source topics need to be created again; nil for never.
+	KeepsShapes func() bool
+	StoreShapes func(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error
 	// InTurn reports whether the runs of a large link may share its topics among them; nil for never.
 	InTurn func() bool
 
@@ -36,7 +41,8 @@ type TopicResult struct {
 	Delayed    bool  // a change must wait
 	Partitions int32 // of the source; 0 if unknown
 
-	there *source.TopicConfigs // nil if unknown
+	there    *source.TopicConfigs // nil if unknown
+	replicas int16
 }
 
 // Run syncs the mirror topics whose turn it is. On a small link, these are all.
@@ -73,7 +79,7 @@ func (c *Configs) Sync(ctx context.Context, mirrors []Mirror) (map[string]TopicR
 	if err != nil {
 		return nil, err
 	}
-	if err := c.copySet(ctx, mirrors, results); err != nil {
+	if err := cmp.Or(c.copySet(ctx, mirrors, results), c.keepShapes(ctx, mirrors, results)); err != nil {
 		return nil, fmt.Errorf("store topic configs: %w", err)
 	}
 	changing := slices.DeleteFunc(slices.Clone(mirrors), func(m Mirror) bool {
@@ -122,6 +128,22 @@ func (c *Configs) copySet(ctx context.Context, mirrors []Mirror, results map[str
 	return c.CopySet(ctx, there)
 }
 
+func (c *Configs) keepShapes(ctx context.Context, mirrors []Mirror, results map[string]TopicResult) error {
+	if c.KeepsShapes == nil || !c.KeepsShapes() {
+		return nil
+	}
+	shapes := map[kafka.TopicID]*meta.Shape{}
+	for _, m := range mirrors {
+		if r := results[m.Topic]; r.there != nil {
+			shapes[m.ID] = &meta.Shape{Replicas: r.replicas}
+			if len(r.there.Set) > 0 {
+				shapes[m.ID].Set = r.there.Set
+			}
+		}
+	}
+	return c.StoreShapes(ctx, shapes)
+}
+
 // look reads the configs from the source once. It returns the result and the configs to set, by mirror topic.
 func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	results map[string]TopicResult, sets map[string]map[string]string, err error) {
@@ -133,7 +155,11 @@ func (c *Configs) look(ctx context.Context, src Source, mirrors []Mirror) (
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the topics of the source cluster: %w", err)
 	}
-	configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), plan.SourceConfigs(c.Include()))
+	asked := plan.SourceConfigs(c.Include())
+	if c.KeepsShapes != nil && c.KeepsShapes() {
+		asked = slices.Compact(slices.Sorted(slices.Values(append(asked, plan.ShapeConfigs()...))))
+	}
+	configs, err := src.SomeTopicConfigs(ctx, sourcesOf(mirrors), asked)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the topic configs of the source cluster: %w", err)
 	}
@@ -185,7 +211,7 @@ func (c *Configs) compare(m Mirror, t source.Topic, conf source.TopicConfigs, in
 		c.Delay(m, set)
 		r.Delayed = len(set) < differences
 	}
-	r.Partitions, r.there = t.Partitions, &conf
+	r.Partitions, r.replicas, r.there = t.Partitions, t.Replicas, &conf
 	r.Problems = plan.SkipProblems(m.Topic, skipped)
 	return r, set
 }

@@ -22,7 +22,7 @@ const roomLeast = 1 << 30
 
 // endOf returns when a quarantine topic expires, or the zero time if it waits for a command.
 func endOf(a stored.Aside, hold settings.Hold) time.Time {
-	if a.SinceMs == 0 || a.Loss || len(a.Awaited) > 0 {
+	if a.SinceMs == 0 || a.Loss || len(a.Awaited) > 0 || a.Temporary != nil {
 		return time.Time{}
 	}
 	ms := a.SinceMs + hold.Time.Milliseconds()

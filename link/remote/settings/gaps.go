@@ -49,3 +49,8 @@ func GapsOf(img *meta.Image, link *meta.Link) (g Gaps) {
 	g.MarkedFloor = max(OffsetGap(link), markedTimes*budget/max(marked, gapShares))
 	return g
 }
+
+// ListedForGap reports whether the operator has named a topic as one that Spark reads.
+func ListedForGap(link *meta.Link, topic string) bool {
+	return isListed(reader{v: config.Link.Values(link.Configs)}.list(KeyMarkedTopics), topic)
+}

@@ -78,13 +78,3 @@ func offeredIn(resp kmsg.Response, err error) ([]kmsg.ApiVersionsResponseApiKey,
 	answer := resp.(*kmsg.ApiVersionsResponse)
 	return answer.ApiKeys, refusal(answer.ErrorCode, nil, "list its API versions")
 }
-
-// SafeReplicas returns how many replicas a lost topic gets, or 0 for the default. That is 1 on a Kafka that was just built, also with three brokers.
-func SafeReplicas(ctx context.Context, target Target, name string) (int16, error) {
-	for replicas := int16(3); replicas > 1; replicas-- {
-		if failed, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: 1, Replicas: replicas}}); err != nil || failed[name] == nil {
-			return replicas, err
-		}
-	}
-	return 0, nil
-}

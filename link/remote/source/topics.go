@@ -25,6 +25,7 @@ type Topic struct {
 	ID         kafka.TopicID
 	Shown      kafka.TopicID // the ID that other clients than links see
 	Partitions int32
+	Replicas   int16 // 0 if unknown
 	Internal   bool
 	Err        error // kafka.Error: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED …
 }
@@ -71,6 +72,16 @@ func inChunks[T any](ctx context.Context, names []string, each int, ask func(con
 
 func byName(a, b Topic) int { return strings.Compare(a.Name, b.Name) }
 
+// replicasOf returns the lowest count, because a partition that moves has more.
+func replicasOf(partitions []kmsg.MetadataResponseTopicPartition) (n int16) {
+	for _, p := range partitions {
+		if count := int16(len(p.Replicas)); count > 0 && (n == 0 || count < n) {
+			n = count
+		}
+	}
+	return n
+}
+
 // readTopics sorts them by name.
 func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 	for _, t := range answer.Topics {
@@ -82,6 +93,7 @@ func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 			ID:         kafka.TopicID(t.TopicID),
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
+			Replicas:   replicasOf(t.Partitions),
 			Internal:   t.IsInternal || plan.Temporary(*t.Topic),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})

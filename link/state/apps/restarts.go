@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -72,21 +73,32 @@ func ChangelogOwners(groups, topics []string) (list []string) {
 		known[name] = true
 	}
 	for _, topic := range topics {
-		name, isChangelog := strings.CutSuffix(topic, "-changelog")
-		if !isChangelog {
-			continue
-		}
-		// The name is APPLICATION-STORE, and both can have hyphens.
-		end := strings.LastIndex(name, "-")
-		for end > 0 && !known[name[:end]] {
-			end = strings.LastIndex(name[:end], "-")
-		}
-		if end > 0 {
-			list = append(list, name[:end])
-		} else {
-			list = append(list, "the owner of "+topic)
+		if strings.HasSuffix(topic, Changelog) {
+			list = append(list, cmp.Or(OwnerOf(topic, known), "the owner of "+topic))
 		}
 	}
 	slices.Sort(list)
 	return slices.Compact(list)
+}
+
+// Kafka Streams ends the names of its own topics with these.
+const Changelog, repartition = "-changelog", "-repartition"
+
+// IsOwnTopic reports whether a topic has the name of a changelog or a repartition topic.
+func IsOwnTopic(topic string) bool {
+	return strings.HasSuffix(topic, Changelog) || strings.HasSuffix(topic, repartition)
+}
+
+// OwnerOf returns which of some groups has such a topic, or "".
+func OwnerOf(topic string, groups map[string]bool) string {
+	if !IsOwnTopic(topic) {
+		return ""
+	}
+	name := topic[:strings.LastIndex(topic, "-")]
+	// The name is APPLICATION-STORE, and both can have hyphens.
+	end := strings.LastIndex(name, "-")
+	for end > 0 && !groups[name[:end]] {
+		end = strings.LastIndex(name[:end], "-")
+	}
+	return name[:max(end, 0)]
 }

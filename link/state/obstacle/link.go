@@ -23,8 +23,8 @@ const (
 	Fence        Remedy = "FENCE"
 	Follow       Remedy = "FOLLOW"
 	Repair       Remedy = "REPAIR"
-	IncludeHeld  Remedy = "INCLUDE_HELD"
-	GiveUpHeld   Remedy = "GIVE_UP_HELD"
+	Choose       Remedy = "CHOOSE" // what happens to held-back records
+	UndoFailover Remedy = "UNDO_FAILOVER"
 	Unfence      Remedy = "UNFENCE"
 	ResumeLink   Remedy = "RESUME_LINK"
 	ResumeTopics Remedy = "RESUME_TOPICS"

@@ -176,6 +176,8 @@ func (f PushFacts) stayedOnSource() bool {
 // intact returns the offset below which the target still has the mirrored batches.
 func (s Survey) intact() kafka.Offset { return min(s.Stop-s.Lost, s.Target.End) }
 
+func (s Survey) lacksMirrored() bool { return s.Diverged != "" || s.intact() < s.Stop }
+
 // Passes returns the offsets that a group skips if it has read all mirrored records of a partition. They have transactions that only the source
 // has, which their applications write again. to is 0 if there are none.
 func (s Survey) Passes() (from, to kafka.Offset) {
@@ -214,6 +216,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 		return obstacle.Obstacle{}
 	case !f.Exists && method == DiscardWrites:
 		return obstacle.New(obstacle.TopicReplaced, "Topic '%s' does not exist on the source, so there is nothing to mirror.", f.Topic).With(obstacle.Recreate)
+	case method == DiscardWrites && f.Whole && (!f.Known || slices.ContainsFunc(f.Parts, Survey.lacksMirrored)):
+		return obstacle.New(obstacle.TopicReplaced, "The source has lost records of topic '%s' that this cluster has mirrored.", f.Topic)
 	case f.undoesRecovery().Blocks():
 		return f.undoesRecovery()
 	case method == DiscardWrites && f.Widens && !f.AcceptDifference:

@@ -58,6 +58,21 @@ func CopyConfigs(effective, own map[string]string, created bool) map[string]stri
 	return want
 }
 
+// TimestampConfigs returns those of CopyConfigs with which a topic keeps old timestamps.
+func TimestampConfigs(effective map[string]string) map[string]string {
+	want := CopyConfigs(effective, nil, false)
+	maps.DeleteFunc(want, func(name, _ string) bool {
+		return name != TimestampType && name != timestampBefore && name != timestampDifference
+	})
+	return want
+}
+
+// AgeLimit returns how old a record can be for a topic with these configs, in ms. It is empty if they do not say.
+func AgeLimit(effective map[string]string) string {
+	value, _ := sourceValue(effective, timestampBefore)
+	return value
+}
+
 // Precaution reports whether a copy can do without one of CopyConfigs. At worst, the target then refuses a batch or compresses it again.
 func Precaution(name string) bool {
 	return slices.Contains([]string{"compression.type", timestampBefore, timestampAfter, timestampDifference}, name)

@@ -106,13 +106,22 @@ func Unmirrored(img *meta.Image, rec *meta.Mirror) (list []meta.Unmirrored) {
 				r := ReplayOf(img, rec.Topic, part.Partition, origin, from)
 				return r.RepairedMs >= u.ReturnedMs || part.End > 0 && r.Done.Next >= part.End
 			}
-			return covers(u.Origin, part.From) || !u.Released && covers(u.Source, part.Stop)
+			return covers(u.Origin, part.From) || !u.Released && covers(u.Source, part.Stop) && KeptOnSource(img, rec.Topic, u, part) == 0
 		})
 		if len(u.Parts) > 0 {
 			list = append(list, u)
 		}
 	}
 	return list
+}
+
+// KeptOnSource returns the end of the records that a repair has skipped because the source kept them, if the failback has then deleted that topic.
+// It is 0 otherwise.
+func KeptOnSource(img *meta.Image, topic kafka.TopicID, u meta.Unmirrored, part meta.UnmirroredPart) kafka.Offset {
+	if r := ReplayOf(img, topic, part.Partition, u.Source, part.Stop); u.Recreated && r.RepairedMs != 0 {
+		return r.Done.Choice.KeptTo
+	}
+	return 0
 }
 
 // ReplayOf returns how far the records of an origin were replayed or repaired. Without a stored record, it has only the arguments.

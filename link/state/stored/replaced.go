@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
@@ -104,7 +105,12 @@ func (c Configs) Release(names ...string) Configs {
 // then. The others get their held value, unless that deletes what the source keeps. asOfMs is 0 for now.
 func (c Configs) Recovered(asOfMs int64) Configs {
 	old := c.Held()
-	maps.DeleteFunc(old, func(name, value string) bool { return plan.DeletesMore(name, c.Set[name], value) })
+	maps.DeleteFunc(old, func(name, value string) bool {
+		if deletes := strings.Contains(c.Set[name], "delete"); name == "cleanup.policy" && deletes != strings.Contains(value, "delete") {
+			return !deletes // the records of a table are older than any retention
+		}
+		return plan.DeletesMore(name, c.Set[name], value)
+	})
 	for _, r := range slices.Backward(c.Replaced) {
 		if asOfMs != 0 && r.AtMs > asOfMs {
 			old = overlaid(old, r.Before)

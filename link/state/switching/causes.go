@@ -154,7 +154,9 @@ func (j *judging) waits() {
 }
 
 func (j *judging) undone() {
-	if rec := j.link.Record; rec.Undone != "" && rec.Return != nil {
+	rec := j.link.Record
+	alarmWasReal := j.link.Step == plan.StepHere && j.TopicsOnSource == 0 && j.link.since(rec.StepMs) < givenUpFor
+	if rec.Undone != "" && (rec.Return != nil || alarmWasReal) {
 		j.Warnings.add(Note{Kind: SwitchUndone, Text: rec.Undone})
 	}
 }

@@ -93,6 +93,8 @@ func Decide(s State, cmd Command, f *Facts) Plan {
 		d.failOver(*cmd.Failover)
 	case cmd.Cancel:
 		d.cancel()
+	case s.Settings.TwoWay && cmd.Failback.FalseAlarm:
+		d.block(Note{Kind: NoEmergency})
 	case s.Settings.TwoWay:
 		d.takeBack(*cmd.Failback)
 	default:

@@ -28,5 +28,5 @@ func (d *deciding) planDuties() {
 		d.Before = slices.Insert(d.Before, 0, Note{Kind: MarksForSpark, Names: spark})
 	}
 	changes := []Kind{Fences, FencesLater, StoresUndo, Reverses, ReversesLater, UndoesConfigs}
-	d.ChangesSource = slices.ContainsFunc(changes, lines.has) || d.Summary.has(Returns) || d.Summary.has(FailoverCanceled)
+	d.ChangesSource = slices.ContainsFunc(changes, lines.has) || d.Summary.has(Returns) || d.Summary.has(UndoesFailover) || d.Summary.has(FailoverCanceled)
 }

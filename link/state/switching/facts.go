@@ -38,6 +38,7 @@ const (
 	AskReaders    Verb = "ask-readers"    // Refused
 
 	AskApplications  Verb = "ask-applications"   // Running
+	AskUse           Verb = "ask-use"            // Use
 	AskSinks         Verb = "ask-sinks"          // Sinks
 	AskConnectors    Verb = "ask-connectors"     // Connectors
 	AskDeletedGroups Verb = "ask-deleted-groups" // DeletedGroups
@@ -81,7 +82,7 @@ type Action struct {
 	Within time.Duration
 	// Patient makes AskEnds wait out an election, and AskFence test the controller.
 	Patient bool
-	// Cached lets AskOther return its last answer.
+	// Cached lets AskOther and AskUse return their last answers.
 	Cached bool
 	// AsOfMs and Consistent choose the state of PlanCut and StopAtCut.
 	AsOfMs     int64
@@ -130,6 +131,7 @@ type Facts struct {
 	Settled       bool // all brokers of the source have the carried ACLs
 	Undeleted     []TopicText
 	Running       apps.Facts
+	Use           Use
 	Sinks         []string // of Flink, whose last checkpoint has a transaction
 	Connectors    []string // that keep their positions in a mirror topic
 	DeletedGroups []string // have had offsets at the failover, and have none here now

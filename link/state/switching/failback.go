@@ -26,6 +26,9 @@ type failback struct {
 
 func (d *deciding) failBack(rq api.FailbackRequest) {
 	f := &failback{deciding: d, rq: rq, rec: d.Record}
+	if rq.FalseAlarm {
+		d.Mode = api.FalseAlarm
+	}
 	if !d.Step.Open() {
 		f.rec = d.successor()
 	}
@@ -38,6 +41,9 @@ func (d *deciding) failBack(rq api.FailbackRequest) {
 		if len(d.cmd.Admin) > 0 { // these steps cannot be planned again, but may need new credentials
 			d.Change = &Change{Record: d.Record}
 		}
+		return
+	case d.undoesAlarm() && !rq.FalseAlarm:
+		d.block(Note{Kind: StillUndoing}, obstacle.Wait)
 		return
 	}
 	d.Mistake = f.mistake()
@@ -53,6 +59,8 @@ func (d *deciding) failBack(rq api.FailbackRequest) {
 		d.block(Note{Kind: LoginRefused, Text: identified.Text}, obstacle.AdminLogin)
 	case d.failed(Identify):
 		d.block(Note{Kind: NoAnswer, Text: identified.Text})
+	case rq.FalseAlarm:
+		f.planFalseAlarm()
 	default:
 		f.plan()
 	}
@@ -92,6 +100,9 @@ func (f *failback) chooseOptions() {
 	o.NoClients = o.NoClients || f.rq.NoLock
 	o.AcceptDifference = o.AcceptDifference || f.rq.AcceptDifference
 	o.Principal = cmp.Or(f.rq.SourcePrincipal, o.Principal)
+	if f.rq.FalseAlarm {
+		*o = meta.Return{FalseAlarm: true, Leave: f.movedBefore(), NoLock: f.NoAuthorizer, Principal: o.Principal}
+	}
 	f.topics = f.away(o.Leave)
 }
 
@@ -118,6 +129,7 @@ func (f *failback) plan() {
 	}
 	f.planTopics()
 	f.planLeft()
+	f.Warnings = append(f.Warnings, OpenChoices(f.Image, f.Link)...)
 	f.planDeletions()
 	if f.needs(Action{Verb: AskDeletedGroups, Topics: f.topics.old}) {
 		return

@@ -25,6 +25,13 @@ func (s State) returning() []Topic {
 func (d *stepping) copy() {
 	finish := d.Record.Return.Finish
 	d.Idle = !finish
+	if d.undoesAlarm() && !finish {
+		d.giveUpFalseAlarm(Note{Kind: Quoted, Text: d.Record.Undone})
+		return
+	}
+	if d.undoesAlarm() && !d.staysUnused() {
+		return
+	}
 	if d.awaits(Action{Verb: KeepCopying}) || d.forgetsFences() || d.awaitsFailbacks() {
 		return
 	}
@@ -108,6 +115,7 @@ func (d *stepping) switchBack() {
 		d.Change = reopening(d.Record, Note{Kind: TopicsTooSlow, Names: union(copying, draining), Span: &took})
 	case len(copying)+len(draining) > 0:
 		d.awaits(Action{Verb: HandOver})
+	case d.undoesAlarm() && !d.staysUnused():
 	case d.needs(Action{Verb: CarryAccess, Rebuilt: d.Record.Rebuilt}):
 	case d.Settled:
 		d.store(HandedOver)

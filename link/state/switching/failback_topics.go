@@ -28,7 +28,11 @@ func (f *failback) assess() bool {
 	}
 	recovered := slices.ContainsFunc(f.Topics, func(t Topic) bool { return t.Rec.Rewind != nil && t.Rec.Rewind.AsOfMs != 0 })
 	if topics := wentOnAlone(f.Assessed); len(topics) > 0 && !recovered && !f.options.AcceptDifference {
-		f.block(Note{Kind: FalseAlarm, Names: topics}, obstacle.MirrorAgain, obstacle.AcceptDifference)
+		undo := obstacle.MirrorAgain
+		if f.mayAdviseUndo() && !f.needs(f.askUse(false)) && f.usedHere().Kind == None {
+			undo = obstacle.UndoFailover
+		}
+		f.block(Note{Kind: FalseAlarm, Names: topics}, undo, obstacle.AcceptDifference)
 		return false // the remedies of other obstacles would destroy what the applications use
 	}
 	f.Report.Assessed = f.Assessed

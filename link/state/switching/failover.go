@@ -271,9 +271,8 @@ func (f *failover) planLosses() {
 
 // setsAside reports whether the source has deleted a topic just now. The drain lets the link set it aside, so it does not open.
 func (f *failover) setsAside(t Topic) bool {
-	rpo := f.Seen[t.Name].RPO
-	lingers := rpo != nil && *rpo > nearRPO && f.Seen[t.Name].Problem != "" // the link has tried already
-	return f.Settings.Protects && f.Link.SetsAside && f.Ends[t.Name].Gone && t.State.Steady() && !lingers && !plan.ServiceTopic(t.Rec.SourceTopic)
+	can := f.Settings.Protects && f.Link.SetsAside && !f.failed(FollowSource)
+	return can && f.Ends[t.Name].Gone && t.State.Steady() && !plan.ServiceTopic(t.Rec.SourceTopic)
 }
 
 // escapesFence reports whether the writer of a topic looks like a part of the source cluster, which nobody can stop. Where no topic has an ACL

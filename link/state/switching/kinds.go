@@ -173,6 +173,16 @@ const (
 	CreatedOnBoth
 	NamesTaken
 	FalseAlarm
+	NoEmergency
+	AlarmWasReal
+	ClientsWrote
+	ClientsCommitted
+	UseUnknown
+	StillUndoing
+	UndoesFailover
+	ChecksUseAgain
+	MirrorsAsItIs
+	LooksLikeFalseAlarm
 	LoginRefused
 	LacksPermissions
 	MayNotDelete

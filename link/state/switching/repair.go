@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
@@ -17,23 +18,14 @@ func (j *judging) judgeRepair() {
 	j.Warnings.about(Unrepaired, unrepaired)
 	owes := len(unrepaired) > 0
 	var disputed []string
-	held := Note{Kind: HeldBack}
 	for _, a := range stored.SetAside(img, j.link.Link.ID) {
-		owes = owes || a.Owed(img) && !a.Disputed
+		owes = owes || a.Owed(img) && !a.Disputed || a.Temporary != nil && j.Live == api.LiveSource
 		if a.Owed(img) && a.Disputed {
 			disputed = append(disputed, a.Topic.Name)
 		}
-		if n := a.Held(img); n > 0 {
-			held.N += n
-			held.Names = union(held.Names, []string{a.Name})
-			held.Damage.Quarantines = append(held.Damage.Quarantines, a.Topic.Name)
-		}
 	}
 	j.Warnings.about(Disputed, disputed)
-	if held.N > 0 {
-		held.Remedies = []obstacle.Remedy{obstacle.IncludeHeld, obstacle.GiveUpHeld}
-		j.Warnings.add(held)
-	}
+	j.Warnings = append(j.Warnings, OpenChoices(img, j.link.Link)...)
 	switch j.State {
 	case api.SourceDamaged:
 		j.Fix = ""
@@ -46,6 +38,22 @@ func (j *judging) judgeRepair() {
 		onSource := j.count(j.awaitsRepair) > 0 || len(stored.OwedCommits(img, j.link.Link.ID)) > 0
 		j.repairFirst(j.Live == api.LiveHere && (owes || j.Next == obstacle.Prepare && onSource))
 	}
+}
+
+// OpenChoices returns a note if a repair has held back records of a link, and nobody has decided about them.
+func OpenChoices(img *meta.Image, link *meta.Link) Notes {
+	held := Note{Kind: HeldBack, Remedies: []obstacle.Remedy{obstacle.Choose}}
+	for _, a := range stored.SetAside(img, link.ID) {
+		if n := a.Held(img); n > 0 {
+			held.N += n
+			held.Names = union(held.Names, []string{a.Name})
+			held.Damage.Quarantines = append(held.Damage.Quarantines, a.Topic.Name)
+		}
+	}
+	if held.N == 0 {
+		return nil
+	}
+	return Notes{held}
 }
 
 func (j *judging) repairFirst(owes bool) {

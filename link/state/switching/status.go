@@ -44,6 +44,9 @@ func StatusNeeds(s State) []Action {
 	if s.Settings.TwoWay {
 		return []Action{{Verb: Observe}, {Verb: AskOther, Cached: true}}
 	}
+	if s.mayAdviseUndo() {
+		return []Action{{Verb: Observe}, s.askUse(true)}
+	}
 	return []Action{{Verb: Observe}}
 }
 
@@ -83,6 +86,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	j.judgeDamage()
 	j.registries()
 	j.judgeRepair()
+	j.judgeFalseAlarm()
 	j.judgeUnfenced()
 	j.givenUp()
 	if f.Census != nil {

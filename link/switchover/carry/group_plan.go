@@ -206,7 +206,7 @@ func (v groupView) plan(t *Topic) *GroupPlan {
 			verdict = plan.MergeOffset(s)
 			p.noteInput(meta.PushCommit{Group: key.group, Partition: c.Partition, Offset: s.Here}, s)
 		}
-		if !s.Separate && max(s.Here, s.There) < t.startThere(c.Partition) {
+		if !s.Separate && max(s.Here, s.There, v.shownStart(t, c.Partition)) < t.startThere(c.Partition) {
 			p.expired = append(p.expired, key.group)
 		}
 		switch prefixed := v.set.Offsets.GroupPrefix + key.group; {

@@ -145,6 +145,9 @@ func (t *Topic) repaired(img *meta.Image, partition int32) (none meta.OffsetRang
 	// A repair also steps over what an earlier failback has pushed. Only in the gap are there no such records.
 	stop := states.List[partition].Stop
 	end := min(done.Next, stop.GapEnd)
+	if done.Records == 0 && done.Choice.Asked { // without a second copy, groups can read the records where they are
+		end = min(end, done.Choice.KeptTo)
+	}
 	if ends := t.Merged().TailEnds; int(partition) < len(ends) { // a push into this cluster ignores the gap
 		end = min(end, ends[partition])
 	}
@@ -177,4 +180,12 @@ func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) 
 	}
 	leaders.SkipGaps(ctx, r.Broker, list)
 	return shown
+}
+
+// shownStart returns where a partition begins for the clients of this cluster, if it hides purged records.
+func (v groupView) shownStart(t *Topic, partition int32) kafka.Offset {
+	if states := v.img.Partitions[t.Topic]; states != nil && int(partition) < len(states.List) {
+		return states.List[partition].ShownStart
+	}
+	return 0
 }

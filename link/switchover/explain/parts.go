@@ -41,7 +41,7 @@ var dutyWords = map[sw.Kind]words{
 	sw.StopsHere: {"Stop", "{{if .Yes}}all consumers and then all producers{{else}}the applications that you must restart{{end}} on this " +
 		"cluster{{.HereLabel}} before the switch. Afterwards, it refuses their writes"},
 	sw.StopsStale:    {"Stop", "the applications that still use this cluster{{.HereLabel}}, before you confirm"},
-	sw.RepairsLater:  {"Run", "'{{.Run `repair`}}' when the source answers. That brings the unmirrored records that it still has"},
+	sw.RepairsLater:  {"Run", "'{{.Run `repair` `--advised`}}' when the source answers. That brings the unmirrored records that it still has"},
 	sw.MarksForSpark: {"List", "the topics that Spark reads in the link config failover.offset.gap.marked.topics, before you confirm: {{.List}}"},
 	sw.UnmirroredSkipped: {"", "Only the source has up to {{.Number `unmirrored record`}} in {{.Count `topic`}}: {{.List}}. Consumer groups get them " +
 		"only from a repair. A reader of the whole history gets repaired records twice."},
@@ -61,6 +61,8 @@ func title(cmd sw.Command, p sw.Plan) string {
 	switch {
 	case cmd.Cancel:
 		return ""
+	case cmd.Failback != nil && cmd.Failback.FalseAlarm:
+		return "Undo the failover from " + source + " to " + here + "."
 	case cmd.Failover != nil:
 		return "Failover from " + source + " to " + here + "."
 	case slices.ContainsFunc(p.Summary, func(n sw.Note) bool { return n.Kind == sw.TakesBack }):

@@ -45,13 +45,13 @@ var linkRemedies = map[obstacle.Remedy]remedy{
 	obstacle.ResumeTopics: {"hawser mirror resume ARGUMENTS", "To resume them, run '%'."},
 	obstacle.NoSchemaSync: {"hawser link update LINK --config schema.sync.enable=false", "To fail back without them, run '%'."},
 	obstacle.Follow:       {"hawser link follow LINK", "'%' would delete the last copy of what the source no longer has."},
-	obstacle.IncludeHeld:  {"hawser link repair LINK --include-held=TOPIC", "If those of a topic are events that only share a key, run '%'."},
-	obstacle.GiveUpHeld:   {"hawser link follow LINK --topics=QUARANTINE", "To give them up, run '%'."},
+	obstacle.Choose:       {"hawser link repair LINK --advised", "To see who lacks them, and to choose, run '%'."},
+	obstacle.UndoFailover: {"hawser link failback LINK --false-alarm", "If your applications have stayed there, the next command undoes the failover."},
 	obstacle.Fence:        {"hawser link fence LINK", "To try a fence with the stored credentials, run '%'."},
 	// Its --accept-difference is for the parts of transactions that the failover has removed, and for deletions that the window has delayed.
 	obstacle.MirrorAgain: {"hawser mirror failback --pattern '.*' --link=LINK --discard-writes --accept-difference --wait",
 		"If your applications have stayed there, the next command keeps the source as it is, and mirrors it again."},
-	obstacle.Repair:       {typed: "hawser link repair LINK"},
+	obstacle.Repair:       {typed: "hawser link repair LINK --advised"},
 	obstacle.FailOver:     {typed: "hawser link failover LINK"},
 	obstacle.FailBack:     {typed: "hawser link failback LINK"},
 	obstacle.Prepare:      {typed: "hawser link failback LINK --prepare"},
@@ -86,15 +86,7 @@ func Typed(link string, r obstacle.Remedy, n sw.Note) string {
 		return shellword.Command(verb, link, strings.Fields(flags)...)
 	}
 	return strings.NewReplacer("LINK", shellword.Quote(link), "NAMES", shellword.Quote(strings.Join(names, ",")), "ARGUMENTS", strings.Join(names, " "),
-		"TWICE", twice, "TOPIC", only(n.Names, "TOPIC"), "QUARANTINE", only(n.Damage.Quarantines, "QUARANTINE")).Replace(text)
-}
-
-// only returns a single name. Among several, a person must choose.
-func only(names []string, placeholder string) string {
-	if len(names) != 1 {
-		return placeholder
-	}
-	return shellword.Quote(names[0])
+		"TWICE", twice).Replace(text)
 }
 
 func advice(link string, n sw.Note) string {
@@ -117,6 +109,8 @@ func nextFailback(link string, rq api.FailbackRequest, obstacles sw.Notes) strin
 	helps := false
 	for _, n := range obstacles {
 		switch {
+		case slices.Contains(n.Remedies, obstacle.UndoFailover):
+			return Typed(link, obstacle.UndoFailover, n)
 		case slices.Contains(n.Remedies, obstacle.MirrorAgain):
 			return Typed(link, obstacle.MirrorAgain, n)
 		case slices.Contains(n.Remedies, obstacle.TranslateOffsets):

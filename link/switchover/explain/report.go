@@ -54,6 +54,13 @@ func AddLostCommits(report *api.OutageReport, img *meta.Image, link *meta.Link) 
 	}
 }
 
+// AddChoices adds the records that still wait for their owner.
+func AddChoices(report *api.OutageReport, img *meta.Image, link *meta.Link) {
+	if f := report.Failover; f != nil {
+		f.Warnings = with(f.Warnings, messages(link.Name, sw.OpenChoices(img, link)...))
+	}
+}
+
 // reporting adds one change of a link to the report of its outage.
 type reporting struct {
 	api.OutageReport

@@ -35,7 +35,8 @@ func Plan(link string, cmd sw.Command, p sw.Plan) api.SwitchPlan {
 	}
 	if cmd.Failback != nil {
 		out.NextCommand = nextFailback(link, *cmd.Failback, p.Obstacles)
-		out.NeedsChoice = out.NextCommand != "" && out.NextCommand != Typed(link, obstacle.MirrorAgain, sw.Note{})
+		out.NeedsChoice = out.NextCommand != "" && out.NextCommand != Typed(link, obstacle.MirrorAgain, sw.Note{}) &&
+			out.NextCommand != Typed(link, obstacle.UndoFailover, sw.Note{})
 	}
 	return out
 }

@@ -1,19 +1,20 @@
 package explain
 
 import (
+	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/state/loss"
 	sw "github.com/hawserio/hawser/link/state/switching"
 )
 
 const keptTopics = "This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}} {{.Kept}}" +
-	"{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--topics` .OnlyTopic}}'.{{end}}"
+	"{{if not .Time.IsZero}} To undo a deletion, run '{{.Run `repair` `--advised` `--topics` .OnlyTopic}}'.{{end}}"
 
 // A source that answers, but is damaged.
 var damageWords = map[sw.Kind]words{
 	sw.IsDamaged: {"", "The source{{.SourceLabel}} answers, but {{if .Yes}}lacks what only this cluster{{.HereLabel}} has now{{else}}does not work " +
 		"completely. Correct that there, or fail over{{end}}."},
 	sw.LostRecords: {string(loss.RecordsLost), "The source has lost {{.Records}} of {{.List}}. They stay in {{.Some .Damage.Quarantines}} until " +
-		"'{{.Run `repair`}}' gives them to the live cluster, or you give them up."},
+		"'{{.Run `repair` `--advised`}}' gives them to the live cluster, or you give them up."},
 	sw.DeletedMost: {string(loss.MassDeletion), "The source has deleted most of its topics, records or ACLs at once. Nothing expires meanwhile. " +
 		"'hawser link failover {{.Link}}' would continue with them here."},
 	sw.HaltedPartitions: {string(loss.PartitionHalted), "The source has lost {{.Records}} of {{.List}}, too many for a second copy. Mirroring of " +
@@ -31,7 +32,7 @@ var damageWords = map[sw.Kind]words{
 
 	sw.KeepsDeleted: {"Keep", "{{if .Damage.Records}}{{.Records}}{{else}}the records{{end}} that the source deletes early in {{.List}}" +
 		"{{with .Configs}}, and the configs from before {{.}}{{end}}"},
-	sw.HidesDeleted: {"Hide", "{{.Records}} that the source has deleted early in {{.List}}. '{{.Run `repair` `--topics` .OnlyTopic}}' can bring " +
+	sw.HidesDeleted: {"Hide", "{{.Records}} that the source has deleted early in {{.List}}. '{{.Run `repair` `--advised` `--topics` .OnlyTopic}}' can bring " +
 		"them back"},
 	sw.BringsBack:          {"Restore", "{{.Count `topic`}} from quarantine, with configs and group offsets: {{.List}}"},
 	sw.SetsSuccessorsAside: {"Keep", "the newer topics with these names in quarantine: {{.List}}"},
@@ -72,4 +73,12 @@ func (v view) Kept() string {
 		text += " Those of " + List(v.Damage.Waiting) + " stay until you decide."
 	}
 	return text
+}
+
+// only returns a single name. Among several, a person must choose.
+func only(names []string, placeholder string) string {
+	if len(names) != 1 {
+		return placeholder
+	}
+	return shellword.Quote(names[0])
 }

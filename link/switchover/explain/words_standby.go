@@ -7,7 +7,7 @@ var standbyWords = map[sw.Kind]words{
 	sw.PurgesThere: {"Purge", "the records of {{.Count `topic`}} on the source that are deleted here: {{.List}}. Quarantine topics keep unmirrored ones"},
 	sw.IsReleased:  {"", "The source{{.SourceLabel}} was released, and is live. This cluster{{.HereLabel}} refuses writes, and does not mirror it."},
 	sw.WasReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it " +
-		"again, '{{.Run `repair`}}' gives it the records that it lacks."},
+		"again, '{{.Run `repair` `--advised`}}' gives it the records that it lacks."},
 	sw.TopicsReleased: {"SOURCE_RELEASED", "'hawser link release' has made the source of {{.List}} live. Move their applications there. The status " +
 		"has the command that mirrors them again. To make one writable here instead, run '{{.Run `fence` .Name}}'."},
 	sw.StaleSinceRelease: {"", "This cluster lacks all records that the source has got since the release of {{.List}}. It can lack " +
@@ -32,7 +32,7 @@ var standbyWords = map[sw.Kind]words{
 	sw.NoUndo:          {"NO_UNDO", "If this cluster is lost, 'hawser link release' may not unlock the source: {{.Sentence}}"},
 	sw.KeysNotRepaired: {"KEYS_NOT_REPAIRED", "Until the switch, the source keeps the values of unmirrored records, and does not compact: {{.List}}."},
 	sw.UnmirroredExpire: {"RECORDS_STRANDED", "From {{.Date}} on, the source can delete unmirrored records of {{.List}}. To keep them, run " +
-		"'{{.Run `repair`}}'."},
+		"'{{.Run `repair` `--advised`}}'."},
 	sw.FailbackTakes: {"", "A failback would copy about {{.Size}}{{if .Span}}, which takes at least {{.Duration}}{{end}}."},
 	sw.FailbackTooSlow: {"FAILBACK_TOO_SLOW", "A failback could not catch up with {{.List}}, unless the producers {{if .Yes}}commit less often" +
 		"{{else}}slow down or use more partitions{{end}}."},

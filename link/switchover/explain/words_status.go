@@ -8,7 +8,8 @@ var statusWords = map[sw.Kind]words{
 	sw.IsProtected:      {"", "The source{{.SourceLabel}} is live. This cluster{{.HereLabel}} mirrors {{.Number `topic`}}, with an RPO of {{.Duration}}."},
 	sw.IsNotProtected: {"", "The source{{.SourceLabel}} is live, but applications could not continue here. This cluster{{.HereLabel}} mirrors " +
 		"{{.Number `topic`}}."},
-	sw.IsDown:         {"", "The source{{.SourceLabel}} has not answered{{if .Span}} for {{.Duration}}{{end}}. You can fail over to this cluster{{.HereLabel}}."},
+	sw.IsDown: {"", "The source{{.SourceLabel}} has not answered{{if .Span}} for {{.Duration}}{{end}}. Hawser cannot tell a dead source from a cut line. " +
+		"If your applications cannot reach it either, fail over to this cluster{{.HereLabel}}."},
 	sw.IsFailingOver:  {"", "{{.N}} of {{.Count `topic`}} accept writes here{{.HereLabel}}."},
 	sw.IsFailedOver:   {"", "This cluster{{.HereLabel}} is live, with {{.Number `topic`}} and no standby."},
 	sw.IsFenced:       {"", "The source is fenced{{if .Yes}} for {{.N}} of them{{end}}."},
@@ -61,7 +62,7 @@ var statusWords = map[sw.Kind]words{
 		"{{if not .N}}, if it has an authorizer{{end}}.{{else}}{{.Sentence}}{{end}}"},
 	sw.NotLocked: {"NOT_FENCED", "The source is not locked, so keep producers away from it. One foreign record ends the copy of its topic."},
 	sw.Rewound:   {"RECORDS_REWOUND", "The records that --as-of has removed are in {{.List}}. A repair leaves them there."},
-	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, run '{{.Run `repair`}}'."},
+	sw.Stranded:  {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}. To get them, run '{{.Run `repair` `--advised`}}'."},
 	sw.CompactionResumed: {"COMPACTION_RESUMED", "Compaction runs again since {{.Date}}. A failback of compacted topics can take longer, or need " +
 		"--recreate."},
 	sw.UsersChanged:    {"NEEDS_PASSWORDS", "Make the changes of these users on the source too, and then add --passwords-set: {{.List}}."},

@@ -61,8 +61,13 @@ func (r *Runner) beginFailbacks(ctx context.Context, job Job) error {
 	for _, name := range o.Translate {
 		whole.Methods[name] = plan.TranslateOffsets
 	}
-	outcomes, err := r.Pushes.Command(ctx, push.Command{Verb: push.Failback, Topics: job.Topics, Whole: whole, Prepare: true, LiveWins: true, NoLock: o.NoLock,
-		AcceptDifference: o.AcceptDifference, Principal: o.Principal, Configs: job.Admin, ValidateOnly: job.Verb == switching.Assess})
+	for _, name := range job.Topics {
+		if o.FalseAlarm { // only a repair can have written here
+			whole.Methods[name] = plan.DiscardWrites
+		}
+	}
+	outcomes, err := r.Pushes.Command(ctx, push.Command{Verb: push.Failback, Topics: job.Topics, Whole: whole, Prepare: true, LiveWins: !o.FalseAlarm,
+		NoLock: o.NoLock, AcceptDifference: o.AcceptDifference, Principal: o.Principal, Configs: job.Admin, ValidateOnly: job.Verb == switching.Assess})
 	for _, out := range outcomes {
 		shown := out.Worded(func(o obstacle.Obstacle) string { return explain.ForLink(r.Name, o) }).JSON()
 		job.Facts.Assessed = append(job.Facts.Assessed, switching.Assessment{Found: out.Found, Topic: out.Topic, Method: out.Method, Obstacle: out.Obstacle,
@@ -70,6 +75,9 @@ func (r *Runner) beginFailbacks(ctx context.Context, job Job) error {
 		if out.Code != 0 {
 			job.Refuse(out.Topic, out.Text)
 		}
+	}
+	if o.FalseAlarm && switching.LostOnSource(job.Facts.Assessed) {
+		r.noteLoss(job.State.Record.FailoverMs)
 	}
 	return err
 }
@@ -130,6 +138,11 @@ func (r *Runner) carryAccess(ctx context.Context, job Job, a admin) (err error) 
 
 // cleanUp removes what is left of an outage, once all topics mirror the source again.
 func (r *Runner) cleanUp(ctx context.Context, job Job, a admin) error {
+	if job.Return.FalseAlarm {
+		if err := r.dropChoices(ctx, job.State.Record.FailoverMs); err != nil {
+			return err
+		}
+	}
 	// Once more, because removing a lock also removes an equal ACL of the user.
 	found, _, err := r.access().Carry(ctx, a, job.Rebuilt)
 	if err != nil {

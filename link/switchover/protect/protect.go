@@ -73,6 +73,7 @@ type Runner struct {
 	checked   chan struct{} // closed when the running check ends; nil if none runs
 	other     otherCluster
 	outlook   outlook
+	use       lastUse
 }
 
 // Init must be called before any other method.
@@ -216,6 +217,7 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.CleanUp:          asAdmin((*Runner).cleanUp),
 
 	switching.AskApplications: (*Runner).askApplications,
+	switching.AskUse:          (*Runner).askUse,
 	switching.AskSinks:        (*Runner).askSinks,
 	switching.ReleaseMembers:  (*Runner).releaseMembers,
 }

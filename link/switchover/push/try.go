@@ -36,7 +36,11 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 		return err
 	}
 	for _, c := range list {
-		if t := c.design(originals[c.topic.ID], safe); t.Partitions > 0 {
+		original := originals[c.topic.ID]
+		if was := c.shape(); was != nil {
+			original = plan.Target{Exists: true, Replicas: was.Replicas, Set: was.Set}
+		}
+		if t := c.design(original, safe); t.Partitions > 0 {
 			wanted[c.rec.Target.Name] = t
 		}
 	}
@@ -66,9 +70,18 @@ func (e *execution) designTopics(ctx context.Context, target source.Target, list
 	return err
 }
 
+// shape returns what the link has kept of a topic that a failback creates because the source has lost it, or nil.
+func (c candidate) shape() *meta.Shape {
+	if m := c.img.Mirrors[c.topic.ID]; m != nil && c.rec.Failback && !c.target.Exists {
+		return m.Shape
+	}
+	return nil
+}
+
 // lostReplicas reports whether the failback of a whole link creates a topic that the source has lost, and that does not say how many replicas it had.
 func (c candidate) lostReplicas() bool {
-	return stored.PolicyOf(c.rec).Rebuilds && !c.target.Exists && c.rec.Target.Configs == nil && c.topic.ReplicationFactor < 2 && len(stored.Ancestors(c.img, c.topic)) > 0
+	return stored.PolicyOf(c.rec).Rebuilds && !c.target.Exists && c.rec.Target.Configs == nil && c.shape() == nil &&
+		c.topic.ReplicationFactor < 2 && len(stored.Ancestors(c.img, c.topic)) > 0
 }
 
 // safeReplicas returns how many replicas such topics get, or 0 for the default.
@@ -77,7 +90,12 @@ func safeReplicas(ctx context.Context, target source.Target, list []candidate) (
 	if i < 0 {
 		return 0, nil
 	}
-	return source.SafeReplicas(ctx, target, list[i].rec.Target.Name)
+	configs, _ := plan.CopyOf(nil, list[i].topic.Configs)
+	fitted, _, err := source.FitTopic(ctx, target, list[i].rec.Target.Name, plan.NewTopic{Partitions: 1, Replicas: source.SafeReplicas, Configs: configs})
+	if err != nil || fitted.Replicas < 2 { // the topic's own trial names a refusal
+		return 0, ctx.Err()
+	}
+	return fitted.Replicas, nil
 }
 
 // design returns the topic to create, or none. It names what the target will not have of the original.

@@ -154,10 +154,18 @@ func (r *preparer) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, er
 
 // describeSource says what becomes of the records that the source has lost, deleted or committed alone. The plan of a whole link has their sums.
 func describeSource(a *assessment, out *Outcome) {
+	hidden, deleted := a.deletedHere()
 	if a.plan.Method == plan.Recreate {
+		if hidden > 0 {
+			out.warn(fmt.Sprintf("The new topic also gets records that the source had purged, up to %d, because this is their last copy. Groups "+
+				"that have not passed them get them.", hidden))
+		}
 		return
 	}
-	spared := a.rec.Failback && a.img.Mirrors[a.topic.ID].Spared != nil
+	if deleted > 0 && a.facts.Known {
+		out.warn(fmt.Sprintf("Records were deleted only on this cluster, up to %d. They stay on the source, where applications get them again.", deleted))
+	}
+	spared := a.rec.Failback && a.img.Mirrors[a.topic.ID].Spared != nil && hidden == 0 // applications have not got hidden ones here either
 	if spared && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Recovered }) {
 		out.warn("The source does not get back the records that it has deleted. This cluster keeps them for protection.hold.ms.", obstacle.Recreate)
 	}
@@ -170,6 +178,21 @@ func describeSource(a *assessment, out *Outcome) {
 	if !a.facts.Whole && slices.ContainsFunc(a.facts.Parts, func(s plan.Survey) bool { return s.Committed != kafka.NoOffset }) {
 		out.warn("The source keeps a transaction that the failover has aborted. If its application has repeated it, a reader of the whole topic gets both.")
 	}
+}
+
+// deletedHere counts the offsets that this cluster keeps but hides, and the mirrored ones that only the source still shows.
+func (a *assessment) deletedHere() (hidden, deleted int64) {
+	states := a.img.Partitions[a.topic.ID]
+	for p, s := range a.facts.Parts {
+		if a.rec.Failback && states != nil && p < len(states.List) {
+			shown := max(s.Start, states.List[p].ShownStart)
+			hidden += int64(shown - s.Start)
+			if began := a.img.Mirrors[a.topic.ID].StartSpec; began == "" || began == "earliest" { // otherwise, it has never had them
+				deleted += int64(max(min(shown, s.Stop, s.Target.End)-s.Target.Start, 0))
+			}
+		}
+	}
+	return hidden, deleted
 }
 
 // lost returns how many mirrored offsets the source gets back at the end of its partitions.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/delivery"
 )
 
 // One log cannot give a record to the readers that lack it, and hide it from those that have read it on the source. Flink and Spark do not even
@@ -28,6 +29,14 @@ func (o *owed) noteWritten(records []batch.Record) {
 
 // tellAgain says who gets records a second time.
 func (r *repairRun) tellAgain(ctx context.Context, debts []*debt) {
+	if r.cmd.Advised {
+		if slices.ContainsFunc(debts, func(d *debt) bool {
+			return d.counts[delivery.Lacking] > 0 && (d.kind == unmirrored || d.kind == lostEnd)
+		}) {
+			r.warn("Hawser knows readers only by the commits of their groups. A reader without a group gets a written record again if it has read it before.")
+		}
+		return
+	}
 	var ranges []string
 	var jobs []*job
 	for _, d := range debts {
@@ -52,11 +61,11 @@ func (r *repairRun) tellAgain(ctx context.Context, debts []*debt) {
 func (r *repairRun) tellHeldOutput(debts []*debt) {
 	var topics []string
 	for _, d := range debts {
-		if d.counts[output] > 0 && !slices.Contains(r.cmd.IncludeHeld, d.Topic) {
+		if d.counts[delivery.Output] > 0 && !slices.Contains(r.cmd.IncludeHeld, d.Topic) {
 			topics = append(topics, d.Topic)
 		}
 	}
 	if len(topics) > 0 {
-		r.warn("Flink does not write output again whose input was mirrored. If it writes to %s, use --include-held.", brief.Quoted(topics))
+		r.warn("Flink does not write output again whose input was mirrored. If it writes to %s, use --deliver-all.", brief.Quoted(topics))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 )
@@ -45,6 +46,17 @@ type commit struct {
 
 func newHistory() history {
 	return history{transactions: map[kafka.ProducerID][]plan.OffsetsTransaction{}, commits: map[kafka.TopicPartition][]commit{}}
+}
+
+// before returns the last commit of each group on a partition, up to a Unix time in ms.
+func (h history) before(tp kafka.TopicPartition, ms int64) map[string]commit {
+	last := map[string]commit{}
+	for _, c := range h.commits[tp] {
+		if c.atMs <= ms {
+			last[c.group] = c
+		}
+	}
+	return last
 }
 
 // offsetsLogs opens the partitions of __consumer_offsets, or of its mirror.
@@ -188,7 +200,7 @@ func (c *commitReader) take(b batch.Batch) error {
 	list, begun := c.open[id]
 	if b.IsControl() {
 		if marker, _, is := b.Marker(); is && begun {
-			c.end(id, marker, b.MaxTimestamp())
+			c.end(b, marker)
 		}
 		return nil
 	}
@@ -213,10 +225,13 @@ func (c *commitReader) take(b batch.Batch) error {
 	return nil
 }
 
-func (c *commitReader) end(id kafka.ProducerID, marker batch.Marker, atMs int64) {
+func (c *commitReader) end(b batch.Batch, marker batch.Marker) {
+	id := b.ProducerID()
 	list := c.transactions[id]
 	if marker == batch.Commit {
-		list[len(list)-1].EndedMs = atMs
+		last := &list[len(list)-1]
+		last.EndedMs = b.MaxTimestamp()
+		last.OwnEpoch = b.ProducerEpoch() > last.Epoch
 		c.keep(c.open[id])
 	} else {
 		c.transactions[id] = list[:len(list)-1]
@@ -247,37 +262,38 @@ func commitOf(record batch.Record) (_ commit, is bool) {
 // markers has the COMMIT markers of a producer in a lost log.
 type markers struct {
 	offsets []kafka.Offset
-	times   []int64
+	ends    []plan.Ending
 }
 
 // judgeTransaction decides about the records of a batch, whatever their keys.
-func (p *pieceRun) judgeTransaction(b batch.Batch) (verdict, error) {
+func (p *pieceRun) judgeTransaction(b batch.Batch) (delivery.Reason, error) {
 	kept, hasInput := p.repair.history.transactions[b.ProducerID()]
 	switch kind := p.debt.kind; {
 	case !b.IsTransactional(), kind == heldBack, kind == deletedTopic && !p.repair.rereads, plant.On("repair-writes-derived-output"):
-		return written, nil
+		return delivery.Lacking, nil
 	case !hasInput && p.repair.sinks.wrote(b):
-		return written, nil
-	case kind == unmirrored && hasInput && !p.debt.torn:
-		return derived, nil
+		return delivery.Lacking, nil
+	case kind == unmirrored && hasInput && !p.debt.torn &&
+		(!p.facts.Advised || p.writesAgain(b.ProducerID())):
+		return delivery.Derived, nil
 	case kind != lostEnd || !hasInput || p.debt.torn:
-		return output, nil
+		return delivery.Output, nil
 	}
 	if err := p.readMarkers(); err != nil {
-		return output, err
+		return delivery.Output, err
 	}
 	m := cmp.Or(p.markers[b.ProducerID()], &markers{})
 	i, _ := slices.BinarySearch(m.offsets, b.BaseOffset())
 	if i == len(m.offsets) {
-		return output, nil
+		return delivery.Output, nil
 	}
-	switch fate := plan.FateOf(m.times, i, b.ProducerEpoch(), kept); {
-	case fate == plan.CommitSurvived:
-		return written, nil
+	switch fate := plan.FateOf(m.ends, i, b.ProducerEpoch(), kept); {
+	case fate == plan.CommitSurvived, fate == plan.CommitLikely && !p.facts.Advised:
+		return delivery.Lacking, nil
 	case fate == plan.CommitLost && b.BaseOffset() >= p.origin.High-markersRead:
-		return derived, nil
+		return delivery.Derived, nil
 	}
-	return output, nil
+	return delivery.Output, nil
 }
 
 func (p *pieceRun) readMarkers() error {
@@ -289,7 +305,7 @@ func (p *pieceRun) readMarkers() error {
 		if marker, _, is := b.Marker(); is && marker == batch.Commit {
 			m := cmp.Or(p.markers[b.ProducerID()], &markers{})
 			m.offsets = append(m.offsets, b.BaseOffset())
-			m.times = append(m.times, b.MaxTimestamp())
+			m.ends = append(m.ends, plan.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()})
 			p.markers[b.ProducerID()] = m
 		}
 		return true

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -38,7 +39,13 @@ type debt struct {
 	obsolete bool
 	parts    []*owed
 	heldIn   *meta.Topic // guarded by repairRun.holding
-	counts   [verdicts]int64
+	counts   counts
+	inUse    bool // clients have written to the deleted topic again
+	// unreadOnly leaves out the held-back records that every reader has.
+	unreadOnly bool
+	// limits has the configs of the live topic in a dry run. admitsOld says that the repair lifts those on timestamps.
+	limits    map[string]string
+	admitsOld bool
 }
 
 // owed is one partition of a debt.
@@ -54,6 +61,9 @@ type owed struct {
 	atMs, generation int64
 	tail             meta.Tail
 	groups           []meta.GroupOffset // of a deleted topic
+	rereaders        []delivery.Group   // those of them that cannot get their positions back
+	// keptOnly limits it to the records that an earlier repair has skipped, because a topic kept them that was deleted since.
+	keptOnly bool
 	// moved and processed are as in meta.Replay, for a dry run too.
 	moved     bool
 	processed kafka.Offset
@@ -297,6 +307,11 @@ func (l ledger) returnedDebt(name string, u meta.Unmirrored) *debt {
 			o.untilPush = true
 			o.inPlace = true
 			o.pushed = part.Pushed
+		default:
+			if kept := stored.KeptOnSource(l.img, l.img.TopicIDs[name], u, part); kept > 0 {
+				o.to = kept
+				o.keptOnly = true
+			}
 		}
 		l.owe(d, o)
 	}

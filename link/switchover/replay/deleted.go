@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +16,12 @@ import (
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/apps"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/meta"
 )
 
@@ -132,6 +132,10 @@ func (r *repairRun) createACLs(ctx context.Context, list []plan.ACL) error {
 	for _, a := range list {
 		r.line("Create", "ACL %s", a)
 	}
+	return r.sendACLs(ctx, list)
+}
+
+func (r *repairRun) sendACLs(ctx context.Context, list []plan.ACL) error {
 	if len(list) == 0 || r.ValidateOnly {
 		return nil
 	}
@@ -212,8 +216,11 @@ func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 		err = r.fitTopic(ctx, target, d, there)
 	}
 	if r.ValidateOnly && there.Partitions < d.quarantine.Partitions { // there is nothing to compare the records with
+		if used && there.Exists {
+			d.warn("The topic has got records with fewer partitions, so each key can have a newer one. Only the records without keys are written.")
+		}
 		d.parts = nil
-		d.counts[written] = max(d.aside.Whole.Records, 0)
+		d.counts[delivery.Lacking] = max(d.aside.Whole.Records, 0)
 	}
 	return err
 }
@@ -232,80 +239,6 @@ func (r *repairRun) aimAt(ctx context.Context, target source.Target, d *debt, id
 		o.base = 0
 	}
 	return nil
-}
-
-func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *debt) (there plan.Target, _ error) {
-	name := d.mirror.SourceTopic
-	describe := func() error {
-		found, err := target.Describe(ctx, []string{name})
-		there = found[name]
-		return err
-	}
-	if err := describe(); err != nil || there.Exists {
-		return there, err
-	}
-	r.line("Create", "topic %s on the source, with %s, its configs and group offsets", name, explain.Count(len(d.parts), "partition"))
-	replicas, err := source.SafeReplicas(ctx, target, name)
-	if err != nil {
-		return there, err
-	}
-	if replicas > 0 {
-		r.warn("A topic that is created again gets %d replicas. Check the configs that were not synced, above all min.insync.replicas.", replicas)
-	}
-	const sourceDefault = -1
-	// Values that were defaults are set too. A dry run cannot tell them apart, because it returns the defaults of the controller.
-	topic := plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: cmp.Or(replicas, sourceDefault),
-		Configs: plan.CarriedConfigs(nil, d.quarantine.Configs, settings.SyncedConfigs(r.link))}
-	if r.ValidateOnly {
-		refused, err := target.TryTopics(ctx, map[string]plan.NewTopic{name: topic})
-		return there, cmp.Or(err, refused[name])
-	}
-	err = leaders.Change(ctx, r.Broker, func() error { return target.CreateTopic(ctx, name, topic.Partitions, topic.Replicas, topic.Configs) })
-	if err != nil {
-		return there, err
-	}
-	err = await(ctx, func() error {
-		if err := describe(); err != nil || there.Exists {
-			return err
-		}
-		return kafka.UnknownTopicError(name)
-	})
-	return there, err
-}
-
-// fitTopic adds the partitions and configs that a topic lacks if a client has created it again.
-func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt, there plan.Target) error {
-	name := d.mirror.SourceTopic
-	lacking := plan.CarriedConfigs(there.Configs, d.quarantine.Configs, settings.SyncedConfigs(r.link))
-	maps.DeleteFunc(lacking, func(key, _ string) bool { return there.Set[key] != "" })
-	d.topic.Configs = map[string]string{}
-	maps.Copy(d.topic.Configs, there.Configs)
-	maps.Copy(d.topic.Configs, lacking)
-	widens := there.Partitions < d.quarantine.Partitions
-	if widens {
-		r.line("Add", "%s to %s on the source", explain.Count(len(d.parts)-int(there.Partitions), "partition"), name)
-	}
-	if len(lacking) > 0 {
-		r.line("Set", "%s on %s", loss.Configs(lacking), name)
-	}
-	if len(lacking) > 0 && !r.ValidateOnly {
-		values := map[string]*string{}
-		for key, value := range lacking {
-			values[key] = &value
-		}
-		refused, err := target.Configure(ctx, map[string]map[string]*string{name: values})
-		if err := cmp.Or(err, refused[name]); err != nil {
-			return err
-		}
-	}
-	if !widens || r.ValidateOnly {
-		return nil
-	}
-	if err := target.Widen(ctx, name, d.quarantine.Partitions); err != nil {
-		return err
-	}
-	_, err := r.usedByOthers(ctx, d, d.quarantine.Partitions)
-	return err
 }
 
 // usedByOthers waits for the leaders of a source topic, and reports whether producers have written there before the repair was complete.
@@ -336,6 +269,7 @@ func (r *repairRun) usedByOthers(ctx context.Context, d *debt, partitions int32)
 // judgeReaders finds the groups that cannot be placed after the records that they had read. moved says that keys have other partitions now.
 func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool) error {
 	var again []string
+	d.inUse = used
 	for _, o := range d.parts {
 		tp := kafka.TopicPartition{Topic: d.aside.Whole.Mirror.SourceTopic, Partition: o.partition}
 		o.moved = moved
@@ -345,6 +279,7 @@ func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool)
 			now, reads := r.groups.commits[tp][group]
 			if c.Offset > 0 && (used || r.groups.described[group].Active || reads && now.Offset == 0) {
 				again = append(again, group)
+				o.rereaders = append(o.rereaders, delivery.Group{Name: group, Read: c.Offset})
 				r.noteRereader(o, tp, group, c.Offset)
 			}
 		}
@@ -352,7 +287,12 @@ func (r *repairRun) judgeReaders(ctx context.Context, d *debt, used, moved bool)
 			return err
 		}
 	}
-	if len(again) > 0 {
+	r.mu.Lock()
+	for _, group := range again {
+		r.readAgain[group] = r.readAgain[group] || !apps.IsOwnTopic(d.Topic)
+	}
+	r.mu.Unlock()
+	if len(again) > 0 && !r.cmd.Advised {
 		d.warn("The topic is in use again, so these groups can read its records a second time: %s.", brief.Quoted(distinct(again)))
 	}
 	return nil

@@ -3,12 +3,10 @@ package replay
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
@@ -98,21 +96,5 @@ func (r *repairRun) restoreRetention(ctx context.Context, target source.Target, 
 	}
 	name := d.mirror.SourceTopic
 	r.line("Set", "%s on %s", loss.Configs(shown), name)
-	if r.ValidateOnly {
-		return nil
-	}
-	configs := map[string]map[string]*string{name: values}
-	err := leaders.Change(ctx, r.Broker, func() error {
-		refused, err := target.Configure(ctx, configs)
-		return cmp.Or(err, refused[name])
-	})
-	if err != nil {
-		return err
-	}
-	return await(ctx, func() error {
-		if settled, err := target.Settled(ctx, configs, nil); settled || err != nil {
-			return err
-		}
-		return errors.New("some brokers of the source do not have the configs yet")
-	})
+	return r.configure(ctx, target, name, values)
 }

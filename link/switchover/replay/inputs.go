@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -21,11 +22,48 @@ import (
 // resultsMax is how many of its last COMMIT markers a partition reports, and readingsMax how many readings of all partitions a request keeps.
 const resultsMax, readingsMax = 1000, 8
 
-// results has the times of the last COMMIT markers of a partition, by producer.
-type results map[kafka.ProducerID][]int64
+// results has the last COMMIT markers of a partition, by producer.
+type results map[kafka.ProducerID][]plan.Ending
+
+// timesQuery is resultsQuery without the epochs, for brokers below feature level 6.
+var timesQuery = leaders.Query[*local.Broker, int64, map[kafka.ProducerID][]int64]{Name: "replay.results",
+	Here: func(ctx context.Context, b *local.Broker, led []leaders.Led, untilMs int64) (list []map[kafka.ProducerID][]int64, _ error) {
+		found, err := resultsQuery.Here(ctx, b, led, untilMs)
+		for _, one := range found {
+			times := map[kafka.ProducerID][]int64{}
+			for id, ends := range one {
+				for _, e := range ends {
+					times[id] = append(times[id], e.AtMs)
+				}
+			}
+			list = append(list, times)
+		}
+		return list, err
+	}}
+
+// askResults asks in the way that all brokers understand.
+func (r *repairRun) askResults(ctx context.Context, ranges []leaders.Range, untilMs int64) (leaders.Parts[results], error) {
+	if r.link.HoldsRecords {
+		return resultsQuery.Await(ctx, r.Broker, ranges, untilMs)
+	}
+	found, err := timesQuery.Await(ctx, r.Broker, ranges, untilMs)
+	all := leaders.Parts[results]{}
+	for topic, partitions := range found {
+		all[topic] = map[int32]results{}
+		for p, one := range partitions {
+			all[topic][p] = results{}
+			for id, times := range one {
+				for _, ms := range times {
+					all[topic][p][id] = append(all[topic][p][id], plan.Ending{AtMs: ms, Epoch: -1})
+				}
+			}
+		}
+	}
+	return all, err
+}
 
 // resultsQuery takes a Unix time in ms, up to which markers count.
-var resultsQuery = leaders.Query[*local.Broker, int64, results]{Name: "replay.results",
+var resultsQuery = leaders.Query[*local.Broker, int64, results]{Name: "replay.endings",
 	Here: func(_ context.Context, _ *local.Broker, led []leaders.Led, untilMs int64) ([]results, error) {
 		list := make([]results, len(led))
 		for i, l := range led {
@@ -51,19 +89,19 @@ func resultsOf(log *partition.Partition, untilMs int64) (results, error) {
 	}
 	type marker struct {
 		producer kafka.ProducerID
-		atMs     int64
+		plan.Ending
 	}
 	var last []marker
 	// The clocks of producers can be ahead, so markers can follow the first later record.
 	err = log.ScanHeaders(max(later.Offset-commitsRead, at.LogStart), later.Offset+commitsRead, func(b batch.Batch) error {
 		if kind, _, is := b.Marker(); is && kind == batch.Commit && b.MaxTimestamp() <= untilMs && !plan.Pushed(b) {
-			last = append(last, marker{b.ProducerID(), b.MaxTimestamp()})
+			last = append(last, marker{b.ProducerID(), plan.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()}})
 		}
 		return nil
 	})
 	found := results{}
 	for _, m := range last[max(len(last)-resultsMax, 0):] {
-		found[m.producer] = append(found[m.producer], m.atMs)
+		found[m.producer] = append(found[m.producer], m.Ending)
 	}
 	return found, err
 }
@@ -89,7 +127,7 @@ func (r *repairRun) resultsUntil(ctx context.Context, ms int64) ([]results, erro
 			}
 		}
 	}
-	found, err := resultsQuery.Await(ctx, r.Broker, ranges, ms)
+	found, err := r.askResults(ctx, ranges, ms)
 	if err != nil {
 		return nil, fmt.Errorf("find the transactions that have survived: %w", err)
 	}
@@ -133,13 +171,14 @@ func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.Produc
 		return false, nil
 	}
 	s.add(kafka.NoProducerID, math.MaxInt64)
+	byTime := func(e plan.Ending, ms int64) int { return cmp.Compare(e.AtMs, ms) }
 	all, err := p.repair.resultsUntil(p.ctx, untilMs)
 	for _, one := range all {
-		for id, times := range one {
+		for id, ends := range one {
 			s.add(id, s[kafka.NoProducerID])
-			from, _ := slices.BinarySearch(times, s[id])
-			to, _ := slices.BinarySearch(times, untilMs+1)
-			if plan.Orphaned(times[min(from, to):to], known[id]) {
+			from, _ := slices.BinarySearchFunc(ends, s[id], byTime)
+			to, _ := slices.BinarySearchFunc(ends, untilMs+1, byTime)
+			if orphaned, guessed := plan.Orphaned(ends[min(from, to):to], known[id]); orphaned || guessed && p.facts.Advised {
 				return true, nil
 			}
 		}

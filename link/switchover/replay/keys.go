@@ -68,6 +68,13 @@ func (s *keySet) mark(key []byte) {
 
 func (s *keySet) marked(key []byte) bool { return s.count > 0 && *s.slot(hashOf(key))&slotMarked != 0 }
 
+func (s *keySet) countMarked() (n int64) {
+	for _, slot := range s.slots {
+		n += int64(slot & slotMarked)
+	}
+	return n
+}
+
 // sieve has the keys of a range of an origin, and marks those that have newer records in the live log.
 type sieve struct {
 	of sieveID

@@ -24,6 +24,7 @@ type partitionRun struct {
 	writer
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
+	note     note         // of the held-back record that lacking passes on
 	found    Part
 	held     Part
 	warnings []string
@@ -212,7 +213,14 @@ func (p *partitionRun) lacking(b batch.Batch, from kafka.Offset, take func(batch
 		return nil
 	}
 	records, err := recordsOf(b)
-	for _, record := range records {
+	var notes []note
+	if p.job.holdsBack() {
+		notes = takeNotes(records)
+	}
+	for i, record := range records {
+		if notes != nil {
+			p.note = notes[i]
+		}
 		lacks := record.Offset >= from && record.Offset < p.to
 		if p.undecided && record.Offset < p.mirrored {
 			lacks = lacks && p.open.Has(b)

@@ -13,30 +13,20 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/compare"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
 
-// verdict is what a repair does with a record.
-type verdict int
-
-const (
-	written   verdict = iota
-	derived           // its application writes it again
-	outdated          // its key has a newer record. This and all below are held back
-	unproven          // its key may have had one
-	output            // of a transaction whose input may be read again
-	processed         // by an exactly-once application, whose results have survived
-	schema            // its ID may belong to another schema by now
-	rewound           // a failover has returned to an earlier time
-	verdicts
-)
-
-// judged is a record with the verdict that does not depend on the live log.
+// judged is a record with the harm that does not depend on the live log.
 type judged struct {
 	batch.Record
-	verdict verdict
+	harm          delivery.Reason
+	transactional bool
 }
+
+// counts has the number of records for each reason.
+type counts [delivery.Reasons]int64
 
 // pieceRun repairs one piece of a partition. It selects records and stores its progress as a replay does.
 type pieceRun struct {
@@ -54,7 +44,13 @@ type pieceRun struct {
 	// heldEarlier is the same for a whole repair that was not mirrored.
 	heldEarlier map[uint64]int
 	doubted     kafka.Offset // see findDoubted
-	counts      [verdicts]int64
+	counts      counts
+
+	facts      delivery.Partition
+	lastValues map[uint64]kafka.Offset // by the hash of a key
+	rewriters  map[kafka.ProducerID]bool
+	// outdatedKeys has the keys with newer records that a dry run would hold back.
+	outdatedKeys keySet
 }
 
 func (p *pieceRun) inTime() error {
@@ -147,6 +143,9 @@ func (p *pieceRun) begin() (next kafka.Offset, _ error) {
 	if next, err = p.skipMirrored(max(next, p.owed.planned)); err != nil {
 		return 0, err
 	}
+	if err := cmp.Or(p.findReaders(), p.findLastValues(next)); err != nil { // before the groups move
+		return 0, fmt.Errorf("find who has read the records: %w", err)
+	}
 	return next, cmp.Or(p.rewindGroups(), p.findDoubted(), p.readHeld())
 }
 
@@ -180,39 +179,45 @@ func (p *pieceRun) sift(next kafka.Offset) (kafka.Offset, error) {
 	return to, err
 }
 
-func (p *pieceRun) add(of batch.Batch, record batch.Record, v verdict) error {
+func (p *pieceRun) add(of batch.Batch, record batch.Record, harm delivery.Reason) error {
 	if p.full(record) {
 		if err := cmp.Or(p.flushChunk(), p.inTime()); err != nil {
 			return err
 		}
 	}
-	if v == written && (record.Offset < max(p.stored.Processed, p.owed.processed) || record.Offset >= p.doubted) {
-		v = processed
+	switch {
+	case harm != delivery.Lacking:
+	case p.debt.unreadOnly && !p.note.Unread():
+		harm = delivery.Declined
+	case record.Offset < max(p.stored.Processed, p.owed.processed) || record.Offset >= p.doubted:
+		harm = delivery.Processed
+	case p.debt.kind != heldBack && p.repair.lostSchemas.usedBy(record):
+		harm = delivery.Schema
 	}
-	p.chunk = append(p.chunk, judged{compare.Detached(record), v})
+	p.chunk = append(p.chunk, judged{compare.Detached(record), harm, of.IsTransactional()})
 	p.size += sizeOf(record)
 	p.codec = of.Codec()
 	p.last = fingerprint(of)
 	return nil
 }
 
-// judgeKey completes the verdict of a record.
-func (p *pieceRun) judgeKey(r judged) verdict {
+// judgeKey completes the harm of a record.
+func (p *pieceRun) judgeKey(r judged) delivery.Reason {
 	switch {
-	case r.verdict != written, plant.On("repair-ignores-newer-keys"):
-		return r.verdict
+	case r.harm != delivery.Lacking, plant.On("repair-ignores-newer-keys"):
+		return r.harm
 	case p.job.Topic == config.SchemasTopic && (p.sieve.newer || p.debt.kind == unmirrored):
-		return schema
+		return delivery.Schema
 	case p.debt.undone():
-		return rewound
+		return delivery.Rewound
 	case r.Key == nil:
-		return written
+		return delivery.Lacking
 	case p.sieve.marked(r.Key):
-		return outdated
+		return delivery.Outdated
 	case p.sieve.blind, p.stored.KeysMoved, p.owed.moved, p.rescued && r.Offset < p.mirrored: // the sieve begins at the cut
-		return unproven
+		return delivery.Unproven
 	}
-	return written
+	return delivery.Lacking
 }
 
 // flushChunk decides about the collected records after a last look at the live log, and carries that out.
@@ -225,25 +230,44 @@ func (p *pieceRun) flushChunk() error {
 		return err
 	}
 	var write, hold []batch.Record
-	counts := p.counts
+	var notes []note
+	counts, choice := p.counts, p.mark().Choice
 	for _, r := range p.chunk {
 		if p.wasHeld(r.Record) {
 			continue
 		}
-		v := p.judgeKey(r)
-		counts[v]++
-		if v == written {
-			write = append(write, r.Record)
-		} else if v != derived {
-			hold = append(hold, r.Record)
+		why := delivery.Decide(p.facts, delivery.Record{Offset: r.Offset, AtMs: r.Timestamp, Keyed: r.Key != nil, Transactional: r.transactional,
+			Replaced: r.Key != nil && p.lastValues[hashOf(r.Key)] > r.Offset, Harm: p.judgeKey(r)})
+		if plant.On("repair-repeats-read-records") && (why == delivery.WasRead || why == delivery.Kept) {
+			why = delivery.Lacking
 		}
+		counts[why]++
+		switch {
+		case why == delivery.Kept:
+			choice.KeptTo = r.Offset + 1
+		case why.Action() == delivery.Write:
+			write = append(write, r.Record)
+		case why.Action() == delivery.Ask:
+			hold = append(hold, r.Record)
+			notes = append(notes, p.noteOf(r))
+			choice.Asked = choice.Asked || p.facts.Advised
+		}
+	}
+	if err := p.tryWrite(write); err != nil {
+		return err
 	}
 	p.owed.noteWritten(write) // a new batch numbers them from 0
 	if p.writes() {
 		done := p.markAfter(write)
+		if p.facts.Advised && p.repair.storesNotes {
+			done.Choice = choice
+			hold = withNotes(hold, notes)
+		}
 		if err := p.carryOut(done, write, hold); err != nil {
 			return fmt.Errorf("repair the offsets %d to %d: %w", p.chunk[0].Offset, done.Next-1, err)
 		}
+	} else if len(hold) > 0 {
+		p.foresee(hold, notes)
 	}
 	p.counts = counts
 	p.chunk = p.chunk[:0]

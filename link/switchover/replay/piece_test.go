@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/meta"
 )
@@ -28,7 +29,7 @@ func sifted(t *testing.T, keysMax int, age time.Duration, hole kafka.Offset) *pi
 			Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: origin}, nil },
 			Target: func(kafka.TopicID, map[string]string) (Partitions, error) { return cluster{w: live}, nil }}}
 	j := &job{Outcome: Outcome{OnSource: true}, mirror: &meta.Mirror{}, topic: &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact"}}}
-	p := &pieceRun{partitionRun: &partitionRun{run: r, ctx: t.Context(), job: j, span: span{to: noEnd}}, repair: &repairRun{run: r},
+	p := &pieceRun{partitionRun: &partitionRun{run: r, ctx: t.Context(), job: j, span: span{to: noEnd}}, repair: &repairRun{run: r, choices: map[string]*Choice{}},
 		Piece: plan.Piece{To: noEnd, Later: noEnd, AgeMs: time.Now().Add(-age).UnixMilli()}, debt: &debt{job: j}, owed: &owed{}}
 	if err := p.work(); err != nil {
 		t.Fatal(err)
@@ -38,7 +39,7 @@ func sifted(t *testing.T, keysMax int, age time.Duration, hole kafka.Offset) *pi
 
 func TestMoreKeysThanFitIntoMemoryGetTheSameVerdicts(t *testing.T) {
 	for _, keysMax := range []int{150, 2000} {
-		if p := sifted(t, keysMax, 0, 0); p.counts != [verdicts]int64{written: 666, outdated: 334} || p.sieve.count > keysMax {
+		if p := sifted(t, keysMax, 0, 0); p.counts != (counts{delivery.Lacking: 666, delivery.Outdated: 334}) || p.sieve.count > keysMax {
 			t.Errorf("with room for %d keys, it has %d, and counts %v", keysMax, p.sieve.count, p.counts)
 		}
 	}
@@ -50,7 +51,7 @@ func TestATombstoneMayHaveExpired(t *testing.T) {
 		hole     kafka.Offset
 		unproven int64
 	}{{time.Hour, 1, 0}, {25 * time.Hour, 0, 0}, {25 * time.Hour, 1, 666}} {
-		if got := sifted(t, 0, c.age, c.hole).counts[unproven]; got != c.unproven {
+		if got := sifted(t, 0, c.age, c.hole).counts[delivery.Unproven]; got != c.unproven {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}

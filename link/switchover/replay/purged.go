@@ -16,7 +16,7 @@ func (r *repairRun) showPurged(ctx context.Context, debts []*debt) error {
 	for _, m := range stored.Mirrors(r.img, r.link.ID) {
 		name := m.Topic.Name
 		owed := slices.ContainsFunc(debts, func(d *debt) bool { return d.Topic == name && (len(d.parts) > 0 || d.Err != nil) })
-		if !slices.Contains(r.cmd.Topics, name) || owed || m.Rec.Spared == nil && len(m.Rec.Replaced) == 0 {
+		if !slices.Contains(r.cmd.Topics, name) || owed {
 			continue
 		}
 		hidden, err := aside.HiddenOf(ctx, r.Broker, m)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,9 @@ type Repair struct {
 	Configs             map[string]string
 	PlanID              string
 	ValidateOnly        bool
+
+	Advised                            bool
+	DeliverUnread, DeliverAll, Discard []string
 }
 
 // Refusal says why a repair has not begun.
@@ -58,10 +62,19 @@ type repairRun struct {
 	groupPrefix string
 	// rereads says that an application of which nothing is known reads a deleted topic again.
 	rereads bool
-	holding chan struct{} // is full while a topic for held-back records is created
+	// readAgain has the groups that get the records of a deleted topic a second time.
+	readAgain map[string]bool
+	holding   chan struct{} // is full while a topic for held-back records is created
 	// results has the COMMIT markers up to some Unix times in ms. surveying is full while they are used.
 	results   map[int64][]results
 	surveying chan struct{}
+
+	around      surroundings
+	lostSchemas schemaIDs
+	// storesNotes says that all brokers understand what the advised repair notes of its choices.
+	storesNotes bool
+	choices     map[string]*Choice // guarded by the mutex
+	decided     map[string]decision
 }
 
 // Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
@@ -77,17 +90,25 @@ func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Rep
 	}
 	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
 		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
-		surveying: make(chan struct{}, 1),
-		out:       Repaired{PlanID: planPrefix}}
+		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readAgain: map[string]bool{}, out: Repaired{PlanID: planPrefix}}
 	if err := one.check(ctx); err != nil {
 		return Repaired{}, err
 	}
-	if err := one.repairAll(ctx); errors.Is(err, errOutgrown) {
+	work := one.repairAll
+	if cmd.Decides() {
+		work = one.decide
+	}
+	err := work(ctx)
+	if !one.out.More {
+		err = cmp.Or(err, one.undoChanges(ctx))
+	}
+	if errors.Is(err, errOutgrown) {
 		return Repaired{}, err
 	} else if err != nil {
 		one.out.Errors = append(one.out.Errors, advised(err))
 	}
 	one.includeHeld(ctx)
+	one.listChoices(ctx)
 	one.tellKept()
 	one.shorten()
 	return one.out, nil
@@ -100,7 +121,7 @@ func (r *repairRun) check(ctx context.Context) error {
 			return Refusal(fmt.Sprintf("Link '%s' has no topic '%s', and keeps no deleted one with that name. Nothing was changed.", r.link.Name, name))
 		}
 	}
-	if err := checkSettled(r.img, r.link.ID); err != nil || r.ValidateOnly {
+	if err := cmp.Or(r.readDecisions(), r.coverSelection(), checkSettled(r.img, r.link.ID)); err != nil || r.ValidateOnly {
 		return err
 	}
 	if require := r.Broker.Require; require != nil {
@@ -108,6 +129,7 @@ func (r *repairRun) check(ctx context.Context) error {
 			return err
 		}
 	}
+	r.storesNotes = r.cmd.Advised && (r.Broker.Require == nil || r.Broker.Require(ctx, meta.Choices) == nil)
 	return r.prepare(ctx)
 }
 
@@ -149,13 +171,22 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 	if err := cmp.Or(r.coverACLs(denies), r.coverACLs(allows)); err != nil {
 		return err
 	}
-	if err := r.createACLs(ctx, denies); err != nil {
+	early, err := r.closeTopics(ctx, debts, allows)
+	if err != nil {
+		return err
+	}
+	early = slices.DeleteFunc(slices.Clone(allows), func(a plan.ACL) bool { return !slices.Contains(early, a) })
+	allows = slices.DeleteFunc(allows, func(a plan.ACL) bool { return slices.Contains(early, a) })
+	if err := r.createACLs(ctx, slices.Concat(denies, early)); err != nil {
 		return err
 	}
 	if err := r.learn(ctx, debts); err != nil {
 		return err
 	}
 	r.restoreTopics(ctx, debts)
+	if err := cmp.Or(r.findLostSchemas(ctx, debts), r.readLimits(ctx, debts)); err != nil {
+		return err
+	}
 	r.pay(ctx, debts)
 	if r.out.More && !r.ValidateOnly {
 		return nil
@@ -233,6 +264,9 @@ func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
 	if len(topics) == 0 {
 		return nil
 	}
+	if r.looksAround() {
+		maps.Copy(topics, r.sourceNames())
+	}
 	logs, err := r.sourceOffsets(ctx)
 	if err == nil {
 		r.history, err = r.readHistory(logs, topics, lastMs)
@@ -243,7 +277,10 @@ func (r *repairRun) learn(ctx context.Context, debts []*debt) error {
 	case err == nil && needed:
 		r.groups, err = r.readGroups(ctx, topics)
 	}
-	return err
+	if err != nil || !r.looksAround() {
+		return err
+	}
+	return r.lookAround(ctx, debts)
 }
 
 // pay writes the records of debts, and reports the results.
@@ -317,7 +354,7 @@ func (r *repairRun) jobOf(s step, others []meta.Replay) *job {
 		saved := img.Topics[other.Origin]
 		copied := j.offsetsOf != nil && other.Origin == *j.offsetsOf && other.From == s.owed.mirrored ||
 			s.debt.kind == unmirrored && saved != nil && j.mirror.Rewind != nil && saved.Name == j.mirror.Rewind.Quarantine
-		if now := img.Replays[other.ID()]; copied && now != nil && other.ID() != own.ID() {
+		if now := img.Replays[other.ID()]; copied && !s.owed.keptOnly && now != nil && other.ID() != own.ID() {
 			list = append(list, *now)
 		}
 	}

@@ -2,7 +2,7 @@
 // topic, before the gap of a topic that has failed back, or in a quarantine topic. Any broker can run a command: the metadata has the
 // progress, and the live partition refuses a second copy of a batch. See ADR 46.
 //
-// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See ADR 46.
+// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See DESIGN.md.
 package replay
 
 import (
@@ -87,6 +87,8 @@ type Replayer struct {
 	Target func(link kafka.TopicID, credentials map[string]string) (Partitions, error)
 	// Admin connects with exactly these credentials. Without any, they are the link's own.
 	Admin func(link kafka.TopicID, credentials map[string]string) (source.Target, error)
+	// Principal returns the name of credentials on the source, or "".
+	Principal func(ctx context.Context, link kafka.TopicID, credentials map[string]string) string
 	// MirrorAgain creates the successor of a mirror topic that was set aside.
 	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/explain"
 )
@@ -20,7 +21,10 @@ type Repaired struct {
 	Warnings, Errors, Topics []string
 	// Written, Held and Derived count records. Applications write the derived ones again from their input.
 	Written, Held, Derived int64
-	More                   bool // the request has used up its time
+	Kept                   int64 // were skipped, because every group has them
+	More                   bool  // the request has used up its time
+	Choices                []Choice
+	Quarantines            []string // of the choices that the request ends
 }
 
 // Line is one change of a repair.
@@ -31,14 +35,22 @@ const errorsMax = 20
 
 var debtWords = map[debtKind]string{unmirrored: "unmirrored record", lostEnd: "lost record", deletedTopic: "deleted record", heldBack: "held-back record"}
 
-var verdictWords = [verdicts]string{
-	derived:   "an exactly-once application writes them again from its input",
-	outdated:  "their keys have newer records",
-	unproven:  "hawser cannot tell whether their keys have had newer records",
-	output:    "they are from transactions, and hawser cannot tell whether their application writes them again",
-	processed: "an exactly-once application may have processed them, and would do that again",
-	schema:    "their schema IDs may be in use again",
-	rewound:   "the failover has returned to an earlier time",
+var reasonWords = [delivery.Reasons]string{
+	delivery.Derived:   "their application writes them again from its input",
+	delivery.Kept:      "every group has read them, and the source's topic keeps them",
+	delivery.Replaced:  "groups have read them, and the table gets later values of their keys",
+	delivery.Declined:  "every group has read them",
+	delivery.Outdated:  "their keys have newer records",
+	delivery.Unproven:  "hawser cannot tell whether their keys have had newer records",
+	delivery.Output:    "they are from transactions, and hawser cannot tell whether their application writes them again",
+	delivery.Processed: "an exactly-once application may have processed them, and would do that again",
+	delivery.Schema:    "their schema IDs may be in use again",
+	delivery.Rewound:   "the failover has returned to an earlier time",
+	delivery.OwnTopic:  "their Streams application may write them again",
+	delivery.WasRead:   "a group has read them, and would get them twice",
+	delivery.MayRepeat: "a group has not caught up, or may have read them, so it can get them twice",
+	delivery.NoGroup:   "readers without a group may have read them",
+	delivery.Rewritten: "a group without transactions reads its input again, and may write them again",
 }
 
 func side(onSource bool) string {
@@ -80,18 +92,18 @@ func (r *repairRun) report(d *debt) {
 	var held int64
 	for v, n := range d.counts {
 		records := explain.Count(int(n), debtWords[d.kind])
-		switch v := verdict(v); {
+		switch v := delivery.Reason(v); {
 		case n == 0:
-		case v == written && d.parts == nil: // they were not read
+		case v == delivery.Lacking && d.parts == nil: // they were not read
 			r.line("Write", "up to %s to %s on %s", records, d.Topic, side(d.OnSource))
-		case v == written:
+		case v == delivery.Lacking:
 			r.line("Write", "%s to %s on %s", records, d.Topic, side(d.OnSource))
-		case v == derived:
-			r.line("Skip", "%s of %s, because %s", records, d.Topic, verdictWords[v])
+		case v.Action() == delivery.Skip:
+			r.line("Skip", "%s of %s, because %s", records, d.Topic, reasonWords[v])
 		case slices.Contains(r.cmd.IncludeHeld, d.Topic):
-			r.line("Include", "%s of %s, although %s", records, d.Topic, verdictWords[v])
+			r.line("Include", "%s of %s, although %s", records, d.Topic, reasonWords[v])
 		default:
-			r.line("Hold back", "%s of %s, because %s", records, d.Topic, verdictWords[v])
+			r.line("Hold back", "%s of %s, because %s", records, d.Topic, reasonWords[v])
 			held += n
 		}
 	}
@@ -118,10 +130,11 @@ func (r *repairRun) report(d *debt) {
 }
 
 func (r *repairRun) count(d *debt, held int64) {
-	n := d.counts[written]
+	n := d.counts[delivery.Lacking]
 	r.out.Written += n
 	r.out.Held += held
-	r.out.Derived += d.counts[derived]
+	r.out.Derived += d.counts[delivery.Derived]
+	r.out.Kept += d.counts[delivery.Kept]
 	r.out.More = r.out.More || d.More && d.Err == nil
 	if n+held > 0 && !r.ValidateOnly {
 		r.replayed.Add(n)
@@ -131,7 +144,7 @@ func (r *repairRun) count(d *debt, held int64) {
 
 // tellKept keeps a repair without work from sounding as if a deleted topic were gone for good.
 func (r *repairRun) tellKept() {
-	if len(r.out.Lines)+len(r.out.Errors)+len(r.cmd.Topics) > 0 {
+	if len(r.out.Lines)+len(r.out.Errors)+len(r.cmd.Topics) > 0 || r.cmd.Decides() {
 		return
 	}
 	var kept []string

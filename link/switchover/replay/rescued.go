@@ -65,9 +65,12 @@ func (j *job) planRescue(img *meta.Image) bool {
 	}
 	a, _ := stored.AsideOf(img, j.mirror.Link, j.quarantine.ID)
 	for _, tail := range a.Tails {
-		if tail.Saved {
+		switch {
+		case a.Cause == meta.CauseHeld: // its offsets are its own
+			j.spans = append(j.spans, span{partition: tail.Partition, to: noEnd, rescued: true})
+		case tail.Saved:
 			j.spans = append(j.spans, span{partition: tail.Partition, to: noEnd, shared: noEnd, mirrored: tail.Cut, rescued: true})
 		}
 	}
-	return a.Cause == meta.CauseLostEnd
+	return a.Cause == meta.CauseLostEnd || a.Cause == meta.CauseHeld
 }

@@ -34,6 +34,18 @@ func (r *repairRun) cover(part ...any) error {
 	return nil
 }
 
+// coverSelection keeps the plan of an advised repair from confirming another one, which writes more.
+func (r *repairRun) coverSelection() error {
+	const advised = "-advised"
+	if r.cmd.Advised && !r.cmd.Decides() {
+		r.out.PlanID += advised
+	}
+	if r.cmd.PlanID != "" && strings.Contains(r.cmd.PlanID, advised) != strings.Contains(r.out.PlanID, advised) {
+		return Refusal("The plan_id is that of a request with another value of 'advised'. Nothing was changed.")
+	}
+	return nil
+}
+
 func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 	for _, d := range debts {
 		if !chosen(d) {
@@ -54,11 +66,18 @@ func (r *repairRun) coverDebts(debts []*debt, chosen func(*debt) bool) error {
 	return nil
 }
 
+// coverACLs has a part for each ACL, because an earlier request can have created some. Too many would not fit into a request.
 func (r *repairRun) coverACLs(list []plan.ACL) error {
-	if len(list) == 0 {
-		return nil
+	const partsMax = 2000
+	if len(list) > partsMax {
+		return r.cover(list)
 	}
-	return r.cover(list)
+	for _, a := range list {
+		if err := r.cover(a); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // chooseDebts returns the debts whose records must be written. It brings back the topics that only need their names.
@@ -146,7 +165,11 @@ func (r *repairRun) checkReaders(ctx context.Context, debts []*debt) (err error)
 		if d.OnSource {
 			name = d.mirror.SourceTopic
 		}
-		if added := newReaders(d.aside.ACLs, bySide[d.OnSource], name); len(added) > 0 {
+		now := bySide[d.OnSource]
+		if t := d.aside.Temporary; t != nil && t.Lock != nil {
+			now = plan.WithoutACLs(now, []plan.ACL{stored.PlanACL(t.Lock)})
+		}
+		if added := newReaders(d.aside.ACLs, now, name); len(added) > 0 {
 			d.Err = fmt.Errorf("%w: %s can read it, but could not read the deleted topic. To give them its records, use --topics=%s. "+
 				"With that flag, 'hawser link follow' deletes the records instead", errOtherReaders, brief.Quoted(added), d.aside.Topic.Name)
 		}

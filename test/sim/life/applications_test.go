@@ -234,8 +234,17 @@ func (s *shop) judgeRows() {
 	for _, r := range records {
 		got[string(r.Key)] = string(r.Value)
 	}
+	// Only compaction says that a topic is a table. The records of another one wait for their owner.
+	waits := map[string]bool{}
+	for _, t := range s.image().Topics {
+		if t.Aside != nil && t.Aside.Cause == meta.CauseHeld && t.Aside.Name == "rows" && !s.topic("rows").compacted() {
+			for _, r := range read(s.here(), onlyPartition(t.Name)) {
+				waits[string(r.Key)+"="+string(r.Value)] = true
+			}
+		}
+	}
 	for key, want := range s.rows {
-		if got[key] != want {
+		if got[key] != want && !waits[key+"="+want] {
 			s.fail("row %s is %q, and not %q: %v", key, got[key], want, texts(records))
 		}
 	}

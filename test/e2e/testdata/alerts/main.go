@@ -199,6 +199,7 @@ var cases = map[string]row{
 	"HawserStandbyRemoved": {one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...),
 		append(one("hawser_link_protected", []float64{1, gone}, on("state", "PROTECTED")...), one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...)...)},
 	"HawserSourceDamaged":    {damage(brief(1), "SOURCE_LOST_RECORDS", "ERROR"), damage(brief(1), "SOURCE_NO_LEADER", "ERROR")},
+	"HawserChoiceOpen":       {one("hawser_link_held_back_records", always(3), on()...), one("hawser_link_held_back_records", always(0), on()...)},
 	"HawserSourcePartlyDown": {damage(always(1), "SOURCE_NO_LEADER", "ERROR"), damage(brief(1), "SOURCE_NO_LEADER", "ERROR")},
 	"HawserDeletionWaits":    {deletedTopic, damage(always(1), "SOURCE_NO_LEADER", "WARNING")},
 	"HawserMirrorTruncated":  {one("hawser_link_truncated_records_total", rising(1), link...), one("hawser_link_truncated_records_total", always(7), link...)},

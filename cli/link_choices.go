@@ -1,0 +1,161 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/brief"
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// choicesShown keeps the choices of a large link on a screen. -o json has all.
+const choicesShown = 20
+
+var nameList = regexp.MustCompile(`^[\w.-]+(,[\w.-]+)+$`)
+
+// topicsOrPatterns splits lists of names. A regular expression can have commas of its own.
+func topicsOrPatterns(values []string) (list []string) {
+	for _, value := range values {
+		if nameList.MatchString(value) {
+			list = append(list, strings.Split(value, ",")...)
+		} else {
+			list = append(list, value)
+		}
+	}
+	return list
+}
+
+func writeChoice(out io.Writer, c api.RepairChoice) {
+	fmt.Fprintf(out, "\nChoose for %s: %s held back, %d unread.\n", clean(c.TopicName), numbered(c.Records, "record"), c.Unread)
+	groups := func(label string, counts map[string]int64) {
+		var list []string
+		for _, group := range slices.Sorted(maps.Keys(counts)) {
+			list = append(list, fmt.Sprintf("%s %d", clean(group), counts[group]))
+		}
+		if len(list) > 0 {
+			fmt.Fprintf(out, "  %-24s %s\n", label, brief.List(list, choicesShown))
+		}
+	}
+	groups("Lack them:", c.Lack)
+	groups("Would get them twice:", c.Twice)
+	groups("May get them twice:", c.MaybeTwice)
+	if c.UnknownReaders {
+		fmt.Fprintf(out, "  %-24s %s\n", "Other readers:", "unknown")
+	}
+	if c.OlderKeys == nil {
+		fmt.Fprintf(out, "  %-24s %s\n", "Keys with newer values:", "unknown")
+	} else if *c.OlderKeys > 0 {
+		fmt.Fprintf(out, "  %-24s %d, which would get an older value\n", "Keys with newer values:", *c.OlderKeys)
+	}
+}
+
+// offerChoices asks in a terminal, and prints the commands otherwise.
+func (r *repairRun) offerChoices(ctx context.Context, choices []api.RepairChoice) error {
+	asks := !r.dryRun && !r.yes && isTerminal(r.in())
+	var open []string
+	for i, c := range choices {
+		if i >= choicesShown {
+			open = append(open, c.TopicName)
+			continue
+		}
+		writeChoice(r.out, c)
+		ended := false
+		if asks {
+			var err error
+			if ended, err = r.askChoice(ctx, c); err != nil {
+				return err
+			}
+		}
+		if !ended {
+			open = append(open, c.TopicName)
+		}
+	}
+	if more := len(choices) - choicesShown; more > 0 {
+		fmt.Fprintf(r.out, "\nMore topics with a choice: %d. -o json lists them.\n", more)
+	}
+	if len(open) == 0 {
+		return nil
+	}
+	topic := "TOPIC"
+	if len(open) == 1 {
+		topic = open[0]
+	}
+	fmt.Fprintln(r.out, "\nThe records wait until you choose. A regular expression chooses for many topics.")
+	for _, option := range [][2]string{{"--view", "list them"}, {"--deliver-unread", "write those that some reader lacks"}, {"--deliver-all", "write all"},
+		{"--discard", "write none"}} {
+		fmt.Fprintf(r.out, "  %s  # %s\n", clean(shellword.Command("hawser link repair", r.link, option[0], topic)), option[1])
+	}
+	return nil
+}
+
+// askChoice reports whether the owner has ended a choice.
+func (r *repairRun) askChoice(ctx context.Context, c api.RepairChoice) (ended bool, _ error) {
+	for ctx.Err() == nil {
+		fmt.Fprint(r.err, "Type unread or all to deliver those, discard, view, or nothing to choose later: ")
+		var answer string
+		_, _ = fmt.Fscanln(interruptible{ctx, r.in()}, &answer) // without an answer, nothing is changed
+		one := &repairRun{app: r.app, c: r.c, link: r.link, yes: true, rq: api.RepairRequest{AdminConfigs: r.rq.AdminConfigs}}
+		switch topic := []string{c.TopicName}; answer {
+		case "":
+			return false, nil
+		case "view":
+			if err := r.viewRecords(ctx, c.QuarantineTopicNames); err != nil {
+				fmt.Fprintln(r.err, "Error:", clean(err.Error()))
+			}
+			continue
+		case "unread":
+			one.rq.DeliverUnread = topic
+		case "all":
+			one.rq.DeliverAll = topic
+		case "discard":
+			one.rq.Discard = topic
+		default:
+			continue
+		}
+		_, err := one.run(ctx)
+		return err == nil, err
+	}
+	return false, nil
+}
+
+// viewChoices lets the broker match the topics, with a dry run.
+func (r *repairRun) viewChoices(ctx context.Context) error {
+	r.rq = api.RepairRequest{Discard: r.view, AdminConfigs: r.rq.AdminConfigs}
+	planned, err := r.plan(ctx)
+	if err != nil {
+		return err
+	}
+	if len(planned.Quarantines) == 0 {
+		return r.say("No records of these topics are held back.")
+	}
+	return r.viewRecords(ctx, planned.Quarantines)
+}
+
+func (r *repairRun) viewRecords(ctx context.Context, quarantines []string) error {
+	found, err := r.c.Replay(ctx, api.ReplayRequest{TopicNames: quarantines, Limit: statesMost, OverwriteKeys: true, Configs: r.rq.AdminConfigs}, mode(true))
+	if err != nil {
+		return err
+	}
+	if r.format != "human" {
+		return r.printData(found)
+	}
+	var rows []replayedRow
+	var total int64
+	for _, one := range found {
+		if one.ErrorMessage != "" && one.Skipped == "" {
+			return fmt.Errorf("cannot list the records of topic %q: %s", one.TopicName, one.ErrorMessage)
+		}
+		rows = append(rows, replayedRows(one)...)
+		total += one.Records
+	}
+	if err := printRows(r.app, rows); err != nil || total <= int64(len(rows)) {
+		return err
+	}
+	return r.say("These are %d of %d. To get all, consume %s.", len(rows), total, strings.Join(quarantines, ", "))
+}
