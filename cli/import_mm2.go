@@ -159,6 +159,7 @@ func (m *mm2) topics(never []string) {
 		m.link.note(m.key("refresh.topics.enabled"), "false", "links always look for new topics. To stop this, set auto.create.mirror.topics.enable "+
 			"to false after the mirror topics are created")
 	}
+	m.link.Configs["topic.config.sync.include"] = config.AllTopicConfigs
 	if !m.is("sync.topic.configs.enabled", true) {
 		m.link.Configs["topic.config.sync.include"] = "max.message.bytes,cleanup.policy,message.timestamp.type," +
 			"message.timestamp.before.max.ms,message.timestamp.after.max.ms"
