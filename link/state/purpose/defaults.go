@@ -18,7 +18,7 @@ func standbyDefaults(given map[string]string, can config.Protectable) map[string
 
 // forMigrations has the configs of a standby that applications need in order to continue here. The user chooses the topics.
 var forMigrations = []string{"consumer.offset.sync.enable", "consumer.offset.group.filters", "consumer.offset.sync.ms", "acl.sync.enable", "acl.filters",
-	"quota.sync.enable", "auto.create.mirror.topics.interval.ms", "check.interval.ms", config.BacklogLimit}
+	"quota.sync.enable", "auto.create.mirror.topics.interval.ms", "check.interval.ms", "topic.config.sync.include", config.BacklogLimit}
 
 func migrationDefaults(given map[string]string, can config.Protectable) map[string]string {
 	set := standbyDefaults(given, can)

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/state/plan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/fence"
+	"github.com/hawserio/hawser/link/switchover/replay"
 	"github.com/hawserio/hawser/link/switchover/undo"
 	"github.com/hawserio/hawser/meta"
 )
@@ -50,13 +51,14 @@ func (r *Runner) refusesTopic(ctx context.Context, a admin) string {
 		return ""
 	}
 	m := slices.MinFunc(mirrors, func(a, b stored.Mirror) int { return strings.Compare(a.Topic.Name, b.Topic.Name) })
-	name := m.Rec.SourceTopic + "-check"
-	failed, _ := a.TryTopics(ctx, map[string]plan.NewTopic{name: {Partitions: m.Topic.Partitions, Replicas: -1,
-		Configs: plan.CarriedConfigs(nil, m.Topic.Configs, settings.SyncedConfigs(link))}})
-	if code := kafka.CodeOf(failed[name]); code != kafka.PolicyViolation && code != kafka.InvalidConfig {
+	if link.HoldsRecords && m.Rec.Shape == nil { // config sync has yet to read it
 		return ""
 	}
-	return *kafka.MessageOf(failed[name])
+	_, _, err := replay.TryTopic(ctx, a, m.Rec.SourceTopic+"-check", link, m.Topic, m.Rec.Shape)
+	if code := kafka.CodeOf(err); code != kafka.PolicyViolation && code != kafka.InvalidConfig {
+		return ""
+	}
+	return *kafka.MessageOf(err)
 }
 
 // unbound implements Refusals.Unbound. The source tells permissions only for the login that asks, and an administrator is often a super user.

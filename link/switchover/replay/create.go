@@ -25,12 +25,10 @@ import (
 // so that a later request undoes it (rule H7).
 
 // designTopic returns the topic as the source had it, and the same with all synced configs set.
-func (r *repairRun) designTopic(d *debt) (own, synced plan.NewTopic) {
-	synced = plan.NewTopic{Partitions: d.quarantine.Partitions, Replicas: source.SafeReplicas,
-		Configs: plan.CarriedConfigs(nil, d.quarantine.Configs, settings.SyncedConfigs(r.link))}
-	was := d.aside.Whole.Mirror.Shape
+func designTopic(link *meta.Link, copied *meta.Topic, was *meta.Shape) (own, synced plan.NewTopic) {
+	synced = plan.NewTopic{Partitions: copied.Partitions, Replicas: source.SafeReplicas,
+		Configs: plan.CarriedConfigs(nil, copied.Configs, settings.SyncedConfigs(link))}
 	if was == nil {
-		d.warn("The link has not seen the replication factor and the own configs of the topic. Check them, above all min.insync.replicas.")
 		return synced, synced
 	}
 	synced.Replicas = cmp.Or(was.Replicas, synced.Replicas)
@@ -45,6 +43,16 @@ func (r *repairRun) designTopic(d *debt) (own, synced plan.NewTopic) {
 	return own, synced
 }
 
+// TryTopic returns how a repair would create a topic again, and the settings that the source refuses. was can be nil.
+func TryTopic(ctx context.Context, target source.Target, name string, link *meta.Link, copied *meta.Topic, was *meta.Shape) (plan.NewTopic, []string, error) {
+	own, synced := designTopic(link, copied, was)
+	topic, left, err := source.FitTopic(ctx, target, name, own)
+	if kafka.CodeOf(err) == kafka.PolicyViolation { // it may demand a config that the topic did not have
+		return source.FitTopic(ctx, target, name, synced)
+	}
+	return topic, left, err
+}
+
 func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *debt) (there plan.Target, _ error) {
 	name := d.mirror.SourceTopic
 	describe := func() error {
@@ -55,13 +63,12 @@ func (r *repairRun) createTopic(ctx context.Context, target source.Target, d *de
 	if err := describe(); err != nil || there.Exists {
 		return there, err
 	}
-	own, synced := r.designTopic(d)
-	topic, left, err := source.FitTopic(ctx, target, name, own)
-	if kafka.CodeOf(err) == kafka.PolicyViolation { // it may demand a config that the topic did not have
-		topic, left, err = source.FitTopic(ctx, target, name, synced)
-	}
+	topic, left, err := TryTopic(ctx, target, name, r.link, d.quarantine, d.aside.Whole.Mirror.Shape)
 	if err != nil {
 		return there, err
+	}
+	if d.aside.Whole.Mirror.Shape == nil {
+		d.warn("The link has not seen the replication factor and the own configs of the topic. Check them, above all min.insync.replicas.")
 	}
 	r.line("Create", "topic %s on the source, with %s of %s, its configs and group offsets", name, explain.Count(len(d.parts), "partition"),
 		explain.Count(int(topic.Replicas), "replica"))
@@ -93,7 +100,7 @@ func (r *repairRun) fitTopic(ctx context.Context, target source.Target, d *debt,
 	if was := d.aside.Whole.Mirror.Shape; was != nil && !d.emptied() {
 		vital := plan.Synced(settings.SyncedConfigs(r.link))
 		maps.DeleteFunc(lacking, func(key, _ string) bool { return !slices.Contains(vital, key) }) // the others may be overrides of the mirror topic
-		own, _ := r.designTopic(d)
+		own, _ := designTopic(r.link, d.quarantine, was)
 		for key, value := range own.Configs {
 			unsafe := plan.NewTopic{Replicas: there.Replicas, Configs: map[string]string{key: value}}.MayRefuseWrites()
 			if now, known := there.Configs[key]; known && !unsafe && !plan.SameValue(now, value) {
