@@ -206,7 +206,9 @@ func (j *judging) weighFindings() {
 		some := *all
 		some.Findings = those(all.Findings, func(f Finding) bool {
 			asked := purpose.Finding{Code: f.Code, Subject: f.Subject, Manual: set.Manual}
-			return !f.Coming && f.Code != "RECORDS_STRANDED" && set.Purpose.Finds(asked) && set.Purpose.Blames(asked) == blamed
+			_, mirrored := all.Seen[set.Prefix+f.Subject]
+			arrived := f.Code == "TOPIC_NOT_MIRRORED" && mirrored // since the check
+			return !f.Coming && !arrived && f.Code != "RECORDS_STRANDED" && set.Purpose.Finds(asked) && set.Purpose.Blames(asked) == blamed
 		})
 		return &some
 	}
