@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/rest/resttest"
 )
 
-func fileWith(t *testing.T, text []byte) string {
+func fileOfBytes(t *testing.T, text []byte) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, text, 0o600); err != nil {
@@ -33,7 +33,7 @@ func TestTheEnvironmentNamesTheCertificateOfItsURL(t *testing.T) {
 	}
 	server := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(plain))
 	defer server.Close()
-	t.Setenv("HAWSER_REST_CA_PATH", fileWith(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	t.Setenv("HAWSER_REST_CA_PATH", fileOfBytes(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
 	t.Setenv("HAWSER_REST_SERVER_NAME", "other.invalid")
 	if r := hawser(t, server.URL, "link", "list"); r.code == 0 || !strings.Contains(r.err, "other.invalid") {
 		t.Errorf("with a name that the certificate lacks: %+v", r)
@@ -57,7 +57,7 @@ func (b *askedBackups) Create(_ context.Context, o cli.BackupOptions) (cli.Backu
 }
 
 func TestTheEnvironmentNamesTheBrokerUnlessAFlagDoes(t *testing.T) {
-	t.Setenv("HAWSER_BROKER_CONFIG", fileWith(t, []byte("a=file\nb=file\nc=file\n")))
+	t.Setenv("HAWSER_BROKER_CONFIG", fileOfBytes(t, []byte("a=file\nb=file\nc=file\n")))
 	t.Setenv("HAWSER_BROKER_SET", `{"b": "env", "c": "env", "hawser.backup.url": "s3://own"}`)
 	for _, row := range []struct {
 		flags, backups string

@@ -103,7 +103,8 @@ type Partition struct {
 func Decide(p Partition, r Record) Reason {
 	harm := r.Harm
 	if p.Own != Lacking && !r.Transactional && harm != Rewound { // a transaction tells more than the name of its topic
-		if harm = p.Own; r.AtMs < p.DerivedFromMs {
+		harm = p.Own
+		if r.AtMs < p.DerivedFromMs {
 			harm = OwnTopic
 		}
 	}

@@ -62,7 +62,8 @@ func TestTheInvariantsHoldForAllFacts(t *testing.T) {
 func TestATableGetsOnlyTheLastOfTheValuesThatWereRead(t *testing.T) {
 	p := Partition{Advised: true, Table: true, Groups: []Group{{Name: "cache", Read: 6}}}
 	for r, want := range map[Record]Reason{{Offset: 4, Replaced: true}: Replaced, {Offset: 5}: Lacking, {Offset: 6, Replaced: true}: Lacking} {
-		if r.Keyed = true; Decide(p, r) != want {
+		r.Keyed = true
+		if Decide(p, r) != want {
 			t.Errorf("%+v: got %d, want %d", r, Decide(p, r), want)
 		}
 	}

@@ -68,7 +68,8 @@ func (r *repairRun) lookAround(ctx context.Context, debts []*debt) (err error) {
 	debts = slices.DeleteFunc(slices.Clone(debts), func(d *debt) bool {
 		return d.Err != nil || len(d.parts) == 0 || d.kind != unmirrored && d.kind != lostEnd
 	})
-	if s.theirs = r.groups; s.theirs.commits == nil && slices.ContainsFunc(debts, stopped) {
+	s.theirs = r.groups
+	if s.theirs.commits == nil && slices.ContainsFunc(debts, stopped) {
 		if s.theirs, err = r.readGroups(ctx, r.sourceNames()); err != nil {
 			return err
 		}

@@ -60,7 +60,8 @@ func takeNotes(records []batch.Record) []note {
 	for i := range records {
 		take := func(key string) (value []byte, has bool) {
 			headers := records[i].Headers
-			if has = len(headers) > 0 && string(headers[len(headers)-1].Key) == key; has {
+			has = len(headers) > 0 && string(headers[len(headers)-1].Key) == key
+			if has {
 				value = headers[len(headers)-1].Value
 				records[i].Headers = headers[:len(headers)-1]
 			}
@@ -68,7 +69,8 @@ func takeNotes(records []batch.Record) []note {
 		}
 		_, outdated := take(newerHeader)
 		if text, has := take(noteHeader); has {
-			if last = (note{}); json.Unmarshal(text, &last) != nil {
+			last = note{}
+			if json.Unmarshal(text, &last) != nil {
 				last = noNote
 			}
 		}

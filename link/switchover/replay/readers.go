@@ -34,7 +34,8 @@ func (p *pieceRun) findReaders() (err error) {
 		return nil
 	}
 	topic := p.job.mirror.SourceTopic
-	if f.Own, f.DerivedFromMs = around.ofOwn(a, p.sourcePartition(), f.Advised); !f.Advised {
+	f.Own, f.DerivedFromMs = around.ofOwn(a, p.sourcePartition(), f.Advised)
+	if !f.Advised {
 		return nil
 	}
 	switch {

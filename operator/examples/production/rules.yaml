@@ -41,6 +41,12 @@ spec:
           annotations:
             summary: 'The source of link {{ $labels.link }} has lost records, topics or ACLs, which only hawser has now'
             description: 'To see what, and for how long, run `hawser link status {{ $labels.link }}`.'
+        - alert: HawserChoiceOpen
+          expr: hawser_link_held_back_records > 0
+          labels: {severity: warning}
+          annotations:
+            summary: 'A repair of link {{ $labels.link }} has held back {{ $value }} records, which wait for a choice'
+            description: 'To see who lacks them, and to choose, run `hawser link repair {{ $labels.link }} --advised`.'
         - alert: HawserSourcePartlyDown
           expr: sum by (cluster, namespace, service, job, link) (hawser_link_source_damage{severity="ERROR", code=~"SOURCE_NO_LEADER|SOURCE_UNDER_MIN_ISR|SOURCE_NO_CONTROLLER"}) > 0
           for: 5m
