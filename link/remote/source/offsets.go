@@ -20,8 +20,9 @@ func (c *Cluster) askLeader(ctx context.Context, tp kafka.TopicPartition, build 
 			return err
 		}
 		if int(tp.Partition) >= len(leaders.List) || tp.Partition < 0 {
-			return kafka.Errorf(kafka.UnknownTopicOrPartition, "source topic '%s' has %d partitions and no partition %d", tp.Topic,
+			failure = kafka.Errorf(kafka.UnknownTopicOrPartition, "source topic '%s' has %d partitions and no partition %d", tp.Topic,
 				len(leaders.List), tp.Partition)
+			continue // the partition may be newer than the cached list
 		}
 		leader := leaders.List[tp.Partition]
 		if leader.Broker < 0 {
