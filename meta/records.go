@@ -257,6 +257,8 @@ type Link struct {
 	SetsAside bool `json:"sets_aside,omitempty"`
 	// HoldsRecords is set once all brokers can keep records although their topic has a config that deletes them. Until then, such configs wait.
 	HoldsRecords bool `json:"holds_records,omitempty"`
+	// Unanswered is nil unless a change of the other cluster got no answer in the last minutes.
+	Unanswered *LateChanges `json:"unanswered,omitempty"`
 	// MassDeletion is set until it is repaired or given up, or a failover has undone it.
 	MassDeletion *MassDeletion `json:"mass_deletion,omitempty"`
 	// Brokers lets a protecting link reach its source after the bootstrap servers are retired.

@@ -9,7 +9,8 @@
 //  3. The order is: records, removals that nothing replaces, the undo, additions, the other removals, and last the deletion of the undo. A push
 //     gets its configs back before it loses its lock.
 //  4. "Fenced" and "locked" mean that all brokers show the wish. A record is forgotten only when no broker has its ACLs.
-//  5. A change without an answer stays in Doubts, even if its repetition succeeds. If it appears when nobody wants it, it is undone.
+//  5. A change without an answer stays in Doubts, even if its repetition succeeds. If it appears when nobody wants it, it is undone,
+//     also after a restart.
 //  6. Patterns are created only while the source has an undo, because only that tells a release of them.
 //
 // # Example

@@ -23,7 +23,7 @@ const (
 	removalMax = 10 * time.Second
 )
 
-// Doubts has the changes that got no answer, and may still take effect. They are not stored. The zero value has none.
+// Doubts has the changes that got no answer, and may still take effect. Record has those that must be stored. The zero value has none.
 type Doubts struct {
 	acls     map[plan.ACL]doubt
 	configs  map[string]map[config]doubt // by topic
@@ -35,6 +35,8 @@ type Doubts struct {
 type doubt struct {
 	until  time.Time
 	copies int // that may be on their way. An equal change beyond those is a user's
+	// sent says that a request is known to have had no answer. Other doubts come from a restart.
+	sent bool
 	// known says that hawser itself has removed an ACL or an undo, and has not just forgotten it, as after a restore. For a config, it says that
 	// back is the right value. nil means that it should not be set.
 	known bool
@@ -53,8 +55,16 @@ func put[K comparable, V any](m *map[K]V, key K, value V) {
 	(*m)[key] = value
 }
 
-func add[K comparable](m *map[K]doubt, key K, copies int, until time.Time) {
-	put(m, key, doubt{until: until, copies: (*m)[key].copies + copies})
+func add[K comparable](m *map[K]doubt, key K, more doubt) {
+	was := (*m)[key]
+	if was.until.After(more.until) {
+		more.until = was.until
+	}
+	put(m, key, doubt{until: more.until, copies: was.copies + more.copies, sent: was.sent || more.sent})
+}
+
+func unanswered(copies int, now time.Time) doubt {
+	return doubt{until: now.Add(DoubtMax), copies: copies, sent: true}
 }
 
 // spend notes that a copy has appeared.
@@ -70,7 +80,7 @@ func spend[K comparable](m map[K]doubt, key K) {
 // Sent notes that so many copies of a change got no answer.
 func (d *Doubts) Sent(c Change, copies int, now time.Time) {
 	for _, a := range c.Create {
-		add(&d.acls, a, copies, now.Add(DoubtMax))
+		add(&d.acls, a, unanswered(copies, now))
 		d.Expect(a.Resource, now)
 	}
 	for _, a := range c.Delete {
@@ -83,29 +93,30 @@ func (d *Doubts) SentConfigs(c Configs, values map[string]*string, copies int, n
 	d.Expect(c.Topic, now)
 	for name, value := range values {
 		if value != nil && slices.Contains(c.Temporary[name], *value) {
-			d.addConfig(c.Topic, config{c.ID, name, *value}, copies, now.Add(DoubtMax))
+			d.addConfig(c.Topic, config{c.ID, name, *value}, unanswered(copies, now))
 		}
 	}
 }
 
-func (d *Doubts) addConfig(topic string, key config, copies int, until time.Time) {
+func (d *Doubts) addConfig(topic string, key config, more doubt) {
 	own := d.configs[topic]
-	add(&own, key, copies, until)
+	add(&own, key, more)
 	put(&d.configs, topic, own)
 }
 
 // SentUndo is Sent for the topic of an undo, and its ACLs.
-func (d *Doubts) SentUndo(name string, now time.Time) { add(&d.undos, name, 1, now.Add(DoubtMax)) }
+func (d *Doubts) SentUndo(name string, now time.Time) { add(&d.undos, name, unanswered(1, now)) }
 
 // Expect notes that another change of a topic may be on its way, such as its creation.
 func (d *Doubts) Expect(topic string, now time.Time) { put(&d.recent, topic, now) }
 
 // Restart doubts all that a link has stored. The last process, or the last coordinator, may just have sent it.
 func (d *Doubts) Restart(l Link, now time.Time) {
-	const copies = 2 // a client repeats a request by itself
-	until, busy := now.Add(restartMax), len(l.Fences()) > 0
+	d.load(l, now)
+	maybe := doubt{until: now.Add(restartMax), copies: 2} // a client repeats a request by itself
+	busy := len(l.Fences()) > 0
 	for _, e := range l.Want(nil) {
-		add(&d.acls, e.ACL, copies, until)
+		add(&d.acls, e.ACL, maybe)
 	}
 	for _, p := range stored.PushesOver(l.Image, l.ID) {
 		if stored.StageOf(p).Ended() {
@@ -114,12 +125,12 @@ func (d *Doubts) Restart(l Link, now time.Time) {
 		busy = true
 		for name := range p.Target.Changed {
 			for _, value := range p.Merged().Temporary[name] {
-				d.addConfig(p.Target.Name, config{p.Target.ID, name, value}, copies, until)
+				d.addConfig(p.Target.Name, config{p.Target.ID, name, value}, maybe)
 			}
 		}
 	}
 	if name := l.UndoName(); name != "" {
-		add(&d.undos, name, 1, until)
+		add(&d.undos, name, doubt{until: maybe.until, copies: 1})
 	}
 	if busy {
 		d.Expect("", now)

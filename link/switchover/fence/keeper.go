@@ -53,6 +53,7 @@ type Keeper struct {
 	// Storing counts the commands that have stored only some of their topics. The missing ones would split the patterns.
 	Storing atomic.Int32
 
+	begun     atomic.Bool            // the stored doubts are loaded
 	finished  sync.Map               // the stage in which a push has finished, by run
 	unsettled map[kafka.TopicID]bool // the runs whose stored lock may not have been created yet
 	cover     wholeState
@@ -106,6 +107,7 @@ func (k *Keeper) Step(ctx context.Context) time.Duration {
 	}
 	rest := k.keepFences(ctx)
 	k.sweep(ctx)
+	k.storeDoubts(ctx)
 	return rest
 }
 
@@ -178,6 +180,7 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 	if len(pushes) == 0 {
 		return true, nil
 	}
+	k.storeDoubts(ctx) // with the configs that the pushes have restored
 	l := k.view()
 	p := k.newPass(l)
 	p.asked = pushes
@@ -190,6 +193,10 @@ func (k *Keeper) reach(ctx context.Context, pushes []*meta.Push, withPatterns bo
 func (k *Keeper) Begin() {
 	l := k.view()
 	k.doubt(func(d *footprint.Doubts) { d.Restart(l, k.Broker.Now()) })
+	k.begun.Store(true)
+	if link := l.Image.Links[k.Link]; link != nil && link.Unanswered != nil { // the credentials of their command may be gone
+		k.addDoubter(logins.Choose(k.Broker, k.Link, nil))
+	}
 	for _, f := range l.Image.Fences {
 		if f.Link == k.Link {
 			k.addDoubter(k.loginOf(f.Login))

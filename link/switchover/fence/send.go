@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -85,6 +86,7 @@ func unanswered(ctx context.Context, err error) bool {
 
 // change calls do, and then note if a request got no answer. The client repeats such a request by itself, so do can still succeed.
 func (k *Keeper) change(ctx context.Context, target source.Target, login logins.Login, do func() error, note func(d *footprint.Doubts, copies int)) error {
+	defer k.storeDoubts(ctx)
 	return leaders.Change(ctx, k.Broker, func() error {
 		before := target.Unanswered()
 		err := do()
@@ -100,6 +102,32 @@ func (k *Keeper) doubt(use func(*footprint.Doubts)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	use(&k.doubts)
+}
+
+// storeDoubts makes the record of the link have the doubts. If that fails, they stay in memory, and the next step tries again.
+func (k *Keeper) storeDoubts(ctx context.Context) {
+	changed := func(img *meta.Image) *meta.Link {
+		var rec *meta.LateChanges
+		k.doubt(func(d *footprint.Doubts) { rec = d.Record() })
+		if img.Links[k.Link] == nil || !k.begun.Load() || reflect.DeepEqual(img.Links[k.Link].Unanswered, rec) {
+			return nil
+		}
+		next := *img.Links[k.Link]
+		next.Unanswered = rec
+		return &next
+	}
+	if changed(k.Broker.Metadata.Image()) == nil || k.Broker.Require != nil && k.Broker.Require(ctx, meta.UnansweredChanges) != nil {
+		return
+	}
+	err := k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		if next := changed(img); next != nil {
+			return []meta.Change{meta.PutLink(next)}, nil
+		}
+		return nil, nil
+	})
+	if err != nil {
+		k.Broker.Logger.Debug("the changes without an answer are not stored yet", "link", k.Name, "error", err)
+	}
 }
 
 // addDoubter puts a login first.
