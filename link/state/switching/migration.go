@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
 	"github.com/hawserio/hawser/link/state/purpose"
@@ -93,7 +94,7 @@ func (j *judging) suggestMirroring(missing []string) {
 	set := j.link.Settings
 	switch free := without(missing, j.LastTaken); {
 	case len(free) == 0, j.Next != "", j.Fix != "":
-	case j.autoMirroringWaits():
+	case j.autoMirroringWaits(), set.Manual && slices.ContainsFunc(j.LastMissing, set.Unneeded): // a filter would take those that stay
 		j.Fix = shellword.Command("hawser mirror create", free[0], "--link="+j.LinkName, "--source-topic="+strings.TrimPrefix(free[0], set.Prefix))
 	case set.Manual:
 		j.Next = obstacle.MirrorAll
@@ -147,7 +148,11 @@ func (j *judging) afterMoving(groupsLeft bool) (step string) {
 		j.Details.say(FenceBeforeDeletion)
 		j.Next = obstacle.Unfence
 	case stored.LinkFence(s.Image, s.Link.ID) == nil && stored.CheckNoPushes(s.Image, s.Link) == nil && j.Registry.Unfinished == "":
-		j.Details.say(LinkIsDone)
+		var idle []string
+		for _, t := range j.topics {
+			idle = append(idle, j.Readers[t.Name].Idle...)
+		}
+		j.Details.add(Note{Kind: LinkIsDone, Names: union(idle, nil)})
 		j.Next = obstacle.DeleteLink
 	}
 	return purpose.StepDelete
@@ -163,6 +168,8 @@ func (j *judging) isCompared(t Topic) bool {
 func (j *judging) awaitsDecision() bool {
 	img := j.link.Image
 	id := j.link.Link.ID
+	purged := func(t Topic) bool { return t.Rec.Spared != nil && t.Rec.Spared.Records > 0 }
 	waits := func(a stored.Aside) bool { return a.Owed(img) || a.Held(img) > 0 }
-	return slices.ContainsFunc(stored.SetAside(img, id), waits) || len(stored.OwedCommits(img, id)) > 0 || j.Warnings.has(Unrepaired)
+	return slices.ContainsFunc(stored.SetAside(img, id), waits) || len(stored.OwedCommits(img, id)) > 0 || j.Warnings.has(Unrepaired) ||
+		j.count(purged) > 0 || j.damage(loss.TopicDeleted, loss.MassDeletion).Count > 0
 }

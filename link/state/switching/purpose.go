@@ -249,7 +249,7 @@ func (j *judging) sharing() (step string) {
 	j.Says.add(Note{Kind: IsSharing, Names: names(following, every)})
 	j.Details.about(HaveStopped, names(j.topics, not(Topic.mirrors)))
 	if len(following) == 0 {
-		j.Details.add(Note{Kind: ChooseTopics, Yes: j.link.Settings.Manual, Text: j.link.Settings.Prefix})
+		j.Details.add(Note{Kind: ChooseTopics, Yes: j.link.Settings.Manual || j.autoMirroringWaits(), Text: j.link.Settings.Prefix})
 		return purpose.StepChoose
 	}
 	if rate > 0 && j.sourceAnswers() {

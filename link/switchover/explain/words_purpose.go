@@ -34,15 +34,16 @@ var purposeWords = map[sw.Kind]words{
 		"there, run '{{.Run `check` `--acknowledge` `TOPIC_NOT_MIRRORED:TOPIC`}}'.{{end}}"},
 	sw.StrandedAfterMove: {"RECORDS_STRANDED", "Only the source has up to {{.Number `record`}} of {{.List}}, which moved here. Move those producers " +
 		"too. A repair then brings the records here."},
-	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair."},
+	sw.KeepsForRepair: {"", "Keep the link until you have decided about the records that wait for a repair. Deleting it gives them up."},
 	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, run " +
 		"'{{.Run `update` `--remove` `client.bootstrap.listener`}}'."},
 	sw.DownAfterMove: {"SOURCE_DOWN", "The link cannot read the source, so it is unknown whether that has got more records. If it is gone for good, " +
-		"delete the link."},
+		"delete the link. That needs --force if it has fences. Otherwise, a repair brings such records when the source answers."},
 	sw.ComparesAfterMove:   {"", "The link is checking that nothing is left on the source."},
 	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
 	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
-	sw.LinkIsDone:          {"", "Nothing is left on the source. The topics, groups and ACLs stay here when you delete the link."},
+	sw.LinkIsDone: {"", "Nothing is left on the source. The topics, groups and ACLs stay here when you delete the link." +
+		"{{if .Names}} Groups with offsets but no members on the source: {{.List}}. Flink reads like that, so make sure that they have moved.{{end}}"},
 }
 
 // All names a few things in a sentence.
