@@ -71,7 +71,7 @@ var linkConfigs = map[string]string{
 	"consumer.offset.group.filters": "", "auto.create.mirror.topics.enable": "false", "auto.create.mirror.topics.filters": "",
 	"acl.sync.enable": "false", "acl.filters": "", "link.mode": "DESTINATION", "connection.mode": "OUTBOUND",
 	"sasl.jaas.config": "", "sasl.mechanism": "GSSAPI", "security.protocol": "PLAINTEXT", "local.listener": "",
-	"local.sasl.jaas.config": "", "local.sasl.mechanism": "GSSAPI", "local.security.protocol": "PLAINTEXT",
+	"local.sasl.jaas.config": "", "local.sasl.mechanism": "GSSAPI", "local.security.protocol": "PLAINTEXT", "topic.config.sync.include": "",
 }
 
 // Put adds a link as the test needs it.
