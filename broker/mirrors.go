@@ -95,18 +95,20 @@ func (m *mirrors) giveRestore(ctx context.Context, topic kafka.TopicID, over str
 		return topics.ErrNoTopic
 	}
 	last := kafka.Errorf(kafka.InvalidRequest, "Topic '%s' cannot be restored, because this cluster has no bidirectional link. Create one on both clusters.", known.Name)
+	// An admin client cannot confirm a number, so it may restore the live topic only if that removes nothing (rule T11).
+	restore := link.Command{Verb: link.TruncateAndRestore, ConfirmTruncated: new(int64)}
 	for _, info := range m.b.allLinks.List() {
 		if info.Mode != "BIDIRECTIONAL" || over != "" && info.Name != over {
 			continue
 		}
-		last = m.giveOver(ctx, info.Name, link.Command{Verb: link.TruncateAndRestore}, known.Name, true)
+		last = m.giveOver(ctx, info.Name, restore, known.Name, true)
 		if last != nil {
 			continue
 		}
 		if validateOnly {
 			return nil
 		}
-		return m.giveOver(ctx, info.Name, link.Command{Verb: link.TruncateAndRestore}, known.Name, false)
+		return m.giveOver(ctx, info.Name, restore, known.Name, false)
 	}
 	return last
 }

@@ -252,6 +252,7 @@ func TestAHoldThatWasNotReleasedIsAskedAbout(t *testing.T) {
 	a.status("t", "ACTIVE")
 	a.mustCommand("failover", "t")
 	a.status("t", "STOPPED")
+	a.must(a.put("t", 1, 1, "live"))
 	if err := a.commandByAdmin("t", "truncate-and-restore"); err == nil {
 		t.Error("an admin client has restored the live topic")
 	}
