@@ -178,7 +178,7 @@ func describe(link *meta.Link, showsLogs bool, done *api.Protection) {
 		does = append(does, "delays compaction for up to "+explain.Duration(new(explain.HoldTime(holdMs))))
 	}
 	var delay string
-	if recovery := settings.RecoveryOf(link); recovery.Transactions {
+	if recovery := settings.RecoveryOf(link); recovery.Transactions && showsLogs {
 		does = append(does, "keeps transactions whole")
 		delay = " For that, deletions on the source reach this cluster " + explain.Duration(&recovery.Window) + " later."
 	}
