@@ -77,7 +77,7 @@ func TestAReleaseInAnyPhaseLeavesOneWritableCluster(t *testing.T) {
 				if _, accepted := w.try("here write t d=4"); accepted {
 					w.fail("both clusters accept writes")
 				}
-				w.script("kafka write t e=5", "obey all")
+				w.script("kafka write t e=5", "obey all", "try hawser link repair prod --deliver-unread t --yes") // t has no known readers
 				if got := fmt.Sprint(slices.Sorted(strings.FieldsSeq(strings.Trim(w.do("kafka read t"), "[]")))); got != want {
 					w.fail("Kafka has %s, want %s", got, want)
 				}
