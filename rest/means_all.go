@@ -13,7 +13,7 @@ import (
 func (c *call) meansAll(field string, missing bool, rq any) error {
 	var sent map[string]any
 	if !missing || json.Unmarshal(c.rawBody, &sent) != nil {
-		return nil
+		return nil //nolint:nilerr // a request without a body has no misspelled field
 	}
 	for known := range reflect.TypeOf(rq).Fields() {
 		name, _, _ := strings.Cut(known.Tag.Get("json"), ",")

@@ -222,8 +222,8 @@ func (c *comparison) dropGone(ctx context.Context) (err error) {
 	if len(plan.Differ(c.SwitchFacts).Gone) == 0 {
 		return nil
 	}
-	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil { // an older coordinator would not know the request
-		return nil
+	if c.broker.Require != nil && c.broker.Require(ctx, meta.HeldRecords) != nil {
+		return nil //nolint:nilerr // an older coordinator would not know the request
 	}
 	if c.Uses, err = leaders.Uses(ctx, c.broker, nil); err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 // beginToHold stores that all brokers know these limits. It happens in calm times, because a failover must not wait for an upgrade.
 func (k *Keeper) beginToHold(ctx context.Context, link *meta.Link) error {
 	if link.HoldsRecords || settings.KeepsDeleted(link) == 0 || k.Broker.Require != nil && k.Broker.Require(ctx, meta.HeldRecords) != nil {
-		return nil
+		return nil //nolint:nilerr // the next round tries again
 	}
 	return k.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if img.Links[k.Link] == nil {

@@ -32,7 +32,7 @@ func (j *judging) byPurpose() {
 	row := j.link.Settings.Purpose
 	j.Purpose = row.Name
 	j.Healthy = j.HasStandby
-	step := ""
+	var step string
 	switch {
 	case row.Headline == "":
 		j.lacksProtection()

@@ -238,7 +238,7 @@ func (s *scratch) tryLock(ctx context.Context, lock []plan.ACL) error {
 	})
 	if fence.Refused(err) && kafka.CodeOf(err) != kafka.ClusterAuthorizationFailed {
 		s.note("There is no lock against other writers: %s.", *kafka.MessageOf(err))
-		return nil
+		return nil //nolint:nilerr // the trial goes on without a lock
 	}
 	s.result.Lock = err == nil
 	return err

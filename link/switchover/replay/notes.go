@@ -42,7 +42,7 @@ func withNotes(records []batch.Record, notes []note) []batch.Record {
 	for i, n := range notes {
 		headers := slices.Clip(noted[i].Headers)
 		if i == 0 || len(n.Have) != len(notes[i-1].Have) { // offsets rise, so groups only leave that list
-			text, _ := json.Marshal(n) // it has only strings and numbers
+			text, _ := json.Marshal(n) //nolint:errchkjson // it has only strings and numbers
 			headers = append(headers, batch.Header{Key: []byte(noteHeader), Value: text})
 		}
 		if n.outdated {

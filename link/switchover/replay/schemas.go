@@ -52,7 +52,7 @@ func (ids schemaIDs) usedBy(record batch.Record) bool {
 func (r *repairRun) findLostSchemas(ctx context.Context, debts []*debt) error {
 	d := r.newDebt(unmirrored, config.SchemasTopic, nil, 0)
 	if d.Err != nil || d.mirror == nil || !slices.ContainsFunc(debts, func(d *debt) bool { return d.kind != deletedTopic && len(d.parts) > 0 }) {
-		return nil
+		return nil //nolint:nilerr // the link does not mirror a registry's topic
 	}
 	p := &partitionRun{run: r.run, ctx: ctx, job: d.job}
 	never, returning := schemaIDs{}, schemaIDs{}

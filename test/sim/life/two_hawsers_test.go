@@ -244,7 +244,7 @@ func (p *twoSites) compare() {
 // TestTwoHawsersNameTheSameLiveCluster checks rule T11.
 func TestTwoHawsersNameTheSameLiveCluster(t *testing.T) {
 	t.Parallel()
-	first := uint64(tier.Seed(t))
+	first := tier.Seed(t)
 	for n := range uint64(tier.Size("HAWSER_SIM_PAIRS", 4, 300)) {
 		t.Run(fmt.Sprint(first+n), func(t *testing.T) {
 			t.Parallel()
