@@ -7,7 +7,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/hawserio/hawser/internal/eventually"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/meta"
@@ -249,6 +251,8 @@ func TestStopRejectsAppends(t *testing.T) {
 	b := newBed(t, meta.RoleMirror, 1)
 	b.mirrorOpenTransactions()
 	p := b.p(0)
+	// The hooks must not see the write that stores the mirrored epoch in the background.
+	eventually.Within(t, time.Minute, "the epoch is stored", func() (bool, kafka.LeaderEpoch) { return p.Entry().Epoch >= 6, p.Entry().Epoch })
 	b.stream.before = func() {
 		if err := p.appendMarkerToMirror(b); err != nil {
 			t.Error(err)
