@@ -122,6 +122,9 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	h.WaitStatus("clients", topic, "ACTIVE", time.Minute)
 	member := c.join(t, h.Kafka, topic, group)
 	sawAll(t, want, member)
+	admin := kadm.NewClient(Client(t, h.Kafka))
+	ends, err := admin.ListEndOffsets(testContext(t), topic)
+	fatal(t, err)
 	send(source, "none", "while")
 	sawAll(t, want, member)
 	passed(2)
@@ -133,10 +136,10 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	readOnce(t, want, member)
 	noLag(t, h, group, topic)
 
-	admin := kadm.NewClient(Client(t, h.Kafka))
-	beforeGap, err := admin.FetchOffsets(testContext(t), group)
-	fatal(t, err)
-	fatal(t, admin.CommitAllOffsets(testContext(t), group+"-moving", beforeGap.Offsets()))
+	// A group that has caught up continues behind the gap. This one lags, so it must cross the gap on Kafka.
+	var beforeGap kadm.Offsets
+	ends.Each(func(end kadm.ListedOffset) { beforeGap.AddOffset(topic, end.Partition, end.Offset, -1) })
+	fatal(t, admin.CommitAllOffsets(testContext(t), group+"-moving", beforeGap))
 
 	clear(want)
 	send(h.Kafka, c.codecs[len(c.codecs)-1], "after")
@@ -163,6 +166,9 @@ func failOverWith(t *testing.T, k *Kafka, h *Hawser, c client, topic string, pas
 	noLag(t, h, group, topic)
 	passed(5)
 
+	for i := range n {
+		want[fmt.Sprintf("while-%d", i)] = true
+	}
 	moved := c.join(t, source, topic, group+"-moving")
 	moved.mayGetMarkers = true
 	sawAll(t, want, moved)
