@@ -172,6 +172,7 @@ func stopCompaction(t *testing.T, client *kgo.Client, topic string, partitions i
 		fatal(t, err)
 		newer := again(fmt.Sprintf("after-%s-%d", topic, p))
 		createOn(t, client, newer, []int32{broker}, compactedAtOnce)
+		knownToAll(t, client, newer)
 		eventually.Within(t, 5*time.Minute, "the cleaner has compacted a newer topic", func() (bool, string) {
 			produce(t, client, keyed(newer, "latest", "key")...)
 			return len(Raw(t, client, newer, 0, 0, 1)) == 0, "it has its first record"
