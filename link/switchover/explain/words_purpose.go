@@ -38,7 +38,7 @@ var purposeWords = map[sw.Kind]words{
 	sw.AddressInUse: {"", "Keep the link while applications start with its bootstrap address. When all have {{.HereAddress}}, run " +
 		"'{{.Run `update` `--remove` `client.bootstrap.listener`}}'."},
 	sw.DownAfterMove: {"SOURCE_DOWN", "The link cannot read the source, so it is unknown whether that has got more records. If it is gone for good, " +
-		"delete the link. That needs --force if it has fences. Otherwise, a repair brings such records when the source answers."},
+		"delete the link. That needs --with-live-mirrors if it has fences. Otherwise, a repair brings such records when the source answers."},
 	sw.ComparesAfterMove:   {"", "The link is checking that nothing is left on the source."},
 	sw.OtherNeedsLink:      {"", "Keep the link while the other cluster mirrors topics of this one."},
 	sw.FenceBeforeDeletion: {"", "A fence keeps producers away from the source. When all have moved, lift it, so that the link can be deleted."},
