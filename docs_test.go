@@ -97,14 +97,20 @@ func TestEveryPageIsInTheIndex(t *testing.T) {
 // trailStep is a file of a procedure, with its declarations.
 var trailStep = regexp.MustCompile("(?m)^\\d+\\. `([a-z_/]+\\.go)`, `(\\w+)`:")
 
-// TestFollowAFailover looks for each place that ARCHITECTURE.md names on the way of a failover. There are ten at most.
-func TestFollowAFailover(t *testing.T) {
+// TestFollowACommand looks for each place that ARCHITECTURE.md names on the way of a command. A way has ten at most.
+func TestFollowACommand(t *testing.T) {
 	page, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "## Follow a failover")
-	section, _, _ = strings.Cut(section, "\n## ")
+	for _, command := range []string{"failover", "failback", "repair"} {
+		_, section, _ := strings.Cut(string(page), "## Follow a "+command)
+		section, _, _ = strings.Cut(section, "\n## ")
+		t.Run(command, func(t *testing.T) { followWay(t, section) })
+	}
+}
+
+func followWay(t *testing.T, section string) {
 	steps := trailStep.FindAllStringSubmatch(section, -1)
 	if len(steps) < 5 || len(steps) > 10 {
 		t.Errorf("the way has %d places, want 5 to 10", len(steps))

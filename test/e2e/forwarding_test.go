@@ -174,9 +174,9 @@ func TestRunbook_MigrateWithoutDowntime(t *testing.T) {
 	s.produce(k.Bootstrap())
 	s.consume(k.Bootstrap())
 	s.reads()
-	walk(t, "Migrate without downtime", k.Bootstrap(), h, map[string]func(){
-		"Move the producers to B": do(func() { s.stop["producers"]() }, func() { s.produce(h.Kafka) }),
-		"Move the consumers to B": do(func() { s.stop["consumers"]() }, func() {
+	walkPage(t, "migrate.md", "Migrate without downtime", runbookVariables(k.Bootstrap(), h, "TOPIC=orders"), map[string]func(){
+		"Move the producers to hawser": do(func() { s.stop["producers"]() }, func() { s.produce(h.Kafka) }),
+		"Move the consumers to hawser": do(func() { s.stop["consumers"]() }, func() {
 			waitCommitted(t, Client(t, h.Kafka), "billing", "orders", committed(t, Client(t, k.Bootstrap()), "billing", "orders"))
 			s.consume(h.Kafka)
 		}),

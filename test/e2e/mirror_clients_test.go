@@ -17,7 +17,7 @@ import (
 	"github.com/hawserio/hawser/internal/eventually"
 )
 
-// mirrorClient is a row of the README's table.
+// mirrorClient is a row of the manual's table of tested clients.
 type mirrorClient struct {
 	name, language, version string
 	client                  client
@@ -25,7 +25,7 @@ type mirrorClient struct {
 
 // Each client writes to a stock Kafka, and reads the mirror topic in a group. After a failover with a gap, it writes to hawser and the group
 // continues, also through the failback. A second group stops before the gap, and continues on Kafka.
-// The results must match the table in the README. HAWSER_UPDATE=1 writes that table.
+// The results must match the table in docs/switch-clients.md. HAWSER_UPDATE=1 writes that table.
 func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 	t.Parallel()
 	k := SharedKafka(t)
@@ -59,10 +59,10 @@ func TestMirrorClients_FailOverAndGoOn(t *testing.T) {
 			})
 		}
 	})
-	checkReadme(t, rows, came)
+	checkClientsPage(t, rows, came)
 }
 
-// The README advises --translate-offsets for the one client that cannot move to Kafka otherwise.
+// The manual advises --translate-offsets for the one client that cannot move to Kafka otherwise.
 func TestMirrorClients_KafkaGoReturnsWithTranslatedOffsets(t *testing.T) {
 	t.Parallel()
 	const n = 30
@@ -252,11 +252,12 @@ func kafkaVersion(t *testing.T) string {
 }
 
 const (
+	clientsPage = "../../docs/switch-clients.md"
 	tableBegins = "<!-- clients: made by TestMirrorClients_FailOverAndGoOn -->\n"
 	tableEnds   = "<!-- clients end -->\n"
 )
 
-func checkReadme(t *testing.T, rows []mirrorClient, came map[string]int) {
+func checkClientsPage(t *testing.T, rows []mirrorClient, came map[string]int) {
 	t.Helper()
 	var table strings.Builder
 	table.WriteString("| client | language | version | writes to the source | a group reads the mirror | " +
@@ -272,22 +273,22 @@ func checkReadme(t *testing.T, rows []mirrorClient, came map[string]int) {
 		}
 		table.WriteString("\n")
 	}
-	raw, err := os.ReadFile("../../README.md")
+	raw, err := os.ReadFile(clientsPage)
 	if err != nil {
 		t.Fatal(err)
 	}
 	before, rest, ok := strings.Cut(string(raw), tableBegins)
 	kept, after, ok2 := strings.Cut(rest, tableEnds)
 	if !ok || !ok2 {
-		t.Fatal("README.md has no place for the table of clients")
+		t.Fatal(clientsPage + " has no place for the table of clients")
 	}
 	if os.Getenv("HAWSER_UPDATE") != "" {
-		if err := os.WriteFile("../../README.md", []byte(before+tableBegins+table.String()+tableEnds+after), 0o644); err != nil {
+		if err := os.WriteFile(clientsPage, []byte(before+tableBegins+table.String()+tableEnds+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
 	if kept != table.String() {
-		t.Errorf("README.md's table of clients is not what came out; HAWSER_UPDATE=1 writes it:\n%s", table.String())
+		t.Errorf("the table of clients in %s is not what came out; HAWSER_UPDATE=1 writes it:\n%s", clientsPage, table.String())
 	}
 }

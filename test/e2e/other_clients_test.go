@@ -18,7 +18,7 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// otherApps are the clients of the README that the large table lacks, with their default configs.
+// otherApps are the tested clients that the large table lacks, with their default configs.
 func otherApps(t *testing.T) []appKind {
 	versions, roles := clientVersions(t), []string{roleProducer, roleGroup}
 	program := func(cmd func(t *testing.T, name, bootstrap string) *exec.Cmd) func(*testing.T, *runningApp, string) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,12 +21,12 @@ import (
 // quickLink lets a link notice within moments that its source is back or quiet, and leaves a gap that is filled as fast.
 const quickLink = " --config availability.check.ms=500,reconnect.backoff.max.ms=500,promote.quiet.ms=300,failover.offset.gap=1000"
 
-// readmeCommand returns the first command of the README that begins like this.
+// readmeCommand returns the last command of the README that begins like this. Those of a standby come last.
 func readmeCommand(t *testing.T, start string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "README.md"))
 	fatal(t, err)
-	for line := range strings.Lines(string(text)) {
+	for _, line := range slices.Backward(strings.Split(string(text), "\n")) {
 		if command, is := strings.CutPrefix(line, "hawser "); is && strings.HasPrefix(command, start) {
 			command, _, _ = strings.Cut(command, "#")
 			return strings.TrimSpace(command)

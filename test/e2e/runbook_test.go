@@ -27,6 +27,12 @@ type runbookStep struct{ commands, byHand string }
 
 var runbookBold = regexp.MustCompile(`^\d+\. \*\*(.+)\.\*\*$`)
 
+const migrationGuide = "migrate.md"
+
+// migrationNames turns the example of that guide into variables.
+var migrationNames = strings.NewReplacer("broker-1:9092", "$A", "hawser-1:9092", "$B", "'*'", `"$TOPICS"`, "orders", "$TOPIC", "billing", "$GROUP",
+	"User:shop", "User:$TEAM", "clicks", "$SHARED")
+
 // readWalk reads the steps of one section of a page in docs.
 func readWalk(t *testing.T, page, title string) []runbookStep {
 	t.Helper()
@@ -40,17 +46,18 @@ func readWalk(t *testing.T, page, title string) []runbookStep {
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var steps []runbookStep
-	block := false
+	block := ""
 	for line := range strings.Lines(section) {
 		line = strings.TrimSuffix(line, "\n")
 		switch {
-		case line == "```sh":
-			block = true
+		case block != "" && line == "```":
+			block = ""
+		case line == "```sh" || line == "```console" || line == "```" && page == migrationGuide:
+			block = line
 			steps = append(steps, runbookStep{})
-		case line == "```":
-			block = false
-		case block:
-			steps[len(steps)-1].commands += line + "\n"
+		case block == "```console" && !strings.HasPrefix(line, "$ "):
+		case block != "":
+			steps[len(steps)-1].commands += strings.TrimPrefix(line, "$ ") + "\n"
 		default:
 			if bold := runbookBold.FindStringSubmatch(line); bold != nil {
 				steps = append(steps, runbookStep{byHand: bold[1]})
@@ -95,6 +102,9 @@ func walkPage(t *testing.T, page, title string, variables []string, byHand map[s
 			do()
 			delete(byHand, step.byHand)
 			continue
+		}
+		if page == migrationGuide {
+			step.commands = migrationNames.Replace(step.commands)
 		}
 		ctx, cancel := context.WithTimeout(testContext(t), 5*time.Minute)
 		cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", step.commands)
@@ -275,14 +285,14 @@ func TestRunbook_Migrate(t *testing.T) {
 	s.consume(k.Bootstrap())
 	s.reads()
 	names := runbookVariables(k.Bootstrap(), h, "TOPICS=orders", "TOPIC=orders", "GROUP=billing")
-	walkWith(t, "Migrate", names, nil)
-	walkWith(t, "Move one consumer group", names, map[string]func(){
-		"Stop the group's consumers on A":  func() { s.stop["consumers"]() },
-		"Start the group's consumers on B": do(func() { s.consume(h.Kafka) }, s.reads),
+	walkPage(t, "migrate.md", "Mirror the topics", names, nil)
+	walkPage(t, "migrate.md", "Move one consumer group", names, map[string]func(){
+		"Stop the group's consumers on Kafka":   func() { s.stop["consumers"]() },
+		"Start the group's consumers on hawser": do(func() { s.consume(h.Kafka) }, s.reads),
 	})
-	walkWith(t, "Move a topic", names, map[string]func(){
-		"Stop the producers":       func() { s.stop["producers"]() },
-		"Start the producers on B": func() { s.produce(h.Kafka) },
+	walkPage(t, "migrate.md", "Move a topic", names, map[string]func(){
+		"Stop the producers":            func() { s.stop["producers"]() },
+		"Start the producers on hawser": func() { s.produce(h.Kafka) },
 	})
 	s.reads()
 	s.stop["producers"]()

@@ -92,16 +92,16 @@ func TestRunbook_ThreeTeams(t *testing.T) {
 	owner.write(k.Logins(), "events", teams...)
 	with := func(more ...string) []string { return runbookVariables(k.Bootstrap(), h, more...) }
 	moveTopic := func(m movingTeam, topic string, readers ...movingTeam) {
-		walkWith(t, "Move a topic", with("TOPIC="+topic), map[string]func(){
-			"Stop the producers":       m.stop[topic],
-			"Start the producers on B": func() { m.write(logins, topic, readers...) },
+		walkPage(t, "migrate.md", "Move a topic", with("TOPIC="+topic), map[string]func(){
+			"Stop the producers":            m.stop[topic],
+			"Start the producers on hawser": func() { m.write(logins, topic, readers...) },
 		})
 	}
-	walkWith(t, "Migrate", with("TOPICS=*"), nil)
+	walkPage(t, "migrate.md", "Mirror the topics", with("TOPICS=*"), nil)
 	for i, m := range teams {
-		walkWith(t, "Move one consumer group", with("GROUP="+m.name), map[string]func(){
-			"Stop the group's consumers on A":  m.stop["consumers"],
-			"Start the group's consumers on B": func() { m.deploy(logins) },
+		walkPage(t, "migrate.md", "Move one consumer group", with("GROUP="+m.name), map[string]func(){
+			"Stop the group's consumers on Kafka":   m.stop["consumers"],
+			"Start the group's consumers on hawser": func() { m.deploy(logins) },
 		})
 		moveTopic(m, m.name, m)
 		if m == owner {
@@ -109,8 +109,8 @@ func TestRunbook_ThreeTeams(t *testing.T) {
 		} else {
 			h.says(0, "mirror promote events --dry-run", "after the promotion: "+strings.Join(slices.Sorted(slices.Values(names[i+1:])), ", "))
 		}
-		walkWith(t, "Clean up", with("TEAM="+m.name, "SHARED=events"), map[string]func(){
-			"Delete the team's ACLs, groups and moved topics on A": func() {
+		walkPage(t, "migrate.md", "Clean up", with("TEAM="+m.name, "SHARED=events"), map[string]func(){
+			"Delete the team's ACLs, groups and moved topics on Kafka": func() {
 				m.cleanUp(kadm.NewClient(there))
 				if i > 0 { // the first group keeps its old offsets there
 					_, err := kadm.NewClient(there).DeleteGroup(testContext(t), m.name)

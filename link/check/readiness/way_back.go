@@ -145,7 +145,7 @@ func (f *findings) failback(here Here, there There) {
 	for topic, commits := range tooSlow(here, there) {
 		trip := there.Writes.RoundTrip
 		f.add(Warning, "FAILBACK_TOO_SLOW", topic, "run hawser agent --link "+shellword.Quote(here.Link)+" --allow-writes beside the source: see "+
-			"docs/agent.md", "A partition gets %.1f commits per second. At a round trip of %v, a failback copies at most %.1f. It would take longer "+
+			"docs/distance.md", "A partition gets %.1f commits per second. At a round trip of %v, a failback copies at most %.1f. It would take longer "+
 			"than the outage, or never catch up.", commits, trip.Round(100*time.Microsecond), 0.5/trip.Seconds())
 	}
 }

@@ -103,9 +103,11 @@ func (s *site) put(topic string) error {
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b}}}}}).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
 }
 
-func (s *site) end(topic string) int64 {
+func (s *site) end(topic string) int64 { return s.offset(topic, -1) }
+
+func (s *site) offset(topic string, timestamp int64) int64 {
 	return s.ask(&kmsg.ListOffsetsRequest{Version: 2, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: topic,
-		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1}}}}}).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
+		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: timestamp}}}}}).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset
 }
 
 func (s *site) status() (status api.LinkStatus) {
