@@ -53,7 +53,7 @@ func upgradeWithAFootprint(t *testing.T, old, begun, end string) {
 		acls, _ := l.other.CLI("acl", "list")
 		topics, err := kadm.NewClient(Client(t, l.other.Kafka)).ListTopics(testContext(t))
 		fatal(t, err)
-		configs, _ := l.other.CLI("topic", "describe", "one")
+		configs, _ := l.other.CLI("topic", "configuration", "list", "one")
 		var kept []string
 		for line := range strings.Lines(acls) {
 			if !strings.Contains(line, ".is-released") && !strings.HasPrefix(line, "--") {
