@@ -31,12 +31,13 @@ type page struct {
 }
 
 var (
+	noCommands  = []string{"```text", "```mermaid", "```properties", "```yaml", "```json"}
 	commandSpan = regexp.MustCompile("`((?:hawser|confluent|kafka-[a-z.-]+|make|curl) [^`]+)`")
 	comment     = regexp.MustCompile(` +# .*`)
 	shellWord   = regexp.MustCompile(`(?:'[^']*'|[^\s'])+`)
 )
 
-// readPage finds the commands in code blocks and in the text. A block that is no command needs a language, such as text.
+// readPage finds the commands in code blocks and in the text. A block that is no command needs one of the languages in noCommands.
 func readPage(path, text string) *page {
 	p := &page{path: path, lines: strings.Split(text, "\n")}
 	var block, indent, section string
@@ -54,7 +55,7 @@ func readPage(path, text string) *page {
 			last.screen = append(last.screen, strings.TrimPrefix(line, indent))
 		case block == "```sh" && trimmed != "":
 			p.commands = append(p.commands, &printed{text: trimmed, line: i + 1, section: section})
-		case block == "```" && trimmed != "":
+		case block != "" && trimmed != "" && !slices.Contains(noCommands, block):
 			p.commands = append(p.commands, &printed{text: comment.ReplaceAllString(trimmed, ""), line: i + 1})
 		case block != "":
 		case strings.HasPrefix(line, "## "):
@@ -70,14 +71,17 @@ func readPage(path, text string) *page {
 	return p
 }
 
-// onlyNames reports whether a text names a command of hawser, without arguments and flags.
+// onlyNames reports whether a text names a command of hawser and perhaps some of its flags, without any argument or value.
 func onlyNames(text string) bool {
 	words := strings.Fields(text)
 	if words[0] != "hawser" && words[0] != "confluent" {
 		return false
 	}
-	_, rest, err := cli.Command().Find(words[1:])
-	return err == nil && len(rest) == 0
+	cmd, rest, err := cli.Command().Find(words[1:])
+	return err == nil && !slices.ContainsFunc(rest, func(word string) bool {
+		name, isFlag := strings.CutPrefix(word, "--")
+		return !isFlag || cmd.Flag(name) == nil
+	})
 }
 
 // wordsOf splits a command as a shell does, as far as the pages need it.
@@ -126,13 +130,14 @@ func (p *page) write() error {
 }
 
 func TestAPageHidesNoCommand(t *testing.T) {
-	const text = "Run `hawser link status prod`, which `hawser link status` is, or `hawser link nothing`.\n## Steps\n" +
+	const text = "Run `hawser link status prod`, which `hawser link status` is, or `hawser link nothing`.\n" +
+		"Not `hawser link repair --advised`, but `hawser link repair --nothing`.\n## Steps\n" +
 		"1. Look.\n   ```console\n   $ hawser mirror list\n   a\n     b\n   ```\n```\nmake demo   # why\n```\n```text\nno command\n```\n```sh\nsleep 1\n```\n"
 	var got []string
 	for _, c := range readPage("", text).commands {
 		got = append(got, strings.Join(append([]string{c.text, c.section}, c.screen...), "|"))
 	}
-	want := []string{"hawser link status prod|", "hawser link nothing|", "hawser mirror list||a|  b", "make demo|", "sleep 1|Steps"}
+	want := []string{"hawser link status prod|", "hawser link nothing|", "hawser link repair --nothing|", "hawser mirror list||a|  b", "make demo|", "sleep 1|Steps"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

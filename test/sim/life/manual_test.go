@@ -59,10 +59,18 @@ func checkAllRan(t *testing.T, p *page, script string) {
 		case c.done:
 		case c.section == "":
 			t.Errorf("%s:%d: add this command to %s: %s", p.path, c.line, script, c.text)
-		case !inEndToEndTests(t, fmt.Sprintf("%q, %q", filepath.Base(p.path), c.section)):
+		case !inEndToEndTests(t, walkOf(filepath.Base(p.path), c.section)):
 			t.Errorf("%s:%d: no test of test/e2e walks the section %q", p.path, c.line, c.section)
 		}
 	}
+}
+
+// walkOf returns the arguments with which a test of test/e2e walks a section. The runbook is their default.
+func walkOf(file, section string) string {
+	if file == "runbook.md" {
+		return fmt.Sprintf("(t, %q", section)
+	}
+	return fmt.Sprintf("(t, %q, %q", file, section)
 }
 
 func inEndToEndTests(t *testing.T, part string) bool {
@@ -197,6 +205,13 @@ func (f *follower) enter(command string) (string, error) {
 	case words[0] == "hawser" && words[1] == "serve":
 		if !inEndToEndTests(f.t, `readmeCommand(t, "serve")`) {
 			return "", errors.New("no test of test/e2e starts this broker")
+		}
+		return "", nil
+	case words[0] == "export": // the walks of test/e2e set these variables
+		for name := range pairs(words[1:]) {
+			if !inEndToEndTests(f.t, `"`+name+`=" + `) {
+				return "", fmt.Errorf("no test of test/e2e sets %s", name)
+			}
 		}
 		return "", nil
 	case strings.HasPrefix(words[0], "kafka-"):
