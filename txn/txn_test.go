@@ -1,10 +1,12 @@
 package txn
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -395,11 +397,15 @@ func TestCrashBetweenAnyTwoWrites(t *testing.T) {
 			ended := kafka.UnknownServerError
 			if added == kafka.None {
 				done := make(chan kafka.ErrorCode, 1)
-				go func() {
-					_, code := w.endTo(t.Context(), "x", who, true, version)
+				ctx, hangUp := context.WithCancel(t.Context())
+				var request sync.WaitGroup
+				request.Go(func() {
+					_, code := w.endTo(ctx, "x", who, true, version)
 					done <- code
-				}()
+				})
 				ended = w.untilAnsweredOrCrashed(done)
+				hangUp()
+				request.Wait() // it must not reach the coordinator after the restart
 			}
 			w.mu.Lock()
 			used := w.writes - before
