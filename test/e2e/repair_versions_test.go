@@ -20,9 +20,11 @@ func TestRepair_ADeletedTopicReturnsAsItWas(t *testing.T) {
 	t.Parallel()
 	for version, libs := range map[string]string{"2.8": "HAWSER_KAFKA28_SERVER_LIBS", "3.5": "HAWSER_KAFKA35_LIBS", "4.1": "HAWSER_KAFKA_LIBS"} {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
 			k := NewKafka(t, KafkaOptions{Brokers: 2, Libs: tool(t, libs), ZooKeeper: version == "2.8", Guarded: []plainUser{{"link", "secret"}},
 				Properties: []string{"super.users=User:ANONYMOUS;User:link", "auto.create.topics.enable=false"}})
-			source, h := Client(t, k.Bootstrap()), StartHawser(t)
+			source := Client(t, k.Bootstrap())
+			h, _ := startSecured(t)
 			admin := kadm.NewClient(source)
 			CreateTopic(t, source, "pay", 2, 2, map[string]string{"min.insync.replicas": "2", "segment.ms": "3600000", "compression.type": "gzip",
 				"retention.ms": "86400000", "message.timestamp.type": "LogAppendTime"})
@@ -32,7 +34,7 @@ func TestRepair_ADeletedTopicReturnsAsItWas(t *testing.T) {
 			h.says(0, "link create east --protect --source-bootstrap-server "+k.Logins()+
 				" --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=PLAIN,sasl.username=link,sasl.password=secret")
 			waitCommitted(t, Client(t, h.Kafka), "billing", "pay", 1)
-			h.waitSays("topic describe pay", "3600000") // config sync has read the topic
+			h.waitSays("link status east", "PROTECTED. The source is live") // so config sync has read the topic
 			h.waitSays("acl list", "team")
 			describe := func() string { return describeTopic(t, k, "pay") }
 			before, records := describe(), seen(visible(t, k.Bootstrap(), "pay", 0))

@@ -40,6 +40,7 @@ type Found struct {
 	NeedsMethod, Passing bool
 	// Unmirrored is how many offsets only the source has used for records, at most. Offsets is how many get copied.
 	Unmirrored, Offsets int64
+	Repaired            bool // a repair has decided about each of the unmirrored records
 	// Transactional is how many of the unmirrored records stay, and were written in transactions. Lost is how many of the copied offsets the source
 	// had before.
 	Transactional, Lost int64

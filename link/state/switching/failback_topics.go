@@ -155,7 +155,8 @@ func (f *failback) planTopics() {
 	line(AppendsLost, func(a Assessment) bool { return a.Lost > 0 }, func(a Assessment) int64 { return a.Lost })
 	keeps := func(a Assessment) bool { return a.Unmirrored > 0 && a.Method != plan.Recreate }
 	unmirrored := func(a Assessment) int64 { return a.Unmirrored }
-	line(KeepsUnmirrored, func(a Assessment) bool { return keeps(a) && a.Known }, unmirrored)
+	line(KeepsUnmirrored, func(a Assessment) bool { return keeps(a) && a.Known && !a.Repaired }, unmirrored)
+	line(KeepsRepaired, func(a Assessment) bool { return keeps(a) && a.Known && a.Repaired }, unmirrored)
 	line(KeepsUnrelated, func(a Assessment) bool { return keeps(a) && !a.Known && a.Exists }, unmirrored)
 	f.risk(api.RiskOverwriteKeys, line(Repairs, func(a Assessment) bool { return a.Keys > 0 }, func(a Assessment) int64 { return int64(a.Keys) }))
 	line(KeepsTransactions, func(a Assessment) bool { return a.Transactional > 0 }, func(a Assessment) int64 { return a.Transactional })

@@ -85,6 +85,7 @@ const (
 	ChangesTopics
 	AppendsLost
 	KeepsUnmirrored
+	KeepsRepaired
 	KeepsUnrelated
 	KeepsTransactions
 	RemovesMembers

@@ -32,7 +32,7 @@ var briefly = map[sw.Kind]string{
 	sw.UndoesConfigs:  "undo its configs and ACLs on {{.Count `topic`}}",
 	sw.RemovesMembers: "remove the old members of {{.Count `group`}}", sw.ChangesGroups: "change the configs of {{.Count `group`}}",
 	sw.LeavesGap: "", sw.MarksGap: "", sw.StoresUndo: "", sw.StoresUndoLater: "", sw.Fills: "", sw.Cleans: "", sw.CreatesLog: "", sw.CreatesStreams: "",
-	sw.Trusts: "", sw.KeepsUnmirrored: "",
+	sw.Trusts: "", sw.KeepsUnmirrored: "", sw.KeepsRepaired: "",
 }
 
 var dutyWords = map[sw.Kind]words{

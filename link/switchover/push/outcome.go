@@ -75,6 +75,16 @@ func obstacleOf(err error) obstacle.Obstacle {
 	return obstacle.First(obstacle.Of(err), obstacle.New(obstacle.TopicRefused, "%s", *kafka.MessageOf(err)))
 }
 
+func (a *assessment) repaired() bool {
+	m := a.img.Mirrors[a.topic.ID]
+	for p, s := range a.facts.Parts {
+		if s.Unmirrored.Records > 0 && (m == nil || stored.ReplayOf(a.img, m.Topic, int32(p), m.SourceTopicID, s.Stop).Done.Next < s.Unmirrored.End) {
+			return false
+		}
+	}
+	return true
+}
+
 func (a *assessment) summarize(f *plan.Found, include []string) {
 	f.Assessed, f.Exists, f.Known, f.Widens = true, a.target.Exists, a.facts.Known, a.facts.Widens
 	f.Fillers, f.Unmirrored = stored.FillStep(a.rec).Open(), a.facts.Unmirrored().Records
@@ -92,7 +102,7 @@ func (a *assessment) summarize(f *plan.Found, include []string) {
 			f.Offsets += int64(max(s.End-max(a.plan.Parts[p].Local, s.Start)-gap, 0))
 		}
 	}
-	f.Lost = a.lost()
+	f.Lost, f.Repaired = a.lost(), a.repaired()
 	if a.plan.Method != plan.Recreate {
 		f.Transactional = a.facts.Unmirrored().Transactional
 	}
