@@ -138,7 +138,7 @@ func (w linkMirrors) Seen() map[string]switching.Seen {
 	for _, m := range mirrors {
 		info := w.ls.mirrorInfo(img, link, m, h)
 		t := switching.Seen{RPO: highestRPO(info, m.Rec, w.ls.env.Now()), Stranded: *cmp.Or(info.Stranded, new(int64))}
-		t.StrandedKnown = info.Stranded != nil
+		t.StrandedKnown, t.Comparing = info.Stranded != nil, w.stranded.Comparing(m.Rec)
 		t.Reused = w.stranded.Reused(m.Rec)
 		t.PassesFence = w.stranded.PassesFence(m.Rec)
 		for _, lag := range info.Lags {

@@ -147,7 +147,7 @@ func (m *realMarket) Protect() {
 	mapping, bootstrap, proxies := ProxyAll(m.t, m.k)
 	m.line = proxies[0]
 	m.h.says(0, "link create prod --protect --source-bootstrap-server "+bootstrap+quickLink+",consumer.offset.sync.ms=500,bootstrap.address.map="+mapping)
-	m.h.waitSays("link status prod", "PROTECTED. The source is live")
+	m.until("the link protects", func(s api.LinkStatus) bool { return s.State == api.Protected })
 }
 
 func (m *realMarket) Status() api.LinkStatus {
@@ -226,21 +226,21 @@ func (m *realMarket) PowerCut(topic string) {
 	m.use(m.live)
 }
 
+func (m *realMarket) until(what string, is func(api.LinkStatus) bool) {
+	eventually.Within(m.t, 3*time.Minute, what, func() (bool, api.LinkStatus) {
+		status := m.Status()
+		return is(status), status
+	})
+}
+
 func (m *realMarket) Await(moment market.Moment) {
-	until := func(what string, is func(api.LinkStatus) bool) {
-		eventually.Within(m.t, 3*time.Minute, what, func() (bool, api.LinkStatus) {
-			status := m.Status()
-			return is(status), status
-		})
-	}
 	switch moment {
 	case market.Missed:
-		until("hawser misses Kafka", func(s api.LinkStatus) bool { return s.State == api.SourceDown })
+		m.until("hawser misses Kafka", func(s api.LinkStatus) bool { return s.State == api.SourceDown })
 		return
 	case market.Heard:
-		until("hawser advises a way back", func(s api.LinkStatus) bool {
-			return strings.Contains(s.NextCommand, "link repair") || strings.Contains(s.NextCommand, "link failback")
-		})
+		m.until("hawser advises a way back", func(s api.LinkStatus) bool { return s.NextCommand != "" })
+		return
 	case market.Mirrored, market.Compared:
 		m.awaitMirrors()
 	case market.Pause:

@@ -27,14 +27,18 @@ func TestRepair_ADeletedTopicReturnsAsItWas(t *testing.T) {
 			h, _ := startSecured(t)
 			admin := kadm.NewClient(source)
 			CreateTopic(t, source, "pay", 2, 2, map[string]string{"min.insync.replicas": "2", "segment.ms": "3600000", "compression.type": "gzip",
-				"retention.ms": "86400000", "message.timestamp.type": "LogAppendTime"})
+				"message.timestamp.type": "LogAppendTime"})
 			allowOn(t, source, kadm.NewACLs().Topics("pay"), "team", kadm.OpRead)
 			produce(t, producerFor(t, k.Bootstrap()), &kgo.Record{Topic: "pay", Value: []byte("a")}, &kgo.Record{Topic: "pay", Value: []byte("b")})
 			commit(t, source, "billing", "pay", 1)
 			h.says(0, "link create east --protect --source-bootstrap-server "+k.Logins()+
 				" --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=PLAIN,sasl.username=link,sasl.password=secret")
 			waitCommitted(t, Client(t, h.Kafka), "billing", "pay", 1)
-			h.waitSays("link status east", "PROTECTED. The source is live") // so config sync has read the topic
+			alterTopic(t, source, "pay", "retention.ms", "86400000")
+			eventually.Within(t, time.Minute, "config sync has read the topic", func() (bool, string) {
+				retention := describedConfig(t, Client(t, h.Kafka), "pay", "retention.ms")
+				return retention == "86400000", retention
+			})
 			h.waitSays("acl list", "team")
 			describe := func() string { return describeTopic(t, k, "pay") }
 			before, records := describe(), seen(visible(t, k.Bootstrap(), "pay", 0))

@@ -57,7 +57,7 @@ type Moment int
 const (
 	Mirrored Moment = iota // hawser has the records and commits of Kafka
 	Missed                 // it has noticed that Kafka does not answer
-	Heard                  // it has noticed that Kafka answers again, and has fenced it
+	Heard                  // it gives its first advice since Kafka answers again
 	Compared               // it has noticed what a power cut has taken
 	Pause                  // some seconds have passed
 )

@@ -26,6 +26,8 @@ const (
 	lookMax   = 30 * time.Second
 	// pagesMax is how many responses of one partition a look reads. Only markers, aborted and pushed records make it read more than one.
 	pagesMax = 16
+	// firstLooks is how often a source that is back gets asked before a count is given up as unknown. Its partitions need time for their leaders.
+	firstLooks = 3
 )
 
 // errRecreated makes a count unknown. The old one would advise a repair for records that are gone.
@@ -181,6 +183,7 @@ type Watcher struct {
 	fenced map[stop]fencedEnd
 	counts map[stop]int64
 	reused map[stop][]apps.Reused
+	due    int // looks, of firstLooks
 }
 
 // stop identifies one failover or promotion of a topic.
@@ -214,6 +217,14 @@ func (w *Watcher) Count(rec *meta.Mirror) (n int64, known bool) {
 	return n, known
 }
 
+// Comparing reports whether the count of a topic is unknown only because its source has just come back.
+func (w *Watcher) Comparing(rec *meta.Mirror) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, known := w.counts[stopOf(rec)]
+	return !known && w.due > 0
+}
+
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	ticker := time.NewTicker(lookEvery)
@@ -228,6 +239,10 @@ func (w *Watcher) Run(ctx context.Context) {
 			bounded, cancel := context.WithTimeout(ctx, lookMax)
 			w.look(bounded, src)
 			cancel()
+		} else {
+			w.mu.Lock()
+			w.due = firstLooks
+			w.mu.Unlock()
 		}
 	}
 }
@@ -279,6 +294,7 @@ func (w *Watcher) look(ctx context.Context, src Source) {
 	defer w.mu.Unlock()
 	w.reused = reused
 	w.fenced = fenced
+	w.due = max(w.due-1, 0)
 	w.searches, w.counts = searches, counts
 }
 

@@ -213,6 +213,8 @@ type Seen struct {
 
 	// StrandedKnown says that the source was compared since the stop. Written says that a migrating topic has just got records there.
 	StrandedKnown, Written bool
+	// Comparing says that Stranded will be known in a moment, because the source has just come back.
+	Comparing bool
 
 	Backlog        Backlog
 	MirrorLag      int64 // or Unknown

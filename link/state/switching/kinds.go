@@ -224,6 +224,7 @@ const (
 	IsFailedOver
 	IsFenced
 	CompactionHeld
+	ComparesSource
 	IsSplit
 	IsCopying
 	IsPrepared

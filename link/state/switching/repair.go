@@ -56,6 +56,10 @@ func OpenChoices(img *meta.Image, link *meta.Link) Notes {
 	return Notes{held}
 }
 
+func (j *judging) comparing() bool {
+	return j.count(func(t Topic) bool { return t.isHere() && j.Seen[t.Name].Comparing }) > 0
+}
+
 func (j *judging) repairFirst(owes bool) {
 	if owes {
 		j.Next = obstacle.Repair

@@ -221,6 +221,8 @@ func (j *judging) failedOver() {
 	case j.Health == mirror.LinkFailed:
 		j.Errors.add(Note{Kind: LinkFails, Code: j.Problem.Code, Text: j.Problem.Text})
 		j.Next = obstacle.PlanFailback
+	case j.comparing(): // only that tells a false alarm, a repair and a failback apart
+		j.Says.say(ComparesSource)
 	case !j.Standby.Unfenced: // then only the operator knows which cluster is live
 		j.Next = obstacle.Prepare
 	}

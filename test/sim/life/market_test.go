@@ -30,7 +30,11 @@ func (m simulatedMarket) Line(up bool)  { m.do("network %s", upOrDown[up]) }
 func (m simulatedMarket) Power(on bool) { m.do("kafka %s", upOrDown[on]) }
 
 func (m simulatedMarket) Await(moment market.Moment) {
-	m.do("pass %ds", [...]int{market.Mirrored: 9, market.Missed: 40, market.Heard: 40, market.Compared: 10, market.Pause: 4}[moment])
+	if moment == market.Heard {
+		m.do("first-advice")
+		return
+	}
+	m.do("pass %ds", [...]int{market.Mirrored: 9, market.Missed: 40, market.Compared: 10, market.Pause: 4}[moment])
 }
 
 func (m simulatedMarket) Create(topic string, compacted bool) {

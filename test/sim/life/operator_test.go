@@ -46,6 +46,15 @@ var (
 
 func operatorVerbs(w *world) {
 	w.verbs["hawser"] = w.command
+	w.verbs["first-advice"] = func([]string) (string, error) { // of an operator who watches the status
+		for range 60 {
+			if next := w.status().NextCommand; next != "" {
+				return next, nil
+			}
+			w.do("pass 1s")
+		}
+		return "", errors.New("the status advises nothing")
+	}
 	w.act("protect", func(args []string) {
 		w.do("hawser link create prod --source-bootstrap-server KAFKA --config-file testdata/link.properties --protect "+
 			"--admin-config testdata/admin.properties %s", strings.Join(args, " "))
