@@ -251,7 +251,7 @@ func (f *follower) run(host string, args []string) (string, error) {
 
 var (
 	// unsteady matches what varying leaves: times in ms, random IDs, checksums, and the lines of tables, whose width depends on them.
-	unsteady = regexp.MustCompile(`\b\d{13}\b|\b[0-9a-f]{16,}\b|-{3,}`)
+	unsteady = regexp.MustCompile(`\b\d{13}\b|\b[0-9a-f]{16,}\b|-{3,}|\.\d{3}Z`)
 	// progress is a line that a waiting command prints if it happens to see that state.
 	progress = regexp.MustCompile(`^(\w+: (ACTIVE|PENDING_STOPPED|STOPPED)\b|  (Waiting|Copying): )`)
 )
