@@ -27,17 +27,17 @@ func TestRepair_ADeletedTopicReturnsAsItWas(t *testing.T) {
 			h, _ := startSecured(t)
 			admin := kadm.NewClient(source)
 			CreateTopic(t, source, "pay", 2, 2, map[string]string{"min.insync.replicas": "2", "segment.ms": "3600000", "compression.type": "gzip",
-				"message.timestamp.type": "LogAppendTime"})
+				"retention.ms": "86400000", "message.timestamp.type": "LogAppendTime"})
 			allowOn(t, source, kadm.NewACLs().Topics("pay"), "team", kadm.OpRead)
 			produce(t, producerFor(t, k.Bootstrap()), &kgo.Record{Topic: "pay", Value: []byte("a")}, &kgo.Record{Topic: "pay", Value: []byte("b")})
 			commit(t, source, "billing", "pay", 1)
 			h.says(0, "link create east --protect --source-bootstrap-server "+k.Logins()+
 				" --config security.protocol=SASL_PLAINTEXT,sasl.mechanism=PLAIN,sasl.username=link,sasl.password=secret")
 			waitCommitted(t, Client(t, h.Kafka), "billing", "pay", 1)
-			alterTopic(t, source, "pay", "retention.ms", "86400000")
+			alterTopic(t, source, "pay", "max.message.bytes", "2000000")
 			eventually.Within(t, time.Minute, "config sync has read the topic", func() (bool, string) {
-				retention := describedConfig(t, Client(t, h.Kafka), "pay", "retention.ms")
-				return retention == "86400000", retention
+				limit := describedConfig(t, Client(t, h.Kafka), "pay", "max.message.bytes")
+				return limit == "2000000", limit
 			})
 			h.waitSays("acl list", "team")
 			describe := func() string { return describeTopic(t, k, "pay") }

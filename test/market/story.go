@@ -90,6 +90,12 @@ func run(seed uint64, w World, repairs bool) *market {
 // returnToKafka types the Next: lines, and leaves out those of the repair unless it is wanted.
 func (m *market) returnToKafka(repairs bool) {
 	reads := m.maybe()
+	readOn := func(status api.LinkStatus) { // in both runs, because what a lagging group gets from a failback depends on its position
+		if reads && status.Live == api.LiveHere {
+			reads = false
+			m.read(false)
+		}
+	}
 	for range 30 {
 		status := m.Status()
 		next := status.NextCommand
@@ -99,12 +105,13 @@ func (m *market) returnToKafka(repairs bool) {
 		case status.Live == api.LiveSource && (next == "" || isRepair && !repairs):
 			return
 		case isRepair && !repairs:
+			readOn(status)
 			m.Type("hawser link failback prod")
+		case isRepair:
+			m.Type(next)
+			readOn(status)
 		case next != "":
 			m.Type(next)
-		}
-		if reads && status.Live == api.LiveHere && isRepair && repairs {
-			m.read(false)
 		}
 		m.Await(Pause)
 	}
