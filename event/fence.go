@@ -17,7 +17,7 @@ type FenceChanged struct {
 }
 
 func (e FenceChanged) String() string {
-	return fmt.Sprintf("The fence on source topic %s%s of link %s is %s.", e.Topics[0], brief.More(len(e.Topics), 1), e.Link, e.State)
+	return fmt.Sprintf("The fence on source topic %s%s of link %s %s.", e.Topics[0], brief.More(len(e.Topics), 1), e.Link, now(fenceTexts, e.State))
 }
 
 // Line implements Event.

@@ -1,10 +1,12 @@
 package event
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"strings"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/kafka"
 )
 
@@ -15,7 +17,7 @@ func (e LinkCreated) String() string {
 	if e.RemoteClusterID == "" {
 		return fmt.Sprintf("Link %s was created. It has not connected to the other cluster yet.", e.Link)
 	}
-	return fmt.Sprintf("Link %s was created to cluster %s.", e.Link, e.RemoteClusterID)
+	return fmt.Sprintf("Link %s was created. The other cluster has the ID %s.", e.Link, e.RemoteClusterID)
 }
 
 func (e LinkCreated) Line() Line {
@@ -47,7 +49,7 @@ type LinkConfigsChanged struct {
 }
 
 func (e LinkConfigsChanged) String() string {
-	return fmt.Sprintf("Link %s: %s changed.", e.Link, strings.Join(e.Names, ", "))
+	return fmt.Sprintf("Configs of link %s were changed: %s.", e.Link, brief.List(e.Names, 3))
 }
 
 func (e LinkConfigsChanged) Line() Line {
@@ -58,7 +60,7 @@ func (e LinkConfigsChanged) Line() Line {
 type LinkStateChanged struct{ Link, From, To, Code, Text string }
 
 func (e LinkStateChanged) String() string {
-	return fmt.Sprintf("Link %s went from %s to %s%s.", e.Link, e.From, e.To, because(e.Text))
+	return fmt.Sprintf("Link %s %s%s.", e.Link, now(linkTexts, e.To), because(e.Text))
 }
 
 func (e LinkStateChanged) Line() Line {
@@ -74,7 +76,7 @@ func (e LinkStateChanged) Line() Line {
 type TaskStateChanged struct{ Link, Task, From, To, Code, Text string }
 
 func (e TaskStateChanged) String() string {
-	return fmt.Sprintf("Task %s of link %s went from %s to %s%s.", e.Task, e.Link, e.From, e.To, because(e.Text))
+	return fmt.Sprintf("%s of link %s %s%s.", cmp.Or(taskNames[e.Task], "Task "+e.Task), e.Link, now(taskTexts, e.To), because(e.Text))
 }
 
 func (e TaskStateChanged) Line() Line {
@@ -94,7 +96,10 @@ type MirrorCreated struct {
 }
 
 func (e MirrorCreated) String() string {
-	return fmt.Sprintf("Topic %s is a mirror topic of %s on link %s.", e.Topic, e.SourceTopic, e.Link)
+	if e.Topic == e.SourceTopic {
+		return fmt.Sprintf("Link %s has begun to mirror topic %s.", e.Link, e.Topic)
+	}
+	return fmt.Sprintf("Link %s has begun to mirror topic %s as %s.", e.Link, e.SourceTopic, e.Topic)
 }
 
 func (e MirrorCreated) Line() Line {
@@ -106,7 +111,7 @@ func (e MirrorCreated) Line() Line {
 type MirrorStateChanged struct{ Link, Topic, From, To, Code, Text string }
 
 func (e MirrorStateChanged) String() string {
-	return fmt.Sprintf("Mirror %s of link %s went from %s to %s%s.", e.Topic, e.Link, e.From, e.To, because(e.Text))
+	return fmt.Sprintf("Topic %s of link %s %s%s.", e.Topic, e.Link, now(mirrorTexts, e.To), because(e.Text))
 }
 
 func (e MirrorStateChanged) Line() Line {
@@ -126,7 +131,7 @@ type MirrorFault struct {
 }
 
 func (e MirrorFault) String() string {
-	return fmt.Sprintf("Mirror %s-%d of link %s is blocked%s.", e.Topic, e.Partition, e.Link, because(e.Text))
+	return fmt.Sprintf("Link %s cannot mirror partition %d of topic %s%s.", e.Link, e.Partition, e.Topic, because(e.Text))
 }
 
 func (e MirrorFault) Line() Line {
@@ -140,7 +145,7 @@ type MirrorHealed struct {
 }
 
 func (e MirrorHealed) String() string {
-	return fmt.Sprintf("Mirror %s-%d of link %s continues.", e.Topic, e.Partition, e.Link)
+	return fmt.Sprintf("Link %s mirrors partition %d of topic %s again.", e.Link, e.Partition, e.Topic)
 }
 
 func (e MirrorHealed) Line() Line {

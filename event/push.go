@@ -20,7 +20,7 @@ func (e PushStageChanged) String() string {
 	if e.From == "" {
 		return fmt.Sprintf("%s of topic %s over link %s has begun.", kind, e.Topic, e.Link)
 	}
-	return fmt.Sprintf("%s of topic %s over link %s went from %s to %s%s.", kind, e.Topic, e.Link, e.From, e.To, because(e.Text))
+	return fmt.Sprintf("%s of topic %s over link %s %s%s.", kind, e.Topic, e.Link, now(pushTexts, e.To), because(e.Text))
 }
 
 // Line implements Event.
