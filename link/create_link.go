@@ -59,7 +59,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	}
 	if spec.ValidateOnly {
 		info := ls.info(img, rec, nil)
-		info.Warnings = deal.warnings
+		info.Warnings, info.SourceTopics = deal.warnings, deal.topics
 		return info, nil
 	}
 	if others := ls.env.Cluster; others != nil {

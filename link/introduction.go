@@ -33,6 +33,8 @@ type agreed struct {
 	asked, hasSchemas bool
 	// can is what the source lets a link with a purpose sync. Without validation, it is nothing.
 	can config.Protectable
+	// topics is set if the command asks for them.
+	topics []SourceTopic
 }
 
 // introduction is the first contact of a new link with its other cluster.
@@ -127,6 +129,13 @@ func (i *introduction) connect(ctx context.Context, deal agreed) (agreed, error)
 	}
 	if i.configs[config.LinkPurpose] != "" {
 		deal.can, _ = protect.Allows(ctx, src, &api.Protection{}) // the check names what is not synced
+	}
+	if spec.ListTopics {
+		list, err := src.Topics(ctx, nil)
+		if err != nil {
+			return deal, unreachable("list the topics of the source cluster", err)
+		}
+		deal.topics = sourceTopicsOf(i.ls.env.Metadata.Image(), s.Prefix, list)
 	}
 	plain, secrets := settings.Split(i.configs)
 	own := &meta.Link{ID: deal.id, Name: spec.Name, RemoteClusterID: deal.remote, Configs: plain, Secrets: secrets}

@@ -64,6 +64,7 @@ type CreateSpec struct {
 	Configs         map[string]string
 	Validate        bool // reach the source first (validate_link)
 	ValidateOnly    bool
+	ListTopics      bool // with both of those, into Info.SourceTopics
 }
 
 // Info describes a link.
@@ -88,6 +89,7 @@ type Info struct {
 	Outage                                    *outage.Info     // nil if no topic of the link accepts writes here
 	RehearsedMs                               int64            // when the last successful rehearsal ended, in Unix ms; 0 for never
 	Warnings                                  []string         // from Create alone: what works only within limits
+	SourceTopics                              []SourceTopic    // from Create alone, if its command asks for them
 }
 
 // Task describes a task of a link.

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/remote/protocol"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/meta"
 )
 
 // SourceTopic is a topic of a link's source cluster, and the mirror topic that the link would make of it.
@@ -42,9 +44,13 @@ func (ls *Links) SourceTopics(ctx context.Context, name string) ([]SourceTopic, 
 	if err != nil {
 		return nil, unreachable("list the topics of the source cluster", err)
 	}
+	return sourceTopicsOf(img, set.Prefix, list), nil
+}
+
+func sourceTopicsOf(img *meta.Image, prefix string, list []source.Topic) []SourceTopic {
 	out := make([]SourceTopic, 0, len(list))
 	for _, t := range list {
-		one := SourceTopic{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal, MirrorTopic: set.Prefix + t.Name}
+		one := SourceTopic{Name: t.Name, Partitions: t.Partitions, Internal: t.Internal, MirrorTopic: prefix + t.Name}
 		if t.Err != nil {
 			one.Obstacle = t.Err.Error()
 		} else if err := nameFree(img, one.MirrorTopic); err != nil {
@@ -53,7 +59,7 @@ func (ls *Links) SourceTopics(ctx context.Context, name string) ([]SourceTopic, 
 		out = append(out, one)
 	}
 	slices.SortFunc(out, func(a, b SourceTopic) int { return cmp.Compare(a.Name, b.Name) })
-	return out, nil
+	return out
 }
 
 // obstacleText is an error without its hint: a list has no room for a hint in each row.

@@ -11,7 +11,15 @@ import (
 )
 
 func listClusters(c *call) error {
-	return list(c, api.KindClusterList, c.root(), []api.Cluster{c.clusterJSON()})
+	withOperations, err := c.queryBool("include_authorized_operations", false)
+	if err != nil {
+		return err
+	}
+	cluster := c.clusterJSON()
+	if withOperations {
+		cluster.AuthorizedOperations = c.clusterOperations()
+	}
+	return list(c, api.KindClusterList, c.root(), []api.Cluster{cluster})
 }
 
 func getCluster(c *call) error { return c.json(http.StatusOK, c.clusterJSON()) }

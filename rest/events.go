@@ -28,13 +28,21 @@ func listEvents(c *call) error {
 	var out []api.Event
 	missing := ""
 	if c.Timeline != nil {
-		events, err := c.Timeline.Events(c.r.Context(), EventSearch{After: after, Limit: int(min(max(limit, 1), eventsMost)), Wide: !partitions})
+		most, link := int(min(max(limit, 1), eventsMost)), c.r.URL.Query().Get("link_name")
+		search := EventSearch{After: after, Limit: most, Wide: !partitions}
+		if link != "" {
+			search.Limit = eventsMost
+		}
+		events, err := c.Timeline.Events(c.r.Context(), search)
 		if missing, err = incomplete(err); err != nil {
 			return err
 		}
 		for _, e := range events {
-			out = append(out, eventJSON(e))
+			if link == "" || e.Link == link {
+				out = append(out, eventJSON(e))
+			}
 		}
+		out = out[max(len(out)-most, 0):]
 	}
 	return listPart(c, api.KindEventList, c.self("events"), out, missing)
 }

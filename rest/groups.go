@@ -191,6 +191,10 @@ func getLagSummary(c *call) error {
 
 // listLagSummaries sums the lag of every group up that the caller may DESCRIBE.
 func listLagSummaries(c *call) error {
+	withTopics, err := c.queryBool("include_topics", false)
+	if err != nil {
+		return err
+	}
 	lags, err := c.Groups.AllLags(c.r.Context())
 	missing, err := incomplete(err)
 	if err != nil {
@@ -199,7 +203,12 @@ func listLagSummaries(c *call) error {
 	var out []api.LagSummary
 	for _, group := range slices.Sorted(maps.Keys(lags)) {
 		if c.allowed(Describe, groupResource(group)) {
-			out = append(out, c.lagSummaryJSON(group, c.visibleLags(lags[group])))
+			visible := c.visibleLags(lags[group])
+			one := c.lagSummaryJSON(group, visible)
+			if withTopics {
+				one.Topics = topicLags(visible)
+			}
+			out = append(out, one)
 		}
 	}
 	return listPart(c, api.KindLagSummaryList, c.self("consumer-groups", "-", "lag-summary"), out, missing)

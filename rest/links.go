@@ -50,10 +50,15 @@ func createLink(c *call) error {
 	if err != nil {
 		return err
 	}
-	info, err := c.Links.Create(c.r.Context(), link.CreateSpec{
-		Name: name, RemoteClusterID: remote, LinkID: rq.ClusterLinkID,
-		Configs: configs, Validate: validate, ValidateOnly: validateOnly,
-	})
+	preview, err := c.queryBool("preview", false)
+	if err != nil {
+		return err
+	}
+	spec := link.CreateSpec{Name: name, RemoteClusterID: remote, LinkID: rq.ClusterLinkID, Configs: configs, Validate: validate, ValidateOnly: validateOnly}
+	if preview {
+		return c.previewLink(spec)
+	}
+	info, err := c.Links.Create(c.r.Context(), spec)
 	if err != nil {
 		return err
 	}
@@ -203,13 +208,5 @@ func listSourceTopics(c *call) error {
 	if err != nil {
 		return err
 	}
-	self := c.self("links", escape(c.linkName()), "source-topics")
-	var out []api.LinkSourceTopic
-	for _, t := range topics {
-		out = append(out, api.LinkSourceTopic{
-			Kind: api.KindSourceTopic, Metadata: api.Metadata{Self: self}, LinkName: c.linkName(),
-			SourceTopicName: t.Name, MirrorTopicName: t.MirrorTopic, PartitionsCount: t.Partitions, IsInternal: t.Internal, Obstacle: t.Obstacle,
-		})
-	}
-	return list(c, api.KindSourceTopicList, self, out)
+	return list(c, api.KindSourceTopicList, c.self("links", escape(c.linkName()), "source-topics"), c.sourceTopicsJSON(c.linkName(), topics))
 }

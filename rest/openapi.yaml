@@ -19,6 +19,8 @@ paths:
   /clusters:
     get:
       operationId: listClusters
+      parameters:
+        - {name: include_authorized_operations, in: query, schema: {type: boolean, default: false}, description: Add what the caller may do with the cluster (hawser only)}
       summary: List the clusters. The list has only this cluster
       responses:
         '200':
@@ -242,6 +244,7 @@ paths:
         - {name: after, in: query, schema: {type: integer, format: int64, minimum: 0, default: 0}, description: Only events with a higher number}
         - {name: limit, in: query, schema: {type: integer, format: int64, minimum: 0, default: 100}, description: 'Number of newest events to return, at most 1000'}
         - {name: partitions, in: query, schema: {type: boolean, default: true}, description: 'false leaves out events of single partitions. A failing source causes many of them'}
+        - {name: link_name, in: query, schema: {type: string}, description: Only events of this link}
       responses:
         '200':
           description: OK
@@ -290,6 +293,7 @@ paths:
         - $ref: '#/components/parameters/link_name_query'
         - $ref: '#/components/parameters/validate_link'
         - $ref: '#/components/parameters/validate_only'
+        - {name: preview, in: query, schema: {type: boolean, default: false}, description: 'With validate_only, return the topics of the source (hawser only)'}
       requestBody:
         required: false
         content: {application/json: {schema: {$ref: '#/components/schemas/CreateLinkRequest'}}}
@@ -297,6 +301,9 @@ paths:
         '201':
           description: Created
           content: {application/json: {schema: {$ref: '#/components/schemas/Link'}}}
+        '200':
+          description: The request is valid (preview)
+          content: {application/json: {schema: {$ref: '#/components/schemas/LinkPreview'}}}
         '204':
           description: The request is valid (validate_only). Each warning about the link is in a header Warning
         default: {$ref: '#/components/responses/Failure'}
@@ -1043,6 +1050,8 @@ paths:
     get:
       operationId: listTopics
       summary: List the topics
+      parameters:
+        - {name: size_of, in: query, schema: {type: string}, description: 'Up to 100 names with commas. Lists only these topics, with size_bytes (hawser only)'}
       responses:
         '200':
           description: OK
@@ -1695,6 +1704,8 @@ paths:
     get:
       operationId: listLagSummaries
       summary: The lag of every consumer group (an addition of hawser)
+      parameters:
+        - {name: include_topics, in: query, schema: {type: boolean, default: false}, description: Add the lag of each group by topic}
       responses:
         '200':
           description: OK
@@ -2087,6 +2098,7 @@ components:
         consumer_groups: {$ref: '#/components/schemas/Related'}
         topics: {$ref: '#/components/schemas/Related'}
         partition_reassignments: {$ref: '#/components/schemas/Related'}
+        authorized_operations: {type: array, items: {type: string}}
     ClusterList:
       type: object
       additionalProperties: false
@@ -2216,6 +2228,7 @@ components:
         fix: {type: string}
         fix_all: {type: string, description: 'The fix for several findings with this code, if fix names the subject'}
         acknowledged: {type: boolean}
+        action: {$ref: '#/components/schemas/Action'}
     CodedError:
       type: object
       additionalProperties: false
@@ -2669,6 +2682,65 @@ components:
         topics_here: {type: integer}
         topics_on_source: {type: integer}
         sync_waits: {type: boolean, description: ACL sync and auto-mirroring do not follow the source}
+    LinkPreview:
+      type: object
+      additionalProperties: false
+      required: [source_topics, secret_configs, warnings]
+      properties:
+        source_topics: {type: array, items: {$ref: '#/components/schemas/SourceTopic'}, description: Empty without ALTER_CONFIGS on the cluster}
+        secret_configs: {type: array, items: {type: string}, description: The configs of the request whose values are never shown}
+        warnings: {type: array, items: {type: string}}
+    LinkView:
+      type: object
+      description: The status for a screen with buttons. Its texts name buttons instead of commands
+      additionalProperties: false
+      required: [mood, title, summary, here, source, lines, offers]
+      properties:
+        mood: {type: string, enum: [GOOD, BUSY, BAD]}
+        title: {type: string}
+        summary: {type: string}
+        here: {$ref: '#/components/schemas/ViewSide'}
+        source: {$ref: '#/components/schemas/ViewSide'}
+        direction: {type: string, enum: [SOURCE, HERE], description: The cluster that gets copies of records}
+        interrupted: {type: boolean, description: No records flow in that direction at present}
+        lines:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [severity, text]
+            properties:
+              severity: {type: string, enum: [ERROR, WARNING, INFO]}
+              code: {type: string}
+              text: {type: string}
+              actions: {type: array, items: {$ref: '#/components/schemas/Action'}}
+        next: {$ref: '#/components/schemas/Action'}
+        advice: {type: string, description: What to do if there is no next action}
+        offers: {type: array, items: {$ref: '#/components/schemas/Action'}}
+    ViewSide:
+      type: object
+      additionalProperties: false
+      required: [takes_writes, role]
+      properties:
+        takes_writes: {type: boolean, description: 'Producers belong there, for some or all topics'}
+        down: {type: boolean}
+        role: {type: string}
+        detail: {type: string}
+    Action:
+      type: object
+      description: A command for a link, in a form that a program can run
+      additionalProperties: false
+      required: [name, title]
+      properties:
+        name:
+          type: string
+          description: >-
+            PROTECT, FAILOVER, EMERGENCY_FAILOVER, UNDO_FAILOVER, PREPARE, FAILBACK, CANCEL, REPAIR, CHOOSE, FOLLOW, FENCE, UNFENCE, MIRROR_AGAIN,
+            PROMOTE, RESUME, ADD_TOPICS, CONFIGURE, ACKNOWLEDGE, DELETE_LINK, CHECK, SHOW_TOPICS or SHOW_SETTINGS. Later versions can add names
+        title: {type: string}
+        names: {type: array, items: {type: string}, description: 'Topics, or findings for ACKNOWLEDGE. Without any, it is for the whole link'}
+        configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}, description: What CONFIGURE sets. A null value removes a config}
+        denied: {type: string, description: The permission that the caller lacks}
     LinkStatus:
       type: object
       additionalProperties: false
@@ -2708,13 +2780,14 @@ components:
             not_mirrored: {type: array, items: {type: string}}
         flow:
           type: object
-          description: What the mirror topics of a link with the purpose sharing get
+          description: What the mirror topics of the link get
           additionalProperties: false
           required: [bytes_per_second, lag, topics_failing]
           properties:
             bytes_per_second: {type: integer, format: int64, nullable: true, description: Null if no new records were measured}
             lag: {type: integer, format: int64, nullable: true, description: In records. Null if unknown}
             topics_failing: {type: integer}
+        view: {$ref: '#/components/schemas/LinkView'}
         live: {type: string, enum: [SOURCE, HERE, BOTH]}
         clusters: {$ref: '#/components/schemas/LinkClusters'}
         has_standby: {type: boolean, description: The live cluster has a usable standby}
@@ -2877,6 +2950,7 @@ components:
       properties:
         verb: {type: string}
         text: {type: string}
+        view_text: {type: string, description: 'Replaces both on a screen with buttons, if they quote a command'}
     SwitchPlan:
       type: object
       additionalProperties: false
@@ -3091,6 +3165,8 @@ components:
         configs: {$ref: '#/components/schemas/Related'}
         partition_reassignments: {$ref: '#/components/schemas/Related'}
         authorized_operations: {type: array, items: {type: string}}
+        is_quarantine: {type: boolean, description: It keeps records that a link has set aside}
+        size_bytes: {type: integer, format: int64, description: 'With size_of, if the size is known'}
     TopicList:
       type: object
       additionalProperties: false
@@ -3829,6 +3905,17 @@ components:
         max_lag_consumer_id: {type: string}
         max_lag_instance_id: {type: string, nullable: true}
         max_lag_client_id: {type: string}
+        topics:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [topic_name, lag, has_members]
+            properties:
+              topic_name: {type: string}
+              lag: {type: integer, format: int64, description: -1 if unknown}
+              has_members: {type: boolean}
+              synced_by_link: {type: string}
         max_lag_topic_name: {type: string}
         max_lag_partition_id: {type: integer, format: int32}
         max_lag: {type: integer, format: int64}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/switchover/explain"
 	"github.com/hawserio/hawser/link/switchover/push"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -37,7 +38,7 @@ func getReadiness(c *call) error {
 	}
 	for _, f := range report.Findings {
 		out.Findings = append(out.Findings, api.Finding{Code: f.Code, Subject: f.Subject, Severity: f.Severity, Message: f.Text, Fix: f.Fix,
-			FixAll: f.FixAll, Acknowledged: f.Acknowledged})
+			FixAll: f.FixAll, Acknowledged: f.Acknowledged, Action: explain.Action(c.linkName(), api.LinkClusters{}, f.Fix)})
 	}
 	return c.json(http.StatusOK, out)
 }

@@ -65,7 +65,7 @@ func repairJSON(done replay.Repaired) api.Repair {
 		out.Choices = append(out.Choices, one)
 	}
 	for _, line := range done.Lines {
-		out.Lines = append(out.Lines, api.PlanLine(line))
+		out.Lines = append(out.Lines, api.PlanLine{Verb: line.Verb, Text: line.Text})
 	}
 	return out
 }

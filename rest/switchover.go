@@ -39,6 +39,12 @@ func getLinkStatus(c *call) error {
 		if status.NextAction == api.ActionOther {
 			status.NextAction, status.NextCommand = "", ""
 		}
+		if status.View != nil {
+			hideDetails(status.View)
+		}
+	}
+	if status.View != nil { // a broker of an older version may have answered
+		c.markDenied(status.View)
 	}
 	if status.NextAction == api.ActionFailover && !c.allowed(Alter, Resource{Type: "CLUSTER"}) { // permissions on the topics are enough for this one
 		status.NextAction, status.NextCommand = api.ActionOther, "hawser mirror failover --pattern '.*' --wait --link "+shellword.Quote(c.linkName())

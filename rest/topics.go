@@ -6,13 +6,18 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
 
 // listTopics lists the topics that the caller may DESCRIBE.
 func listTopics(c *call) error {
+	if names := c.r.URL.Query().Get("size_of"); names != "" {
+		return listSizes(c, strings.Split(names, ","))
+	}
 	topics, err := c.Topics.Topics(c.r.Context())
 	if err != nil {
 		return err
@@ -140,6 +145,7 @@ func (c *call) topicJSON(topic Topic) api.Topic {
 		ClusterID:              c.Cluster.ID(),
 		TopicName:              topic.Name,
 		IsInternal:             topic.Internal,
+		IsQuarantine:           meta.IsQuarantine(topic.Name),
 		ReplicationFactor:      topic.ReplicationFactor,
 		PartitionsCount:        int32(len(topic.Partitions)),
 		Partitions:             api.Related{Related: at("partitions")},

@@ -20,6 +20,8 @@ type Cluster struct {
 	ConsumerGroups         Related  `json:"consumer_groups"`
 	Topics                 Related  `json:"topics"`
 	PartitionReassignments Related  `json:"partition_reassignments"`
+	// AuthorizedOperations is what the caller may do with the cluster. It is set only if the request asks for it.
+	AuthorizedOperations []string `json:"authorized_operations,omitzero"`
 }
 
 // Broker is a broker, at the address it advertises.

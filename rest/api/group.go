@@ -88,4 +88,6 @@ type LagSummary struct {
 	TotalLag          int64    `json:"total_lag"`
 	MaxLagConsumer    Related  `json:"max_lag_consumer"`
 	MaxLagPartition   Related  `json:"max_lag_partition"`
+	// Topics is hawser's own addition. It is set only if the request asks for it.
+	Topics []TopicLag `json:"topics,omitempty"`
 }

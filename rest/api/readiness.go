@@ -69,4 +69,6 @@ type Finding struct {
 	Fix          string `json:"fix"`
 	FixAll       string `json:"fix_all,omitempty"` // for several findings with this code, if Fix names the subject
 	Acknowledged bool   `json:"acknowledged"`
+	// Action does what Fix says, if that is a command for the link.
+	Action *Action `json:"action,omitempty"`
 }

@@ -94,6 +94,7 @@ type LinkStatus struct {
 	Steps     []PurposeStep `json:"steps,omitempty"`
 	Migration *Migration    `json:"migration,omitempty"`
 	Flow      *Flow         `json:"flow,omitempty"`
+	View      *LinkView     `json:"view,omitempty"`
 }
 
 // LiveTopics lists the topics of a bidirectional link by the cluster that took them over last. The other cluster has the same lists, with Here
@@ -243,6 +244,8 @@ type SwitchPlan struct {
 type PlanLine struct {
 	Verb string `json:"verb"`
 	Text string `json:"text"`
+	// ViewText replaces both on a screen with buttons, if they quote a command.
+	ViewText string `json:"view_text,omitempty"`
 }
 
 // The codes of obstacles that an option of the request removes.

@@ -39,6 +39,9 @@ type Topic struct {
 	Configs                Related  `json:"configs"`
 	PartitionReassignments Related  `json:"partition_reassignments"`
 	AuthorizedOperations   []string `json:"authorized_operations"`
+	// IsQuarantine and SizeBytes are hawser's own additions. The size is set only if the request asks for it, and it is known.
+	IsQuarantine bool   `json:"is_quarantine,omitempty"`
+	SizeBytes    *int64 `json:"size_bytes,omitempty"`
 }
 
 // TopicConfig is one config of a topic, or of a broker's defaults.

@@ -82,7 +82,7 @@ func (j *judging) stepOfStandby() string {
 		return purpose.StepStandBy
 	case j.State == api.NotProtected:
 		return purpose.StepProtect
-	case j.Next == obstacle.FailOver, j.State == api.FailingOver:
+	case j.Next == obstacle.FailOver, j.State == api.FailingOver, j.State == api.FailedOver && j.sourceIsDown():
 		return purpose.StepFailOver
 	}
 	return purpose.StepFailBack
@@ -230,21 +230,7 @@ func (j *judging) weighFindings() {
 // sharing judges a link whose chosen topics stay mirror topics.
 func (j *judging) sharing() (step string) {
 	following := those(j.topics, Topic.mirrors)
-	flow := &api.Flow{Lag: new(int64)}
-	var rate int64
-	for _, t := range following {
-		seen := j.Seen[t.Name]
-		rate += seen.BytesPerSecond
-		if seen.Problem != "" {
-			flow.TopicsFailing++
-		}
-		if seen.MirrorLag == Unknown {
-			flow.Lag = nil
-		} else if flow.Lag != nil {
-			*flow.Lag = min(*flow.Lag+min(seen.MirrorLag, backlogMost), backlogMost)
-		}
-	}
-	j.Flow = flow
+	flow := j.flow()
 	j.State = api.Sharing
 	j.Says.add(Note{Kind: IsSharing, Names: names(following, every)})
 	j.Details.about(HaveStopped, names(j.topics, not(Topic.mirrors)))
@@ -252,9 +238,8 @@ func (j *judging) sharing() (step string) {
 		j.Details.add(Note{Kind: ChooseTopics, Yes: j.link.Settings.Manual || j.autoMirroringWaits(), Text: j.link.Settings.Prefix})
 		return purpose.StepChoose
 	}
-	if rate > 0 && j.sourceAnswers() {
-		flow.BytesPerSecond = &rate
-		j.Says.add(Note{Kind: GetsBytes, N: rate})
+	if flow.BytesPerSecond != nil {
+		j.Says.add(Note{Kind: GetsBytes, N: *flow.BytesPerSecond})
 	}
 	if flow.Lag != nil {
 		j.Says.add(Note{Kind: LagsBy, N: *flow.Lag})

@@ -98,6 +98,7 @@ func Judge(s State, w Wait, f *Facts) Status {
 	}
 	j.HasStandby = j.State == api.Protected || j.State == api.Prepared
 	j.byPurpose()
+	j.Flow = j.flow()
 	return j.Status
 }
 

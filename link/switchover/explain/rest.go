@@ -49,7 +49,7 @@ func lines(link string, notes sw.Notes) []api.PlanLine {
 	return list
 }
 
-// nextActions has the remedies that the console has a button for.
+// nextActions has the remedies that next_action names.
 var nextActions = map[obstacle.Remedy]string{obstacle.Protect: api.ActionProtect, obstacle.FailOver: api.ActionFailover,
 	obstacle.AcceptLoss: api.ActionFailover, obstacle.Prepare: api.ActionPrepare, obstacle.FailBack: api.ActionFailback,
 	obstacle.PlanFailback: api.ActionFailback, obstacle.Repair: api.ActionRepair}
@@ -79,5 +79,6 @@ func Status(s sw.Status) api.LinkStatus {
 	if out.NextCommand != "" {
 		out.NextAction = cmp.Or(nextActions[s.Next], api.ActionOther)
 	}
+	out.View = View(s, out.NextCommand)
 	return out
 }

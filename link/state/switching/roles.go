@@ -1,0 +1,148 @@
+package switching
+
+import (
+	"slices"
+
+	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+// Role is what one cluster of a link does at present.
+type Role int
+
+// The roles.
+const (
+	RoleLive      Role = iota
+	RoleStandby        // it could take over
+	RoleCopy           // read-only, and no complete standby
+	RoleSilent         // it does not answer
+	RoleFenced         // it was live, and refuses producers
+	RoleLeft           // it was live, and may still accept the writes of a producer that has stayed
+	RoleHandsOver      // in a running switch
+	RoleTakesOver
+)
+
+// Roles says where writes go, and which way they are copied.
+type Roles struct {
+	Here, Source Role
+	// TopicsHere and TopicsThere are set if each cluster is live for some topics.
+	TopicsHere, TopicsThere int
+	// Direction and Interrupted are those of api.LinkView.
+	Direction   string
+	Interrupted bool
+	// WasLive says that a silent source was the only live cluster.
+	WasLive bool
+}
+
+// Roles returns the roles of both clusters. Two hawsers that reach each other name the same live one.
+func (s Status) Roles() Roles {
+	r := s.rolesIfAnswering()
+	notes := slices.Concat(s.Says, s.Errors, s.Warnings)
+	if slices.ContainsFunc([]Kind{IsDown, Down, DownInFailover, DownInOutage, DownInCopy, DownInOpening, DownWhileMirroring, DownAfterMove, OtherUnknown},
+		notes.has) {
+		r.WasLive = r.Source == RoleLive && r.Here != RoleLive
+		r.Source = RoleSilent
+	}
+	r.Interrupted = r.Direction != "" && (r.Source == RoleSilent || notes.has(LinkPaused) || notes.has(LinkFails) || notes.has(WasUnlocked))
+	return r
+}
+
+func (s Status) rolesIfAnswering() Roles {
+	here, there := s.liveCounts()
+	follower := RoleCopy
+	if s.HasStandby && !s.NotAStandby || s.State == api.SourceDown && s.Protects {
+		follower = RoleStandby
+	}
+	switch {
+	case s.Says.has(IsFailingOver), s.Says.has(IsReversing):
+		return Roles{Here: RoleTakesOver, Source: RoleHandsOver, Direction: api.LiveHere}
+	case s.Says.has(IsSwitching):
+		return Roles{Here: RoleHandsOver, Source: RoleTakesOver, Direction: api.LiveSource}
+	case s.Says.has(IsCopying), s.Says.has(IsPrepared), s.Says.has(IsLiveOfTwo) && there == 0:
+		return Roles{Here: RoleLive, Source: follower, Direction: api.LiveSource}
+	case s.Says.has(IsOpening), s.Says.has(IsRestoring):
+		return Roles{Here: RoleCopy, Source: RoleLive, Direction: api.LiveHere}
+	case s.Says.has(IsReleased):
+		return Roles{Here: RoleCopy, Source: RoleLive}
+	case s.Says.has(IsOvertaken):
+		return Roles{Here: RoleLeft, Source: RoleLive}
+	case here > 0 && there > 0:
+		both := Roles{Here: RoleLive, Source: RoleLive, TopicsHere: here, TopicsThere: there}
+		if s.TopicsOnSource > 0 {
+			both.Direction = api.LiveHere
+		}
+		return both
+	case here == 0 && there == 0 && s.Says.has(IsLiveOfTwo), here == 0 && s.Says.has(IsDeserted): // nothing is mirrored yet
+		return Roles{Here: RoleLive, Source: RoleLive}
+	case here > 0 && s.Says.has(IsFenced):
+		return Roles{Here: RoleLive, Source: RoleFenced}
+	case here > 0, s.Live == api.LiveHere && there == 0:
+		return Roles{Here: RoleLive, Source: RoleLeft}
+	}
+	return Roles{Here: follower, Source: RoleLive, Direction: api.LiveHere}
+}
+
+// liveCounts counts the topics for which each cluster is live. Only both hawsers together know that after a failover.
+func (s Status) liveCounts() (here, there int) {
+	switch t, m := s.LiveTopics, s.Migration; {
+	case t != nil:
+		return len(t.Here) + len(t.Both) + len(t.Unknown), len(t.There) + len(t.Both) + len(t.Unknown)
+	case m != nil:
+		return m.TopicsMoved, m.Topics - m.TopicsMoved
+	}
+	return s.TopicsHere, s.TopicsOnSource
+}
+
+// Mood says whether somebody must look at the link.
+func (s Status) Mood() string {
+	waiting := func(n Note) bool { return n.Kind == NotChecked }
+	switch {
+	case s.Healthy:
+		return api.MoodGood
+	case s.Switching && len(s.Errors) == 0, len(s.Errors) > 0 && !slices.ContainsFunc(s.Errors, not(waiting)):
+		return api.MoodBusy
+	}
+	return api.MoodBad
+}
+
+// Offers lists what fits the state beside the next step. Each command still checks for itself whether it can run. cancel says that the running
+// switch can be canceled.
+func (s Status) Offers() (offers []obstacle.Remedy, cancel bool) {
+	switch {
+	case s.NotAStandby:
+		return nil, false
+	case s.State == api.FailingOver: // a planned failover can become an emergency
+		return []obstacle.Remedy{obstacle.AcceptLoss}, true
+	case s.State == api.Returning, s.State == api.Prepared:
+		return nil, !s.Says.has(IsOpening)
+	}
+	if s.TopicsOnSource > 0 {
+		offers = append(offers, obstacle.FailOver)
+	}
+	if s.TopicsHere > 0 && s.Roles().Source != RoleSilent && s.LiveTopics == nil || s.Says.has(IsOvertaken) {
+		offers = append(offers, obstacle.FailBack)
+	}
+	return offers, false
+}
+
+// flow adds up what the mirror topics get.
+func (j *judging) flow() *api.Flow {
+	flow := &api.Flow{Lag: new(int64)}
+	var rate int64
+	for _, t := range those(j.topics, Topic.mirrors) {
+		seen := j.Seen[t.Name]
+		rate += seen.BytesPerSecond
+		if seen.Problem != "" {
+			flow.TopicsFailing++
+		}
+		if seen.MirrorLag == Unknown {
+			flow.Lag = nil
+		} else if flow.Lag != nil {
+			*flow.Lag = min(*flow.Lag+min(seen.MirrorLag, backlogMost), backlogMost)
+		}
+	}
+	if rate > 0 && j.sourceAnswers() {
+		flow.BytesPerSecond = &rate
+	}
+	return flow
+}

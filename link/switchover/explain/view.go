@@ -1,0 +1,197 @@
+package explain
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hawserio/hawser/internal/shellword"
+	"github.com/hawserio/hawser/link/state/obstacle"
+	sw "github.com/hawserio/hawser/link/state/switching"
+	"github.com/hawserio/hawser/rest/api"
+)
+
+var titles = map[string]string{api.SourceDown: "The source does not answer", api.SourceDamaged: "The source is damaged",
+	api.FailedOver: "Failed over, with no standby", api.Prepared: "Ready to fail back", api.Returning: "Failing back", api.Split: "Split between both clusters"}
+
+var roleWords = map[sw.Role]api.ViewSide{
+	sw.RoleLive:      {TakesWrites: true, Role: "Takes writes"},
+	sw.RoleStandby:   {Role: "Standby", Detail: "read-only"},
+	sw.RoleCopy:      {Role: "Read-only copy"},
+	sw.RoleSilent:    {Down: true, Role: "Does not answer"},
+	sw.RoleFenced:    {Role: "Fenced", Detail: "refuses producers"},
+	sw.RoleLeft:      {Role: "No longer live", Detail: "keep producers away"},
+	sw.RoleHandsOver: {Role: "Handing over", Detail: "writes end here"},
+	sw.RoleTakesOver: {Role: "Taking over", Detail: "writes go here next"},
+}
+
+// shortWords has the text of a note that has buttons beside it, where replacing its commands would not read well. does is the first button.
+var shortWords = map[sw.Kind]struct {
+	text string
+	does obstacle.Remedy
+}{
+	sw.IsDown: {text: "{{.Silence}}. If your applications cannot reach it either, fail over. If they can, only the line between the clusters " +
+		"is cut."},
+	sw.DownInOutage:    {text: "{{.Silence}}. You can repair and fail back when it answers again."},
+	sw.Stranded:        {"Only the source has up to {{.Number `record`}} of {{.List}}.", obstacle.Repair},
+	sw.LacksProtection: {"The standby lacks {{.All}}.", obstacle.Protect},
+	sw.HasNoPurpose:    {"The link has no purpose, and is no standby. It lacks {{.All}}. For another purpose, change its settings.", obstacle.Protect},
+	sw.HeldBack: {"{{.Number `record`}} of {{.List}} {{if eq .N 1}}waits{{else}}wait{{end}} for your choice. Delivering them could help one " +
+		"reader and harm another.", obstacle.Choose},
+	sw.LooksLikeFalseAlarm: {"This looks like a false alarm. No client has written or committed here, and the source is in use. If your " +
+		"applications are about to move here, move them instead.", obstacle.UndoFailover},
+	sw.OtherMayBeLive:  {text: "If the other cluster has failed over, stop the applications here, and fail back."},
+	sw.OtherNotChecked: {text: "Only the other cluster knows its lag and its logins. Open its console too."},
+	sw.ChooseTopics:    {text: "{{if .Yes}}No topic is mirrored yet{{else}}The link mirrors each topic that matches its filters, when it finds one{{end}}."},
+	sw.NotMirroredYet:  {"Only on the source: {{.List}}.", obstacle.MirrorAll},
+	sw.Overtaken: {"The other cluster{{.SourceLabel}} took over {{.List}} last, but producers can still write here. Stop the applications here, " +
+		"or move them there.", obstacle.FailBack},
+	sw.StillMirrored: {"The failover has left {{.Count `topic`}} on the source: {{.List}}. You can fail over single topics.", obstacle.ListMirrors},
+	sw.NoTopics:      {does: obstacle.MirrorAll},
+	sw.LinkPaused:    {does: obstacle.ResumeLink},
+	sw.LinkFails:     {does: obstacle.Describe},
+	sw.TopicProblem:  {does: obstacle.ListMirrors},
+	sw.Behind:        {does: obstacle.ListMirrors},
+	sw.Found:         {does: obstacle.Check},
+	sw.FoundMore:     {does: obstacle.Check},
+	sw.FenceLeft:     {does: obstacle.Unfence},
+
+	sw.StrandedAfterMove: {does: obstacle.Repair},
+}
+
+// unsaid are the notes that a view leaves out: a check comes and goes, which would move the page, and the status has its flow as figures.
+var unsaid = []sw.Kind{sw.CheckingAgain, sw.GetsBytes, sw.LagsBy}
+
+// viewing words one status.
+type viewing struct{ sw.Status }
+
+// View returns a status for a screen with buttons. next is its next command.
+func View(s sw.Status, next string) *api.LinkView {
+	v, roles := viewing{s}, s.Roles()
+	state := cmp.Or(s.Headline, s.State)
+	out := &api.LinkView{Mood: s.Mood(), Title: cmp.Or(titles[state], strings.TrimSuffix(Sentence(strings.ToLower(strings.ReplaceAll(state, "_", " "))), ".")),
+		Here: side(roles.Here, roles.TopicsHere), Source: side(roles.Source, roles.TopicsThere), Direction: roles.Direction,
+		Interrupted: roles.Interrupted, Next: v.action(next), Offers: []api.Action{}}
+	if roles.WasLive {
+		out.Source.Detail = "took writes until now"
+	}
+	var summary []string
+	for _, line := range v.lines("", s.Says) {
+		summary = append(summary, line.Text)
+	}
+	out.Summary = strings.Join(summary, " ")
+	out.Lines = slices.Concat(v.lines(api.SeverityError, s.Errors), v.lines(api.SeverityWarning, s.Warnings), v.lines(api.SeverityInfo, s.Details))
+	switch {
+	case out.Next == nil && next != "":
+		out.Lines = append(out.Lines, api.ViewLine{Severity: api.SeverityInfo, Code: api.CodeNext, Text: "Next, run '" + next + "'."})
+	case out.Mood == api.MoodBusy && state == api.NotProtected:
+		out.Title, out.Next = "Checking both clusters", nil
+	case out.Next == nil && s.NotAStandby && s.TopicsHere+s.TopicsOnSource == 0:
+		out.Next = v.remedy(obstacle.MirrorAll)
+	case roles.Here == sw.RoleLeft:
+		out.Title = "The other cluster has taken over"
+	}
+	if out.Mood == api.MoodBad && s.NotAStandby && titles[state] == "" {
+		out.Title += ", with a problem"
+	}
+	if out.Lines == nil {
+		out.Lines = []api.ViewLine{}
+	}
+	if out.Next == nil {
+		out.Advice = v.advice(roles)
+	}
+	offers, cancel := s.Offers()
+	for _, r := range offers {
+		if a := v.remedy(r); a != nil && (out.Next == nil || out.Next.Name != a.Name) {
+			out.Offers = append(out.Offers, *a)
+		}
+	}
+	if a := v.action(shellword.Command("hawser link failback", s.LinkName, "--cancel")); cancel && a != nil {
+		out.Offers = append(out.Offers, *a)
+	}
+	return out
+}
+
+// advice is for a status whose next step is no command.
+func (v viewing) advice(roles sw.Roles) string {
+	switch {
+	case v.Mood() == api.MoodBusy:
+		return "Wait. This goes on by itself."
+	case v.State == api.FailedOver && roles.Source == sw.RoleSilent:
+		return "Move the applications to " + called(v.Clusters.Here, "this cluster") + ", and bring " + called(v.Clusters.Source, "the source") + " back."
+	case v.Migration != nil && len(v.Migration.GroupsOnSource)+len(v.Migration.WrittenOnSource) > 0:
+		return "Stop the applications of a topic on " + called(v.Clusters.Source, "the source") + "."
+	case v.Healthy && v.Migration == nil && len(v.Warnings) == 0:
+		return "Nothing to do."
+	}
+	return ""
+}
+
+func side(role sw.Role, topics int) api.ViewSide {
+	words := roleWords[role]
+	if role == sw.RoleLive && topics > 0 {
+		words.Detail = "for " + Count(topics, "topic")
+	}
+	return words
+}
+
+func (v viewing) action(command string) *api.Action {
+	return v.aimed(Action(v.LinkName, v.Clusters, command))
+}
+
+// aimed corrects the direction of a failback between two hawsers, which runs on the cluster that gets the topics.
+func (v viewing) aimed(a *api.Action) *api.Action {
+	takesBack := slices.ContainsFunc(slices.Concat(v.Errors, v.Warnings), func(n sw.Note) bool { return n.Kind == sw.Overtaken || n.Kind == sw.OtherMayBeLive })
+	if a != nil && a.Name == api.ActionFailback && (takesBack || v.LiveTopics != nil) {
+		a.Title = "Fail back to " + called(v.Clusters.Here, "this cluster")
+	}
+	return a
+}
+
+func (v viewing) remedy(r obstacle.Remedy) *api.Action {
+	switch r {
+	case "":
+		return nil
+	case obstacle.AcceptLoss:
+		return v.action(shellword.Command("hawser link failover", v.LinkName, "--accept-loss"))
+	case obstacle.Choose:
+		return &api.Action{Name: api.ActionChoose, Title: "Choose"}
+	}
+	return v.action(Typed(v.LinkName, r, sw.Note{}))
+}
+
+func (v viewing) lines(severity string, notes sw.Notes) (list []api.ViewLine) {
+	for _, n := range naming(v.Clusters, notes) {
+		if slices.Contains(unsaid, n.Kind) {
+			continue
+		}
+		short := shortWords[n.Kind]
+		texts := []string{view{n, v.LinkName}.fill(short.text)}
+		if short.text == "" {
+			texts = messages(v.LinkName, n)
+		}
+		for _, text := range texts {
+			line := api.ViewLine{Severity: severity, Code: label(n)}
+			line.Text, line.Actions = withButtons(v.LinkName, v.Clusters, text)
+			for i := range line.Actions {
+				before := line.Actions[i].Title
+				line.Text = strings.Replace(line.Text, before, v.aimed(&line.Actions[i]).Title, 1)
+			}
+			if a := v.remedy(short.does); a != nil && len(line.Actions) == 0 {
+				line.Actions = []api.Action{*a}
+			}
+			list = append(list, line)
+		}
+	}
+	return list
+}
+
+// plainly gives the lines of a plan that quote a command a text with its button.
+func plainly(link string, clusters api.LinkClusters, lines []api.PlanLine) []api.PlanLine {
+	for i, line := range lines {
+		if text, actions := withButtons(link, clusters, strings.TrimSpace(line.Verb+" "+line.Text)); len(actions) > 0 {
+			lines[i].ViewText = text
+		}
+	}
+	return lines
+}
